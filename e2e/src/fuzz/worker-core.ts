@@ -162,7 +162,7 @@ class WorkerFuzz {
       });
     }
     this.#owe(out);
-    return out.left !== null;
+    return out.shutdown !== null;
   }
 
   #owe(out: Outbox): void {

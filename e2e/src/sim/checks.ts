@@ -38,7 +38,7 @@ export function leftovers(world: World): string[] {
       resources: worker.load.resources.size,
       queues: worker.queues.size,
       longRunning: worker.longRunning,
-      stealsComing: worker.stealsComing,
+      stealsComing: worker.incomingSteals,
       reserved: worker.reservedFor === null ? 0 : 1,
     });
   }
@@ -46,14 +46,14 @@ export function leftovers(world: World): string[] {
     if (worker !== null) count(plan.name, workerLeftovers(worker));
   }
   for (const client of world.liveClients) {
-    const { futures, unacknowledged, recipes, gathers, gatherAtMs, owedCancels } = client.state;
+    const { futures, unacknowledged, recipes, gathers, gatherAtMs, queuedCancels } = client.state;
     count(client.process.name, {
       futures: futures.size,
       unacknowledged: unacknowledged.size,
       recipes: recipes.size,
       gathers: gathers.size,
       gatherAtMs: gatherAtMs.size,
-      owedCancels: owedCancels.length,
+      owedCancels: queuedCancels.length,
     });
   }
   return found;
@@ -76,8 +76,8 @@ function schedulerLeftovers({ scheduler }: World): Record<string, number> {
     transfers: state.transfers.size,
     queued: state.queued.size,
     ready: state.ready.length,
-    alone: state.alone.size,
-    ahead: state.ahead.size,
+    alone: state.isolationQueue.size,
+    ahead: state.sentAhead.size,
     retiring: state.retiring.size,
     oversubscribed: state.oversubscribed.size,
     localQueues: state.localQueues.size,

@@ -7,7 +7,7 @@ import {
   type FutureStatus,
   newOutbox,
   newState,
-  type Settled,
+  type StatusChange,
   step,
   validate,
 } from "@acme/client/core";
@@ -182,7 +182,7 @@ export class ClientActor {
     }
   }
 
-  #settle(settled: Settled): void {
+  #settle(settled: StatusChange): void {
     const held = this.held.get(settled.key);
     if (held === undefined) return;
     held.status = settled.status;

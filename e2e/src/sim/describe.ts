@@ -10,8 +10,8 @@ export function describe(world: World, error: unknown): void {
   const text = error instanceof Error ? error.message : String(error);
   for (const { worker } of world.sites) {
     for (const task of worker?.state.tasks.values() ?? []) {
-      const { key, state, replica, place, previous, next, runId } = task;
-      const about = { key, state, replica, place, previous, next, runId };
+      const { key, state, replica, location, previous, next, runId } = task;
+      const about = { key, state, replica, place: location, previous, next, runId };
       world.trace.line(worker?.process.name ?? "", () => show(about));
     }
   }

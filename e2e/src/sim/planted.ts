@@ -38,13 +38,13 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: "the time that a task would take stays in the books of its worker",
     module: `${scheduler}/engine/processing.js`,
-    before: "    book(worker.load, processing.demand, -1);\n    if (processing.steal",
+    before: "    addDemand(worker.load, processing.demand, -1);\n    if (processing.steal",
     after: "    if (processing.steal",
   },
   {
     name: "a client that never comes back keeps its keys",
     module: `${scheduler}/engine/clients.js`,
-    before: "if (client.lingerUntilMs <= turn.nowMs)",
+    before: "if (client.reconnectDeadlineMs <= turn.nowMs)",
     after: "if (false)",
   },
   {
@@ -93,7 +93,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: "a nanny does not mend a worker that was killed",
     module: "worker/dist/nanny/core/nanny.js",
-    before: "    startAgain(core);\n}",
+    before: "    restartChild(core);\n}",
     after: "}",
   },
 ];

@@ -65,9 +65,9 @@ export class Unfolder {
       return unfolded(tasks, random.shuffled(tasks));
     };
     // Python may not come to all of them.
-    const { length } = task.behind;
+    const { length } = task.batched;
     const behind =
-      length === 0 ? [] : task.behind.slice(0, random.between(0, length + 1)).map(opened);
+      length === 0 ? [] : task.batched.slice(0, random.between(0, length + 1)).map(opened);
     return { type: "materialized", pythonRequestId, graph: opened(task.message), behind };
   }
 }

@@ -175,10 +175,10 @@ export class WorkerActor {
       else if (event.type === "request") this.store.settle("request", event.requestId);
     }
     if (out.reconnect) this.#reconnect();
-    if (out.left === null) return;
+    if (out.shutdown === null) return;
     this.#socket?.close("the worker left");
     this.#socket = null;
-    this.#exit(out.left.exitCode);
+    this.#exit(out.shutdown.exitCode);
   }
 
   // ---- scheduler

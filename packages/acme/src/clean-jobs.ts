@@ -11,7 +11,7 @@ interface CleanOptions {
   /** The cluster whose jobs to cancel. If undefined, all orphaned jobs are cancelled. */
   readonly cluster: string | undefined;
   /** Whether to skip the confirmation. */
-  readonly isSure: boolean;
+  readonly skipsConfirmation: boolean;
   readonly print: (text: string) => void;
 }
 
@@ -20,7 +20,11 @@ interface CleanOptions {
  *
  * @throws UsageError for a cluster without jobs; NoQueueError, CommandError, BatchOutputError
  */
-export async function cleanJobs({ cluster, isSure, print }: CleanOptions): Promise<boolean> {
+export async function cleanJobs({
+  cluster,
+  skipsConfirmation,
+  print,
+}: CleanOptions): Promise<boolean> {
   const all = await listedJobs();
   const chosen = all.filter((job) =>
     cluster === undefined ? job.owner === "gone" : job.cluster === cluster,
@@ -33,7 +37,7 @@ export async function cleanJobs({ cluster, isSure, print }: CleanOptions): Promi
     return true;
   }
   print(jobsText(chosen));
-  if (!isSure && !(await isWanted(chosen, print))) return false;
+  if (!skipsConfirmation && !(await confirmCleanup(chosen, print))) return false;
   await cancelJobs(chosen);
   for (const { name, cluster: owner } of chosen) print(`cancelled ${name} of ${owner}\n`);
   return true;
@@ -45,7 +49,7 @@ function noJobs(cluster: string, all: readonly ListedJobs[]): string {
   return `The cluster ${cluster} has no jobs in the queue; ${there}`;
 }
 
-async function isWanted(
+async function confirmCleanup(
   jobs: readonly ListedJobs[],
   print: (text: string) => void,
 ): Promise<boolean> {

@@ -10,28 +10,28 @@ import { type Actions, program } from "./program.js";
 
 const print = (text: string): void => void process.stderr.write(text);
 
-function give({ lines, exitCode }: MapOutcome): void {
+function printOutcome({ lines, exitCode }: MapOutcome): void {
   for (const line of lines) process.stdout.write(`${line}\n`);
   process.exitCode = exitCode;
 }
 
 /** The signals that end a command, besides Ctrl-C. */
-const endingSignals = new Set<NodeJS.Signals>(["SIGTERM", "SIGHUP"]);
+const terminationSignals = new Set<NodeJS.Signals>(["SIGTERM", "SIGHUP"]);
 
 /**
  * Ignores SIGHUP under `nohup` for the whole command. A map installs its own handler, but that is not
  * active while inputs are read or results are printed.
  */
-async function heedNohup(): Promise<void> {
+async function ignoreSighupUnderNohup(): Promise<void> {
   const { isUnderNohup } = await import("@acme/runtime");
   if (!isUnderNohup()) return;
-  endingSignals.delete("SIGHUP");
+  terminationSignals.delete("SIGHUP");
   process.on("SIGHUP", () => {});
 }
 
 function stoppedBySignals(): AbortController {
   const stop = new AbortController();
-  for (const signal of ["SIGINT", "SIGUSR2", ...endingSignals] as const) {
+  for (const signal of ["SIGINT", "SIGUSR2", ...terminationSignals] as const) {
     process.on(signal, () => stop.abort());
   }
   return stop;
@@ -41,11 +41,11 @@ function stoppedBySignals(): AbortController {
  * Returns a signal for stopping a child process that shares the terminal. Ctrl-C does not abort the signal,
  * because the child receives Ctrl-C directly and its debugger may want to continue.
  */
-function handOverTerminal(): AbortSignal {
+function childStopSignal(): AbortSignal {
   const { isatty } = process.getBuiltinModule("node:tty");
   const stop = new AbortController();
   process.on("SIGINT", () => isatty(0) || stop.abort());
-  for (const signal of endingSignals) {
+  for (const signal of terminationSignals) {
     process.on(signal, () => stop.abort());
   }
   return stop.signal;
@@ -61,21 +61,21 @@ const runFolderOf = async (typed: string): Promise<string> =>
 
 const actions: Actions = {
   async map(target, flags) {
-    await heedNohup();
+    await ignoreSighupUnderNohup();
     await registerBatchSystems();
     const { mapCommand } = await import("./map-command.js");
-    give(await mapCommand(target, flags));
+    printOutcome(await mapCommand(target, flags));
   },
 
   async resume(folder, flags) {
-    await heedNohup();
+    await ignoreSighupUnderNohup();
     await registerBatchSystems();
     const { resumeCommand } = await import("./map-command.js");
-    give(await resumeCommand(folder, flags));
+    printOutcome(await resumeCommand(folder, flags));
   },
 
   async sbatch(words) {
-    await heedNohup();
+    await ignoreSighupUnderNohup();
     await registerBatchSystems();
     const { sbatchCommand } = await import("./sbatch/sbatch-command.js");
     process.exitCode = await sbatchCommand(words);
@@ -89,7 +89,7 @@ const actions: Actions = {
     const waited = flags.wait ? await exitCodeAtEnd(folder, flags) : 0;
     if ((flags.table ?? flags.sort ?? flags.head) !== undefined)
       await printRows(folder, flags, print);
-    else give(await resultsCommand(folder, flags, print, typed));
+    else printOutcome(await resultsCommand(folder, flags, print, typed));
     process.exitCode ||= waited;
   },
 
@@ -112,10 +112,10 @@ const actions: Actions = {
   },
 
   async debug(folder, call, flags) {
-    await heedNohup();
+    await ignoreSighupUnderNohup();
     await registerBatchSystems();
     const { debugCommand } = await import("./call-commands.js");
-    const exitCode = await debugCommand(folder, call, flags, handOverTerminal);
+    const exitCode = await debugCommand(folder, call, flags, childStopSignal);
     // The function may have left timers or sockets open.
     process.stdout.write("", () => process.exit(exitCode));
   },
@@ -132,7 +132,7 @@ const actions: Actions = {
   },
 
   async serve({ fd }) {
-    await heedNohup();
+    await ignoreSighupUnderNohup();
     const { serve } = await import("./serve/serve.js");
     const { signal } = stoppedBySignals();
     await serve({ fd, version, signal });
@@ -156,13 +156,13 @@ const actions: Actions = {
   },
 
   async top(name, flags) {
-    await heedNohup();
+    await ignoreSighupUnderNohup();
     const { topCommand } = await import("./cluster-commands.js");
     await topCommand(name, flags, stoppedBySignals);
   },
 
   async connect(target, name, flags) {
-    await heedNohup();
+    await ignoreSighupUnderNohup();
     const { connectCommand } = await import("./cluster-commands.js");
     await connectCommand(target, name, flags, stoppedBySignals().signal);
   },
@@ -176,7 +176,7 @@ const actions: Actions = {
 
   async cleanJobs(cluster, { yes = false }) {
     const { cleanJobs } = await import("./clean-jobs.js");
-    const wasDone = await cleanJobs({ cluster, isSure: yes, print });
+    const wasDone = await cleanJobs({ cluster, skipsConfirmation: yes, print });
     if (!wasDone) process.exitCode = 1;
   },
 

@@ -9,7 +9,7 @@ import { inspectCluster, listedClusters, listText, unnamedCluster } from "./clus
 import { DashboardReader } from "./dashboard-reader.js";
 import type { ConnectFlags } from "./program.js";
 import { exportLines, pythonEnvironment } from "./python-environment.js";
-import { nobodyAnswers, openRunningCluster } from "./running-cluster.js";
+import { noResponseError, openRunningCluster } from "./running-cluster.js";
 import { type StatusNumbers, statusText } from "./status-report.js";
 import { topOnce, topOnScreen } from "./top.js";
 
@@ -21,7 +21,7 @@ export async function envCommand(name: string): Promise<void> {
   // Warn if the scheduler is down, because a Dask client would retry for 30 s and fail without naming the
   // cluster. This is not an error, since the scheduler may still be starting.
   const { state } = await inspectCluster(name);
-  if (state === "stale") print(`acme: ${nobodyAnswers(cluster).message}\n`);
+  if (state === "stale") print(`acme: ${noResponseError(cluster).message}\n`);
 }
 
 export async function listCommand({ json }: { json?: boolean }): Promise<void> {
@@ -37,7 +37,7 @@ export async function statusCommand(
 ): Promise<void> {
   const name = given ?? (await unnamedCluster("status"));
   const reader = await DashboardReader.open(openRunningCluster(name));
-  const numbers = await reader.ask<StatusNumbers>("status.json");
+  const numbers = await reader.fetchPage<StatusNumbers>("status.json");
   const { dashboard } = reader;
   const { link } = dashboard;
   if (json) process.stdout.write(`${JSON.stringify({ ...numbers, link }, null, 2)}\n`);

@@ -5,7 +5,12 @@ import { defaultClusterName, listClusters } from "@acme/credentials";
 import { isAcmeError } from "@acme/protocol";
 import { commandText } from "@acme/runtime";
 import { NoSchedulerError } from "./errors.js";
-import { answers, elsewhere, openRunningCluster, type RunningCluster } from "./running-cluster.js";
+import {
+  answers,
+  openRunningCluster,
+  type RunningCluster,
+  remoteLoopbackHost,
+} from "./running-cluster.js";
 import { linesText } from "./terminal-text.js";
 
 /** One row of `acme list`. */
@@ -33,7 +38,7 @@ export async function inspectCluster(name: string): Promise<ListedCluster> {
     return { name, state, address: null, note: state === "unusable" ? error.message : "" };
   }
   const { address, pid } = cluster.contact;
-  const host = elsewhere(cluster.contact);
+  const host = remoteLoopbackHost(cluster.contact);
   if (host !== null) return { name, state: "elsewhere", address, note: `on ${host}` };
   if (await answers(cluster)) return { name, state: "alive", address, note: `process ${pid}` };
   return { name, state: "stale", address, note: `process ${pid} does not answer` };

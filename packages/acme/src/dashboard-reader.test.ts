@@ -51,7 +51,7 @@ it("contacts only the dashboard's own host, even if it does not respond", async 
   const { asked, directory, ...found } = await cluster();
   const here = { ...found.contact, host: hostname() };
   const reader = await DashboardReader.open({ directory, contact: here });
-  expect(await reader.ask("status.json")).toEqual({});
+  expect(await reader.fetchPage("status.json")).toEqual({});
   const entrance = `/status?token=${directory.token}`;
   expect(reader.dashboard.link).toBe(`http://127.0.0.1:${here.httpPort}${entrance}`);
   // Whoever has the port later learns nothing that opens the next scheduler.

@@ -6,7 +6,12 @@ import { type Dashboard, dashboardOf, tunnelTo } from "@acme/credentials/dashboa
 import { commandText } from "@acme/runtime";
 import { StatusError } from "./errors.js";
 import { commandLimits } from "./limits.js";
-import { answers, elsewhere, nobodyAnswers, type RunningCluster } from "./running-cluster.js";
+import {
+  answers,
+  noResponseError,
+  type RunningCluster,
+  remoteLoopbackHost,
+} from "./running-cluster.js";
 
 export class DashboardReader {
   readonly dashboard: Dashboard;
@@ -37,7 +42,7 @@ export class DashboardReader {
   }
 
   /** @throws StatusError */
-  async ask<T>(page: string): Promise<T> {
+  async fetchPage<T>(page: string): Promise<T> {
     const url = new URL(page, this.dashboard.link).href;
     const answer = await get(url, { cookie: this.#cookie }, this.#name);
     if (!answer.ok) throw await refusal(answer);
@@ -70,17 +75,18 @@ async function reachDashboard(cluster: RunningCluster): Promise<Dashboard> {
   const { directory, contact } = cluster;
   const { name, token } = directory;
   const dashboard = dashboardOf(contact, token);
-  if (elsewhere(contact) !== null && dashboard !== null) throw seenFrom(name, dashboard);
+  if (remoteLoopbackHost(contact) !== null && dashboard !== null)
+    throw unreachableError(name, dashboard);
   // Another process may have taken over the port, and must not receive the token.
-  if (!(await answers(cluster))) throw nobodyAnswers(cluster);
+  if (!(await answers(cluster))) throw noResponseError(cluster);
   if (dashboard === null) {
     throw new StatusError(`The scheduler of ${name} serves no HTTP (--no-dashboard).`);
   }
-  if (dashboard.machine !== hostname()) throw seenFrom(name, dashboard);
+  if (dashboard.machine !== hostname()) throw unreachableError(name, dashboard);
   return dashboard;
 }
 
-const seenFrom = (name: string, { link, machine }: Dashboard): StatusError =>
+const unreachableError = (name: string, { link, machine }: Dashboard): StatusError =>
   new StatusError(
     `The dashboard of ${name} is only reachable on ${machine}. There, ${commandText("acme")} status ${name} ` +
       `prints its link; to open that here: ${tunnelTo(link, machine)}`,

@@ -1,7 +1,7 @@
 // Options that name a column: which values the calls get, and whether the column stays an input.
 import { command, Each, each } from "@acme/client";
 import { expect, it } from "vitest";
-import { resumedRequests, takeRequests } from "./input-requests.js";
+import { extractRequests, resumedRequests } from "./input-requests.js";
 import type { MapFlags } from "./map-options.js";
 
 const flagsOf = (flags: Partial<MapFlags>) => ({ inputs: [], ...flags }) as MapFlags;
@@ -12,7 +12,7 @@ const rows = [
 ];
 const warnings: string[] = [];
 const take = (fn: object, args: readonly unknown[], flags = byColumn) =>
-  takeRequests(fn, args, flags, (text) => warnings.push(text));
+  extractRequests(fn, args, flags, (text) => warnings.push(text));
 
 it.each([
   [command("fit", ["{id}"]), {}, ["id"]],

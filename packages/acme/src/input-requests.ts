@@ -4,9 +4,9 @@ import { type CallValues, Each, each, namesColumn, type PerCallOptions } from "@
 import { isPlainObject, withPlainNumbers } from "@acme/runtime/values";
 import { MapUsageError } from "./errors.js";
 import type { ClusterFlags, MapFlags } from "./map-options.js";
-import { columnIn, givenFlags } from "./option-flags.js";
+import { columnIn, specifiedFlags } from "./option-flags.js";
 
-const perCallFlags = (flags: ClusterFlags) => givenFlags(flags, ({ perCall }) => perCall);
+const perCallFlags = (flags: ClusterFlags) => specifiedFlags(flags, ({ perCall }) => perCall);
 
 type Row = Readonly<Record<string, unknown>>;
 
@@ -31,7 +31,7 @@ interface InputColumn {
  *   map
  * @throws MapUsageError
  */
-export async function takeRequests(
+export async function extractRequests(
   fn: object,
   args: readonly unknown[],
   flags: MapFlags,

@@ -25,7 +25,7 @@ function workbook(name = "book.xlsx"): string {
 function read(text: string, rules: Partial<Parameters<typeof readInputs>[1]> = {}) {
   const warnings: string[] = [];
   const warn = (message: string) => void warnings.push(message.replaceAll(`${folder}/`, ""));
-  const [input] = readInputs([{ text, isShared: false }], { keepsTexts: false, ...rules, warn });
+  const [input] = readInputs([{ text, isShared: false }], { keepAsText: false, ...rules, warn });
   return { values: (input as Each<unknown>).values as readonly unknown[], warnings };
 }
 

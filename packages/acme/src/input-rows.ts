@@ -29,7 +29,7 @@ function isPartOfFile(text: string): boolean {
 }
 
 /** Whether this value of `--input` stands for rows. */
-export function givesRows(text: string): boolean {
+export function isRowSource(text: string): boolean {
   if (text.startsWith("@")) return false;
   return isPartOfFile(text) || (isTable(text) && (!/[,\n]/.test(text) || existsSync(text)));
 }
@@ -41,13 +41,13 @@ export function readRows(text: string, rules: RowRules): readonly unknown[] {
 }
 
 function tableRows(path: string, rules: RowRules): readonly object[] {
-  const { keepsTexts, isPython, types, fn, name } = rules;
+  const { keepAsText, isPython, types, fn, name } = rules;
   const input = /^\d+$/.test(name) ? Number(name) : name;
   let rows: readonly object[];
   try {
     rows = (isPython ? readTableForPython : readTable)(path, {
-      texts: keepsTexts,
-      types: keepsTexts ? undefined : types,
+      texts: keepAsText,
+      types: keepAsText ? undefined : types,
       usesColumn: fn && !isPython ? (column) => usesColumn(fn, input, column) : undefined,
       onWarning: rules.warn,
       advice: "shell",

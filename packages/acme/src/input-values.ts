@@ -18,7 +18,7 @@ import { commandLimits } from "./limits.js";
 /** How the values of one input are read. */
 export interface ValueRules {
   /** Whether the values stay text, because they are command-line arguments of a program. */
-  readonly keepsTexts: boolean;
+  readonly keepAsText: boolean;
   /** Whether the values go to a Python function, for which `1.0` is a float and `1` an int. */
   readonly isPython?: boolean | undefined;
   /** The name or position by which `--type` refers to this input. */
@@ -33,12 +33,12 @@ export interface ValueRules {
 export function wordValues(words: readonly string[], rules: ValueRules): readonly unknown[] {
   const { name, warn } = rules;
   const type = rules.typeOf(name);
-  if (rules.keepsTexts) return words;
-  if (type !== undefined) return words.map((word) => converted(word, type, rules));
+  if (rules.keepAsText) return words;
+  if (type !== undefined) return words.map((word) => convertValue(word, type, rules));
   if (words.every((word) => word === "true" || word === "false")) {
     return words.map((word) => word === "true");
   }
-  if (hasSameNumber(words, rules)) return words;
+  if (hasDuplicateNumber(words, rules)) return words;
   const isNan = (word: string) => /^nan$/i.test(word);
   const areNumbers = words.every((word) => isNan(word) || parseInputNumber(word) !== undefined);
   const values = words.map((word) => {
@@ -99,13 +99,16 @@ function warnOfLongInteger(text: string, { name, warn }: Pick<ValueRules, "name"
 }
 
 /** @throws MapUsageError */
-function converted(word: string, type: ValueType, { name, isPython }: ValueRules): unknown {
+function convertValue(word: string, type: ValueType, { name, isPython }: ValueRules): unknown {
   const value = convertText(word, type, isPython);
   if (value !== undefined) return value;
   throw new MapUsageError(`--type ${name}=${type}: ${JSON.stringify(word)} is not a valid ${type}`);
 }
 
-function hasSameNumber(words: readonly string[], { name, warn, isPython }: ValueRules): boolean {
+function hasDuplicateNumber(
+  words: readonly string[],
+  { name, warn, isPython }: ValueRules,
+): boolean {
   const same = findSameNumber(words, isPython);
   if (same === undefined) return false;
   warn(
@@ -144,7 +147,7 @@ export function parseJson(
   onlyLine?: number,
 ): unknown {
   const levels = isPython ? commandLimits.pythonJsonDepth : commandLimits.jsonDepth;
-  refuseDeepNesting(json, levels, file, onlyLine);
+  rejectDeepNesting(json, levels, file, onlyLine);
   const marked = json.replaceAll(stringsAndNumbers, (token) => {
     const isPlain = token.startsWith('"') || JSON.stringify(Number(token)) === token;
     return isPlain ? token : `{"rawJSON":"${token}"}`;
@@ -167,7 +170,7 @@ export function parseJson(
 }
 
 /** Rejects JSON so deep that converting, comparing or sending it would overflow the stack. */
-function refuseDeepNesting(
+function rejectDeepNesting(
   json: string,
   levels: number,
   file = "a JSON input",
@@ -196,14 +199,14 @@ const isLongId = (value: unknown): value is RawNumber =>
 /** Converts one parsed value. For a program, nested numbers stay raw so that they are written unquoted. */
 export function jsonValue(
   value: unknown,
-  rules: Pick<ValueRules, "keepsTexts" | "isPython">,
+  rules: Pick<ValueRules, "keepAsText" | "isPython">,
 ): unknown {
   if (isRaw(value)) {
     const written = value.rawJSON;
-    if (rules.keepsTexts || isLongInteger(written)) return written;
+    if (rules.keepAsText || isLongInteger(written)) return written;
     return rules.isPython ? pythonNumber(Number(written), written) : Number(written);
   }
-  if (rules.keepsTexts) return value;
+  if (rules.keepAsText) return value;
   // A long integer is a plain number here if JavaScript prints it unchanged. Convert it to a BigInt,
   // because Python would otherwise receive a float.
   if (rules.isPython && typeof value === "number" && isLongInteger(String(value))) {
@@ -217,7 +220,7 @@ export function jsonValue(
 
 /** Converts a parsed list, with one entry per call. Object fields are converted like table columns. */
 export function jsonValues(list: readonly unknown[], rules: ValueRules): readonly unknown[] {
-  if (rules.keepsTexts || !list.every((entry) => isObject(entry) && !isRaw(entry))) {
+  if (rules.keepAsText || !list.every((entry) => isObject(entry) && !isRaw(entry))) {
     return jsonColumn(list, rules);
   }
   const rows = list as readonly Record<string, unknown>[];
@@ -231,22 +234,22 @@ export function jsonValues(list: readonly unknown[], rules: ValueRules): readonl
 }
 
 function jsonColumn(values: readonly unknown[], rules: ValueRules): readonly unknown[] {
-  const { keepsTexts, name } = rules;
+  const { keepAsText, name } = rules;
   const written = (value: unknown): string | undefined => {
     if (isRaw(value)) return value.rawJSON;
     return typeof value === "number" ? String(value) : undefined;
   };
   const stated = rules.typeOf(name);
-  if (stated !== undefined && !keepsTexts) {
+  if (stated !== undefined && !keepAsText) {
     return values.map((value) => {
       const word = typeof value === "string" ? value : written(value);
-      return word === undefined ? jsonValue(value, rules) : converted(word, stated, rules);
+      return word === undefined ? jsonValue(value, rules) : convertValue(word, stated, rules);
     });
   }
   const numbers = values.some(isRaw) ? values.flatMap((value) => written(value) ?? []) : [];
   const id = values.find(isLongId);
   if (id !== undefined && rules.isPython) warnOfLongInteger(id.rawJSON, rules);
   const staysText =
-    numbers.length > 0 && (keepsTexts || id !== undefined || hasSameNumber(numbers, rules));
+    numbers.length > 0 && (keepAsText || id !== undefined || hasDuplicateNumber(numbers, rules));
   return values.map((value) => (staysText ? written(value) : undefined) ?? jsonValue(value, rules));
 }

@@ -35,7 +35,7 @@ export async function listedJobs(): Promise<ListedJobs[]> {
   const attached = clusters.length === 0 ? [] : await liveRuns();
   const listed: ListedJobs[] = [];
   for (const job of withOwners(jobs, { clusters, attached, detached: unendedRuns() })) {
-    listed.push(job.owner === "gone" ? { ...job, ...(await doubtAbout(job)) } : job);
+    listed.push(job.owner === "gone" ? { ...job, ...(await recheckOwner(job)) } : job);
   }
   return listed;
 }
@@ -44,7 +44,7 @@ export async function listedJobs(): Promise<ListedJobs[]> {
 const directoryOf = ({ cluster }: QueuedJobs): string => cluster.split(":")[0] as string;
 
 /** Changes the owner from `gone` to `unknown` if the jobs may belong to a cluster in another `ACME_HOME`. */
-async function doubtAbout(job: QueuedJobs): Promise<Partial<ListedJobs>> {
+async function recheckOwner(job: QueuedJobs): Promise<Partial<ListedJobs>> {
   const unknown = (note: string) => ({ owner: "unknown", note }) as const;
   let home: string | null;
   try {

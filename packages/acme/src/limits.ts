@@ -14,10 +14,10 @@ export const commandLimits = Object.freeze({
   /** The width of the rows in the summary of a run, if it is not printed to a terminal. */
   summaryColumns: 120,
   /** How many failed calls and damaged files are listed. */
-  failuresShown: 5,
-  problemsShown: 20,
+  maxListedFailures: 5,
+  maxListedProblems: 20,
   /** How many values of an input are listed, and how many characters of each. */
-  inputsShown: 8,
+  maxListedInputs: 8,
   inputChars: 60,
   /** The minimum width of a text column in a narrow terminal. */
   narrowColumnChars: 14,
@@ -28,7 +28,7 @@ export const commandLimits = Object.freeze({
   /** The timeout for fetching a scheduler's status over HTTP. */
   statusTimeoutMs: 5_000,
   /** How many functions `acme status` lists. */
-  functionsShown: 10,
+  maxListedFunctions: 10,
   /** The maximum number of rows in each table of `acme top`. */
   topRows: 50,
   /**
@@ -38,7 +38,7 @@ export const commandLimits = Object.freeze({
   topFailedCalls: 3,
   topInputChars: 20,
   topMs: 1_000,
-  topAwayMs: 60_000,
+  topUnreachableMs: 60_000,
   /** How often `acme serve` reports a map's progress, and checks that its parent process is alive. */
   servedProgressMs: 200,
   parentMs: 1_000,
@@ -71,7 +71,7 @@ export const sbatchLimits = Object.freeze({
   /** For how many indices a dry run looks for a file, before it leaves out a word that contains the index. */
   indicesTriedForPath: 100,
   /** How many reasons for outdated results a message gives. */
-  reasonsShown: 3,
+  maxListedReasons: 3,
   /** Timeout for the commands of SLURM that concern the job of `--parsable`. */
   commandMs: 120_000,
   /** The memory and time of that job, and how long it is held back if the submitting command is killed. */

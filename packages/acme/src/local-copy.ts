@@ -15,7 +15,7 @@ import { processExists } from "@acme/runtime";
 import type { RemoteCluster } from "./remote-cluster.js";
 
 /** Where the tunnel's ends are on this machine. */
-interface LocalEnds {
+interface TunnelEndpoints {
   readonly address: string;
   readonly httpPort: number | null;
 }
@@ -27,7 +27,7 @@ const markFile = "tunnel.json";
 export function makeLocalCopy(
   name: string,
   remote: RemoteCluster,
-  { address, httpPort }: LocalEnds,
+  { address, httpPort }: TunnelEndpoints,
 ): ClusterDirectory {
   const { certificates, token, contact } = remote;
   const directory = createClusterDirectory(name, { certificates, token });
@@ -56,7 +56,7 @@ export function removeLocalCopy({ folder }: ClusterDirectory): void {
 export function clearName(name: string): void {
   const folder = join(clustersFolder(), name);
   if (!existsSync(folder)) return;
-  if (!isLeft(join(folder, markFile))) {
+  if (!isAbandoned(join(folder, markFile))) {
     throw new UsageError(
       `There is a cluster ${name} on this machine already: choose another local name with --as OTHER`,
     );
@@ -64,7 +64,7 @@ export function clearName(name: string): void {
   rmSync(folder, { recursive: true, force: true });
 }
 
-function isLeft(path: string): boolean {
+function isAbandoned(path: string): boolean {
   try {
     const { pid, host } = JSON.parse(readFileSync(path, "utf8")) as { pid: number; host: string };
     return host === hostname() && !processExists(pid);

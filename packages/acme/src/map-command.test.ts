@@ -4,9 +4,9 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import { mapCommand } from "./map-command.js";
-import type { GivenInput } from "./map-inputs.js";
+import type { InputFlag } from "./map-inputs.js";
 
-const map = (target: string, inputs: readonly GivenInput[] = []) =>
+const map = (target: string, inputs: readonly InputFlag[] = []) =>
   mapCommand(target, { inputs, env: {}, output: "memory", onError: "throw", interactive: false });
 
 it("names the file that is not there", async () => {

@@ -26,7 +26,7 @@ import { commandText } from "@acme/runtime";
 import { definedOnly, orElse } from "@acme/runtime/values";
 import { importModule } from "@acme/serialize";
 import { FunctionEditedError, MapUsageError } from "./errors.js";
-import { resumedRequests, takeRequests } from "./input-requests.js";
+import { extractRequests, resumedRequests } from "./input-requests.js";
 import { readInputs } from "./map-inputs.js";
 import type { ClusterFlags, MapFlags, ResumeFlags } from "./map-options.js";
 import { readShape, splitWords } from "./map-words.js";
@@ -70,10 +70,10 @@ export async function mapCommand(target: string | undefined, flags: MapFlags): P
       "the number of calls is unknown: give --input values or --files, one per call, or --times n",
     );
   }
-  const keepsTexts = flags.command !== undefined;
-  const rules = { fn, keepsTexts, isPython, isGrid: flags.grid, types: flags.type, warn };
+  const keepAsText = flags.command !== undefined;
+  const rules = { fn, keepAsText, isPython, isGrid: flags.grid, types: flags.type, warn };
   const args = readInputs(flags.inputs, rules);
-  const { inputs, given, perCall } = await takeRequests(fn, args, flags, warn);
+  const { inputs, given, perCall } = await extractRequests(fn, args, flags, warn);
   const mapOf = (mapped: AnyFunction, args: readonly unknown[]) =>
     (flags.times === undefined
       ? new ParallelMap(mapped as never, ...args)
@@ -111,7 +111,7 @@ const workbookNote =
 /** @throws NoRunError, InputsChangedError, CodeChangedError, RunInUseError, … */
 export async function resumeCommand(folder: string, flags: ResumeFlags): Promise<MapOutcome> {
   const { name, function: target, update, dryRun, acceptNewCode } = flags;
-  const fn = target === undefined ? undefined : await exported(target);
+  const fn = target === undefined ? undefined : await importExport(target);
   const cwd = await workingFolderOf(folder, { name });
   const path = folder.startsWith("~") ? folder : resolve(folder);
   // Modules may read relative paths when they are loaded, here and on the workers that start here.
@@ -122,10 +122,10 @@ export async function resumeCommand(folder: string, flags: ResumeFlags): Promise
   const reload = update || dryRun || acceptNewCode;
   const which = { name, fn, reload, interactive: flags.interactive };
   if (fn && isPythonTarget(target ?? "")) {
-    const { calls } = await opened(path, folder, which);
+    const { calls } = await openStoredMap(path, folder, which);
     which.fn = calledFromShell(fn, calls, (await storedShellRun(path, name))?.namedArguments);
   }
-  const pmap = await opened(path, folder, which);
+  const pmap = await openStoredMap(path, folder, which);
   return compute(pmap, flags, resumedRequests(pmap, flags));
 }
 
@@ -134,7 +134,7 @@ export async function resumeCommand(folder: string, flags: ResumeFlags): Promise
  *
  * @param folder - the path as the user typed it, for the error message
  */
-async function opened(path: string, folder: string, which: WhichMap): Promise<AnyMap> {
+async function openStoredMap(path: string, folder: string, which: WhichMap): Promise<AnyMap> {
   try {
     return await ParallelMap.open(path, which);
   } catch (error) {
@@ -166,7 +166,7 @@ async function functionOf(
   }
   if (target !== undefined) {
     const useless = programFlags.filter((name) => flags[name] !== undefined);
-    if (useless.length === 0 && Object.keys(flags.env).length === 0) return exported(target);
+    if (useless.length === 0 && Object.keys(flags.env).length === 0) return importExport(target);
     throw new MapUsageError(`${[...useless, "env"].join(", ")}: for programs only, see --command`);
   }
   return programOf(line as string, flags, warn);
@@ -221,7 +221,7 @@ const isPythonTarget = (target: string): boolean =>
 
 const programFlags = ["shell", "reads", "exitCodes", "cwd", "stdin", "log"] as const;
 
-async function exported(target: string): Promise<AnyFunction> {
+async function importExport(target: string): Promise<AnyFunction> {
   const [, script, inScript] = pythonTarget.exec(target) ?? [];
   if (script !== undefined && !inScript) {
     throw new MapUsageError(
@@ -235,7 +235,7 @@ async function exported(target: string): Promise<AnyFunction> {
   const [file, name] = at < 0 ? [target, "default"] : [target.slice(0, at), target.slice(at + 1)];
   if (!existsSync(file))
     throw new MapUsageError(`${file}: there is no such file in ${process.cwd()}`);
-  refuseShellScript(file);
+  rejectShellScript(file);
   const namespace = await importModule(pathToFileURL(resolve(file)).href);
   // The exports of a CommonJS module may be available only under `default`.
   const module: Record<string, unknown> = {
@@ -250,7 +250,7 @@ async function exported(target: string): Promise<AnyFunction> {
   throw new MapUsageError(`${file} exports no function ${name}; it exports ${there}`);
 }
 
-function refuseShellScript(file: string): void {
+function rejectShellScript(file: string): void {
   if (/\.[cm]?[jt]sx?$/.test(file)) return;
   const text = orElse(() => readFileSync(file, "latin1"), "");
   if (!/\.(?:sh|bash|slurm|sbatch)$/.test(file) && !/^#!.*sh\b|^#SBATCH/m.test(text)) return;
@@ -275,7 +275,7 @@ async function compute(
       `--json needs --dry-run; for a run itself, use ${commandText("acme")} results FOLDER --json`,
     );
   }
-  const client = await connected(flags);
+  const client = await connectIfRequested(flags);
   let failed = 0;
   const onProgress = (progress: { readonly failed: number }) => {
     failed = progress.failed;
@@ -283,7 +283,7 @@ async function compute(
   const isValues = options.output === "memory" || options.output === "none";
   const linesOf = (results: readonly unknown[] | StackedResults | string) => {
     if (typeof results === "string") return [results];
-    return isValues ? values(results, options) : places(pmap, flags, results);
+    return isValues ? values(results, options) : resultLocationLines(pmap, flags, results);
   };
   // Drop undefined options, because the checks for conflicting options would count them as given.
   const all = definedOnly({ ...optionsOf(flags), ...options, client });
@@ -313,7 +313,10 @@ function optionsOf(flags: ClusterFlags): ComputeMapOptions {
   };
 }
 
-async function connected({ cluster, scheduler }: ClusterFlags): Promise<Client | undefined> {
+async function connectIfRequested({
+  cluster,
+  scheduler,
+}: ClusterFlags): Promise<Client | undefined> {
   if (cluster !== undefined && scheduler !== undefined) {
     throw new MapUsageError("give --cluster or --scheduler, not both");
   }
@@ -330,7 +333,7 @@ function values(
   return all.map((result) => memoryLine(result, python !== undefined));
 }
 
-function places(
+function resultLocationLines(
   pmap: AnyMap,
   { paths }: ClusterFlags,
   results: readonly unknown[] | StackedResults,

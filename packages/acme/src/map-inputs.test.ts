@@ -8,13 +8,13 @@ import { readInputs } from "./map-inputs.js";
 import { readShape, splitWords } from "./map-words.js";
 
 const warn = (message: string) => expect.fail(message);
-const list = (text: string, keepsTexts = false, print: (message: string) => void = warn) => {
-  const [read] = readInputs([{ text, isShared: false }], { keepsTexts, warn: print });
+const list = (text: string, keepAsText = false, print: (message: string) => void = warn) => {
+  const [read] = readInputs([{ text, isShared: false }], { keepAsText, warn: print });
   expect(read).toBeInstanceOf(Each);
   return (read as Each<unknown>).values;
 };
-const value = (text: string, keepsTexts = false) => {
-  const [read] = readInputs([{ text, isShared: true }], { keepsTexts, warn });
+const value = (text: string, keepAsText = false) => {
+  const [read] = readInputs([{ text, isShared: true }], { keepAsText, warn });
   expect(read).toBeInstanceOf(Shared);
   return (read as Shared<unknown>).value;
 };
@@ -59,7 +59,7 @@ it("ignores whitespace around values", () => {
   expect(list(" [1, 2]")).toEqual([1, 2]);
   expect(value(" 5 ")).toBe(5);
   expect(value(" as it is ")).toBe(" as it is ");
-  const named = readInputs([{ text: "x = 1, 2", isShared: false }], { keepsTexts: false, warn });
+  const named = readInputs([{ text: "x = 1, 2", isShared: false }], { keepAsText: false, warn });
   expect((named[0] as { x: Each<unknown> }).x.values).toEqual([1, 2]);
   expect(() => list(" ")).toThrow('an --input is empty; if an empty text is meant, write [""]');
 });
@@ -152,7 +152,7 @@ it("collects inputs with names in one object, the last argument", () => {
     { text: "0:2", isShared: false },
     { text: "threads=4", isShared: true },
   ];
-  const [first, fields] = readInputs(given, { keepsTexts: false, warn }) as [
+  const [first, fields] = readInputs(given, { keepAsText: false, warn }) as [
     Each<unknown>,
     Record<string, unknown>,
   ];
@@ -168,7 +168,7 @@ it("refuses ranges without end", () => {
 
 it("suggests --grid for inputs of unequal length, and builds all combinations", () => {
   const given = ["1,2", "x=3:6", "a"].map((text) => ({ text, isShared: text === "a" }));
-  const read = (isGrid: boolean) => readInputs(given, { keepsTexts: false, isGrid, warn });
+  const read = (isGrid: boolean) => readInputs(given, { keepAsText: false, isGrid, warn });
   expect(() => read(false)).toThrow(
     "--input 1,2 has 2, --input x=3:6 has 3: give as many of each, or add --grid for a call with " +
       "each of the 6 combinations; --share ",
@@ -214,7 +214,7 @@ it("splits a program's line into words, and nothing else", () => {
 /** The values of one input, and the warnings about them. */
 function typed(text: string, rules: Partial<Parameters<typeof readInputs>[1]> = {}) {
   const reported: string[] = [];
-  const all = { keepsTexts: false, warn: (line: string) => void reported.push(line), ...rules };
+  const all = { keepAsText: false, warn: (line: string) => void reported.push(line), ...rules };
   const [read] = readInputs([{ text, isShared: false }], all);
   return { values: (read as Each<unknown>).values, told: reported.join("\n") };
 }

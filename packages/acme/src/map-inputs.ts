@@ -7,12 +7,12 @@ import { counted, shortenMiddle } from "@acme/runtime/text";
 import { asFloat, isWholeFloat } from "@acme/runtime/values";
 import { MapUsageError } from "./errors.js";
 import { contentOf, matchesFile, matchFiles } from "./input-files.js";
-import { adviceForRows, givesRows, isTable, type RowRules, readRows } from "./input-rows.js";
+import { adviceForRows, isRowSource, isTable, type RowRules, readRows } from "./input-rows.js";
 import { jsonValue, jsonValues, parseJson, type ValueRules, wordValues } from "./input-values.js";
 import { commandLimits } from "./limits.js";
 
 /** One `--input`, `--files` or `--share`, in the order in which they were given. */
-export interface GivenInput {
+export interface InputFlag {
   readonly text: string;
   /** Whether all calls receive the same value. */
   readonly isShared: boolean;
@@ -34,7 +34,7 @@ type List = readonly unknown[];
  *
  * @throws MapUsageError
  */
-export function readInputs(given: readonly GivenInput[], reading: ReadingRules): unknown[] {
+export function readInputs(given: readonly InputFlag[], reading: ReadingRules): unknown[] {
   const types = new Map(Object.entries(reading.types ?? {}));
   const known = new Set<string>();
   const typeOf = (name: string) => known.add(name) && types.get(name);
@@ -46,7 +46,7 @@ export function readInputs(given: readonly GivenInput[], reading: ReadingRules):
     const list = morePatterns && matchFiles([value, ...morePatterns]);
     return { text, name, list: list ?? readList(value.trim(), rules) };
   });
-  refuseUnknownTypes([...types.keys()], known);
+  rejectUnknownTypes([...types.keys()], known);
   const lists = inputs.flatMap(({ text, list }) => (list === undefined ? [] : { text, list }));
   const columns = columnsOf(lists, reading.isGrid).values();
   const positional: unknown[] = [];
@@ -63,10 +63,10 @@ export function readInputs(given: readonly GivenInput[], reading: ReadingRules):
  * Counts the trailing arguments that a Python function receives as keyword arguments: the object of named
  * inputs, and a table row directly before it.
  */
-export function countNamedArguments(given: readonly GivenInput[]): number {
+export function countNamedArguments(given: readonly InputFlag[]): number {
   const inputs = given.map(({ text, isShared, morePatterns }) => {
     const [name, value] = nameAndValue(text, isShared, morePatterns !== undefined);
-    return { name, isRows: !isShared && morePatterns === undefined && givesRows(value.trim()) };
+    return { name, isRows: !isShared && morePatterns === undefined && isRowSource(value.trim()) };
   });
   const hasNames = inputs.some(({ name }) => name !== undefined);
   const endsWithRow = inputs.findLast(({ name }) => name === undefined)?.isRows === true;
@@ -91,7 +91,7 @@ function existingNames(text: string): string[] | undefined {
   return lines.every((line) => existsSync(line)) ? lines : undefined;
 }
 
-function refuseUnknownTypes(stated: readonly string[], known: ReadonlySet<string>): void {
+function rejectUnknownTypes(stated: readonly string[], known: ReadonlySet<string>): void {
   const unknown = stated.find((name) => !known.has(name));
   if (unknown === undefined) return;
   const names = [...known].join(", ") || "none";
@@ -144,7 +144,7 @@ function readList(text: string, rules: RowRules): List {
     return listIn(parseJson(contentOf(text, rules.warn), rules, text), text, rules);
   }
   if (text.startsWith("@")) return wordValues(linesOf(text, rules), rules);
-  if (givesRows(text)) return readRows(text, rules);
+  if (isRowSource(text)) return readRows(text, rules);
   if (text === "") {
     throw new MapUsageError('an --input is empty; if an empty text is meant, write [""]');
   }
@@ -237,7 +237,7 @@ function readRange(text: string, rules: ValueRules): List {
   if (count > commandLimits.listValues) throw tooMany(`--input ${text} has`, "numbers");
   const numbers = range(start, stop, by).map((each) => each / 10 ** places);
   const model = words.slice(0, 2).find((word) => /^0\d+$/.test(word));
-  const values = padded(numbers, model, rules);
+  const values = zeroPad(numbers, model, rules);
   // As in numpy.arange, one float among start, end and step makes all values floats.
   const type = rules.typeOf(rules.name) ?? "number";
   const areFloats = rules.isPython && type === "number" && text.includes(".");
@@ -245,11 +245,11 @@ function readRange(text: string, rules: ValueRules): List {
 }
 
 /** @param model - an end of the range that was written with leading zeros, as `008` */
-function padded(numbers: readonly number[], model: string | undefined, rules: ValueRules): List {
-  const { name, keepsTexts } = rules;
+function zeroPad(numbers: readonly number[], model: string | undefined, rules: ValueRules): List {
+  const { name, keepAsText } = rules;
   const type = rules.typeOf(name);
   const texts = () => numbers.map((n) => String(n).padStart(n < 0 ? 0 : (model?.length ?? 0), "0"));
-  if (keepsTexts) return model === undefined ? numbers : texts();
+  if (keepAsText) return model === undefined ? numbers : texts();
   if (type !== undefined) return wordValues(texts(), rules);
   if (model !== undefined) {
     rules.warn(
@@ -270,12 +270,12 @@ function listIn(list: unknown, where: string, rules: ValueRules): List {
 function readShared(text: string, rules: ValueRules): unknown {
   const word = text.trim();
   const isStated = rules.typeOf(rules.name) !== undefined;
-  if (isStated) return rules.keepsTexts ? text : wordValues([word], rules)[0];
+  if (isStated) return rules.keepAsText ? text : wordValues([word], rules)[0];
   if (isJsonFile(word) && !word.includes(",")) {
     return jsonValue(parseJson(contentOf(word, rules.warn), rules, word), rules);
   }
   if (word.startsWith("@")) return contentOf(word, rules.warn);
-  if (word === "null" && rules.keepsTexts) return text;
+  if (word === "null" && rules.keepAsText) return text;
   if (/^[[{"]|^(?:true|false|null)$/.test(word)) return jsonValue(parseJson(word, rules), rules);
   const [value] = wordValues([word], rules);
   return typeof value === "number" || isWholeFloat(value) ? value : text;

@@ -5,7 +5,7 @@ import type { TableFormat } from "@acme/client";
 import { type ValueType, valueTypes } from "@acme/config/names";
 import { mapFlagGroups as groups, type MapOption } from "@acme/runtime/text";
 import { type Command, InvalidArgumentError, Option } from "commander";
-import type { GivenInput } from "./map-inputs.js";
+import type { InputFlag } from "./map-inputs.js";
 import { addFlags, count, counts } from "./option-flags.js";
 
 /**
@@ -31,7 +31,7 @@ export interface MapFlags extends ClusterFlags {
   command?: string;
   shell?: boolean;
   ranks?: number;
-  inputs: readonly GivenInput[];
+  inputs: readonly InputFlag[];
   type?: Readonly<Record<string, ValueType>>;
   needs?: readonly string[];
   makes?: readonly string[];
@@ -130,7 +130,7 @@ export function addMapCommands(acme: Command, actions: MapActions): void {
 }
 
 function addMap(acme: Command, actions: MapActions): void {
-  const inputs: GivenInput[] = [];
+  const inputs: InputFlag[] = [];
   const noteInput = (isShared: boolean) => (text: string) => {
     inputs.push({ text, isShared });
     return inputs;
@@ -162,7 +162,7 @@ function addMap(acme: Command, actions: MapActions): void {
     .option("-s, --share <value>", "value passed to every call; repeatable", noteInput(true))
     .option("--grid", "run every combination of the inputs (parameter sweep)")
     .option("--times <n>", "number of calls, if no input determines it", count)
-    .option("--type <name=type>", `type of an input or column: ${types}`, statedType);
+    .option("--type <name=type>", `type of an input or column: ${types}`, parseTypeFlag);
   addFlags(map, Object.values(groups.inputs));
   addFlags(map.optionsGroup("Results:"), Object.values(groups.results));
   addProgram(map);
@@ -183,7 +183,7 @@ function filesCounts(words: readonly string[]): number[] {
   });
 }
 
-function statedType(text: string, before: Readonly<Record<string, ValueType>> = {}) {
+function parseTypeFlag(text: string, before: Readonly<Record<string, ValueType>> = {}) {
   const at = text.lastIndexOf("=");
   const type = valueTypes.find((one) => one === text.slice(at + 1));
   if (at > 0 && type !== undefined) return { ...before, [text.slice(0, at)]: type };
@@ -220,7 +220,7 @@ function addResume(acme: Command, actions: MapActions): void {
   resume.action((folder: string, options) => actions.resume(folder, options));
 }
 
-const otherThanRows = ["json", "paths", "verify", "consolidate", "tidy"];
+const nonRowFlags = ["json", "paths", "verify", "consolidate", "tidy"];
 
 function addResults(acme: Command, actions: MapActions): void {
   acme
@@ -234,24 +234,22 @@ function addResults(acme: Command, actions: MapActions): void {
       new Option("--table [format]", "print a table of inputs and results, one row per call")
         .choices(["csv", "tsv", "jsonl"])
         .preset("csv")
-        .conflicts(otherThanRows),
+        .conflicts(nonRowFlags),
     )
     .addOption(
       new Option(
         "--sort <column>",
         "print the rows sorted, as --sort loss; --sort=-accuracy descends",
-      ).conflicts(otherThanRows),
+      ).conflicts(nonRowFlags),
     )
     .addOption(
-      new Option("--head <n>", "print only the first rows")
-        .argParser(count)
-        .conflicts(otherThanRows),
+      new Option("--head <n>", "print only the first rows").argParser(count).conflicts(nonRowFlags),
     )
     .addOption(
       new Option(
         "--report [file]",
         "write an HTML report with plots (default: FOLDER/report.html)",
-      ).conflicts([...otherThanRows, "table", "sort", "head"]),
+      ).conflicts([...nonRowFlags, "table", "sort", "head"]),
     )
     .option("--wait", "wait for the run to end, and exit with the code of acme map")
     .option("--json", "print JSON to stdout")

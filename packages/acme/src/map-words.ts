@@ -27,12 +27,12 @@ export function splitWords(line: string): string[] {
   while (pattern.lastIndex < line.length) {
     const [, word] = pattern.exec(line) ?? [];
     if (word === undefined) throw new MapUsageError(`unterminated quote in: ${line}`);
-    words.push(unquoted(word));
+    words.push(unquote(word));
   }
   return words;
 }
 
-function unquoted(word: string): string {
+function unquote(word: string): string {
   return word.replaceAll(
     /\\([\s\S])|"((?:[^"\\]|\\[\s\S])*)"|'([^']*)'/g,
     (_, escaped?: string, double?: string, single?: string) =>

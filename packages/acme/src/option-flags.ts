@@ -52,7 +52,7 @@ export function addFlags(command: Command, options: readonly MapOption[]): Comma
  * Returns the flags that the user gave, limited to options that satisfy `test`. Times are converted to the
  * API's unit.
  */
-export function givenFlags(flags: object, test: (option: MapOption) => unknown) {
+export function specifiedFlags(flags: object, test: (option: MapOption) => unknown) {
   return Object.entries(mapOptions).flatMap(([name, option]) => {
     if (option.flag === undefined || !test(option)) return [];
     const parsed = new Option(option.flag);
@@ -69,6 +69,6 @@ export function givenFlags(flags: object, test: (option: MapOption) => unknown) 
  * `compute()`. Options that may differ between calls are handled by `input-requests.ts`.
  */
 export function optionsFromFlags(flags: object, target?: MapOption["target"]): object {
-  const given = givenFlags(flags, (option) => option.target === target && !option.perCall);
+  const given = specifiedFlags(flags, (option) => option.target === target && !option.perCall);
   return Object.fromEntries(given.map(({ name, value }) => [name, value]));
 }

@@ -19,7 +19,7 @@ function read(text: string, { type, isShared = false }: { type?: ValueType; isSh
   const types = type && { 0: type };
   const warn = (message: string) => warnings.push(message);
   const [input] = readInputs([{ text, isShared }], {
-    keepsTexts: false,
+    keepAsText: false,
     isPython: true,
     types,
     warn,

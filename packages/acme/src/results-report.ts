@@ -74,7 +74,9 @@ export async function resultsCommand(
   print(runText(preview, words.map(shellQuote).join(" ")));
   if (checked !== undefined) {
     const { problems } = checked;
-    const shown = problems.slice(0, commandLimits.problemsShown).map(({ text }) => `  ${text}\n`);
+    const shown = problems
+      .slice(0, commandLimits.maxListedProblems)
+      .map(({ text }) => `  ${text}\n`);
     const more = problems.length - shown.length;
     const all = `verified: ${verifiedText(checked.checked, run)}, ${counted(problems.length, "problem")}\n`;
     print(all + shown.join("") + (more > 0 ? `  and ${more} more\n` : ""));
@@ -210,7 +212,7 @@ const indexRows = ({ inputs }: RunDescription): [string, string][] =>
 
 /** Lists the distinct values of each input. Only `--json` lists the inputs call by call. */
 function inputRows({ inputs, fromPython }: RunDescription): [string, string][] {
-  const { inputsShown } = commandLimits;
+  const { maxListedInputs } = commandLimits;
   const all = Object.entries(inputs ?? {}).map(([name, values]) => ({
     name,
     values: [...groupBy(values, keyOf).values()].map(([first]) => first),
@@ -218,10 +220,10 @@ function inputRows({ inputs, fromPython }: RunDescription): [string, string][] {
   }));
   const lines = all.map(({ name, values }) => {
     const shown = values
-      .slice(0, inputsShown)
+      .slice(0, maxListedInputs)
       .map((value) => shortText(value, fromPython))
       .join(", ");
-    return `${name}: ${shown}${values.length > inputsShown ? `, … (${values.length} values)` : ""}`;
+    return `${name}: ${shown}${values.length > maxListedInputs ? `, … (${values.length} values)` : ""}`;
   });
   const axes = all.filter(({ values }) => values.length > 1);
   const sizes = axes.map(({ values }) => values.length);
@@ -246,7 +248,7 @@ function timeRows(run: RunDescription): [string, string][] {
     ["time", `${secondsText(totalSeconds)} in all calls, ${mean} on average`],
     [
       "slowest",
-      `${callName(slowest, run.fromPython)}${givenText(run, index)}: ${secondsText(seconds)}`,
+      `${callName(slowest, run.fromPython)}${inputsText(run, index)}: ${secondsText(seconds)}`,
     ],
   ];
 }
@@ -266,7 +268,7 @@ function shortText(value: unknown, fromPython = false): string {
 }
 
 /** Formats the inputs that distinguish a call from the others, such as `" (subject: s03)"`. */
-function givenText({ inputs, fromPython, fromScript }: RunDescription, index: number): string {
+function inputsText({ inputs, fromPython, fromScript }: RunDescription, index: number): string {
   if (fromScript) return "";
   const own = Object.entries(inputs ?? {}).filter(([, values]) =>
     values.some((value) => value !== values[0]),
@@ -280,16 +282,16 @@ function givenText({ inputs, fromPython, fromScript }: RunDescription, index: nu
 function failuresText(run: RunDescription): string {
   const { failures, failuresFile } = run;
   if (failures.length === 0) return "";
-  const { failuresShown, errorChars } = commandLimits;
+  const { maxListedFailures, errorChars } = commandLimits;
   const alike = groupBy(failures, ({ error }) => error.split("\n", 1)[0] ?? "");
-  const shown = [...alike].slice(0, failuresShown);
+  const shown = [...alike].slice(0, maxListedFailures);
   const lines = shown.map(([error, group]) => {
     const [first] = group;
     const others = run.fromScript
       ? indicesName(group.slice(1).flatMap(({ arrayIndex }) => arrayIndex ?? []))
       : counted(group.length - 1, "more call");
     const times = group.length === 1 ? "" : ` (and ${others})`;
-    const call = callName(first, run.fromPython) + givenText(run, first.index);
+    const call = callName(first, run.fromPython) + inputsText(run, first.index);
     return `  ${call}: ${shortenEnd(error, errorChars)}${times}\n${lastOutputText(first.error)}`;
   });
   const more = failures.length - shown.flatMap(([, group]) => group).length;
@@ -309,9 +311,11 @@ function lastOutputText(error: string): string {
 const adviceText = (run: RunDescription, words: string): string =>
   (run.advice === null ? "" : `${run.advice}\n`) +
   (run.detached?.cause === undefined ? "" : `${run.detached.state}: ${run.detached.cause}\n`) +
-  (isUnderWay(run) ? "" : apartText(run, words) + linksText(run, words) + goOnText(run, words));
+  (isInProgress(run)
+    ? ""
+    : separateFilesText(run, words) + linksText(run, words) + resumeHint(run, words));
 
-const isUnderWay = ({ detached }: RunDescription): boolean =>
+const isInProgress = ({ detached }: RunDescription): boolean =>
   detached?.state === "waiting" || detached?.state === "running";
 
 function linksText(run: RunDescription, words: string): string {
@@ -332,7 +336,7 @@ function linksText(run: RunDescription, words: string): string {
   );
 }
 
-function apartText({ notHdf5, fields, computedBy }: RunDescription, words: string): string {
+function separateFilesText({ notHdf5, fields, computedBy }: RunDescription, words: string): string {
   if (fields?.leftOut.length) {
     const lacking = namesText(fields.leftOut);
     return `the container lacks ${lacking} of the results: readResults() reads all from the folder\n`;
@@ -342,7 +346,7 @@ function apartText({ notHdf5, fields, computedBy }: RunDescription, words: strin
   return `${notHdf5} results are objects, which --table shows; they are not in the container yet${how}\n`;
 }
 
-function goOnText(run: RunDescription, words: string): string {
+function resumeHint(run: RunDescription, words: string): string {
   const { failed, missing, computedBy, detached, owner } = run;
   // Ignore `computedBy` for detached runs: a dead coordinator on another machine appears alive for a while.
   if (computedBy !== null && detached === null) {

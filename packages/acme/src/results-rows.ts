@@ -69,7 +69,7 @@ export function alignedRows(
   const columns = [...new Set(wanted)]
     .filter((name) => all.includes(name))
     .map((name) => columnOf(name, rows));
-  const shown = fitted(columns, width).sort((a, b) => placeOf(a.name) - placeOf(b.name));
+  const shown = fitColumns(columns, width).sort((a, b) => placeOf(a.name) - placeOf(b.name));
   function placeOf(name: string): number {
     return name === "error" ? all.length : all.indexOf(name);
   }
@@ -103,7 +103,7 @@ function columnOf(name: string, rows: readonly Row[]): Column {
 }
 
 /** Selects the columns that fit at their minimum width, then widens them with the remaining space. */
-function fitted(columns: readonly Column[], width: number): Column[] {
+function fitColumns(columns: readonly Column[], width: number): Column[] {
   const least = (column: Column) =>
     column.isNumeric ? column.width : Math.min(column.width, commandLimits.narrowColumnChars);
   let room = width + gap.length;

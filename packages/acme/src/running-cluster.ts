@@ -29,7 +29,7 @@ export interface RunningCluster {
  * @throws NoSchedulerError, or any error from opening the directory
  */
 export function openRunningCluster(nameOrAddress: string): RunningCluster {
-  refuseRunFolder(nameOrAddress);
+  rejectRunFolder(nameOrAddress);
   const directory = openClusterDirectory(nameOf(nameOrAddress));
   const { name } = directory;
   const contact = directory.contact();
@@ -38,7 +38,7 @@ export function openRunningCluster(nameOrAddress: string): RunningCluster {
 }
 
 /** Rejects a run folder given in place of a cluster, unless a cluster has the same name. */
-function refuseRunFolder(given: string): void {
+function rejectRunFolder(given: string): void {
   if (!existsSync(join(given, ".acme", "run.json")) || listClusters().includes(given)) return;
   throw new UsageError(
     `${given} is a run folder, but this command takes a cluster. For the state of the run: ` +
@@ -58,7 +58,10 @@ function nameOf(nameOrAddress: string): string {
 export const isEncrypted = (address: string): boolean => /^(tls|wss):/.test(address);
 
 /** Creates the error for a scheduler that does not respond. */
-export function nobodyAnswers({ directory: { name }, contact }: RunningCluster): NoSchedulerError {
+export function noResponseError({
+  directory: { name },
+  contact,
+}: RunningCluster): NoSchedulerError {
   return new NoSchedulerError(
     name,
     `The scheduler of cluster ${name} does not answer at ${contact.address}`,
@@ -81,7 +84,7 @@ export async function answers({ directory, contact }: RunningCluster): Promise<b
 }
 
 /** Returns the scheduler's host if it listens on another machine's loopback interface, and otherwise null. */
-export function elsewhere({ host, address }: Contact): string | null {
+export function remoteLoopbackHost({ host, address }: Contact): string | null {
   return host !== null && host !== hostname() && isLoopback(hostOf(address)) ? host : null;
 }
 

@@ -2,9 +2,9 @@
 // reference to a variable or argument, so the shell never parses an input.
 import { MapUsageError } from "./errors.js";
 
-const place = String.raw`\{(?:\d+|[\p{L}_][\p{L}\p{M}\p{N}_]*)(?:\.[\p{L}\p{M}\p{N}_]+)*(?:\.\.\.)?\}`;
+const placeholderPattern = String.raw`\{(?:\d+|[\p{L}_][\p{L}\p{M}\p{N}_]*)(?:\.[\p{L}\p{M}\p{N}_]+)*(?:\.\.\.)?\}`;
 /** A placeholder with the plain text around it, so that the file `data/{0}.nii` is still watched. */
-const valuePattern = String.raw`(?:[\w./-]*${place})+[\w./-]*`;
+const valuePattern = String.raw`(?:[\w./-]*${placeholderPattern})+[\w./-]*`;
 const tokens = new RegExp(
   String.raw`(?<literal>\$?\{\{[^{}]*\}\})|\$\{[#!]?\w*:?[-=+?#%/]*|\$[\w(']\w*|~\w*/|(?<value>${valuePattern})|[^]`,
   "guy",
@@ -13,7 +13,7 @@ const tokens = new RegExp(
 const commandStart = /(?:^|[;&|({`\n]|\b(?:then|do|else|if|while|time|command|builtin))/.source;
 const reference = String.raw`\$\{(?:ACME_VALUE_\d+|@)\}`;
 /** Constructs in which bash evaluates a value as code. Each pattern matches the part that is evaluated. */
-const evaluating: readonly (readonly [name: string, pattern: RegExp])[] = [
+const evaluatingConstructs: readonly (readonly [name: string, pattern: RegExp])[] = [
   [
     "arithmetic",
     /\(\((?:[^()]|\([^()]*\))*\)\)|\(\(.*\)\)|\$\[[^\]]*\]|\b(?:let|(?:declare|local|typeset) +-\w*[ina])\b[^;&|\n]*/gs,
@@ -53,14 +53,14 @@ export function shellCommand(line: string) {
       continue;
     }
     if (/(?<!<)<<(?!<).*\n/.test(script))
-      refuse("a here-document", "pass it with --stdin or printf");
+      throwUnsafe("a here-document", "pass it with --stdin or printf");
     const name = value.includes("...}") ? "@" : `ACME_VALUE_${Object.keys(env).length + 1}`;
     if (name === "@") spread.add(value);
     else env[name] = value;
-    script += quoted(`\${${name}}`, quote);
+    script += quoteVariable(`\${${name}}`, quote);
   }
   if (spread.size > 1) throw new MapUsageError("with --shell, only one placeholder can end in ...");
-  refuseEvaluation(script);
+  rejectEvaluation(script);
   return {
     words: ["bash", "-o", "pipefail", "-c", script.replaceAll(/[{}]/g, "$&$&"), "bash", ...spread],
     env,
@@ -79,26 +79,26 @@ function trackQuotes(open: string[], token: string): void {
   else if (/^(?:"|\$?')/.test(token)) open.push(token.slice(0, 2));
 }
 
-function quoted(variable: string, quote: string | undefined): string {
+function quoteVariable(variable: string, quote: string | undefined): string {
   if (quote === '"') return variable;
   return quote?.endsWith("'") ? `'"${variable}"${quote}` : `"${variable}"`;
 }
 
 /** Also follows values through assignments, as in `n={0}; echo $((n + 1))`. */
-function refuseEvaluation(script: string): void {
+function rejectEvaluation(script: string): void {
   const carriers = [reference];
   const hasValue = (text: string) => new RegExp(carriers.join("|")).test(text);
   const assignments = /\b(\w+)=(?!\$\(|"\$\()((?:"[^"]*"|[^\s;&|])*)|\bfor\s+(\w+)\s+in([^;\n]*)/g;
   for (const [, name, value, loopName, list] of script.matchAll(assignments)) {
     if (hasValue(value ?? list ?? "")) carriers.push(`\\b${name ?? loopName}\\b`);
   }
-  for (const [name, pattern] of evaluating) {
+  for (const [name, pattern] of evaluatingConstructs) {
     if (script.match(pattern)?.some(hasValue))
-      refuse(name, "pass it as an argument, as in expr {0} + 1");
+      throwUnsafe(name, "pass it as an argument, as in expr {0} + 1");
   }
 }
 
-function refuse(where: string, advice: string): never {
+function throwUnsafe(where: string, advice: string): never {
   throw new MapUsageError(
     `--shell refuses a placeholder inside ${where}, where an input could become code: ${advice}`,
   );

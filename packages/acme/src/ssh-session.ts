@@ -22,7 +22,7 @@ import {
 const folderPrefix = "acme-ssh-";
 
 /** Removes the empty control folders left by killed acme processes. ssh removes its own socket on exit. */
-function removeLeftFolders(): void {
+function removeStaleFolders(): void {
   const before = Date.now() - commandLimits.sshFolderAgeMs;
   for (const name of readdirSync(tmpdir())) {
     if (!name.startsWith(folderPrefix)) continue;
@@ -62,12 +62,12 @@ export class SshSession {
       throw new UsageError(`${JSON.stringify(options.target)} is not a valid user@host for ssh`);
     }
     this.#options = options;
-    removeLeftFolders();
+    removeStaleFolders();
     this.#folder = mkdtempSync(join(tmpdir(), folderPrefix));
     const alive = ["-o", `ServerAliveInterval=${commandLimits.sshAliveS}`];
     const master = ["-M", "-T", ...alive, "-o", "ControlPersist=no"];
     // The remote shell reads its script from stdin.
-    const words = [...this.#shared(), ...master, "--", options.target, "sh", "-s"];
+    const words = [...this.#commonArgs(), ...master, "--", options.target, "sh", "-s"];
     this.#process = startSsh(words);
     if (options.signal?.aborted) this.#process.kill();
     options.signal?.addEventListener("abort", () => this.#process.kill());
@@ -110,7 +110,7 @@ export class SshSession {
     for (let attempt = 0; attempt < commandLimits.portTries; attempt++) {
       const here = await freePort(attempt === 0 ? port : 0);
       const args = ["-O", "forward", "-L", `127.0.0.1:${here}:${there}`];
-      const words = [...this.#shared(), ...args, "--", this.#options.target];
+      const words = [...this.#commonArgs(), ...args, "--", this.#options.target];
       const { failed, stderr, shortMessage } = await execa("ssh", words, { reject: false });
       if (!failed) return here;
       why = stderr.trim() || String(shortMessage);
@@ -125,7 +125,7 @@ export class SshSession {
     clearTimeout(timer);
   }
 
-  #shared(): string[] {
+  #commonArgs(): string[] {
     const { configFile } = this.#options;
     const control = ["-S", join(this.#folder, "control")];
     return configFile === undefined ? control : ["-F", configFile, ...control];

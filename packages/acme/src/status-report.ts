@@ -22,9 +22,9 @@ export function statusText(numbers: StatusNumbers): string {
   const lines = [
     `${counted(numbers.workerCount, "worker")} with ${counted(threads, "thread")}, ${running} busy, ` +
       `${mebibytes(memory.usedBytes)}${limit} of memory used, ${counted(numbers.clients, "client")}`,
-    ...functions.slice(0, commandLimits.functionsShown).map(functionText),
+    ...functions.slice(0, commandLimits.maxListedFunctions).map(functionText),
   ];
-  const more = functions.length - commandLimits.functionsShown;
+  const more = functions.length - commandLimits.maxListedFunctions;
   if (functions.length === 0) lines.push("no tasks");
   if (more > 0) lines.push(`and ${counted(more, "more function")}`);
   return lines.map((line) => `${line}\n`).join("");

@@ -2,7 +2,7 @@
 import type { ReadStream, WriteStream } from "node:tty";
 
 const enter = "\u001b[?1049h\u001b[?25l";
-const leave = "\u001b[?25h\u001b[?1049l";
+const leaveScreen = "\u001b[?25h\u001b[?1049l";
 const ctrlC = "\u0003";
 
 interface ScreenOptions {
@@ -24,7 +24,7 @@ export class TerminalScreen {
     // If stdin is not a terminal, the user quits with a signal instead of a key.
     if (!input.isTTY) return;
     input.setRawMode(true);
-    input.on("data", this.#typed);
+    input.on("data", this.#onInput);
   }
 
   /** The terminal's size, or 80 by 24 if it does not report one. */
@@ -44,14 +44,14 @@ export class TerminalScreen {
   close(): void {
     const { input, output, onResize } = this.#options;
     output.off("resize", onResize);
-    output.write(leave);
+    output.write(leaveScreen);
     if (!input.isTTY) return;
-    input.off("data", this.#typed);
+    input.off("data", this.#onInput);
     input.setRawMode(false);
     input.pause();
   }
 
-  readonly #typed = (data: Buffer): void => {
+  readonly #onInput = (data: Buffer): void => {
     const text = String(data);
     if (text.includes(ctrlC) || /^q/i.test(text)) this.#options.onQuit();
   };

@@ -2,11 +2,11 @@
 // aligns tables.
 
 /** Matches characters that move the cursor or change colour or text direction, but not parts of emoji. */
-const steering = /(?![\u200d\ufe0e\ufe0f])[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/gu;
+const controlCharacters = /(?![\u200d\ufe0e\ufe0f])[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/gu;
 
 /** Returns the text on one line, with control characters replaced. */
 export const visible = (text: string): string =>
-  text.replace(/[\t\r\n]+/g, " ").replace(steering, "\ufffd");
+  text.replace(/[\t\r\n]+/g, " ").replace(controlCharacters, "\ufffd");
 
 const scripts = ["Han", "Hiragana", "Katakana", "Hangul"].map((name) => `\\p{sc=${name}}`).join("");
 const wide = new RegExp(

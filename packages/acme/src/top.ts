@@ -22,8 +22,8 @@ export async function topOnce(name: string): Promise<string> {
 
 async function fetchOverview(name: string, reader: DashboardReader): Promise<Overview> {
   const [status, failures] = await Promise.all([
-    reader.ask<Status>("status.json"),
-    reader.ask<Failures>("failures.json"),
+    reader.fetchPage<Status>("status.json"),
+    reader.fetchPage<Failures>("failures.json"),
   ]);
   return { name, status, failures };
 }
@@ -58,7 +58,7 @@ export async function topOnScreen(nameOrAddress: string, stop: AbortController):
         seenMs = performance.now();
       } catch (error) {
         if (isAcmeError(error, "CLUSTER_NOT_FOUND")) return `The cluster ${name} has ended.\n`;
-        const isOver = performance.now() - seenMs > commandLimits.topAwayMs;
+        const isOver = performance.now() - seenMs > commandLimits.topUnreachableMs;
         if (!isAcmeError(error) || isOver) throw error;
         reader = undefined;
         trouble = error.message;

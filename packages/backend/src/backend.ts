@@ -12,7 +12,7 @@ import {
 } from "@acme/client";
 import { checkOptions, expectKind, wrongArgument } from "@acme/protocol";
 import { defaultedParameter } from "@acme/serialize";
-import { BroadcastValue, give, isGiven } from "./broadcast-value.js";
+import { BroadcastValue, isRegistered, registerValue } from "./broadcast-value.js";
 import { asThrown, callModel, type ModelJob, thrownBy } from "./call-model.js";
 import { BackendClosedError, BackendInCallError } from "./errors.js";
 import { ParallelData } from "./parallel-data.js";
@@ -49,7 +49,7 @@ export interface BackendParts {
  */
 export class Backend {
   /** Undefined in a copy of the backend that was sent to a worker. */
-  readonly #own: BackendParts | undefined;
+  readonly #localParts: BackendParts | undefined;
   readonly #size: number;
   readonly #id = randomUUID();
   readonly #seed: number;
@@ -60,9 +60,9 @@ export class Backend {
 
   /** @internal */
   constructor(parts: BackendParts | Pick<BackendParts, "size">) {
-    this.#own = "client" in parts ? parts : undefined;
-    this.#size = Math.min(parts.size, this.#own?.parallelism ?? parts.size);
-    this.#seed = this.#own?.seed ?? randomInt(seeds);
+    this.#localParts = "client" in parts ? parts : undefined;
+    this.#size = Math.min(parts.size, this.#localParts?.parallelism ?? parts.size);
+    this.#seed = this.#localParts?.seed ?? randomInt(seeds);
   }
 
   /** @internal Serializes only the size, so that a user's object that holds a backend can be sent to workers. */
@@ -71,8 +71,8 @@ export class Backend {
   }
 
   get #parts(): BackendParts {
-    if (this.#own === undefined) throw new BackendInCallError("the backend");
-    return this.#own;
+    if (this.#localParts === undefined) throw new BackendInCallError("the backend");
+    return this.#localParts;
   }
 
   /** Number of calls that can run at once, as of when the backend was opened. */
@@ -125,7 +125,7 @@ export class Backend {
     const { parallelism } = data;
     const seed = seedOfMap(this.#seed, this.#maps++);
     const { client, ranks, verbose = false } = this.#parts;
-    const called = this.#called(model) as (item: unknown) => unknown;
+    const called = this.#wrapModel(model) as (item: unknown) => unknown;
     // Plan the run now, to snapshot the captured variables. Items that come from another map may not be
     // computed yet, so they are read lazily.
     const planned = new ParallelMap(called, each<unknown>(data.items ?? read)).run({
@@ -139,7 +139,7 @@ export class Backend {
       ranks: ranks > 1 ? ranks : undefined,
     });
     // A run can be iterated only once, so each attempt to collect starts a new run.
-    return new ParallelData(() => collected<Awaited<R>>(planned.again()), parallelism);
+    return new ParallelData(() => collectResults<Awaited<R>>(planned.clone()), parallelism);
 
     async function* read() {
       yield* await data.values();
@@ -167,7 +167,7 @@ export class Backend {
     const [copies] = await this.#parts.client.scatter([value], { broadcast: true });
     if (copies === undefined) throw new TypeError("a value was scattered and has no future");
     const broadcast = new BroadcastValue<T>(`${this.#id} ${copies.key}`);
-    give(broadcast, { value, free: () => copies.release() });
+    registerValue(broadcast, { value, free: () => copies.release() });
     this.#broadcasts.add(new WeakRef<BroadcastValue<unknown>>(broadcast));
     return broadcast;
   }
@@ -184,19 +184,19 @@ export class Backend {
   }
 
   #assertOpen(): void {
-    if (this.#own === undefined) throw new BackendInCallError("the backend");
+    if (this.#localParts === undefined) throw new BackendInCallError("the backend");
     if (this.#closing !== undefined) throw new BackendClosedError();
   }
 
   /** Wraps a model in the function that the map calls on workers. */
-  #called<T, R>(model: Model<T, R>): (...args: never[]) => unknown {
+  #wrapModel<T, R>(model: Model<T, R>): (...args: never[]) => unknown {
     // Python functions run on Python workers, which have no task context.
     if ("with" in model) return model;
     this.#warnOfDefault(model);
     const broadcasts: string[] = [];
     for (const reference of this.#broadcasts) {
       const broadcast = reference.deref();
-      if (broadcast === undefined || !isGiven(broadcast)) this.#broadcasts.delete(reference);
+      if (broadcast === undefined || !isRegistered(broadcast)) this.#broadcasts.delete(reference);
       else broadcasts.push(broadcast.name);
     }
     const job: ModelJob = { model, backend: this.#id, broadcasts };
@@ -233,7 +233,7 @@ function expectData(what: string, data: unknown, right: string): void {
 
 type Outcomes = AsyncIterable<{ readonly index: number; readonly status: string }>;
 
-async function collected<R>(run: Outcomes): Promise<R[]> {
+async function collectResults<R>(run: Outcomes): Promise<R[]> {
   const values: R[] = [];
   const failures = new Map<number, unknown>();
   try {

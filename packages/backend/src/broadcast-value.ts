@@ -5,14 +5,14 @@ import { isAcmeError } from "@acme/protocol";
 import { BroadcastLostError } from "./errors.js";
 
 /** A value as the main program holds it, with a function that frees the workers' copies. */
-interface Given {
+interface SourceValue {
   readonly value: unknown;
   readonly free: () => void;
 }
 
-const given = new WeakMap<object, Given>();
+const sourceValues = new WeakMap<object, SourceValue>();
 /** The values that this executor has fetched, by name. */
-const received = new Map<string, { readonly value: unknown }>();
+const fetchedValues = new Map<string, { readonly value: unknown }>();
 
 /**
  * A value stored once per worker; created by {@link Backend.broadcast}. Mapped functions capture it and read it with
@@ -35,7 +35,7 @@ export class BroadcastValue<T> {
 
   /** Returns the value; in the main program, the original object. @throws BroadcastLostError if it was deleted */
   value(): T {
-    const held = given.get(this) ?? received.get(this.name);
+    const held = sourceValues.get(this) ?? fetchedValues.get(this.name);
     if (held !== undefined) return held.value as T;
     throw new BroadcastLostError(
       this.name,
@@ -50,35 +50,36 @@ export class BroadcastValue<T> {
 
   /** Frees the workers' copies. This also happens when the object is garbage-collected. */
   delete(): void {
-    given.get(this)?.free();
-    given.delete(this);
+    sourceValues.get(this)?.free();
+    sourceValues.delete(this);
   }
 }
 
 /** Associates a handle with its value in the main program. */
-export const give = (broadcast: BroadcastValue<unknown>, what: Given): void =>
-  void given.set(broadcast, what);
+export const registerValue = (broadcast: BroadcastValue<unknown>, what: SourceValue): void =>
+  void sourceValues.set(broadcast, what);
 
-export const isGiven = (broadcast: BroadcastValue<unknown>): boolean => given.has(broadcast);
+export const isRegistered = (broadcast: BroadcastValue<unknown>): boolean =>
+  sourceValues.has(broadcast);
 
 /**
  * Fetches a value into this executor. A lost value is not an error here, because the next calls may not
  * need it: `value()` throws if they do.
  */
 export async function receive(name: string): Promise<void> {
-  if (received.has(name)) return;
+  if (fetchedValues.has(name)) return;
   const { fetchBroadcast } = await import("./fetch-broadcast.js");
   try {
-    received.set(name, { value: await fetchBroadcast(name) });
+    fetchedValues.set(name, { value: await fetchBroadcast(name) });
   } catch (error) {
     if (!isAcmeError(error, "BROADCAST_LOST")) throw error;
   }
 }
 
 /** Drops the cached values that a backend has deleted. `names` lists the values that still exist. */
-export function letGoOfOthers(backend: string, names: readonly string[]): void {
+export function dropDeletedValues(backend: string, names: readonly string[]): void {
   const kept = new Set(names);
-  for (const name of received.keys()) {
-    if (name.startsWith(backend) && !kept.has(name)) received.delete(name);
+  for (const name of fetchedValues.keys()) {
+    if (name.startsWith(backend) && !kept.has(name)) fetchedValues.delete(name);
   }
 }

@@ -4,8 +4,8 @@
 import { getTaskContext, type TaskContext } from "@acme/client/task-context";
 import { isAcmeError } from "@acme/protocol";
 import { decodeValue, encodeValue } from "@acme/serialize";
-import { letGoOfOthers, receive } from "./broadcast-value.js";
-import { noteCall } from "./last-call.js";
+import { dropDeletedValues, receive } from "./broadcast-value.js";
+import { recordCall } from "./last-call.js";
 
 /** The data shared by all calls of a map. */
 export interface ModelJob {
@@ -23,12 +23,12 @@ let latest: ModelJob | undefined;
 
 export async function callModel(job: ModelJob, item: unknown): Promise<unknown> {
   if (job !== latest) {
-    letGoOfOthers(job.backend, job.broadcasts);
+    dropDeletedValues(job.backend, job.broadcasts);
     for (const name of job.broadcasts) await receive(name);
     latest = job;
   }
   const context = getTaskContext();
-  noteCall(context.taskId, job.model.name);
+  recordCall(context.taskId, job.model.name);
   try {
     return await job.model(item as never, context);
   } catch (error) {

@@ -22,13 +22,13 @@ export async function fetchBroadcast(name: string): Promise<unknown> {
   const keys = [wireKey(taskKey(name.slice(name.indexOf(" ") + 1)))];
   // A worker that joined after the broadcast has no copy, so fall back to gathering through the scheduler.
   const found =
-    (await ask(task.workerAddress, { op: "get_data", keys, who: null }, true)) ??
-    (await ask(address, { op: "gather", keys }, false));
+    (await callPeer(task.workerAddress, { op: "get_data", keys, who: null }, true)) ??
+    (await callPeer(address, { op: "gather", keys }, false));
   if (found === undefined) throw new BroadcastLostError(name, "no worker has it");
   return decodeValue(found.frames, { copyBuffers: false });
 }
 
-async function ask(
+async function callPeer(
   address: string,
   request: { readonly op: string; readonly [field: string]: unknown },
   acknowledge: boolean,

@@ -11,7 +11,7 @@ const variable = "ACME_LAST_CALL";
 let file: number | undefined;
 
 /** Records that a call is starting. Does nothing unless a `LastCall` has set up the file. */
-export function noteCall(index: number, name: string): void {
+export function recordCall(index: number, name: string): void {
   const path = process.env[variable];
   if (path === undefined) return;
   file ??= openSync(path, "r+");

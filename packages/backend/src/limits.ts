@@ -4,7 +4,7 @@ export const backendLimits = Object.freeze({
   /** The transfer of a broadcast value to an executor fails after this long without progress. */
   transferStallMs: 120_000,
   /** How long to wait for all ranks to connect. Shared file systems can be slow to show new files. */
-  meetMs: 60_000,
+  rendezvousMs: 60_000,
   /** How long to wait for the next requested worker. The cluster may not have room for all of them. */
   nextWorkerMs: 10_000,
   /** Interval between checks for the file through which ranks find rank 0. */

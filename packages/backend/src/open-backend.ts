@@ -37,7 +37,7 @@ export interface BackendOptions extends RankOptions {
   readonly verbose?: boolean | undefined;
 }
 
-const known: Readonly<Record<keyof BackendOptions, true>> = {
+const optionNames: Readonly<Record<keyof BackendOptions, true>> = {
   client: true,
   spark: true,
   parallelism: true,
@@ -72,20 +72,20 @@ export async function openBackend(options: BackendOptions = {}): Promise<Backend
   check(options);
   const launcher = launcherOfProgram(process.env);
   const isOneOfMany = launcher !== null && launcher.size > 1;
-  if (isOneOfMany) refuseGiven(options, launcher);
-  const found = isOneOfMany ? undefined : await clusterAround(options);
+  if (isOneOfMany) rejectClusterOptions(options, launcher);
+  const found = isOneOfMany ? undefined : await existingCluster(options);
   if (found !== undefined) return backendOn(found, options);
   if (launcher !== null) {
     const { openRanks } = await import("./ranks/open-ranks.js");
     const { seed, parallelism, verbose } = options;
     return new Backend({ ...(await openRanks(launcher, options)), seed, parallelism, verbose });
   }
-  return backendOn(await clusterOnItsOwn(options), options);
+  return backendOn(await startOwnCluster(options), options);
 }
 
 function check(options: BackendOptions): void {
   expectKind(["the options of openBackend()", options], "object", "openBackend({ seed: 7 })");
-  checkOptions(Object.keys(known), options);
+  checkOptions(Object.keys(optionNames), options);
   for (const name of ["parallelism", "processPerModel", "threadsPerRank"] as const) {
     const value = options[name];
     if (value === undefined || (Number.isSafeInteger(value) && value > 0)) continue;
@@ -111,7 +111,7 @@ function check(options: BackendOptions): void {
 }
 
 /** Rejects a `client` or `spark` option under a launcher, since every rank would run the whole program on it. */
-function refuseGiven({ client, spark }: BackendOptions, { size }: Launcher): void {
+function rejectClusterOptions({ client, spark }: BackendOptions, { size }: Launcher): void {
   if (client === undefined && spark === undefined) return;
   const what = client === undefined ? "cluster" : "client";
   throw new ArgumentError(
@@ -120,7 +120,7 @@ function refuseGiven({ client, spark }: BackendOptions, { size }: Launcher): voi
   );
 }
 
-interface Found {
+interface ResolvedCluster {
   readonly client: Client;
   /** The expected number of slots, including those of workers that are still starting. */
   readonly slots?: number | undefined;
@@ -130,7 +130,7 @@ interface Found {
 }
 
 /** Finds the cluster that the options specify or that the program runs in, if any. */
-async function clusterAround(options: BackendOptions) {
+async function existingCluster(options: BackendOptions) {
   const { client, spark, parallelism: workers, host } = options;
   if (spark !== undefined) return connectTo(spark, { closesCluster: false });
   const there = client ?? currentClient() ?? (await clientOfTask());
@@ -139,7 +139,7 @@ async function clusterAround(options: BackendOptions) {
   return started && connectTo(started.cluster, { closesCluster: true });
 }
 
-async function clusterOnItsOwn(options: BackendOptions): Promise<Found> {
+async function startOwnCluster(options: BackendOptions): Promise<ResolvedCluster> {
   if (loadConfig().get("scheduler-address", undefined) !== undefined) {
     const client = await Client.connect();
     return { client, close: () => client.close() };
@@ -158,7 +158,7 @@ async function clusterOnItsOwn(options: BackendOptions): Promise<Found> {
 async function connectTo(
   cluster: ClusterHandle & { readonly nWorkers?: number },
   options: { readonly closesCluster: boolean },
-): Promise<Found> {
+): Promise<ResolvedCluster> {
   const client = await Client.connect(cluster, options);
   const found = { client, endsWithProgram: true, close: () => client.close() };
   if (!("nRegistered" in cluster)) return { ...found, slots: cluster.nWorkers };
@@ -192,7 +192,7 @@ async function awaitWorkers(cluster: RequestedWorkers): Promise<void> {
 }
 
 async function backendOn(
-  { client, close, slots = 0, endsWithProgram = false }: Found,
+  { client, close, slots = 0, endsWithProgram = false }: ResolvedCluster,
   options: BackendOptions,
 ): Promise<Backend> {
   const { processPerModel: ranks = 1, seed, parallelism, verbose } = options;

@@ -2,21 +2,24 @@
 // them.
 import { BackendInCallError } from "./errors.js";
 
-const notHere = () => Promise.reject(new BackendInCallError("a list of the backend"));
+const rejectInCall = () => Promise.reject(new BackendInCallError("a list of the backend"));
 
 /** A lazily computed, cached list; created by {@link Backend.parallelize} and {@link Backend.map}. */
 export class ParallelData<T> {
-  readonly #make: () => Promise<readonly T[]>;
-  #made: Promise<readonly T[]> | undefined;
+  readonly #compute: () => Promise<readonly T[]>;
+  #computed: Promise<readonly T[]> | undefined;
   /** The items, if they are available without computation. */
   readonly items: readonly T[] | undefined;
   /** Maximum number of items computed at once; undefined means one per worker. */
   readonly parallelism: number | undefined;
 
   /** @internal Created by backends. The copy that is sent to a worker is constructed without arguments. */
-  constructor(from: readonly T[] | (() => Promise<readonly T[]>) = notHere, parallelism?: number) {
+  constructor(
+    from: readonly T[] | (() => Promise<readonly T[]>) = rejectInCall,
+    parallelism?: number,
+  ) {
     this.items = typeof from === "function" ? undefined : from;
-    this.#make = typeof from === "function" ? from : async () => from;
+    this.#compute = typeof from === "function" ? from : async () => from;
     this.parallelism = parallelism;
   }
 
@@ -27,13 +30,13 @@ export class ParallelData<T> {
 
   /** @internal Returns the values, computing them if necessary. After a failure, the next call retries. */
   values(): Promise<readonly T[]> {
-    if (this.#made === undefined) {
-      const made = this.#make();
-      this.#made = made;
+    if (this.#computed === undefined) {
+      const made = this.#compute();
+      this.#computed = made;
       made.catch(() => {
-        if (this.#made === made) this.#made = undefined;
+        if (this.#computed === made) this.#computed = undefined;
       });
     }
-    return this.#made;
+    return this.#computed;
   }
 }

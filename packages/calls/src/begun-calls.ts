@@ -14,7 +14,7 @@ export const begunCallsFolder = (privateFolder: string, job: string): string =>
   join(privateFolder, "begun", job);
 
 /** Wide enough for any call number, so that each note fully overwrites the previous one. */
-const noteChars = 16;
+const recordChars = 16;
 
 /** The open note file. Null if writing has failed. */
 let descriptor: number | null | undefined;
@@ -25,7 +25,7 @@ let flushedMs = Number.NEGATIVE_INFINITY;
 let flushTimer: NodeJS.Timeout | undefined;
 
 /** Syncs the note. The kernel's own write-back might come after the next coordinator has read the file. */
-function flushSoon(file: number): void {
+function scheduleFlush(file: number): void {
   const flush = () => {
     clearTimeout(flushTimer);
     flushTimer = undefined;
@@ -37,7 +37,7 @@ function flushSoon(file: number): void {
 }
 
 /** Records that a call is starting, without waiting for the file server. */
-export function noteBegun(taskId: number): void {
+export function recordCallStart(taskId: number): void {
   const folder = process.env[begunCallsVariable];
   if (folder === undefined || descriptor === null) return;
   try {
@@ -46,8 +46,8 @@ export function noteBegun(taskId: number): void {
       makeSubfolder(folder);
       descriptor = openSync(join(folder, `${process.pid}-${threadId}`), "w");
     }
-    writeSync(descriptor, String(taskId).padEnd(noteChars), 0);
-    flushSoon(descriptor);
+    writeSync(descriptor, String(taskId).padEnd(recordChars), 0);
+    scheduleFlush(descriptor);
   } catch {
     // A full disk must not fail the call. Without a note, the call is simply retried if its job is killed.
     descriptor = null;

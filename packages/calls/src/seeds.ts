@@ -2,14 +2,14 @@
 // seed.
 
 /** Returns a 32-bit seed that is unique among the calls of a run. */
-export const seedOf = (runSeed: number, index: number): number => mixed(runSeed, index, -1) >>> 0;
+export const seedOf = (runSeed: number, index: number): number => mixBits(runSeed, index, -1) >>> 0;
 
 /** Returns a unique seed below 2^31. Truncating `seedOf` instead could give two calls the same seed. */
 export const seed31Of = (runSeed: number, index: number): number =>
-  mixed(runSeed, index, 2 ** 31 - 1);
+  mixBits(runSeed, index, 2 ** 31 - 1);
 
 /** Mixes the bits. Each step is a bijection on the numbers within `mask`, so distinct indexes stay distinct. */
-function mixed(runSeed: number, index: number, mask: number): number {
+function mixBits(runSeed: number, index: number, mask: number): number {
   let bits = (Math.imul(runSeed ^ (runSeed >>> 15), 0x2c1b3c6d) ^ index) & mask;
   bits = Math.imul(bits ^ (bits >>> 16), 0x85ebca6b) & mask;
   bits = Math.imul(bits ^ (bits >>> 13), 0xc2b2ae35) & mask;
@@ -20,7 +20,7 @@ function mixed(runSeed: number, index: number, mask: number): number {
  * Derives a run seed and call number from the key of a task outside a map. Keys of `client.map` end in a
  * UUID and a number.
  */
-export function placeOfKey(key: string): { readonly runSeed: number; readonly index: number } {
+export function seedSourceOfKey(key: string): { readonly runSeed: number; readonly index: number } {
   const [, run = key, index = 0] = /^(.*-[\da-f]{12})-(\d+)$/s.exec(key) ?? [];
   let runSeed = 0;
   for (let at = 0; at < run.length; at++) runSeed = seedOf(runSeed, run.charCodeAt(at));

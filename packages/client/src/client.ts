@@ -16,8 +16,8 @@ import { computeGraph } from "./compute-graph.js";
 import type { ClientLogEntry } from "./core/index.js";
 import type {
   ArgumentLists,
+  AssignableOr,
   Delayed,
-  Fitting,
   Futures,
   Gathered,
   ParametersFor,
@@ -71,11 +71,11 @@ import {
  */
 export class Client {
   readonly #session: Session;
-  readonly #owned: ClusterHandle | undefined;
+  readonly #ownedCluster: ClusterHandle | undefined;
 
   private constructor(session: Session, owned: ClusterHandle | undefined) {
     this.#session = session;
-    this.#owned = owned;
+    this.#ownedCluster = owned;
   }
 
   /**
@@ -158,7 +158,7 @@ export class Client {
    */
   submit<P extends readonly unknown[] | [], R, A extends unknown[] = ParametersFor<P>>(
     fn: (...args: A) => R,
-    args: Fitting<P, NoInfer<Futures<A>>>,
+    args: AssignableOr<P, NoInfer<Futures<A>>>,
     options: SubmitOptions = {},
   ): Future<Awaited<R>> {
     assertFunction("submit", fn);
@@ -172,7 +172,7 @@ export class Client {
       expectKind(["the option key", key], "text", '{ key: "total" }');
       keys = [taskKey(key)];
     } else if (!pure) keys = [uniqueKey(functionName(fn))];
-    const calls = { fn, ownArgs: [args as readonly unknown[]], shared: [] };
+    const calls = { fn, callArgs: [args as readonly unknown[]], shared: [] };
     const submission = submitCalls(this.#session, calls, keys, options);
     return new Future<Awaited<R>>(this.#session, submission, 0);
   }
@@ -191,7 +191,7 @@ export class Client {
    */
   map<P extends readonly ArrayLike<unknown>[] | [], R, A extends unknown[] = ParametersForLists<P>>(
     fn: (...args: A) => R,
-    lists: Fitting<P, NoInfer<ArgumentLists<A>>>,
+    lists: AssignableOr<P, NoInfer<ArgumentLists<A>>>,
     options?: MapOptions,
   ): Future<Awaited<R>>[];
   /** Submits one call per element of the argument lists, with `options.args` appended to each. */
@@ -214,17 +214,17 @@ export class Client {
     checkOptions(mapNames, options);
     if (options.args !== undefined)
       expectKind(["the option args", options.args], "list", "{ args: [5] }");
-    const ownArgs = zip(lists);
-    if (ownArgs.length === 0) return [];
-    const keys = mapKeys(fn, ownArgs.length, options);
-    const calls = { fn, ownArgs, shared: (options.args ?? []) as readonly unknown[] };
+    const callArgs = zip(lists);
+    if (callArgs.length === 0) return [];
+    const keys = mapKeys(fn, callArgs.length, options);
+    const calls = { fn, callArgs, shared: (options.args ?? []) as readonly unknown[] };
     packerOf(fn).checkMap?.({
-      count: ownArgs.length,
-      argumentsOf: (index) => [...(ownArgs[index] as unknown[]), ...calls.shared],
+      count: callArgs.length,
+      argumentsOf: (index) => [...(callArgs[index] as unknown[]), ...calls.shared],
       areNumbered: keys !== null && !Array.isArray(options.key),
     });
     const submission = submitCalls(this.#session, calls, keys, options);
-    return ownArgs.map((_, index) => new Future<Awaited<R>>(this.#session, submission, index));
+    return callArgs.map((_, index) => new Future<Awaited<R>>(this.#session, submission, index));
   }
 
   /**
@@ -314,7 +314,7 @@ export class Client {
     futures?: KeyLike | Iterable<KeyLike>,
     options?: inspection.AskOptions,
   ): Promise<Map<string, string[]>> {
-    return inspection.askAboutKeys(this.#session, "who_has", futures, options);
+    return inspection.queryKeys(this.#session, "who_has", futures, options);
   }
 
   /** Returns the keys that each worker holds. */
@@ -322,7 +322,7 @@ export class Client {
     workers?: readonly string[],
     options?: inspection.AskOptions,
   ): Promise<Map<string, string[]>> {
-    return inspection.askAboutWorkers(this.#session, "has_what", workers, options);
+    return inspection.queryWorkers(this.#session, "has_what", workers, options);
   }
 
   /** Returns the number of threads of each worker. */
@@ -330,7 +330,7 @@ export class Client {
     workers?: readonly string[],
     options?: inspection.AskOptions,
   ): Promise<Map<string, number>> {
-    return inspection.askAboutWorkers(this.#session, "ncores", workers, options);
+    return inspection.queryWorkers(this.#session, "ncores", workers, options);
   }
 
   /** Returns the size in bytes of each result in memory. */
@@ -338,7 +338,7 @@ export class Client {
     futures?: KeyLike | Iterable<KeyLike>,
     options?: inspection.AskOptions,
   ): Promise<Map<string, number>> {
-    return inspection.askAboutKeys(this.#session, "nbytes", futures, options);
+    return inspection.queryKeys(this.#session, "nbytes", futures, options);
   }
 
   /** Returns the keys of the tasks assigned to each worker. */
@@ -346,20 +346,20 @@ export class Client {
     workers?: readonly string[],
     options?: inspection.AskOptions,
   ): Promise<Map<string, string[]>> {
-    return inspection.askAboutWorkers(this.#session, "processing", workers, options);
+    return inspection.queryWorkers(this.#session, "processing", workers, options);
   }
 
   /** Returns the state transitions of tasks, as rows of key, old state, new state, details, cause and time. */
   async story(...futures: KeyLike[]): Promise<unknown[]> {
     const keys = await inspection.keysOf(futures, "story()");
     const request = { op: "get_story", keys_or_stimuli: keys };
-    return (await inspection.ask(this.#session, request)) as unknown[];
+    return (await inspection.query(this.#session, request)) as unknown[];
   }
 
   /** Explains in plain text why a task is in its current state. */
   async explain(future: KeyLike): Promise<string> {
     const [key] = (await inspection.keysOf([future], "explain()")) as string[];
-    return String(await inspection.ask(this.#session, { op: "explain", key }));
+    return String(await inspection.query(this.#session, { op: "explain", key }));
   }
 
   /** Returns information about the scheduler and its workers. @param nWorkers - most to list; default all */
@@ -433,7 +433,7 @@ export class Client {
    */
   unref(): this {
     this.#session.unref();
-    this.#owned?.unref?.();
+    this.#ownedCluster?.unref?.();
     endWithProcess(this);
     return this;
   }
@@ -448,7 +448,7 @@ export class Client {
     const { underWay } = this.#session.fired;
     if (underWay !== undefined) await underWay;
     await this.#session.close("closed by close()");
-    await this.#owned?.close();
+    await this.#ownedCluster?.close();
   }
 
   /** @internal Advice for the error shown when a client is passed to a task or returned from one. */

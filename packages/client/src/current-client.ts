@@ -31,7 +31,11 @@ export const isClient = (value: unknown): value is Client =>
  * @param right - an example of correct usage
  * @throws ArgumentError for any other value
  */
-export function givenClient(given: unknown, whose: string, right: string): Client | undefined {
+export function clientFromArgument(
+  given: unknown,
+  whose: string,
+  right: string,
+): Client | undefined {
   if (given === undefined || isClient(given)) return given;
   if (isPlainObject(given) && "client" in given) {
     checkOptions(clientNames, given);
@@ -152,7 +156,7 @@ export async function localClusterSetup(options: LocalSetupOptions = {}): Promis
  */
 export async function clusterCleanup(client?: Client): Promise<void> {
   const closing =
-    givenClient(client, "clusterCleanup()", "clusterCleanup(client)") ?? currentClient();
+    clientFromArgument(client, "clusterCleanup()", "clusterCleanup(client)") ?? currentClient();
   if (closing === undefined) {
     standardError.write("acme: there is no client, so nothing was cleaned up\n");
     return;
@@ -203,7 +207,7 @@ export async function compute(
     throw wrongArgument("the first call of compute()", undefined, "a delayed() call");
   }
   const client =
-    givenClient(isCall ? undefined : given, "compute()", "compute(call, { client })") ??
+    clientFromArgument(isCall ? undefined : given, "compute()", "compute(call, { client })") ??
     currentClient() ??
     (await clientOfTask());
   if (client === undefined) {

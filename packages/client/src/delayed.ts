@@ -47,7 +47,7 @@ export type ArgumentLists<A extends readonly unknown[]> = {
  * `Given` if it is assignable to `Wanted`; otherwise `Wanted`, so that the compiler's error names it. This
  * lets unannotated parameters take their types from the arguments.
  */
-export type Fitting<Given, Wanted> = [Given] extends [Wanted] ? Given : Wanted;
+export type AssignableOr<Given, Wanted> = [Given] extends [Wanted] ? Given : Wanted;
 
 /** Parameters of a function that is given these arguments, and may have more with defaults. */
 export type ParametersFor<P extends readonly unknown[]> = [

@@ -4,18 +4,18 @@ interface Closable {
   close(): Promise<void>;
 }
 
-const closing = new Set<Closable>();
+const closeAtExit = new Set<Closable>();
 
 /** Closes the client when nothing else keeps the process alive. {@link forget} undoes this. */
 export function endWithProcess(client: Closable): void {
-  if (closing.size === 0) process.on("beforeExit", closeAll);
-  closing.add(client);
+  if (closeAtExit.size === 0) process.on("beforeExit", closeAll);
+  closeAtExit.add(client);
 }
 
 export function forget(client: Closable): void {
-  if (closing.delete(client) && closing.size === 0) process.off("beforeExit", closeAll);
+  if (closeAtExit.delete(client) && closeAtExit.size === 0) process.off("beforeExit", closeAll);
 }
 
 function closeAll(): void {
-  for (const client of closing) void client.close();
+  for (const client of closeAtExit) void client.close();
 }

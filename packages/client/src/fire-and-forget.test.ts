@@ -42,7 +42,7 @@ test("a task is fired before its future is released, and wanted until it has run
   early.release();
   expect(() => fireAndForget(early)).toThrow(/was released/);
   const late = client.submit(double, [2], { key: "late" });
-  await late.handedOver();
+  await late.whenQueued();
   fireAndForget([late]);
   late.release();
   await vi.waitFor(() => expect(said()).toEqual(["fire-and-forget", "fire-and-forget"]));

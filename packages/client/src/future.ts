@@ -9,7 +9,7 @@ import { RemoteValue } from "./graph/references.js";
 import type { All } from "./known-options.js";
 import { droppedFutures, type Ticket } from "./shell/dropped-futures.js";
 import type { FutureRecord } from "./shell/future-record.js";
-import { type IfGivenUp, limitedWait, type WaitOptions, waitingNames } from "./shell/limited.js";
+import { limitedWait, type OnAbandon, type WaitOptions, waitingNames } from "./shell/limited.js";
 import type { Session } from "./shell/session.js";
 import type { Submission } from "./shell/submission.js";
 import { failureOf, openValue, valueOfRecord } from "./values.js";
@@ -22,7 +22,7 @@ class Hold {
   readonly ticket: Ticket = { held: this };
   released = false;
   /** The number of unsent submissions that have this future as an argument. */
-  loans = 0;
+  borrowCount = 0;
 
   constructor(session: Session, submission: Submission, index: number) {
     this.session = session;
@@ -38,7 +38,7 @@ class Hold {
     if (this.released) return;
     this.released = true;
     this.ticket.held = null;
-    this.letGoIfUnused();
+    this.releaseIfUnused();
   }
 
   /** Called after the future has been garbage-collected. */
@@ -78,8 +78,8 @@ class Hold {
     };
   }
 
-  letGoIfUnused(): void {
-    if (!this.released || this.loans > 0) return;
+  releaseIfUnused(): void {
+    if (!this.released || this.borrowCount > 0) return;
     const { record } = this;
     if (record !== undefined) this.session.release(record);
     else this.submission.releasedEarly.push(this.index);
@@ -90,27 +90,27 @@ class Hold {
  * Keeps the futures among a submission's arguments alive until it is sent. Packing takes time, and a
  * release that reached the scheduler first would cancel the calls.
  */
-export class Loans {
+export class BorrowedFutures {
   #holds: Set<Hold> | undefined;
   #hasEnded = false;
 
   /** Borrows a future. Returns false if it was released before this submission first borrowed it. */
-  take(hold: Hold): boolean {
+  borrow(hold: Hold): boolean {
     if (this.#holds?.has(hold)) return true;
     if (hold.released) return false;
     // One part of a graph has failed, and others are still being packed.
     if (this.#hasEnded) return true;
     this.#holds ??= new Set();
     this.#holds.add(hold);
-    hold.loans += 1;
+    hold.borrowCount += 1;
     return true;
   }
 
   /** Ends all loans, after the calls have been sent or have failed. */
   end(): void {
     for (const hold of this.#holds ?? []) {
-      hold.loans -= 1;
-      hold.letGoIfUnused();
+      hold.borrowCount -= 1;
+      hold.releaseIfUnused();
     }
     this.#holds = undefined;
     this.#hasEnded = true;
@@ -183,7 +183,7 @@ export class Future<T = unknown> extends RemoteValue {
   }
 
   /** @internal Resolves once the call has been queued for sending or has failed. This is later than `submitted`. */
-  async handedOver(): Promise<void> {
+  async whenQueued(): Promise<void> {
     await this.#hold.submission.done;
   }
 
@@ -213,7 +213,7 @@ export class Future<T = unknown> extends RemoteValue {
   /** Waits until the task is done, without fetching its value or throwing its error. */
   wait(options: WaitOptions = {}): Promise<void> {
     const what = () => `the end of ${this.describe()}`;
-    return limitedWait((ifGivenUp) => this.#settled(options, ifGivenUp), what, options);
+    return limitedWait((ifGivenUp) => this.#waitUntilSettled(options, ifGivenUp), what, options);
   }
 
   /** Cancels the task, unless others still need it. @param options - `force`: cancel it even then */
@@ -270,12 +270,12 @@ export class Future<T = unknown> extends RemoteValue {
   }
 
   /** @internal Returns the key to use in an argument, or a promise that resolves once the key is usable. */
-  override keyFor(session: Session, loans?: Loans): string | Promise<void> {
+  override keyFor(session: Session, loans?: BorrowedFutures): string | Promise<void> {
     const { submission, released } = this.#hold;
     if (this.#hold.session !== session) {
       throw new FutureUseError(`${this.describe()} belongs to another client: gather it first`);
     }
-    const isUsable = loans?.take(this.#hold) ?? !released;
+    const isUsable = loans?.borrow(this.#hold) ?? !released;
     if (!isUsable) throw new FutureUseError(`${this.describe()} was released and cannot be used`);
     if (submission.hasFailed) throw submission.failure;
     return this.#key !== undefined && submission.isNamed ? this.#key : submission.named;
@@ -292,7 +292,7 @@ export class Future<T = unknown> extends RemoteValue {
   }
 
   /** @internal Returns the future's record once it exists. @throws the error that prevented packing */
-  async posted(): Promise<FutureRecord> {
+  async whenRecorded(): Promise<FutureRecord> {
     const { submission, released } = this.#hold;
     if (released) throw new FutureUseError(`${this.describe()} was released`);
     await submission.done;
@@ -304,9 +304,9 @@ export class Future<T = unknown> extends RemoteValue {
     return this.#hold.submission.keys?.[this.#hold.index];
   }
 
-  async #result(options: WaitOptions, ifGivenUp: IfGivenUp): Promise<T> {
+  async #result(options: WaitOptions, ifGivenUp: OnAbandon): Promise<T> {
     checkOptions(waitingNames, options);
-    const record = this.record ?? (await this.posted());
+    const record = this.record ?? (await this.whenRecorded());
     if (this.isReleased) throw new FutureUseError(`${record.key} was released`);
     const { session } = this.#hold;
     session.awaited(record, true);
@@ -316,8 +316,8 @@ export class Future<T = unknown> extends RemoteValue {
     return (await openValue(await valueOfRecord(session, record, ifGivenUp))) as T;
   }
 
-  async #exception(options: WaitOptions, ifGivenUp: IfGivenUp): Promise<Error | undefined> {
-    await this.#settled(options, ifGivenUp);
+  async #exception(options: WaitOptions, ifGivenUp: OnAbandon): Promise<Error | undefined> {
+    await this.#waitUntilSettled(options, ifGivenUp);
     const { failure, hasFailed } = this.#hold.submission;
     if (hasFailed) return failure as Error;
     const { record } = this.#hold;
@@ -327,7 +327,7 @@ export class Future<T = unknown> extends RemoteValue {
     throw error;
   }
 
-  async #settled(options: WaitOptions, ifGivenUp: IfGivenUp): Promise<void> {
+  async #waitUntilSettled(options: WaitOptions, ifGivenUp: OnAbandon): Promise<void> {
     checkOptions(waitingNames, options);
     await new Promise<void>((resolve) => ifGivenUp(this.whenDone(resolve)));
   }
@@ -387,7 +387,7 @@ export async function cancelFutures(
   futures: readonly Future[],
   force: boolean,
 ): Promise<void> {
-  await Promise.all(futures.map((future) => future.handedOver()));
+  await Promise.all(futures.map((future) => future.whenQueued()));
   const records = futures.flatMap(({ record }) => record ?? []);
   if (!force) session.giveUp(records);
   else

@@ -4,10 +4,10 @@ import { checkOptions } from "@acme/protocol";
 import type { Gathered } from "./delayed.js";
 import { ArgumentError } from "./errors.js";
 import { Future } from "./future.js";
-import { type All, refuseOther } from "./known-options.js";
+import { type All, requireOneOf } from "./known-options.js";
 import { clientLimits } from "./limits.js";
 import type { FutureRecord } from "./shell/future-record.js";
-import { type IfGivenUp, limitedWait, ofWaiting, type WaitOptions } from "./shell/limited.js";
+import { limitedWait, type OnAbandon, ofWaiting, type WaitOptions } from "./shell/limited.js";
 import type { Session } from "./shell/session.js";
 import { type Collector, collect } from "./values.js";
 
@@ -24,7 +24,7 @@ export function gather<T>(
   nested: T,
   options: GatherOptions,
 ): Promise<Gathered<T, undefined>> {
-  const begin = (ifGivenUp: IfGivenUp) => gatherNow(session, nested, options, ifGivenUp);
+  const begin = (ifGivenUp: OnAbandon) => gatherNow(session, nested, options, ifGivenUp);
   return limitedWait(begin, () => "gathering", options) as Promise<Gathered<T, undefined>>;
 }
 
@@ -32,17 +32,17 @@ async function gatherNow(
   session: Session,
   nested: unknown,
   options: GatherOptions,
-  ifGivenUp: IfGivenUp,
+  ifGivenUp: OnAbandon,
 ): Promise<unknown> {
   checkOptions(gatherNames, options);
   const { errors = "raise" } = options;
-  refuseOther("errors", errors, ["raise", "skip"]);
+  requireOneOf("errors", errors, ["raise", "skip"]);
   const values = new Map<Future, unknown>();
   rebuild(nested, 0, (future) => void values.set(future, undefined));
   const futures: Future[] = [];
   const records: FutureRecord[] = [];
   for (const future of values.keys()) {
-    const record = future.record ?? (await future.posted().catch(onFailed));
+    const record = future.record ?? (await future.whenRecorded().catch(onFailed));
     if (record === undefined) continue;
     futures.push(future);
     records.push(record);

@@ -124,10 +124,10 @@ export type {
 export { clientLimits } from "./limits.js";
 export { localResources } from "./local-size.js";
 export {
+  acceptsWaitingSubmissions,
   isJobReused,
   submissionOutcome,
   submitAfterRun,
-  takesWaiting,
 } from "./parallel-map/control/submission-outcome.js";
 export {
   type CallArguments,

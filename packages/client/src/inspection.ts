@@ -37,7 +37,7 @@ export async function keysOf(
 export type AskOptions = CallOptions;
 
 /** Sends a query that the scheduler should answer immediately, with a default timeout. */
-export function ask(
+export function query(
   session: Session,
   request: SchedulerCall,
   options: CallOptions = {},
@@ -46,25 +46,25 @@ export function ask(
   return session.call(request, { ...options, timeoutMs: options.timeoutMs ?? clientLimits.askMs });
 }
 
-export async function askAboutKeys<T>(
+export async function queryKeys<T>(
   session: Session,
   op: string,
   futures: KeyLike | Iterable<KeyLike> | undefined,
   options?: CallOptions,
 ): Promise<Map<string, T>> {
   const keys = await keysOf(futures, `the question for ${op}`);
-  const reply = await ask(session, { op, keys }, options);
+  const reply = await query(session, { op, keys }, options);
   return reply as unknown as Map<string, T>;
 }
 
-export async function askAboutWorkers<T>(
+export async function queryWorkers<T>(
   session: Session,
   op: string,
   workers: readonly string[] | undefined,
   options?: CallOptions,
 ): Promise<Map<string, T>> {
   expectWorkers(workers);
-  return (await ask(session, { op, workers }, options)) as unknown as Map<string, T>;
+  return (await query(session, { op, workers }, options)) as unknown as Map<string, T>;
 }
 
 function expectWorkers(workers: unknown): void {
@@ -97,7 +97,7 @@ export async function schedulerInfo(
   const request = { op: "identity", n_workers: nWorkers };
   const which = ["how many workers to list", nWorkers] as const;
   if (nWorkers !== -1) expectKind(which, "count", "schedulerInfo(10)");
-  const identity = (await ask(session, request, options)) as WireMap;
+  const identity = (await query(session, request, options)) as WireMap;
   const workers = [...(identity.get("workers") as WireMap)];
   return {
     id: String(identity.get("id")),
@@ -251,8 +251,8 @@ export async function versions(session: Session): Promise<Record<string, unknown
   // With a timeout, the scheduler omits workers that hang. Dask's scheduler does not accept this option.
   const timeout = session.isDask ? undefined : timeoutSeconds(clientLimits.versionsMs);
   const [scheduler, workers] = await Promise.all([
-    ask(session, request),
-    ask(session, { op: "broadcast", msg: request, on_error: "ignore", timeout }),
+    query(session, request),
+    query(session, { op: "broadcast", msg: request, on_error: "ignore", timeout }),
   ]);
   return { client: hostVersions(), scheduler, workers };
 }

@@ -6,7 +6,7 @@ import { ArgumentError } from "./errors.js";
 export type All<Options> = Record<keyof Options, true>;
 
 /** Rejects a value that is not one of an option's choices. @throws ArgumentError */
-export function refuseOther(option: string, value: unknown, choices: readonly unknown[]): void {
+export function requireOneOf(option: string, value: unknown, choices: readonly unknown[]): void {
   if (value === undefined || choices.includes(value)) return;
   const wanted = choices.map((choice) => inspect(choice)).join(" or ");
   throw new ArgumentError(`the option ${option} is ${inspect(value)}: give ${wanted}`);

@@ -60,20 +60,20 @@ interface Recording {
 
 async function begin(session: Session, path: string, run: () => unknown): Promise<Recording> {
   const recording = { start: Date.now() / 1000, last_count: 0, code: String(run) };
-  const about = await asked(session, path, { op: "identity", n_workers: 0 });
+  const about = await queryScheduler(session, path, { op: "identity", n_workers: 0 });
   if (about instanceof Map && about.has("acme")) {
-    const number = await asked(session, path, { op: "start_performance_report" });
+    const number = await queryScheduler(session, path, { op: "start_performance_report" });
     return { ...recording, last_count: Number(number) };
   }
   // Dask's scheduler starts recording the task stream on the first request for it.
-  await asked(session, path, { op: "get_task_stream", start: 0, stop: 0 });
+  await queryScheduler(session, path, { op: "get_task_stream", start: 0, stop: 0 });
   return recording;
 }
 
 async function write(session: Session, path: string, recording: Recording): Promise<void> {
   // Without `inline`, Dask's page would load its scripts from the network.
   const request = { op: "performance_report", ...recording, mode: "inline" };
-  const page = await asked(session, path, request);
+  const page = await queryScheduler(session, path, request);
   if (typeof page !== "string") throw new ReportError(path, "the scheduler gave no page");
   try {
     await publishBytes(path, [new TextEncoder().encode(page)], { replace: true });
@@ -82,7 +82,11 @@ async function write(session: Session, path: string, recording: Recording): Prom
   }
 }
 
-async function asked(session: Session, path: string, request: SchedulerCall): Promise<WireValue> {
+async function queryScheduler(
+  session: Session,
+  path: string,
+  request: SchedulerCall,
+): Promise<WireValue> {
   try {
     return await session.call(request);
   } catch (error) {

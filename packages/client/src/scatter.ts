@@ -17,11 +17,11 @@ import { encodeValues } from "@acme/serialize";
 import { WaitTimeoutError } from "./errors.js";
 import { Future } from "./future.js";
 import { contentKeys } from "./graph/call-keys.js";
-import { ReferenceNames, refuseRemote } from "./graph/references.js";
+import { ReferenceNames, rejectRemote } from "./graph/references.js";
 import { packedBytes } from "./graph/task-batch.js";
 import type { All } from "./known-options.js";
 import { clientLimits } from "./limits.js";
-import { limited, ofWaiting, timeoutSeconds } from "./shell/limited.js";
+import { ofWaiting, timeoutSeconds, withDeadline } from "./shell/limited.js";
 import type { CallOptions, Session } from "./shell/session.js";
 import { Submission } from "./shell/submission.js";
 import { bytesOf, type WorkerPeers } from "./shell/worker-peers.js";
@@ -68,7 +68,7 @@ async function scatterValues(
     expectKind(["the option workers", workers], "texts", '{ workers: ["name"] }');
   if (session.isDask) return scatterToDask(session, values, options);
   // Large buffers are not copied, because they have been sent by the time this function returns.
-  const { refOf } = new ReferenceNames({ name: refuseRemote });
+  const { refOf } = new ReferenceNames({ name: rejectRemote });
   const encoded = await encodeValues(values, { refOf });
   for (const { warnings } of encoded) {
     for (const { code, message } of warnings) session.warnOnce(code, message);
@@ -142,9 +142,11 @@ async function send(
     const left = peers === undefined ? data : await scatterDirect(session, data, peers, options);
     if (left.size > 0) {
       // Use one queue per worker set, so that requests waiting for specific workers do not block others.
-      const place = `scheduler ${options.workers ?? ""}`;
-      await inTurn(session, { ...options, place, bytes: bytesOf(left) }, (timeoutMs) =>
-        throughScheduler(session, left, { ...options, timeoutMs }),
+      const destination = `scheduler ${options.workers ?? ""}`;
+      await withBackpressure(
+        session,
+        { ...options, destination, bytes: bytesOf(left) },
+        (timeoutMs) => throughScheduler(session, left, { ...options, timeoutMs }),
       );
     }
   } catch (error) {
@@ -174,18 +176,18 @@ function releaseLater(session: Session, keys: readonly TaskKey[]): void {
  * @param give - sends the values; receives the remaining timeout
  * @throws WaitTimeoutError, the signal's reason
  */
-async function inTurn<T>(
+async function withBackpressure<T>(
   { scatterLines: lines }: Session,
-  { place, bytes, timeoutMs, signal }: CallOptions & { place: string; bytes: number },
+  { destination, bytes, timeoutMs, signal }: CallOptions & { destination: string; bytes: number },
   give: (timeoutMs: number | undefined) => Promise<T>,
 ): Promise<T> {
   if (bytes <= clientLimits.smallScatterBytes) return give(timeoutMs);
   const startMs = performance.now();
-  if (!(await lines.enter(place, { timeoutMs, signal }, bytes)))
+  if (!(await lines.enter(destination, { timeoutMs, signal }, bytes)))
     throw new WaitTimeoutError("scatter", timeoutMs as number);
   const waitedMs = Math.floor(performance.now() - startMs);
   const leftMs = timeoutMs && Math.max(1, timeoutMs - waitedMs);
-  return give(leftMs).finally(() => lines.leave(place, bytes));
+  return give(leftMs).finally(() => lines.leave(destination, bytes));
 }
 
 async function throughScheduler(
@@ -245,7 +247,7 @@ async function scatterDirect(
       parcel.set(key, values.get(key) as Serialized);
     }
   }
-  const given = await limited(deliver(session, parcels, peers), () => "scatter", {
+  const given = await withDeadline(deliver(session, parcels, peers), () => "scatter", {
     signal: options.signal,
   });
   return new Map([...values].filter(([key]) => !given.has(key)));
@@ -260,7 +262,8 @@ async function deliver(
   const given = new Set<TaskKey>();
   const work = [...parcels].map(async ([address, parcel]) => {
     const give = async () => peers.isReachable(address) && peers.give(address, parcel);
-    if (!(await inTurn(session, { place: address, bytes: bytesOf(parcel) }, give))) return;
+    if (!(await withBackpressure(session, { destination: address, bytes: bytesOf(parcel) }, give)))
+      return;
     for (const key of parcel.keys()) given.add(key);
   });
   await Promise.all(work);

@@ -128,7 +128,7 @@ interface Search {
 }
 
 /** The error codes that can mean that the scheduler has not started yet. */
-const notYet = ["CONTACT_FILE", "NO_CREDENTIALS", "CLUSTER_NOT_FOUND"];
+const notStartedCodes = ["CONTACT_FILE", "NO_CREDENTIALS", "CLUSTER_NOT_FOUND"];
 
 /**
  * @param warn - gets what the user should know of the certificates
@@ -154,7 +154,7 @@ export async function findContact(
       const locate = async () => (await lookUp(target, warn, security)).address;
       return { ...contact, timeoutMs: leftMs, locate };
     } catch (error) {
-      const mayCome = isAcmeError(error) && notYet.includes(error.code);
+      const mayCome = isAcmeError(error) && notStartedCodes.includes(error.code);
       if (!mayCome || performance.now() >= untilMs) throw error;
       await delay(clientLimits.contactPollMs, undefined, { signal });
     }

@@ -16,7 +16,7 @@ import type { RemoteBytes } from "./core/index.js";
 import { CancelledError, KilledWorker, LostDataError, TaskError } from "./errors.js";
 import { clientLimits } from "./limits.js";
 import type { DeliveredValue, FutureRecord, ValueWaiter } from "./shell/future-record.js";
-import type { IfGivenUp } from "./shell/limited.js";
+import type { OnAbandon } from "./shell/limited.js";
 
 /** The session methods needed to fetch results. */
 interface ValueSource {
@@ -31,17 +31,21 @@ interface ValueSource {
 export function valueOfRecord(
   session: ValueSource,
   record: FutureRecord,
-  ifGivenUp: IfGivenUp,
+  ifGivenUp: OnAbandon,
 ): Promise<DeliveredValue> {
   return new Promise((resolve, reject) => {
     const waiter = { value: resolve, failed: () => reject(failureOf(record)) };
-    askForValue(session, record, waiter);
+    requestValue(session, record, waiter);
     ifGivenUp(() => record.removeWaiters((one) => one === waiter));
   });
 }
 
 /** Requests a record's result. The waiter may be called synchronously. */
-export function askForValue(session: ValueSource, record: FutureRecord, waiter: ValueWaiter): void {
+export function requestValue(
+  session: ValueSource,
+  record: FutureRecord,
+  waiter: ValueWaiter,
+): void {
   if (startWaiting(session, record, waiter)) session.want([record]);
 }
 
@@ -70,18 +74,18 @@ export function failureOf(record: FutureRecord): Error {
 export function openValue({ value, isShared }: DeliveredValue): unknown {
   const { frames } = value;
   if (!value.isAcme) return openPython(value, isShared);
-  const isOurs = !isShared && frames.every((frame, at) => at === 0 || isAlone(frame));
+  const isOurs = !isShared && frames.every((frame, at) => at === 0 || ownsBuffer(frame));
   return decodeValue(frames, { copyBuffers: !isOurs });
 }
 
 /** Decodes a Python result. Its arrays may be views of the received frames, unless those are shared. */
 function openPython(value: Serialized, isShared: boolean): unknown {
-  const own = value.frames.map((frame) => (!isShared && isAlone(frame) ? frame : frame.slice()));
+  const own = value.frames.map((frame) => (!isShared && ownsBuffer(frame) ? frame : frame.slice()));
   return readPython(new Serialized(value.header, own), inflate);
 }
 
 /** Whether a frame needs no copy: it fills its whole buffer, and is too large to be cached in its future. */
-function isAlone({ byteLength, buffer }: Uint8Array): boolean {
+function ownsBuffer({ byteLength, buffer }: Uint8Array): boolean {
   return byteLength === buffer.byteLength && byteLength > clientLimits.keptValueBytes;
 }
 
@@ -106,7 +110,7 @@ export function collect(
   session: ValueSource,
   records: readonly FutureRecord[],
   collector: Collector,
-  ifGivenUp: IfGivenUp,
+  ifGivenUp: OnAbandon,
 ): Promise<void> {
   if (records.length === 0) return Promise.resolve();
   return new Promise((resolve, reject) => {
@@ -131,10 +135,10 @@ export function collect(
       if (due.push(notify) === 1) queueMicrotask(notifyAll);
     };
     const unasked = records.filter((record, index) =>
-      startWaiting(session, record, new Place(later, record, index)),
+      startWaiting(session, record, new ValueSlot(later, record, index)),
     );
     if (unasked.length > 0) session.want(unasked);
-    const isOurs = (waiter: ValueWaiter) => waiter instanceof Place && waiter.later === later;
+    const isOurs = (waiter: ValueWaiter) => waiter instanceof ValueSlot && waiter.defer === later;
     ifGivenUp(() => {
       for (const record of records) record.removeWaiters(isOurs);
     });
@@ -144,20 +148,20 @@ export function collect(
 type Notify = (collector: Collector) => void;
 
 /** Waits for one record. */
-class Place implements ValueWaiter {
-  readonly later: (notify: Notify) => void;
+class ValueSlot implements ValueWaiter {
+  readonly defer: (notify: Notify) => void;
   readonly #record: FutureRecord;
   readonly #index: number;
 
   constructor(later: (notify: Notify) => void, record: FutureRecord, index: number) {
-    this.later = later;
+    this.defer = later;
     this.#record = record;
     this.#index = index;
   }
 
   value(delivered: DeliveredValue): void {
-    const opened = (value: unknown) => this.later((to) => to.value(this.#index, value));
-    const unreadable = (error: Error) => this.later((to) => to.unreadable(this.#index, error));
+    const opened = (value: unknown) => this.defer((to) => to.value(this.#index, value));
+    const unreadable = (error: Error) => this.defer((to) => to.unreadable(this.#index, error));
     try {
       const value = openValue(delivered);
       if (isPromise(value)) value.then(opened, unreadable);
@@ -169,7 +173,7 @@ class Place implements ValueWaiter {
 
   failed(): void {
     const error = failureOf(this.#record);
-    this.later((to) => to.failed(this.#index, error));
+    this.defer((to) => to.failed(this.#index, error));
   }
 }
 
@@ -177,7 +181,9 @@ function remoteError(key: string, exception: RemoteBytes, traceback: RemoteBytes
   if (!(exception instanceof Serialized)) return pythonError(key, exception, traceback);
   if (exception.isAcme) return decodeError(exception.frames);
   const fields = plainErrorFields(exception);
-  return fields === undefined ? pythonError(key, exception, traceback) : plainError(key, fields);
+  return fields === undefined
+    ? pythonError(key, exception, traceback)
+    : decodeSystemError(key, fields);
 }
 
 /** Decodes a Python exception, or returns a TaskError if that fails. */
@@ -194,7 +200,7 @@ function pythonError(key: string, exception: RemoteBytes, traceback: RemoteBytes
 }
 
 /** Decodes an error that the scheduler or a worker raised itself, rather than user code. */
-function plainError(key: string, fields: ReadonlyMap<unknown, unknown>): Error {
+function decodeSystemError(key: string, fields: ReadonlyMap<unknown, unknown>): Error {
   const message = String(fields.get("message") ?? "no message");
   const code = fields.get("code");
   if (code === "KILLED_WORKER") {

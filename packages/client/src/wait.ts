@@ -1,14 +1,14 @@
 // Implements `wait` and `asCompleted`, which wait for futures without fetching their results.
 import { checkOptions } from "@acme/protocol";
 import { type Future, futuresOf } from "./future.js";
-import { type All, refuseOther } from "./known-options.js";
+import { type All, requireOneOf } from "./known-options.js";
 import {
-  type IfGivenUp,
-  limited,
   limitedWait,
+  type OnAbandon,
   ofWaiting,
   type WaitOptions,
   waitingNames,
+  withDeadline,
 } from "./shell/limited.js";
 
 /** Options of {@link wait}. */
@@ -46,7 +46,7 @@ export async function wait<F extends Future>(
 ): Promise<WaitResult<F>> {
   checkOptions(waitNames, options);
   const { returnWhen = "ALL_COMPLETED" } = options;
-  refuseOther("returnWhen", returnWhen, ["ALL_COMPLETED", "FIRST_COMPLETED", "FIRST_EXCEPTION"]);
+  requireOneOf("returnWhen", returnWhen, ["ALL_COMPLETED", "FIRST_COMPLETED", "FIRST_EXCEPTION"]);
   const all = futuresOf("wait()", futures);
   // Always remove the listeners, because programs call this in a loop with mostly the same futures.
   let stop = (): void => {};
@@ -56,7 +56,7 @@ export async function wait<F extends Future>(
       stop = whenOneDone(all, returnWhen === "FIRST_COMPLETED" ? () => true : hasFailed, resolve);
   });
   try {
-    await limited(enough, () => `the end of ${all.length} futures`, options);
+    await withDeadline(enough, () => `the end of ${all.length} futures`, options);
   } finally {
     stop();
   }
@@ -122,7 +122,7 @@ export class CompletionOrder<F extends Future> implements AsyncIterableIterator<
   readonly #options: WaitOptions;
   /** A queue made of two arrays, since `shift` is slow on long arrays. The next future is last in `#ready`. */
   #ready: F[] = [];
-  #later: F[] = [];
+  #queued: F[] = [];
   #running = 0;
   /** The callbacks that resume pending `next()` calls. */
   readonly #wakes = new Set<() => void>();
@@ -137,7 +137,7 @@ export class CompletionOrder<F extends Future> implements AsyncIterableIterator<
     this.#running += 1;
     future.whenDone(() => {
       this.#running -= 1;
-      this.#later.push(future);
+      this.#queued.push(future);
       for (const wake of this.#wakes) wake();
       this.#wakes.clear();
     });
@@ -146,11 +146,11 @@ export class CompletionOrder<F extends Future> implements AsyncIterableIterator<
   /** Returns the next completed future. @throws WaitTimeoutError after `timeoutMs`; the signal's reason */
   async next(): Promise<IteratorResult<F, undefined>> {
     for (;;) {
-      if (this.#ready.length === 0) [this.#ready, this.#later] = [this.#later.reverse(), []];
+      if (this.#ready.length === 0) [this.#ready, this.#queued] = [this.#queued.reverse(), []];
       const value = this.#ready.pop();
       if (value !== undefined) return { done: false, value };
       if (this.#running === 0) return { done: true, value: undefined };
-      const ended = (ifGivenUp: IfGivenUp) =>
+      const ended = (ifGivenUp: OnAbandon) =>
         new Promise<void>((resolve) => {
           this.#wakes.add(resolve);
           ifGivenUp(() => this.#wakes.delete(resolve));

@@ -20,7 +20,7 @@ interface InspectOptions {
 
 type Inspect = (depth: number, options: InspectOptions) => string;
 
-const inspected = Symbol.for("nodejs.util.inspect.custom");
+const inspectSymbol = Symbol.for("nodejs.util.inspect.custom");
 
 /**
  * Defines how instances of a class are displayed, including in Deno and tslab notebooks. A class that
@@ -35,9 +35,9 @@ export function displayAs<T extends object>(
   type: { readonly prototype: T },
   displayInfoOf: (one: T) => DisplayInfo,
 ): void {
-  const ownLine = Reflect.get(type.prototype, inspected) as Inspect | undefined;
+  const ownLine = Reflect.get(type.prototype, inspectSymbol) as Inspect | undefined;
   const methods = {
-    [inspected](this: T, depth: number, options: InspectOptions) {
+    [inspectSymbol](this: T, depth: number, options: InspectOptions) {
       const info = displayInfoOf(this);
       // Show a table only for a top-level object, not a nested one.
       if (depth === options.depth) showInTslab(info);

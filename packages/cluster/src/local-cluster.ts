@@ -23,7 +23,7 @@ import {
   memoryLimitBytes,
   type PythonWorkersOptions,
   pythonOptions,
-  refuseUnknown,
+  rejectUnknownOptions,
   type Shape,
   shapeOf,
 } from "./local-shape.js";
@@ -153,8 +153,8 @@ export class LocalCluster implements Cluster {
    * @throws LocalClusterError for invalid options, SchedulerStartError, WorkFolderError, TlsRequiredError
    */
   static async start(options: LocalClusterOptions = {}): Promise<LocalCluster> {
-    refuseUnknown("", options, ofCluster);
-    refuseUnknown("python.", options.python ?? {}, pythonOptions);
+    rejectUnknownOptions("", options, ofCluster);
+    rejectUnknownOptions("python.", options.python ?? {}, pythonOptions);
     const { logLevel = "warn" } = options;
     if (!logLevels.includes(logLevel)) {
       throw new LocalClusterError(`logLevel: it is ${logLevel}; give ${logLevels.join(", ")}`);
@@ -167,14 +167,14 @@ export class LocalCluster implements Cluster {
     const { firstWorkers = shape.nWorkers } = options;
     const spares = await spawnWorkers(Math.min(firstWorkers, Math.max(cores - 1, 1)));
     try {
-      return await LocalCluster.#startAround(spares, options, shape);
+      return await LocalCluster.#startWithSpares(spares, options, shape);
     } finally {
       for (const spare of spares) spare.disconnect();
     }
   }
 
   /** Starts the cluster with already spawned processes. Removes those that become workers from `spares`. */
-  static async #startAround(
+  static async #startWithSpares(
     spares: ChildProcess[],
     options: LocalClusterOptions,
     shape: Shape,
@@ -296,8 +296,8 @@ export class LocalCluster implements Cluster {
       throw new LocalClusterError("the cluster is closed: start another one");
     }
     const leaving = this.#nannies.splice(nWorkers);
-    const { leaveGraceMs, leaveExtraMs } = clusterLimits;
-    for (const nanny of leaving) nanny.leave(leaveGraceMs + leaveExtraMs);
+    const { retireGraceMs, retireExtraMs } = clusterLimits;
+    for (const nanny of leaving) nanny.leave(retireGraceMs + retireExtraMs);
     const missing = Math.max(0, nWorkers - this.#nannies.length - spares.length);
     const ahead = spares.splice(0).map((spare) => this.#startWorker({ spare }));
     const startAfter = ahead.length === 0 ? undefined : firstOf(ahead);
@@ -435,6 +435,6 @@ async function workerTemplate(
     nanny: null,
     logLevel: options.logLevel ?? "warn",
     validate: options.validate,
-    leaveGraceMs: clusterLimits.leaveGraceMs,
+    leaveGraceMs: clusterLimits.retireGraceMs,
   };
 }

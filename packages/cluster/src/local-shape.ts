@@ -15,7 +15,11 @@ export class LocalClusterError extends AcmeError {
  * @param prefix - the path of these options in error messages, such as `"python."`
  * @throws LocalClusterError
  */
-export function refuseUnknown(prefix: string, options: object, known: readonly string[]): void {
+export function rejectUnknownOptions(
+  prefix: string,
+  options: object,
+  known: readonly string[],
+): void {
   const unknown = unknownOption(options, known);
   if (unknown === undefined) return;
   throw new LocalClusterError(`${prefix}${unknown.name}: ${unknown.why}`);

@@ -24,7 +24,7 @@ export class PythonWorkers {
   /** The reason why restarting the workers was given up, if it was. */
   failure: string | undefined;
   readonly #executable: string;
-  readonly #words: readonly string[];
+  readonly #args: readonly string[];
   readonly #env: Readonly<Record<string, string | undefined>>;
   #child: ChildProcess | undefined;
   #tail = "";
@@ -35,7 +35,7 @@ export class PythonWorkers {
 
   private constructor(options: PythonWorkersOptions, words: readonly string[], env: object) {
     this.#executable = options.executable ?? "python3";
-    this.#words = words;
+    this.#args = words;
     this.#env = { ...process.env, ...env, ...options.env };
     process.on("exit", this.#onExit);
   }
@@ -50,7 +50,7 @@ export class PythonWorkers {
     checkCount("python.workers", options.workers, 1);
     checkCount("python.threadsPerWorker", options.threadsPerWorker ?? 1, 1);
     const env = await environmentOf(site);
-    const started = new PythonWorkers(options, wordsOf(options, site), env);
+    const started = new PythonWorkers(options, workerArgs(options, site), env);
     try {
       await started.#start();
     } catch (error) {
@@ -88,13 +88,13 @@ export class PythonWorkers {
     await ended;
     clearTimeout(timer);
     // Give the remaining helper processes time to clean up and exit on their own.
-    const untilMs = performance.now() + clusterLimits.pythonGoneMs;
+    const untilMs = performance.now() + clusterLimits.pythonExitMs;
     while (signalGroup(child?.pid, 0) && performance.now() < untilMs) await sleep(10);
     signalGroup(child?.pid, "SIGKILL");
   }
 
   async #start(): Promise<void> {
-    const child = spawn(this.#executable, this.#words, {
+    const child = spawn(this.#executable, this.#args, {
       env: this.#env,
       // Inherit stdout, so that the output of tasks outside maps is visible, as it is with acme's workers.
       stdio: ["pipe", "inherit", "pipe"],
@@ -107,7 +107,7 @@ export class PythonWorkers {
     } catch (cause) {
       throw new LocalClusterError(
         `cannot start ${this.#executable}: ${(cause as Error).message}; name an interpreter as ` +
-          `python.executable that has dask (${installing("python3")})`,
+          `python.executable that has dask (${installCommand("python3")})`,
         { cause },
       );
     }
@@ -118,7 +118,7 @@ export class PythonWorkers {
     child.stderr.on("data", (text: string) => {
       this.#tail = (this.#tail + text).slice(-clusterLimits.pythonTailCharacters);
     });
-    const lack = await this.#lackOf(child);
+    const lack = await this.#checkRequirements(child);
     if (lack !== undefined) throw new LocalClusterError(lack);
     const ended = (code: number | null, signal: string | null) => {
       // Kill any workers that outlive the command, since nothing supervises them now.
@@ -131,7 +131,7 @@ export class PythonWorkers {
   }
 
   /** Reads the interpreter's version report. Returns why it cannot run workers, or undefined if it can. */
-  async #lackOf(child: ChildProcess): Promise<string | undefined> {
+  async #checkRequirements(child: ChildProcess): Promise<string | undefined> {
     this.#tail = "";
     const signal = AbortSignal.timeout(clusterLimits.pythonAnswerMs);
     const ended = once(child, "close", { signal }).catch(() => {});
@@ -142,11 +142,11 @@ export class PythonWorkers {
     }
     const line = answer.exec(this.#tail)?.[0] ?? this.#tail.trim();
     this.#tail = this.#tail.replace(answer, "");
-    return lackIn(line, this.#executable);
+    return missingRequirement(line, this.#executable);
   }
 
   async #ended(how: string, startedMs: number): Promise<void> {
-    const isSteady = performance.now() - startedMs > clusterLimits.pythonSteadyMs;
+    const isSteady = performance.now() - startedMs > clusterLimits.pythonStableMs;
     this.#restarts = isSteady ? 1 : this.#restarts + 1;
     if (this.#restarts > clusterLimits.pythonRestarts) {
       const output = this.#tail.trim();
@@ -169,11 +169,11 @@ export class PythonWorkers {
 const hasEnded = ({ exitCode, signalCode }: ChildProcess): boolean =>
   exitCode !== null || signalCode !== null;
 
-const installing = (executable: string): string =>
+const installCommand = (executable: string): string =>
   `${executable} -m pip install --upgrade "dask[distributed]"`;
 
 /** @param line - the JSON version report that the `workers` script prints at its start */
-function lackIn(line: string, executable: string): string | undefined {
+function missingRequirement(line: string, executable: string): string | undefined {
   let have: Readonly<Record<string, string | null>>;
   try {
     have = JSON.parse(line);
@@ -182,7 +182,7 @@ function lackIn(line: string, executable: string): string | undefined {
     return `${executable} is not a Python that can run workers (${output}): name one as python.executable`;
   }
   const mend =
-    `install it there with: ${installing(executable)}\n` +
+    `install it there with: ${installCommand(executable)}\n` +
     "or name another interpreter as python.executable";
   const who = `${executable} (Python ${have.python})`;
   const missing = ["dask", "distributed"].filter((name) => have[name] === null);
@@ -195,7 +195,7 @@ function lackIn(line: string, executable: string): string | undefined {
   return `${who} has distributed ${distributed}, and workers need ${oldest}: ${mend}`;
 }
 
-function wordsOf(options: PythonWorkersOptions, site: Site): string[] {
+function workerArgs(options: PythonWorkersOptions, site: Site): string[] {
   const { workers, threadsPerWorker = 1, memoryLimit, args = [] } = options;
   return [
     ...["-c", pythonText("workers"), site.schedulerAddress, "--name", "python"],

@@ -10,7 +10,7 @@ export class CallDeadline {
   /** The timeout or abort error. Undefined until the deadline has fired. */
   error: AcmeError | undefined;
   readonly #stopListening: (() => void) | undefined;
-  readonly #late: (afterMs: number) => void;
+  readonly #onTimeout: (afterMs: number) => void;
   #stopWatching: (() => void) | undefined;
   #timer: Timer | undefined;
   #stop: ((error: AcmeError) => void) | undefined;
@@ -18,8 +18,9 @@ export class CallDeadline {
   constructor(address: string, op: string, options: CallOptions) {
     const { timeoutMs, signal } = options;
     const abort = () => this.#fire(new RpcAbortedError(address, op, { cause: signal?.reason }));
-    this.#late = (afterMs) => this.#fire(new RpcTimeoutError(address, op, afterMs));
-    if (timeoutMs !== undefined) this.#timer = new Timer(() => this.#late(timeoutMs), timeoutMs);
+    this.#onTimeout = (afterMs) => this.#fire(new RpcTimeoutError(address, op, afterMs));
+    if (timeoutMs !== undefined)
+      this.#timer = new Timer(() => this.#onTimeout(timeoutMs), timeoutMs);
     if (signal?.aborted) abort();
     else if (signal) this.#stopListening = onAbort(signal, abort);
   }
@@ -32,7 +33,7 @@ export class CallDeadline {
 
   /** Also fires the deadline if the connection makes no progress for `stallMs`. */
   watch(connection: Connection, stallMs: number): void {
-    this.#stopWatching = connection.onStall(stallMs, () => this.#late(stallMs));
+    this.#stopWatching = connection.onStall(stallMs, () => this.#onTimeout(stallMs));
   }
 
   /** Gives the call a grace period after the deadline has fired, and then calls `stop`. */

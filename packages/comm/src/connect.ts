@@ -13,7 +13,7 @@ import { commLimits } from "./limits.js";
 import { MessageConnection } from "./message-connection.js";
 import { connectSocket } from "./outgoing-socket.js";
 import { checkSecurity, isEncrypted } from "./security.js";
-import { explainHangUp, ownValidity, tlsFailure } from "./tls-errors.js";
+import { explainDisconnect, explainInvalidCertificate, tlsFailure } from "./tls-errors.js";
 import type { Connection, ConnectOptions, Security, Transport } from "./types.js";
 
 /** The backoff between attempts follows Dask's, with jitter. */
@@ -46,9 +46,9 @@ export async function connect(address: string, options: ConnectOptions = {}): Pr
       try {
         return await tryOnce(parsed, options, attempt.signal);
       } catch (error) {
-        attempt.failed(error);
+        attempt.recordFailure(error);
         const mayRetry = error instanceof SlowHandshake || (options.retry && isRefusal(error));
-        if (!mayRetry || attempt.isHopeless) throw attempt.failure();
+        if (!mayRetry || attempt.isCertificateInvalid) throw attempt.failure();
       }
       await attempt.pause(pauseMs);
       pauseMs = Math.min(pauseMs * pauseGrowth, pauseMaxMs);
@@ -66,7 +66,7 @@ class Attempt {
   readonly #security: Security | undefined;
   readonly #callerSignal: AbortSignal | undefined;
   readonly #timeoutMs: number;
-  readonly #late = new AbortController();
+  readonly #timeout = new AbortController();
   readonly #timer: Timer;
   #lastError: unknown;
 
@@ -76,15 +76,15 @@ class Attempt {
     this.#security = isEncrypted(parseAddress(address)) ? options.security : undefined;
     this.#callerSignal = signal;
     this.#timeoutMs = options.timeoutMs ?? limits?.connectTimeoutMs ?? commLimits.connectTimeoutMs;
-    this.#timer = new Timer(() => this.#late.abort(), this.#timeoutMs);
-    this.signal = signal ? AbortSignal.any([signal, this.#late.signal]) : this.#late.signal;
+    this.#timer = new Timer(() => this.#timeout.abort(), this.#timeoutMs);
+    this.signal = signal ? AbortSignal.any([signal, this.#timeout.signal]) : this.#timeout.signal;
   }
 
   /**
    * Records why an attempt failed, and throws if connecting was aborted or timed out. In that case the
    * error of the previous attempt is kept, because it is more informative.
    */
-  failed(error: unknown): void {
+  recordFailure(error: unknown): void {
     if (!this.signal.aborted || this.#lastError === undefined) this.#lastError = error;
     if (this.signal.aborted) throw this.failure();
   }
@@ -96,7 +96,7 @@ class Attempt {
       if (isAcmeError(reason)) return reason;
       return new ConnectError(this.#address, "the caller's signal aborted it", { cause: reason });
     }
-    if (this.#late.signal.aborted) {
+    if (this.#timeout.signal.aborted) {
       const why = `timed out after ${this.#timeoutMs} ms (${this.#explain(cause)})`;
       return new ConnectError(this.#address, why, { cause });
     }
@@ -106,8 +106,8 @@ class Attempt {
   }
 
   /** Whether our own certificate is expired or not yet valid, so that retrying cannot help. */
-  get isHopeless(): boolean {
-    return this.#security !== undefined && ownValidity(this.#security) !== undefined;
+  get isCertificateInvalid(): boolean {
+    return this.#security !== undefined && explainInvalidCertificate(this.#security) !== undefined;
   }
 
   /**
@@ -116,12 +116,16 @@ class Attempt {
    */
   #explain(cause: unknown): string {
     const hungUp = (cause as { code?: unknown }).code === "ECONNRESET";
-    return hungUp && this.#security !== undefined ? explainHangUp(this.#security) : explain(cause);
+    return hungUp && this.#security !== undefined
+      ? explainDisconnect(this.#security)
+      : explain(cause);
   }
 
   async pause(pauseMs: number): Promise<void> {
     const jittered = pauseMs * (0.5 + Math.random());
-    await delay(jittered, undefined, { signal: this.signal }).catch((error) => this.failed(error));
+    await delay(jittered, undefined, { signal: this.signal }).catch((error) =>
+      this.recordFailure(error),
+    );
   }
 
   end(): void {
@@ -160,7 +164,8 @@ async function tryOnce(
     const openMs = performance.now();
     connection.isAcmePeer = await shakeHands(connection, address, {
       timeoutMs,
-      hangUpMeans: () => (isEncrypted(parsed) ? explainHangUp(options.security) : tlsHint),
+      explainDisconnect: () =>
+        isEncrypted(parsed) ? explainDisconnect(options.security) : tlsHint,
     });
     if (performance.now() - openMs < timeoutMs) return connection;
     // The listener's handshake has arrived, but the listener may have timed out waiting for ours.
@@ -182,7 +187,7 @@ async function openTransport(
   signal: AbortSignal,
 ): Promise<Transport> {
   if (parsed.scheme === "inproc") return connectInproc(parsed.host);
-  const host = await unlessAborted(numericHost(parsed.host || "127.0.0.1"), signal);
+  const host = await raceWithAbort(numericHost(parsed.host || "127.0.0.1"), signal);
   const address = { ...parsed, host };
   const isSocket = address.scheme === "tcp" || address.scheme === "tls";
   if (isSocket) return connectSocket(address, options, signal);
@@ -192,7 +197,7 @@ async function openTransport(
 }
 
 /** Rejects as soon as the signal aborts. Used for DNS lookups, which cannot be cancelled. */
-function unlessAborted<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
+function raceWithAbort<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
   return new Promise((resolve, reject) => {
     const onAbort = (): void => reject(signal.reason);
     signal.addEventListener("abort", onAbort, { once: true });

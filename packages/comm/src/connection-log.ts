@@ -12,7 +12,7 @@ interface Budget {
   windowEndsMs: number;
   used: number;
   /** Number of entries suppressed in the current window. */
-  leftOut: number;
+  suppressed: number;
   timer: NodeJS.Timeout | undefined;
 }
 
@@ -41,11 +41,11 @@ export function limitRate<E extends { readonly event: string }>(
   const { write, sumUp } = options;
   const { logEntries, logWindowMs } = { ...commLimits, ...options.limits };
   const budgets = new Map<string, Budget>();
-  const end = (event: string, { leftOut, timer }: Budget): void => {
+  const end = (event: string, { suppressed, timer }: Budget): void => {
     clearTimeout(timer);
     budgets.delete(event);
-    if (leftOut === 0) return;
-    sumUp(event, `${leftOut} more like this in ${logWindowMs / 1000} s were not logged`);
+    if (suppressed === 0) return;
+    sumUp(event, `${suppressed} more like this in ${logWindowMs / 1000} s were not logged`);
   };
   return (entry) => {
     const { event } = entry;
@@ -55,14 +55,14 @@ export function limitRate<E extends { readonly event: string }>(
     const budget = budgets.get(event) ?? {
       windowEndsMs: nowMs + logWindowMs,
       used: 0,
-      leftOut: 0,
+      suppressed: 0,
       timer: undefined,
     };
     budgets.set(event, budget);
     budget.used += 1;
     if (budget.used <= logEntries) write(entry);
     else {
-      budget.leftOut += 1;
+      budget.suppressed += 1;
       budget.timer ??= setTimeout(() => end(event, budget), budget.windowEndsMs - nowMs).unref();
     }
   };

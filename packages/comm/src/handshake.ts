@@ -4,12 +4,12 @@ import { acmeProtocol, isAcmeError, type WireValue } from "@acme/protocol";
 import { ConnectionClosedError, HandshakeError, TlsRequiredError } from "./errors.js";
 import type { Connection } from "./types.js";
 
-const foreign =
+const wrongProtocolText =
   "the peer does not speak dask's protocol; is it the port of another program, or one " +
   "for http such as a dashboard's?";
 
 /** Our handshake: Dask's fields, and acme's protocol version, which Dask ignores. */
-const ours = {
+const localHandshake = {
   compression: null,
   python: [3, 11, 2],
   "pickle-protocol": 5,
@@ -20,7 +20,7 @@ export interface HandshakeOptions {
   /** How long to wait for the peer's handshake. */
   readonly timeoutMs: number;
   /** Returns a likely reason why the peer disconnected without answering, for the error message. */
-  readonly hangUpMeans?: (() => string) | undefined;
+  readonly explainDisconnect?: (() => string) | undefined;
 }
 
 /**
@@ -34,7 +34,7 @@ export interface HandshakeOptions {
 export async function shakeHands(
   connection: Connection,
   address: string,
-  { timeoutMs, hangUpMeans }: HandshakeOptions,
+  { timeoutMs, explainDisconnect }: HandshakeOptions,
 ): Promise<boolean> {
   const late = `no answer within ${timeoutMs} ms; is it a dask or acme address?`;
   // Timers run before sockets are read, so poll once more: the answer may have arrived while we were
@@ -44,15 +44,15 @@ export async function shakeHands(
     finalPoll = setImmediate(() => connection.abort(late));
   }, timeoutMs);
   try {
-    connection.send(ours);
-    return isOurs(await connection.read(), address);
+    connection.send(localHandshake);
+    return isAcmePeer(await connection.read(), address);
   } catch (error) {
     connection.abort("handshake failed");
     if (!(error instanceof ConnectionClosedError)) throw error;
     if (isAcmeError(error.cause, "TLS_EXPECTED")) {
       throw new TlsRequiredError(address, error.reason, { cause: error });
     }
-    throw failure(error, address, error.reason === late ? undefined : hangUpMeans?.());
+    throw failure(error, address, error.reason === late ? undefined : explainDisconnect?.());
   } finally {
     clearTimeout(timer);
     clearImmediate(finalPoll);
@@ -62,12 +62,12 @@ export async function shakeHands(
 function failure(error: ConnectionClosedError, address: string, also?: string): HandshakeError {
   const speaksOther =
     isAcmeError(error.cause, "LIMIT_EXCEEDED") || isAcmeError(error.cause, "WIRE_FORMAT");
-  const why = speaksOther ? foreign : error.reason;
+  const why = speaksOther ? wrongProtocolText : error.reason;
   const message = also === undefined ? why : `${why}; ${also}`;
   return new HandshakeError(address, message, { cause: error, speaksOther });
 }
 
-function isOurs(hello: WireValue, address: string): boolean {
+function isAcmePeer(hello: WireValue, address: string): boolean {
   const fields = hello instanceof Map ? hello : new Map<unknown, unknown>();
   if (typeof fields.get("pickle-protocol") === "number") return fields.get("acme") === acmeProtocol;
   throw new HandshakeError(address, "its first message is not a dask handshake; check the port");

@@ -51,7 +51,7 @@ class InprocTransport implements Transport {
   #isPaused = false;
   #isScheduled = false;
   #isEnding = false;
-  #isOver = false;
+  #isClosed = false;
 
   constructor(localAddress: string, peerAddress: string) {
     this.localAddress = localAddress;
@@ -80,7 +80,7 @@ class InprocTransport implements Transport {
   }
 
   receive(messages: readonly Frames[], bytes: number): void {
-    if (this.#isOver) return;
+    if (this.#isClosed) return;
     for (const frames of messages) this.#inbox.push(frames);
     this.#inboxBytes += bytes;
     this.#schedule();
@@ -120,12 +120,12 @@ class InprocTransport implements Transport {
 
   /** Delivers asynchronously, so that the receiver's code never runs inside the sender's call. */
   #schedule(): void {
-    if (this.#isScheduled || this.#isPaused || this.#sink === undefined || this.#isOver) return;
+    if (this.#isScheduled || this.#isPaused || this.#sink === undefined || this.#isClosed) return;
     if (this.#inbox.length === 0 && !this.#isEnding) return;
     this.#isScheduled = true;
     setImmediate(() => {
       this.#isScheduled = false;
-      if (!this.#isPaused && !this.#isOver) this.#deliver();
+      if (!this.#isPaused && !this.#isClosed) this.#deliver();
     });
   }
 
@@ -142,12 +142,12 @@ class InprocTransport implements Transport {
   }
 
   notifyDrained(): void {
-    if (!this.#isOver) this.#sink?.onDrain();
+    if (!this.#isClosed) this.#sink?.onDrain();
   }
 
   #finish(): void {
-    if (this.#isOver) return;
-    this.#isOver = true;
+    if (this.#isClosed) return;
+    this.#isClosed = true;
     this.#inbox = [];
     this.#inboxBytes = 0;
     setImmediate(() => this.#sink?.onEnd());

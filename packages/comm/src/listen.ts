@@ -30,7 +30,7 @@ import type { Listener, ListenOptions, Transport } from "./types.js";
 export async function listen(address: string, options: ListenOptions): Promise<Listener> {
   const parsed = parseAddress(address);
   checkSecurity(parsed, options.security);
-  const accept = (transport: Transport): void => void welcome(transport, options);
+  const accept = (transport: Transport): void => void acceptConnection(transport, options);
   if (parsed.scheme !== "inproc") return await listenServer(parsed, options, accept);
   const name = listenInproc(parsed.host, accept);
   const taken = `inproc://${name}`;
@@ -42,7 +42,7 @@ export async function listen(address: string, options: ListenOptions): Promise<L
   };
 }
 
-async function welcome(transport: Transport, options: ListenOptions): Promise<void> {
+async function acceptConnection(transport: Transport, options: ListenOptions): Promise<void> {
   const connection = new MessageConnection(transport, options);
   const { peerAddress } = connection;
   const limits = { ...commLimits, ...options.limits };
@@ -77,13 +77,13 @@ export async function listenSomewhere(
     try {
       return await listen(address, options);
     } catch (error) {
-      if (index === choices.length - 1 || !isTaken(error)) throw error;
+      if (index === choices.length - 1 || !isAddressInUse(error)) throw error;
     }
   }
   throw new ListenError("", "no address was given");
 }
 
-function isTaken(error: unknown): boolean {
+function isAddressInUse(error: unknown): boolean {
   if (!(error instanceof ListenError)) return false;
   return (error.cause as NodeJS.ErrnoException | undefined)?.code === "EADDRINUSE";
 }

@@ -18,12 +18,12 @@ import { isEncrypted, tlsServerOptions } from "./security.js";
 import { SocketReader } from "./socket-reader.js";
 import { endAddress, SocketTransport, socketOptions } from "./socket-transport.js";
 import { explainRefused, noTlsAlert } from "./tls-errors.js";
-import type { Accept, Listener, ListenOptions, Take } from "./types.js";
+import type { Accept, Listener, ListenOptions, OnSocket } from "./types.js";
 
 /** First byte of every TLS connection: the record type of a handshake. */
 const tlsFirstByte = 0x16;
 /** How long a plaintext peer has to read the TLS alert before its socket is destroyed. */
-const lingerMs = 200;
+const alertGraceMs = 200;
 
 export async function listenServer(
   parsed: Address,
@@ -68,7 +68,7 @@ function makeListener(server: Server, scheme: Scheme, options: ListenOptions): L
 }
 
 /** Returns a function that turns an accepted TCP socket into a transport, adding TLS and WebSocket as needed. */
-async function pipeline(scheme: Scheme, options: ListenOptions, accept: Accept): Promise<Take> {
+async function pipeline(scheme: Scheme, options: ListenOptions, accept: Accept): Promise<OnSocket> {
   const isWs = scheme === "ws" || scheme === "wss";
   const last = isWs
     ? (await import("./ws-upgrade.js")).upgradeTo(scheme, options, accept)
@@ -78,7 +78,7 @@ async function pipeline(scheme: Scheme, options: ListenOptions, accept: Accept):
   return isEncrypted({ scheme, host: "", port: 0 }) ? decrypt(scheme, options, last) : last;
 }
 
-function decrypt(scheme: Scheme, options: ListenOptions, next: Take): Take {
+function decrypt(scheme: Scheme, options: ListenOptions, next: OnSocket): OnSocket {
   const limits = { ...commLimits, ...options.limits };
   // Remember peer addresses, because a closed socket no longer reports them.
   const peers = new WeakMap<Socket, string>();
@@ -110,7 +110,7 @@ function decrypt(scheme: Scheme, options: ListenOptions, next: Take): Take {
       if (first[0] !== tlsFirstByte) {
         const must = `it must connect with ${scheme}:// and the credentials of this cluster`;
         refuse("plaintext-on-tls", `it speaks no TLS; ${must}`, socket);
-        dismiss(socket);
+        rejectWithAlert(socket);
         return;
       }
       socket.setTimeout(0);
@@ -128,11 +128,11 @@ const acceptedOf = (socket: TLSSocket): Socket =>
   (socket as { readonly _parent?: Socket })._parent ?? socket;
 
 /** Sends a TLS alert and closes. Drains the input, since destroying a socket with unread data loses the alert. */
-function dismiss(socket: Socket): void {
+function rejectWithAlert(socket: Socket): void {
   socket.setTimeout(0);
   socket.end(noTlsAlert);
   socket.resume();
-  const timer = setTimeout(() => socket.destroy(), lingerMs);
+  const timer = setTimeout(() => socket.destroy(), alertGraceMs);
   socket.once("close", () => clearTimeout(timer));
 }
 

@@ -12,7 +12,7 @@ export class StreamBatch {
   #count = 0;
   #bytes = 0;
   /** The original frames if the batch consists of a single array message, which can be sent unchanged. */
-  #whole: readonly Uint8Array[] | undefined;
+  #originalFrames: readonly Uint8Array[] | undefined;
 
   /** Messages in the batch. */
   get count(): number {
@@ -33,19 +33,19 @@ export class StreamBatch {
     const document = frames[0]!;
     const first = this.#count === 0;
     const joined = this.#join(frames, document.subarray(arrayHeaderBytes(document)), count);
-    if (first) this.#whole = frames;
+    if (first) this.#originalFrames = frames;
     return joined;
   }
 
   /** Returns the frames of the array message, and empties the batch. */
   takeFrames(): readonly Uint8Array[] {
     assert(this.#count > 0, "frames of an empty batch");
-    const frames = this.#whole ?? [this.#joinDocuments(), ...this.#payload];
+    const frames = this.#originalFrames ?? [this.#joinDocuments(), ...this.#payload];
     this.#documents = [];
     this.#payload = [];
     this.#count = 0;
     this.#bytes = 0;
-    this.#whole = undefined;
+    this.#originalFrames = undefined;
     return frames;
   }
 
@@ -54,7 +54,7 @@ export class StreamBatch {
       if (frames.length > 1 && this.#payload.length > 0) return false;
       if (this.#bytes + document.byteLength > batchBytesMax) return false;
     }
-    this.#whole = undefined;
+    this.#originalFrames = undefined;
     this.#documents.push(document);
     if (frames.length > 1) this.#payload = frames.slice(1);
     this.#count += count;

@@ -190,19 +190,19 @@ export class MessageConnection implements Connection, TransportSink, Flushable {
     const batchBytes = this.#partBytes;
     this.#partBytes = 0;
     if (batch.length > 0) this.#deliver(batch, batchBytes);
-    if (error !== undefined) this.onBadBytes(error);
+    if (error !== undefined) this.onInvalidData(error);
   }
 
   onDrain(): void {
     if (this.#drained !== undefined && this.#isDrained()) this.#resolveDrained();
   }
 
-  onBadBytes(error: unknown): void {
+  onInvalidData(error: unknown): void {
     if (!isAcmeError(error)) throw error;
     this.#fail(error, "bad-message", "sent an invalid message");
   }
 
-  onEnding(): void {
+  onPeerEnd(): void {
     this.flush();
   }
 

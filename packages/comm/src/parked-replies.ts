@@ -27,14 +27,14 @@ export class RequestRefusedError extends AcmeError {
   }
 }
 
-interface Waiting {
+interface PendingReply {
   resolve: (reply: unknown) => void;
   reject: (error: Error) => void;
 }
 
 /** The pending requests of a shell, by id. */
 export class ParkedReplies {
-  readonly #waiting = new Map<RequestId, Waiting>();
+  readonly #waiting = new Map<RequestId, PendingReply>();
   readonly #settled = new Map<RequestId, () => void>();
   #last = 0;
 
@@ -49,7 +49,7 @@ export class ParkedReplies {
   }
 
   /** Like `wait`, but calls back synchronously, before the core's other outgoing messages are sent. */
-  onReply(requestId: RequestId, answered: Waiting): void {
+  onReply(requestId: RequestId, answered: PendingReply): void {
     this.#waiting.set(requestId, answered);
   }
 

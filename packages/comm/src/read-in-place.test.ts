@@ -3,7 +3,7 @@
 import { once } from "node:events";
 import { connect, createServer, type Socket } from "node:net";
 import { expect, it } from "vitest";
-import { readInPlace, roomIn } from "./socket-reader.js";
+import { readInPlace, readTarget } from "./socket-reader.js";
 
 async function accepted(prepare: (socket: Socket) => void): Promise<[Socket, Socket]> {
   const server = createServer(prepare);
@@ -25,7 +25,7 @@ it("reads into the buffers it is given, and sees the end", async () => {
   });
   const [near] = await accepted((socket) => {
     const inPlace = readInPlace(socket, {
-      buffer: () => roomIn(target.subarray(at)),
+      buffer: () => readTarget(target.subarray(at)),
       callback: (bytes) => {
         at += bytes;
         if (at === 2) near.end("llo");

@@ -39,7 +39,7 @@ export class RpcPool {
   readonly #turns: ConnectTurns;
   readonly #limits: CommLimits;
   /** Abort controllers of connection attempts that have outlived their calls. */
-  readonly #leftOver = new Set<AbortController>();
+  readonly #orphanedAttempts = new Set<AbortController>();
 
   constructor(options: RpcPoolOptions = {}) {
     this.#options = options;
@@ -50,7 +50,7 @@ export class RpcPool {
 
   /** Number of connections that are open or about to be opened. */
   get connectionCount(): number {
-    return this.#slots.taken;
+    return this.#slots.inUse;
   }
 
   /**
@@ -68,7 +68,7 @@ export class RpcPool {
     const deadline = new CallDeadline(address, op, options);
     try {
       if (deadline.error !== undefined) throw deadline.error;
-      const connection = await this.#take(address, deadline);
+      const connection = await this.#acquire(address, deadline);
       const withdraws = options.withdraw && connection.isAcmePeer && deadline.error === undefined;
       deadline.stops((error) => {
         const canSend = connection.isOpen && connection.writableLength <= this.#limits.queuedBytes;
@@ -95,14 +95,14 @@ export class RpcPool {
   /** Aborts all connections to a server that is known to be dead, so that pending calls fail at once. */
   forget(address: string): void {
     const reason = "the peer is known to be gone";
-    this.#turns.refuse(address, new ConnectionClosedError(address, reason));
+    this.#turns.failWaiters(address, new ConnectionClosedError(address, reason));
     this.#slots.forget(address, reason);
   }
 
   /** Closes all connections. Pending calls fail with ConnectionClosedError. */
   close(): Promise<void> {
     this.#turns.close();
-    for (const stop of this.#leftOver) stop.abort();
+    for (const stop of this.#orphanedAttempts) stop.abort();
     return this.#slots.close();
   }
 
@@ -112,14 +112,14 @@ export class RpcPool {
     deadline.extend(this.#limits.withdrawTimeoutMs, cut);
   }
 
-  async #take(address: string, deadline: CallDeadline): Promise<Connection> {
-    const slot = await this.#slots.take(address, deadline);
+  async #acquire(address: string, deadline: CallDeadline): Promise<Connection> {
+    const slot = await this.#slots.acquire(address, deadline);
     if (slot !== "may-connect") return slot;
     let turn: Slot | undefined;
     try {
-      turn = await this.#turns.take(address, deadline);
+      turn = await this.#turns.acquire(address, deadline);
     } finally {
-      if (turn !== "may-connect") this.#slots.giveBack();
+      if (turn !== "may-connect") this.#slots.releaseSlot();
     }
     return turn === "may-connect" ? this.#connectFor(address, deadline) : turn;
   }
@@ -134,7 +134,7 @@ export class RpcPool {
     return new Promise((resolve, reject) => {
       deadline.stops((error) => {
         reject(error);
-        this.#leftOver.add(stop);
+        this.#orphanedAttempts.add(stop);
         timer ??= new Timer(() => stop.abort(error), this.#limits.poolLeftOverMs);
       });
       const made = (connection: Connection) =>
@@ -143,7 +143,7 @@ export class RpcPool {
         .then(made, reject)
         .finally(() => {
           timer?.clear();
-          this.#leftOver.delete(stop);
+          this.#orphanedAttempts.delete(stop);
         });
     });
   }
@@ -152,12 +152,12 @@ export class RpcPool {
     try {
       const timeoutMs = this.#options.connectTimeoutMs;
       const connection = await connect(address, { ...this.#options, timeoutMs, signal });
-      this.#slots.connected(connection, address);
+      this.#slots.addConnection(connection, address);
       return connection;
     } catch (error) {
-      this.#slots.giveBack();
+      this.#slots.releaseSlot();
       // Fail the other calls that wait for this address, since their attempts would fail in the same way.
-      if (!signal.aborted) this.#turns.refuse(address, error as Error);
+      if (!signal.aborted) this.#turns.failWaiters(address, error as Error);
       throw error;
     } finally {
       this.#turns.end(address);
@@ -165,7 +165,7 @@ export class RpcPool {
   }
 
   #free(address: string, connection: Connection): void {
-    if (!this.#turns.handOn(address, connection)) this.#slots.release(connection);
+    if (!this.#turns.offerToWaiter(address, connection)) this.#slots.release(connection);
   }
 }
 
@@ -197,7 +197,11 @@ interface Waiter {
   reject(error: Error): void;
 }
 
-function waitAmong(waiters: Set<Waiter>, address: string, deadline: CallDeadline): Promise<Slot> {
+function enqueueWaiter(
+  waiters: Set<Waiter>,
+  address: string,
+  deadline: CallDeadline,
+): Promise<Slot> {
   return new Promise((resolve, reject) => {
     const waiter = { address, resolve, reject };
     waiters.add(waiter);
@@ -223,7 +227,7 @@ class PoolSlots {
   readonly #idle = new Map<string, Connection[]>();
   readonly #waiters = new Set<Waiter>();
   /** Number of connections plus outstanding permissions to connect. */
-  #taken = 0;
+  #inUse = 0;
   #isClosed = false;
 
   constructor(limits: CommLimits) {
@@ -231,24 +235,24 @@ class PoolSlots {
   }
 
   /** Number of connections that are open or about to be opened. */
-  get taken(): number {
-    return this.#taken;
+  get inUse(): number {
+    return this.#inUse;
   }
 
   /** Returns an idle connection to the address, or permission to open one. Waits if the pool is full. */
-  take(address: string, deadline: CallDeadline): Slot | Promise<Slot> {
+  acquire(address: string, deadline: CallDeadline): Slot | Promise<Slot> {
     if (this.#isClosed) throw poolClosed(address);
-    const kept = this.#takeIdle(address);
+    const kept = this.#acquireIdle(address);
     if (kept !== undefined) return kept;
-    if (this.#taken >= this.#limits.poolConnections && !this.#evictIdle()) {
+    if (this.#inUse >= this.#limits.poolConnections && !this.#evictIdle()) {
       return this.#wait(address, deadline);
     }
-    this.#taken += 1;
+    this.#inUse += 1;
     return "may-connect";
   }
 
   /** Adds a newly opened connection, which stays in the pool until it closes. */
-  connected(connection: Connection, address: string): void {
+  addConnection(connection: Connection, address: string): void {
     this.#members.set(connection, address);
     void connection.closed.then(() => this.#remove(connection));
     if (this.#isClosed) connection.abort("the rpc pool is closed");
@@ -301,10 +305,10 @@ class PoolSlots {
     if (this.#waiters.size >= this.#limits.poolWaiting) {
       throw new LimitError("poolWaiting", this.#waiters.size + 1, this.#limits.poolWaiting);
     }
-    return waitAmong(this.#waiters, address, deadline);
+    return enqueueWaiter(this.#waiters, address, deadline);
   }
 
-  #takeIdle(address: string): Connection | undefined {
+  #acquireIdle(address: string): Connection | undefined {
     const idle = this.#idle.get(address) ?? [];
     for (let kept = idle.pop(); kept !== undefined; kept = idle.pop()) {
       if (kept.unreadCount === 0 && kept.isOpen) {
@@ -322,7 +326,7 @@ class PoolSlots {
       if (idle.length === 0) this.#idle.delete(address);
       if (connection === undefined) continue;
       this.#members.delete(connection);
-      this.#taken -= 1;
+      this.#inUse -= 1;
       void connection.close({ reason: "the rpc pool is full" });
       return true;
     }
@@ -336,14 +340,14 @@ class PoolSlots {
     const rest = this.#idle.get(address)?.filter((other) => other !== connection) ?? [];
     if (rest.length === 0) this.#idle.delete(address);
     else this.#idle.set(address, rest);
-    this.giveBack();
+    this.releaseSlot();
   }
 
   /** Frees a slot because a permission went unused or a connection has closed. */
-  giveBack(): void {
+  releaseSlot(): void {
     const waiter = takeFirst(this.#waiters);
     if (waiter !== undefined) waiter.resolve("may-connect");
-    else this.#taken -= 1;
+    else this.#inUse -= 1;
   }
 }
 
@@ -360,11 +364,11 @@ class ConnectTurns {
   }
 
   /** Returns a released connection, or permission to open one. Call `end` when that attempt has finished. */
-  take(address: string, deadline: CallDeadline): Slot | Promise<Slot> {
+  acquire(address: string, deadline: CallDeadline): Slot | Promise<Slot> {
     if (this.#isClosed) throw poolClosed(address);
     const line = this.#lines.get(address) ?? { connecting: 0, waiters: new Set() };
     this.#lines.set(address, line);
-    if (line.connecting >= this.#most) return waitAmong(line.waiters, address, deadline);
+    if (line.connecting >= this.#most) return enqueueWaiter(line.waiters, address, deadline);
     line.connecting += 1;
     return "may-connect";
   }
@@ -377,11 +381,11 @@ class ConnectTurns {
   }
 
   /** Offers a released connection to a waiting call. Returns whether a call took it. */
-  handOn(address: string, connection: Connection): boolean {
+  offerToWaiter(address: string, connection: Connection): boolean {
     return connection.isOpen && connection.unreadCount === 0 && this.#serve(address, connection);
   }
 
-  refuse(address: string, error: Error): void {
+  failWaiters(address: string, error: Error): void {
     const waiters = this.#lines.get(address)?.waiters;
     for (const waiter of waiters ?? []) waiter.reject(error);
     waiters?.clear();
@@ -389,7 +393,7 @@ class ConnectTurns {
 
   close(): void {
     this.#isClosed = true;
-    for (const address of this.#lines.keys()) this.refuse(address, poolClosed(address));
+    for (const address of this.#lines.keys()) this.failWaiters(address, poolClosed(address));
   }
 
   #serve(address: string, slot: Slot): boolean {

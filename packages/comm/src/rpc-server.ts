@@ -55,7 +55,7 @@ class RpcServer {
   readonly #find: (op: string) => RpcHandler | undefined;
   readonly #encodeError: (error: unknown) => Serialized | Pickled;
   readonly #options: ServeOptions;
-  readonly #gone = new AbortController();
+  readonly #disconnected = new AbortController();
   /** The next message, if the previous handler already started reading it in `withdrawn()`. */
   #readAhead: Promise<WireValue> | undefined;
 
@@ -69,7 +69,7 @@ class RpcServer {
   }
 
   async run(): Promise<ServeEnd> {
-    void this.#connection.closed.then((info) => this.#gone.abort(new Error(info.reason)));
+    void this.#connection.closed.then((info) => this.#disconnected.abort(new Error(info.reason)));
     try {
       for (;;) {
         const message = await (this.#readAhead ?? this.#connection.read());
@@ -80,7 +80,7 @@ class RpcServer {
         if (end !== undefined) return end;
       }
     } catch (error) {
-      if (!(error instanceof ConnectionClosedError)) this.#refuse(error);
+      if (!(error instanceof ConnectionClosedError)) this.#sendError(error);
       return "closed";
     }
   }
@@ -91,10 +91,10 @@ class RpcServer {
       await this.#connection.close({ reason: "the peer asked for it" });
       return "closed";
     }
-    const turn = new RequestTurn(this.#connection, this.#gone.signal);
+    const turn = new ActiveRequest(this.#connection, this.#disconnected.signal);
     const reply = await this.#handle(request, turn);
     this.#readAhead = turn.readAhead;
-    if (turn.takenOver) return this.#endTurnOver(turn);
+    if (turn.takenOver) return this.#finishTakeover(turn);
     if (request.reply) this.#reply(request, reply);
     if (request.close) {
       await this.#connection.close({ reason: "the peer asked for it with its request" });
@@ -105,7 +105,7 @@ class RpcServer {
     return undefined;
   }
 
-  async #handle(request: Request, turn: RequestTurn): Promise<WireValue | object> {
+  async #handle(request: Request, turn: ActiveRequest): Promise<WireValue | object> {
     try {
       const handler = this.#find(request.op);
       if (handler === undefined) throw new UnknownOpError(request.op);
@@ -121,7 +121,7 @@ class RpcServer {
   }
 
   /** Finishes a takeover. Aborts the connection if the handler failed, since nothing else would close it. */
-  #endTurnOver(turn: RequestTurn): ServeEnd {
+  #finishTakeover(turn: ActiveRequest): ServeEnd {
     if (!turn.failed) return "taken-over";
     this.#connection.abort("its handler failed after taking the connection over");
     return "closed";
@@ -138,7 +138,7 @@ class RpcServer {
     }
   }
 
-  #refuse(error: unknown): void {
+  #sendError(error: unknown): void {
     if (!(error instanceof AcmeError)) throw error;
     // The connection has already closed and logged the error, because its send queue was full.
     if (!this.#connection.isOpen) return;
@@ -157,7 +157,7 @@ class RpcServer {
 }
 
 /** One request while it is being handled. */
-class RequestTurn implements RpcContext {
+class ActiveRequest implements RpcContext {
   readonly connection: Connection;
   readonly peerAddress: string;
   readonly signal: AbortSignal;

@@ -44,7 +44,7 @@ export function readSecurity(
   if (tlsKey === undefined && !/PRIVATE KEY/.test(cert)) throw incomplete();
   const key = tlsKey === undefined ? cert : read(tlsKey);
   const keyFile = tlsKey ?? tlsCert;
-  const warning = warnedKeyFiles.has(keyFile) ? undefined : looseKeyWarning(keyFile);
+  const warning = warnedKeyFiles.has(keyFile) ? undefined : keyPermissionWarning(keyFile);
   if (warning !== undefined) {
     warnedKeyFiles.add(keyFile);
     warn(warning);
@@ -52,7 +52,7 @@ export function readSecurity(
   return { ca: read(tlsCaFile), cert, key };
 }
 
-function looseKeyWarning(path: string): string | undefined {
+function keyPermissionWarning(path: string): string | undefined {
   const found = statSync(path, { throwIfNoEntry: false });
   const own = process.getuid?.();
   // File modes are meaningless on systems without user ids, such as Windows.

@@ -11,23 +11,23 @@ import type { CommOptions, Frames, TransportSink } from "./types.js";
 /** Node's default read size. */
 const scratchBytes = 64 * 2 ** 10;
 /** Node keeps the remaining buffer size in a signed 32-bit integer, and corrupts memory beyond 2 GiB. */
-const roomBytesMax = 2 ** 30;
+const readBytesMax = 2 ** 30;
 /** Shared by all sockets of a thread. This is safe because each read is parsed before the next one starts. */
 let commonScratch: Buffer | undefined;
 /** On Windows, buffers are filled asynchronously, so sockets cannot share one. */
 const readsInBackground = process.platform === "win32";
 
-const standInBuffer = { value: new ArrayBuffer(0) };
+const placeholderBuffer = { value: new ArrayBuffer(0) };
 
 /**
  * Returns the view of a frame that Node should read into. After each read, Node 26.15 checks whether the
  * view's `buffer` is detached, and that check throws for shared memory. So a view of shared memory gets a
  * dummy `buffer` property, which does not affect where the bytes are written.
  */
-export function roomIn(frame: Uint8Array): Uint8Array {
-  const room = frame.subarray(0, roomBytesMax);
+export function readTarget(frame: Uint8Array): Uint8Array {
+  const room = frame.subarray(0, readBytesMax);
   if (room.buffer instanceof SharedArrayBuffer)
-    Object.defineProperty(room, "buffer", standInBuffer);
+    Object.defineProperty(room, "buffer", placeholderBuffer);
   return room;
 }
 
@@ -46,7 +46,7 @@ export class SocketReader {
   #paused = false;
   #documentBytes = 0;
   /** Whether reading is paused to yield to the event loop. One poll could otherwise read hundreds of megabytes. */
-  #rests = false;
+  #isYielding = false;
   #socket: Socket | undefined;
   /** True until the first bytes arrive. */
   #isFresh = true;
@@ -77,7 +77,7 @@ export class SocketReader {
 
   resume(socket: Socket): void {
     this.#paused = false;
-    if (!this.#rests) socket.resume();
+    if (!this.#isYielding) socket.resume();
   }
 
   /** Marks the end of the input. Returns an error if it ended in the middle of a message. */
@@ -95,7 +95,7 @@ export class SocketReader {
     this.#usesOnread = true;
     const frame = this.#parser.want();
     this.#readsToFrame = frame !== undefined;
-    return frame === undefined ? this.#scratch() : roomIn(frame);
+    return frame === undefined ? this.#scratch() : readTarget(frame);
   }
 
   /** Returns the buffer to read into when no large frame is being received. */
@@ -108,13 +108,13 @@ export class SocketReader {
   #onRead(bytes: number, buffer: Uint8Array): boolean {
     if (this.#readsToFrame) this.#deliver(() => this.#parser.filled(bytes), bytes);
     else this.#push(buffer.subarray(0, bytes));
-    return !(this.#paused || this.#rests);
+    return !(this.#paused || this.#isYielding);
   }
 
   #push(chunk: Uint8Array): void {
     const expectsTls = this.#isFresh && isTlsAlert(chunk);
     this.#isFresh = false;
-    if (expectsTls) this.#sink?.onBadBytes(new TlsExpectedError());
+    if (expectsTls) this.#sink?.onInvalidData(new TlsExpectedError());
     else this.#deliver(() => this.#parser.push(chunk), chunk.byteLength);
   }
 
@@ -130,18 +130,18 @@ export class SocketReader {
     this.#messages = [];
     this.#sink?.onFrames(messages, bytes);
     for (const [document] of messages) this.#documentBytes += document?.byteLength ?? 0;
-    if (this.#documentBytes > this.#bytesPerTurn) this.#rest();
-    if (fault !== undefined) this.#sink?.onBadBytes(fault);
+    if (this.#documentBytes > this.#bytesPerTurn) this.#yieldToLoop();
+    if (fault !== undefined) this.#sink?.onInvalidData(fault);
   }
 
-  #rest(): void {
+  #yieldToLoop(): void {
     this.#documentBytes = 0;
     const socket = this.#socket;
-    if (this.#rests || this.#paused || socket === undefined) return;
-    this.#rests = true;
+    if (this.#isYielding || this.#paused || socket === undefined) return;
+    this.#isYielding = true;
     socket.pause();
     setImmediate(() => {
-      this.#rests = false;
+      this.#isYielding = false;
       if (!this.#paused) socket.resume();
     });
   }
@@ -157,7 +157,7 @@ type Fields = Record<symbol, unknown>;
 /** Node's internal `onread` fields: the buffer, the callback, and the function that returns the next buffer. */
 const names = ["kBuffer", "kBufferCb", "kBufferGen"] as const;
 
-let known: readonly symbol[] | undefined;
+let cachedSymbols: readonly symbol[] | undefined;
 
 /**
  * Enables `onread` on an accepted socket. Must be called before the socket has delivered any data.
@@ -167,8 +167,8 @@ let known: readonly symbol[] | undefined;
 export function readInPlace(socket: Socket, { buffer, callback }: OnRead): boolean {
   const handle = Reflect.get(socket, "_handle") as { useUserBuffer?: unknown } | null;
   if (typeof handle?.useUserBuffer !== "function" || socket.readableLength > 0) return false;
-  known ??= fieldsOf(socket);
-  const [kBuffer, kBufferCb, kBufferGen] = known;
+  cachedSymbols ??= fieldsOf(socket);
+  const [kBuffer, kBufferCb, kBufferGen] = cachedSymbols;
   if (kBuffer === undefined || kBufferCb === undefined || kBufferGen === undefined) return false;
   const fields = socket as unknown as Fields;
   if (fields[kBuffer] !== null) return false;

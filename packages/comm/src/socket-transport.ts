@@ -19,7 +19,7 @@ export const socketOptions = {
 } as const;
 
 /** Base class of the TCP, TLS and WebSocket transports, which all wrap a connected socket. */
-export abstract class OverSocket {
+export abstract class SocketTransportBase {
   readonly peerAddress: string;
   readonly localAddress: string;
   protected readonly socket: Socket;
@@ -43,7 +43,7 @@ export abstract class OverSocket {
   }
 }
 
-export class SocketTransport extends OverSocket implements Transport {
+export class SocketTransport extends SocketTransportBase implements Transport {
   readonly #reader: SocketReader;
   readonly #gatherFrameBytes: number;
   #error: Error | undefined;
@@ -67,7 +67,7 @@ export class SocketTransport extends OverSocket implements Transport {
     this.#reader.start(this.socket, sink);
     this.socket.on("drain", () => sink.onDrain());
     // Run before Node's own listener, which also closes the writable side.
-    this.socket.prependListener("end", () => sink.onEnding());
+    this.socket.prependListener("end", () => sink.onPeerEnd());
     this.socket.on("close", () => sink.onEnd(this.#endError()));
     if (this.socket.destroyed) queueMicrotask(() => sink.onEnd(this.#endError()));
   }

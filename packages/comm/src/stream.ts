@@ -37,8 +37,8 @@ export class Stream implements Flushable {
   #ended = false;
   /** Whether a flush is scheduled for the end of this turn. */
   #isTurnOpen = false;
-  #lateTimer: NodeJS.Timeout | undefined;
-  #lateAtMs = 0;
+  #flushTimer: NodeJS.Timeout | undefined;
+  #flushAtMs = 0;
 
   constructor(connection: Connection, options: StreamOptions) {
     this.connection = connection;
@@ -87,7 +87,7 @@ export class Stream implements Flushable {
   send(messages: readonly (WireValue | object)[]): void {
     if (!this.isOpen || messages.length === 0) return;
     const frames = encodeMessage(messages as readonly WireValue[]);
-    if (this.#pending.count === 0) this.#hand(() => this.connection.writeEncoded(frames));
+    if (this.#pending.count === 0) this.#trySend(() => this.connection.writeEncoded(frames));
     else {
       this.#add(frames, messages.length);
       this.flush();
@@ -101,11 +101,11 @@ export class Stream implements Flushable {
     const atMs = performance.now() + withinMs;
     // Keep a timer that will fire soon enough, even if the messages it was set for have already been sent.
     // A new timer would cause an extra wake-up.
-    if (this.#lateTimer !== undefined && this.#lateAtMs <= atMs) return;
-    clearTimeout(this.#lateTimer);
-    this.#lateAtMs = atMs;
-    this.#lateTimer = setTimeout(() => {
-      this.#lateTimer = undefined;
+    if (this.#flushTimer !== undefined && this.#flushAtMs <= atMs) return;
+    clearTimeout(this.#flushTimer);
+    this.#flushAtMs = atMs;
+    this.#flushTimer = setTimeout(() => {
+      this.#flushTimer = undefined;
       this.flush();
     }, withinMs).unref();
   }
@@ -127,7 +127,7 @@ export class Stream implements Flushable {
     this.#isTurnOpen = false;
     if (this.#pending.count === 0) return;
     const frames = this.#pending.takeFrames();
-    this.#hand(() => this.connection.writeEncoded(frames));
+    this.#trySend(() => this.connection.writeEncoded(frames));
   }
 
   /** Sends the queued messages and `close-stream`, and then closes the connection. */
@@ -159,10 +159,10 @@ export class Stream implements Flushable {
 
   #sendPending(): void {
     const frames = this.#pending.takeFrames();
-    this.#hand(() => this.connection.sendEncoded(frames));
+    this.#trySend(() => this.connection.sendEncoded(frames));
   }
 
-  #hand(send: () => void): void {
+  #trySend(send: () => void): void {
     if (!this.connection.isOpen) return;
     try {
       send();
@@ -174,7 +174,7 @@ export class Stream implements Flushable {
 
   #receive(messages: WireValue[]): void {
     const batch: WireMap[] = [];
-    let end: Ending | undefined;
+    let end: EndReason | undefined;
     for (const message of messages) {
       end = collect(message, batch);
       if (end !== undefined) break;
@@ -201,10 +201,10 @@ export class Stream implements Flushable {
   }
 }
 
-type Ending = "close-stream" | "odd";
+type EndReason = "close-stream" | "odd";
 
 /** Appends the elements of a message to `batch`. As in Dask, a bare "OK" ends the array. */
-function collect(message: WireValue, batch: WireMap[]): Ending | undefined {
+function collect(message: WireValue, batch: WireMap[]): EndReason | undefined {
   const items: readonly WireValue[] = Array.isArray(message) ? message : [message];
   for (const item of items) {
     if (item === "OK") return undefined;

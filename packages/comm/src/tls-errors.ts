@@ -3,22 +3,26 @@ import { X509Certificate } from "node:crypto";
 import { TlsError } from "./errors.js";
 import type { Security } from "./types.js";
 
-const otherCluster = "belongs to another cluster: both sides need the same cluster's credentials";
+const wrongClusterText =
+  "belongs to another cluster: both sides need the same cluster's credentials";
 const clocks = "Are the clocks of both machines correct?";
 
 /** Explanations of why a certificate was rejected, by error code. */
 const verdicts: Readonly<Record<string, string>> = {
   CERT_HAS_EXPIRED: `has expired: start the scheduler again, so that it makes new ones. ${clocks}`,
   CERT_NOT_YET_VALID: `is not valid yet. ${clocks}`,
-  SELF_SIGNED_CERT_IN_CHAIN: otherCluster,
-  DEPTH_ZERO_SELF_SIGNED_CERT: otherCluster,
-  UNABLE_TO_GET_ISSUER_CERT: otherCluster,
-  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: otherCluster,
-  UNABLE_TO_VERIFY_LEAF_SIGNATURE: otherCluster,
-  CERT_SIGNATURE_FAILURE: otherCluster,
+  SELF_SIGNED_CERT_IN_CHAIN: wrongClusterText,
+  DEPTH_ZERO_SELF_SIGNED_CERT: wrongClusterText,
+  UNABLE_TO_GET_ISSUER_CERT: wrongClusterText,
+  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: wrongClusterText,
+  UNABLE_TO_VERIFY_LEAF_SIGNATURE: wrongClusterText,
+  CERT_SIGNATURE_FAILURE: wrongClusterText,
 };
 
-const plainPeer = new Set(["ERR_SSL_WRONG_VERSION_NUMBER", "ERR_SSL_PACKET_LENGTH_TOO_LONG"]);
+const plaintextPeerCodes = new Set([
+  "ERR_SSL_WRONG_VERSION_NUMBER",
+  "ERR_SSL_PACKET_LENGTH_TOO_LONG",
+]);
 
 /** Returns a `TlsError` if a client's TLS failure is permanent, and otherwise undefined. */
 export function tlsFailure(address: string, cause: unknown): TlsError | undefined {
@@ -28,20 +32,20 @@ export function tlsFailure(address: string, cause: unknown): TlsError | undefine
 
 function explainRefusal(cause: unknown): string | undefined {
   const code = String((cause as { code?: unknown }).code);
-  if (plainPeer.has(code)) {
+  if (plaintextPeerCodes.has(code)) {
     return "the peer does not speak TLS; use tcp:// or ws://, or start it with certificates";
   }
   if (verdicts[code] !== undefined) return `its certificate ${verdicts[code]}`;
   // The peer has rejected our certificate with a TLS alert.
   if (/^ERR_SSL_.*ALERT_CERTIFICATE_REQUIRED$/.test(code)) return "it requires a certificate";
-  if (/^ERR_SSL_.*ALERT_UNKNOWN_CA$/.test(code)) return `it says that ours ${otherCluster}`;
+  if (/^ERR_SSL_.*ALERT_UNKNOWN_CA$/.test(code)) return `it says that ours ${wrongClusterText}`;
   if (/^ERR_SSL_.*ALERT_.*CERTIFICATE/.test(code)) return `it refuses ours. ${clocks}`;
   return undefined;
 }
 
 /** Explains a disconnect right after the TLS handshake, which is how Node's servers reject a certificate. */
-export function explainHangUp(security: Security | undefined): string {
-  const own = ownValidity(security);
+export function explainDisconnect(security: Security | undefined): string {
+  const own = explainInvalidCertificate(security);
   if (own !== undefined) return `it refuses our certificate, which ${own}`;
   return (
     "it closed the connection, as happens with another cluster's certificate or a wrong clock; its " +
@@ -50,7 +54,7 @@ export function explainHangUp(security: Security | undefined): string {
 }
 
 /** Returns an explanation if our own certificate is expired or not yet valid, and otherwise undefined. */
-export function ownValidity(
+export function explainInvalidCertificate(
   security: Security | undefined,
   nowMs = Date.now(),
 ): string | undefined {
@@ -80,7 +84,7 @@ export function explainRefused(
     return "it has no certificate: give it the credentials of this cluster";
   }
   if (code !== "ECONNRESET") return `${error.message.trim()}; is it a peer of this cluster?`;
-  const own = ownValidity(security);
+  const own = explainInvalidCertificate(security);
   if (own !== undefined) return `it rejected our certificate, which ${own}`;
   return (
     "it closed the connection, as happens if it has the credentials of another cluster, or its clock is " +

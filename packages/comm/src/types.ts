@@ -155,9 +155,9 @@ export interface TransportSink {
   /** Called when queued bytes have been sent, so that `writableLength` may have dropped. */
   onDrain(): void;
   /** Called with a WireFormatError or LimitError for invalid data. The sink must close the transport. */
-  onBadBytes(error: unknown): void;
+  onInvalidData(error: unknown): void;
   /** Called when the peer has finished sending. This is the last chance to write queued messages. */
-  onEnding(): void;
+  onPeerEnd(): void;
   /** Called once, last of all, when the transport has closed. There is no error if it closed cleanly. */
   onEnd(error?: AcmeError): void;
 }
@@ -191,4 +191,4 @@ export interface Transport {
 export type Accept = (transport: Transport) => void;
 
 /** A listener's callback for each accepted socket. */
-export type Take = (socket: Socket) => void;
+export type OnSocket = (socket: Socket) => void;

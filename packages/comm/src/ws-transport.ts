@@ -14,7 +14,7 @@ import { type RawData, WebSocket } from "ws";
 import { type Address, formatAddress, type Scheme } from "./address.js";
 import { ConnectError, ConnectionClosedError } from "./errors.js";
 import { tlsClientOptions } from "./security.js";
-import { OverSocket, socketOptions } from "./socket-transport.js";
+import { SocketTransportBase, socketOptions } from "./socket-transport.js";
 import type { CommOptions, Frames, Transport, TransportSink } from "./types.js";
 
 const smallFrameBytes = 64 * 2 ** 10;
@@ -29,7 +29,7 @@ export function wsOptions(options: CommOptions) {
   return { perMessageDeflate: false, maxPayload, closeTimeout: hourMs } as const;
 }
 
-export class WsTransport extends OverSocket implements Transport {
+export class WsTransport extends SocketTransportBase implements Transport {
   readonly #ws: WebSocket;
   readonly #options: CommOptions;
   readonly #assembler: WsFrameAssembler;
@@ -37,7 +37,7 @@ export class WsTransport extends OverSocket implements Transport {
   #messages: Frames[] = [];
   #bytes = 0;
   #isScheduled = false;
-  #isOver = false;
+  #isClosed = false;
   #error: Error | undefined;
   #fault: unknown;
 
@@ -106,7 +106,7 @@ export class WsTransport extends OverSocket implements Transport {
       this.#bytes += bytes.byteLength;
       const frames = this.#assembler.push(bytes);
       if (frames === undefined) return;
-      this.#messages.push(this.#place(frames));
+      this.#messages.push(this.#copyToAllocated(frames));
     } catch (error) {
       this.#fault = error;
     }
@@ -114,7 +114,7 @@ export class WsTransport extends OverSocket implements Transport {
   }
 
   /** Copies large payload frames into memory from the `allocate` option, if that is set. */
-  #place(frames: Uint8Array[]): Frames {
+  #copyToAllocated(frames: Uint8Array[]): Frames {
     const { allocate } = this.#options;
     if (allocate === undefined) return frames;
     return frames.map((frame, index) => {
@@ -141,8 +141,8 @@ export class WsTransport extends OverSocket implements Transport {
     this.#messages = [];
     this.#bytes = 0;
     if (messages.length > 0 || bytes > 0) this.#sink?.onFrames(messages, bytes);
-    if (this.#fault !== undefined) this.#sink?.onBadBytes(this.#fault);
-    if (this.#isOver) this.#sink?.onEnd(this.#endError());
+    if (this.#fault !== undefined) this.#sink?.onInvalidData(this.#fault);
+    if (this.#isClosed) this.#sink?.onEnd(this.#endError());
   }
 
   #onError(error: Error & { code?: string }): void {
@@ -153,7 +153,7 @@ export class WsTransport extends OverSocket implements Transport {
   }
 
   #onClose(): void {
-    this.#isOver = true;
+    this.#isClosed = true;
     this.#schedule();
   }
 
@@ -183,7 +183,7 @@ export function connectWebSocket(
 ): Promise<WsTransport> {
   const url = formatAddress(address.scheme, address.host, address.port);
   const tls = address.scheme === "wss" ? tlsClientOptions(options.security!) : {};
-  const ws = new WebSocket(url, { ...wsOptions(options), ...tls, generateMask: maskNothing });
+  const ws = new WebSocket(url, { ...wsOptions(options), ...tls, generateMask: zeroMask });
   return new Promise((resolve, reject) => {
     const onAbort = (): void => {
       reject(signal.reason);
@@ -213,6 +213,6 @@ export function connectWebSocket(
  * Uses an all-zero mask, which is valid and avoids the 15 ns per byte that masking costs in JavaScript.
  * Masking only protects proxies from malicious web pages, and our peers are not browsers.
  */
-function maskNothing(mask: Buffer): void {
+function zeroMask(mask: Buffer): void {
   mask.fill(0);
 }

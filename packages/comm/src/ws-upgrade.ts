@@ -6,15 +6,15 @@ import { type VerifyClientCallbackAsync, WebSocketServer } from "ws";
 import type { Scheme } from "./address.js";
 import { commLimits } from "./limits.js";
 import { endAddress } from "./socket-transport.js";
-import type { Accept, ListenOptions, Take } from "./types.js";
+import type { Accept, ListenOptions, OnSocket } from "./types.js";
 import { WsTransport, wsOptions } from "./ws-transport.js";
 
-export function upgradeTo(scheme: Scheme, options: ListenOptions, accept: Accept): Take {
+export function upgradeTo(scheme: Scheme, options: ListenOptions, accept: Accept): OnSocket {
   const http = createHttpServer((_request, response) => {
     response.writeHead(426, { "Content-Type": "text/plain" });
     response.end("This address speaks websockets only.\n");
   });
-  const verifyClient = refuseWebPages(scheme, options);
+  const verifyClient = rejectBrowserOrigins(scheme, options);
   const upgrader = new WebSocketServer({ noServer: true, verifyClient, ...wsOptions(options) });
   http.on("upgrade", (request, socket: Socket, head) => {
     upgrader.handleUpgrade(request, socket, head, (ws) => {
@@ -33,7 +33,7 @@ export function upgradeTo(scheme: Scheme, options: ListenOptions, accept: Accept
  * Rejects requests with an `Origin` header, which browsers send and our programs do not. Browsers let any
  * web page open a WebSocket to any address, including loopback.
  */
-function refuseWebPages(scheme: Scheme, { onLog }: ListenOptions): VerifyClientCallbackAsync {
+function rejectBrowserOrigins(scheme: Scheme, { onLog }: ListenOptions): VerifyClientCallbackAsync {
   return ({ req: { headers, socket } }, answer) => {
     if (headers.origin === undefined) return answer(true);
     const peerAddress = endAddress(scheme, socket.remoteAddress, socket.remotePort);

@@ -5,8 +5,8 @@ import {
   describeKind,
   findPath,
   mergeInto,
-  plainValue,
   type Tree,
+  toPlainValue,
   treeOf,
 } from "./settings-tree.js";
 import {
@@ -44,7 +44,7 @@ export class Config {
    */
   get<T = unknown>(path: string, ...fallback: [T?]): T {
     const node = findPath(this.#tree, path);
-    if (node !== undefined) return plainValue(node) as T;
+    if (node !== undefined) return toPlainValue(node) as T;
     if (fallback.length > 0) return fallback[0] as T;
     throw new ConfigError(`the setting "${path}" is not set and has no default`, {
       code: "CONFIG_MISSING",
@@ -100,7 +100,7 @@ export class Config {
   getNumber<F extends number | null>(path: string, fallback: F): number | F {
     return this.#read(path, fallback, (value) => {
       if (typeof value === "number") return value;
-      throw wrongKind(value, "a number");
+      throw typeError(value, "a number");
     });
   }
 
@@ -108,7 +108,7 @@ export class Config {
   getBoolean<F extends boolean | null>(path: string, fallback: F): boolean | F {
     return this.#read(path, fallback, (value) => {
       if (typeof value === "boolean") return value;
-      throw wrongKind(value, "true or false");
+      throw typeError(value, "true or false");
     });
   }
 
@@ -116,7 +116,7 @@ export class Config {
   getString<F extends string | null>(path: string, fallback: F): string | F {
     return this.#read(path, fallback, (value) => {
       if (typeof value === "string" || typeof value === "number") return String(value);
-      throw wrongKind(value, "a text");
+      throw typeError(value, "a text");
     });
   }
 
@@ -130,13 +130,13 @@ export class Config {
 
   /** All settings as plain data. */
   toJSON(): Record<string, unknown> {
-    return plainValue(this.#tree) as Record<string, unknown>;
+    return toPlainValue(this.#tree) as Record<string, unknown>;
   }
 
   #read<T, F>(path: string, fallback: F, convert: (value: unknown) => T): T | F {
     const node = findPath(this.#tree, path);
     if (node === undefined) return fallback;
-    const value = plainValue(node);
+    const value = toPlainValue(node);
     if (value === null && fallback === null) return fallback;
     try {
       return convert(value);
@@ -155,10 +155,10 @@ export class Config {
 
 function asQuantity(value: unknown, wanted: string): number | string {
   if (typeof value === "number" || typeof value === "string") return value;
-  throw wrongKind(value, wanted);
+  throw typeError(value, wanted);
 }
 
-function wrongKind(value: unknown, wanted: string): ConfigError {
+function typeError(value: unknown, wanted: string): ConfigError {
   return new ConfigError(`${wanted} is needed here, not ${describeKind(value)}`, {
     code: "CONFIG_VALUE",
   });

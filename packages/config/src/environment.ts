@@ -3,7 +3,7 @@
 import { isPlainObject, setPath, type Tree, treeOf } from "./settings-tree.js";
 
 /** Variables that control how the configuration is loaded, and are not settings themselves. */
-const reserved = new Set(["CONFIG", "ROOT_CONFIG", "INTERNAL_INHERIT_CONFIG"]);
+const controlVariables = new Set(["CONFIG", "ROOT_CONFIG", "INTERNAL_INHERIT_CONFIG"]);
 
 /** Reads the settings of one prefix (`"DASK"` or `"ACME"`) out of the environment. */
 export function environmentTree(
@@ -16,7 +16,7 @@ export function environmentTree(
     const text = env[variable];
     if (text === undefined || !variable.startsWith(`${prefix}_`)) continue;
     const name = variable.slice(prefix.length + 1);
-    if (name === "" || reserved.has(name)) continue;
+    if (name === "" || controlVariables.has(name)) continue;
     const value = interpretLiteral(text);
     const origin = { variable };
     setPath(
@@ -32,7 +32,7 @@ export function environmentTree(
 // parser below supports numbers, strings, lists, tuples, sets and dictionaries, and also JSON's true, false
 // and null.
 
-const words = new Map<string, boolean | null>([
+const literalKeywords = new Map<string, boolean | null>([
   ["none", null],
   ["null", null],
   ["true", true],
@@ -48,7 +48,7 @@ class NotALiteral extends Error {}
 
 /** Parses a variable's value as a Python literal. Returns the text unchanged if it is not a literal. */
 export function interpretLiteral(text: string): unknown {
-  const word = words.get(text.trim().toLowerCase());
+  const word = literalKeywords.get(text.trim().toLowerCase());
   if (word !== undefined) return word;
   try {
     const tokens = tokenize(text);
@@ -84,7 +84,7 @@ function readValue(tokens: Tokens): unknown {
   tokens.position += 1;
   if (text in closers) return readContainer(tokens, text);
   if (text[0] === '"' || text[0] === "'") return unquote(text);
-  const word = words.get(text.toLowerCase());
+  const word = literalKeywords.get(text.toLowerCase());
   if (word !== undefined) return word;
   return readNumber(text);
 }

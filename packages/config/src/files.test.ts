@@ -3,8 +3,8 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { configPlaces, parseConfigText, readPlace } from "./files.js";
-import { findPath, plainValue } from "./settings-tree.js";
+import { configLocations, parseConfigText, readLocation } from "./files.js";
+import { findPath, toPlainValue } from "./settings-tree.js";
 
 let folder: string;
 beforeEach(() => {
@@ -12,11 +12,11 @@ beforeEach(() => {
 });
 afterEach(() => rmSync(folder, { recursive: true }));
 
-const parse = (text: string) => plainValue(parseConfigText(text, "x.yaml"));
+const parse = (text: string) => toPlainValue(parseConfigText(text, "x.yaml"));
 
 it("searches Dask's locations and then acme's", () => {
   const env = { DASK_CONFIG: "/d", ACME_CONFIG: "/a", DASK_ROOT_CONFIG: "/opt/dask" };
-  expect(configPlaces(env, "/home/ada").map((place) => place.path)).toEqual([
+  expect(configLocations(env, "/home/ada").map((place) => place.path)).toEqual([
     "/opt/dask",
     "/home/ada/.config/dask",
     "/d",
@@ -27,13 +27,13 @@ it("searches Dask's locations and then acme's", () => {
 });
 
 it("searches the active Python environment", () => {
-  const paths = configPlaces({ CONDA_PREFIX: "/opt/site" }, "/home/ada").map(({ path }) => path);
+  const paths = configLocations({ CONDA_PREFIX: "/opt/site" }, "/home/ada").map(({ path }) => path);
   expect(paths.slice(0, 3)).toEqual(["/etc/dask", "/opt/site/etc/dask", "/home/ada/.config/dask"]);
 });
 
 it("reads a location that is listed twice only at its last position", () => {
   const env = { DASK_CONFIG: "/same", ACME_CONFIG: "/same" };
-  const places = configPlaces(env, "/home/ada");
+  const places = configLocations(env, "/home/ada");
   expect(places.filter((place) => place.path === "/same")).toEqual([
     { path: "/same", required: true },
   ]);
@@ -46,7 +46,7 @@ it("reads the files of a folder by name, later over earlier, and nothing else", 
   writeFileSync(join(folder, "c.json"), '{"e": [1, true]}');
   writeFileSync(join(folder, "notes.txt"), ": not : yaml :");
   mkdirSync(join(folder, "deeper"));
-  expect(plainValue(readPlace({ path: folder, required: true }))).toEqual({
+  expect(toPlainValue(readLocation({ path: folder, required: true }))).toEqual({
     a_b: { c: 2, d: 1 },
     e: [1, true],
   });
@@ -54,8 +54,8 @@ it("reads the files of a folder by name, later over earlier, and nothing else", 
 
 it("skips an absent place unless it is required", () => {
   const path = join(folder, "absent.yaml");
-  expect(readPlace({ path, required: false }).size).toBe(0);
-  expect(() => readPlace({ path, required: true })).toThrow(
+  expect(readLocation({ path, required: false }).size).toBe(0);
+  expect(() => readLocation({ path, required: true })).toThrow(
     expect.objectContaining({ code: "CONFIG_UNREADABLE", file: path }),
   );
 });

@@ -14,16 +14,16 @@ import { canonicalName, describeKind, mergeInto, type Tree } from "./settings-tr
 import { readTextFile, type TextFile } from "./text-file.js";
 
 const require = createRequire(import.meta.url);
-let loaded: typeof import("yaml") | undefined;
+let yamlModule: typeof import("yaml") | undefined;
 
 /** Loads the YAML parser on demand. It is slow to load, and most machines have no configuration files. */
 function yaml(): typeof import("yaml") {
-  loaded ??= require("yaml") as typeof import("yaml");
-  return loaded;
+  yamlModule ??= require("yaml") as typeof import("yaml");
+  return yamlModule;
 }
 
 /** A file or a folder of files that may hold settings. */
-interface ConfigPlace {
+interface ConfigLocation {
   path: string;
   /** Whether it is an error if the path is missing or unreadable. Otherwise it is skipped, as in Dask. */
   required: boolean;
@@ -34,11 +34,11 @@ interface ConfigPlace {
  *
  * @param env - `DASK_CONFIG`, `ACME_CONFIG`, `DASK_ROOT_CONFIG` and `ACME_ROOT_CONFIG` specify locations
  */
-export function configPlaces(
+export function configLocations(
   env: Readonly<Record<string, string | undefined>>,
   homeDir: string,
-): ConfigPlace[] {
-  const places = ["dask", "acme"].flatMap((system): ConfigPlace[] => {
+): ConfigLocation[] {
+  const places = ["dask", "acme"].flatMap((system): ConfigLocation[] => {
     const prefix = system.toUpperCase();
     const named = env[`${prefix}_CONFIG`];
     return [
@@ -60,7 +60,7 @@ export function configPlaces(
 }
 
 /** Reads all files of one location. Files whose names sort later take precedence. */
-export function readPlace(place: ConfigPlace): Tree {
+export function readLocation(place: ConfigLocation): Tree {
   const tree: Tree = new Map();
   for (const file of listFiles(place)) {
     const read = readText(file, place.required);
@@ -69,7 +69,7 @@ export function readPlace(place: ConfigPlace): Tree {
   return tree;
 }
 
-function listFiles({ path, required }: ConfigPlace): string[] {
+function listFiles({ path, required }: ConfigLocation): string[] {
   try {
     if (!statSync(path).isDirectory()) return [path];
     return readdirSync(path)
@@ -105,7 +105,7 @@ interface Source {
   readonly lines: LineCounter;
   readonly file: string;
   /** A warning if the encoding was guessed, in which case non-ASCII characters may be wrong. */
-  readonly doubt: string | undefined;
+  readonly encodingWarning: string | undefined;
   /** The current nesting depth, used to detect an alias that refers to its own ancestor. */
   depth: number;
 }
@@ -124,7 +124,7 @@ export function parseConfigText(text: string, file: string, doubt?: string): Tre
     // Dask reads YAML 1.1, where `on` and `yes` are true and `12:00` is 720. We disable its dates and
     // longer clock times, because `walltime: 10:00:00` must reach the batch system as a string.
     version: "1.1",
-    customTags: (tags) => tags.flatMap(asWeReadIt),
+    customTags: (tags) => tags.flatMap(adjustTag),
     // Allow duplicate keys: as in Dask, the last one wins. The parser's check would also report `y` and
     // `on` as duplicates, since both mean true.
     uniqueKeys: false,
@@ -134,7 +134,7 @@ export function parseConfigText(text: string, file: string, doubt?: string): Tre
   const [error] = document.errors;
   if (error !== undefined)
     throw syntaxError(error, { file, line: lines.linePos(error.pos[0]).line });
-  const source = { document, lines, file, doubt, depth: 0 };
+  const source = { document, lines, file, encodingWarning: doubt, depth: 0 };
   const { contents } = document;
   if (contents === null || (yaml().isScalar(contents) && contents.value === null)) return new Map();
   if (yaml().isMap(contents)) return readMap(contents, source);
@@ -146,7 +146,7 @@ export function parseConfigText(text: string, file: string, doubt?: string): Tre
   );
 }
 
-function asWeReadIt(tag: Tags[number]): Tags {
+function adjustTag(tag: Tags[number]): Tags {
   if (typeof tag === "string") return tag === "timestamp" || tag.endsWith("Time") ? [] : [tag];
   if (tag.tag.endsWith(":timestamp")) return [];
   if (tag.format !== "TIME") return [tag];
@@ -179,7 +179,7 @@ function readMap(map: YAMLMap, source: Source): Tree {
     if (!yaml().isScalar(key)) continue;
     const node = yaml().isNode(value) ? resolve(value, source) : undefined;
     if (key.source === "<<") {
-      for (const base of basesOf(node, source)) mergeInto(tree, withoutKnown(base, tree));
+      for (const base of basesOf(node, source)) mergeInto(tree, withoutExisting(base, tree));
       continue;
     }
     // The name as written: YAML 1.1 would turn a setting named `y` into `true`.
@@ -188,7 +188,7 @@ function readMap(map: YAMLMap, source: Source): Tree {
     else {
       const value = readLeaf(node, source);
       const origin = originOf(key, source);
-      refuseDoubtful([name, value], origin, source);
+      rejectGuessedEncoding([name, value], origin, source);
       tree.set(name, { value, origin });
     }
   }
@@ -197,8 +197,12 @@ function readMap(map: YAMLMap, source: Source): Tree {
 }
 
 /** Rejects non-ASCII settings if the encoding was guessed. A garbled path or account would fail much later. */
-function refuseDoubtful(setting: unknown, origin: Origin, { doubt }: Source): void {
-  if (doubt === undefined || !/[^\0-\x7f]/.test(JSON.stringify(setting))) return;
+function rejectGuessedEncoding(
+  setting: unknown,
+  origin: Origin,
+  { encodingWarning }: Source,
+): void {
+  if (encodingWarning === undefined || !/[^\0-\x7f]/.test(JSON.stringify(setting))) return;
   const message = "this setting has characters that are not UTF-8: save the file as UTF-8";
   throw new ConfigError(message, { code: "TEXT_ENCODING", ...origin });
 }
@@ -222,7 +226,7 @@ function basesOf(node: Node | undefined, source: Source): Tree[] {
     .map((item) => readMap(item, source));
 }
 
-function withoutKnown(base: Tree, tree: Tree): Tree {
+function withoutExisting(base: Tree, tree: Tree): Tree {
   return new Map([...base].filter(([name]) => !tree.has(canonicalName(tree, name))));
 }
 

@@ -3,7 +3,7 @@
 
 import { Config } from "./config.js";
 import { environmentTree } from "./environment.js";
-import { configPlaces, homeFolder, readPlace } from "./files.js";
+import { configLocations, homeFolder, readLocation } from "./files.js";
 import { mergeInto, type Tree, treeOf } from "./settings-tree.js";
 
 export interface LoadConfigOptions {
@@ -36,7 +36,7 @@ export interface LoadConfigOptions {
 export function loadConfig(options: LoadConfigOptions = {}): Config {
   const { env = process.env, homeDir = homeFolder(), defaults = {}, overrides = {} } = options;
   const tree: Tree = treeOf(defaults);
-  for (const place of configPlaces(env, homeDir)) mergeInto(tree, readPlace(place));
+  for (const place of configLocations(env, homeDir)) mergeInto(tree, readLocation(place));
   for (const prefix of ["DASK", "ACME"]) mergeInto(tree, environmentTree(env, prefix));
   mergeInto(tree, treeOf(overrides));
   return new Config(tree);

@@ -75,9 +75,9 @@ export function treeOf(values: Readonly<Record<string, unknown>>, origin: Origin
 }
 
 /** Converts a tree to plain objects. */
-export function plainValue(node: Leaf | Tree): unknown {
+export function toPlainValue(node: Leaf | Tree): unknown {
   if (!(node instanceof Map)) return node.value;
-  return Object.fromEntries([...node].map(([name, child]) => [name, plainValue(child)]));
+  return Object.fromEntries([...node].map(([name, child]) => [name, toPlainValue(child)]));
 }
 
 export function isPlainObject(value: unknown): value is Record<string, unknown> {

@@ -1,7 +1,7 @@
 // Text as Excel, Windows and editors save it, and what cannot be told apart.
 import { expect, it } from "vitest";
 import { parseConfigText } from "./files.js";
-import { plainValue } from "./settings-tree.js";
+import { toPlainValue } from "./settings-tree.js";
 import { decodePython, decodeText } from "./text-file.js";
 
 const big = (text: string) => Buffer.from(text, "utf16le").swap16();
@@ -50,7 +50,7 @@ it("an empty file is an empty text", () => {
 it("with a guessed encoding, allows non-ASCII text in comments but not in settings", () => {
   const parse = (bytes: Buffer) => {
     const { text, doubt } = read(bytes);
-    return plainValue(parseConfigText(text, "s.yaml", doubt));
+    return toPlainValue(parseConfigText(text, "s.yaml", doubt));
   };
   expect(parse(Buffer.from("# f\xfcr alle\rqueue: 8GB\r\rmem: 4\r", "latin1"))).toEqual({
     queue: "8GB",

@@ -74,7 +74,7 @@ function readUtf16(bytes: Buffer): string | undefined {
 function readWindows(bytes: Buffer, file: string): TextFile {
   // Invalid bytes become U+FFFD and valid UTF-8 is kept, which reveals a file with mixed encodings.
   const asUtf8 = bytes.toString("utf8");
-  const line = strayLine(asUtf8);
+  const line = firstInvalidLine(asUtf8);
   const latin = bytes.toString("latin1");
   if (/[\u0080-\ufffc]/.test(asUtf8) || /[\x81\x8d\x8f\x90\x9d\0]|[\x80-\xff]{3}/.test(latin)) {
     throw new ConfigError(
@@ -92,7 +92,7 @@ function readWindows(bytes: Buffer, file: string): TextFile {
   return { text, doubt };
 }
 
-const strayLine = (asUtf8: string): number =>
+const firstInvalidLine = (asUtf8: string): number =>
   asUtf8.slice(0, asUtf8.indexOf("\ufffd")).split(lineEnd).length;
 
 const withWindowsSigns = (latin: string): string =>
@@ -137,7 +137,7 @@ export function decodePython(bytes: Buffer, file: string): string {
       named === undefined
         ? "this is not UTF-8, and its first line names no other encoding, as # coding: latin-1 does"
         : `this cannot be read as ${named}, which it names as its encoding`;
-    const line = name === "utf-8" ? strayLine(bytes.toString("utf8")) : undefined;
+    const line = name === "utf-8" ? firstInvalidLine(bytes.toString("utf8")) : undefined;
     const message = `${what}: save the file as UTF-8`;
     throw new ConfigError(message, { code: "TEXT_ENCODING", file, line, cause });
   }

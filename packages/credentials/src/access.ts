@@ -9,10 +9,10 @@ import { commandText } from "@acme/runtime";
 import { statNow } from "@acme/runtime/files";
 import { orElse } from "@acme/runtime/values";
 import { type ClusterDirectory, openClusterDirectory } from "./cluster-directory.js";
-import { type Contact, isPlain, readContactFile } from "./contact-file.js";
+import { type Contact, isUnencrypted, readContactFile } from "./contact-file.js";
 import { ContactFileError, NoCredentialsError } from "./errors.js";
 import { clustersFolder, fileNames, listClusters } from "./places.js";
-import { withoutHome } from "./private-files.js";
+import { noHomeHint } from "./private-files.js";
 
 /** A scheduler's address and the credentials for connecting to it. */
 export interface Access {
@@ -56,7 +56,7 @@ export function accessByFile(path: string): Access {
  * @throws NoCredentialsError; the errors of `openClusterDirectory`
  */
 export function accessByAddress(address: string): Access {
-  if (isPlain(address)) return { address, security: undefined, directory: undefined };
+  if (isUnencrypted(address)) return { address, security: undefined, directory: undefined };
   const directory = findClusterByAddress(address);
   if (address.includes("://")) return accessOf(address, directory);
   const wanted = address.replace(/^localhost:/, "127.0.0.1:");
@@ -73,15 +73,15 @@ function directoryOf(path: string, contact: Contact): ClusterDirectory | undefin
   if (contact.folder !== null && existsSync(contact.folder)) {
     return openClusterDirectory(contact.folder);
   }
-  return isPlain(contact.address) ? undefined : findClusterByAddress(contact.address);
+  return isUnencrypted(contact.address) ? undefined : findClusterByAddress(contact.address);
 }
 
 /** @throws NoCredentialsError if the address needs credentials and there are none */
 function accessOf(address: string, directory: ClusterDirectory | undefined): Access {
-  if (directory !== undefined || isPlain(address)) {
+  if (directory !== undefined || isUnencrypted(address)) {
     return { address, security: directory?.security, directory };
   }
-  throw new NoCredentialsError(address, `${clustersFolder()}${withoutHome()}`);
+  throw new NoCredentialsError(address, `${clustersFolder()}${noHomeHint()}`);
 }
 
 /**
@@ -97,11 +97,11 @@ function accessOf(address: string, directory: ClusterDirectory | undefined): Acc
  * ```
  */
 export function findClusterByAddress(address: string): ClusterDirectory | undefined {
-  const wanted = plain(address);
+  const wanted = normalizeAddress(address);
   // A killed scheduler leaves its contact file behind, so prefer the newest.
   const [newest] = listClusters()
     .map((name) => join(clustersFolder(), name))
-    .filter((folder) => addressesIn(folder).some((each) => isSame(each, wanted)))
+    .filter((folder) => addressesIn(folder).some((each) => isSameAddress(each, wanted)))
     .sort((a, b) => writtenMs(b) - writtenMs(a));
   return newest === undefined ? undefined : openClusterDirectory(newest);
 }
@@ -111,8 +111,8 @@ function addressesIn(folder: string): readonly string[] {
   return orElse(() => readContactFile(join(folder, fileNames.contact)).addresses, []);
 }
 
-const isSame = (listed: string, wanted: string): boolean => {
-  const given = plain(listed);
+const isSameAddress = (listed: string, wanted: string): boolean => {
+  const given = normalizeAddress(listed);
   return wanted.includes("://") ? given === wanted : given.endsWith(`://${wanted}`);
 };
 
@@ -120,7 +120,7 @@ const writtenMs = (folder: string): number =>
   statNow(join(folder, fileNames.contact))?.mtimeMs ?? 0;
 
 /** Normalizes an address for comparison. */
-function plain(address: string): string {
+function normalizeAddress(address: string): string {
   return address.replace(/\/$/, "").replace(/(^|:\/\/)localhost:/, "$1127.0.0.1:");
 }
 

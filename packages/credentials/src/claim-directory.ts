@@ -71,26 +71,26 @@ export async function claimClusterDirectory(
   // Keep the certificates, because the running scheduler's workers and clients have no others.
   if (contact !== null && takesOver) return found;
   if (contact !== null) {
-    if (!isEarlierLife(contact, job)) await assertGone(contact, found);
+    if (!isFromEarlierStart(contact, job)) await assertSchedulerGone(contact, found);
     removeFileSync(found.files.contact);
   }
   // A user who no longer supplies certificates expects a private cluster, so do not reuse the supplied
   // ones.
-  const wereGiven = existsSync(join(folder, givenMark));
+  const wereGiven = existsSync(join(folder, userSuppliedMarker));
   if (given === undefined && !wereGiven && isUsable(found)) return found;
   return remember(given, renewClusterDirectory(folder, given));
 }
 
 /** A marker file that says the certificates were supplied by the user, so other people may have matching ones. */
-const givenMark = "given";
+const userSuppliedMarker = "given";
 
 function remember(given: Certificates | undefined, directory: ClusterDirectory): ClusterDirectory {
-  if (given !== undefined) writePrivateFile(join(directory.folder, givenMark), "");
+  if (given !== undefined) writePrivateFile(join(directory.folder, userSuppliedMarker), "");
   return directory;
 }
 
 /** Whether this job wrote the contact file before it was restarted, in which case that scheduler is dead. */
-const isEarlierLife = (contact: Contact, job: JobLife | undefined): boolean =>
+const isFromEarlierStart = (contact: Contact, job: JobLife | undefined): boolean =>
   job !== undefined && contact.jobId === job.id && contact.restarts < job.restarts;
 
 function isUsable({ security, folder }: ClusterDirectory): boolean {
@@ -105,7 +105,7 @@ function isUsable({ security, folder }: ClusterDirectory): boolean {
 }
 
 /** @throws ClusterNameError */
-async function assertGone(contact: Contact, directory: ClusterDirectory): Promise<void> {
+async function assertSchedulerGone(contact: Contact, directory: ClusterDirectory): Promise<void> {
   const { name, files } = directory;
   const elsewhere = contact.host !== null && contact.host !== hostname();
   const who = `process ${contact.pid ?? "?"}${elsewhere ? ` on ${contact.host}` : ""}`;

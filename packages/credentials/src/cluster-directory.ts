@@ -70,14 +70,14 @@ export function createClusterDirectory(
 ): ClusterDirectory {
   const folder = folderOf(nameOrFolder);
   checkClusterName(nameOf(folder));
-  if (existsSync(folder)) throw taken(folder);
+  if (existsSync(folder)) throw nameTakenError(folder);
   const fresh = writeFresh(folder, options);
   try {
     renameSync(fresh, folder);
   } catch (cause) {
     cleanUpSync(fresh);
     const { code } = cause as NodeJS.ErrnoException;
-    if (code === "ENOTEMPTY" || code === "EEXIST") throw taken(folder);
+    if (code === "ENOTEMPTY" || code === "EEXIST") throw nameTakenError(folder);
     throw cause;
   }
   return openClusterDirectory(folder);
@@ -176,7 +176,7 @@ function writeFresh(folder: string, options: CreateOptions): string {
 
 const newToken = (): string => randomBytes(credentialLimits.tokenBytes).toString("base64url");
 
-function taken(folder: string): ClusterNameError {
+function nameTakenError(folder: string): ClusterNameError {
   return new ClusterNameError(
     `There is a cluster directory ${folder} already: choose another name`,
   );

@@ -119,7 +119,7 @@ export function readContactFile(path: string): Contact {
     file = openSync(path, "r");
     const stats = statOpened(file, path);
     const contact = parseContact(readFileSync(file, "utf8"));
-    if (isPlain(contact.address)) checkWriter(path, stats, contact.address);
+    if (isUnencrypted(contact.address)) checkWriter(path, stats, contact.address);
     return contact;
   } catch (cause) {
     if (cause instanceof LooseCredentialsError) throw cause;
@@ -181,4 +181,4 @@ export function removeContactFile(path: string, { id }: Pick<ContactSource, "id"
 }
 
 /** Whether an address uses a transport without encryption or authentication. */
-export const isPlain = (address: string): boolean => /^(tcp|ws|inproc):\/\//.test(address);
+export const isUnencrypted = (address: string): boolean => /^(tcp|ws|inproc):\/\//.test(address);

@@ -17,7 +17,7 @@ export const credentialLimits = Object.freeze({
   /** Maximum length of a cluster name. */
   nameLength: 64,
   /** How many existing clusters are listed in the error for an unknown one. */
-  namesShown: 8,
+  maxListedClusters: 8,
   /** Timeout for checking whether the scheduler that holds a cluster's name is still alive. */
   holderTimeoutMs: 1_000,
 });

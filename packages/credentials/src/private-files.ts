@@ -22,10 +22,10 @@ import { credentialLimits } from "./limits.js";
 import { clustersFolder, listClusters } from "./places.js";
 import { makeFolder } from "./process-space.js";
 
-const forOthers = 0o077;
+const groupAndOtherBits = 0o077;
 
 const sticky = 0o1000;
-const writableForOthers = 0o022;
+const groupAndOtherWriteBits = 0o022;
 
 /** Whether any of the mode bits is set. Always false on Windows, which reports 666 for every writable file. */
 const allows = ({ mode }: Stats, bits: number): boolean =>
@@ -44,8 +44,8 @@ function checkClustersFolder(path: string): void {
   if (path !== clustersFolder()) return;
   const found = statSync(path);
   if (found.uid !== 0) checkOwner(path, found);
-  const isOpen = allows(found, writableForOthers) && (found.mode & sticky) === 0;
-  if (isOpen) throw loose(path, found, "go-w");
+  const isOpen = allows(found, groupAndOtherWriteBits) && (found.mode & sticky) === 0;
+  if (isOpen) throw permissionsError(path, found, "go-w");
 }
 
 /** Creates a file that only its owner can access. Fails if the file exists. */
@@ -59,19 +59,23 @@ export function checkPrivateFolder(path: string): void {
   try {
     found = lstatSync(path);
   } catch (cause) {
-    throw new ClusterNotFoundError(path, `There is no cluster directory ${path}${others()}`, cause);
+    throw new ClusterNotFoundError(
+      path,
+      `There is no cluster directory ${path}${otherClustersText()}`,
+      cause,
+    );
   }
-  if (found.isSymbolicLink()) throw linked(path);
+  if (found.isSymbolicLink()) throw symlinkError(path);
   if (!found.isDirectory()) {
     throw new LooseCredentialsError(path, `${path} is not a directory: name a cluster's directory`);
   }
   checkOwner(path, found);
-  if (allows(found, forOthers)) throw loose(path, found, "700");
+  if (allows(found, groupAndOtherBits)) throw permissionsError(path, found, "700");
   checkClustersFolder(dirname(path));
 }
 
 /** Returns advice to append to an error if the user has no writable home folder, and otherwise "". */
-export function withoutHome(): string {
+export function noHomeHint(): string {
   if (process.env.ACME_HOME) return "";
   try {
     accessSync(homeFolder(), constants.W_OK);
@@ -82,10 +86,10 @@ export function withoutHome(): string {
 }
 
 /** Lists the existing clusters for an error message, in case the name was mistyped. */
-function others(): string {
+function otherClustersText(): string {
   const names = listClusters();
-  if (names.length === 0) return withoutHome();
-  const shown = names.slice(0, credentialLimits.namesShown);
+  if (names.length === 0) return noHomeHint();
+  const shown = names.slice(0, credentialLimits.maxListedClusters);
   return `; there are ${shown.join(", ")}${names.length > shown.length ? ", …" : ""}`;
 }
 
@@ -95,14 +99,14 @@ export function readPrivateFile(path: string): string {
   try {
     file = openSync(path, constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
   } catch (cause) {
-    if ((cause as NodeJS.ErrnoException).code === "ELOOP") throw linked(path);
+    if ((cause as NodeJS.ErrnoException).code === "ELOOP") throw symlinkError(path);
     throw new ClusterNotFoundError(path, `Cannot read ${path}: ${(cause as Error).message}`, cause);
   }
   try {
     const found = fstatSync(file);
     if (!found.isFile()) throw new LooseCredentialsError(path, `${path} is not a regular file`);
     checkOwner(path, found);
-    if (allows(found, forOthers)) throw loose(path, found, "600");
+    if (allows(found, groupAndOtherBits)) throw permissionsError(path, found, "600");
     return readAll(path, file);
   } finally {
     closeSync(file);
@@ -126,7 +130,7 @@ function checkOwner(path: string, { uid }: Stats): void {
   );
 }
 
-function loose(path: string, { mode }: Stats, wanted: string): LooseCredentialsError {
+function permissionsError(path: string, { mode }: Stats, wanted: string): LooseCredentialsError {
   const found = (mode & 0o777).toString(8).padStart(3, "0");
   return new LooseCredentialsError(
     path,
@@ -136,7 +140,7 @@ function loose(path: string, { mode }: Stats, wanted: string): LooseCredentialsE
   );
 }
 
-function linked(path: string): LooseCredentialsError {
+function symlinkError(path: string): LooseCredentialsError {
   return new LooseCredentialsError(
     path,
     `${path} is a symbolic link, which is not followed: name what it points to`,

@@ -20,7 +20,7 @@ import { processExists } from "@acme/runtime";
 import { cleanUpSync } from "@acme/runtime/files";
 
 /** The group and world write bits. The contents of a folder that has them cannot be trusted. */
-const writableForOthers = 0o022;
+const groupAndOtherWriteBits = 0o022;
 
 /**
  * Returns a unique folder name that identifies a process.
@@ -58,19 +58,19 @@ export function makeFolder(path: string, mode = 0o700): void {
 export async function removeLeftovers(base: string, kinds: readonly string[]): Promise<void> {
   for (const name of leftovers(base, kinds)) {
     try {
-      await removeOwn(join(base, name));
+      await removeIfOwned(join(base, name));
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === undefined) throw error;
     }
   }
 }
 
-async function removeOwn(path: string): Promise<void> {
+async function removeIfOwned(path: string): Promise<void> {
   const { O_RDONLY, O_DIRECTORY, O_NOFOLLOW } = constants;
   const folder = await open(path, O_RDONLY | O_DIRECTORY | O_NOFOLLOW);
   try {
     const { uid, mode } = await folder.stat();
-    if (uid !== (process.getuid?.() ?? uid) || (mode & writableForOthers) !== 0) return;
+    if (uid !== (process.getuid?.() ?? uid) || (mode & groupAndOtherWriteBits) !== 0) return;
     // Use the file descriptor, because another user could swap the path for a symlink to this user's data.
     const held = `/proc/self/fd/${folder.fd}`;
     const inside = existsSync(held) ? held : path;

@@ -7,20 +7,23 @@ import { afterEach, expect, it, onTestFinished, vi } from "vitest";
 import { refuseUnlessEncrypted } from "./access.js";
 
 const variable = "DASK_DISTRIBUTED__COMM__REQUIRE_ENCRYPTION";
-const plain = "tcp://127.0.0.1:8786";
+const normalizeAddress = "tcp://127.0.0.1:8786";
 
 afterEach(() => vi.unstubAllEnvs());
 
-it.each([plain, "ws://127.0.0.1:8786"])("refuses %s and names the variable", async (address) => {
-  vi.stubEnv(variable, "True");
-  await expect(refuseUnlessEncrypted(["tls://127.0.0.1:1", address])).rejects.toMatchObject({
-    code: "TLS_REQUIRED",
-    address,
-    message: expect.stringMatching(
-      new RegExp(`^${address}: .*distributed.comm.require-encryption .*variable ${variable}\\)`),
-    ),
-  });
-});
+it.each([normalizeAddress, "ws://127.0.0.1:8786"])(
+  "refuses %s and names the variable",
+  async (address) => {
+    vi.stubEnv(variable, "True");
+    await expect(refuseUnlessEncrypted(["tls://127.0.0.1:1", address])).rejects.toMatchObject({
+      code: "TLS_REQUIRED",
+      address,
+      message: expect.stringMatching(
+        new RegExp(`^${address}: .*distributed.comm.require-encryption .*variable ${variable}\\)`),
+      ),
+    });
+  },
+);
 
 it("names the file and the line", async () => {
   const folder = mkdtempSync(join(tmpdir(), "required-encryption-"));
@@ -29,7 +32,7 @@ it("names the file and the line", async () => {
   writeFileSync(file, "distributed:\n  comm:\n    require-encryption: true\n");
   vi.stubEnv("DASK_CONFIG", file);
   vi.stubEnv(variable, undefined);
-  await expect(refuseUnlessEncrypted([plain])).rejects.toThrow(`(${file}:3)`);
+  await expect(refuseUnlessEncrypted([normalizeAddress])).rejects.toThrow(`(${file}:3)`);
 });
 
 it("allows encrypted and in-process connections", async () => {
@@ -39,12 +42,16 @@ it("allows encrypted and in-process connections", async () => {
 
 it.each(["False", "None", "0"])("lets everything pass where it is %s", async (value) => {
   vi.stubEnv(variable, value);
-  await refuseUnlessEncrypted([plain]);
+  await refuseUnlessEncrypted([normalizeAddress]);
 });
 
 it("accepts 1 as true, like Dask, and rejects ambiguous values", async () => {
   vi.stubEnv(variable, "1");
-  await expect(refuseUnlessEncrypted([plain])).rejects.toMatchObject({ code: "TLS_REQUIRED" });
+  await expect(refuseUnlessEncrypted([normalizeAddress])).rejects.toMatchObject({
+    code: "TLS_REQUIRED",
+  });
   vi.stubEnv(variable, "maybe");
-  await expect(refuseUnlessEncrypted([plain])).rejects.toMatchObject({ code: "CONFIG_VALUE" });
+  await expect(refuseUnlessEncrypted([normalizeAddress])).rejects.toMatchObject({
+    code: "CONFIG_VALUE",
+  });
 });

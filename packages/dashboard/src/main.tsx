@@ -9,10 +9,10 @@ import { Overview } from "./overview/overview.js";
 import { TasksView } from "./overview/tasks.js";
 import { WorkersView } from "./overview/workers.js";
 import { ProfileView } from "./profile/profile.js";
-import { Inquirer, InquirerContext } from "./shell/asking.js";
+import { InquirerContext, QueryClient } from "./shell/asking.js";
 import { Shell } from "./shell/shell.js";
 import { linkTo, type View } from "./shell/views.js";
-import { recorded, scheduler } from "./source.js";
+import { recordedSource, scheduler } from "./source.js";
 // Imported last, so that these styles override those of the libraries.
 import "./page.css";
 
@@ -38,9 +38,11 @@ const { view } = document.documentElement.dataset;
 if (view !== undefined && location.hash === "") history.replaceState(null, "", linkTo(view));
 
 const recording = document.getElementById("recording")?.textContent;
-const inquirer = new Inquirer(recording ? recorded(JSON.parse(recording)) : scheduler());
+const queryClient = new QueryClient(
+  recording ? recordedSource(JSON.parse(recording)) : scheduler(),
+);
 render(
-  <InquirerContext.Provider value={inquirer}>
+  <InquirerContext.Provider value={queryClient}>
     <Shell views={views} />
   </InquirerContext.Provider>,
   document.body,

@@ -15,7 +15,7 @@ import type {
   Workers,
 } from "@acme/protocol/dashboard";
 import { taskInGraph } from "./details/recorded-task.js";
-import { awaitEnding } from "./shell/ending.js";
+import { awaitFinalState } from "./shell/ending.js";
 
 /** The response type of each endpoint. */
 export interface Answers {
@@ -37,22 +37,22 @@ export interface Source {
   /** Aborted when the scheduler has shut down cleanly. Responses are final from then on. */
   readonly ended?: AbortSignal;
   /** @throws Error with a message for the user if the request fails */
-  ask<P extends keyof Answers>(path: P, query?: Record<string, string>): Promise<Answers[P]>;
+  fetch<P extends keyof Answers>(path: P, query?: Record<string, string>): Promise<Answers[P]>;
 }
 
-const patienceMs = 10_000;
+const timeoutMs = 10_000;
 
 export function scheduler(): Source {
   const ended = new AbortController();
   let final: Details | undefined;
-  void awaitEnding(tokenInAddress()).then((ending) => {
+  void awaitFinalState(tokenInAddress()).then((ending) => {
     final = finalAnswers(ending);
     ended.abort();
   });
   return {
     isRecorded: false,
     ended: ended.signal,
-    async ask(path, query = {}) {
+    async fetch(path, query = {}) {
       if (final === undefined) return request(path, query);
       const answer = final[path];
       if (answer === undefined)
@@ -75,7 +75,7 @@ async function request<P extends keyof Answers>(
   path: P,
   query: Record<string, string>,
 ): Promise<Answers[P]> {
-  const signal = AbortSignal.timeout(patienceMs);
+  const signal = AbortSignal.timeout(timeoutMs);
   const options = { signal, headers: tokenInAddress() };
   const answer = await fetch(`${path}?${new URLSearchParams(query)}`, options).catch(() => {
     // Replace the browser's error message, which varies and is unhelpful.
@@ -93,7 +93,7 @@ function tokenInAddress(): Record<string, string> {
 
 type Details = { [P in keyof Answers]?: Answers[P] | undefined };
 
-export function recorded(recording: Recording): Source {
+export function recordedSource(recording: Recording): Source {
   const { status, allWorkers, timeline, history, failures, graph, profile, events } = recording;
   const answers: Partial<Answers> = {
     "status.json": status,
@@ -113,7 +113,7 @@ export function recorded(recording: Recording): Source {
   });
   return {
     isRecorded: true,
-    async ask(path, query = {}) {
+    async fetch(path, query = {}) {
       const answer = answers[path] ?? details(query)[path];
       if (answer === undefined) throw new Error("The report has no further details.");
       return answer;

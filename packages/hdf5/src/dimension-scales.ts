@@ -7,7 +7,7 @@ import { encodeDataspace } from "./dataspace.js";
 import { encodeDatatype } from "./datatype.js";
 import { elementBlocks } from "./elements.js";
 import { Hdf5Error } from "./errors.js";
-import type { FileContext, HeaderPlace, ScaleAddresses } from "./file-context.js";
+import type { FileContext, HeaderLocation, ScaleAddresses } from "./file-context.js";
 import {
   Allocate,
   addAttributes,
@@ -25,9 +25,9 @@ const ADDRESS_BYTES = 8;
 const REFERENCE_BYTES = 16;
 
 /** A scale whose header has been placed in the file, but whose back references are incomplete. */
-interface Begun {
+interface PendingScale {
   readonly header: Buffer;
-  readonly place: HeaderPlace;
+  readonly location: HeaderLocation;
   /** Where the references begin in the header. */
   readonly referencesAt: number;
   references: number;
@@ -37,7 +37,7 @@ export class DimensionScales implements ScaleAddresses {
   readonly #scales = new Map<string, DatasetNode>();
   /** The number of dimensions that use each scale. */
   readonly #uses = new Map<string, number>();
-  readonly #begun = new Map<DatasetNode, Begun>();
+  readonly #pendingScales = new Map<DatasetNode, PendingScale>();
 
   constructor(root: GroupNode) {
     for (const [name, member] of membersOf(root)) {
@@ -48,8 +48,8 @@ export class DimensionScales implements ScaleAddresses {
 
   /** Returns the address of a scale's header, writing the scale on first use. */
   addressOf(node: DatasetNode, context: FileContext): number {
-    const begun = getOrInsert(this.#begun, node, () => this.#begin(node, context));
-    return begun.place.address;
+    const begun = getOrInsert(this.#pendingScales, node, () => this.#begin(node, context));
+    return begun.location.address;
   }
 
   /** @throws Hdf5Error if no scale has this name */
@@ -62,14 +62,14 @@ export class DimensionScales implements ScaleAddresses {
 
   /** Records that the dataset at `address` uses the scale for the given dimension. */
   refer(scale: DatasetNode, address: number, dimension: number): void {
-    const begun = this.#begun.get(scale) as Begun;
+    const begun = this.#pendingScales.get(scale) as PendingScale;
     const at = begun.referencesAt + REFERENCE_BYTES * begun.references++;
     begun.header.set(new ByteWriter().u64(address).u32(dimension).u32(0).finish(), at);
   }
 
   finish(): void {
-    for (const { header, place } of this.#begun.values()) {
-      closeHeader(header, { address: 0, bytes: place.bytes });
+    for (const { header, location } of this.#pendingScales.values()) {
+      closeHeader(header, { address: 0, bytes: location.bytes });
     }
   }
 
@@ -81,7 +81,7 @@ export class DimensionScales implements ScaleAddresses {
     }
   }
 
-  #begin(node: DatasetNode, context: FileContext): Begun {
+  #begin(node: DatasetNode, context: FileContext): PendingScale {
     const { array, attributes } = node;
     const [name = ""] = [...this.#scales].find(([, scale]) => scale === node) ?? [];
     const elements = elementBlocks(array, context.heap);
@@ -99,9 +99,9 @@ export class DimensionScales implements ScaleAddresses {
     header.add(MessageType.attribute, textAttribute("NAME", name));
     if (uses > 0) header.add(MessageType.attribute, referenceList(uses));
     const whole = Buffer.from(header.finish());
-    const place = { address: context.body.appendShared(whole), bytes: whole.length };
+    const location = { address: context.body.appendShared(whole), bytes: whole.length };
     const end = whole.length - ObjectHeader.checksumBytes;
-    return { header: whole, place, referencesAt: end - uses * REFERENCE_BYTES, references: 0 };
+    return { header: whole, location, referencesAt: end - uses * REFERENCE_BYTES, references: 0 };
   }
 }
 

@@ -8,7 +8,7 @@ import { numericBlocks } from "./elements.js";
 import { encodeDataset, encodeRepeatedDataset, encodeStreamedDataset } from "./encode-datasets.js";
 import { Hdf5Error } from "./errors.js";
 import { FileBody, type Part } from "./file-body.js";
-import type { FileContext, Places, ValuePlace } from "./file-context.js";
+import type { FileContext, Locations, ValueLocation } from "./file-context.js";
 import { encodeFilledGroup } from "./filled-group.js";
 import { GlobalHeap } from "./global-heap.js";
 import { SIGNATURE, SUPERBLOCK_BYTES } from "./inspect-file.js";
@@ -59,7 +59,7 @@ function bytesNow(part: Part): Uint8Array {
  *
  * @param places - collects the location of each array, with a group's members before its attributes
  */
-export function encodeParts(root: GroupNode, places?: Places): Part[] {
+export function encodeParts(root: GroupNode, places?: Locations): Part[] {
   const scales = new DimensionScales(root);
   const begun = (root.draft as FileDraft | undefined) ?? new FileDraft();
   const context: FileContext = { ...begun.context, places, scales };
@@ -193,7 +193,7 @@ function withMember(error: unknown, member: string): unknown {
  */
 export class Stencil {
   readonly #pattern: Buffer;
-  readonly #places: readonly ValuePlace[];
+  readonly #locations: readonly ValueLocation[];
 
   /**
    * @param root - a sample file, whose strings and names all copies share
@@ -202,7 +202,7 @@ export class Stencil {
   constructor(root: GroupNode) {
     const places = { values: [], addresses: [], headers: [], omitsLarge: true };
     this.#pattern = Buffer.concat(encodeParts(root, places).map(bytesNow));
-    this.#places = (places.values as ValuePlace[]).filter(({ isNumbers }) => isNumbers);
+    this.#locations = (places.values as ValueLocation[]).filter(({ isNumbers }) => isNumbers);
   }
 
   /**
@@ -214,15 +214,16 @@ export class Stencil {
    * @throws Hdf5Error `invalid-option` if the number or sizes of the arrays differ from the template's
    */
   fill(numbers: readonly TypedArray[], copiedTo = 0): Uint8Array[] {
-    const places = this.#places;
-    if (numbers.length !== places.length) throw misfit(numbers.length, places.length, "arrays");
+    const places = this.#locations;
+    if (numbers.length !== places.length)
+      throw sizeMismatchError(numbers.length, places.length, "arrays");
     const file = Buffer.from(this.#pattern);
     let rest: FileBody | undefined;
     for (let i = 0; i < places.length; i++) {
       const array = numbers[i] as TypedArray;
       const { buffer, byteOffset, byteLength } = array;
-      const { address, bytes, isOmitted } = places[i] as ValuePlace;
-      if (byteLength !== bytes) throw misfit(byteLength, bytes, "bytes");
+      const { address, bytes, isOmitted } = places[i] as ValueLocation;
+      if (byteLength !== bytes) throw sizeMismatchError(byteLength, bytes, "bytes");
       if (isOmitted) {
         rest ??= new FileBody(file.length);
         const at = rest.appendElements(numericBlocks(array), i === 0 ? copiedTo : 0);
@@ -242,7 +243,7 @@ export class Stencil {
   }
 }
 
-function misfit(given: number, wanted: number, what: string): Hdf5Error {
+function sizeMismatchError(given: number, wanted: number, what: string): Hdf5Error {
   const message = `${given} ${what} were given where the pattern has ${wanted}`;
   return new Hdf5Error("invalid-option", message, { given, wanted });
 }

@@ -47,7 +47,7 @@ function stacked(count: number, width: number, dtype = "float64"): VirtualDatase
   return { shape: [count, width], dtype, sources };
 }
 
-function ragged(count: number, width: number): VirtualDatasetOptions {
+function raggedError(count: number, width: number): VirtualDatasetOptions {
   const sources = stacked(count, width).sources.map((source) => ({
     ...source,
     count: [1, Infinity],
@@ -91,7 +91,7 @@ test("1000 sources of a fixed shape", async (context) => {
 
 test("300 sources of growing length, short rows padded", async (context) => {
   const rows = Array.from({ length: 300 }, (_, i) => [i + 1, 2, 3, 4, 5].slice(0, 1 + (i % 5)));
-  const path = await writeRun(temporaryFolder(), rows, ragged(300, 5));
+  const path = await writeRun(temporaryFolder(), rows, raggedError(300, 5));
   const expected = rows.flatMap((row) => [...row, NaN, NaN, NaN, NaN].slice(0, 5));
   expect(readView(path)).toEqual({ shape: [300, 5], data: expected });
   expect(readViewWithH5py(context, path)).toEqual({

@@ -9,12 +9,12 @@ const ALIGNMENT = 8;
 const PENDING_BYTES = 1 << 20;
 
 /** Bytes that are produced while the file is written. */
-interface LaterBytes {
+interface DeferredBytes {
   readonly length: number;
   readonly blocks: StreamedDatasetOptions["blocks"];
 }
 
-export type Part = Uint8Array | LaterBytes;
+export type Part = Uint8Array | DeferredBytes;
 
 export const bytesOf = (parts: readonly Part[]): number =>
   parts.reduce((sum, { length }) => sum + length, 0);
@@ -62,7 +62,7 @@ export class FileBody {
   appendElements(parts: readonly Part[], copiedTo = 0): number {
     const first = parts[0] as Part;
     if (first.length < SHARED_MIN_BYTES) {
-      return first instanceof Uint8Array ? this.append(first) : this.#appendLater(first);
+      return first instanceof Uint8Array ? this.append(first) : this.#appendDeferred(first);
     }
     this.#padTo(SHARED_BLOCK_BYTES, copiedTo % SHARED_BLOCK_BYTES);
     const address = this.#end;
@@ -72,10 +72,10 @@ export class FileBody {
 
   /** Adds a block by reference: it may still be filled in until the file is written. */
   appendShared(bytes: Uint8Array): number {
-    return this.#appendLater(bytes);
+    return this.#appendDeferred(bytes);
   }
 
-  #appendLater(part: Part): number {
+  #appendDeferred(part: Part): number {
     const address = this.align();
     this.#push(part);
     return address;

@@ -6,7 +6,7 @@ import { ByteWriter } from "./bytes.js";
 import { encodeText, fixedText } from "./elements.js";
 import { Hdf5Error } from "./errors.js";
 import { FileBody } from "./file-body.js";
-import type { FileContext, GroupTemplate, Places, ValuePlace } from "./file-context.js";
+import type { FileContext, GroupTemplate, Locations, ValueLocation } from "./file-context.js";
 import type { HeapReference } from "./global-heap.js";
 import { COMPACT_LINKS_MAX } from "./limits.js";
 import { closeHeader } from "./object-header.js";
@@ -34,7 +34,7 @@ export function encodeFilledGroup(
   }
   for (let i = 0; i < values.length; i++) {
     const value = values[i];
-    if (value !== undefined) putValue(bytes, template.values[i] as ValuePlace, value);
+    if (value !== undefined) putValue(bytes, template.values[i] as ValueLocation, value);
   }
   for (const header of template.headers) closeHeader(bytes, header);
   return base + template.root;
@@ -47,7 +47,9 @@ function withTexts(
   { heap }: FileContext,
 ): readonly FilledValue[] {
   if (values.length !== places.length) {
-    throw misfit(`${values.length} values were given, the template has ${places.length}`);
+    throw invalidOptionError(
+      `${values.length} values were given, the template has ${places.length}`,
+    );
   }
   if (!values.some((value) => typeof value === "string")) return values;
   return values.map((value) => {
@@ -58,17 +60,17 @@ function withTexts(
   });
 }
 
-function putValue(bytes: Buffer, place: ValuePlace, value: NonNullable<FilledValue>): void {
+function putValue(bytes: Buffer, place: ValueLocation, value: NonNullable<FilledValue>): void {
   const { address } = place;
   if (Array.isArray(value) && typeof value[0] !== "string") {
-    if (8 * value.length !== place.bytes) throw wrongSize(8 * value.length, place);
+    if (8 * value.length !== place.bytes) throw sizeError(8 * value.length, place);
     for (let k = 0; k < value.length; k++) bytes.writeDoubleLE(value[k], address + 8 * k);
   } else if (!ArrayBuffer.isView(value)) {
     const texts = value as readonly string[];
     bytes.set(fixedText(texts, `S${place.bytes / Math.max(1, texts.length)}`), address);
   } else {
     const { buffer, byteOffset, byteLength } = value;
-    if (byteLength !== place.bytes) throw wrongSize(byteLength, place);
+    if (byteLength !== place.bytes) throw sizeError(byteLength, place);
     bytes.set(new Uint8Array(buffer, byteOffset, byteLength), address);
   }
 }
@@ -82,20 +84,20 @@ function makeTemplate(
   const { members } = group;
   const count = members instanceof Map ? members.size : Object.keys(members).length;
   if (count > COMPACT_LINKS_MAX) {
-    throw misfit(`a template has ${COMPACT_LINKS_MAX} members at most; use group()`);
+    throw invalidOptionError(`a template has ${COMPACT_LINKS_MAX} members at most; use group()`);
   }
   const body = new FileBody(0);
-  const places: Places = { values: [], addresses: [], headers: [] };
+  const places: Locations = { values: [], addresses: [], headers: [] };
   const context = { body, heap, scales, needsHdf5v110: false, places, templates: new Map() };
   const root = encode(group, context);
   const parts = body.finish().map((part) => {
     if (part instanceof Uint8Array) return part;
-    throw misfit("a template holds no streamed dataset; use group()");
+    throw invalidOptionError("a template holds no streamed dataset; use group()");
   });
   return { ...places, bytes: Buffer.concat(parts), root };
 }
 
-const wrongSize = (given: number, { bytes }: ValuePlace): Hdf5Error =>
-  misfit(`a value takes ${given} bytes, not ${bytes}`);
+const sizeError = (given: number, { bytes }: ValueLocation): Hdf5Error =>
+  invalidOptionError(`a value takes ${given} bytes, not ${bytes}`);
 
-const misfit = (message: string): Hdf5Error => new Hdf5Error("invalid-option", message);
+const invalidOptionError = (message: string): Hdf5Error => new Hdf5Error("invalid-option", message);

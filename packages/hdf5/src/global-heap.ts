@@ -15,7 +15,7 @@ export interface HeapReference {
 }
 
 /** Returns the bytes that an object occupies in a collection. */
-function roomOf(object: Uint8Array): number {
+function storedSize(object: Uint8Array): number {
   return OBJECT_HEADER_BYTES + Math.ceil(object.length / OBJECT_ALIGNMENT) * OBJECT_ALIGNMENT;
 }
 
@@ -36,7 +36,7 @@ export class GlobalHeap {
       let room = 0;
       let end = first;
       while (end < objects.length && end - first < HEAP_OBJECTS_MAX) {
-        const next = room + roomOf(objects[end]!);
+        const next = room + storedSize(objects[end]!);
         if (end > first && next > HEAP_COLLECTION_BYTES) break;
         room = next;
         end++;
@@ -91,7 +91,7 @@ class Collection {
     const header = new ByteWriter().u16(index).u16(0).u32(0).u64(object.length).finish();
     this.#bytes.set(header, this.#used);
     this.#bytes.set(object, this.#used + OBJECT_HEADER_BYTES);
-    this.#used += roomOf(object);
+    this.#used += storedSize(object);
     this.#markFree();
     return { address: this.#address, index };
   }

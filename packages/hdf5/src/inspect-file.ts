@@ -132,13 +132,13 @@ async function withRoot<T>(
         ? await FileBytes.of(handle, statOpened(handle.fd, path).size, part)
         : new FileBytes(content as Buffer);
       const { size, start } = file;
-      expectOurs(endOfFile(start.subarray(0, 64)) === size && start[8]! >= 2);
+      assertOwnFormat(endOfFile(start.subarray(0, 64)) === size && start[8]! >= 2);
       return await read(file, await header(file, address(start, SUPERBLOCK_BYTES - 12)));
     } finally {
       await handle?.close();
     }
   } catch (error) {
-    if (isGone(error) || error instanceof NotOurs) return undefined;
+    if (isGone(error) || error instanceof ForeignFileError) return undefined;
     throw new Hdf5Error(
       "read-failed",
       `could not read ${path} (${systemCodeOf(error) || error}); check that it is a readable file`,
@@ -149,10 +149,10 @@ async function withRoot<T>(
 }
 
 /** An internal signal that the bytes were not written by this package. */
-class NotOurs extends Error {}
+class ForeignFileError extends Error {}
 
-function expectOurs(holds: boolean): asserts holds {
-  if (!holds) throw new NotOurs();
+function assertOwnFormat(holds: boolean): asserts holds {
+  if (!holds) throw new ForeignFileError();
 }
 
 interface Message {
@@ -192,16 +192,16 @@ class FileBytes {
     return new FileBytes(start.subarray(0, bytesRead), size, handle, part?.at);
   }
 
-  get isAllThere(): boolean {
+  get isComplete(): boolean {
     return this.start.length === this.size;
   }
 
   async read(at: number, length: number): Promise<Buffer> {
     if (at + length <= this.start.length) return this.start.subarray(at, at + length);
-    expectOurs(at + length <= this.size && this.#handle !== undefined);
+    assertOwnFormat(at + length <= this.size && this.#handle !== undefined);
     const bytes = Buffer.alloc(length);
     const { bytesRead } = await this.#handle.read(bytes, 0, length, this.#origin + at);
-    expectOurs(bytesRead === length);
+    assertOwnFormat(bytesRead === length);
     return bytes;
   }
 }
@@ -209,7 +209,7 @@ class FileBytes {
 /** Attaches a copy of the elements, since a view would keep the whole file in memory. */
 function withElements(summary: DatasetSummary, file: FileBytes): DatasetSummary {
   const { contiguous } = summary;
-  if (!file.isAllThere || contiguous === undefined) return summary;
+  if (!file.isComplete || contiguous === undefined) return summary;
   const { at = 0, bytes } = contiguous;
   return { ...summary, elements: new Uint8Array(file.start.subarray(at, at + bytes)) };
 }
@@ -217,10 +217,10 @@ function withElements(summary: DatasetSummary, file: FileBytes): DatasetSummary 
 /** Verifies an object header's checksum and returns its messages. */
 async function header(file: FileBytes, at: number): Promise<Message[]> {
   const start = await file.read(at, 10);
-  expectOurs(start.toString("latin1", 0, 4) === "OHDR" && start[4] === 2 && start[5] === 2);
+  assertOwnFormat(start.toString("latin1", 0, 4) === "OHDR" && start[4] === 2 && start[5] === 2);
   const length = start.readUInt32LE(6);
   const whole = await file.read(at, 10 + length + 4);
-  expectOurs(whole.readUInt32LE(10 + length) === lookup3(whole.subarray(0, 10 + length)));
+  assertOwnFormat(whole.readUInt32LE(10 + length) === lookup3(whole.subarray(0, 10 + length)));
   const messages: Message[] = [];
   for (let from = 10; from < 10 + length; ) {
     const bytes = whole.readUInt16LE(from + 1);
@@ -242,7 +242,7 @@ async function linksIn(
 ): Promise<readonly (HardLink | undefined)[]> {
   const compact = messages.filter(({ type }) => type === MessageType.link);
   const info = messages.find(({ type }) => type === MessageType.linkInfo)?.body;
-  expectOurs(info !== undefined);
+  assertOwnFormat(info !== undefined);
   const found = info.readBigUInt64LE(10) === UNDEFINED ? [] : await dense(file, address(info, 10));
   return [...compact.map(({ body }) => linkOf(body).link), ...found];
 }
@@ -250,9 +250,9 @@ async function linksIn(
 /** Reads the links of a large group, which are stored consecutively in one heap block; see dense-links.ts. */
 async function dense(file: FileBytes, at: number): Promise<(HardLink | undefined)[]> {
   const heap = await file.read(at, 146);
-  expectOurs(heap.toString("latin1", 0, 4) === "FRHP");
+  assertOwnFormat(heap.toString("latin1", 0, 4) === "FRHP");
   const count = address(heap, 70);
-  expectOurs(count <= INSPECTED_LINKS_MAX);
+  assertOwnFormat(count <= INSPECTED_LINKS_MAX);
   const used = address(heap, 46) - address(heap, 30);
   const block = await file.read(address(heap, 132), used);
   const links: (HardLink | undefined)[] = [];
@@ -266,7 +266,7 @@ async function dense(file: FileBytes, at: number): Promise<(HardLink | undefined
 
 /** Parses a link message. `link` is undefined for a soft or external link. */
 function linkOf(body: Buffer): { readonly link: HardLink | undefined; readonly bytes: number } {
-  expectOurs(body.length > 14 && body[0] === 1 && body[1] === 0x1d);
+  assertOwnFormat(body.length > 14 && body[0] === 1 && body[1] === 0x1d);
   const nameBytes = body.readUInt16LE(12);
   const end = 14 + nameBytes;
   const name = body.toString("utf8", 14, end);
@@ -339,23 +339,23 @@ async function heapText(file: FileBytes, reference: Buffer): Promise<string> {
   if (length === 0) return "";
   const at = address(reference, 4);
   const start = await file.read(at, 16);
-  expectOurs(start.toString("latin1", 0, 4) === "GCOL");
+  assertOwnFormat(start.toString("latin1", 0, 4) === "GCOL");
   const collection = await file.read(at, address(start, 8));
   for (let from = 16; from + 16 <= collection.length; ) {
     const bytes = address(collection, from + 8);
     const index = collection.readUInt16LE(from);
     if (index === wanted) return collection.toString("utf8", from + 16, from + 16 + length);
-    expectOurs(index !== 0);
+    assertOwnFormat(index !== 0);
     from += 16 + Math.ceil(bytes / 8) * 8;
   }
-  throw new NotOurs();
+  throw new ForeignFileError();
 }
 
 const UNDEFINED = 0xffff_ffff_ffff_ffffn;
 
 function address(bytes: Buffer, at: number): number {
   const value = Number(bytes.readBigUInt64LE(at));
-  expectOurs(Number.isSafeInteger(value));
+  assertOwnFormat(Number.isSafeInteger(value));
   return value;
 }
 

@@ -210,17 +210,17 @@ function flatten(
   depth: number,
   leaves: Leaf[],
 ): void {
-  if (level.length !== shape[depth]) throw ragged(shape, depth);
+  if (level.length !== shape[depth]) throw raggedError(shape, depth);
   if (depth < shape.length - 1) {
     for (const item of level) {
-      if (!Array.isArray(item)) throw ragged(shape, depth + 1);
+      if (!Array.isArray(item)) throw raggedError(shape, depth + 1);
       flatten(item, shape, depth + 1, leaves);
     }
     return;
   }
   // A plain index loop sees holes (as undefined) and refuses them; for-of on 10^6 rows is slower.
   for (let i = 0; i < level.length; i++) {
-    if (Array.isArray(level[i])) throw ragged(shape, depth + 1);
+    if (Array.isArray(level[i])) throw raggedError(shape, depth + 1);
     leaves.push(checkedLeaf(level[i], leaves[0]));
   }
 }
@@ -245,7 +245,7 @@ function checkedLeaf(value: unknown, first: Leaf | undefined): Leaf {
   return value as Leaf;
 }
 
-function ragged(shape: readonly number[], depth: number): Hdf5Error {
+function raggedError(shape: readonly number[], depth: number): Hdf5Error {
   return new Hdf5Error(
     "ragged-array",
     `a nested array is not rectangular: rows differ at depth ${depth} (first shape [${shape}]); ` +
@@ -296,24 +296,24 @@ function storeBigInts(values: readonly bigint[]): { data: NDArray["data"]; dtype
 function stackRows(list: readonly unknown[], read: (row: unknown) => NDArray): NDArray {
   const rows = list.map((row) => (Array.isArray(row) ? stackRows(row, read) : read(row)));
   const [first] = rows;
-  if (first === undefined) throw unlike("an empty list", "an array");
+  if (first === undefined) throw mismatchError("an empty list", "an array");
   const kind = kindOf(first);
   const odd = rows.find((row) => kindOf(row) !== kind);
-  if (odd !== undefined) throw unlike(kind, kindOf(odd));
+  if (odd !== undefined) throw mismatchError(kind, kindOf(odd));
   const { shape, dtype } = first;
-  return { data: joined(rows), shape: [rows.length, ...shape], dtype };
+  return { data: concatRows(rows), shape: [rows.length, ...shape], dtype };
 }
 
 const kindOf = ({ dtype, shape }: NDArray): string => `${dtype} [${shape}]`;
 
-const unlike = (first: string, other: string): Hdf5Error =>
+const mismatchError = (first: string, other: string): Hdf5Error =>
   new Hdf5Error(
     "ragged-array",
     `rows of a list are ${first} and ${other}; give them one length and type, or store them one by one`,
     { first, other },
   );
 
-function joined(rows: readonly NDArray[]): NDArray["data"] {
+function concatRows(rows: readonly NDArray[]): NDArray["data"] {
   const parts = rows.map(({ data }) => data);
   if (!ArrayBuffer.isView(parts[0])) return (parts as readonly (readonly string[])[]).flat();
   const typed = parts as readonly TypedArray[];

@@ -8,7 +8,7 @@ import { encodeDatatype } from "./datatype.js";
 import { isNumericDtype, itemBytes, type NDArray, type TypedArray } from "./dtype.js";
 import { elementBlocks, encodeText } from "./elements.js";
 import { Hdf5Error } from "./errors.js";
-import type { FileContext, HeaderPlace, ValuePlace } from "./file-context.js";
+import type { FileContext, HeaderLocation, ValueLocation } from "./file-context.js";
 import type { GlobalHeap } from "./global-heap.js";
 import { MESSAGE_MAX_BYTES } from "./limits.js";
 import { lookup3 } from "./lookup3.js";
@@ -37,7 +37,7 @@ const PREFIX_BYTES = 10;
 const CHECKSUM_BYTES = 4;
 
 /** Recomputes the checksum of a modified header. */
-export function closeHeader(file: Buffer, { address, bytes }: HeaderPlace): void {
+export function closeHeader(file: Buffer, { address, bytes }: HeaderLocation): void {
   const end = address + bytes - CHECKSUM_BYTES;
   file.writeUInt32LE(lookup3(file.subarray(address, end)), end);
 }
@@ -46,7 +46,7 @@ export class ObjectHeader {
   static readonly checksumBytes = CHECKSUM_BYTES;
   readonly #messages = new ByteWriter(256);
   /** The offsets of values and addresses within the messages. */
-  readonly #values: ({ at: number } & Omit<ValuePlace, "address" | "header">)[] = [];
+  readonly #values: ({ at: number } & Omit<ValueLocation, "address" | "header">)[] = [];
   readonly #addresses: number[] = [];
 
   add(type: number, body: Uint8Array): this {

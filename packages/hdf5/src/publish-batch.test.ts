@@ -73,7 +73,7 @@ function heldFlushes(): ((error: Error | null) => void)[] {
   const { open } = blockingCalls;
   const spy = vi.spyOn(blockingCalls, "open").mockImplementation((path, flags) => ({
     ...(open(path, flags) as FlushedFile),
-    syncBeside: (done) => void flushes.push(done),
+    syncInBackground: (done) => void flushes.push(done),
   }));
   onTestFinished(() => spy.mockRestore());
   return flushes;

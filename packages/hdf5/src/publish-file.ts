@@ -19,10 +19,10 @@ import {
   blockingExceptFlushes,
   type FileCalls,
   type FlushedFile,
-  flushingAhead,
-  type Maybe,
+  type MaybePromise,
   type OpenFile,
   type Written,
+  withBackgroundFlush,
   writeParts,
 } from "./write-parts.js";
 import { type PartHolder, writeWithHolder } from "./write-with-holder.js";
@@ -159,13 +159,13 @@ async function writeAndClose(
   parts: readonly Part[],
   { syncsFile = true, checksums }: PublishOptions,
 ): Promise<Written> {
-  const handle = syncsFile ? flushingAhead(opened) : opened;
+  const handle = syncsFile ? withBackgroundFlush(opened) : opened;
   let written: Written;
   try {
     written = await writeParts(handle, parts, checksums);
     if (syncsFile) await handle.sync();
   } catch (error) {
-    await closeAnyhow(handle);
+    await closeQuietly(handle);
     throw error;
   }
   // Network file systems report an exceeded quota on close, so errors here must propagate.
@@ -189,7 +189,7 @@ export interface PublishBatchOptions {
 }
 
 /** A file that has been written under a temporary name. */
-interface Waiting {
+interface StagedFile {
   readonly path: string;
   readonly temporary: TemporaryFile<FlushedFile>;
   readonly written: Written;
@@ -218,7 +218,7 @@ export class PublishBatch {
   readonly #attempt: number | string;
   readonly #syncs: boolean;
   readonly #syncsFolders: boolean;
-  #waiting: Waiting[] = [];
+  #staged: StagedFile[] = [];
   #bytes = 0;
   readonly #folders = new Set<string>();
 
@@ -231,7 +231,7 @@ export class PublishBatch {
 
   /** The number of unpublished files. */
   get size(): number {
-    return this.#waiting.length;
+    return this.#staged.length;
   }
 
   /** The total size of the unpublished files. */
@@ -259,7 +259,7 @@ export class PublishBatch {
     // Randomize the name, so that the `holder` process of an earlier, failed attempt cannot write here.
     const attempt = holder ? `${this.#attempt}-${randomBytes(4).toString("hex")}` : this.#attempt;
     try {
-      const temporary = openTemporary(path, attempt, blockingCalls) as Waiting["temporary"];
+      const temporary = openTemporary(path, attempt, blockingCalls) as StagedFile["temporary"];
       try {
         const { handle } = temporary;
         let written: Written;
@@ -268,12 +268,12 @@ export class PublishBatch {
         else written = await writeParts(handle, parts);
         const flushing =
           this.#syncs && written.bytes >= FLUSH_AT_ONCE_BYTES
-            ? new Promise((resolve) => handle.syncBeside(resolve))
+            ? new Promise((resolve) => handle.syncInBackground(resolve))
             : undefined;
-        this.#waiting.push({ path, temporary, written, flushing });
+        this.#staged.push({ path, temporary, written, flushing });
         this.#bytes += written.bytes;
       } catch (error) {
-        await closeAnyhow(temporary.handle);
+        await closeQuietly(temporary.handle);
         await removeTemporary(temporary.path, blockingCalls);
         throw error;
       }
@@ -293,9 +293,9 @@ export class PublishBatch {
   /** Deletes the unpublished files. */
   async discard(): Promise<void> {
     this.#bytes = 0;
-    for (const { temporary, flushing } of this.#waiting.splice(0)) {
+    for (const { temporary, flushing } of this.#staged.splice(0)) {
       await flushing;
-      await closeAnyhow(temporary.handle);
+      await closeQuietly(temporary.handle);
       await removeTemporary(temporary.path, blockingCalls);
     }
   }
@@ -306,8 +306,8 @@ export class PublishBatch {
    * @returns the file at each path, or the error that prevented publication, in the order of `add`
    */
   async publish(): Promise<PromiseSettledResult<PublishedFile>[]> {
-    const waiting = this.#waiting;
-    this.#waiting = [];
+    const waiting = this.#staged;
+    this.#staged = [];
     this.#bytes = 0;
     const unflushed = await this.#flush(waiting);
     const outcomes: PromiseSettledResult<PublishedFile>[] = [];
@@ -331,14 +331,14 @@ export class PublishBatch {
     const unsure = await this.#syncFolders();
     return outcomes.map((outcome, at) => {
       if (outcome.status === "rejected" || unsure === undefined) return outcome;
-      const { path, written } = waiting[at] as Waiting;
+      const { path, written } = waiting[at] as StagedFile;
       return { status: "rejected", reason: writeError(path, written.bytes, unsure.error) };
     });
   }
 
   /** Flushes the files concurrently, and returns the error for each file that failed. */
-  #flush(waiting: readonly Waiting[]): Promise<ReadonlyMap<Waiting, unknown>> {
-    const failures = new Map<Waiting, unknown>();
+  #flush(waiting: readonly StagedFile[]): Promise<ReadonlyMap<StagedFile, unknown>> {
+    const failures = new Map<StagedFile, unknown>();
     return new Promise((resolve) => {
       if (!this.#syncs || waiting.length === 0) return resolve(failures);
       let left = waiting.length;
@@ -351,15 +351,15 @@ export class PublishBatch {
         if (one.flushing !== undefined) void one.flushing.then(done);
         // Flush a single file synchronously, which is faster than using the thread pool.
         else if (waiting.length === 1) afterCall(handle.sync, done, done);
-        else handle.syncBeside(done);
+        else handle.syncInBackground(done);
       }
     });
   }
 
   /** @returns false when the name was taken */
-  #name({ path, temporary }: Waiting, notFlushed: unknown): Maybe<boolean> {
+  #name({ path, temporary }: StagedFile, notFlushed: unknown): MaybePromise<boolean> {
     if (notFlushed !== undefined) {
-      return closeAnyhow(temporary.handle).then(() => Promise.reject(notFlushed));
+      return closeQuietly(temporary.handle).then(() => Promise.reject(notFlushed));
     }
     // Network file systems report an exceeded quota on close, so errors here must propagate.
     temporary.handle.close();
@@ -391,7 +391,7 @@ interface Claim {
 }
 
 /** Gives the temporary file its name; false when the name was taken and must be kept. */
-function claimName(claim: Claim, calls: FileCalls): Maybe<boolean> {
+function claimName(claim: Claim, calls: FileCalls): MaybePromise<boolean> {
   const { temporary, path, replace } = claim;
   return afterCall(
     () => (replace ? calls.rename(temporary, path) : calls.link(temporary, path)),
@@ -405,7 +405,7 @@ async function claimWithoutLink({ temporary, path }: Claim, error: unknown, call
   // A network file system may fail a retransmitted request although the original succeeded. If the name
   // points to our inode, the link worked.
   const ours = await calls.stat(temporary);
-  const there = await statIfThere(path, calls);
+  const there = await statIfExists(path, calls);
   if (there !== undefined && ours.ino === there.ino && ours.dev === there.dev) return true;
   if (systemCodeOf(error) === "EEXIST") return false;
   if (!NO_HARD_LINKS.has(systemCodeOf(error) ?? "")) throw error;
@@ -414,7 +414,7 @@ async function claimWithoutLink({ temporary, path }: Claim, error: unknown, call
   return true;
 }
 
-async function statIfThere(path: string, calls: FileCalls) {
+async function statIfExists(path: string, calls: FileCalls) {
   try {
     return await calls.stat(path);
   } catch {
@@ -459,13 +459,13 @@ async function describe(path: string): Promise<Written> {
 }
 
 /** Deletes a temporary file. Errors are ignored, so that they neither fail a publication nor hide another error. */
-function removeTemporary(path: string, calls: FileCalls): Maybe<void> {
+function removeTemporary(path: string, calls: FileCalls): MaybePromise<void> {
   const ignore = () => {};
   return afterCall(() => calls.unlink(path), ignore, ignore);
 }
 
 /** Closes a file after a failure, without hiding the original error. */
-async function closeAnyhow(handle: OpenFile): Promise<void> {
+async function closeQuietly(handle: OpenFile): Promise<void> {
   try {
     await handle.close();
   } catch {

@@ -6,7 +6,7 @@ import { pid } from "node:process";
 import { systemCodeOf } from "@acme/runtime/files";
 import { Hdf5Error } from "./errors.js";
 import { TEMPORARY_NAMES_MAX } from "./limits.js";
-import { afterCall, type FileCalls, type Maybe, type OpenFile } from "./write-parts.js";
+import { afterCall, type FileCalls, type MaybePromise, type OpenFile } from "./write-parts.js";
 
 export interface TemporaryFile<F extends OpenFile = OpenFile> {
   readonly path: string;
@@ -30,7 +30,7 @@ export function openTemporary<F extends OpenFile>(
   finalPath: string,
   attempt: number | string,
   calls: FileCalls<F>,
-): Maybe<TemporaryFile<F>> {
+): MaybePromise<TemporaryFile<F>> {
   if (!/^[\w-]+$/.test(`${attempt}`)) {
     throw new Hdf5Error(
       "invalid-option",
@@ -41,7 +41,7 @@ export function openTemporary<F extends OpenFile>(
   const name = basename(finalPath);
   const folder = finalPath.slice(0, finalPath.lastIndexOf(name));
   const stem = `${folder}.${name}.${hostname()}.${pid}.${attempt}`;
-  const tryName = (i: number): Maybe<TemporaryFile<F>> => {
+  const tryName = (i: number): MaybePromise<TemporaryFile<F>> => {
     const path = i === 1 ? `${stem}.tmp` : `${stem}-${i}.tmp`;
     const failed = (error: unknown) => {
       // Never reuse an existing file. It may be stale, from a process with the same id, but another thread

@@ -81,7 +81,7 @@ export async function writeParts(
 }
 
 /** Wraps a file so that it is flushed during writing. Otherwise the kernel buffers gigabytes until the final sync. */
-export function flushingAhead(handle: OpenFile): OpenFile {
+export function withBackgroundFlush(handle: OpenFile): OpenFile {
   let unflushed = 0;
   let flushing: Promise<void> | undefined;
   // Remember the failure, because the kernel reports a failed flush only once.
@@ -167,7 +167,7 @@ function* batches(parts: readonly Uint8Array[]): Generator<Uint8Array[]> {
 // File operations come in two variants. Background calls use the thread pool and return promises. Blocking
 // calls return plain values and avoid the pool's overhead.
 
-export type Maybe<T> = T | Promise<T>;
+export type MaybePromise<T> = T | Promise<T>;
 
 /**
  * Passes a call's result to `next` or its error to `failed`, synchronously if the call is blocking.
@@ -175,21 +175,21 @@ export type Maybe<T> = T | Promise<T>;
  * takes a tenth of the time of a map that writes small files.
  */
 export function afterCall<T, R>(
-  call: () => Maybe<T>,
+  call: () => MaybePromise<T>,
   next: (value: T) => R,
-  failed: (error: unknown) => Maybe<R>,
-): Maybe<R> {
-  let value: Maybe<T>;
+  failed: (error: unknown) => MaybePromise<R>,
+): MaybePromise<R> {
+  let value: MaybePromise<T>;
   try {
     value = call();
   } catch (error) {
     return failed(error);
   }
-  return isLater(value) ? value.then(next, failed) : next(value);
+  return isPending(value) ? value.then(next, failed) : next(value);
 }
 
 /** Avoids `instanceof`: libraries may replace the global `Promise`, but async functions return the native kind. */
-const isLater = <T>(value: Maybe<T>): value is Promise<T> =>
+const isPending = <T>(value: MaybePromise<T>): value is Promise<T> =>
   typeof (value as Partial<Promise<T>> | undefined)?.then === "function";
 
 /** Identifies a file independently of its name. */
@@ -200,10 +200,10 @@ interface FileId {
 }
 
 export interface OpenFile {
-  writev(pieces: readonly Uint8Array[]): Maybe<{ readonly bytesWritten: number }>;
+  writev(pieces: readonly Uint8Array[]): MaybePromise<{ readonly bytesWritten: number }>;
   readonly copyFrom?: CopyFrom;
-  sync(): Maybe<void>;
-  close(): Maybe<void>;
+  sync(): MaybePromise<void>;
+  close(): MaybePromise<void>;
 }
 
 /** A file that is written synchronously and can be flushed in the background. */
@@ -214,16 +214,16 @@ export interface FlushedFile extends OpenFile {
   from(position: number): Pick<OpenFile, "writev">;
   size(): number;
   /** Flushes in the background. On a journaling file system, concurrent flushes share one transaction. */
-  syncBeside(done: (error: Error | null) => void): void;
+  syncInBackground(done: (error: Error | null) => void): void;
   close(): void;
 }
 
 export interface FileCalls<F extends OpenFile = OpenFile> {
-  open(path: string, flags: "wx" | "r"): Maybe<F>;
-  link(from: string, to: string): Maybe<void>;
-  rename(from: string, to: string): Maybe<void>;
-  unlink(path: string): Maybe<void>;
-  stat(path: string): Maybe<FileId>;
+  open(path: string, flags: "wx" | "r"): MaybePromise<F>;
+  link(from: string, to: string): MaybePromise<void>;
+  rename(from: string, to: string): MaybePromise<void>;
+  unlink(path: string): MaybePromise<void>;
+  stat(path: string): MaybePromise<FileId>;
 }
 
 async function openInBackground(path: string, flags: "wx" | "r"): Promise<OpenFile> {
@@ -252,7 +252,7 @@ export const blockingCalls: FileCalls<FlushedFile> = {
       },
       from: (position) => writerFrom(fd, position),
       size: () => fstatSync(fd).size,
-      syncBeside: (done) => fdatasync(fd, done),
+      syncInBackground: (done) => fdatasync(fd, done),
       close: () => closeSync(fd),
     };
   },
@@ -267,7 +267,7 @@ export const blockingExceptFlushes: FileCalls = {
   ...blockingCalls,
   open: (path, flags) => {
     const handle = blockingCalls.open(path, flags) as FlushedFile;
-    return { ...handle, sync: promisify(handle.syncBeside) };
+    return { ...handle, sync: promisify(handle.syncInBackground) };
   },
 };
 

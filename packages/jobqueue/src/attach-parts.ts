@@ -1,22 +1,22 @@
 // Rebuilds the parts of a cluster that another process has detached. It reconnects to the scheduler, and
 // adopts the active jobs that were saved or that have the cluster's tag.
 import { type ClusterDirectory, openClusterDirectory } from "@acme/credentials";
-import type { Adopted, ClusterParts } from "./cluster-parts.js";
+import type { AdoptedJobs, ClusterParts } from "./cluster-parts.js";
 import { slotName } from "./core/index.js";
 import type { BatchDriver, BatchSystem, JobRef } from "./drivers/driver.js";
 import { drivers } from "./drivers/drivers.js";
 import { DetachError } from "./errors.js";
 import {
   type ClusterContact,
+  claimCluster,
   markerIn,
   markerOf,
   type SavedCluster,
-  takeCluster,
 } from "./scheduler/detached-file.js";
-import { schedulerElsewhere } from "./scheduler/elsewhere.js";
+import { connectExternalScheduler } from "./scheduler/elsewhere.js";
 import { type SchedulerJobParts, schedulerOfJob } from "./scheduler/in-job.js";
-import { owned } from "./scheduler/own-directory.js";
-import type { HeldScheduler } from "./scheduler/scheduler-option.js";
+import { markOwned } from "./scheduler/own-directory.js";
+import type { SchedulerHandle } from "./scheduler/scheduler-option.js";
 import { Commands } from "./shell/commands.js";
 import { localDriver, siteDriver } from "./shell/local-driver.js";
 import { QueuePoll } from "./shell/queue-poll.js";
@@ -29,13 +29,13 @@ export async function attachParts(
 ): Promise<ClusterParts> {
   const directory = openClusterDirectory(typeof contact === "string" ? contact : contact.folder);
   const marker = typeof contact === "string" ? markerIn(directory.folder) : markerOf(contact);
-  const taken = takeCluster(marker);
+  const taken = claimCluster(marker);
   try {
     const parts = await partsOf(system, taken.saved, directory);
-    taken.keep();
+    taken.commit();
     return parts;
   } catch (error) {
-    taken.putBack();
+    taken.restore();
     throw error;
   }
 }
@@ -56,15 +56,15 @@ async function partsOf(
   const base = { driver, commands, directory, security };
   const isOwn = saved.place === "job";
   const watchdog = new Watchdog({ system, tag, folder: isOwn ? directory.folder : null, job });
-  let scheduler: HeldScheduler | undefined;
+  let scheduler: SchedulerHandle | undefined;
   try {
     scheduler = await (isOwn
       ? schedulerOfJob(base, saved.scheduler as JobRef, nextOf(saved, { ...base, watchdog, tag }))
-      : schedulerElsewhere({ address: contact.address, security, directory }));
+      : connectExternalScheduler({ address: contact.address, security, directory }));
     const adopted = await jobsOf(saved, driver, commands);
     watchdog.submitting();
     watchdog.submitted([...adopted.refs, ...(scheduler.ref === null ? [] : [scheduler.ref])]);
-    const place = isOwn ? owned(directory) : { ...directory, remove: () => {} };
+    const place = isOwn ? markOwned(directory) : { ...directory, remove: () => {} };
     const rest = { job, script, tag, watchdog, scheduler, ownLogs, options, adopted };
     return { ...base, directory: place, ...rest };
   } catch (error) {
@@ -90,10 +90,10 @@ async function jobsOf(
   { contact, refs, scheduler, wantedJobs }: SavedCluster,
   driver: BatchDriver,
   commands: Commands,
-): Promise<Adopted> {
+): Promise<AdoptedJobs> {
   const known = new Set(refs.map(slotName));
   const own = scheduler === null ? "" : slotName(scheduler);
-  const statuses = await new QueuePoll(driver, commands).ask(refs);
+  const statuses = await new QueuePoll(driver, commands).query(refs);
   const ours = statuses.filter(({ ref, comment, state }) => {
     const name = slotName(ref);
     const isOurs = comment === contact.tag || known.has(name);

@@ -9,10 +9,10 @@ import type { JobOptions, ResolvedJob } from "./options/job-options.js";
 import type { SchedulerOption } from "./scheduler/scheduler-option.js";
 
 /** The options that apply to the cluster rather than to its jobs. */
-type ClusterOnly = Exclude<keyof JobQueueOptions, keyof JobOptions>;
+type ClusterOptionName = Exclude<keyof JobQueueOptions, keyof JobOptions>;
 
 /** The names of those options, for use at run time. */
-export const clusterOnly = {
+export const clusterOptionNames = {
   nWorkers: true,
   host: true,
   scheduler: true,
@@ -24,7 +24,7 @@ export const clusterOnly = {
   sharesQuota: true,
   startCondition: true,
   logLevel: true,
-} as const satisfies Record<ClusterOnly, true>;
+} as const satisfies Record<ClusterOptionName, true>;
 
 /** Options for starting a {@link JobQueueCluster}, including those of its jobs. */
 export interface JobQueueOptions extends JobOptions {
@@ -104,7 +104,7 @@ const bounds = ["", "Jobs", "Cores", "Memory"].flatMap((unit) => [
 
 /** @throws JobClusterError */
 export function rulesFor(options: AdaptOptions, job: ResolvedJob): AdaptRules {
-  refuseUnknown(options, [...bounds, ...counts]);
+  rejectUnknownOptions(options, [...bounds, ...counts]);
   const rules = { ...adaptDefaults, ...boundsFor(options, job), ...countsFor(options) };
   const { minimumJobs, maximumJobs } = rules;
   if (minimumJobs <= maximumJobs) return rules;
@@ -157,7 +157,7 @@ export interface ScaleTarget {
 /** @throws JobClusterError */
 export function jobsFor(target: number | ScaleTarget, job: ResolvedJob): number {
   const scaleTarget = typeof target === "object" ? target : { workers: target };
-  refuseUnknown(scaleTarget, ["workers", "jobs", "cores", "memory"]);
+  rejectUnknownOptions(scaleTarget, ["workers", "jobs", "cores", "memory"]);
   const shares = sharesOf(scaleTarget, job);
   if (shares.length > 0) return Math.ceil(Math.max(...shares));
   throw new JobClusterError("specify a number of workers, jobs or cores, or an amount of memory");
@@ -197,7 +197,7 @@ function bytesOf(memory: string | number): number {
 }
 
 /** Rejects unknown options, so that a misspelt name is not silently ignored. */
-function refuseUnknown(options: object, known: readonly string[]): void {
+function rejectUnknownOptions(options: object, known: readonly string[]): void {
   const unknown = unknownOption(options, known);
   if (unknown !== undefined) throw new JobClusterError(`${unknown.name}: ${unknown.why}`);
 }

@@ -7,12 +7,12 @@ import type { Submission } from "./core/index.js";
 import type { Takeover } from "./detached/found-jobs.js";
 import type { BatchDriver, JobRef, JobStatus } from "./drivers/driver.js";
 import type { ResolvedJob } from "./options/job-options.js";
-import type { HeldScheduler } from "./scheduler/scheduler-option.js";
+import type { SchedulerHandle } from "./scheduler/scheduler-option.js";
 import type { CommandRunner } from "./shell/commands.js";
 import type { JobWatch } from "./shell/watchdog.js";
 import type { StartGate } from "./start-gate.js";
 
-export interface ClusterPlace {
+export interface ClusterIdentity {
   readonly name: string;
   /** The cluster directory. Null if only the scheduler's address is known. */
   readonly folder: string | null;
@@ -21,13 +21,13 @@ export interface ClusterPlace {
 }
 
 /** Jobs taken over from an earlier process. */
-export interface Adopted {
+export interface AdoptedJobs {
   readonly wantedJobs: number;
   readonly refs: readonly JobRef[];
 }
 
 /** Additional parts for the clusters of a detached run. */
-export interface KeptParts extends Takeover {
+export interface DetachedParts extends Takeover {
   readonly keeper: JobKeeper;
   /** The script of the standby job, which waits for the coordinator's job to end. */
   readonly standbyScript: string;
@@ -48,12 +48,12 @@ export interface ClusterParts {
   readonly tag: string;
   readonly commands: CommandRunner;
   readonly watchdog: JobWatch;
-  readonly scheduler: HeldScheduler;
-  readonly directory: ClusterPlace;
+  readonly scheduler: SchedulerHandle;
+  readonly directory: ClusterIdentity;
   readonly security: Security | undefined;
   /** A log folder to remove with the cluster. Null if the user chose the folder, or there is none. */
   readonly ownLogs: string | null;
   readonly options: JobQueueOptions;
-  readonly adopted: Adopted | null;
-  readonly kept?: KeptParts | undefined;
+  readonly adopted: AdoptedJobs | null;
+  readonly kept?: DetachedParts | undefined;
 }

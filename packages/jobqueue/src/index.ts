@@ -2,7 +2,7 @@
 // providers through which maps detect batch systems automatically.
 import { registerClusterProvider } from "@acme/client";
 import { allocationProvider } from "./allocation/allocation-provider.js";
-import { continueCluster, isRecorded, type KeptSystem } from "./detached/kept-cluster.js";
+import { continueCluster, type DetachableSystem, isRecorded } from "./detached/kept-cluster.js";
 import { BatchRunJobs } from "./detached/run-jobs.js";
 import { drivers } from "./drivers/drivers.js";
 import { readWalltime } from "./options/walltime.js";
@@ -68,7 +68,7 @@ export { SparkCluster } from "./spark/spark-cluster.js";
 export type { SparkOptions } from "./spark/spark-options.js";
 
 for (const provider of [...batchProviders, slurmProvider]) {
-  const system = provider.name as KeptSystem;
+  const system = provider.name as DetachableSystem;
   registerClusterProvider({
     ...provider,
     isAvailable: (wish) => isRecorded(wish) || provider.isAvailable(wish),

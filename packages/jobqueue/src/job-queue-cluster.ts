@@ -21,11 +21,11 @@ import { type AdaptRules, type JobReport, slotName, view } from "./core/index.js
 import { ClusterClosedError, JobClusterError } from "./errors.js";
 import { JobsOfMap } from "./jobs-of-map.js";
 import { threadsPerWorker } from "./options/job-options.js";
-import { prologueFailures, prologueNotes } from "./prologue.js";
+import { prologueFailures, prologueFailuresPath } from "./prologue.js";
 import {
   type ClusterContact,
   contactOf,
-  leaveCluster,
+  saveCluster,
   savedFrom,
 } from "./scheduler/detached-file.js";
 import { type ClusterEvent, EventQueue } from "./shell/event-queue.js";
@@ -62,10 +62,10 @@ export interface LogsOptions {
 }
 
 /** Derives all poll intervals from one. Steady polls can be rare, since the scheduler notices lost workers first. */
-const pollsEach = (pollMs: number) => ({
+const pollIntervals = (pollMs: number) => ({
   pollWaitingMs: pollMs,
   pollSteadyMs: 10 * pollMs,
-  pollSoonMs: pollMs,
+  pollAfterChangeMs: pollMs,
 });
 
 /** Base class of the clusters whose workers run as batch jobs. */
@@ -82,12 +82,12 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
   #resized: Promise<void> = Promise.resolve();
   #closing: Promise<void> | undefined;
   /** Keeps the process alive, whatever the jobs and the scheduler do. */
-  readonly #awake = setInterval(() => {}, shellLimits.awakeMs);
+  readonly #keepAliveTimer = setInterval(() => {}, shellLimits.keepAliveMs);
   #hasFailed = false;
   readonly #failedLines = new Set<string>();
   /** The reason that clients receive when the cluster closes. */
-  #whyClosed = "the cluster of jobs was closed";
-  #isOver = false;
+  #closeReason = "the cluster of jobs was closed";
+  #hasEnded = false;
 
   /** Use `start()` of a batch system's own class. */
   protected constructor(parts: ClusterParts) {
@@ -103,7 +103,7 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
       script: () => this.jobScript(),
       name: parts.directory.name,
       tag: parts.tag,
-      others: scheduler.ref === null ? [] : [slotName(scheduler.ref)],
+      nonWorkerJobs: scheduler.ref === null ? [] : [slotName(scheduler.ref)],
       commands,
       feed: this.#feed,
       hostsScheduler: scheduler.place === "process",
@@ -114,7 +114,7 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
         ...(drainMs && { drainMs }),
         sharesQuota: options.sharesQuota === true,
         ...(driver.arraySize && { arraySize: driver.arraySize }),
-        ...(driver.pollMs && pollsEach(driver.pollMs)),
+        ...(driver.pollMs && pollIntervals(driver.pollMs)),
       },
       onChanged: (job) => {
         parts.startGate?.observe(job);
@@ -126,13 +126,13 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
       onLog: (entry) => this.#log(entry),
     });
     this.batchJobs = new JobsOfMap(this, parts, this.#reconciler);
-    scheduler.onSubmitted = (ref) => this.#reconciler.leaveAlone(ref);
+    scheduler.onSubmitted = (ref) => this.#reconciler.markNonWorker(ref);
     const found = parts.kept?.found ?? parts.adopted?.refs.map((ref) => ({ ref }));
     if (found !== undefined) this.#reconciler.adopt(found, parts.adopted?.wantedJobs);
     void scheduler.ended.then(({ reason, who = "the scheduler" }) => {
       if (this.#closing !== undefined) return;
       const message = `${who} ended: ${reason}`;
-      this.#whyClosed = message;
+      this.#closeReason = message;
       this.#log({ level: "error", text: message });
       this.#emitEvent({ type: "error", code: "SCHEDULER_ENDED", message, atMs: Date.now() });
       void this.close();
@@ -181,7 +181,7 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
 
   /** Number of connected workers. */
   get nRegistered(): number {
-    return view.registered(this.#reconciler.state);
+    return view.countRegistered(this.#reconciler.state);
   }
 
   /** Tag that identifies the cluster's jobs in the queue, if the batch system supports comments. */
@@ -205,9 +205,9 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
   async scale(target: number | ScaleTarget): Promise<void> {
     const jobs = jobsFor(target, this.#parts.job);
     this.#adaptive = undefined;
-    this.#resized = this.#resized.then(() => this.#reconciler.weigh(jobs));
+    this.#resized = this.#resized.then(() => this.#reconciler.refreshLoad(jobs));
     await this.#resized;
-    await this.#reconciler.ask({ type: "scale", jobs });
+    await this.#reconciler.request({ type: "scale", jobs });
   }
 
   /**
@@ -257,7 +257,7 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
   ): AsyncIterableIterator<ClusterEvent, undefined> {
     checkOptions(["signal"], options);
     const queue = new EventQueue((one) => this.#readers.delete(one), options.signal);
-    if (this.#isOver) queue.end();
+    if (this.#hasEnded) queue.end();
     else if (!options.signal?.aborted) this.#readers.add(queue);
     return queue;
   }
@@ -273,7 +273,7 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
       throw new JobClusterError(`there cannot be ${count} workers to wait for`);
     }
     const { timeoutMs = null, signal } = options;
-    await this.#reconciler.ask({ type: "wait", workers: count, timeoutMs }, signal);
+    await this.#reconciler.request({ type: "wait", workers: count, timeoutMs }, signal);
   }
 
   /** Returns all active jobs, followed by the most recently ended ones. */
@@ -314,13 +314,13 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
     checkOptions(["signal"], options);
     if (this.#closing !== undefined) throw new ClusterClosedError("The cluster is closed");
     const contact = contactOf(this.#parts);
-    await this.#reconciler.ask({ type: "detach" }, options.signal);
+    await this.#reconciler.request({ type: "detach" }, options.signal);
     this.#closing = Promise.resolve();
     this.#reconciler.stop();
     const { state } = this.#reconciler;
     const jobs = { wantedJobs: state.wantedJobs, refs: view.refs(state) };
     const parts = { ...this.#parts, script: this.jobScript() };
-    const marker = leaveCluster(savedFrom(parts, contact, jobs));
+    const marker = saveCluster(savedFrom(parts, contact, jobs));
     const { scheduler } = this.#parts;
     this.#watchdog.detach({ marker, directory: contact.folder, scheduler: scheduler.ref });
     await Promise.all([this.#feed.close(), scheduler.release()]);
@@ -330,7 +330,7 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
 
   /** Lets the process exit while the cluster is running, which cancels its jobs. */
   unref(): void {
-    this.#awake.unref();
+    this.#keepAliveTimer.unref();
     this.#parts.scheduler.unref();
   }
 
@@ -352,7 +352,7 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
 
   /** @internal Implements `close()`. Called only once. */
   protected async end(drain: boolean): Promise<void> {
-    this.#awake.ref();
+    this.#keepAliveTimer.ref();
     const { directory, ownLogs, kept } = this.#parts;
     kept?.keeper.exitIfDisplaced();
     if (kept?.keeper.coordinates === false) {
@@ -367,9 +367,9 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
     const late = new AbortController();
     new Timer(() => late.abort(), drain ? drainMs : closeMs).unref();
     // Refresh the list of workers, so that newly connected ones are drained too.
-    if (drain) await this.#reconciler.weigh(0);
+    if (drain) await this.#reconciler.refreshLoad(0);
     const stopsWorkers = this.#parts.scheduler.place !== "elsewhere";
-    const gone = this.#reconciler.ask({ type: "close", drain, stopsWorkers }, late.signal);
+    const gone = this.#reconciler.request({ type: "close", drain, stopsWorkers }, late.signal);
     const isGone = gone.then(
       () => true,
       () => false,
@@ -378,7 +378,7 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
     // Closing the scheduler also stops its workers, so their jobs exit without being cancelled.
     const closed = await this.#closeScheduler();
     if ((await isGone) && closed) this.#endWatch();
-    else this.#leaveToWatchdog();
+    else this.#delegateToWatchdog();
     this.#reconciler.stop();
     await this.#feed.close();
     await this.#warnOfFailedPrologue();
@@ -393,7 +393,7 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
   async #warnOfFailedPrologue(): Promise<void> {
     const { directory, job } = this.#parts;
     if (job.prologue.length === 0) return;
-    const notes = await readTail(prologueNotes(directory.name), shellLimits.tailBytes);
+    const notes = await readTail(prologueFailuresPath(directory.name), shellLimits.tailBytes);
     const logs = job.logDirectory === null ? "" : `; its output is in ${job.logDirectory}`;
     for (const failure of prologueFailures(job.prologue, notes)) {
       if (this.#failedLines.has(failure)) continue;
@@ -406,7 +406,7 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
 
   async #closeScheduler(): Promise<boolean> {
     try {
-      await this.#parts.scheduler.close(this.#whyClosed);
+      await this.#parts.scheduler.close(this.#closeReason);
       return true;
     } catch (error) {
       if (!isAcmeError(error)) throw error;
@@ -417,11 +417,11 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
 
   /** Dismisses the watchdog, unless it must still cancel late jobs from an unanswered submission. */
   #endWatch(): void {
-    if (view.mayHaveStrays(this.#reconciler.state, Date.now())) this.#watchdog.takeOver();
+    if (view.mayHaveLateJobs(this.#reconciler.state, Date.now())) this.#watchdog.takeOver();
     else this.#watchdog.dismiss();
   }
 
-  #leaveToWatchdog(): void {
+  #delegateToWatchdog(): void {
     if (this.#parts.kept !== undefined) return;
     this.#watchdog.takeOver();
     const text = "the queue still has jobs of this cluster: a watchdog process will cancel them";
@@ -429,8 +429,8 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
   }
 
   #endEvents(): void {
-    this.#isOver = true;
-    clearInterval(this.#awake);
+    this.#hasEnded = true;
+    clearInterval(this.#keepAliveTimer);
     for (const reader of [...this.#readers]) reader.end();
   }
 

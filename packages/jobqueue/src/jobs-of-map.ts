@@ -39,7 +39,7 @@ export function limitReached(
  * Adaptive scaling for a map. Each task may get a job, however short it seems. Unneeded pending jobs are
  * cancelled quickly, and one job is kept for retries.
  */
-const whileTasksAreLeft: AdaptOptions = { minimum: 1, targetDurationMs: 1, patienceMs: 5_000 };
+const mapAdaptOptions: AdaptOptions = { minimum: 1, targetDurationMs: 1, patienceMs: 5_000 };
 
 interface MapsCluster {
   readonly nWorkers: number;
@@ -75,7 +75,7 @@ export class JobsOfMap implements BatchJobs {
     this.#parts = parts;
     const { memoryBytes, processes } = parts.job;
     this.memoryBytes = memoryBytes === null ? undefined : Math.floor(memoryBytes / processes);
-    cluster.on("event", (event) => this.#hear(event));
+    cluster.on("event", (event) => this.#onClusterEvent(event));
   }
 
   get workers(): number {
@@ -96,7 +96,7 @@ export class JobsOfMap implements BatchJobs {
     const maximum = workers === 0 ? 0 : Math.max(workers, processes);
     this.#reconciler.serveMap();
     try {
-      this.#cluster.adapt({ ...whileTasksAreLeft, ...this.#bounds, maximum });
+      this.#cluster.adapt({ ...mapAdaptOptions, ...this.#bounds, maximum });
     } catch (error) {
       if (!(error instanceof ClusterClosedError)) throw error;
     }
@@ -141,7 +141,7 @@ export class JobsOfMap implements BatchJobs {
     if (job !== undefined) this.#afterKill.add(job);
   }
 
-  #hear(event: ClusterEvent): void {
+  #onClusterEvent(event: ClusterEvent): void {
     if (event.type === "error" && this.#jobOfWorker.size === 0) {
       this.#failedStart.resolve(event.message);
     }
@@ -155,7 +155,8 @@ export class JobsOfMap implements BatchJobs {
       this.#ends.get(event.job.name ?? "")?.resolve(event.job);
     }
     for (const known of [this.#jobOfWorker, this.#ends, this.#readyMs, this.#afterKill]) {
-      if (known.size > shellLimits.workersKept) known.delete(known.keys().next().value as string);
+      if (known.size > shellLimits.maxRememberedWorkers)
+        known.delete(known.keys().next().value as string);
     }
   }
 

@@ -5,7 +5,7 @@ import { clustersFolder } from "@acme/credentials";
 import { shellQuote } from "@acme/runtime/text";
 
 /** Returns the path of the failures file. Each line has a line index, an exit code, and `trap` if bash caught it. */
-export const prologueNotes = (cluster: string): string =>
+export const prologueFailuresPath = (cluster: string): string =>
   join(clustersFolder(), "..", "logs", cluster, "prologue-failures");
 
 /** Wraps a prologue in shell code that records its failures in the file `notes`. */
@@ -26,14 +26,14 @@ export function watchedPrologue(prologue: readonly string[], notes: string): str
 /** Adds a check after each line if that is safe, since the ERR trap misses `a && b` and is set only in bash. */
 function checkedLines(prologue: readonly string[]): string[] {
   const lines = prologue.flatMap((entry) => entry.split("\n"));
-  if (!lines.every(standsAlone)) return lines;
+  if (!lines.every(isCompleteCommand)) return lines;
   return lines.flatMap((line, at) => [line, `acme_note ${2 * at} $?`]);
 }
 
 const quotedOrComment = /\\.|'[^']*'|"(?:\\.|[^"\\])*"|(?:^|\s)#.*/g;
 const continues = /['"`\\]|<<|(?:\||&&)\s*$|(?:^|[\s;])(?:if|case|for|while|until|function)\s|\(\)/;
 
-function standsAlone(line: string): boolean {
+function isCompleteCommand(line: string): boolean {
   const bare = line.replaceAll(quotedOrComment, " ");
   const isBalanced = bare.split(/[({]/).length === bare.split(/[)}]/).length;
   return isBalanced && !continues.test(bare) && !/\$\{?(?:\?|PIPESTATUS)/.test(line);

@@ -32,7 +32,7 @@ export interface QueuedJobs {
 }
 
 /** The batch systems that store a comment with each job, which is where our tag goes. */
-const marked = ["slurm", "htcondor", "oar"] as const satisfies readonly BatchSystem[];
+const taggedSystems = ["slurm", "htcondor", "oar"] as const satisfies readonly BatchSystem[];
 
 const tagPattern = /^acme(-coordinator)?:(.+)$/;
 
@@ -48,7 +48,9 @@ const tagPattern = /^acme(-coordinator)?:(.+)$/;
  */
 export async function queuedJobs(): Promise<QueuedJobs[] | null> {
   const commands = new Commands();
-  const asked = await Promise.allSettled(marked.map((system) => askSystem(system, commands)));
+  const asked = await Promise.allSettled(
+    taggedSystems.map((system) => querySystem(system, commands)),
+  );
   const there = asked.flatMap((one) => (one.status === "fulfilled" ? (one.value ?? []) : []));
   // Report a failing batch system only if no other has jobs, since the user may not use it at all.
   const failed = asked.find((one) => one.status === "rejected");
@@ -61,7 +63,7 @@ export async function queuedJobs(): Promise<QueuedJobs[] | null> {
 export async function cancelJobs(jobs: readonly QueuedJobs[]): Promise<void> {
   expectKind(["the jobs of cancelJobs()", jobs], "list", "cancelJobs(await queuedJobs())");
   const commands = new Commands();
-  for (const system of marked) {
+  for (const system of taggedSystems) {
     const refs = jobs.filter((each) => each.system === system).flatMap((each) => each.refs);
     for (const command of drivers[system].cancel(refs)) await commands.run(command);
   }
@@ -89,7 +91,7 @@ export async function homeOfJobs({ system, refs }: QueuedJobs): Promise<string |
 export const homeInScript = (script: string): string | null =>
   /--cluster [\\'"]*(\/.*?)\/clusters\/[\w.-]+[\\'"\s]/.exec(script)?.[1] ?? null;
 
-async function askSystem(system: BatchSystem, commands: Commands): Promise<QueuedJobs[] | null> {
+async function querySystem(system: BatchSystem, commands: Commands): Promise<QueuedJobs[] | null> {
   const driver = drivers[system];
   // Prefer the text poll, because SLURM's JSON output may list all users' jobs.
   const { poll, parsePoll } = driver.fallback ?? driver;

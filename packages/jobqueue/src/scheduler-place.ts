@@ -5,7 +5,7 @@ import { interfaceAddress, outwardAddress } from "@acme/comm";
 import type { BatchDriver } from "./drivers/driver.js";
 import type { CommandRunner } from "./shell/commands.js";
 
-export interface PlaceOptions {
+export interface SchedulerHostOptions {
   /** Name or address of this machine, as nodes know it. */
   readonly host?: string | undefined;
   /** Network interface, such as `"ib0"`. */
@@ -16,7 +16,7 @@ export interface PlaceOptions {
 
 /** @throws InterfaceError */
 export async function schedulerHost(
-  { host, schedulerInterface, interface: ofWorkers = "" }: PlaceOptions,
+  { host, schedulerInterface, interface: ofWorkers = "" }: SchedulerHostOptions,
   driver: BatchDriver,
   commands: CommandRunner,
 ): Promise<string> {
@@ -27,12 +27,12 @@ export async function schedulerHost(
 }
 
 /** A few node addresses are enough, since the nodes share a network. */
-const nodesAsked = 3;
+const maxProbedNodes = 3;
 
 async function nodeAddresses(driver: BatchDriver, commands: CommandRunner): Promise<string[]> {
   if (driver.nodeAddresses === undefined) return [];
   // Ignore errors. The first submission reports a missing batch system with a better message.
   const printed = await commands.run(driver.nodeAddresses).catch(() => "");
   const lines = printed.split("\n").map((line) => line.trim());
-  return [...new Set(lines.filter((line) => line !== ""))].slice(0, nodesAsked);
+  return [...new Set(lines.filter((line) => line !== ""))].slice(0, maxProbedNodes);
 }

@@ -3,7 +3,7 @@
 import { warnInTask } from "@acme/cluster";
 import type { JobQueueOptions } from "./cluster-options.js";
 import type { ClusterParts } from "./cluster-parts.js";
-import { startKept } from "./detached/start-kept.js";
+import { startDetached } from "./detached/start-kept.js";
 import type { BatchSystem } from "./drivers/driver.js";
 import type { JobQueueCluster } from "./job-queue-cluster.js";
 import { checkClusterOptions } from "./options/check-cluster-options.js";
@@ -21,7 +21,7 @@ export async function startCluster<C extends JobQueueCluster>(
   const parts = await startParts(system, options);
   const cluster = make(parts);
   try {
-    if (parts.kept !== undefined) await startKept(cluster, parts, options);
+    if (parts.kept !== undefined) await startDetached(cluster, parts, options);
     else if (options.nWorkers !== undefined) await cluster.scale(options.nWorkers);
     return cluster;
   } catch (error) {

@@ -4,7 +4,7 @@ import { orElse } from "@acme/runtime/values";
 import type { JobQueueOptions } from "./cluster-options.js";
 import type { JobReport } from "./core/index.js";
 import { isStartRecorded, recordStart } from "./detached/job-records.js";
-import { keptBy } from "./scheduler/own-directory.js";
+import { detachedRunOf } from "./scheduler/own-directory.js";
 
 /** SLURM gives these reasons only for jobs whose time has come and whose dependencies are met. */
 const waitsForNodes = /^(?:Priority|Resources)\b/;
@@ -19,7 +19,7 @@ export class StartGate {
   constructor(options: JobQueueOptions, laterScript: string) {
     this.laterScript = laterScript;
     this.#start = options.startCondition ?? { isMet: false };
-    this.#folder = keptBy(options)?.folder;
+    this.#folder = detachedRunOf(options)?.folder;
   }
 
   get isOpen(): boolean {

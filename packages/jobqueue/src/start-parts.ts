@@ -9,12 +9,12 @@ import { clustersFolder } from "@acme/credentials";
 import { makeFolder } from "@acme/credentials/process-space";
 import { standardError } from "@acme/runtime";
 import { withoutArrayVariables } from "./array-variables.js";
-import { clusterOnly, type JobQueueOptions } from "./cluster-options.js";
+import { clusterOptionNames, type JobQueueOptions } from "./cluster-options.js";
 import type { ClusterParts } from "./cluster-parts.js";
 import { workersTag } from "./detached/found-jobs.js";
 import {
-  keptJob,
-  keptParts,
+  detachedJob,
+  detachedParts,
   launcherCommand,
   noScheduler,
   noWatchdog,
@@ -26,22 +26,26 @@ import type { JobOptions, ResolvedJob } from "./options/job-options.js";
 import { resolveJob } from "./options/resolve-job.js";
 import { withSchedulerSettings } from "./options/scheduler-settings.js";
 import { parseOption } from "./options/settings.js";
-import { prologueNotes, watchedPrologue } from "./prologue.js";
+import { prologueFailuresPath, watchedPrologue } from "./prologue.js";
 import {
   accessTo,
-  type Elsewhere,
-  foreignCluster,
-  schedulerElsewhere,
+  connectExternalScheduler,
+  type ExternalScheduler,
+  externalClusterIdentity,
 } from "./scheduler/elsewhere.js";
 import { schedulerInJob } from "./scheduler/in-job.js";
-import { keptBy, type OwnDirectory, ownDirectory } from "./scheduler/own-directory.js";
+import {
+  createOwnedDirectory,
+  detachedRunOf,
+  type OwnedDirectory,
+} from "./scheduler/own-directory.js";
 import { schedulerInProcess } from "./scheduler/own-scheduler.js";
 import {
   forScheduler,
   schedulerCommand,
   schedulerJobOptions,
 } from "./scheduler/scheduler-command.js";
-import type { HeldScheduler, SchedulerInJob } from "./scheduler/scheduler-option.js";
+import type { SchedulerHandle, SchedulerInJob } from "./scheduler/scheduler-option.js";
 import { schedulerHost } from "./scheduler-place.js";
 import { Commands } from "./shell/commands.js";
 import { removeOldLogs } from "./shell/job-logs.js";
@@ -63,15 +67,15 @@ export async function startParts(
   given: JobQueueOptions,
 ): Promise<ClusterParts> {
   const place = given.scheduler ?? { in: "process" };
-  if (!("in" in place)) return partsElsewhere(system, given, place);
+  if (!("in" in place)) return externalSchedulerParts(system, given, place);
   const options = withSchedulerSettings(given, system, loadConfig());
   const commands = new Commands();
   const found = await localDriver(drivers[system], commands);
-  const directory = ownDirectory(system, options);
+  const directory = createOwnedDirectory(system, options);
   const security = options.security === false ? undefined : directory.security;
   const lasts = place.in === "job";
   const tag = workersTag(directory.name);
-  const run = keptBy(options);
+  const run = detachedRunOf(options);
   const keeper = run?.keeper;
   let watchdog = run && noWatchdog;
   try {
@@ -81,10 +85,15 @@ export async function startParts(
     const making = { driver, commands, directory, security, tag, watchdog, options };
     const where = { tag, ...directory, address: null, launcher: keeper?.launcher };
     // Build the scripts first, so that options which the driver rejects fail before a scheduler is started.
-    const { scriptWith, ...scripts } = scriptsOf(driver, run ? keptJob(job) : job, where, options);
+    const { scriptWith, ...scripts } = scriptsOf(
+      driver,
+      run ? detachedJob(job) : job,
+      where,
+      options,
+    );
     const poll = new QueuePoll(driver, commands);
     const queue = { driver, commands, poll, job, startGate: scripts.startGate };
-    const kept = run && keeper && (await keptParts(run, keeper, queue, scriptWith));
+    const kept = run && keeper && (await detachedParts(run, keeper, queue, scriptWith));
     const scheduler = await (place.in === "job"
       ? inJob(system, making, place)
       : inProcess(making, keeper));
@@ -97,13 +106,16 @@ export async function startParts(
   }
 }
 
-interface Making extends Pick<ClusterParts, "driver" | "security" | "tag" | "options"> {
+interface PartsContext extends Pick<ClusterParts, "driver" | "security" | "tag" | "options"> {
   readonly commands: Commands;
-  readonly directory: OwnDirectory;
+  readonly directory: OwnedDirectory;
   readonly watchdog: JobWatch;
 }
 
-async function inProcess(making: Making, keeper: JobKeeper | undefined): Promise<HeldScheduler> {
+async function inProcess(
+  making: PartsContext,
+  keeper: JobKeeper | undefined,
+): Promise<SchedulerHandle> {
   const { options, driver, commands, directory } = making;
   if (keeper?.coordinates === false) return noScheduler();
   // Inside a job, ignore the configured host, which refers to the login node.
@@ -111,13 +123,13 @@ async function inProcess(making: Making, keeper: JobKeeper | undefined): Promise
   return schedulerInProcess(await schedulerHost(place, driver, commands), options, directory);
 }
 
-async function inJob(system: BatchSystem, making: Making, place: SchedulerInJob) {
+async function inJob(system: BatchSystem, making: PartsContext, place: SchedulerInJob) {
   const { options, driver, commands, directory, tag } = making;
   const asked = schedulerJobOptions(jobOptionsOf(options), place);
   const job = forScheduler(jobOf(system, asked, directory.name).job, place);
   const towards = await schedulerHost(options, driver, commands);
   const entry = require.resolve("@acme/scheduler/cli");
-  const where = { entry, clusterFolder: directory.folder, towards, driver };
+  const where = { entry, clusterFolder: directory.folder, reachableFrom: towards, driver };
   const workerCommand = schedulerCommand(job, where, options);
   const script = driver.script(job, { tag, workerCommand });
   const startMs = options.startTimeoutMs;
@@ -127,16 +139,16 @@ async function inJob(system: BatchSystem, making: Making, place: SchedulerInJob)
   return schedulerInJob({ ...making, job, script, startMs, onWaiting });
 }
 
-async function partsElsewhere(
+async function externalSchedulerParts(
   system: BatchSystem,
   options: JobQueueOptions,
-  place: Elsewhere,
+  place: ExternalScheduler,
 ): Promise<ClusterParts> {
   const access = accessTo(place);
   const commands = new Commands();
   const found = await localDriver(drivers[system], commands);
-  const { directory, tag } = foreignCluster(access);
-  const scheduler = await schedulerElsewhere(access);
+  const { directory, tag } = externalClusterIdentity(access);
+  const scheduler = await connectExternalScheduler(access);
   try {
     const { job, ownLogs } = jobOf(system, options, directory.name);
     const driver = siteDriver(found, job);
@@ -152,7 +164,7 @@ async function partsElsewhere(
   }
 }
 
-interface ScriptPlace {
+interface ScriptIdentity {
   /** The cluster's name. */
   readonly name: string;
   readonly tag: string;
@@ -166,7 +178,7 @@ interface ScriptPlace {
 function scriptsOf(
   driver: BatchDriver,
   job: ResolvedJob,
-  where: ScriptPlace,
+  where: ScriptIdentity,
   options: JobQueueOptions,
 ) {
   const scriptFor = (directives: readonly string[]) =>
@@ -179,13 +191,13 @@ function scriptsOf(
   return { script: scriptFor(job.directives), startGate, scriptWith };
 }
 
-function scriptOf(driver: BatchDriver, job: ResolvedJob, where: ScriptPlace) {
+function scriptOf(driver: BatchDriver, job: ResolvedJob, where: ScriptIdentity) {
   const { name, tag, folder, address, launcher } = where;
   const { slotExpression, system } = driver;
   const entry = require.resolve("@acme/worker/cli");
   const place = { entry, clusterFolder: folder, address, slotExpression };
   const python = pythonCommand(job, { ...place, system });
-  const prologue = watchedPrologue(job.prologue, prologueNotes(name));
+  const prologue = watchedPrologue(job.prologue, prologueFailuresPath(name));
   if (python !== undefined) prologue.push(python);
   const command = [
     ...withoutArrayVariables(system, job, job.nodePath),
@@ -197,7 +209,7 @@ function scriptOf(driver: BatchDriver, job: ResolvedJob, where: ScriptPlace) {
 
 export function jobOf(system: BatchSystem, options: JobQueueOptions, name: string) {
   const allLogs = join(clustersFolder(), "..", "logs");
-  removeOldLogs(allLogs, clustersFolder(), Date.now() - shellLimits.logsKeptMs);
+  removeOldLogs(allLogs, clustersFolder(), Date.now() - shellLimits.logRetentionMs);
   const defaultLogs = join(allLogs, name);
   const job = resolveJob(jobOptionsOf(options), {
     system,
@@ -215,4 +227,4 @@ export function jobOf(system: BatchSystem, options: JobQueueOptions, name: strin
 }
 
 const jobOptionsOf = (options: JobQueueOptions): JobOptions =>
-  Object.fromEntries(Object.entries(options).filter(([name]) => !(name in clusterOnly)));
+  Object.fromEntries(Object.entries(options).filter(([name]) => !(name in clusterOptionNames)));

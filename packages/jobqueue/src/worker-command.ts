@@ -9,7 +9,7 @@ import type { BatchSystem } from "./drivers/driver.js";
 import { quoteOpen } from "./drivers/script-text.js";
 import { type ResolvedJob, threadsPerWorker } from "./options/job-options.js";
 
-interface WorkerPlace {
+interface WorkerLaunch {
   /** Absolute path of the worker's entry script. */
   readonly entry: string;
   /** The cluster directory. Null if only the scheduler's address is known. */
@@ -21,7 +21,7 @@ interface WorkerPlace {
   readonly isOpen?: boolean | undefined;
 }
 
-export function workerCommand(job: ResolvedJob, place: WorkerPlace): string {
+export function workerCommand(job: ResolvedJob, place: WorkerLaunch): string {
   const { processes, memoryBytes, nanny } = job;
   const memory = memoryBytes === null ? 0 : Math.floor(memoryBytes / processes);
   const path = place.isOpen ? quoteOpen : shellQuote;
@@ -60,7 +60,7 @@ function commonFlags(job: ResolvedJob): string[] {
  */
 export function pythonCommand(
   job: ResolvedJob,
-  place: Pick<WorkerPlace, "clusterFolder" | "address" | "slotExpression"> & {
+  place: Pick<WorkerLaunch, "clusterFolder" | "address" | "slotExpression"> & {
     readonly system: BatchSystem;
   },
 ): string | undefined {
@@ -87,11 +87,11 @@ export function pythonCommand(
     `--death-timeout ${Math.ceil(job.deathTimeoutMs / 1000)}`,
     ...commonFlags(job),
   ].join(" ");
-  return `${contact === null ? command : forEachScheduler(command, contact)} &`;
+  return `${contact === null ? command : rerunOnNewScheduler(command, contact)} &`;
 }
 
 /** Reruns a command whenever a new scheduler rewrites the contact file, as Dask workers exit with their scheduler. */
-function forEachScheduler(command: string, contact: string): string {
+function rerunOnNewScheduler(command: string, contact: string): string {
   return [
     "while kill -0 $$ 2>/dev/null; do",
     `  if acme_contact=$(cat ${contact} 2>/dev/null) && [ "$acme_contact" != "\${acme_served:-}" ]; then`,

@@ -3,7 +3,7 @@
 import fs from "node:fs";
 import { syncBuiltinESMExports } from "node:module";
 
-type TakeOutput = (data: string | Uint8Array) => boolean;
+type OutputSink = (data: string | Uint8Array) => boolean;
 
 type AnyFunction = (...args: unknown[]) => unknown;
 
@@ -12,7 +12,7 @@ type AnyFunction = (...args: unknown[]) => unknown;
  *
  * @param take - returns false to let the output through to its normal destination
  */
-export function captureOutput(take: TakeOutput): void {
+export function captureOutput(take: OutputSink): void {
   for (const stream of [process.stdout, process.stderr]) captureStream(stream, take);
   replace("writeSync", (fd, data, ...rest) => {
     const bytes = isOutput(fd) ? bytesOf(data, rest) : undefined;
@@ -27,13 +27,13 @@ export function captureOutput(take: TakeOutput): void {
   });
   replace("writevSync", (fd, parts) => {
     const bytes = isOutput(fd)
-      ? Buffer.concat((parts as ArrayBufferView[]).map(viewed))
+      ? Buffer.concat((parts as ArrayBufferView[]).map(asBuffer))
       : undefined;
     return bytes !== undefined && take(bytes) ? bytes.byteLength : undefined;
   });
   replace("writev", (fd, parts, ...rest) => {
     const bytes = isOutput(fd)
-      ? Buffer.concat((parts as ArrayBufferView[]).map(viewed))
+      ? Buffer.concat((parts as ArrayBufferView[]).map(asBuffer))
       : undefined;
     if (bytes === undefined || !take(bytes)) return undefined;
     process.nextTick(rest.pop() as AnyFunction, null, bytes.byteLength, parts);
@@ -49,7 +49,7 @@ export function captureOutput(take: TakeOutput): void {
   syncBuiltinESMExports();
 }
 
-function captureStream(stream: NodeJS.WriteStream, take: TakeOutput): void {
+function captureStream(stream: NodeJS.WriteStream, take: OutputSink): void {
   const original = stream.write;
   stream.write = ((data: unknown, ...rest: unknown[]) => {
     const isData = typeof data === "string" || data instanceof Uint8Array;
@@ -80,7 +80,7 @@ function replace(name: Name, instead: AnyFunction): void {
 
 const isOutput = (fd: unknown): boolean => fd === 1 || fd === 2;
 
-const viewed = ({ buffer, byteOffset, byteLength }: ArrayBufferView): Buffer =>
+const asBuffer = ({ buffer, byteOffset, byteLength }: ArrayBufferView): Buffer =>
   Buffer.from(buffer as ArrayBuffer, byteOffset, byteLength);
 
 /** Returns the bytes that `fs.writeSync(fd, data, ...rest)` would write, or undefined for invalid arguments. */
@@ -96,5 +96,5 @@ function bytesOf(data: unknown, rest: readonly unknown[]): Uint8Array | undefine
   const { offset, length } = given as { offset?: unknown; length?: unknown };
   const from = typeof offset === "number" ? offset : 0;
   const count = typeof length === "number" ? length : data.byteLength - from;
-  return viewed(data).subarray(from, from + count);
+  return asBuffer(data).subarray(from, from + count);
 }

@@ -24,7 +24,7 @@ export interface MPIClusterOptions {
   readonly logLevel?: "debug" | "info" | "warn" | "error" | "silent" | undefined;
 }
 
-const known: Readonly<Record<keyof MPIClusterOptions, true>> = {
+const optionNames: Readonly<Record<keyof MPIClusterOptions, true>> = {
   teams: true,
   ranks: true,
   launcher: true,
@@ -38,7 +38,7 @@ const known: Readonly<Record<keyof MPIClusterOptions, true>> = {
 
 /** @throws ArgumentError */
 export function checkClusterOptions(options: MPIClusterOptions): void {
-  checkOptions(Object.keys(known), options);
+  checkOptions(Object.keys(optionNames), options);
   const { teams = 1, ranks = 2, launcherArgs = [] } = options;
   checkTeams(teams);
   if (!Number.isSafeInteger(ranks) || ranks < 1) {

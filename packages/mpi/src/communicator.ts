@@ -99,25 +99,25 @@ const solo: Communicator = Object.freeze<Communicator>({
   },
   gather(value, root = 0) {
     checkMember(root, 1);
-    return [own(value)];
+    return [copyIfArray(value)];
   },
-  allgather: (value) => [own(value)],
+  allgather: (value) => [copyIfArray(value)],
   scatter<T>(values: readonly T[] | undefined, root = 0): T {
     checkMember(root, 1);
     checkShares(values, 1);
-    return own(values[0] as T);
+    return copyIfArray(values[0] as T);
   },
   reduce(value, how = "sum", root = 0) {
     checkMember(root, 1);
     checkReduction(value, how);
-    return own(value);
+    return copyIfArray(value);
   },
   allreduce(value, how = "sum") {
     checkReduction(value, how);
-    return own(value);
+    return copyIfArray(value);
   },
-  send: (_value, to) => refuseOneself(to),
-  recv: (from) => refuseOneself(from ?? 0),
+  send: (_value, to) => rejectSelfRank(to),
+  recv: (from) => rejectSelfRank(from ?? 0),
   barrier() {},
   split(color: number | undefined, key = 0) {
     checkSplit(color, key);
@@ -125,7 +125,7 @@ const solo: Communicator = Object.freeze<Communicator>({
   },
 });
 
-function refuseOneself(other: number): never {
+function rejectSelfRank(other: number): never {
   checkMember(other, 1);
   throw new CommunicatorError(
     "this team has one member, so it cannot send or receive: check comm.size first, or ask " +
@@ -186,5 +186,5 @@ export const isNumericArray = (value: unknown): value is NumericArray =>
   !(value instanceof Uint8ClampedArray);
 
 /** Copies a typed array, so that a rank's own contribution to a result does not alias its argument. */
-export const own = <T>(value: T): T =>
+export const copyIfArray = <T>(value: T): T =>
   isNumericArray(value) ? (value.slice() as NumericArray & T) : value;

@@ -69,7 +69,7 @@ function keepSessionDirectory({ TMPDIR, TEMP, TMP }: Environment): void {
 }
 
 /** Returns the launcher for MPI programs. Inside a team, this is the launcher that started the team. */
-export const launcherHere = (): string => process.env[launcherVariable] ?? "mpirun";
+export const currentLauncher = (): string => process.env[launcherVariable] ?? "mpirun";
 
 /** Returns the environment for a launcher, without the variables of any launcher that started this process. */
 export const launchEnvironment = (launcher: string): Environment => ({
@@ -78,16 +78,16 @@ export const launchEnvironment = (launcher: string): Environment => ({
   ...(basename(launcher) === "srun" ? {} : { SLURM_OVERLAP: "1" }),
 });
 
-const known = new Map<string, Promise<string>>();
+const versionCache = new Map<string, Promise<string>>();
 
 function versionOf(launcher: string): Promise<string> {
-  const answer = known.get(launcher) ?? askVersion(launcher);
-  known.set(launcher, answer);
-  answer.catch(() => known.delete(launcher));
+  const answer = versionCache.get(launcher) ?? queryVersion(launcher);
+  versionCache.set(launcher, answer);
+  answer.catch(() => versionCache.delete(launcher));
   return answer;
 }
 
-async function askVersion(launcher: string): Promise<string> {
+async function queryVersion(launcher: string): Promise<string> {
   try {
     const env = launchEnvironment(launcher);
     const { stdout } = await promisify(execFile)(launcher, ["--version"], { env });

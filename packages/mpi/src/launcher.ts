@@ -41,7 +41,7 @@ const sources = [
 ] as const;
 
 /** Rank variables of launchers that set no size: Hydra with a PMI port, HPE's PALS, Cray's ALPS and others. */
-const bareRanks = [
+const rankOnlyVariables = [
   "PMI_ID",
   "PMI_RANK",
   "PALS_RANKID",
@@ -73,7 +73,7 @@ export function readLauncher(env: Environment = process.env): Launcher | null {
 export function rankWithoutSize(env: Environment): { variable: string; rank: number } | undefined {
   const known = knownLauncher(env);
   // Inside a job, Hydra starts its proxies with srun, so SLURM's variables describe the proxies.
-  const names = known === null ? bareRanks : known.kind === "slurm" ? ["PMI_ID"] : [];
+  const names = known === null ? rankOnlyVariables : known.kind === "slurm" ? ["PMI_ID"] : [];
   const variable = names.find((name) => count(env[name]) !== undefined);
   if (variable === undefined) return undefined;
   const rank = Number(env[variable]);
@@ -100,7 +100,7 @@ const count = (text: string | undefined): number | undefined =>
 /** Matches the variables that launchers set. A nested launcher that saw them would try to join the outer launch. */
 const ofLaunchers = new RegExp(
   "^(?:PMIX?_|PMIX|ORTE_|PRTE_|HYDI?_|HYDRA_|MPI_LOCAL|MPIR_|MPIEXEC_|" +
-    `(?:${bareRanks.join("|")}|ACME_WORLD_SIZE)$|` +
+    `(?:${rankOnlyVariables.join("|")}|ACME_WORLD_SIZE)$|` +
     "OMPI_(?:COMM_WORLD_|UNIVERSE_SIZE|APP_CTX|ARGV|COMMAND|FILE_LOCATION|FIRST_RANKS|NUM_APP|" +
     "MCA_(?:orte_|prte_|ess|pmix|plm|rmaps|hwloc|state|schizo|initial_wdir|shmem_RUNTIME|mpi_oversub)))",
 );

@@ -7,7 +7,7 @@ export const mpiLimits = Object.freeze({
   /** Maximum bytes per MPI call, whose counts are signed 32-bit integers. */
   pieceBytes: 256 * MiB,
   /** A call's frames up to this size are broadcast together in one message. */
-  togetherBytes: 64 * KiB,
+  combinedFrameBytes: 64 * KiB,
   /**
    * Result frames up to this size are cloned to the main thread, which copies them twice. Larger frames are
    * copied once and then transferred.
@@ -20,15 +20,15 @@ export const mpiLimits = Object.freeze({
   /** How long a call's remaining members have to finish after one has failed or the call is cancelled. */
   graceMs: 3_000,
   /** A member that sends no heartbeat for this long is considered dead. */
-  silentMs: 5_000,
+  heartbeatTimeoutMs: 5_000,
   /** A call is considered deadlocked once all its members have been blocked in MPI for this long. */
   stuckMs: 4_000,
   /** How long a team has from the start of its first process until its worker must be registered. */
   startMs: 60_000,
   /** How long a retiring team's worker has to hand over the results that only it holds. */
-  leaveMs: 30_000,
+  retireMs: 30_000,
   /** The handover time for a broken team. It is short because the launcher may kill all members within a second. */
-  brokenLeaveMs: 2_000,
+  brokenRetireMs: 2_000,
   /** The handover time for a team whose cluster has closed or disappeared. */
   closeMs: 500,
   /** How long members have to exit after being told to leave, before they are killed. */

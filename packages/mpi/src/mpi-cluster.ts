@@ -55,7 +55,7 @@ export class MPICluster extends EventEmitter<MPIClusterEvents> implements Cluste
   readonly #teams = new Set<LaunchedTeam>();
   /** All teams whose launchers are still running, including those that are shutting down. */
   readonly #processes = new Set<LaunchedTeam>();
-  #wanted = 0;
+  #targetTeams = 0;
   #started = 0;
   #failures = 0;
   #restart: NodeJS.Timeout | undefined;
@@ -94,7 +94,7 @@ export class MPICluster extends EventEmitter<MPIClusterEvents> implements Cluste
     } = options;
     const directory = createPassingCluster("mpi");
     const { security, token, folder, files } = directory;
-    const host = options.host ?? (await ownAddress());
+    const host = options.host ?? (await reachableAddress());
     let cluster: MPICluster | undefined;
     try {
       const scheduler = await hostScheduler({
@@ -151,7 +151,7 @@ export class MPICluster extends EventEmitter<MPIClusterEvents> implements Cluste
 
   /** Number of requested teams, including those still starting. */
   get nWorkers(): number {
-    return this.#wanted;
+    return this.#targetTeams;
   }
 
   /** Number of processes per team. */
@@ -173,11 +173,11 @@ export class MPICluster extends EventEmitter<MPIClusterEvents> implements Cluste
     checkTeams(teams);
     if (this.#closing !== undefined)
       throw new MpiStartError("The cluster is closed: start another one");
-    this.#wanted = teams;
+    this.#targetTeams = teams;
     const leaving = [...this.#teams].slice(teams);
     for (const team of leaving) {
       this.#teams.delete(team);
-      team.leave();
+      team.retire();
     }
     await this.#fill();
     await Promise.all(leaving.map(({ ended }) => ended));
@@ -217,9 +217,9 @@ export class MPICluster extends EventEmitter<MPIClusterEvents> implements Cluste
     await this.scale(teams);
     const started = [...this.#teams];
     if (started.length === 0) return;
-    const failed = started.map(async ({ over }) => {
+    const failed = started.map(async ({ unusable }) => {
       throw new MpiStartError(
-        `A team of ${this.ranks} MPI processes could not start: ${await over}`,
+        `A team of ${this.ranks} MPI processes could not start: ${await unusable}`,
       );
     });
     for (const each of failed) each.catch(() => {});
@@ -228,10 +228,10 @@ export class MPICluster extends EventEmitter<MPIClusterEvents> implements Cluste
 
   /** @throws MpiStartError if there is no launcher */
   async #fill(): Promise<void> {
-    if (this.#teams.size >= this.#wanted) return;
+    if (this.#teams.size >= this.#targetTeams) return;
     const launch = await prepareLaunch(this.#plan);
     // There must be no `await` below, so that concurrent calls see each other's teams.
-    while (this.#teams.size < this.#wanted && this.#closing === undefined) {
+    while (this.#teams.size < this.#targetTeams && this.#closing === undefined) {
       const name = `mpi-${this.#started}`;
       this.#started += 1;
       const team = LaunchedTeam.start({ ...this.#plan, name }, launch);
@@ -244,7 +244,7 @@ export class MPICluster extends EventEmitter<MPIClusterEvents> implements Cluste
         this.#failures = 0;
         this.emit("team", { name, state: "ready" });
       });
-      void team.over.then((reason) => this.#replace(team, reason));
+      void team.unusable.then((reason) => this.#replace(team, reason));
     }
   }
 
@@ -276,7 +276,7 @@ displayAs(MPICluster, ({ schedulerAddress, nWorkers, ranks, dashboardLink: link 
 
 // Returns the address at which teams can reach this machine. In a batch job they may run on other nodes.
 // Outside a job, loopback is enough.
-async function ownAddress(): Promise<string> {
+async function reachableAddress(): Promise<string> {
   const { SLURM_JOB_ID, SLURM_JOB_NODELIST: nodes, PBS_JOBID, LSB_JOBID } = process.env;
   if ((SLURM_JOB_ID ?? PBS_JOBID ?? LSB_JOBID) === undefined) return "127.0.0.1";
   return outwardAddress(nodes === undefined ? [] : await addressesOf(nodes));

@@ -9,9 +9,9 @@ import {
   checkReduction,
   checkShares,
   checkSplit,
+  copyIfArray,
   isNumericArray,
   type NumericArray,
-  own,
   type Received,
   type Reduction,
 } from "./communicator.js";
@@ -92,7 +92,7 @@ export class MpiCommunicator implements Communicator {
     const parcel = isRoot ? pack(value) : undefined;
     if (parcel !== undefined) this.#announce(parcel);
     this.#wait("bcast", 0, () => share(this.#announcement, this.#announcement.byteLength));
-    const { kind, bytes } = parcel ?? this.#announced();
+    const { kind, bytes } = parcel ?? this.#receiveAnnounced();
     this.#inPieces("bcast", bytes, share);
     return isRoot && kind !== refusedKind ? value : (unpack({ kind, bytes }) as T);
   }
@@ -106,7 +106,7 @@ export class MpiCommunicator implements Communicator {
     }
     return Array.from({ length: this.size }, (_, from) =>
       from === root
-        ? own(value)
+        ? copyIfArray(value)
         : (this.#receive("gather", { from, tag: 0, comm: inner }).value as T),
     );
   }
@@ -114,7 +114,7 @@ export class MpiCommunicator implements Communicator {
   allgather<T>(value: T): T[] {
     return Array.from({ length: this.size }, (_, rank) => {
       const shared = this.bcast(value, rank);
-      return rank === this.rank ? own(shared) : shared;
+      return rank === this.rank ? copyIfArray(shared) : shared;
     });
   }
 
@@ -132,7 +132,7 @@ export class MpiCommunicator implements Communicator {
     for (const [to, value] of shares.entries()) {
       if (to !== root) this.#send("scatter", value, { to, tag: 0, comm });
     }
-    return own(shares[root] as T);
+    return copyIfArray(shares[root] as T);
   }
 
   reduce<T>(value: T, how: Reduction<T> = "sum", root = 0): T | undefined {
@@ -204,7 +204,7 @@ export class MpiCommunicator implements Communicator {
   }
 
   /** Creates a communicator of some members, ranked in the order of `ranks`. Only those members call this. */
-  among(ranks: readonly number[]): MpiCommunicator {
+  subgroup(ranks: readonly number[]): MpiCommunicator {
     const { mpi } = this.#process;
     const [all, some, part] = [mpi.newHandle(), mpi.newHandle(), mpi.newHandle()];
     mpi.check(mpi.calls.Comm_group(this.#comm, all));
@@ -268,7 +268,7 @@ export class MpiCommunicator implements Communicator {
     this.#announcement[1] = bytes.byteLength;
   }
 
-  #announced(): Parcel {
+  #receiveAnnounced(): Parcel {
     const [kind = 0, bytes = 0] = this.#announcement;
     // Skip zero-filling, since every byte will be overwritten.
     return { kind, bytes: Buffer.allocUnsafeSlow(bytes) };
@@ -296,7 +296,7 @@ export class MpiCommunicator implements Communicator {
     this.#wait(operation, 0, () => take(this.#announcement, this.#announcement.byteLength));
     source = this.#status[abi.statusSource] as number;
     tag = this.#status[abi.statusTag] as number;
-    const parcel = this.#announced();
+    const parcel = this.#receiveAnnounced();
     this.#inPieces(operation, parcel.bytes, take);
     return { value: unpack(parcel), source, tag };
   }
@@ -317,7 +317,7 @@ export class MpiCommunicator implements Communicator {
   #combine<T>(operation: string, value: T, how: string, combine: Combine): T {
     const given = (typeof value === "number" ? Float64Array.of(value) : value) as NumericArray;
     const kind = typeof value === "number" ? -1 : kindOf(given);
-    this.#refuseDifferent(operation, [kind, given.length, how]);
+    this.#assertSameArguments(operation, [kind, given.length, how]);
     const isFloat = given instanceof Float64Array || given instanceof Float32Array;
     const result =
       isFloat && (how === "min" || how === "max")
@@ -347,7 +347,7 @@ export class MpiCommunicator implements Communicator {
   }
 
   /** Checks that all members pass the same type, length and operator. MPI would silently corrupt data or hang. */
-  #refuseDifferent(operation: string, [kind, length, how]: [number, number, string]): void {
+  #assertSameArguments(operation: string, [kind, length, how]: [number, number, string]): void {
     const facts = [kind, length, ["sum", "prod", "min", "max"].indexOf(how)];
     // All members agree on a number if its maximum equals its minimum. One MAX reduction yields both, since
     // min(x) = -max(-x).

@@ -142,12 +142,13 @@ export function expectKind(
   if (!isRight(given)) throw wrongArgument(what, given, `${wanted}, as in ${example}`);
 }
 
-const shownLetters = 40;
+const maxQuotedChars = 40;
 
 function kindOf(value: unknown): string {
   if (value === undefined) return "missing";
   if (value === null) return "null";
-  if (typeof value === "string") return `the text ${JSON.stringify(value.slice(0, shownLetters))}`;
+  if (typeof value === "string")
+    return `the text ${JSON.stringify(value.slice(0, maxQuotedChars))}`;
   if (typeof value === "function")
     return value.name === "" ? "a function" : `the function ${value.name}`;
   if (typeof value !== "object") return `the ${typeof value} ${String(value)}`;

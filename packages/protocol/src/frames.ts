@@ -100,7 +100,7 @@ export class FrameParser {
     this.#guard(() => {
       let at = 0;
       while (at < chunk.length) {
-        at = this.#run === undefined ? this.#takeWord(chunk, at) : this.#fill(chunk, at);
+        at = this.#run === undefined ? this.#readWord(chunk, at) : this.#fill(chunk, at);
       }
     });
   }
@@ -142,7 +142,7 @@ export class FrameParser {
     this.#failed = false;
   }
 
-  #takeWord(chunk: Uint8Array, at: number): number {
+  #readWord(chunk: Uint8Array, at: number): number {
     const word = this.#word;
     let from = at;
     let filled = this.#wordFilled;

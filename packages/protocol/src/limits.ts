@@ -66,7 +66,7 @@ export const columnValueBytes = KiB;
  * The most messages that a batch of columnar messages may expand to. This bounds memory use, because a few
  * bytes on the wire become several objects.
  */
-export const unfoldedMessagesMax = 2 ** 20;
+export const expandedMessagesMax = 2 ** 20;
 
 /** The largest size to which a broadcast NumPy array may expand. Such an array may be sent as a single element. */
 export const broadcastBytesMax = GiB;

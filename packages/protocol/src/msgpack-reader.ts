@@ -25,14 +25,14 @@ export function unpackDocument(
   if (document.length > wireLimits.documentBytes) {
     throw new LimitError("documentBytes", document.length, wireLimits.documentBytes);
   }
-  const reader = new Reader(unshared(document), keepsFloats);
+  const reader = new Reader(copyIfShared(document), keepsFloats);
   const value = reader.value(0);
   reader.end();
   return reader.sawTag && onTagged !== undefined ? resolveTagged(value, onTagged) : value;
 }
 
 // Copies shared memory, because another thread could change it during decoding, and TextDecoder rejects it.
-function unshared(document: Uint8Array): Uint8Array {
+function copyIfShared(document: Uint8Array): Uint8Array {
   const { buffer } = document;
   const isShared = typeof SharedArrayBuffer !== "undefined" && buffer instanceof SharedArrayBuffer;
   return isShared ? new Uint8Array(document) : document;
@@ -55,7 +55,7 @@ const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 /** Strings up to this length are decoded in JavaScript. A native call only pays off for longer ones. */
 const shortText = 16;
 /** A cache of short strings by hash, which avoids allocating the same field names repeatedly. */
-const knownTexts = new Array<string>(1024).fill("");
+const stringCache = new Array<string>(1024).fill("");
 const fromCodes = String.fromCharCode;
 /** The sizes of float32, float64, uint8 to uint64, and int8 to int64. */
 const numberBytes = [4, 8, 1, 2, 4, 8, 1, 2, 4, 8];
@@ -70,7 +70,7 @@ const slicer = typeof Buffer === "undefined" ? undefined : Buffer.prototype;
 
 class Reader {
   /** Keeps an instance alive, because V8 discards a class's optimized code when GC finds none. */
-  static readonly kept: object = new Reader(new Uint8Array(1), false);
+  static readonly keepAliveInstance: object = new Reader(new Uint8Array(1), false);
   readonly #bytes: Uint8Array;
   readonly #keepsFloats: boolean;
   #view: DataView | undefined;
@@ -92,7 +92,7 @@ class Reader {
 
   value(depth: number): unknown {
     const token = this.#bytes[this.#at++];
-    if (token === undefined) throw this.#cutOff();
+    if (token === undefined) throw this.#truncatedError();
     if (token < 0x80) return token;
     if (token >= 0xe0) return token - 0x100;
     if (token >= 0xc0) return this.#wide(token, depth);
@@ -108,7 +108,7 @@ class Reader {
     if (token >= 0xc4 && token <= 0xc6) return this.#binary(this.#unsigned(1 << (token - 0xc4)));
     if (token === 0xc0) return null;
     if (token === 0xc2 || token === 0xc3) return token === 0xc3;
-    throw this.#notUsed(token);
+    throw this.#reservedTokenError(token);
   }
 
   #number(token: number): number | bigint | WholeFloat {
@@ -181,11 +181,11 @@ class Reader {
       hash = (Math.imul(hash, 31) + byte) | 0;
     }
     if (seen > 0x7f) return this.#longText(start, length);
-    const place = hash & (knownTexts.length - 1);
-    const known = knownTexts[place]!;
+    const place = hash & (stringCache.length - 1);
+    const known = stringCache[place]!;
     if (isTextOf(known, bytes, start, length)) return known;
     const text = shortAscii(bytes, start, length);
-    knownTexts[place] = text;
+    stringCache[place] = text;
     return text;
   }
 
@@ -210,7 +210,7 @@ class Reader {
   #advance(count: number): number {
     const start = this.#at;
     this.#at += count;
-    if (this.#at > this.#bytes.length) throw this.#cutOff();
+    if (this.#at > this.#bytes.length) throw this.#truncatedError();
     return start;
   }
 
@@ -248,7 +248,7 @@ class Reader {
   #skip(values: number, depth: number): void {
     for (let left = values; left > 0; left--) {
       const token = this.#bytes[this.#at++];
-      if (token === undefined) throw this.#cutOff();
+      if (token === undefined) throw this.#truncatedError();
       if (token < 0x80 || token >= 0xe0) continue;
       if (token >= 0xa0 && token < 0xc0) this.#advance(token & 0x1f);
       else this.#skipWide(token, depth);
@@ -264,7 +264,7 @@ class Reader {
     } else if (token >= 0xd9) this.#advance(this.#unsigned(1 << (token - 0xd9)));
     else if (token >= 0xca && token <= 0xd3) this.#advance(numberBytes[token - 0xca]!);
     else if (token >= 0xc4 && token <= 0xc6) this.#advance(this.#unsigned(1 << (token - 0xc4)));
-    else if (token === 0xc1 || token > 0xc3) throw this.#notUsed(token);
+    else if (token === 0xc1 || token > 0xc3) throw this.#reservedTokenError(token);
   }
 
   /** Reads the item count of an array or map, given its type byte. */
@@ -272,11 +272,11 @@ class Reader {
     return token < 0xa0 ? token & 0x0f : this.#unsigned(token % 2 === 0 ? 2 : 4);
   }
 
-  #notUsed(token: number): WireFormatError {
+  #reservedTokenError(token: number): WireFormatError {
     return this.#broken(`it holds type byte 0x${token.toString(16)}, which dask does not use`);
   }
 
-  #cutOff(): WireFormatError {
+  #truncatedError(): WireFormatError {
     return this.#broken("the document is cut off");
   }
 

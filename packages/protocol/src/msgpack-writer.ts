@@ -6,10 +6,10 @@ import { scratchBytesMax, wireLimits } from "./limits.js";
 import { LongValue, type PackedPart, WholeFloat } from "./special-values.js";
 
 /** Returns a placeholder for an object that msgpack cannot represent, or undefined to reject it. */
-type StandIn = (value: object) => Readonly<Record<string, unknown>> | undefined;
+type Placeholder = (value: object) => Readonly<Record<string, unknown>> | undefined;
 
 /** Thrown internally for an unsupported value, so that its path is only computed on failure. */
-class Unfit extends Error {
+class UnsupportedValue extends Error {
   readonly culprit: unknown;
   constructor(reason: string, culprit: unknown) {
     super(reason);
@@ -17,7 +17,7 @@ class Unfit extends Error {
   }
 }
 
-// The idle writer, reused for its buffer. Undefined while in use, because a `StandIn` callback may encode
+// The idle writer, reused for its buffer. Undefined while in use, because a `Placeholder` callback may encode
 // another document and then needs its own writer.
 let idle: Writer | undefined;
 
@@ -25,11 +25,11 @@ let idle: Writer | undefined;
  * Encodes a value as one msgpack document, in a new buffer.
  *
  * @param value - must not contain undefined, functions, dates or unsupported class instances
- * @param standIn - returns placeholders for instances of other classes
+ * @param placeholder - returns placeholders for instances of other classes
  * @throws WireFormatError with the path of the value that cannot be encoded
  * @throws LimitError if the document is larger than a peer accepts
  */
-export function packDocument(value: unknown, standIn?: StandIn): Uint8Array {
+export function packDocument(value: unknown, standIn?: Placeholder): Uint8Array {
   return write(value, (writer) => writer.document(value, standIn));
 }
 
@@ -48,7 +48,7 @@ function write<T>(value: unknown, how: (writer: Writer) => T): T {
   try {
     return how(writer);
   } catch (error) {
-    if (!(error instanceof Unfit)) throw error;
+    if (!(error instanceof UnsupportedValue)) throw error;
     const path = pathOf(error.culprit, value);
     throw new WireFormatError(`${path} cannot be sent: ${error.message}`, { path });
   } finally {
@@ -60,7 +60,7 @@ const scratchBytes = scratchBytesMax / 16;
 /** Text up to this length is written character by character as long as it is ASCII. */
 const shortText = 64;
 /** Longer strings are encoded separately, since encoding in place reserves 3 bytes per character. */
-const textInPlace = 4096;
+const inlineStringMax = 4096;
 const encoder = new TextEncoder();
 
 // Available in every engine since 2023, but missing from the TypeScript `lib` that this project uses.
@@ -70,12 +70,12 @@ class Writer {
   #bytes = new Uint8Array(scratchBytes);
   #view = new DataView(this.#bytes.buffer);
   #at = 0;
-  #standIn: StandIn | undefined;
+  #placeholder: Placeholder | undefined;
   /** A lower bound on the document's size, checked before memory is allocated. */
   #least = 0;
   #containers = 0;
 
-  document(value: unknown, standIn: StandIn | undefined): Uint8Array {
+  document(value: unknown, standIn: Placeholder | undefined): Uint8Array {
     this.#begin(standIn);
     this.#value(value, 0);
     return this.#written();
@@ -87,12 +87,12 @@ class Writer {
     return { bytes: this.#written(), containers: this.#containers };
   }
 
-  #begin(standIn: StandIn | undefined): void {
+  #begin(standIn: Placeholder | undefined): void {
     if (this.#bytes.length > scratchBytesMax) this.#use(new Uint8Array(scratchBytes));
     this.#at = 0;
     this.#least = 0;
     this.#containers = 0;
-    this.#standIn = standIn;
+    this.#placeholder = standIn;
   }
 
   #written(): Uint8Array {
@@ -122,13 +122,16 @@ class Writer {
         this.#bigint(value);
         return;
       default:
-        throw new Unfit(`it is ${typeof value}`, value);
+        throw new UnsupportedValue(`it is ${typeof value}`, value);
     }
   }
 
   #object(value: object, depth: number): void {
     if (depth >= wireLimits.nestingDepth) {
-      throw new Unfit(`it is nested more than ${wireLimits.nestingDepth} deep, or circular`, value);
+      throw new UnsupportedValue(
+        `it is nested more than ${wireLimits.nestingDepth} deep, or circular`,
+        value,
+      );
     }
     const prototype: unknown = Object.getPrototypeOf(value);
     if (prototype === Object.prototype || prototype === null) {
@@ -143,10 +146,10 @@ class Writer {
       this.#reserve(9);
       this.#float(value.value);
     } else {
-      const instead = this.#standIn?.(value);
+      const instead = this.#placeholder?.(value);
       if (instead === undefined) {
         const name = value.constructor?.name ?? "a class";
-        throw new Unfit(`instances of ${name} cannot be serialized`, value);
+        throw new UnsupportedValue(`instances of ${name} cannot be serialized`, value);
       }
       this.#fields(instead, depth + 1);
     }
@@ -250,9 +253,9 @@ class Writer {
 
   #wideText(text: string): void {
     if (!isWellFormed.call(text)) {
-      throw new Unfit("it is text with a lone surrogate, which UTF-8 cannot hold", text);
+      throw new UnsupportedValue("it is text with a lone surrogate, which UTF-8 cannot hold", text);
     }
-    if (text.length > textInPlace) {
+    if (text.length > inlineStringMax) {
       const encoded = encoder.encode(text);
       this.#textHeader(encoded.length);
       this.#reserve(encoded.length);
@@ -327,7 +330,7 @@ class Writer {
     this.#reserve(9);
     const isSigned = BigInt.asIntN(64, value) === value;
     if (!isSigned && BigInt.asUintN(64, value) !== value) {
-      throw new Unfit("it is an integer of more than 64 bits", value);
+      throw new UnsupportedValue("it is an integer of more than 64 bits", value);
     }
     this.#bytes[this.#at] = isSigned ? 0xd3 : 0xcf;
     this.#view.setBigInt64(this.#at + 1, value);

@@ -116,7 +116,7 @@ export function decodeNumpy(payload: Serialized | ValuePart): NumpyArray {
       `shape [${shape}] of ${dtype} does not fit ${bytes.byteLength} bytes`,
     );
   }
-  const data = typed(kind, swap ? swapBytes(bytes, itemBytes) : bytes);
+  const data = toTypedArray(kind, swap ? swapBytes(bytes, itemBytes) : bytes);
   const array = { dtype, shape, order: readOrder(sub.get("strides"), shape, itemBytes), data };
   if (!sub.has("broadcast_to")) return array;
   return broadcast(array, lengths(sub.get("broadcast_to"), "shape"));
@@ -138,7 +138,7 @@ function readDtype(wire: unknown): { dtype: string; kind: Kind; swap: boolean } 
   return { dtype: swap ? `<${kind}` : name, kind: kind as Kind, swap };
 }
 
-function typed(kind: Kind, bytes: Uint8Array): NumpyData {
+function toTypedArray(kind: Kind, bytes: Uint8Array): NumpyData {
   const Typed = typedArrays[kind];
   const aligned = bytes.byteOffset % Typed.BYTES_PER_ELEMENT === 0 ? bytes : bytes.slice();
   return new Typed(
@@ -175,7 +175,12 @@ function broadcast(array: NumpyArray, shape: readonly number[]): NumpyArray {
     array.shape[i] === 1 ? 0 : step,
   );
   const bytes = copyInCOrder(new Uint8Array(buffer, byteOffset), itemBytes, { shape, strides });
-  return { ...array, shape, order: "C", data: typed(readDtype([0, array.dtype]).kind, bytes) };
+  return {
+    ...array,
+    shape,
+    order: "C",
+    data: toTypedArray(readDtype([0, array.dtype]).kind, bytes),
+  };
 }
 
 function dtypeOf(data: NumpyData): string {

@@ -45,7 +45,7 @@ export function patchBytes(offsets: Uint32Array, bytes: Uint8Array): PatchedByte
     }
     ends[i + 1] = packed.size;
   }
-  return { offsets: ends, bytes: packed.taken(), references };
+  return { offsets: ends, bytes: packed.toBytes(), references };
 }
 
 /** Reconstructs the string at index `at`. A string stored in full is returned as a view. */
@@ -97,7 +97,7 @@ class Packer {
     const before = this.size;
     const most = before + (length >> 1);
     let at = 0;
-    let same = this.#sameFrom(like, start, 0, length);
+    let same = this.#countEqual(like, start, 0, length);
     while (at + same < length) {
       const skip = Math.min(same, runMax);
       at += skip;
@@ -108,7 +108,7 @@ class Packer {
       }
       this.#write(skip, start + at, fresh);
       at += fresh;
-      same = skip < same ? same - skip : this.#sameFrom(like, start, at, length);
+      same = skip < same ? same - skip : this.#countEqual(like, start, at, length);
     }
     return true;
   }
@@ -124,7 +124,7 @@ class Packer {
   }
 
   /** Counts the equal bytes starting at `from`. */
-  #sameFrom(like: number, start: number, from: number, length: number): number {
+  #countEqual(like: number, start: number, from: number, length: number): number {
     const view = this.#view;
     let at = from;
     while (at + 4 <= length && view.getInt32(like + at) === view.getInt32(start + at)) at += 4;
@@ -145,7 +145,7 @@ class Packer {
   }
 
   /** Returns an exactly sized copy of the output. */
-  taken(): Uint8Array {
+  toBytes(): Uint8Array {
     return this.#to.slice(0, this.size);
   }
 }

@@ -80,7 +80,7 @@ export class LongValue {
     return new LongValue(
       "list",
       copy.length,
-      each(copy, (item) => [make(item)]),
+      mapLazily(copy, (item) => [make(item)]),
     );
   }
 
@@ -98,7 +98,7 @@ export class LongValue {
     make: (item: T) => readonly [key: unknown, value: unknown],
   ): LongValue {
     const copy = [...items];
-    return new LongValue("map", copy.length, each(copy, make));
+    return new LongValue("map", copy.length, mapLazily(copy, make));
   }
 
   /**
@@ -135,6 +135,6 @@ export class LongValue {
   }
 }
 
-function* each<T>(items: readonly T[], make: (item: T) => readonly unknown[]) {
+function* mapLazily<T>(items: readonly T[], make: (item: T) => readonly unknown[]) {
   for (const item of items) yield make(item);
 }

@@ -45,14 +45,14 @@ export type WireMap = ReadonlyMap<WireValue, WireValue>;
  * ```
  */
 export function encodeMessage(message: WireValue | object): Uint8Array[] {
-  const frames: Uint8Array[] = [placeOfDocument];
-  frames[0] = packDocument(message, (value) => placePayload(value, frames));
+  const frames: Uint8Array[] = [documentSlot];
+  frames[0] = packDocument(message, (value) => addPayload(value, frames));
   return frames;
 }
 
-const placeOfDocument = new Uint8Array(0);
+const documentSlot = new Uint8Array(0);
 
-function placePayload(value: object, frames: Uint8Array[]): Record<string, number> | undefined {
+function addPayload(value: object, frames: Uint8Array[]): Record<string, number> | undefined {
   if (!(value instanceof Serialized || value instanceof Pickled)) return undefined;
   const place = frames.length;
   frames.push(value.headerBytes, ...value.frames);
@@ -77,12 +77,12 @@ export function decodeMessage(frames: readonly Uint8Array[], keepsFloats = false
   let nextFree = 1;
   const onTagged = (map: Map<unknown, unknown>): unknown => {
     if (map.has("__Serialized__")) {
-      const payload = takePayload(map.get("__Serialized__"), frames, nextFree);
+      const payload = readPayload(map.get("__Serialized__"), frames, nextFree);
       nextFree = payload.end;
       return new Serialized(payload.header, payload.frames);
     }
     if (map.has("__Pickled__")) {
-      const payload = takePayload(map.get("__Pickled__"), frames, nextFree);
+      const payload = readPayload(map.get("__Pickled__"), frames, nextFree);
       nextFree = payload.end;
       return new Pickled(payload.header, payload.frames);
     }
@@ -91,7 +91,7 @@ export function decodeMessage(frames: readonly Uint8Array[], keepsFloats = false
   return unpackDocument(document, onTagged, keepsFloats) as WireValue;
 }
 
-function takePayload(place: unknown, frames: readonly Uint8Array[], nextFree: number) {
+function readPayload(place: unknown, frames: readonly Uint8Array[], nextFree: number) {
   const header = typeof place === "number" ? frames[place] : undefined;
   if (typeof place !== "number" || header === undefined || place < nextFree) {
     const found = typeof place === "number" ? place : typeof place;

@@ -63,7 +63,7 @@ export {
 export type { HeldArrays } from "./processes/held-arrays.js";
 export { PythonHelper } from "./processes/unfolding-process.js";
 export {
-  type PlaceLists,
+  type FolderLists,
   type PythonCallRules,
   type PythonImport,
   type PythonSource,
@@ -71,7 +71,7 @@ export {
   pythonArguments,
   pythonText,
   type RunFields,
-  readPlaceLists,
+  readFolderLists,
   sourceCall,
 } from "./python-programs.js";
 export {

@@ -9,7 +9,7 @@ export const pythonLimits = Object.freeze({
   /** The maximum pieces in one answer from Python: a header and the buffers of one slab of tasks. */
   pieces: 1_000_000,
   /** How long to wait for a dead process's last output, such as a crash trace. */
-  lastWordsMs: 50,
+  finalOutputMs: 50,
   /** The maximum size of one answer: a slab and its new buffers. */
   answerBytes: 16_384 * MiB,
   /** The largest single-task graph that is unfolded without Python. */
@@ -24,7 +24,7 @@ export const pythonLimits = Object.freeze({
   /** The delay before retrying a helper that failed to start. */
   helperRetryMs: 20_000,
   /** How many trailing characters of the helper's stderr are kept. */
-  lastWords: 4096,
+  stderrTailChars: 4096,
 });
 
 /** Limits on pickles and their values. Pickles come from peers, so these are checked before allocating. */

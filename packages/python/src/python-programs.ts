@@ -25,7 +25,7 @@ export type PythonTextName =
   | "tracebacks"
   | "workers";
 
-const known = new Map<PythonTextName, string>();
+const textCache = new Map<PythonTextName, string>();
 
 /**
  * The source of one of the Python programs that come with this package.
@@ -37,7 +37,7 @@ const known = new Map<PythonTextName, string>();
  * ```
  */
 export function pythonText(name: PythonTextName): string {
-  return getOrInsert(known, name, () => readFileSync(textFile(`${name}.py`), "utf8"));
+  return getOrInsert(textCache, name, () => readFileSync(textFile(`${name}.py`), "utf8"));
 }
 
 /** What a Python process of acme is for; `acme-python.py` has the program of each role. */
@@ -50,14 +50,14 @@ export const pythonArguments = (role: PythonRole): string[] => [
 ];
 
 /** The lists by which files are told from those of the user. The last three are regular expressions. */
-export type PlaceLists = Readonly<
+export type FolderLists = Readonly<
   Record<"systemFolders" | "toolFolders" | "cacheVariables", readonly string[]> &
     Record<"temporaryFolders" | "temporaryVariables" | "temporaryNames", readonly string[]> &
     Record<"packageFolder" | "cacheFolder" | "cacheFile", string>
 >;
 
 /** Reads the lists that `places.py` uses, and which it explains. */
-export const readPlaceLists = (): PlaceLists =>
+export const readFolderLists = (): FolderLists =>
   JSON.parse(readFileSync(textFile("places.json"), "utf8"));
 
 /** Locates a program relative to package.json, because this code may be bundled into another package. */
@@ -90,13 +90,13 @@ export function runRequest<Keywords>(
   const call = getOrInsert(
     requested,
     functionName,
-    () => writePickle(programFunction(program, functionName, unlogged(functionName))).bytes,
+    () => writePickle(programFunction(program, functionName, hideFromLog(functionName))).bytes,
   );
   return { op: "run", function: call, kwargs, wait: true };
 }
 
 /** Returns a Python expression that hides requests for this function from the worker's log. */
-export const unlogged = (functionName: string): string =>
+export const hideFromLog = (functionName: string): string =>
   "__import__('logging').getLogger('distributed.worker')" +
   `.addFilter(lambda r: r.args != ('${functionName}',))`;
 
@@ -182,7 +182,7 @@ export interface PythonCallRules {
   readonly form: "value" | "datasets" | "stacked" | "nothing" | "bytes";
 }
 
-interface Called {
+interface CallOptions {
   /** The name of the source in messages; its `filename` by default. */
   readonly place?: string | undefined;
   /** Set for a map's calls, whose first arguments are the call number and the attempt. */
@@ -195,7 +195,7 @@ interface Called {
  */
 export function sourceCall(
   source: PythonSource | PythonImport,
-  { place, rules }: Called = {},
+  { place, rules }: CallOptions = {},
 ): {
   readonly target: PickleNode;
   readonly args: readonly PickleNode[];

@@ -32,7 +32,7 @@ export function readLayout(bytes: Uint8Array): PlacedShuffle | { error: string }
     workerFor instanceof Uint8Array &&
     Array.isArray(participants) &&
     participants.every((one) => typeof one === "string");
-  if (!isWhole) throw malformed("something is missing");
+  if (!isWhole) throw malformedError("something is missing");
   return { runSpec: Pickled.of(runSpec), workerFor: workerFor.slice(), participants };
 }
 
@@ -42,13 +42,13 @@ function document(bytes: Uint8Array): ReadonlyMap<unknown, unknown> {
     value = decodeMessage([bytes]);
   } catch (cause) {
     if (!isAcmeError(cause)) throw cause;
-    throw malformed(cause.message, cause);
+    throw malformedError(cause.message, cause);
   }
   if (value instanceof Map) return value;
-  throw malformed("it is not a map");
+  throw malformedError("it is not a map");
 }
 
-function malformed(why: string, cause?: unknown): PythonError {
+function malformedError(why: string, cause?: unknown): PythonError {
   return new PythonError("PYTHON_FAILED", `Python returned an invalid shuffle plan: ${why}`, {
     cause,
   });

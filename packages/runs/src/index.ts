@@ -166,12 +166,12 @@ export {
 } from "./records/run-description.js";
 export type { CodeVersion, RunFile, RunWarning, StoredRun } from "./records/run-file.js";
 export {
+  assertUnowned,
   FolderWatch,
   isOwned,
   type Ownership,
   OwnerToken,
   ownerOf,
-  refuseOwned,
   releaseDead,
 } from "./records/run-owner.js";
 export {

@@ -26,7 +26,7 @@ export {
   resultLayout,
   tuple,
 } from "./files/result-values.js";
-export { type RunIdentity, refuseOtherRun, runAt } from "./files/run-identity.js";
+export { assertSameRun, type RunIdentity, runAt } from "./files/run-identity.js";
 export { copyOf } from "./files/stacked-arrays.js";
 export { assembleArguments, type CallLayout, rawNumber } from "./inputs/call-layout.js";
 export { rerunLimits } from "./limits.js";

@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, realpathSync, rmSync, symlinkSync, writeFileSyn
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { type CommandName, type CommandPlace, commandFor } from "./command-form.js";
+import { type CommandContext, type CommandName, commandFor } from "./command-form.js";
 
 let root = "";
 beforeEach(() => {
@@ -30,7 +30,7 @@ function packagesIn(folder: string) {
 }
 
 function typed(
-  given: Partial<CommandPlace> & { ownPath: string; path?: string },
+  given: Partial<CommandContext> & { ownPath: string; path?: string },
   name: CommandName = "acme",
 ): string {
   const node = file("usr/bin/node");

@@ -9,7 +9,7 @@ const packageOf = { acme: "acme", "acme-scheduler": "scheduler", "acme-worker": 
 export type CommandName = keyof typeof packageOf;
 
 /** The environment of the process that prints the command. */
-export interface CommandPlace {
+export interface CommandContext {
   /** The path of any acme file that the process has loaded. */
   readonly ownPath: string;
   /** The script that Node was started with. */
@@ -24,13 +24,13 @@ export interface CommandPlace {
 export const wheelPrefixOf = (ownPath: string): string | undefined =>
   /^(.*)\/lib(?:64)?\/python[^/]*\/(?:site|dist)-packages\/acme_js\//.exec(ownPath)?.[1];
 
-export function commandFor(name: CommandName, place: CommandPlace): string {
+export function commandFor(name: CommandName, place: CommandContext): string {
   const onPath = findOnPath(name, place.searchPath);
   const prefix = wheelPrefixOf(place.ownPath);
   const ofWheel = prefix && realPathOf(join(prefix, "bin", name));
   if (ofWheel) return onPath && realPathOf(onPath) === ofWheel ? name : shellQuote(ofWheel);
 
-  const script = ownScript(name, place);
+  const script = findScript(name, place);
   // If this installation's script cannot be located, accept the script of any installation.
   const isOurs = (command: string) => {
     const started = scriptOf(command);
@@ -61,7 +61,7 @@ function findOnPath(name: string, searchPath: string): string | undefined {
  * Looks for the script in sibling packages. It also tries from the main script, because pnpm puts a package
  * only beside its dependents.
  */
-function ownScript(name: CommandName, { ownPath, program }: CommandPlace): string | undefined {
+function findScript(name: CommandName, { ownPath, program }: CommandContext): string | undefined {
   const started = program && realPathOf(program);
   const anchors = [ownPath, ...(started && isOurScript(started) ? [started] : [])];
   return anchors

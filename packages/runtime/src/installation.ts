@@ -6,7 +6,7 @@ import { fileURLToPath } from "node:url";
 import { type CommandName, commandFor, wheelPrefixOf } from "./command-form.js";
 import { orElse } from "./values/index.js";
 
-const ownPath = fileURLToPath(import.meta.url);
+const modulePath = fileURLToPath(import.meta.url);
 
 // Read at load time, because `acme resume` changes directory. `cwd()` throws if the directory was deleted.
 let startFolder = orElse(() => process.cwd(), undefined);
@@ -34,7 +34,7 @@ export function setTypedFolder(folder: string | undefined): void {
  */
 export function commandText(name: CommandName, { anywhere = false } = {}): string {
   return commandFor(name, {
-    ownPath,
+    ownPath: modulePath,
     program: process.argv[1],
     node: process.execPath,
     searchPath: process.env.PATH ?? "",
@@ -52,7 +52,7 @@ export function commandText(name: CommandName, { anywhere = false } = {}): strin
  * ```
  */
 export function wheelInterpreter(): string | undefined {
-  const prefix = wheelPrefixOf(ownPath);
+  const prefix = wheelPrefixOf(modulePath);
   if (prefix === undefined) return undefined;
   const has = (name: string) => existsSync(join(prefix, name));
   if (has("pipx_metadata.json") || has("uv-receipt.toml")) return undefined;

@@ -35,7 +35,7 @@ export function recordLogger(
   return lazyLogger(level, () => {
     const log = (at: Level): Log => {
       return (...line: readonly unknown[]) => {
-        const fields = line.length > 1 ? plain(line[0]) : {};
+        const fields = line.length > 1 ? toJsonData(line[0]) : {};
         write({ ...fields, level: at, name, message: String(line.at(-1)) });
       };
     };
@@ -45,7 +45,7 @@ export function recordLogger(
 }
 
 /** Converts fields to JSON data, so that records look the same whichever process they come from. */
-function plain(fields: unknown): object {
+function toJsonData(fields: unknown): object {
   const text = JSON.stringify(fields, (_, value: unknown) => {
     if (typeof value === "bigint") return String(value);
     if (!(value instanceof Error)) return value;

@@ -20,15 +20,15 @@ export function onAbort(signal: AbortSignal, callback: () => void): () => void {
     return () => {};
   }
   const waiting = getOrInsert(callbacks, signal, () => new Set());
-  if (waiting.size === 0) signal.addEventListener("abort", aborted, { once: true });
+  if (waiting.size === 0) signal.addEventListener("abort", onAborted, { once: true });
   waiting.add(callback);
   return () => {
     waiting.delete(callback);
-    if (waiting.size === 0) signal.removeEventListener("abort", aborted);
+    if (waiting.size === 0) signal.removeEventListener("abort", onAborted);
   };
 }
 
-function aborted(this: AbortSignal): void {
+function onAborted(this: AbortSignal): void {
   const waiting = [...(callbacks.get(this) ?? [])];
   callbacks.delete(this);
   for (const callback of waiting) callback();

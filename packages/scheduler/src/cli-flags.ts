@@ -73,11 +73,11 @@ export function command(): Command {
         .choices(["debug", "info", "warn", "error"])
         .default("info"),
     );
-  return withDasksOwn(program).exitOverride();
+  return addDaskOnlyFlags(program).exitOverride();
 }
 
 /** Adds the flags that only Dask's scheduler supports. Turning those features off is accepted. */
-function withDasksOwn(program: Command): Command {
+function addDaskOnlyFlags(program: Command): Command {
   const refuse = (name: string) => () => {
     throw new UsageError(`${name} is an option of dask scheduler and is not supported`);
   };
@@ -130,7 +130,7 @@ export function optionsOf(
     protocols: split(flags.protocol ?? (insecure ? "tcp" : "tls")),
     ports: split(flags.port),
   });
-  refusePlaintext(listen, insecure);
+  rejectPlaintext(listen, insecure);
   return {
     listen,
     // Never replace a port that the user chose explicitly.
@@ -147,7 +147,7 @@ export function optionsOf(
 }
 
 /** Rejects unencrypted addresses without `--insecure`, since anyone could run code through them. */
-function refusePlaintext(listen: readonly string[], insecure: boolean): void {
+function rejectPlaintext(listen: readonly string[], insecure: boolean): void {
   const plain = listen.find((address) => plaintextWarning(address) !== undefined);
   if (plain === undefined || insecure) return;
   throw new UsageError(

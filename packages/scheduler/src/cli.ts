@@ -8,12 +8,12 @@
 import { fork } from "node:child_process";
 import { fileURLToPath } from "node:url";
 import {
-  type Belongings,
-  type EndingSignal,
-  endingSignals,
-  heard,
-  type Life,
-  lifeVariable,
+  acknowledgement,
+  type RestartState,
+  type SupervisedStart,
+  supervisedVariable,
+  type TerminationSignal,
+  terminationSignals,
 } from "./life.js";
 import { Restarts, tooOften } from "./shell/restarts.js";
 
@@ -25,32 +25,33 @@ const print = (text: string) => process.stderr.write(`acme-scheduler: ${text}\n`
  * allocation, so each V8 thread keeps the memory that it once used for compiling. Dask's nannies also set
  * it.
  */
-const givesMemoryBack = { MALLOC_TRIM_THRESHOLD_: `${2 ** 17}` };
+const mallocTrimEnv = { MALLOC_TRIM_THRESHOLD_: `${2 ** 17}` };
 
 function supervise(): void {
   const restarts = new Restarts();
-  const asked: EndingSignal[] = [];
-  let life: Life = { pid: process.pid };
-  let pass: (signal: EndingSignal) => void;
+  const asked: TerminationSignal[] = [];
+  let life: SupervisedStart = { pid: process.pid };
+  let pass: (signal: TerminationSignal) => void;
 
   const start = () => {
-    const env = { ...givesMemoryBack, ...process.env, [lifeVariable]: JSON.stringify(life) };
+    const env = { ...mallocTrimEnv, ...process.env, [supervisedVariable]: JSON.stringify(life) };
     const child = fork(command, process.argv.slice(2), { env });
     let listens = false;
     pass = (signal) => child.connected && child.send(signal);
     // Forward signals that arrived before this child existed, so that it can clean up and exit.
     asked.forEach(pass);
-    child.on("message", (former: Belongings) => {
+    child.on("message", (former: RestartState) => {
       // Node under `--watch` and preloaded modules use the channel too.
       if (former.place === undefined) return;
       if (life.former === undefined) heedSignals();
       listens = true;
       life = { ...life, former };
-      child.send(heard);
+      child.send(acknowledgement);
     });
     child.on("exit", (code, signal) => {
       const wasFirst = life.former === undefined;
-      const isOver = wasFirst || asked.length > 0 || endingSignals.some((one) => one === signal);
+      const isOver =
+        wasFirst || asked.length > 0 || terminationSignals.some((one) => one === signal);
       if (isOver || (listens && code !== null)) endLike(code, signal);
       else startAgain(signal ?? `it ended with code ${code}`);
     });
@@ -85,7 +86,7 @@ function supervise(): void {
 
   // Installed once a scheduler listens. Before that, a signal simply kills this process and the child.
   const heedSignals = () => {
-    for (const signal of endingSignals) {
+    for (const signal of terminationSignals) {
       process.on(signal, () => {
         asked.push(signal);
         pass(signal);
@@ -102,7 +103,7 @@ function endLike(code: number | null, signal: NodeJS.Signals | null): void {
   process.kill(process.pid, signal);
 }
 
-if (process.env[lifeVariable] !== undefined || process.argv.includes("--no-restart")) {
+if (process.env[supervisedVariable] !== undefined || process.argv.includes("--no-restart")) {
   await import("./scheduler-command.js");
 } else {
   supervise();

@@ -45,14 +45,15 @@ export interface ClusterFlags {
 export async function clusterOf(flags: ClusterFlags): Promise<SchedulersCluster> {
   const { security, job, pid, former, takesOver = false } = flags;
   const certificates = security as Certificates | undefined;
-  if (former?.passes) return new SchedulersCluster(openClusterDirectory(former.folder), passing);
+  if (former?.passes)
+    return new SchedulersCluster(openClusterDirectory(former.folder), temporaryClaim);
   const name = former?.folder ?? flags.name;
-  if (name !== undefined) return lasting(name, { certificates, job, takesOver });
+  if (name !== undefined) return persistentClaim(name, { certificates, job, takesOver });
   const ownCluster = () =>
-    new SchedulersCluster(createPassingCluster("scheduler", { certificates, pid }), passing);
+    new SchedulersCluster(createPassingCluster("scheduler", { certificates, pid }), temporaryClaim);
   if (flags.isTemporary) return ownCluster();
   try {
-    return await lasting(defaultClusterName, { certificates, job }, pid);
+    return await persistentClaim(defaultClusterName, { certificates, job }, pid);
   } catch (error) {
     if (!isAcmeError(error, "CLUSTER_NAME")) throw error;
     return ownCluster();
@@ -74,9 +75,9 @@ interface Claim {
   readonly unnamedPid?: number | undefined;
 }
 
-const passing: Claim = { passes: true, predecessor: null, isInherited: false };
+const temporaryClaim: Claim = { passes: true, predecessor: null, isInherited: false };
 
-async function lasting(name: string, options: ClaimOptions, unnamedPid?: number) {
+async function persistentClaim(name: string, options: ClaimOptions, unnamedPid?: number) {
   const isInherited = hasContact(name);
   const directory = await claimClusterDirectory(name, options);
   const predecessor = directory.contact();
@@ -114,10 +115,10 @@ export class SchedulersCluster {
       writeContactFile(files.contact, { ...source, folder }, { exclusive });
       this.#announced = source;
     } catch (error) {
-      if (pid === undefined || !isTaken(error)) throw error;
+      if (pid === undefined || !isNameTaken(error)) throw error;
       // Reuse the credentials, because the scheduler is already listening with them.
       this.directory = createPassingCluster("scheduler", { certificates, token, pid });
-      this.claim = passing;
+      this.claim = temporaryClaim;
       this.announce(source);
     }
   }
@@ -136,7 +137,7 @@ export class SchedulersCluster {
   }
 }
 
-function isTaken(error: unknown): boolean {
+function isNameTaken(error: unknown): boolean {
   const cause = isAcmeError(error, "CONTACT_FILE") ? error.cause : undefined;
   return (cause as NodeJS.ErrnoException | undefined)?.code === "EEXIST";
 }

@@ -9,7 +9,7 @@ import type { SchedulerServerOptions } from "./shell/scheduler-server.js";
 const section = "distributed.scheduler";
 
 /** The supported settings, which are read either in this file or by clients. */
-const applied = new Set([
+const supportedSettings = new Set([
   "allowed-failures",
   "bandwidth",
   "blocked-handlers",
@@ -26,7 +26,7 @@ const applied = new Set([
 
 const byMeasure = "prefetching is sized from measured task durations";
 const noPython = "this scheduler runs no Python";
-const ownPage = "this scheduler has its own dashboard";
+const ownDashboardText = "this scheduler has its own dashboard";
 
 /** Unsupported Dask settings, each with its default and the reason why it has no effect. */
 const without = new Map<string, readonly [usual: unknown, why: string]>([
@@ -48,26 +48,26 @@ const without = new Map<string, readonly [usual: unknown, why: string]>([
     [[{ class: "distributed.active_memory_manager.ReduceReplicas" }], noPython],
   ],
   ["locks.lease-validation-interval", ["10s", "leases are checked every second"]],
-  ["dashboard.status.task-stream-length", [1000, ownPage]],
-  ["dashboard.tasks.task-stream-length", [100_000, ownPage]],
-  ["dashboard.tls.ca-file", [null, ownPage]],
-  ["dashboard.tls.key", [null, ownPage]],
-  ["dashboard.tls.cert", [null, ownPage]],
-  ["dashboard.bokeh-application.allow-websocket-origin", [["*"], ownPage]],
-  ["dashboard.bokeh-application.keep-alive-milliseconds", [500, ownPage]],
-  ["dashboard.bokeh-application.check-unused-sessions-milliseconds", [500, ownPage]],
+  ["dashboard.status.task-stream-length", [1000, ownDashboardText]],
+  ["dashboard.tasks.task-stream-length", [100_000, ownDashboardText]],
+  ["dashboard.tls.ca-file", [null, ownDashboardText]],
+  ["dashboard.tls.key", [null, ownDashboardText]],
+  ["dashboard.tls.cert", [null, ownDashboardText]],
+  ["dashboard.bokeh-application.allow-websocket-origin", [["*"], ownDashboardText]],
+  ["dashboard.bokeh-application.keep-alive-milliseconds", [500, ownDashboardText]],
+  ["dashboard.bokeh-application.check-unused-sessions-milliseconds", [500, ownDashboardText]],
   [
     "http.routes",
     [
       ["prometheus", "info", "json"]
         .map((name) => `distributed.http.scheduler.${name}`)
         .concat(["health", "proxy", "statics"].map((name) => `distributed.http.${name}`)),
-      ownPage,
+      ownDashboardText,
     ],
   ],
 ]);
 
-type Configured = Pick<
+type ConfiguredOptions = Pick<
   SchedulerServerOptions,
   "core" | "validate" | "idleTimeoutMs" | "blockedOps"
 >;
@@ -78,10 +78,13 @@ type Configured = Pick<
  * @param warn - called for each setting that has no effect
  * @throws ConfigError naming the file that contains an invalid value
  */
-export function configuredSettings(config: Config, warn: (text: string) => void): Configured {
-  for (const [name, value] of leaves(config.get(section, {}), "")) {
+export function configuredSettings(
+  config: Config,
+  warn: (text: string) => void,
+): ConfiguredOptions {
+  for (const [name, value] of flattenSettings(config.get(section, {}), "")) {
     const [usual, why] = without.get(name) ?? [undefined, "this scheduler has no such setting"];
-    if (applied.has(name) || JSON.stringify(value) === JSON.stringify(usual)) continue;
+    if (supportedSettings.has(name) || JSON.stringify(value) === JSON.stringify(usual)) continue;
     const where = describeOrigin(config.origin(`${section}.${name}`) ?? {});
     const place = where === undefined ? "" : ` (${where})`;
     warn(`the setting ${section}.${name}${place} has no effect: ${why}`);
@@ -135,11 +138,11 @@ function durationsOf(config: Config, path: string): Map<string, number> {
 }
 
 /** Yields each setting's value under its dotted Dask name. */
-function* leaves(tree: unknown, before: string): Iterable<[string, unknown]> {
+function* flattenSettings(tree: unknown, before: string): Iterable<[string, unknown]> {
   for (const [key, value] of Object.entries(tree ?? {})) {
     const name = `${before}${key.replaceAll("_", "-")}`;
     const isLevel = value !== null && typeof value === "object" && !Array.isArray(value);
-    if (isLevel && !applied.has(name)) yield* leaves(value, `${name}.`);
+    if (isLevel && !supportedSettings.has(name)) yield* flattenSettings(value, `${name}.`);
     else yield [name, value];
   }
 }
@@ -148,14 +151,14 @@ function* leaves(tree: unknown, before: string): Iterable<[string, unknown]> {
 // clients and workers also use. Other variables are ignored, because a shell set up for one acme cluster
 // would pass its certificates on to the next.
 
-const places = ["DASK_CONFIG", "DASK_ROOT_CONFIG", "ACME_CONFIG", "ACME_ROOT_CONFIG"];
+const configPathVariables = ["DASK_CONFIG", "DASK_ROOT_CONFIG", "ACME_CONFIG", "ACME_ROOT_CONFIG"];
 
 /** Returns the configured TLS files, or an empty object unless both a certificate and a CA are set. */
 export function configuredCertificates(
   env: Readonly<Record<string, string | undefined>>,
   homeDir: string,
 ): SecurityFiles {
-  const files = Object.fromEntries(places.map((name) => [name, env[name]]));
+  const files = Object.fromEntries(configPathVariables.map((name) => [name, env[name]]));
   const config = loadConfig({ env: files, homeDir });
   const path = (name: string) => config.getString(`distributed.comm.tls.${name}`, null);
   const [tlsCaFile, tlsCert] = [path("ca-file"), path("scheduler.cert")];

@@ -1,21 +1,21 @@
 // The messages between the supervisor process (cli.ts) and the scheduler process. This file has no run-time
 // imports, so that the supervisor stays small.
-import type { SchedulerPlace } from "./shell/scheduler-server.js";
+import type { SchedulerEndpoints } from "./shell/scheduler-server.js";
 
-/** The environment variable that marks a supervised scheduler. Its value is a {@link Life} as JSON. */
-export const lifeVariable = "ACME_SCHEDULER_LIFE";
+/** The environment variable that marks a supervised scheduler. Its value is a {@link SupervisedStart} as JSON. */
+export const supervisedVariable = "ACME_SCHEDULER_LIFE";
 
 /** The information that the supervisor passes to each scheduler process that it starts. */
-export interface Life {
+export interface SupervisedStart {
   /** The supervisor's pid, which users see and send signals to. */
   readonly pid: number;
   /** The addresses and cluster of the previous scheduler process, if it crashed. */
-  readonly former?: Belongings | undefined;
+  readonly former?: RestartState | undefined;
 }
 
 /** The addresses and cluster that a restarted scheduler reuses, so that its peers can find it. */
-export interface Belongings {
-  readonly place: SchedulerPlace;
+export interface RestartState {
+  readonly place: SchedulerEndpoints;
   readonly cluster: FormerCluster;
 }
 
@@ -25,11 +25,11 @@ export interface FormerCluster {
   readonly passes: boolean;
 }
 
-/** The supervisor's reply to {@link Belongings}, which confirms that it now forwards signals. */
-export const heard = "heard";
+/** The supervisor's reply to {@link RestartState}, which confirms that it now forwards signals. */
+export const acknowledgement = "heard";
 
 /** The shutdown signals and their exit codes. Grid Engine sends SIGUSR2 before it kills a job. */
 export const exitCodeOf = { SIGINT: 130, SIGTERM: 143, SIGUSR2: 140 } as const;
 
-export type EndingSignal = keyof typeof exitCodeOf;
-export const endingSignals = Object.keys(exitCodeOf) as EndingSignal[];
+export type TerminationSignal = keyof typeof exitCodeOf;
+export const terminationSignals = Object.keys(exitCodeOf) as TerminationSignal[];

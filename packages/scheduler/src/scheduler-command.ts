@@ -17,29 +17,30 @@ import { command, type Flags, httpLines, jobOf, optionsOf } from "./cli-flags.js
 import { clusterOf, type SchedulersCluster } from "./cluster-of.js";
 import { configuredCertificates } from "./configured-settings.js";
 import {
-  type Belongings,
-  type EndingSignal,
-  endingSignals,
+  acknowledgement,
   exitCodeOf,
-  heard,
-  type Life,
-  lifeVariable,
+  type RestartState,
+  type SupervisedStart,
+  supervisedVariable,
+  type TerminationSignal,
+  terminationSignals,
 } from "./life.js";
 import { parseHttpAddress } from "./shell/http-door.js";
 import { hostScheduler } from "./shell/scheduler-host.js";
 import type { SchedulerServer } from "./shell/scheduler-server.js";
 
 /** How long to wait for a replaced scheduler to answer `terminate`. */
-const relieveMs = 10_000;
+const terminateTimeoutMs = 10_000;
 
 /** Undefined if this process has no supervisor. */
-const watched = process.env[lifeVariable];
-const life: Life = watched === undefined ? { pid: process.pid } : JSON.parse(watched);
-if (watched !== undefined) stayWithWatcher();
+const supervisedJson = process.env[supervisedVariable];
+const start: SupervisedStart =
+  supervisedJson === undefined ? { pid: process.pid } : JSON.parse(supervisedJson);
+if (supervisedJson !== undefined) exitWithSupervisor();
 
-function stayWithWatcher(): void {
+function exitWithSupervisor(): void {
   // Child processes must not inherit the variable.
-  delete process.env[lifeVariable];
+  delete process.env[supervisedVariable];
   process.on("disconnect", followWatcher);
   if (!process.connected) followWatcher();
   process.channel?.unref();
@@ -54,28 +55,28 @@ function followWatcher(): void {
 async function main(): Promise<void> {
   leaveLostFolder("acme-scheduler");
   const flags = command().parse().opts<Flags>();
-  if (flags.towards !== undefined) flags.host.push(await hostTowards(flags.towards));
+  if (flags.towards !== undefined) flags.host.push(await localAddressFor(flags.towards));
   const options = {
-    ...optionsOf(flags, warn, configured(flags)),
+    ...optionsOf(flags, warn, configuredSecurity(flags)),
     validate: process.env.ACME_VALIDATE === "1" || undefined,
     restarts: flags.restart,
-    ...life.former?.place,
+    ...start.former?.place,
   };
   await refuseUnlessEncrypted(options.listen ?? []);
-  writePidFile(flags.pidFile, life.pid);
+  writePidFile(flags.pidFile, start.pid);
   const cluster = await clusterOf({
     name: flags.name,
     takesOver: flags.takeOver,
     isTemporary: flags.temporary,
     security: options.security,
     job: jobOf(flags),
-    pid: life.pid,
-    former: life.former?.cluster,
+    pid: start.pid,
+    former: start.former?.cluster,
   });
   let locksAreHeld = false;
   process.on("exit", () => cluster.release(locksAreHeld));
   const { security, token: httpToken } = cluster.directory;
-  const succeeds = life.former !== undefined || cluster.claim.isInherited;
+  const succeeds = start.former !== undefined || cluster.claim.isInherited;
   const core = { succeeds };
   const scheduler = await hostScheduler({ ...options, core, security, httpToken });
   // Install the handlers first, because a signal may arrive as soon as the contact file is written.
@@ -86,7 +87,7 @@ async function main(): Promise<void> {
     warnOfChangedAddress(options.listen ?? [], scheduler.addresses);
     announce(scheduler, cluster, flags);
     const { predecessor } = cluster.claim;
-    if (predecessor !== null) await relieve(predecessor, security);
+    if (predecessor !== null) await terminatePredecessor(predecessor, security);
     // Report again, because the directory changes if another scheduler took the default cluster first.
     await notifySupervisor(scheduler, cluster);
   } catch (error) {
@@ -110,13 +111,13 @@ function warnOfChangedAddress(asked: readonly string[], addresses: readonly stri
 }
 
 function endOnSignals(scheduler: SchedulerServer): void {
-  const heed = heeding(scheduler);
-  for (const signal of endingSignals) process.on(signal, heed);
-  if (watched === undefined) return;
+  const heed = signalHandlerFor(scheduler);
+  for (const signal of terminationSignals) process.on(signal, heed);
+  if (supervisedJson === undefined) return;
   // Count forwarded signals separately, because terminals and systemd signal both processes at once.
-  const heedWatcher = heeding(scheduler);
+  const heedWatcher = signalHandlerFor(scheduler);
   process.on("message", (output) => {
-    if (output !== heard) heedWatcher(output as EndingSignal);
+    if (output !== acknowledgement) heedWatcher(output as TerminationSignal);
   });
 }
 
@@ -126,8 +127,8 @@ function endWithInput(scheduler: SchedulerServer): void {
   process.stdin.on("end", close).on("error", close).resume();
 }
 
-function heeding(scheduler: SchedulerServer): (signal: EndingSignal) => void {
-  const asked = new Set<EndingSignal>();
+function signalHandlerFor(scheduler: SchedulerServer): (signal: TerminationSignal) => void {
+  const asked = new Set<TerminationSignal>();
   return (signal) => {
     // A repeated signal forces an immediate exit.
     if (asked.has(signal)) process.exit(exitCodeOf[signal]);
@@ -142,14 +143,14 @@ async function notifySupervisor(
   { place }: SchedulerServer,
   { directory: { folder }, claim: { passes } }: SchedulersCluster,
 ): Promise<void> {
-  if (watched === undefined) return;
+  if (supervisedJson === undefined) return;
   await new Promise<void>((resolve) => {
     process.on("message", (output) => {
-      if (output === heard) resolve();
+      if (output === acknowledgement) resolve();
     });
     // The send fails if the supervisor has just been killed.
     const sent = (error: Error | null) => error && followWatcher();
-    process.send?.({ place, cluster: { folder, passes } } satisfies Belongings, sent);
+    process.send?.({ place, cluster: { folder, passes } } satisfies RestartState, sent);
   });
 }
 
@@ -157,7 +158,7 @@ function announce(scheduler: SchedulerServer, cluster: SchedulersCluster, flags:
   const { schedulerFile } = flags;
   const { id, address, addresses, httpPort, httpHost } = scheduler;
   const { id: jobId = process.env.SLURM_JOB_ID, restarts } = jobOf(flags) ?? {};
-  const where = { id, address, addresses, httpPort, httpHost, pid: life.pid };
+  const where = { id, address, addresses, httpPort, httpHost, pid: start.pid };
   const source = { ...where, jobId, restarts };
   cluster.announce(source);
   const { name, folder } = cluster.directory;
@@ -179,11 +180,11 @@ function announce(scheduler: SchedulerServer, cluster: SchedulersCluster, flags:
 }
 
 /** Tells the replaced scheduler to exit. Its peers find this one through the contact file. */
-async function relieve({ address }: Contact, security: Security): Promise<void> {
+async function terminatePredecessor({ address }: Contact, security: Security): Promise<void> {
   const pool = new RpcPool({ security });
   const request = { op: "terminate", successor: true };
   try {
-    await pool.call(address, request, { timeoutMs: relieveMs });
+    await pool.call(address, request, { timeoutMs: terminateTimeoutMs });
   } catch (error) {
     if (!isAcmeError(error)) throw error;
     // The old scheduler has either exited, or is unreachable and may still have peers.
@@ -196,7 +197,7 @@ async function relieve({ address }: Contact, security: Security): Promise<void> 
 const warn = (text: string) => process.stderr.write(`acme-scheduler: WARNING: ${text}\n`);
 
 /** Returns the configured certificates, except for a named cluster, which has its own. */
-function configured({ name, insecure }: Flags): SecurityFiles {
+function configuredSecurity({ name, insecure }: Flags): SecurityFiles {
   if (name !== undefined || insecure) return {};
   try {
     return configuredCertificates(process.env, homeFolder());
@@ -206,7 +207,7 @@ function configured({ name, insecure }: Flags): SecurityFiles {
 }
 
 /** Returns the local address that routes to a host. */
-async function hostTowards(host: string): Promise<string> {
+async function localAddressFor(host: string): Promise<string> {
   try {
     return await addressTowards(host);
   } catch (cause) {

@@ -6,7 +6,7 @@ it("evicts the least recently used large entries, but never the one being weighe
   const map = new LruMap<string, number>(10, 100);
   const put = (key: string, bytes: number) => {
     map.set(key, bytes);
-    map.weigh(key, bytes);
+    map.setSize(key, bytes);
   };
   const kept = () => ["light", "a", "b", "c", "huge"].filter((key) => map.has(key));
   put("light", 10);

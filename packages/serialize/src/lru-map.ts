@@ -8,7 +8,7 @@ export class LruMap<K, V> {
   readonly #entries = new Map<K, V>();
   readonly #weights = new Map<K, number>();
 
-  /** @param limitBytes - the limit on the total of the sizes passed to `weigh` */
+  /** @param limitBytes - the limit on the total of the sizes passed to `setSize` */
   constructor(limit: number, limitBytes = Number.POSITIVE_INFINITY) {
     this.#limit = limit;
     this.#limitBytes = limitBytes;
@@ -37,7 +37,7 @@ export class LruMap<K, V> {
   }
 
   /** Records an entry's size, evicting other large entries if needed. Small entries are limited only by count. */
-  weigh(key: K, bytes: number): void {
+  setSize(key: K, bytes: number): void {
     if (bytes <= this.#limitBytes / this.#limit || !this.has(key)) return;
     this.#weights.set(key, bytes);
     let allBytes = 0;

@@ -16,7 +16,7 @@ import { looksLikeNumber, withoutGrouping, withPoint } from "./number-spellings.
 import { type Line, TableError, type TableFile } from "./table-cells.js";
 import { endsWithTotal } from "./total-row.js";
 
-export interface ColumnPlace {
+export interface ColumnRef {
   readonly name: string;
   readonly at: number;
 }
@@ -38,7 +38,7 @@ export interface TableReader extends Omit<TableFile, "lines"> {
  * @throws TableError if a cell does not have the stated type
  */
 export function readColumn(
-  column: ColumnPlace,
+  column: ColumnRef,
   stated: ValueType | undefined,
   reader: TableReader,
 ): unknown[] {
@@ -49,14 +49,14 @@ export function readColumn(
   return stored === undefined ? readInferred(column, reader) : readAs(stored, column, reader);
 }
 
-const writtenCells = ({ at }: ColumnPlace, { rows }: TableReader): string[] =>
+const writtenCells = ({ at }: ColumnRef, { rows }: TableReader): string[] =>
   rows.map(({ cells }) => cells[at] as string);
 
 const hasDecimalComma = (cells: readonly string[], { hasCommas }: TableReader): boolean =>
   hasCommas && cells.some((cell) => cell.includes(","));
 
 /** Normalizes cells to decimal points without thousands separators. Returns undefined unless all are numbers. */
-function numberCells(column: ColumnPlace, reader: TableReader): string[] | undefined {
+function numberCells(column: ColumnRef, reader: TableReader): string[] | undefined {
   let cells = writtenCells(column, reader);
   if (hasDecimalComma(cells, reader)) cells = cells.map(withPoint);
   // Without a decimal comma, `123 456` with an ordinary space could be a phone number, so it is not
@@ -70,16 +70,16 @@ function numberCells(column: ColumnPlace, reader: TableReader): string[] | undef
 }
 
 /** Returns a column's cells, normalized for `convertText` to parse as the given type. */
-function cellsFor(type: ValueType, column: ColumnPlace, reader: TableReader): string[] {
+function cellsFor(type: ValueType, column: ColumnRef, reader: TableReader): string[] {
   const written = writtenCells(column, reader);
   if (type === "text" || type === "boolean") return written;
   return written.map(hasDecimalComma(written, reader) ? withPoint : withoutGrouping);
 }
 
-const canBe = (type: ValueType, column: ColumnPlace, reader: TableReader): boolean =>
+const fitsType = (type: ValueType, column: ColumnRef, reader: TableReader): boolean =>
   cellsFor(type, column, reader).every((cell) => convertText(cell, type) !== undefined);
 
-function readAs(type: ValueType, column: ColumnPlace, reader: TableReader): unknown[] {
+function readAs(type: ValueType, column: ColumnRef, reader: TableReader): unknown[] {
   const { path, rows, isPython } = reader;
   const cells = cellsFor(type, column, reader);
   const values = cells.map((cell, at) => {
@@ -93,11 +93,13 @@ function readAs(type: ValueType, column: ColumnPlace, reader: TableReader): unkn
   return values;
 }
 
-function readInferred(column: ColumnPlace, reader: TableReader): unknown[] {
+function readInferred(column: ColumnRef, reader: TableReader): unknown[] {
   const written = writtenCells(column, reader);
   const cells = numberCells(column, reader);
   if (cells === undefined) {
-    const doubt = reader.isPython ? pythonDoubt(column, reader) : javaScriptDoubt(column, reader);
+    const doubt = reader.isPython
+      ? pythonLiteralWarning(column, reader)
+      : javaScriptLiteralWarning(column, reader);
     if (doubt === undefined) warnOfTextColumn(column, reader);
     else warn(column, doubt, reader);
     return written.map((cell) => (cell === "n/a" ? null : cell));
@@ -120,17 +122,17 @@ function readInferred(column: ColumnPlace, reader: TableReader): unknown[] {
   });
 }
 
-const warn = ({ name }: ColumnPlace, what: string, { path, onWarning }: TableReader): void =>
+const warn = ({ name }: ColumnRef, what: string, { path, onWarning }: TableReader): void =>
   onWarning(`${path}: ${name} ${what}`);
 
-function typeAdvice(type: ValueType, { name }: ColumnPlace, { advice }: TableReader): string {
+function typeAdvice(type: ValueType, { name }: ColumnRef, { advice }: TableReader): string {
   const word = `${name}=${type}`;
   const flag = `--type ${/^[\w=.-]+$/.test(word) ? word : JSON.stringify(word)}`;
   const option = `types: { ${JSON.stringify(name)}: "${type}" }`;
   return `for ${type} values give ${advice === "shell" ? flag : option}`;
 }
 
-function javaScriptDoubt(column: ColumnPlace, reader: TableReader): string | undefined {
+function javaScriptLiteralWarning(column: ColumnRef, reader: TableReader): string | undefined {
   const no = writtenCells(column, reader).find(looksLikeFalse);
   const advice = typeAdvice("boolean", column, reader);
   return no && `stays text, and the text ${no} is truthy in JavaScript; ${advice}`;
@@ -140,16 +142,16 @@ function javaScriptDoubt(column: ColumnPlace, reader: TableReader): string | und
  * Returns a warning about text that looks like a Python value. `None`, `True` and `False` are not
  * converted, because existing functions compare them as strings.
  */
-function pythonDoubt(column: ColumnPlace, reader: TableReader): string | undefined {
+function pythonLiteralWarning(column: ColumnRef, reader: TableReader): string | undefined {
   const cells = writtenCells(column, reader);
   const keep = typeAdvice("text", column, reader);
   const constant = cells.find(looksLikePythonConstant);
   if (constant === undefined) {
     const long = cells.find((cell) => /^-?[1-9]\d*$/.test(cell) && !Number.isSafeInteger(+cell));
-    if (long === undefined || !canBe("int", column, reader)) return undefined;
+    if (long === undefined || !fitsType("int", column, reader)) return undefined;
     return `stays text, since ${long} is taken for an id; ${typeAdvice("int", column, reader)}, ${keep}`;
   }
-  const type = (["number", "boolean"] as const).find((each) => canBe(each, column, reader));
+  const type = (["number", "boolean"] as const).find((each) => fitsType(each, column, reader));
   const isNone = /^n/i.test(constant);
   let how = "to mix it with text, give the rows as JSON, which has null, true and false";
   if (type !== undefined) how = `${typeAdvice(type, column, reader)}, which converts it`;
@@ -158,15 +160,15 @@ function pythonDoubt(column: ColumnPlace, reader: TableReader): string | undefin
 }
 
 /** Warns about numbers stored as text. They look almost the same in a spreadsheet, and imports often produce them. */
-function warnOfNumbersAsText(column: ColumnPlace, reader: TableReader): void {
-  const doubt = reader.isPython ? pythonDoubt(column, reader) : undefined;
+function warnOfNumbersAsText(column: ColumnRef, reader: TableReader): void {
+  const doubt = reader.isPython ? pythonLiteralWarning(column, reader) : undefined;
   const given = writtenCells(column, reader).filter((cell) => !isMissingText(cell));
   // `007` and `1.10` are stored as text in order to keep their digits.
   const isMeant = (cell: string) => /^\d+(?:\.\d+)?$/.test(cell) && String(Number(cell)) !== cell;
   const areNumbers = given.length > 0 && given.every(looksLikeNumber) && !given.some(isMeant);
   if (doubt !== undefined) warn(column, doubt, reader);
   else if (areNumbers) {
-    const how = canBe("number", column, reader)
+    const how = fitsType("number", column, reader)
       ? typeAdvice("number", column, reader)
       : "convert the cells to numbers there";
     const what = `stays text, since the workbook stores ${given[0]} as text`;
@@ -175,7 +177,7 @@ function warnOfNumbersAsText(column: ColumnPlace, reader: TableReader): void {
 }
 
 /** Warns that `1.234` may mean 1234 in a file that uses decimal commas. */
-function warnOfThousands(column: ColumnPlace, reader: TableReader): void {
+function warnOfThousands(column: ColumnRef, reader: TableReader): void {
   if (!reader.hasCommas) return;
   const given = writtenCells(column, reader).filter((cell) => !isMissingText(cell));
   const example = given.find((cell) => cell.includes("."));
@@ -189,7 +191,7 @@ function warnOfThousands(column: ColumnPlace, reader: TableReader): void {
 }
 
 /** Warns if a mostly numeric column stays text. One typo can cause that, and `"34" + 1` is then `"341"`. */
-function warnOfTextColumn(column: ColumnPlace, reader: TableReader): void {
+function warnOfTextColumn(column: ColumnRef, reader: TableReader): void {
   const cellOf = ({ cells }: Line) => cells[column.at] as string;
   const given = reader.rows.filter((row) => !isMissingText(cellOf(row)));
   const others = given.filter((row) => parseInputNumber(cellOf(row)) === undefined);
@@ -208,7 +210,7 @@ function warnOfTextColumn(column: ColumnPlace, reader: TableReader): void {
  * Advises how to mix words and numbers in one input, such as scikit-learn's `max_features`. A table column
  * cannot do that, because it has only one type.
  */
-function mixedAdvice({ name }: ColumnPlace, { advice }: TableReader): string {
+function mixedAdvice({ name }: ColumnRef, { advice }: TableReader): string {
   if (advice !== "shell") return "";
   const input = /^[A-Za-z_]\w*$/.test(name) ? name : "NAME";
   return (
@@ -218,9 +220,9 @@ function mixedAdvice({ name }: ColumnPlace, { advice }: TableReader): string {
 }
 
 /** Warns if the last row seems to sum up the others. */
-export function warnOfTotalRow(columns: readonly ColumnPlace[], reader: TableReader): void {
+export function warnOfTotalRow(columns: readonly ColumnRef[], reader: TableReader): void {
   const { path, rows, onWarning } = reader;
-  const numbersOf = (column: ColumnPlace) =>
+  const numbersOf = (column: ColumnRef) =>
     cellsFor("number", column, reader).map((cell) => parseInputNumber(cell) ?? Number.NaN);
   if (!endsWithTotal(rows, () => columns.map(numbersOf))) return;
   const { line, cells } = rows.at(-1) as Line;

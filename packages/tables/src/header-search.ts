@@ -19,13 +19,13 @@ export function findHeader(lines: readonly Line[]): Line | undefined {
     .findIndex((line, index) => hasOnlyNames(line) && isHeaderOf(line, lines.slice(index + 1)));
   const header = lines[at];
   if (header === undefined || at === 0) return undefined;
-  return areRemarks(lines.slice(0, at), header, lines.slice(at + 1)) ? header : undefined;
+  return arePreamble(lines.slice(0, at), header, lines.slice(at + 1)) ? header : undefined;
 }
 
 /** Says in one line which header was chosen. */
 export function headerNote(header: Line): string {
   const names = shortenMiddle(
-    filled(header).join(", ").replaceAll(/\s+/g, " "),
+    nonEmptyCells(header).join(", ").replaceAll(/\s+/g, " "),
     tableLimits.rowChars,
   );
   const above = header.line === 2 ? "line 1 is" : `lines 1 to ${header.line - 1} are`;
@@ -38,14 +38,14 @@ export function isLike(name: string, value = ""): boolean {
   return /\d/.test(name) && shape(name) === shape(value);
 }
 
-const filled = ({ cells }: Line): string[] => cells.filter((cell) => cell !== "");
+const nonEmptyCells = ({ cells }: Line): string[] => cells.filter((cell) => cell !== "");
 
 const isNumber = (cell: string): boolean =>
   !isMissingText(cell) && (parseInputNumber(cell) !== undefined || looksLikeNumber(cell));
 
 /** Matches `# comment` and `Key:,value`. A `#` by itself is a common name for a column of row numbers. */
-function isMarkedRemark(line: Line): boolean {
-  const [first = "", ...rest] = filled(line);
+function isCommentLine(line: Line): boolean {
+  const [first = "", ...rest] = nonEmptyCells(line);
   return /^#./s.test(first) || (rest.length === 1 && /[:=]$/.test(first));
 }
 
@@ -54,7 +54,7 @@ export const isName = (cell: string): boolean =>
   !isMissingText(cell) && !isNumber(cell) && !/^(?:[-–?.]+|\[.*\]|\(.*\))$/.test(cell);
 
 const hasOnlyNames = (line: Line): boolean =>
-  filled(line).length > 1 && filled(line).every(isName) && !isMarkedRemark(line);
+  nonEmptyCells(line).length > 1 && nonEmptyCells(line).every(isName) && !isCommentLine(line);
 
 function isNumeric(rows: readonly Line[], at: number): boolean {
   const hasNumber = ({ cells }: Line) => isNumber(cells[at] ?? "");
@@ -84,19 +84,20 @@ function beginsWithUnits([first, ...rest]: readonly Line[]): boolean {
 }
 
 /** Whether the lines above a header are all titles, comments or metadata. */
-function areRemarks(above: readonly Line[], header: Line, rows: readonly Line[]): boolean {
-  const unmarked = above.filter((line) => !isMarkedRemark(line));
+function arePreamble(above: readonly Line[], header: Line, rows: readonly Line[]): boolean {
+  const unmarked = above.filter((line) => !isCommentLine(line));
   const isRow = ({ cells }: Line) => {
     const at = cells.findIndex((cell) => cell !== "");
     return occursIn([header, ...rows], cells[at] as string, at);
   };
   if (unmarked.some(isRow)) return false;
-  const pairs = unmarked.filter((line) => filled(line).length > 1);
+  const pairs = unmarked.filter((line) => nonEmptyCells(line).length > 1);
   const [first, ...others] = pairs;
   if (first === undefined) return true;
   // `Author,Ada` could also be an incomplete header, or the beginning of another table.
   const last = above.at(-1) as Line;
   const hasGap = header.line > last.line + last.cells.join("").split("\n").length;
-  const areNarrower = filled(header).length > 2 && pairs.every((line) => filled(line).length === 2);
+  const areNarrower =
+    nonEmptyCells(header).length > 2 && pairs.every((line) => nonEmptyCells(line).length === 2);
   return hasGap && areNarrower && !(hasOnlyNames(first) && isHeaderOf(first, others));
 }

@@ -1,12 +1,12 @@
 // Recognizes numbers as spreadsheets write them in different countries, with decimal commas, thousands
 // separators and typographic minus signs.
 
-const grouped = /^[+-]?[1-9]\d{0,2}(?:[ \u00a0\u202f\u2009'’]\d{3})+(?:[.,]\d+)?$/;
+const groupedDigits = /^[+-]?[1-9]\d{0,2}(?:[ \u00a0\u202f\u2009'’]\d{3})+(?:[.,]\d+)?$/;
 
 /** Converts `−1 250.5` and `-1'250.5` to `-1250.5`. Returns other text unchanged. */
 export function withoutGrouping(cell: string): string {
   const signed = cell.replace(/^\u2212(?=\d)/, "-");
-  return grouped.test(signed) ? signed.replaceAll(/[^\d.,+-]/g, "") : signed;
+  return groupedDigits.test(signed) ? signed.replaceAll(/[^\d.,+-]/g, "") : signed;
 }
 
 /** Converts `1.234,5` and `1 234,5` to `1234.5`. Returns other text unchanged. */
@@ -21,10 +21,11 @@ export function withPoint(cell: string): string {
 const digits = String.raw`(?:\d*|[1-9]\d{0,2}(?:[\s'’.,]\d{2})*(?:[\s'’.,]\d{3})+)(?:[.,]\d+)?`;
 const sign = String.raw`[-+\u2212\u2013]?`;
 const unit = String.raw`(?:\s?[%\p{Sc}]\s?)?`;
-const formatted = new RegExp(
+const formattedNumber = new RegExp(
   String.raw`^(?=.*\d)\(?${sign}${unit}${sign}${digits}(?:[eE][-+]?\d+)?${unit}[-)]?$`,
   "u",
 );
 
 /** Whether a person would read it as a number: `1,250.50`, `1 250`, `12 %`, `$5`, `(3.5)`. */
-export const looksLikeNumber = (cell: string): boolean => formatted.test(cell.normalize("NFKC"));
+export const looksLikeNumber = (cell: string): boolean =>
+  formattedNumber.test(cell.normalize("NFKC"));

@@ -4,7 +4,7 @@
 import { type ValueType, valueTypes } from "@acme/config";
 import { ArgumentError, checkOptions, expectKind } from "@acme/protocol";
 import { counted } from "@acme/runtime/text";
-import { type ColumnPlace, readColumn, type TableReader, warnOfTotalRow } from "./column-values.js";
+import { type ColumnRef, readColumn, type TableReader, warnOfTotalRow } from "./column-values.js";
 import { headerNote, isLike, isName } from "./header-search.js";
 import { type Line, TableError, type TableFile, type TableUse } from "./table-cells.js";
 import { openTableFile } from "./table-file.js";
@@ -94,7 +94,7 @@ function readRows(path: string, options: ReadTableOptions, isPython: boolean): o
 interface Layout {
   readonly header: Line;
   readonly rows: readonly Line[];
-  readonly named: readonly ColumnPlace[];
+  readonly named: readonly ColumnRef[];
   readonly format: Omit<TableFile, "lines">;
 }
 
@@ -132,7 +132,7 @@ function readLayout(path: string, use: TableUse): Layout {
 const warn = (message: string): void => process.emitWarning(message, "AcmeWarning");
 
 /** R and pandas write row names as a first column without a name. */
-function rowNames({ cells: names }: Line, { path, rows, onWarning }: TableReader): ColumnPlace[] {
+function rowNames({ cells: names }: Line, { path, rows, onWarning }: TableReader): ColumnRef[] {
   const counts = (from: number) => rows.every(({ cells }, at) => cells[0] === String(from + at));
   const isEmpty = rows.every(({ cells }) => cells[0] === "");
   if (names[0] !== "" || isEmpty || counts(0) || counts(1)) return [];
@@ -142,7 +142,7 @@ function rowNames({ cells: names }: Line, { path, rows, onWarning }: TableReader
   return [{ name, at: 0 }];
 }
 
-function columnsOf(path: string, header: Line, rows: readonly Line[]): ColumnPlace[] {
+function columnsOf(path: string, header: Line, rows: readonly Line[]): ColumnRef[] {
   const { cells: names, line } = header;
   const places = names.map((name, at) => ({ name, at })).filter(({ name }) => name !== "");
   for (const { line: at, cells } of rows) {

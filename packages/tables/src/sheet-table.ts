@@ -38,7 +38,7 @@ const linesOf = ({ rows, cells }: Grid): Line[] =>
 function tableOfSheet(sheet: Sheet, file: string, use: TableUse): TableFile {
   const grid = gridOf(sheet.cells.filter(hasValue), file);
   fillMerged(grid, sheet, file);
-  refuseNameless(grid, file);
+  rejectUnnamedColumns(grid, file);
   reportMissingValues(grid, sheet, file, use);
   const hidden = grid.rows.filter((row) => sheet.hiddenRows.has(row));
   if (hidden.length > 0) {
@@ -112,7 +112,7 @@ function fillMerged({ rows, columns, cells }: Grid, { merges }: Sheet, file: str
 }
 
 /** Throws if a column has values but no name. The first is exempt, because R and pandas write row names there. */
-function refuseNameless({ rows, cells }: Grid, file: string): void {
+function rejectUnnamedColumns({ rows, cells }: Grid, file: string): void {
   const at = cells[0]?.indexOf(undefined, 1) ?? -1;
   const cell = at < 0 ? undefined : cells.find((row) => row[at] !== undefined)?.[at];
   if (cell === undefined) return;

@@ -23,11 +23,11 @@ export function openTableFile(path: string, onWarning: (message: string) => void
   }
   const bytes = readFileSync(file);
   const start = bytes.toString("latin1", 0, 100);
-  const [, why] = otherFormats.find(([pattern]) => pattern.test(start)) ?? [];
+  const [, why] = unsupportedFormats.find(([pattern]) => pattern.test(start)) ?? [];
   if (why !== undefined) throw new TableError(path, undefined, why);
   if (/\.xls[xm]$/i.test(file) || start.startsWith("PK\x03\x04")) {
     const found = readSheet(bytes, path, sheet);
-    if (found.doubt !== undefined) onWarning(`${path}: ${found.doubt}`);
+    if (found.warning !== undefined) onWarning(`${path}: ${found.warning}`);
     return sheetSource(found, path);
   }
   const { text, doubt } = decodeText(bytes, path);
@@ -41,7 +41,7 @@ export function openTableFile(path: string, onWarning: (message: string) => void
 }
 
 /** Signatures of unsupported formats, which would yield nonsense or an encoding error if read as text. */
-const otherFormats: readonly (readonly [RegExp, string])[] = [
+const unsupportedFormats: readonly (readonly [RegExp, string])[] = [
   [
     /^\xd0\xcf.\xe0\xa1\xb1/s,
     "this is an .xls workbook, or one with a password: save it as .xlsx without a password, or as CSV",
@@ -63,7 +63,7 @@ const hasValues = ({ cells }: Line): boolean => cells.some((cell) => cell !== ""
 /** In order of precedence. */
 const separators = ["\t", ";", ","];
 
-const normalized = (text: string): string =>
+const normalizeText = (text: string): string =>
   text.replaceAll(/\r\n?/g, "\n").replace(/^sep=.\n/i, "\n");
 
 /** Empties the first lines instead of removing them, so that the others keep their numbers. */
@@ -75,7 +75,7 @@ function emptiedBefore(line: number, text: string): string {
 /** Tries each separator, because the punctuation of a title says nothing about the table below it. */
 function findTextHeader(text: string, path: string, declared?: string): Line | undefined {
   // Quotation marks in a comment need not be paired.
-  const content = normalized(text).replaceAll(/^# .*/gm, (line) => line.replaceAll('"', "'"));
+  const content = normalizeText(text).replaceAll(/^# .*/gm, (line) => line.replaceAll('"', "'"));
   const candidates = declared === undefined ? separators : [declared];
   for (const separator of candidates.filter((each) => content.includes(each))) {
     try {
@@ -92,7 +92,7 @@ function findTextHeader(text: string, path: string, declared?: string): Line | u
 }
 
 function readText(text: string, path: string, declared?: string): TableFile {
-  const content = normalized(text);
+  const content = normalizeText(text);
   const separator = declared ?? separatorOf(content);
   const lines = parse(path, content, separator).filter(hasValues);
   const [header, ...rows] = lines;
@@ -143,7 +143,7 @@ function separatorOf(text: string): string {
 }
 
 /** A cell's position, and whether it is quoted. */
-interface CellPlace {
+interface CellPosition {
   readonly quoting: boolean;
   readonly index: number;
   readonly records: number;
@@ -153,7 +153,7 @@ function parse(
   path: string,
   text: string,
   delimiter: string,
-  read = (cell: string, _: CellPlace): string => cell,
+  read = (cell: string, _: CellPosition): string => cell,
 ): Line[] {
   const csv = require("csv-parse/sync") as typeof import("csv-parse/sync");
   try {

@@ -6,12 +6,12 @@ import { type Attributes, openArchive, type PartReader } from "./workbook-archiv
 import { shortIsoText, type TimeKind, timeKindOf, timeText } from "./workbook-dates.js";
 
 /** Rows and columns count from 1. */
-export interface CellPlace {
+export interface CellPosition {
   readonly row: number;
   readonly column: number;
 }
 
-export interface SheetCell extends CellPlace {
+export interface SheetCell extends CellPosition {
   /** Dates and times are text. `uncomputed` is a formula without a stored value. */
   readonly kind: "text" | "number" | "boolean" | "error" | "uncomputed";
   readonly text: string;
@@ -20,10 +20,10 @@ export interface SheetCell extends CellPlace {
 export interface Sheet {
   readonly cells: readonly SheetCell[];
   /** The top left and the bottom right cell of each merged range. */
-  readonly merges: readonly (readonly [CellPlace, CellPlace])[];
+  readonly merges: readonly (readonly [CellPosition, CellPosition])[];
   readonly hiddenRows: ReadonlySet<number>;
   /** A warning that this sheet may be a cover page. Set if no sheet was named and a later sheet is larger. */
-  readonly doubt?: string;
+  readonly warning?: string;
 }
 
 /**
@@ -45,8 +45,8 @@ export function readSheet(bytes: Uint8Array, file: string, name: string | undefi
       (one) => one.isVisible && sizeOf(one.part) > sizeOf(chosen.part),
     );
     if (name !== undefined || larger === undefined) return sheet;
-    const doubt = `the sheet ${chosen.name} is read, though ${larger.name} is larger; ${advice}`;
-    return { ...sheet, doubt };
+    const warning = `the sheet ${chosen.name} is read, though ${larger.name} is larger; ${advice}`;
+    return { ...sheet, warning };
   } catch (cause) {
     if (cause instanceof TableError) throw cause;
     const why = (cause as Error).message.split("\n")[0];
@@ -220,12 +220,12 @@ interface StoredCell {
 
 function readCells(book: Workbook, part: string): Sheet {
   const cells: SheetCell[] = [];
-  const merges: [CellPlace, CellPlace][] = [];
+  const merges: [CellPosition, CellPosition][] = [];
   const hiddenRows = new Set<number>();
   const formulas: number[] = [];
   const collector = new TextCollector();
   // Addresses are optional: a row or cell without one follows the previous one.
-  let place: CellPlace = { row: 0, column: 0 };
+  let place: CellPosition = { row: 0, column: 0 };
   let stored: StoredCell | undefined;
   book.read(part, {
     open(element, attributes) {
@@ -236,14 +236,14 @@ function readCells(book: Workbook, part: string): Sheet {
       } else if (element === "c") {
         stored = { attributes: attributes(), hasFormula: false, hasValue: false };
         const { r: address } = stored.attributes;
-        place = address ? placeOf(address) : { row: place.row, column: place.column + 1 };
+        place = address ? positionOf(address) : { row: place.row, column: place.column + 1 };
       } else if (element === "row") {
         const { r: row = place.row + 1, hidden } = attributes();
         place = { row: Number(row), column: 0 };
         if (isTrue(hidden)) hiddenRows.add(place.row);
       } else if (element === "mergeCell") {
         const [first = "", last = first] = (attributes().ref ?? "").split(":");
-        merges.push([placeOf(first), placeOf(last)]);
+        merges.push([positionOf(first), positionOf(last)]);
       }
     },
     text: (text) => collector.add(text),
@@ -299,7 +299,7 @@ function contentOf(
   return time ? { kind: "text", text: time } : { kind: "number", text: String(number) };
 }
 
-function placeOf(address: string): CellPlace {
+function positionOf(address: string): CellPosition {
   const [, letters, row] = /^\$?([A-Z]{1,3})\$?(\d{1,7})$/.exec(address.toUpperCase()) ?? [];
   if (letters === undefined) throw new Error(`${JSON.stringify(address)} is not a cell address`);
   let column = 0;
@@ -308,7 +308,7 @@ function placeOf(address: string): CellPlace {
 }
 
 /** Returns a cell's address, such as `B7` for row 7 of column 2. */
-export function addressOf({ row, column }: CellPlace): string {
+export function addressOf({ row, column }: CellPosition): string {
   let letters = "";
   for (let rest = column; rest > 0; rest = Math.floor((rest - 1) / 26)) {
     letters = String.fromCharCode(65 + ((rest - 1) % 26)) + letters;

@@ -68,7 +68,7 @@ export function command(): Command {
         .choices(["debug", "info", "warn", "error"])
         .default("info"),
     );
-  return withDasksOwn(program).exitOverride();
+  return addDaskOnlyFlags(program).exitOverride();
 }
 
 const withValue = [
@@ -81,7 +81,7 @@ const withValue = [
 ];
 
 /** Rejects flags that only Dask's worker supports. Their `--no-` forms are accepted. */
-function withDasksOwn(program: Command): Command {
+function addDaskOnlyFlags(program: Command): Command {
   const refuse = (name: string) => () => {
     throw new UsageError(`${name} is an option of dask worker and is not supported`);
   };

@@ -6,13 +6,13 @@ import { interfaceAddress, isLoopback, isWildcard, urlHost } from "@acme/comm";
 import { parseBytes, parseDurationMs } from "@acme/config/units";
 import { AcmeError, UsageError, valueOfFlag } from "@acme/protocol";
 import type { Flags } from "./cli-flags.js";
-import { dealDevices } from "./exec/start.js";
+import { assignDevices } from "./exec/start.js";
 import type { FoundScheduler } from "./find-scheduler.js";
 import { shellLimits } from "./limits.js";
 import type { NanniedWorker } from "./nanny/nanny-server.js";
 import { defaultWorkFolder } from "./shell/machine.js";
 
-interface Surroundings extends Machine {
+interface HostContext extends Machine {
   /** Name of the workers if none is given. */
   readonly name: string;
   readonly validate: boolean;
@@ -24,7 +24,7 @@ interface Surroundings extends Machine {
 export function workersOf(
   flags: Flags,
   { address: scheduler, security, contactFile }: FoundScheduler,
-  here: Surroundings,
+  here: HostContext,
 ): NanniedWorker[] {
   const shape = workerShape(flags.nworkers, flags.nthreads, here);
   if (shape === null) {
@@ -32,7 +32,7 @@ export function workersOf(
       `--nworkers: ${JSON.stringify(flags.nworkers)} makes no workers; give a number, or auto`,
     );
   }
-  refuseContradictions(flags, shape.nworkers);
+  rejectConflicts(flags, shape.nworkers);
   const { nworkers } = shape;
   const base = flags.name ?? here.name;
   const shared = {
@@ -56,7 +56,7 @@ export function workersOf(
   const place = listenPlace(flags, scheduler);
   const gpus = gpusOf(flags, nworkers, here);
   const taken = new Set<number>();
-  const deal = (flag: string, ports = "0") => dealPorts(flag, ports, nworkers, taken);
+  const deal = (flag: string, ports = "0") => assignPorts(flag, ports, nworkers, taken);
   const workerPorts = deal("--worker-port", flags.workerPort ?? place.port);
   const nannyPorts = deal("--nanny-port", flags.nannyPort);
   return workerPorts.map((ports, index) => ({
@@ -84,7 +84,7 @@ export function lifetimeMs({ lifetime, lifetimeStagger }: Flags, random: number)
 }
 
 /** Rejects the same flag combinations as Dask. */
-function refuseContradictions(flags: Flags, nworkers: number): void {
+function rejectConflicts(flags: Flags, nworkers: number): void {
   const { listenAddress, contactAddress, workerPort, host, nanny } = flags;
   if (nworkers > 1 && !nanny) {
     throw new UsageError("--no-nanny runs one worker: leave out --nworkers");
@@ -115,7 +115,7 @@ function hostOf(flags: Flags, scheduler: string): string {
   if (flags.host !== undefined) return flags.host.replace(/^\[|\]$/g, "");
   if (flags.interface !== undefined) return interfaceAddress(flags.interface);
   const far = hostIn(scheduler);
-  if (isIP(far) !== 0 && !isOwnAddress(far)) {
+  if (isIP(far) !== 0 && !isLocalAddress(far)) {
     throw new UsageError(
       `The scheduler is on another machine (${far}), from which a worker that listens on ` +
         "127.0.0.1 cannot be reached: give --host or --interface",
@@ -129,7 +129,7 @@ function hostIn(address: string): string {
   return parts?.[1] ?? parts?.[2] ?? "";
 }
 
-function isOwnAddress(host: string): boolean {
+function isLocalAddress(host: string): boolean {
   if (isLoopback(host) || isWildcard(host)) return true;
   return Object.values(networkInterfaces()).some((entries) =>
     entries?.some(({ address }) => address === host),
@@ -137,7 +137,7 @@ function isOwnAddress(host: string): boolean {
 }
 
 /** Divides the GPUs among the workers. Undefined without `--gpus`. */
-function gpusOf(flags: Flags, nworkers: number, { environment }: Surroundings) {
+function gpusOf(flags: Flags, nworkers: number, { environment }: HostContext) {
   if (flags.gpus === undefined) return undefined;
   const resources = resourcesOf(flags.resources);
   const shares = shareGpus(visibleGpus(flags.gpus, environment), nworkers);
@@ -179,7 +179,7 @@ function workerShape(
   nthreads: number | undefined,
   { cores }: Machine,
 ): WorkerShape | null {
-  if (nworkers === "auto") return sharedOut(cores);
+  if (nworkers === "auto") return splitCores(cores);
   const asked = Number(nworkers);
   const count = asked < 0 ? cores + 1 + asked : asked;
   if (!Number.isInteger(count) || count < 1 || nworkers.trim() === "") return null;
@@ -187,7 +187,7 @@ function workerShape(
 }
 
 /** Uses one process per core on small machines, and otherwise about as many processes as threads per process. */
-function sharedOut(cores: number): WorkerShape {
+function splitCores(cores: number): WorkerShape {
   let nworkers = cores <= 4 ? cores : Math.ceil(Math.sqrt(cores));
   while (cores % nworkers !== 0) nworkers += 1;
   return { nworkers, nthreads: cores / nworkers };
@@ -225,7 +225,7 @@ class PortsError extends AcmeError {
  * @returns each worker's ports, in the order to try them
  * @throws PortsError naming the flag
  */
-function dealPorts(flag: string, text: string, nworkers: number, taken: Set<number>): number[][] {
+function assignPorts(flag: string, text: string, nworkers: number, taken: Set<number>): number[][] {
   const range = portsOf(flag, text);
   if (range.length === 1 && range[0] === 0) return Array.from({ length: nworkers }, () => [0]);
   const free = range.filter((port) => !taken.has(port));
@@ -258,7 +258,7 @@ function portsOf(flag: string, text: string): number[] {
  *
  * @param count - the number of GPUs to assume if the environment does not list them
  */
-export function visibleGpus(count: number, environment: Surroundings["environment"]): string[] {
+export function visibleGpus(count: number, environment: HostContext["environment"]): string[] {
   const { CUDA_VISIBLE_DEVICES: cuda, SGE_HGR_gpu: gridEngine } = environment;
   const given = (cuda ?? gridEngine)?.split(/[\s,]+/).filter((device) => device !== "");
   return given ?? Array.from({ length: count }, (_, index) => String(index));
@@ -267,7 +267,7 @@ export function visibleGpus(count: number, environment: Surroundings["environmen
 /** Divides GPUs among workers. A shared GPU counts as a resource only of its first worker, so it is counted once. */
 export function shareGpus(devices: readonly string[], nworkers: number) {
   const announced = new Set<string>();
-  return dealDevices(devices, nworkers).map((share) => {
+  return assignDevices(devices, nworkers).map((share) => {
     const first = share.filter((device) => !announced.has(device));
     for (const device of first) announced.add(device);
     return { devices: share, announced: first.length };

@@ -62,13 +62,13 @@ async function main(): Promise<number> {
     throw error;
   }
   await refuseUnlessEncrypted([scheduler.address]);
-  if (flags.host === "auto") flags.host = await ownHost(scheduler.address);
+  if (flags.host === "auto") flags.host = await localHostFor(scheduler.address);
   const warning = plaintextWarning(scheduler.address);
   if (warning !== undefined) warn(warning);
   return run(flags, scheduler, leave);
 }
 
-async function ownHost(scheduler: string): Promise<string> {
+async function localHostFor(scheduler: string): Promise<string> {
   try {
     return await addressTowards(parseAddress(scheduler).host);
   } catch (cause) {
@@ -103,7 +103,7 @@ async function run(
   if (!flags.nanny && first !== undefined) {
     const { gpus } = first.worker;
     if (gpus !== undefined) process.env.CUDA_VISIBLE_DEVICES = gpus.join(",");
-    return runAlone(first.worker, leave.signal, warned.signal);
+    return runWithoutNanny(first.worker, leave.signal, warned.signal);
   }
   const entry = createRequire(import.meta.url).resolve("@acme/worker/worker-process");
   return runWithNannies({ workers, entry, signal: leave.signal, warning: warned.signal });
@@ -121,7 +121,7 @@ try {
 }
 
 /** Runs a worker without a nanny, and returns its exit code. */
-async function runAlone(
+async function runWithoutNanny(
   options: WorkerServerOptions,
   leave: AbortSignal,
   warning: AbortSignal,

@@ -11,7 +11,7 @@ type Numbers<T> = { readonly [Name in keyof T]: number };
 /** Below this duration a task counts as short: messaging is a large part of its cost. */
 const shortMs = 5;
 /** The longest delay before the core learns that a task has finished. */
-const knownMs = 20;
+const resultDelayMs = 20;
 
 /** The limits of the worker core. */
 export const workerLimits = Object.freeze({
@@ -29,7 +29,7 @@ export const workerLimits = Object.freeze({
   /** The limit on the expected result size of a slot's queue. These results arrive even if the worker pauses. */
   prefetchBytes: 4 * MiB,
   /** An execution is overdue when it exceeds its expected duration by this much. */
-  overdueMs: knownMs,
+  overdueMs: resultDelayMs,
   /** Tasks whose spilled inputs are read ahead, beyond the number of slots. */
   readAheadTasks: 1,
   /** The most bytes requested from a peer at once. A larger value is requested alone. */
@@ -78,11 +78,11 @@ export const workerLimits = Object.freeze({
   /** How often a Python-only task is rescheduled before it fails. */
   pythonRounds: 5,
   /** How long the worker pretends to be paused after rescheduling such a task. */
-  pythonAsideMs: 1_000,
+  pythonPauseMs: 1_000,
   /** The most Python-only tasks whose rounds are tracked. */
-  pythonKeysKept: 10_000,
+  maxPythonKeys: 10_000,
   /** The most failed tasks kept for queries. */
-  erredTasksKept: 1_000,
+  maxErredTasks: 1_000,
   /** How long reports of dropped values may be delayed while tasks are being started. */
   reportDroppedDelayMs: 100,
   /** How long `task-finished` may be delayed if a dependent shorter than `quickMs` is already running. */
@@ -117,15 +117,15 @@ export const storeLimits = Object.freeze({
 /** The limits on freed memory that glibc's malloc keeps for reuse. */
 export const mallocLimits = Object.freeze({
   /** The trim threshold at startup and under memory pressure, as in Dask's workers. */
-  leastKeptBytes: 64 * KiB,
+  minTrimThresholdBytes: 64 * KiB,
   /** The lowest mmap threshold, which is glibc's default. */
   leastMappedBytes: 128 * KiB,
   /** malloc is tuned only after this many page faults, because loading the binding costs 25 ms and 4 MB. */
   pageFaults: 50_000,
   /** The tuned trim threshold per thread, which is the most that glibc would choose itself. */
-  keptBytes: 64 * MiB,
+  trimThresholdBytes: 64 * MiB,
   /** The fraction of the memory limit that all threads together may keep. */
-  keptFraction: 0.1,
+  trimThresholdFraction: 0.1,
   /** The interval at which other free memory is returned to the system. */
   trimMs: 1_000,
   /** The largest fraction of time spent on trimming. */
@@ -159,7 +159,7 @@ export const execLimits = Object.freeze({
   /** Before a task shorter than this, results may wait until the executor yields or reaches its last task. */
   shortMs,
   /** The interval at which the control thread polls for delayed results. */
-  pollMs: knownMs,
+  pollMs: resultDelayMs,
   /** How long to wait for a dead child process's pipes to drain. */
   drainMs: 200,
   /** The delay after an executor fails to start. It doubles up to `startRetryMaxMs`. */
@@ -244,12 +244,12 @@ export const shellLimits = Object.freeze({
   transferStallMs: 300_000,
   heartbeatTimeoutMs: 30_000,
   /** How often the contact file is checked for a new address while the scheduler does not respond. */
-  silentSchedulerMs: 2_000,
+  addressCheckMs: 2_000,
   registerTimeoutMs: 30_000,
   /** The delay before a starting worker logs that it is waiting for the scheduler. */
   firstWaitingMs: 250,
   /** The interval at which that message is repeated, also while reconnecting. */
-  stillWaitingMs: 60_000,
+  waitingMessageMs: 60_000,
   /** How often this process' real memory is measured (dask's 100 ms, doubled). */
   memoryProbeMs: 200,
   /** The heartbeat interval on standby. After 6 s, the scheduler would check whether the worker is reachable. */

@@ -1,15 +1,15 @@
 // The syntax of sbatch's options and of their values.
 import { expect, it } from "vitest";
 import { parseArray, parseMib, parseMinutes } from "./directive-values.js";
-import { readHeader, takeVariables } from "./directives.js";
-import { refuseDirectives, slurmOptions } from "./resources.js";
-import { hidingCommand, jobHabitWarnings } from "./script-habits.js";
+import { addEnvironmentOptions, readHeader } from "./directives.js";
+import { rejectUnsupportedDirectives, slurmOptions } from "./resources.js";
+import { hidingCommand, jobUsageWarnings } from "./script-habits.js";
 
 const read = (lines: string) => readHeader(`#!/bin/sh\n#SBATCH ${lines}`, "job.sh").directives;
 
 it("reads directives up to the first command, and lets variables override them", () => {
   const directives = read(`-c4 --job "a #b" -Osp long # -t 1\n\n#SBATCH --mem 1G\nls\n#SBATCH -n2`);
-  takeVariables({ SBATCH_MEM_PER_CPU: "2G", SBATCH_TIMELIMIT: "1-12" }, directives);
+  addEnvironmentOptions({ SBATCH_MEM_PER_CPU: "2G", SBATCH_TIMELIMIT: "1-12" }, directives);
   expect(slurmOptions(directives)).toEqual({
     batchSystem: "slurm",
     partition: "long",
@@ -26,7 +26,7 @@ it.each([
   ["-d aftercorr:5", "use afterok"],
   ["hetjob", "use sbatch itself"],
 ])("refuses %s", (line, message) => {
-  expect(() => refuseDirectives(read(line))).toThrow(message);
+  expect(() => rejectUnsupportedDirectives(read(line))).toThrow(message);
 });
 
 it("parses ranges, sizes and times", () => {
@@ -66,7 +66,7 @@ it("takes switches from variables as sbatch does, and leaves the variables set",
     SBATCH_REQUEUE: "yes",
     SBATCH_QOS: "",
   };
-  takeVariables(Object.freeze(env), directives);
+  addEnvironmentOptions(Object.freeze(env), directives);
   expect(Object.fromEntries(directives)).toEqual({ exclusive: "", requeue: "" });
 });
 
@@ -81,5 +81,5 @@ it.each([
   ["-a 1", 'call(["scontrol", "requeue", os.getenv("SLURM_ARRAY_JOB_ID")])', "requeues"],
 ])("warns about what a script asks of SLURM: %s %j", (line, code, warning) => {
   const expected = warning === undefined ? [] : [expect.stringContaining(warning)];
-  expect(jobHabitWarnings(code, read(line))).toEqual(expected);
+  expect(jobUsageWarnings(code, read(line))).toEqual(expected);
 });

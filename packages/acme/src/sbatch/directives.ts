@@ -4,10 +4,10 @@ import { MapUsageError } from "../errors.js";
 /** Values by the long name of their option. An option without a value has the empty string. */
 export type Directives = Map<string, string>;
 
-const wordsOf = (text: string): string[] => text.trim().split(/\s+/);
+const splitOnWhitespace = (text: string): string[] => text.trim().split(/\s+/);
 
 /** Options that take a value, which may be the next word. A letter after a slash is the short form. */
-const withValue = wordsOf(`
+const withValue = splitOnWhitespace(`
   account/A acctg-freq array/a batch bb bbf begin/b chdir/D cluster-constraint clusters/M comment constraint/C
   container container-id core-spec/S cores-per-socket cpu-freq cpus-per-gpu cpus-per-task/c deadline delay-boot
   dependency/d distribution/m error/e exclude/x export export-file extra extra-node-info/B gid gpu-bind gpu-freq
@@ -19,7 +19,7 @@ const withValue = wordsOf(`
   cluster workdir wrap`);
 
 /** Options that take no value, or only after `=`. */
-const switches = wordsOf(`
+const switches = splitOnWhitespace(`
   contiguous exclusive get-user-env hold/H ignore-pbs nice no-kill/k no-requeue oom-kill-step overcommit/O
   oversubscribe/s parsable propagate quiet/Q reboot requeue resv-ports spread-job stepmgr test-only use-min-nodes
   verbose/v wait/W`);
@@ -36,13 +36,14 @@ const aliases = new Map([
 ]);
 
 /** An option replaces the others of its group. */
-const rivals = [
+const exclusiveGroups = [
   ["mem", "mem-per-cpu", "mem-per-gpu"],
   ["requeue", "no-requeue"],
 ];
 
 export function setDirective(directives: Directives, name: string, value: string): void {
-  for (const rival of rivals.find((group) => group.includes(name)) ?? []) directives.delete(rival);
+  for (const rival of exclusiveGroups.find((group) => group.includes(name)) ?? [])
+    directives.delete(rival);
   const before = name === "mail-type" && value.toUpperCase() !== "NONE" && directives.get(name);
   directives.set(aliases.get(name) ?? name, before ? `${before},${value}` : value);
 }
@@ -55,7 +56,7 @@ export const isKnownDirective = (name: string): boolean => options.some((one) =>
  *
  * @throws MapUsageError
  */
-export function takeOption(words: string[], into: Directives): void {
+export function parseOption(words: string[], into: Directives): void {
   const word = words.shift() ?? "";
   const [, long, inline] = /^--([^=]+)(?:=(.*))?$/s.exec(word) ?? [];
   const option = long
@@ -104,7 +105,7 @@ export function readHeader(text: string, name: string) {
           "hetjob cannot be used, since an array has no heterogeneous jobs: use sbatch itself",
         );
       }
-      while (words.length > 0) takeOption(words, directives);
+      while (words.length > 0) parseOption(words, directives);
     } catch (error) {
       throw new MapUsageError(`${name}, line ${at + 1}: ${(error as Error).message}`);
     }
@@ -148,12 +149,12 @@ const variableNames = new Map([
 ]);
 
 /** The switches that have a variable. Those of the second list may also have a value. */
-const variableSwitches = wordsOf(`
+const variableSwitches = splitOnWhitespace(`
   consolidate-segments ignore-pbs no-requeue overcommit requeue spread-job spread-segments use-min-nodes wait`);
 const variableSwitchesWithValue = ["exclusive", "get-user-env", "no-kill"];
 
 /** Adds the options of `SBATCH_*` variables to the directives. Our own sbatch commands do not see the variables. */
-export function takeVariables(env: Readonly<NodeJS.ProcessEnv>, into: Directives): void {
+export function addEnvironmentOptions(env: Readonly<NodeJS.ProcessEnv>, into: Directives): void {
   for (const [variable, value] of Object.entries(env)) {
     if (!variable.startsWith("SBATCH_") || value === undefined) continue;
     const name =

@@ -11,18 +11,18 @@ export interface IndexState {
   /** The number of its call. */
   readonly id: number;
   /** Whether the command's range has it. */
-  readonly isOwn: boolean;
+  readonly isInRange: boolean;
   /** `kept` if it has a valid result. */
   readonly action: "kept" | "computed" | "left out";
 }
 
-export const ownIndices = ({ array }: Submission): readonly number[] => array?.indices ?? [0];
+export const requestedIndices = ({ array }: Submission): readonly number[] => array?.indices ?? [0];
 
 /** Another range adds to the indices of the run, unless the script's results depend on the range. */
 export function indicesOf(submission: Submission, storedCalls: readonly unknown[][]): number[] {
   const keepsEarlier = submission.array !== undefined && !submission.dependsOnRange;
   const earlier = storedCalls.flatMap(([input]) => (input as { index?: number })?.index ?? []);
-  const all = new Set([...(keepsEarlier ? earlier : []), ...ownIndices(submission)]);
+  const all = new Set([...(keepsEarlier ? earlier : []), ...requestedIndices(submission)]);
   return [...all].sort((a, b) => a - b);
 }
 
@@ -38,9 +38,9 @@ export function indexStates(
   const own = new Set(command.own);
   return indices.map((index, at) => {
     const { id = at, isKept = false } = plan?.scriptCalls?.[at] ?? {};
-    const isOwn = own.has(index);
-    const action = isKept ? "kept" : isOwn || !command.isOnly ? "computed" : "left out";
-    return { index, id, isOwn, action };
+    const isInRange = own.has(index);
+    const action = isKept ? "kept" : isInRange || !command.isOnly ? "computed" : "left out";
+    return { index, id, isInRange, action };
   });
 }
 
@@ -49,10 +49,13 @@ export function indexStates(
  *
  * @throws MapUsageError
  */
-export function refuseRedoOutside(states: readonly IndexState[], redo: readonly number[]): void {
-  const outside = states.find(({ id, isOwn }) => !isOwn && redo.includes(id));
+export function rejectRedoOutsideRange(
+  states: readonly IndexState[],
+  redo: readonly number[],
+): void {
+  const outside = states.find(({ id, isInRange }) => !isInRange && redo.includes(id));
   if (outside === undefined) return;
-  const meant = states.find(({ index, isOwn }) => isOwn && index === outside.id);
+  const meant = states.find(({ index, isInRange }) => isInRange && index === outside.id);
   throw new MapUsageError(
     `--redo takes call numbers, and call ${outside.id} is index ${outside.index}, which this command ` +
       `leaves out: add it to --array${meant ? `, or give --redo ${meant.id} for index ${meant.index}` : ""}`,

@@ -3,7 +3,7 @@
 import { shellQuote } from "@acme/runtime/text";
 import type { Directives } from "./directives.js";
 
-const wants = (directives: Directives, types: RegExp): boolean =>
+const hasMailType = (directives: Directives, types: RegExp): boolean =>
   (directives.get("mail-type") ?? "")
     .toUpperCase()
     .split(",")
@@ -29,8 +29,8 @@ function mailJob(directives: Directives, jobName: string, ...own: string[]): str
 
 /** Returns the shell command for the mail at the end of the run, or undefined if none is wanted. */
 export function endMail(directives: Directives, jobName: string): string | undefined {
-  if (!wants(directives, /^(?:END|FAIL|TIME_LIMIT)$/)) return undefined;
-  const done = wants(directives, /^END$/)
+  if (!hasMailType(directives, /^(?:END|FAIL|TIME_LIMIT)$/)) return undefined;
+  const done = hasMailType(directives, /^END$/)
     ? mailJob(directives, jobName, "--mail-type=END", "--wrap=true")
     : ":";
   const failed = mailJob(directives, jobName, "--mail-type=FAIL", "--wrap=false");
@@ -39,9 +39,9 @@ export function endMail(directives: Directives, jobName: string): string | undef
 
 /** Returns the options with which the job of `--parsable` sends the mail at the end, in place of an empty job. */
 export function endMailOptions(directives: Directives): string[] {
-  if (!wants(directives, /^(?:END|FAIL|TIME_LIMIT)$/)) return [];
+  if (!hasMailType(directives, /^(?:END|FAIL|TIME_LIMIT)$/)) return [];
   const user = directives.get("mail-user");
-  const types = wants(directives, /^END$/) ? "END,FAIL" : "FAIL";
+  const types = hasMailType(directives, /^END$/) ? "END,FAIL" : "FAIL";
   return [`--mail-type=${types}`, ...(user === undefined ? [] : [`--mail-user=${user}`])];
 }
 
@@ -51,7 +51,7 @@ export function beginMail(
   jobName: string,
   firstJob: string,
 ): string | undefined {
-  if (!wants(directives, /^BEGIN$/)) return undefined;
+  if (!hasMailType(directives, /^BEGIN$/)) return undefined;
   return mailJob(
     directives,
     jobName,

@@ -43,11 +43,11 @@ async function slurm(program: string, args: readonly string[], input = ""): Prom
   return (await running).stdout;
 }
 
-const complaintOf = (error: unknown): string =>
+const errorOutputOf = (error: unknown): string =>
   (error as { stderr?: string }).stderr?.trim() || (error as Error).message;
 
 /** @param job - as `sbatch --parsable` prints it */
-function placeOf(job: string) {
+function parseJobId(job: string) {
   const [id = "", cluster] = job.split(";");
   return { id, clusters: cluster === undefined ? [] : [`--clusters=${cluster}`] };
 }
@@ -128,7 +128,7 @@ export async function submitOutcomeJob(
       refusal ??= error;
     }
   }
-  throw new OutcomeJobError(complaintOf(refusal), refusal);
+  throw new OutcomeJobError(errorOutputOf(refusal), refusal);
 }
 
 /**
@@ -137,21 +137,21 @@ export async function submitOutcomeJob(
  * @param isQuiet - true if the job may have started already
  */
 export async function releaseOutcomeJob(job: string, isQuiet = false): Promise<void> {
-  const { id, clusters } = placeOf(job);
+  const { id, clusters } = parseJobId(job);
   await slurm("scontrol", [...clusters, "update", `JobId=${id}`, "StartTime=now"]).catch(
     (error) =>
       isQuiet ||
       print(
         `WARNING: job ${id} will not end in the next ${sbatchLimits.outcomeJobHoldMinutes} minutes, ` +
-          `even if the run does: ${complaintOf(error)}`,
+          `even if the run does: ${errorOutputOf(error)}`,
       ),
   );
 }
 
 export async function cancelOutcomeJob(job: string): Promise<void> {
-  const { id, clusters } = placeOf(job);
+  const { id, clusters } = parseJobId(job);
   await slurm("scancel", [...clusters, id]).catch((error) =>
-    print(`WARNING: job ${id} is still in the queue, and will fail: ${complaintOf(error)}`),
+    print(`WARNING: job ${id} is still in the queue, and will fail: ${errorOutputOf(error)}`),
   );
 }
 
@@ -183,7 +183,7 @@ export async function runOutcomeJob([folder = "", checks]: readonly string[]): P
     const outcome = await settledOutcome(folder, id);
     if (outcome.state === "open") return requeue(id, outcome.jobs);
     if (outcome.state !== "done") return fail(id, outcome.cause ?? usualCauses[outcome.state]);
-    const change = check && (await whyOutdated(folder, hasUpdated));
+    const change = check && (await outdatedReason(folder, hasUpdated));
     if (change === undefined) break;
     if (check?.update === undefined || hasUpdated)
       return fail(id, `${change} after the submission; submit it again with --update`);
@@ -211,7 +211,7 @@ async function settledOutcome(folder: string, id: string) {
   return outcome;
 }
 
-async function whyOutdated(folder: string, hasUpdated: boolean): Promise<string | undefined> {
+async function outdatedReason(folder: string, hasUpdated: boolean): Promise<string | undefined> {
   const { outdated } = await (await ParallelMap.open(folder)).plan({
     resume: { needsOutputs: true },
   });
@@ -232,7 +232,7 @@ async function requeue(id: string, jobs: readonly string[]): Promise<number> {
       : `; scontrol update JobId=$1 Dependency=afterany:${ids.join(":")} || true`;
   print(`job ${id} has started before the run has ended, and is requeued`);
   await slurm("sh", ["-c", `trap '' TERM; scontrol requeue $1 || exit${update}`, "sh", id]).catch(
-    (error) => print(`job ${id} fails, because it cannot be requeued: ${complaintOf(error)}`),
+    (error) => print(`job ${id} fails, because it cannot be requeued: ${errorOutputOf(error)}`),
   );
   return 1;
 }

@@ -33,7 +33,7 @@ export function refusalText(
   const reasons = blocking.map(({ reason }) => reason);
   const head =
     `nothing was submitted, because the results of ${indices} are outdated: ` +
-    `${reasons.slice(0, sbatchLimits.reasonsShown).join("; ")}.`;
+    `${reasons.slice(0, sbatchLimits.maxListedReasons).join("; ")}.`;
   if (reasons.every((reason) => reason.startsWith("the variable "))) {
     return (
       `${head} ${add} --update to compute them again, another --output-dir to keep both, or --accept-new-code ` +
@@ -48,6 +48,6 @@ export function refusalText(
 }
 
 /** For a command that waits for the run, whose running calls may themselves have caused the changes. */
-export const laterRefusalText = (reasons: readonly string[]): string =>
-  `${reasons.slice(0, sbatchLimits.reasonsShown).join("; ")}. Unless the running indices have done that, ` +
+export const deferredRefusalText = (reasons: readonly string[]): string =>
+  `${reasons.slice(0, sbatchLimits.maxListedReasons).join("; ")}. Unless the running indices have done that, ` +
   "this command will be refused when they end: repeat it with --update, --accept-new-code or --ignore PATTERN";

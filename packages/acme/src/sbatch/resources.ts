@@ -8,7 +8,7 @@ import { parseBatchSignal, parseMib, parseMinutes } from "./directive-values.js"
 import { type Directives, directiveText } from "./directives.js";
 
 /** The options that cannot work, with the reason and the alternative. */
-const refused: Readonly<Record<string, string>> = {
+const unsupportedOptions: Readonly<Record<string, string>> = {
   hold: "the jobs that a run submits later would be held too. Use --begin or --dependency",
   "test-only": "use --dry-run",
   wrap: "put the command into a script, or use acme map --shell --command",
@@ -18,8 +18,8 @@ const refused: Readonly<Record<string, string>> = {
 };
 
 /** @throws MapUsageError */
-export function refuseDirectives(directives: Directives): void {
-  for (const [name, why] of Object.entries(refused)) {
+export function rejectUnsupportedDirectives(directives: Directives): void {
+  for (const [name, why] of Object.entries(unsupportedOptions)) {
     if (directives.has(name)) throw new MapUsageError(`--${name} cannot be used: ${why}`);
   }
   if (/aftercorr/i.test(directives.get("dependency") ?? "")) {
@@ -31,7 +31,7 @@ export function refuseDirectives(directives: Directives): void {
 }
 
 /** The options that acme carries out itself. All others are passed on to the jobs. */
-const ours = new Set([
+const handledOptions = new Set([
   ...["array", "output", "error", "input", "open-mode", "chdir", "time", "account", "comment"],
   ...["mail-type", "mail-user", "wait", "quiet", "verbose", "parsable"],
 ]);
@@ -73,7 +73,7 @@ export function slurmOptions(directives: Directives): DetachOptions {
   const isPassedOn = ([name, value]: readonly [string, string]) => {
     if (name === "mem" || name === "mem-per-cpu") return memoryMib === undefined;
     if (name === "partition") return secondPartition !== undefined || isOfAnyCluster;
-    return name === "signal" ? parseBatchSignal(value) === undefined : !ours.has(name);
+    return name === "signal" ? parseBatchSignal(value) === undefined : !handledOptions.has(name);
   };
   const walltime =
     minutes && (Number.isFinite(minutes) ? formatWalltime(minutes * 60) : "UNLIMITED");

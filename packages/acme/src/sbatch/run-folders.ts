@@ -45,7 +45,7 @@ async function runsOf(script: string): Promise<ScriptRun[]> {
   return (await scriptRuns()).filter(isOurs);
 }
 
-const listed = (runs: readonly ScriptRun[]): string =>
+const formatRuns = (runs: readonly ScriptRun[]): string =>
   runs
     .map(
       ({ folder, words }) =>
@@ -63,7 +63,7 @@ export async function runFolderOf(typed: string): Promise<string> {
   const runs = await runsOf(typed);
   if (runs.length <= 1) return runs[0]?.folder ?? typed;
   throw new MapUsageError(
-    `${typed} has ${runs.length} runs; give the folder of one:${listed(runs)}`,
+    `${typed} has ${runs.length} runs; give the folder of one:${formatRuns(runs)}`,
   );
 }
 
@@ -81,5 +81,5 @@ export async function hiddenRunsText(): Promise<string | undefined> {
   const [first] = runs;
   if (first === undefined) return undefined;
   const example = `${commandText("acme")} results ${shellQuote(await shortestName(first.folder, first.name))}`;
-  return `acme sbatch has runs here; name a script or a folder, as in ${example}:${listed(runs)}`;
+  return `acme sbatch has runs here; name a script or a folder, as in ${example}:${formatRuns(runs)}`;
 }

@@ -5,6 +5,7 @@ import { basename, resolve } from "node:path";
 import { json } from "node:stream/consumers";
 import { promisify } from "node:util";
 import {
+  acceptsWaitingSubmissions,
   type BatchScript,
   batchCommand,
   type DetachOptions,
@@ -12,7 +13,6 @@ import {
   ParallelMap,
   storedShellRun,
   submitAfterRun,
-  takesWaiting,
   type UpdatePlan,
   type WaitingSubmission,
   waitForRun,
@@ -26,8 +26,8 @@ import {
   type IndexState,
   indexStates,
   indicesOf,
-  ownIndices,
-  refuseRedoOutside,
+  rejectRedoOutsideRange,
+  requestedIndices,
 } from "./index-plan.js";
 import { beginMail, endMail } from "./mail.js";
 import {
@@ -38,22 +38,22 @@ import {
   type SubmittedWork,
   submitOutcomeJob,
 } from "./outcome-job.js";
-import { laterRefusalText, onlyGrownLists, refusalText } from "./refusal-text.js";
+import { deferredRefusalText, onlyGrownLists, refusalText } from "./refusal-text.js";
 import { hasSeveralClusters, localOptions, slurmOptions } from "./resources.js";
 import { shortestName } from "./run-folders.js";
 import {
   firstWarnings,
   followText,
-  nothingToDoText,
   print,
   stepBeforeWarning,
   submittedText,
   thenWarning,
   translation,
   unfinishedText,
+  upToDateText,
 } from "./sbatch-messages.js";
-import { readWords, type SbatchFlags } from "./sbatch-words.js";
-import { whyJobPerCall } from "./script-habits.js";
+import { type SbatchFlags, splitArguments } from "./sbatch-words.js";
+import { jobPerCallReason } from "./script-habits.js";
 import { variableNotes } from "./script-variables.js";
 import { defaultFolder, describeScript, type Submission } from "./submission.js";
 
@@ -61,7 +61,7 @@ import { defaultFolder, describeScript, type Submission } from "./submission.js"
 const waitedWord = "--waited";
 
 /** A command as it was typed. */
-interface Typed {
+interface CommandLine {
   readonly words: readonly string[];
   /** Set if the command was stored, to run after the run or after the step before it. */
   readonly waited?: {
@@ -76,7 +76,7 @@ interface Typed {
 type StoredRun = Awaited<ReturnType<typeof storedShellRun>>;
 
 /** What `--wait` needs to know about a submission. */
-interface Underway {
+interface ActiveSubmission {
   readonly hasCalls: boolean;
   /** Set if the command waits for the run. Only the run's log then says whether it was refused. */
   readonly mayBeRefused?: true;
@@ -93,37 +93,40 @@ export async function sbatchCommand(words: readonly string[]): Promise<number> {
   if (words[0] !== waitedWord) return new SbatchCommand({ words }).run();
   const [, outcomeJob] = words;
   try {
-    return await new SbatchCommand({ ...((await json(process.stdin)) as Typed), outcomeJob }).run();
+    return await new SbatchCommand({
+      ...((await json(process.stdin)) as CommandLine),
+      outcomeJob,
+    }).run();
   } finally {
     if (outcomeJob !== undefined) await releaseOutcomeJob(outcomeJob, true);
   }
 }
 
 class SbatchCommand {
-  readonly #typed: Typed;
+  readonly #commandLine: CommandLine;
   /** The environment before `optionsOf` changes it. */
   readonly #env = { ...process.env };
   readonly #flags: SbatchFlags;
   readonly #submission: Submission;
   readonly #folder: string;
   readonly #name: string;
-  readonly #whyJobPerCall: string | undefined;
+  readonly #jobPerCallReason: string | undefined;
   /** Notes that are appended to the first line, which keeps the number of lines small. */
   readonly #notes: string[] = [];
   #warnsOfVariable = false;
 
-  constructor(typed: Typed) {
+  constructor(typed: CommandLine) {
     const script = typed.waited && Buffer.from(typed.waited.script, "base64");
-    const { flags, submission } = readWords(typed.words, script);
+    const { flags, submission } = splitArguments(typed.words, script);
     if (typed.waited?.isDependencyMet) submission.directives.delete("dependency");
-    this.#typed = typed;
+    this.#commandLine = typed;
     this.#flags = flags;
     this.#submission = submission;
     this.#folder = flags.outputDir ?? defaultFolder(submission);
     this.#name = basename(submission.path);
-    this.#whyJobPerCall = flags.jobPerCall
+    this.#jobPerCallReason = flags.jobPerCall
       ? "you have asked for that"
-      : whyJobPerCall(submission.code, submission.directives);
+      : jobPerCallReason(submission.code, submission.directives);
   }
 
   async run(): Promise<number> {
@@ -132,7 +135,7 @@ class SbatchCommand {
     const script = describeScript(submission, {
       // Above the job ids of a cluster, so that no log of a real job is overwritten.
       arrayId: stored?.script?.arrayId ?? randomInt(1e8, 1e9),
-      isJobPerCall: this.#whyJobPerCall !== undefined || submission.array === undefined,
+      isJobPerCall: this.#jobPerCallReason !== undefined || submission.array === undefined,
       mayGetMoreTime: flags.maxWalltime !== undefined,
       earlier: stored?.script && { script: stored.script, choice: await choiceOf(flags, stored) },
     });
@@ -145,15 +148,17 @@ class SbatchCommand {
     const warnings = stored === undefined ? firstWarnings(submission, options) : [];
     for (const text of [...warnings, ...thenWarning(flags.then)]) print(`WARNING: ${text}`);
     const isBehindRun =
-      stored !== undefined && !flags.dryRun && (await takesWaiting(resolve(this.#folder)));
+      stored !== undefined &&
+      !flags.dryRun &&
+      (await acceptsWaitingSubmissions(resolve(this.#folder)));
     const awaited = isBehindRun
       ? await this.#submitAfterRun(script, options, stored)
       : await this.#submit(script, options, stored);
-    return this.#waits && awaited !== undefined ? this.#wait(awaited) : 0;
+    return this.#shouldWait && awaited !== undefined ? this.#wait(awaited) : 0;
   }
 
   /** @returns the exit code, which depends on this command's indices, and not on later submissions */
-  async #wait({ hasCalls, mayBeRefused, unfinished }: Underway): Promise<number> {
+  async #wait({ hasCalls, mayBeRefused, unfinished }: ActiveSubmission): Promise<number> {
     const { detached } = await waitForRun(resolve(this.#folder));
     const left = await unfinished();
     if (left.length === 0 && detached?.state !== "died") {
@@ -190,8 +195,8 @@ class SbatchCommand {
     const needsOutputs = this.#submission.directives.has("parsable");
     const resume = { acceptNewCode, isRepeat: !update, redo, needsOutputs };
     const plan = stored && (await pmap.plan({ ...options, resume }));
-    const states = indexStates(indices, plan, { own: ownIndices(this.#submission), isOnly });
-    if (isOnly) refuseRedoOutside(states, redo ?? []);
+    const states = indexStates(indices, plan, { own: requestedIndices(this.#submission), isOnly });
+    if (isOnly) rejectRedoOutsideRange(states, redo ?? []);
     return { pmap, resume, plan, states };
   }
 
@@ -219,19 +224,19 @@ class SbatchCommand {
     script: BatchScript,
     options: DetachOptions,
     stored: StoredRun,
-  ): Promise<Underway | undefined> {
+  ): Promise<ActiveSubmission | undefined> {
     const { update, redo, dryRun, local, then } = this.#flags;
     const { directives, jobName } = this.#submission;
     // The indices that have failed while this command waited belong to another command.
-    const isOnly = this.#flags.only === true || this.#typed.waited !== undefined;
+    const isOnly = this.#flags.only === true || this.#commandLine.waited !== undefined;
     const { pmap, resume, plan, states } = await this.#plan(script, options, {
       stored,
       isOnly,
       redo,
     });
-    const whyJobPerCall = local ? undefined : this.#whyJobPerCall;
+    const jobPerCallReason = local ? undefined : this.#jobPerCallReason;
     if (dryRun) {
-      if (whyJobPerCall) print(`each index gets a job of its own, because ${whyJobPerCall}`);
+      if (jobPerCallReason) print(`each index gets a job of its own, because ${jobPerCallReason}`);
       for (const line of translation(script, states, options)) print(line);
       await pmap.compute({ ...options, resume: { ...resume, isRepeat: false, plan: true } });
       return undefined;
@@ -248,9 +253,13 @@ class SbatchCommand {
       resume: { ...resume, update: stored !== undefined },
       thenCommand,
     };
-    const only = isOnly ? states.flatMap(({ isOwn }, at) => (isOwn ? at : [])) : undefined;
+    const only = isOnly ? states.flatMap(({ isInRange }, at) => (isInRange ? at : [])) : undefined;
     const keepsResults = (plan?.kept ?? 0) > 0;
-    const work = { isComplete, keepsResults, update: update ? this.#stored(true) : undefined };
+    const work = {
+      isComplete,
+      keepsResults,
+      update: update ? this.#toWaitingSubmission(true) : undefined,
+    };
     if (keepsResults && directives.has("dependency")) {
       for (const text of stepBeforeWarning(plan, directives.has("parsable")))
         print(`WARNING: ${text}`);
@@ -258,9 +267,14 @@ class SbatchCommand {
     const [run, outcomeJob] = await this.#withOutcomeJob(work, (outcomeJob) =>
       pmap.detach({ ...detached, script: { outcomeJob, only } }),
     );
-    const submitted = { name: this.#name, states, plan, whyJobPerCall, outcomeJob };
-    if (isComplete)
-      this.#print(nothingToDoText(submitted, this.#submission, this.#warnsOfVariable));
+    const submitted = {
+      name: this.#name,
+      states,
+      plan,
+      jobPerCallReason,
+      outcomeJob,
+    };
+    if (isComplete) this.#print(upToDateText(submitted, this.#submission, this.#warnsOfVariable));
     else await this.#printSubmitted(submittedText(submitted));
     const mail = run.job && beginMail(directives, jobName, run.job);
     if (mail) {
@@ -280,7 +294,7 @@ class SbatchCommand {
     script: BatchScript,
     options: DetachOptions,
     stored: NonNullable<StoredRun>,
-  ): Promise<Underway> {
+  ): Promise<ActiveSubmission> {
     const { update, redo, acceptNewCode } = this.#flags;
     if (script.identity !== stored.script?.identity && !update && !acceptNewCode) {
       throw new MapUsageError(
@@ -299,8 +313,8 @@ class SbatchCommand {
     const refusal = await this.#refusal(stored, plan, states);
     // Other changes may be the output of running calls, so they are judged when the run has ended.
     if (refusal?.hasOnlyGrown) throw refusal.error;
-    if (refusal !== undefined) print(`WARNING: ${laterRefusalText(refusal.reasons)}`);
-    const waiting = this.#stored(false);
+    if (refusal !== undefined) print(`WARNING: ${deferredRefusalText(refusal.reasons)}`);
+    const waiting = this.#toWaitingSubmission(false);
     const work = { isComplete: false, keepsResults: true, isHeld: true };
     const [, job] = await this.#withOutcomeJob(work, (outcomeJob) =>
       submitAfterRun(resolve(this.#folder), { ...waiting, outcomeJob }),
@@ -320,12 +334,12 @@ class SbatchCommand {
   }
 
   /** Returns this command in the form in which another process can run it later. */
-  #stored(isDependencyMet: boolean): WaitingSubmission {
+  #toWaitingSubmission(isDependencyMet: boolean): WaitingSubmission {
     const waited = { script: this.#submission.bytes.toString("base64"), isDependencyMet };
     return {
-      text: `${indicesName(ownIndices(this.#submission))} of ${this.#name}`,
+      text: `${indicesName(requestedIndices(this.#submission))} of ${this.#name}`,
       command: [process.execPath, process.argv[1] ?? "", "sbatch", waitedWord],
-      input: JSON.stringify({ words: this.#typed.words, waited } satisfies Typed),
+      input: JSON.stringify({ words: this.#commandLine.words, waited } satisfies CommandLine),
       cwd: process.cwd(),
       env: this.#env,
       outcomeJob: undefined,
@@ -337,11 +351,11 @@ class SbatchCommand {
     work: SubmittedWork & { readonly isHeld?: boolean },
     submit: (outcomeJob: string | undefined) => Promise<T>,
   ) {
-    const { waited } = this.#typed;
+    const { waited } = this.#commandLine;
     const folder = resolve(this.#folder);
     const isNew = waited === undefined && this.#submission.directives.has("parsable");
     const created = isNew ? await submitOutcomeJob(this.#submission, folder, work) : undefined;
-    const job = created ?? this.#typed.outcomeJob;
+    const job = created ?? this.#commandLine.outcomeJob;
     const result = await submit(job).catch(async (error: unknown) => {
       if (created !== undefined) await cancelOutcomeJob(created);
       throw error;
@@ -352,15 +366,15 @@ class SbatchCommand {
     return [result, job] as const;
   }
 
-  get #waits(): boolean {
+  get #shouldWait(): boolean {
     const isAsked = this.#flags.wait === true || this.#submission.directives.has("wait");
-    return isAsked && this.#typed.waited === undefined;
+    return isAsked && this.#commandLine.waited === undefined;
   }
 
   /** Reports a submission. The size of its jobs takes one of the three lines, and the end of `--wait` another. */
   async #printSubmitted(text: string): Promise<void> {
     const follow = followText(await this.#runName());
-    if (this.#waits) this.#print(`${text}; ${follow}`);
+    if (this.#shouldWait) this.#print(`${text}; ${follow}`);
     else this.#print(text, follow);
   }
 

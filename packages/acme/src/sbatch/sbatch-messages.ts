@@ -11,8 +11,8 @@ import { commandText } from "@acme/runtime";
 import { counted, indicesName, shellQuote, spellingFor } from "@acme/runtime/text";
 import { sbatchLimits } from "../limits.js";
 import type { IndexState } from "./index-plan.js";
-import { ownOptions } from "./sbatch-options.js";
-import { hidingCommand, jobHabitWarnings } from "./script-habits.js";
+import { acmeOptions } from "./sbatch-options.js";
+import { hidingCommand, jobUsageWarnings } from "./script-habits.js";
 import type { Submission } from "./submission.js";
 
 export const print = (text: string): void => void process.stderr.write(`acme: ${text}\n`);
@@ -36,13 +36,13 @@ export function thenWarning(command: string | undefined): string[] {
 }
 
 /** What a submission computes. */
-export interface Submitted {
+export interface SubmissionSummary {
   readonly name: string;
   readonly states: readonly IndexState[];
   /** Undefined for a new run. */
   readonly plan: UpdatePlan | undefined;
   /** Why each index gets a job of its own, if it does. */
-  readonly whyJobPerCall: string | undefined;
+  readonly jobPerCallReason: string | undefined;
   readonly outcomeJob: string | undefined;
 }
 
@@ -67,7 +67,7 @@ const withAction = (states: readonly IndexState[], wanted: IndexState["action"])
 
 /** Says what happens to the indices without a result that are not in the command's range. */
 function earlierText(states: readonly IndexState[]): string[] {
-  const earlier = states.filter(({ isOwn, action }) => !isOwn && action !== "kept");
+  const earlier = states.filter(({ isInRange, action }) => !isInRange && action !== "kept");
   if (earlier.length === 0) return [];
   const which = `${namedIndices(earlier)} from earlier ranges`;
   return earlier[0]?.action === "computed"
@@ -75,10 +75,10 @@ function earlierText(states: readonly IndexState[]): string[] {
     : [`left out without a result: ${which}`];
 }
 
-export function submittedText(submitted: Submitted): string {
-  const { name, states, plan, whyJobPerCall, outcomeJob } = submitted;
+export function submittedText(submitted: SubmissionSummary): string {
+  const { name, states, plan, jobPerCallReason, outcomeJob } = submitted;
   const { kept = 0, outdated = [] } = plan ?? {};
-  const reasons = outdated.slice(0, sbatchLimits.reasonsShown).map(({ reason }) => reason);
+  const reasons = outdated.slice(0, sbatchLimits.maxListedReasons).map(({ reason }) => reason);
   const computed = withAction(states, "computed");
   const head = `submitted ${namedIndices(computed)} of ${name}`;
   return [
@@ -86,21 +86,21 @@ export function submittedText(submitted: Submitted): string {
     ...earlierText(states),
     ...(reasons.length === 0 ? [] : [`outdated: ${reasons.join(", ")}`]),
     ...(kept === 0 ? [] : [`${counted(kept, "result")} kept from before`]),
-    ...(whyJobPerCall === undefined
+    ...(jobPerCallReason === undefined
       ? []
-      : [`each gets a job of its own, because ${whyJobPerCall}`]),
+      : [`each gets a job of its own, because ${jobPerCallReason}`]),
     ...unobservedIn(plan),
   ].join("; ");
 }
 
 /** @param warnsOfVariable - whether a warning has said that the results may lack a variable */
-export function nothingToDoText(
-  { name, plan, states }: Submitted,
+export function upToDateText(
+  { name, plan, states }: SubmissionSummary,
   { array, dependsOnRange }: Submission,
   warnsOfVariable: boolean,
 ): string {
   const kept = withAction(states, "kept");
-  const { id, index } = kept.find(({ isOwn }) => isOwn) as IndexState;
+  const { id, index } = kept.find(({ isInRange }) => isInRange) as IndexState;
   const only = array === undefined || dependsOnRange ? "" : `--only --array=${index} `;
   const verb = kept.length === 1 ? "has" : "have";
   const isDoubted = warnsOfVariable || (plan?.warnings.length ?? 0) > 0;
@@ -124,7 +124,7 @@ export function firstWarnings(
   { text, code, directives, args, files }: Submission,
   options: DetachOptions,
 ): string[] {
-  const misplaced = args.filter((arg) => ownOptions().options.some(({ long }) => long === arg));
+  const misplaced = args.filter((arg) => acmeOptions().options.some(({ long }) => long === arg));
   const warnings = misplaced.map(
     (arg) => `${arg} goes to the script: acme's options belong before its name`,
   );
@@ -135,7 +135,7 @@ export function firstWarnings(
         `(${files.unresolved.slice(0, 3).join(", ")}): if they are inputs that may change, declare them with --needs`,
     );
   }
-  warnings.push(...jobHabitWarnings(code, directives));
+  warnings.push(...jobUsageWarnings(code, directives));
   const last = hidingCommand(text);
   if (last !== undefined) {
     warnings.push(

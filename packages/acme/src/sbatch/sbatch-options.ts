@@ -22,7 +22,7 @@ With --parsable, the id of a job that ends with the run's outcome is printed ins
 cancels the run.`;
 
 /** Returns a command that has only our own options. */
-export function ownOptions(): Command {
+export function acmeOptions(): Command {
   const { local, maxMem, maxWalltime, retries, onError, thenCommand } = mapOptions;
   const { update, redo, acceptNewCode, needs, makes, ignore, observe } = mapOptions;
   const command = new Command("sbatch")
@@ -42,7 +42,7 @@ export function ownOptions(): Command {
 }
 
 export function addSbatchCommand(acme: Command, actions: SbatchActions): void {
-  const command = ownOptions().copyInheritedSettings(acme);
+  const command = acmeOptions().copyInheritedSettings(acme);
   // Only sbatch's own table says which word is the script, and all later words belong to the script.
   command.parseOptions = (words) => ({ operands: words, unknown: [] });
   const parseOptions = acme.parseOptions.bind(acme);

@@ -2,9 +2,9 @@
 import type { DetachOptions } from "@acme/client";
 import { commandText } from "@acme/runtime";
 import { MapUsageError } from "../errors.js";
-import { type Directives, isKnownDirective, takeOption } from "./directives.js";
-import { refuseDirectives } from "./resources.js";
-import { ownOptions } from "./sbatch-options.js";
+import { type Directives, isKnownDirective, parseOption } from "./directives.js";
+import { rejectUnsupportedDirectives } from "./resources.js";
+import { acmeOptions } from "./sbatch-options.js";
 import { readSubmission } from "./submission.js";
 
 /** The flags that the command reads itself. The others reach the map through the option table. */
@@ -25,8 +25,8 @@ export interface SbatchFlags
  *
  * @param bytes - the script as it was when the command was typed, if that was earlier
  */
-export function readWords(given: readonly string[], bytes?: Buffer) {
-  const own = ownOptions().name("acme sbatch");
+export function splitArguments(given: readonly string[], bytes?: Buffer) {
+  const own = acmeOptions().name("acme sbatch");
   const words = [...given];
   const ownWords: string[] = [];
   const typed: Directives = new Map();
@@ -35,10 +35,10 @@ export function readWords(given: readonly string[], bytes?: Buffer) {
     if (flag === "-h" || flag === "--help") own.help();
     const option = own.options.find(({ long }) => long === flag);
     if (option) ownWords.push(...words.splice(0, option.required && value === undefined ? 2 : 1));
-    else takeOption(words, typed);
+    else parseOption(words, typed);
   }
   const flags = own.parse(ownWords, { from: "user" }).opts<SbatchFlags>();
-  refuseDirectives(typed);
+  rejectUnsupportedDirectives(typed);
   // A misspelt `--dry-run` or `--local` must not submit anything.
   const [unknown] =
     [...typed].find(
@@ -54,11 +54,11 @@ export function readWords(given: readonly string[], bytes?: Buffer) {
   if (path === undefined)
     throw new MapUsageError(`name the script, as in ${commandText("acme")} sbatch job.sh`);
   const submission = readSubmission(path, args, typed, bytes);
-  if (submission.directives.has("parsable")) refuseWithoutJobId(flags, submission.directives);
+  if (submission.directives.has("parsable")) requireJobId(flags, submission.directives);
   return { flags, submission };
 }
 
-function refuseWithoutJobId({ local }: SbatchFlags, directives: Directives): void {
+function requireJobId({ local }: SbatchFlags, directives: Directives): void {
   if (local)
     throw new MapUsageError(
       "--parsable cannot be used with --local, which submits no job: use --wait",

@@ -18,16 +18,16 @@ const scratchVariables = [
 export const scratchVariablesIn = (code: string): string[] =>
   scratchVariables.filter((name) => new RegExp(`[$\\{"']${name}\\b`).test(code));
 
-const ofOneJob = [
+const perJobPatterns = [
   /\bSLURM_(?:JOB_?ID|RESTART_COUNT|JOB_(?:START|END)_TIME)\b/,
   /(?<=\$\{?)PBS_JOBID\b/,
   /\bscontrol\s+requeue/,
 ];
 
 /** Returns why each call needs a job of its own, or undefined if calls can share jobs. */
-export function whyJobPerCall(code: string, directives: Directives): string | undefined {
+export function jobPerCallReason(code: string, directives: Directives): string | undefined {
   const [use] = [
-    ...ofOneJob.flatMap((pattern) => pattern.exec(code) ?? []),
+    ...perJobPatterns.flatMap((pattern) => pattern.exec(code) ?? []),
     ...scratchVariablesIn(code),
   ];
   if (use !== undefined) return `the script uses ${use}`;
@@ -39,7 +39,7 @@ export function whyJobPerCall(code: string, directives: Directives): string | un
 }
 
 /** @throws MapUsageError if the script would give SLURM the run's array id, which SLURM does not know */
-export function refuseArrayCommands(code: string): void {
+export function rejectArrayCommands(code: string): void {
   const [, program] =
     /\b(scontrol\s+(?:requeue|update)|scancel|sbatch)[^\n;]*SLURM_ARRAY_JOB_ID/.exec(code) ?? [];
   if (program === undefined) return;
@@ -50,7 +50,7 @@ export function refuseArrayCommands(code: string): void {
 }
 
 /** Returns warnings about code that would get a wrong answer from SLURM, or give it a wrong job. */
-export function jobHabitWarnings(code: string, directives: Directives): string[] {
+export function jobUsageWarnings(code: string, directives: Directives): string[] {
   const warnings: string[] = [];
   const asksForScript =
     /\bscontrol\b.*\bshow\W+job/.test(code) && /\b(?:Command|Std(?:Out|Err))\b/.test(code);

@@ -23,7 +23,7 @@ const ofLogin = [
 ];
 
 /** Terminals and npm set these, but they are also likely names for a parameter. They count if visibly read. */
-const maybeOfLogin = /^(?:COLUMNS|LINES|WINDOW|COLOR|NODE|EDITOR|PAGER|MAIL)$/;
+const possibleLoginVariables = /^(?:COLUMNS|LINES|WINDOW|COLOR|NODE|EDITOR|PAGER|MAIL)$/;
 
 /** The parts of a script in which a word is visibly read as a variable. */
 const reads = [
@@ -100,7 +100,9 @@ export function scriptVariables(
   const parts = scripts.flatMap(({ text }) => reads.flatMap((read) => text.match(read) ?? []));
   const read = new Set(parts.flatMap(namesIn));
   const counted = [...names]
-    .filter((name) => read.has(name) || (variableHash(name) !== "" && !maybeOfLogin.test(name)))
+    .filter(
+      (name) => read.has(name) || (variableHash(name) !== "" && !possibleLoginVariables.test(name)),
+    )
     .filter((name) => !ofLogin.some((pattern) => pattern.test(name)));
   const { inherited: stored = {}, lateVariables } = earlier?.script ?? {};
   const kept = Object.keys(stored).filter((name) => names.has(name));

@@ -16,9 +16,9 @@ import {
   parseExports,
   rangeVariables,
 } from "./directive-values.js";
-import { type Directives, readHeader, setDirective, takeVariables } from "./directives.js";
-import { callSize, refuseDirectives } from "./resources.js";
-import { jobIdVariables, refuseArrayCommands, scratchVariablesIn } from "./script-habits.js";
+import { addEnvironmentOptions, type Directives, readHeader, setDirective } from "./directives.js";
+import { callSize, rejectUnsupportedDirectives } from "./resources.js";
+import { jobIdVariables, rejectArrayCommands, scratchVariablesIn } from "./script-habits.js";
 import { type EarlierSubmission, identityVariables, scriptVariables } from "./script-variables.js";
 
 export interface Submission {
@@ -51,9 +51,9 @@ export function readSubmission(
 ): Submission {
   const text = bytes.toString();
   const { directives } = readHeader(text, path);
-  takeVariables(process.env, directives);
+  addEnvironmentOptions(process.env, directives);
   for (const [name, value] of typed) setDirective(directives, name, value);
-  refuseDirectives(directives);
+  rejectUnsupportedDirectives(directives);
   const folder = resolve(directives.get("chdir") ?? "");
   if (!statNow(folder)?.isDirectory())
     throw new MapUsageError(`--chdir: there is no folder ${folder}`);
@@ -78,7 +78,7 @@ export function readSubmission(
     .flatMap((one, at) => (at === 0 || one.isShell ? one.text : []))
     .join("\n");
   // A helper in another language may mention an array without needing one, so it is no reason to refuse.
-  refuseArrayCommands(shellCode);
+  rejectArrayCommands(shellCode);
   const array = arrayOf(directives, shellCode);
   const dependsOnRange = /SLURM_ARRAY_TASK_(?:COUNT|MIN|MAX|STEP)/.test(code);
   return {

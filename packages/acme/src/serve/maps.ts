@@ -23,7 +23,7 @@ type Request<Op> = ServeRequest & { readonly op: Op };
 type AnyMap = ParallelMap<readonly unknown[], unknown>;
 
 /** Options of every served map: there is no terminal for prompts, and the server handles signals itself. */
-const fixed = { advice: "python", interactive: false, handleSignals: false } as const;
+const serveOptions = { advice: "python", interactive: false, handleSignals: false } as const;
 
 export async function startMap(
   { op, map, options: given }: Extract<ServeRequest, { map: PickledMap }>,
@@ -31,7 +31,7 @@ export async function startMap(
   signal: AbortSignal,
 ): Promise<unknown> {
   const pmap = ParallelMap.fromPython(map);
-  const options = { ...optionsOf(given, map), ...fixed };
+  const options = { ...optionsOf(given, map), ...serveOptions };
   if (op === "plan") return pmap.plan(options);
   if (op === "detach") return pmap.detach(options);
   // Each Python thread uses its own `acme serve` process. If the process that set up the cluster is busy
@@ -51,7 +51,7 @@ export async function resumeMap(
     throw new OtherUsersRunError(folder, owner, why);
   }
   process.chdir(await workingFolderOf(folder, { name }));
-  const options: DetachOptions = { ...given, ...fixed };
+  const options: DetachOptions = { ...given, ...serveOptions };
   const reload = options.resume?.update || options.resume?.acceptNewCode;
   const pmap = await ParallelMap.open(folder, { name, reload, interactive: false });
   if (detach) await pmap.detach(options);

@@ -36,7 +36,7 @@ export class RunReader {
   }
 
   async table(request: OfRun & { readonly op: "table" }): Promise<object> {
-    const { folder, name } = await this.#unlessUpdated(request);
+    const { folder, name } = await this.#checkRunVersion(request);
     const results = await readResults(folder, { name });
     for await (const text of results.pythonLines())
       await this.#answers.send({ event: "rows", text });
@@ -47,12 +47,12 @@ export class RunReader {
   }
 
   async report(request: OfRun & { readonly op: "report" }): Promise<string> {
-    const { folder, name } = await this.#unlessUpdated(request);
+    const { folder, name } = await this.#checkRunVersion(request);
     return writeReport(folder, { name, file: request.file });
   }
 
   /** @throws NoRunError if the run's version differs from the one in the request */
-  async #unlessUpdated(request: OfRun): Promise<OfRun> {
+  async #checkRunVersion(request: OfRun): Promise<OfRun> {
     if (request.version !== undefined) await this.count(request);
     return request;
   }
@@ -101,7 +101,7 @@ function* positionsOf({ from, to, skip }: OfRun & { readonly op: "values" }): Ge
 
 /** Returns the description without the lists that grow with the number of calls. */
 function summaryOf({ paths, inputs, failures, ...metadata }: RunDescription): object {
-  return { ...metadata, failures: failures.slice(0, commandLimits.failuresShown) };
+  return { ...metadata, failures: failures.slice(0, commandLimits.maxListedFailures) };
 }
 
 function progressOf({ calls, done, failed, failures, detached }: RunDescription): ServeEvent {

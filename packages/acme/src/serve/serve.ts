@@ -63,7 +63,7 @@ class Session {
   readonly #answers: Answers;
   readonly #runs: RunReader;
   /** The folder in which Python stores the objects of the next map. */
-  #place: ObjectsFolder | undefined;
+  #objectsFolder: ObjectsFolder | undefined;
 
   constructor(answers: Answers) {
     this.#answers = answers;
@@ -71,7 +71,7 @@ class Session {
   }
 
   async answer(request: ServeRequest | undefined, signal: AbortSignal): Promise<void> {
-    const outcome = await this.#carryOut(request, signal).then(
+    const outcome = await this.#execute(request, signal).then(
       (result) => ({ result: result ?? null }),
       (error: unknown) => ({ error: errorFields(error, signal) }),
     );
@@ -79,7 +79,7 @@ class Session {
     await this.#answers.write({ id: request?.id ?? null, ...outcome, cluster });
   }
 
-  async #carryOut(request: ServeRequest | undefined, signal: AbortSignal): Promise<unknown> {
+  async #execute(request: ServeRequest | undefined, signal: AbortSignal): Promise<unknown> {
     if (request?.cwd !== undefined) {
       process.chdir(request.cwd);
       setTypedFolder(request.cwd);
@@ -87,8 +87,8 @@ class Session {
     switch (request?.op) {
       case "place":
         await this.release();
-        this.#place = await makeObjectsFolder(request);
-        return this.#place;
+        this.#objectsFolder = await makeObjectsFolder(request);
+        return this.#objectsFolder;
       case "stored":
         return storedFunctionIn(request);
       case "variables":
@@ -100,7 +100,7 @@ class Session {
       case "resume":
         return resumeMap(request, this.#answers, signal);
       case "setup":
-        return unlessInterrupted(setUpCluster(request), signal);
+        return raceWithAbort(setUpCluster(request), signal);
       case "describe":
       case "version":
       case "table":
@@ -110,7 +110,7 @@ class Session {
       case "cancel":
         return this.#runs[request.op](request as never);
       case "wait":
-        return unlessInterrupted(this.#runs.wait(request, signal), signal);
+        return raceWithAbort(this.#runs.wait(request, signal), signal);
       case "endJobs":
         return endKeptJobs();
       case "interrupt":
@@ -121,13 +121,13 @@ class Session {
   }
 
   async release(): Promise<void> {
-    await this.#place?.release();
-    this.#place = undefined;
+    await this.#objectsFolder?.release();
+    this.#objectsFolder = undefined;
   }
 }
 
 /** Stops waiting when the signal aborts. The work itself continues until it ends or this process exits. */
-function unlessInterrupted<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
+function raceWithAbort<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
   return new Promise((resolve, reject) => {
     signal.addEventListener("abort", () => reject(signal.reason), { once: true });
     work.then(resolve, reject);

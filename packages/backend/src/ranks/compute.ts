@@ -14,7 +14,7 @@ import { claimWorkFolder, defaultWorkFolder } from "@acme/worker/nanny";
 import { spawnWorker, type ToWorkerProcess } from "@acme/worker/spawn";
 import { LastCall } from "../last-call.js";
 import { backendLimits } from "../limits.js";
-import { findRankZero, type Meeting } from "./meeting.js";
+import { findRankZero, type Rendezvous } from "./meeting.js";
 import type { RankOptions } from "./rank-options.js";
 
 /** The exit code of a worker that has lost its scheduler. */
@@ -22,7 +22,7 @@ const schedulerLost = 75;
 
 /** Runs this rank's worker and returns the rank's exit code. Rank 0 reports the outcome of the whole run. */
 export async function compute(
-  meeting: Meeting,
+  rendezvous: Rendezvous,
   rank: number,
   options: RankOptions,
 ): Promise<number> {
@@ -48,7 +48,7 @@ export async function compute(
   });
   // Batch systems may send SIGUSR1 before a job ends. Without a handler, Node would open its debugger.
   process.on("SIGUSR1", () => {});
-  const found = await Promise.race([findRankZero(meeting), asked, ended]);
+  const found = await Promise.race([findRankZero(rendezvous), asked, ended]);
   if (typeof found === "number") return found;
   const here =
     options.interface === undefined
@@ -99,15 +99,15 @@ function exitCode(code: number | null, signal: NodeJS.Signals | null): number {
  * Runs this rank in a team, a group of ranks that run each call together. Never returns: the process exits
  * when its team ends.
  */
-export async function computeTogether(
-  meeting: Meeting,
+export async function runInTeam(
+  rendezvous: Rendezvous,
   launcher: Launcher,
   { processPerModel: ranks = 1, host }: RankOptions,
 ): Promise<never> {
   const { rank } = launcher;
   const lastCall = new LastCall(claimWorkFolder(defaultWorkFolder(), "worker"));
   process.on("exit", () => lastCall.remove());
-  const { address, security } = await findRankZero(meeting);
+  const { address, security } = await findRankZero(rendezvous);
   const onFailed = (message: string) => {
     const call = lastCall.read();
     const doing = call === undefined ? "" : `, which had begun ${call},`;

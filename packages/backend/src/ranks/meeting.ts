@@ -12,17 +12,18 @@ import { RanksApartError } from "../errors.js";
 import { backendLimits } from "../limits.js";
 
 /** The contact file through which the ranks of a run find rank 0. */
-export interface Meeting {
+export interface Rendezvous {
   readonly path: string;
   /** See `runIdentity`. */
   readonly run: string;
   readonly timeoutMs: number;
 }
 
-export const meetingPath = (folder: string, run: string): string =>
+export const rendezvousPath = (folder: string, run: string): string =>
   join(folder, `acme-ranks-${run}.json`);
 
-export const isMeetingFile = (name: string): boolean => /^acme-ranks-[0-9a-f]+\.json$/.test(name);
+export const isRendezvousFile = (name: string): boolean =>
+  /^acme-ranks-[0-9a-f]+\.json$/.test(name);
 
 /** The address and credentials with which this rank can reach the scheduler. */
 interface FoundScheduler {
@@ -35,7 +36,7 @@ interface FoundScheduler {
  *
  * @throws RanksApartError on timeout, with the reason why the last check failed
  */
-export async function findRankZero({ path, run, timeoutMs }: Meeting): Promise<FoundScheduler> {
+export async function findRankZero({ path, run, timeoutMs }: Rendezvous): Promise<FoundScheduler> {
   const endMs = performance.now() + timeoutMs;
   for (;;) {
     const found = await readSchedulerFile(path, run);
@@ -55,7 +56,7 @@ export async function findRankZero({ path, run, timeoutMs }: Meeting): Promise<F
  *
  * @throws RanksApartError if another active run has the same id
  */
-export async function refuseTaken({ path, run }: Meeting): Promise<void> {
+export async function assertContactFileFree({ path, run }: Rendezvous): Promise<void> {
   if (typeof (await readSchedulerFile(path, run)) === "string") return;
   throw new RanksApartError(
     `another run uses ${path}, and the launcher gives nothing to tell their ranks apart: start ` +

@@ -8,7 +8,7 @@ import { standardError } from "@acme/runtime";
 import type { BackendParts } from "../backend.js";
 import { RanksInUseError, WorldSizeError } from "../errors.js";
 import { backendLimits } from "../limits.js";
-import { type Meeting, meetingPath } from "./meeting.js";
+import { type Rendezvous, rendezvousPath } from "./meeting.js";
 import { boundTooTightly, type RankOptions, setThreads } from "./rank-options.js";
 import { runIdentity } from "./run-identity.js";
 
@@ -36,20 +36,24 @@ export async function openRanks(
   isOpened = true;
   // Read the environment before this code or an MPI library changes it.
   const run = runIdentity(launcher, process.env);
-  const { sharedFolder = ".", timeoutMs = backendLimits.meetMs } = options;
-  const meeting: Meeting = { path: meetingPath(resolve(sharedFolder), run), run, timeoutMs };
+  const { sharedFolder = ".", timeoutMs = backendLimits.rendezvousMs } = options;
+  const rendezvous: Rendezvous = {
+    path: rendezvousPath(resolve(sharedFolder), run),
+    run,
+    timeoutMs,
+  };
   setThreads(threadsPerRank);
   endWithLauncher();
   if (rank > 0) {
     const tight = threadsPerRank && rank === 1 && boundTooTightly(launcher, threadsPerRank);
     if (tight) print(tight);
-    process.exit(await computing(meeting, launcher, options));
+    process.exit(await runRank(rendezvous, launcher, options));
   }
   const { startRankZero } = await import("./rank-zero.js");
-  const cluster = await startRankZero(meeting, launcher, options);
+  const cluster = await startRankZero(rendezvous, launcher, options);
   const client = await Client.connect(cluster, { closesCluster: true });
   try {
-    await cluster.everybody(client, models);
+    await cluster.waitForAllRanks(client, models);
   } catch (error) {
     await client.close();
     throw error;
@@ -67,17 +71,16 @@ function endWithLauncher(): void {
 }
 
 /** Runs calls on this rank, alone or together with other ranks, and returns the rank's exit code. */
-async function computing(
-  meeting: Meeting,
+async function runRank(
+  rendezvous: Rendezvous,
   launcher: Launcher,
   options: RankOptions,
 ): Promise<number> {
   const { rank } = launcher;
   try {
-    const { compute, computeTogether } = await import("./compute.js");
-    if ((options.processPerModel ?? 1) > 1)
-      return await computeTogether(meeting, launcher, options);
-    return await compute(meeting, rank, options);
+    const { compute, runInTeam } = await import("./compute.js");
+    if ((options.processPerModel ?? 1) > 1) return await runInTeam(rendezvous, launcher, options);
+    return await compute(rendezvous, rank, options);
   } catch (error) {
     if (!isAcmeError(error)) throw error;
     print(`rank ${rank}: ${error.message}`);

@@ -15,24 +15,29 @@ import { cleanUpSync } from "@acme/runtime/files";
 import { hostScheduler } from "@acme/scheduler/host";
 import { RanksApartError } from "../errors.js";
 import { backendLimits } from "../limits.js";
-import { isMeetingFile, type Meeting, outerAddresses, refuseTaken } from "./meeting.js";
+import {
+  assertContactFileFree,
+  isRendezvousFile,
+  outerAddresses,
+  type Rendezvous,
+} from "./meeting.js";
 import type { RankOptions } from "./rank-options.js";
 
 /** The ranks as a cluster. */
 export interface RanksCluster extends ClusterHandle {
   /** Waits until the given number of workers have connected. @throws RanksApartError */
-  everybody(client: Client, workers: number): Promise<void>;
+  waitForAllRanks(client: Client, workers: number): Promise<void>;
 }
 
 /** @throws SchedulerStartError, ContactFileError, RanksApartError */
 export async function startRankZero(
-  meeting: Meeting,
+  rendezvous: Rendezvous,
   launcher: Launcher,
   options: RankOptions,
 ): Promise<RanksCluster> {
-  const { path, run } = meeting;
+  const { path, run } = rendezvous;
   removeLeftovers(dirname(path));
-  await refuseTaken(meeting);
+  await assertContactFileFree(rendezvous);
   const directory = createPassingCluster("scheduler");
   const { security, folder } = directory;
   const leave = () => {
@@ -45,31 +50,38 @@ export async function startRankZero(
   const watch = new DeathWatch(options);
   const given = options.host ?? (options.interface && (await interfaceAddress(options.interface)));
   const listen = [`tls://${given ?? "0.0.0.0"}:0`];
-  const scheduler = await hostScheduler({ listen, security, logLevel: "warn" }, watch.heard);
+  const scheduler = await hostScheduler({ listen, security, logLevel: "warn" }, watch.onLogRecord);
   const { id, httpPort } = scheduler;
   const port = Number(parseAddress(scheduler.address).port);
   const own = given === undefined ? `tls://127.0.0.1:${port}` : scheduler.address;
   const addresses = given === undefined ? [own, ...outerAddresses(port)] : [own];
   const about = { id, address: own, addresses, httpPort, folder };
   writeContactFile(path, { ...about, jobId: run });
-  const bystander = await bystanderOf(launcher, options);
+  const bystander = await initPassiveMpi(launcher, options);
   const close = async () => {
     watch.stop();
     const closing = scheduler.close("the program has ended");
     await Promise.race([closing, sleep(backendLimits.closeMs, undefined, { ref: false })]);
-    await bystander?.leave();
+    await bystander?.finalize();
     process.off("exit", leave);
     leave();
   };
-  const everybody = (client: Client, workers: number) => awaitEverybody(client, workers, meeting);
-  return { schedulerAddress: own, security, unref: () => scheduler.unref(), everybody, close };
+  const waitForAllRanks = (client: Client, workers: number) =>
+    awaitAllRanks(client, workers, rendezvous);
+  return {
+    schedulerAddress: own,
+    security,
+    unref: () => scheduler.unref(),
+    waitForAllRanks,
+    close,
+  };
 }
 
 /**
  * Initializes MPI in rank 0 if calls run on several ranks. Rank 0 runs no calls, but MPI requires every
  * rank to take part in initialization.
  */
-async function bystanderOf(launcher: Launcher, { processPerModel = 1 }: RankOptions) {
+async function initPassiveMpi(launcher: Launcher, { processPerModel = 1 }: RankOptions) {
   if (processPerModel === 1) return undefined;
   const { NonMember } = await import("@acme/mpi/world");
   return new NonMember(launcher, (message) => {
@@ -78,10 +90,10 @@ async function bystanderOf(launcher: Launcher, { processPerModel = 1 }: RankOpti
   });
 }
 
-async function awaitEverybody(
+async function awaitAllRanks(
   client: Client,
   workers: number,
-  { path, timeoutMs }: Meeting,
+  { path, timeoutMs }: Rendezvous,
 ): Promise<void> {
   try {
     await client.waitForWorkers(workers, { timeoutMs });
@@ -96,7 +108,7 @@ async function awaitEverybody(
 /** Removes the contact files left by killed runs on this machine. */
 function removeLeftovers(folder: string): void {
   for (const file of readdirSync(folder)) {
-    if (!isMeetingFile(file)) continue;
+    if (!isRendezvousFile(file)) continue;
     const path = join(folder, file);
     try {
       const { host, pid } = readContactFile(path);
@@ -112,10 +124,10 @@ class DeathWatch {
   #isStopped = false;
 
   constructor({ handleSignals = true }: RankOptions) {
-    if (handleSignals) process.on("SIGTERM", this.#asked);
+    if (handleSignals) process.on("SIGTERM", this.#onSigterm);
   }
 
-  readonly heard = (record: LogRecord): void => {
+  readonly onLogRecord = (record: LogRecord): void => {
     if (this.#isStopped) return;
     if (record.event === "worker-removed") this.#end(record);
     else if (record.level === "error") standardError.write(`acme: ${record.message}\n`);
@@ -123,14 +135,14 @@ class DeathWatch {
 
   stop(): void {
     this.#isStopped = true;
-    process.off("SIGTERM", this.#asked);
+    process.off("SIGTERM", this.#onSigterm);
   }
 
   /**
    * Delays exit on SIGTERM. When a rank dies, launchers often signal the others before the scheduler has
    * noticed the lost connection.
    */
-  readonly #asked = async (): Promise<void> => {
+  readonly #onSigterm = async (): Promise<void> => {
     if (process.listenerCount("SIGTERM") > 1) return;
     await sleep(backendLimits.deathWordMs);
     process.exit(143);

@@ -91,24 +91,24 @@ it("describes task keys as call numbers", () => {
 it("reports how many ranks connected in time, and protects its file from other runs", async () => {
   const folder = mkdtempSync(join(tmpdir(), "acme-ranks-"));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
-  const meeting = { path: join(folder, "meeting.json"), run: "12.0", timeoutMs: 50 };
-  const cluster = await startRankZero(meeting, launcher("slurm", 0), { host: "127.0.0.1" });
+  const rendezvous = { path: join(folder, "meeting.json"), run: "12.0", timeoutMs: 50 };
+  const cluster = await startRankZero(rendezvous, launcher("slurm", 0), { host: "127.0.0.1" });
   await using client = await Client.connect(cluster, { closesCluster: true });
-  await expect(cluster.everybody(client, 2)).rejects.toThrow(
-    `0 of 2 ranks connected within 0.05 s: do the machines of all ranks see ${meeting.path}?`,
+  await expect(cluster.waitForAllRanks(client, 2)).rejects.toThrow(
+    `0 of 2 ranks connected within 0.05 s: do the machines of all ranks see ${rendezvous.path}?`,
   );
-  await expect(startRankZero(meeting, launcher("slurm", 0), { host: "127.0.0.1" })).rejects.toThrow(
-    `another run uses ${meeting.path}`,
-  );
+  await expect(
+    startRankZero(rendezvous, launcher("slurm", 0), { host: "127.0.0.1" }),
+  ).rejects.toThrow(`another run uses ${rendezvous.path}`);
 }, 30_000);
 
 it.each([true, false])("listens for SIGTERM only with handleSignals: %s", async (handleSignals) => {
   const folder = mkdtempSync(join(tmpdir(), "acme-ranks-"));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
-  const meeting = { path: join(folder, "meeting.json"), run: "13.0", timeoutMs: 50 };
+  const rendezvous = { path: join(folder, "meeting.json"), run: "13.0", timeoutMs: 50 };
   const before = process.listenerCount("SIGTERM");
   const options = { host: "127.0.0.1", handleSignals };
-  const cluster = await startRankZero(meeting, launcher("slurm", 0), options);
+  const cluster = await startRankZero(rendezvous, launcher("slurm", 0), options);
   expect(process.listenerCount("SIGTERM")).toBe(before + Number(handleSignals));
   await cluster.close?.();
   expect(process.listenerCount("SIGTERM")).toBe(before);

@@ -17,7 +17,7 @@ const ofOpenMpi = [
 ];
 const ofSlurm = ["SLURM_JOB_ID", "SLURM_STEP_ID", "SLURM_RESTART_COUNT"];
 /** Variables that identify one launch of Intel MPI, PALS, ALPS or Flux. */
-const ofOtherLaunchers = ["I_MPI_HYDRA_UUID", "PALS_APID", "ALPS_APP_ID", "FLUX_JOB_ID"];
+const otherLauncherVariables = ["I_MPI_HYDRA_UUID", "PALS_APID", "ALPS_APP_ID", "FLUX_JOB_ID"];
 /** Variables that identify a PBS, LSF or Grid Engine job. One job may launch several runs. */
 const ofJobs = ["PBS_JOBID", "LSB_JOBID", "LSB_JOBINDEX", "JOB_ID", "SGE_TASK_ID"];
 
@@ -51,7 +51,9 @@ function launchOf(size: number, env: Environment, ancestors: Iterable<Ancestor>)
     const startedAll = command.includes("hydra_pmi_proxy") && env.MPI_LOCALNRANKS === `${size}`;
     if (startedAll) return `${hostname()} ${pid}`;
   }
-  const names = ofOtherLaunchers.some((name) => name in env) ? ofOtherLaunchers : ofJobs;
+  const names = otherLauncherVariables.some((name) => name in env)
+    ? otherLauncherVariables
+    : ofJobs;
   return names.map((name) => env[name] ?? "").join("\n");
 }
 

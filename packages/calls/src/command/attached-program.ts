@@ -10,16 +10,16 @@ import { programLimits } from "./command-errors.js";
 import { watchDeclared } from "./declared-files.js";
 import { ProgramOutput } from "./program-output.js";
 import {
+  assertFolderExists,
   type CommandSpec,
-  notStarted,
   type ProgramCall,
   readResult,
-  refuseFolder,
+  startError,
 } from "./program-result.js";
-import { builtinValuesOf, fillCall, wordsOf } from "./run-command.js";
+import { builtinValuesOf, commandOf, fillCall } from "./run-command.js";
 import { give, type ProgramEnd, type ProgramStart } from "./start-program.js";
 
-type Words = Pick<ProgramStart, "program" | "args" | "env">;
+type ProgramCommand = Pick<ProgramStart, "program" | "args" | "env">;
 
 interface Attachment {
   /** Terminates the program when aborted. */
@@ -37,9 +37,9 @@ export async function runAttachedProgram(
   const builtins = builtinValuesOf(programContext());
   // Disable logging, so that the run's own log file stays unchanged.
   const call = { ...fillCall(spec, inputs, builtins), log: undefined };
-  const words = await wordsOf(call);
+  const words = await commandOf(call);
   onLine(shellLine(call, words));
-  refuseFolder(call);
+  assertFolderExists(call);
   const checkMade =
     spec.files && watchDeclared(spec.files, { inputs, facts: builtins, folder: call.folder });
   const output = new ProgramOutput(call, () => {});
@@ -55,7 +55,7 @@ export async function runAttachedProgram(
 /** Formats a call as a shell command. It uses a subshell, so pasting it does not change the user's directory. */
 function shellLine(
   { folder, stdin, env: own }: Pick<ProgramCall, "folder" | "stdin" | "env">,
-  { program, args, env }: Words,
+  { program, args, env }: ProgramCommand,
 ): string {
   const names = new Set([...threadVariables, ...Object.keys(own)]);
   const variables = [...names].flatMap((name) => (name in env ? `${name}=${env[name]}` : []));
@@ -68,14 +68,14 @@ function shellLine(
 /** Runs the program until it exits. If standard output is the result, it is both captured and echoed. */
 async function runToEnd(
   call: ProgramCall,
-  { program, args, env }: Words,
+  { program, args, env }: ProgramCommand,
   onOutput: ProgramStart["onOutput"],
   stop: AbortSignal,
 ): Promise<ProgramEnd> {
   const input = call.stdin === undefined ? "inherit" : "pipe";
   const output = call.spec.output === "none" ? "inherit" : "pipe";
   const child = spawn(program, args, { cwd: call.folder, env, stdio: [input, output, "inherit"] });
-  if (child.pid === undefined) throw notStarted(call, (await once(child, "error"))[0]);
+  if (child.pid === undefined) throw startError(call, (await once(child, "error"))[0]);
   if (child.stdin !== null) give(child.stdin, call.stdin);
   child.stdout?.on("data", onOutput).pipe(process.stdout, { end: false });
   const stopListening = onAbort(stop, () => {

@@ -9,7 +9,7 @@ import {
   scriptJobVariable,
   scriptThreadsVariable,
 } from "@acme/runtime/values";
-import type { LogPlace } from "./script-logs.js";
+import type { LogLocation } from "./script-logs.js";
 import type { ProgramStart } from "./start-program.js";
 import type { Template } from "./template.js";
 
@@ -87,7 +87,7 @@ export interface BatchScript extends ScriptJobShape {
  * Writes a copy of the script into a new temporary folder, and returns how to run it. The interpreter is
  * started explicitly, since the folder may be mounted with `noexec`.
  */
-export function scriptWords(script: BatchScript, args: readonly string[], own: Environment) {
+export function prepareScript(script: BatchScript, args: readonly string[], own: Environment) {
   const copyFolder = mkdtempSync(join(tmpdir(), "acme-script-"));
   const copy = join(copyFolder, "slurm_script");
   const bytes = Buffer.from(script.bytes, "latin1");
@@ -123,11 +123,11 @@ const localJobId = ({ arrayId }: BatchScript, env: Environment): string =>
  * log of a failed attempt survives. Here the id stays, so such a log is renamed: `slurm-123_4.out` becomes
  * `slurm-123.1_4.out.old`, which neither `*.out` nor `slurm-123_*` matches.
  */
-export function logPlace(
+export function logLocation(
   pattern: string,
   script: BatchScript,
   { folder, env }: Pick<ProgramStart, "folder" | "env">,
-): LogPlace {
+): LogLocation {
   const pathOf = (idSuffix: string) =>
     resolve(folder, expandLogName(pattern, script, env, idSuffix));
   const isShared = env.SLURM_ARRAY_TASK_ID && !/%\d*[ajJ]/.test(pattern.replaceAll("%%", ""));

@@ -5,7 +5,7 @@ import { AcmeError } from "@acme/protocol";
 import { type Spelling, shellQuote, shortenEnd, type Wording, worded } from "@acme/runtime/text";
 
 /** Where a program was started. */
-export interface ProgramPlace {
+export interface ProgramLocation {
   /** The program's name or path, with placeholders filled in. */
   readonly program: string;
   readonly args: readonly string[];
@@ -45,7 +45,7 @@ export class CommandFailedError extends AcmeError {
   /** Last part of the program's standard error. */
   readonly errorTail: string;
 
-  constructor(place: ProgramPlace, end: ProgramEnd, accepted: readonly number[]) {
+  constructor(place: ProgramLocation, end: ProgramEnd, accepted: readonly number[]) {
     const { exitCode, signal, errorTail, log } = end;
     const how = (spell: Spelling) =>
       signal === undefined
@@ -54,7 +54,8 @@ export class CommandFailedError extends AcmeError {
     const tail = errorTail === "" ? "; its stderr is empty" : `; last output:\n${errorTail}`;
     const whole = log === undefined ? "" : `\nfull log: ${log}`;
     super(
-      (spell) => `${placeText(place)} ${how(spell)}${errorTail === undefined ? "" : tail}${whole}`,
+      (spell) =>
+        `${locationText(place)} ${how(spell)}${errorTail === undefined ? "" : tail}${whole}`,
     );
     this.program = place.program;
     this.args = place.args;
@@ -76,7 +77,7 @@ export class CommandStartError extends AcmeError {
   /** Value of `PATH` on that host. */
   readonly path: string;
 
-  constructor({ program, host }: ProgramPlace, why: string, path: string) {
+  constructor({ program, host }: ProgramLocation, why: string, path: string) {
     super(`${program} cannot be started on ${host}: ${why}`);
     this.program = program;
     this.host = host;
@@ -92,11 +93,11 @@ export class CommandTimeoutError extends AcmeError {
   /** Last part of the program's standard error. */
   readonly errorTail: string;
 
-  constructor(place: ProgramPlace, timeLimitMs: number, errorTail: string, flag?: string) {
+  constructor(place: ProgramLocation, timeLimitMs: number, errorTail: string, flag?: string) {
     const tail = errorTail === "" ? "" : `; last output:\n${errorTail}`;
     super(
       (spell) =>
-        `${placeText(place)} took longer than ${timeLimitMs} ms and was killed: raise ` +
+        `${locationText(place)} took longer than ${timeLimitMs} ms and was killed: raise ` +
         `${spell("timeLimitMs", flag)}, or check whether it hangs${tail}`,
     );
     this.timeLimitMs = timeLimitMs;
@@ -108,8 +109,8 @@ export class CommandTimeoutError extends AcmeError {
 export class CommandOutputError extends AcmeError {
   readonly code = "COMMAND_OUTPUT";
 
-  constructor(place: ProgramPlace, why: Wording, cause?: unknown) {
-    super((spell) => `${placeText(place)} ${worded(why, spell)}`, { cause });
+  constructor(place: ProgramLocation, why: Wording, cause?: unknown) {
+    super((spell) => `${locationText(place)} ${worded(why, spell)}`, { cause });
   }
 }
 
@@ -119,7 +120,7 @@ export class CommandInputError extends AcmeError {
 }
 
 /** Formats a program's command line, host and working directory for a message. */
-export function placeText({ program, args, host, folder }: ProgramPlace): string {
+export function locationText({ program, args, host, folder }: ProgramLocation): string {
   const words = [program, ...args].map(shellQuote).join(" ");
   const text = shortenEnd(words, programLimits.wordsShown);
   return `${text} (on ${host}, in ${folder})`;

@@ -63,7 +63,7 @@ export function readDeclared(options: DeclaredFilesOptions): DeclaredFiles | und
 }
 
 /** The properties of a call that determine the paths of its files. */
-export interface CallPlace {
+export interface CallPathContext {
   readonly inputs: readonly unknown[];
   readonly facts: BuiltinValues;
   /** The base folder for relative paths. */
@@ -71,7 +71,7 @@ export interface CallPlace {
 }
 
 /** The part of tinyglobby that we use. Its own types need those of picomatch, which users do not have. */
-interface Globbing {
+interface GlobLibrary {
   escapePath(path: string): string;
   globSync(
     pattern: string,
@@ -82,11 +82,11 @@ interface Globbing {
 }
 
 /** @internal Loads tinyglobby on first use, because most programs have no globs. */
-export const tinyglobby = (): Globbing =>
+export const tinyglobby = (): GlobLibrary =>
   createRequire(import.meta.url)("tinyglobby") as typeof import("tinyglobby");
 
 /** @throws CommandInputError if a placeholder has no matching input */
-export function fillPatterns(templates: readonly Template[], call: CallPlace): FilePattern[] {
+export function fillPatterns(templates: readonly Template[], call: CallPathContext): FilePattern[] {
   const { inputs, facts, folder } = call;
   return templates.flatMap((template): FilePattern[] => {
     const paths = fillWords(template, inputs, facts).map((path) => resolve(folder, path));
@@ -132,7 +132,7 @@ function stateOf(pattern: FilePattern): string | undefined {
  *
  * @throws DeclaredFileError, CommandInputError
  */
-export function watchDeclared({ needs, makes }: DeclaredFiles, call: CallPlace): () => void {
+export function watchDeclared({ needs, makes }: DeclaredFiles, call: CallPathContext): () => void {
   const missing = fillPatterns(needs, call).find((pattern) => filesOf(pattern) === undefined);
   if (missing !== undefined) {
     const text = `the call needs ${missing.path}, which does not exist on ${hostname()}`;

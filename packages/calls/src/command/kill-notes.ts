@@ -10,7 +10,7 @@ import { runningTask } from "@acme/runtime/task";
 import { orElse } from "@acme/runtime/values";
 import { begunCallsVariable } from "../begun-calls.js";
 
-export const killNotes = {
+export const killMessages = {
   time: "acme: error: *** SCRIPT CANCELLED DUE TO TIME LIMIT ***\n",
   memory: "acme: error: OOM: a process of this script was killed for using too much memory\n",
 } as const;
@@ -52,7 +52,7 @@ export function noteScriptKill(
   privateFolder: string,
   taskId: number,
   place: string,
-  limit: keyof typeof killNotes,
+  limit: keyof typeof killMessages,
 ): void {
   const path = recordsPath(privateFolder, taskId);
   try {
@@ -62,7 +62,7 @@ export function noteScriptKill(
       .findLast((one) => one?.places.includes(place));
     const log = record?.paths.find((one) => statNow(one)?.isFile());
     if (record === undefined || log === undefined) return;
-    appendFileSync(log, killNotes[limit]);
+    appendFileSync(log, killMessages[limit]);
     addRecord(path, { ...record, paths: [] });
   } catch {
     // The call's error reports the kill in any case.

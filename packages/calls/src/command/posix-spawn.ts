@@ -27,7 +27,7 @@ export function programStarter(): Promise<StartProgram> {
 let starter: Promise<StartProgram> | undefined;
 
 type Memory = ArrayBufferView | null;
-type Words = readonly (string | null)[];
+type CStringArray = readonly (string | null)[];
 type Call<A extends readonly unknown[]> = (...args: A) => number;
 
 /** Functions of the C library. Most return 0 or an error number. */
@@ -38,7 +38,14 @@ interface Libc {
   readonly pipe2: Call<[fds: Memory, flags: number]>;
   readonly wait4: Call<[pid: number, status: Memory, options: number, usage: Memory]>;
   readonly posix_spawn: Call<
-    [pid: Memory, path: string, actions: Memory, attributes: Memory, argv: Words, envp: Words]
+    [
+      pid: Memory,
+      path: string,
+      actions: Memory,
+      attributes: Memory,
+      argv: CStringArray,
+      envp: CStringArray,
+    ]
   >;
   readonly posix_spawnattr_init: Call<[attributes: Memory]>;
   readonly posix_spawnattr_setflags: Call<[attributes: Memory, flags: number]>;
@@ -92,19 +99,19 @@ async function loadLibc(): Promise<StartProgram> {
   libc.posix_spawnattr_setflags(attributes, spawnFlags);
   libc.posix_spawnattr_setsigdefault(attributes, Buffer.alloc(signalSetBytes, 0xff));
   libc.posix_spawnattr_setsigmask(attributes, Buffer.alloc(signalSetBytes));
-  const nothing = openSync("/dev/null", "r+");
-  return async (start) => startByLibc({ libc, attributes, nothing }, start);
+  const devNull = openSync("/dev/null", "r+");
+  return async (start) => startByLibc({ libc, attributes, devNull }, start);
 }
 
-interface Prepared {
+interface SpawnSetup {
   readonly libc: Libc;
   readonly attributes: Memory;
   /** A file descriptor for `/dev/null`. */
-  readonly nothing: number;
+  readonly devNull: number;
 }
 
-function startByLibc(prepared: Prepared, start: ProgramStart): RunningProgram {
-  const { libc, nothing } = prepared;
+function startByLibc(prepared: SpawnSetup, start: ProgramStart): RunningProgram {
+  const { libc, devNull } = prepared;
   const { stdin, onOutput, onError } = start;
   const opened = new Set<number>();
   const pipe = () => {
@@ -121,15 +128,15 @@ function startByLibc(prepared: Prepared, start: ProgramStart): RunningProgram {
     const input = stdin === undefined ? undefined : pipe();
     const output = pipe();
     const errors = pipe();
-    const theirs = [input?.from ?? nothing, output.to, errors.to];
-    const pid = spawnFound(prepared, start, theirs);
+    const theirs = [input?.from ?? devNull, output.to, errors.to];
+    const pid = spawnFromPath(prepared, start, theirs);
     for (const end of theirs.filter((each) => opened.delete(each))) libc.close(end);
     const sources: Source[] = [
       { end: errors.from, listener: onError },
       { end: output.from, listener: onOutput },
     ];
     if (input !== undefined) give(new Socket({ fd: keep(input.to), readable: false }), stdin);
-    const open = input === undefined ? readSoon(libc, sources) : sources;
+    const open = input === undefined ? readBriefly(libc, sources) : sources;
     const handle = handleOf(open.map(({ end, listener }) => streamFrom(keep(end), listener)));
     const ended = endOf(libc, pid, open.length === 0 ? undefined : handle.closed);
     return { pid, ended, ...handle };
@@ -151,7 +158,7 @@ function streamFrom(end: number, listener: Listener): Readable {
 }
 
 /** How long the thread blocks for its program. Programs that are run by the thousand mostly exit this quickly. */
-const soonMs = 2;
+const briefWaitMs = 2;
 const pollIn = 1;
 /** A reusable read buffer. Data is copied out of it, because a slice would keep a whole buffer alive. */
 const chunk = Buffer.allocUnsafe(2 ** 16);
@@ -162,10 +169,14 @@ const chunk = Buffer.allocUnsafe(2 ** 16);
  *
  * @returns the sources that are still open
  */
-function readSoon(libc: Libc, sources: readonly Source[]): readonly Source[] {
-  const untilMs = performance.now() + soonMs;
+function readBriefly(libc: Libc, sources: readonly Source[]): readonly Source[] {
+  const untilMs = performance.now() + briefWaitMs;
   let open = sources;
-  for (let leftMs = soonMs; open.length > 0 && leftMs > 0; leftMs = untilMs - performance.now()) {
+  for (
+    let leftMs = briefWaitMs;
+    open.length > 0 && leftMs > 0;
+    leftMs = untilMs - performance.now()
+  ) {
     const polled = Int32Array.from(open.flatMap(({ end }) => [end, pollIn]));
     if (libc.poll(polled, open.length, Math.ceil(leftMs)) <= 0) break;
     // The upper 16 bits are `revents` of `struct pollfd`.
@@ -196,7 +207,11 @@ const defaultPath = "/bin:/usr/bin";
  * @param streams - the program's standard input, output and error
  * @returns the process id
  */
-function spawnFound(prepared: Prepared, start: ProgramStart, streams: readonly number[]): number {
+function spawnFromPath(
+  prepared: SpawnSetup,
+  start: ProgramStart,
+  streams: readonly number[],
+): number {
   const { program, args, folder, env } = start;
   const variables: string[] = [];
   for (const name in env) if (env[name] !== undefined) variables.push(`${name}=${env[name]}`);
@@ -224,7 +239,7 @@ interface Spawn {
 }
 
 /** Returns the process id, or a negated error number. */
-function spawnFile({ libc, attributes }: Prepared, spawn: Spawn): number {
+function spawnFile({ libc, attributes }: SpawnSetup, spawn: Spawn): number {
   const pid = new Int32Array(1);
   const actions = Buffer.alloc(structBytes);
   libc.posix_spawn_file_actions_init(actions);
@@ -242,7 +257,7 @@ function spawnFile({ libc, attributes }: Prepared, spawn: Spawn): number {
 /** Polling interval for programs that close their streams early, or whose children keep the streams open. */
 const pollMs = 100;
 const pauseMs = 0.05;
-const neverWoken = new Int32Array(new SharedArrayBuffer(4));
+const sleepCell = new Int32Array(new SharedArrayBuffer(4));
 
 /**
  * Waits for a process to exit. A Node thread gets no notification of that, so this function checks when the
@@ -266,12 +281,12 @@ function endOf(libc: Libc, pid: number, closed: Promise<unknown> | undefined): P
   });
 }
 
-/** Blocks for up to `soonMs` until the process exits. Returns undefined if it is still running. */
+/** Blocks for up to `briefWaitMs` until the process exits. Returns undefined if it is still running. */
 function waitBriefly(libc: Libc, pid: number): ProgramEnd | undefined {
-  const untilMs = performance.now() + soonMs;
+  const untilMs = performance.now() + briefWaitMs;
   let end = pollExit(libc, pid);
   while (end === undefined && performance.now() < untilMs) {
-    Atomics.wait(neverWoken, 0, 0, pauseMs);
+    Atomics.wait(sleepCell, 0, 0, pauseMs);
     end = pollExit(libc, pid);
   }
   return end;

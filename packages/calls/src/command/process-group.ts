@@ -43,7 +43,7 @@ export class GroupGuard {
   readonly #shell: ChildProcess;
   #programs = 0;
 
-  static take(): GroupGuard {
+  static acquire(): GroupGuard {
     return GroupGuard.#idle.pop() ?? new GroupGuard();
   }
 

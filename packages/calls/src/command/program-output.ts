@@ -4,13 +4,13 @@
 import { appendFileSync, closeSync, fstatSync, mkdirSync, openSync } from "node:fs";
 import { dirname } from "node:path";
 import type { Wording } from "@acme/runtime/text";
-import { placeText, programLimits } from "./command-errors.js";
+import { locationText, programLimits } from "./command-errors.js";
 import type { ProgramCall } from "./program-result.js";
 import type { ProgramStart } from "./start-program.js";
 
 export class ProgramOutput {
   readonly #call: ProgramCall;
-  readonly #keeps: boolean;
+  readonly #keepsOutput: boolean;
   readonly #log: number | undefined;
   readonly #output: Uint8Array[] = [];
   readonly #errors = new TextTail(programLimits.errorTailBytes);
@@ -24,7 +24,7 @@ export class ProgramOutput {
   constructor(call: ProgramCall, toCallLog: (chunk: Uint8Array) => void) {
     this.#toCallLog = toCallLog;
     this.#call = call;
-    this.#keeps = call.spec.output !== "none";
+    this.#keepsOutput = call.spec.output !== "none";
     this.#log = call.log === undefined ? undefined : openLog(call, call.log);
   }
 
@@ -41,7 +41,7 @@ export class ProgramOutput {
   }
 
   /** @param stop - called as soon as the output is too large or the log cannot be written */
-  whenUseless(stop: () => void): void {
+  onUnusable(stop: () => void): void {
     this.#stop = stop;
     if (this.#fault !== undefined) stop();
   }
@@ -49,7 +49,7 @@ export class ProgramOutput {
   #onOutput(chunk: Uint8Array): void {
     this.#write(chunk);
     this.#outputTail.push(chunk);
-    if (!this.#keeps || this.#fault !== undefined) return;
+    if (!this.#keepsOutput || this.#fault !== undefined) return;
     this.#output.push(chunk);
     this.#outputBytes += chunk.byteLength;
     if (this.#outputBytes > programLimits.outputBytes) this.#fail(tooLong);
@@ -95,7 +95,7 @@ function openLog(call: ProgramCall, path: string): number {
   const there = fstatSync(log);
   // Only a regular file can contain earlier output; a pipe or terminal needs no separator.
   if (there.isFile() && there.size > 0) {
-    appendFileSync(log, `\n--- ${new Date().toISOString()} ${placeText(call)} ---\n`);
+    appendFileSync(log, `\n--- ${new Date().toISOString()} ${locationText(call)} ---\n`);
   }
   return log;
 }

@@ -7,7 +7,7 @@ import {
   CommandFailedError,
   CommandOutputError,
   CommandStartError,
-  type ProgramPlace,
+  type ProgramLocation,
   programLimits,
 } from "./command-errors.js";
 import type { DeclaredFiles } from "./declared-files.js";
@@ -37,18 +37,18 @@ export function readResult(call: ProgramCall, end: ProgramEnd, written: Written)
   try {
     return readOutput(output, text);
   } catch (error) {
-    const why = `wrote output that is not valid ${output}: ${(error as Error).message}; ${shown(text)}`;
+    const why = `wrote output that is not valid ${output}: ${(error as Error).message}; ${abbreviate(text)}`;
     throw new CommandOutputError(call, why, error);
   }
 }
 
 /** @throws CommandStartError if the call's working directory does not exist */
-export function refuseFolder(place: ProgramCall): void {
+export function assertFolderExists(place: ProgramCall): void {
   if (existsSync(place.folder)) return;
   throw new CommandStartError(place, `there is no folder ${place.folder} there`, pathOf(place));
 }
 
-function shown(text: string): string {
+function abbreviate(text: string): string {
   if (text.trim() === "") return "it wrote nothing";
   const { outputShown } = programLimits;
   return text.length <= outputShown
@@ -57,12 +57,12 @@ function shown(text: string): string {
 }
 
 /** Converts a system error from starting a program into an error with advice. */
-export function notStarted(call: ProgramCall, error: NodeJS.ErrnoException): CommandStartError {
+export function startError(call: ProgramCall, error: NodeJS.ErrnoException): CommandStartError {
   const path = pathOf(call);
-  return new CommandStartError(call, whyNot(call, error, path), path);
+  return new CommandStartError(call, startFailureReason(call, error, path), path);
 }
 
-function whyNot(call: ProgramCall, error: NodeJS.ErrnoException, path: string): string {
+function startFailureReason(call: ProgramCall, error: NodeJS.ErrnoException, path: string): string {
   const { program, folder } = call;
   const { code, message } = error;
   if (code === "E2BIG") {
@@ -168,7 +168,7 @@ export interface CommandSpec {
 }
 
 /** A command with its placeholders filled in for one call. */
-export interface ProgramCall extends ProgramPlace {
+export interface ProgramCall extends ProgramLocation {
   readonly spec: CommandSpec;
   readonly env: Readonly<Record<string, string>>;
   readonly stdin: string | undefined;

@@ -9,18 +9,18 @@ import { runningTask } from "@acme/runtime/task";
 import { exportsOf } from "@acme/serialize";
 import { ObservedStart } from "../observe/observed-start.js";
 import { type ProgramContext, programContext } from "../task-context.js";
-import { scriptWords } from "./batch-script.js";
+import { prepareScript } from "./batch-script.js";
 import { CommandTimeoutError, programLimits } from "./command-errors.js";
 import { watchDeclared } from "./declared-files.js";
 import { programStarter } from "./posix-spawn.js";
 import { GroupGuard, ProcessGroup } from "./process-group.js";
 import { ProgramOutput } from "./program-output.js";
 import {
+  assertFolderExists,
   type CommandSpec,
-  notStarted,
   type ProgramCall,
   readResult,
-  refuseFolder,
+  startError,
 } from "./program-result.js";
 import { ScriptCall } from "./script-call.js";
 import type { ProgramEnd, ProgramStart, RunningProgram } from "./start-program.js";
@@ -50,7 +50,7 @@ async function runProgram(
   const call = fillCall(spec, inputs, builtins);
   const { signal } = context;
   signal.throwIfAborted();
-  refuseFolder(call);
+  assertFolderExists(call);
   const checkMade =
     spec.files && watchDeclared(spec.files, { inputs, facts: builtins, folder: call.folder });
   const script = spec.script && new ScriptCall(spec.script, call, context);
@@ -70,12 +70,12 @@ async function runToEnd(
 ): Promise<unknown> {
   const { spec } = call;
   const { signal } = context;
-  const words = script?.words ?? (await wordsOf(call));
+  const words = script?.command ?? (await commandOf(call));
   const startProgram = script?.start ?? (await programStarter());
   signal.throwIfAborted();
   const graceMs = spec.gracePeriodMs ?? context.gracePeriodMs ?? programLimits.gracePeriodMs;
   const output = new ProgramOutput(call, (chunk) => context.write?.(chunk));
-  const guard = GroupGuard.take();
+  const guard = GroupGuard.acquire();
   const { folder, stdin } = call;
   const observed = context.files?.observesProgram
     ? new ObservedStart({ ...words, folder })
@@ -84,18 +84,18 @@ async function runToEnd(
     const env = Object.assign(words.env, observed?.variables, { ACME_GUARD: guard.begin(graceMs) });
     const start = { ...words, env, folder, stdin, ...output.listeners };
     const program = await startProgram(start).catch((error) => {
-      throw notStarted(call, error);
+      throw startError(call, error);
     });
     const group = new ProcessGroup(program.pid, guard, graceMs);
-    output.whenUseless(() => void group.stop());
+    output.onUnusable(() => void group.stop());
     const rules = { timeLimitMs: spec.timeLimitMs, script, graceMs, signal };
-    const meter = new UsageMeter(program.pid, program.lacksUsage).start();
+    const meter = new UsageMeter(program.pid, program.hasNoUsage).start();
     const { reachedMs, stopped, usage, ...end } = await overseeEnd(program, group, rules);
-    context.usage = together(await meter.stop(usage), context.usage);
+    context.usage = combineUsage(await meter.stop(usage), context.usage);
     signal.throwIfAborted();
     if (reachedMs !== undefined)
       throw new CommandTimeoutError(call, reachedMs, output.errorTail, script && "--time");
-    if (stopped.length > 0) warn(context, leftBehindText(call, stopped, graceMs));
+    if (stopped.length > 0) warn(context, leftoverProcessesText(call, stopped, graceMs));
     const value = readResult(call, end, output);
     if (spec.output === "numbers" && (value as Float64Array).length === 0) {
       warn(context, `${call.program} wrote no number to its standard output: the result is empty`);
@@ -115,7 +115,7 @@ export function builtinValuesOf(context: ProgramContext): BuiltinValues {
 }
 
 /** Combines two usage figures, because one call may run several programs. */
-const together = (one: CallUsage, other: CallUsage = {}): CallUsage => ({
+const combineUsage = (one: CallUsage, other: CallUsage = {}): CallUsage => ({
   cpuMs: one.cpuMs === undefined ? other.cpuMs : one.cpuMs + (other.cpuMs ?? 0),
   peakBytes: Math.max(one.peakBytes ?? 0, other.peakBytes ?? 0) || undefined,
 });
@@ -126,7 +126,11 @@ function warn(context: ProgramContext, text: string): void {
   else process.emitWarning(text, "AcmeWarning");
 }
 
-function leftBehindText({ program }: ProgramCall, names: readonly string[], graceMs: number) {
+function leftoverProcessesText(
+  { program }: ProgramCall,
+  names: readonly string[],
+  graceMs: number,
+) {
   return (
     `${program} left ${[...new Set(names)].sort().join(", ")} behind, still running after ` +
     `${graceMs / 1_000} s and then killed. If that wrote results, they may be incomplete: let the ` +
@@ -135,17 +139,17 @@ function leftBehindText({ program }: ProgramCall, names: readonly string[], grac
 }
 
 /** Returns the command line and environment to start. An MPI program is wrapped in its launcher. */
-export async function wordsOf(
+export async function commandOf(
   call: ProgramCall,
 ): Promise<Pick<ProgramStart, "program" | "args" | "env">> {
   const { program, args, env, spec } = call;
   const { ranks, script } = spec;
-  if (script) return scriptWords(script, args, env);
-  if (ranks === undefined) return { program, args, env: Object.assign(ownEnvironment(), env) };
-  const { launcherHere, prepareLaunch } = await import("@acme/mpi/launch");
+  if (script) return prepareScript(script, args, env);
+  if (ranks === undefined) return { program, args, env: Object.assign(copyEnvironment(), env) };
+  const { currentLauncher, prepareLaunch } = await import("@acme/mpi/launch");
   // A command that starts with a launcher must not be launched again.
   const isLauncher = /(?:^|\/)(?:mpirun|mpiexec|srun)(?:\.\w+)?$/.test(program);
-  const launcher = isLauncher ? program : launcherHere();
+  const launcher = isLauncher ? program : currentLauncher();
   const launch = await prepareLaunch({ launcher, ranks, env });
   return {
     program: launcher,
@@ -155,7 +159,7 @@ export async function wordsOf(
 }
 
 /** Copies `process.env`. Spreading it would be slower, because that looks up each variable twice. */
-function ownEnvironment(): Record<string, string | undefined> {
+function copyEnvironment(): Record<string, string | undefined> {
   const copy: Record<string, string | undefined> = Object.create(null);
   for (const name of Object.getOwnPropertyNames(process.env)) copy[name] = process.env[name];
   return copy;
@@ -225,9 +229,9 @@ async function overseeEnd(
   clearTimeout(limit);
   const stopped = await group.finish();
   // A daemon has its own process group, and may keep the streams open forever.
-  const letGo = setTimeout(() => program.letGo(), programLimits.daemonMs);
+  const closeStreams = setTimeout(() => program.closeStreams(), programLimits.daemonMs);
   await program.closed;
-  clearTimeout(letGo);
+  clearTimeout(closeStreams);
   for (const stopListening of listening) stopListening?.();
   return { ...end, reachedMs, stopped };
 }

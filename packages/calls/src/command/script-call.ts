@@ -14,9 +14,9 @@ import { parseScriptJob, scriptJobVariable } from "@acme/runtime/values";
 import { begunCallsVariable } from "../begun-calls.js";
 import { batchScriptLimits } from "../limits.js";
 import type { TaskContext } from "../task-context.js";
-import { type BatchScript, expandLogName, logPlace, scriptWords } from "./batch-script.js";
+import { type BatchScript, expandLogName, logLocation, prepareScript } from "./batch-script.js";
 import { CommandStartError } from "./command-errors.js";
-import { killNotes, recordScriptLog } from "./kill-notes.js";
+import { killMessages, recordScriptLog } from "./kill-notes.js";
 import { countMemoryKills, reportsMemoryKill } from "./memory-kills.js";
 import type { ProgramCall } from "./program-result.js";
 import { ScriptLog } from "./script-logs.js";
@@ -27,7 +27,7 @@ import type { ProgramEnd, ProgramStart, RunningProgram } from "./start-program.j
 let isJobUsed = false;
 
 export class ScriptCall {
-  readonly words: ReturnType<typeof scriptWords>;
+  readonly command: ReturnType<typeof prepareScript>;
   readonly #script: BatchScript;
   /** Undefined outside of a job. */
   readonly #job = parseScriptJob(process.env[scriptJobVariable]);
@@ -42,20 +42,20 @@ export class ScriptCall {
     this.#script = script;
     this.#taskId = context.taskId;
     if (this.#job !== undefined) {
-      const isLast = this.#retireIfSpent();
+      const isLast = this.#retireIfExhausted();
       if (isLast && isJobUsed) runningTask()?.reschedule?.();
       isJobUsed = true;
-      if (!script.mayRequeue) refuseSecondStart(call, context);
+      if (!script.mayRequeue) rejectRequeue(call, context);
     }
-    this.words = scriptWords(script, call.args, call.env);
+    this.command = prepareScript(script, call.args, call.env);
   }
 
-  /** Calls `timeUp` with the time that the script has had, if it reaches its limit before it exits. */
+  /** Calls `timeout` with the time that the script has had, if it reaches its limit before it exits. */
   watchTime(timeUp: (limitMs: number) => void): void {
     const limitMs = this.#timeLimitMs();
     if (limitMs === null) return;
     const noteAndStop = (usedMs: number) => {
-      this.#logs.at(-1)?.write(killNotes.time);
+      this.#logs.at(-1)?.write(killMessages.time);
       timeUp(usedMs);
     };
     waitForTimeLimit(limitMs, this.#job?.jobLimitMs, this.#exited.signal).then(
@@ -77,7 +77,7 @@ export class ScriptCall {
   }
 
   /** Retires the worker unless its job can take another call, and returns whether it did. */
-  #retireIfSpent(): boolean {
+  #retireIfExhausted(): boolean {
     if (this.#job === undefined) return false;
     const { startMs, callLimitMs, jobLimitMs } = this.#job;
     const remainingMs = startMs + jobLimitMs - Date.now();
@@ -93,7 +93,7 @@ export class ScriptCall {
     const errorLog = this.#logs.at(-1) as ScriptLog;
     const forgetLog = recordScriptLog(
       this.#taskId,
-      [errorLog.laterPath ?? [], errorLog.path].flat(),
+      [errorLog.archivePath ?? [], errorLog.path].flat(),
     );
     const killsBefore = countMemoryKills();
     const child = spawn(program, args, { cwd: folder, env, detached: true, stdio });
@@ -119,11 +119,11 @@ export class ScriptCall {
       if (!isOutOfMemory) return { exitCode: exitCode ?? undefined, signal: signal ?? undefined };
       // The log may be /dev/null, so do not rely on its copy.
       clearInterval(this.#copyTimer);
-      errorLog.write(killNotes.memory);
-      onError(Buffer.from(killNotes.memory));
+      errorLog.write(killMessages.memory);
+      onError(Buffer.from(killMessages.memory));
       return { exitCode: undefined, signal: "SIGKILL" };
     });
-    return { pid: child.pid, ended, closed: ended, lacksUsage: true, letGo() {} };
+    return { pid: child.pid, ended, closed: ended, hasNoUsage: true, closeStreams() {} };
   };
 
   async #openFiles(start: ProgramStart) {
@@ -132,7 +132,7 @@ export class ScriptCall {
     const appends = async () => script.appends ?? (this.#job !== undefined && queryFileAppend());
     try {
       for (const pattern of [output, error]) {
-        const place = logPlace(pattern, script, start);
+        const place = logLocation(pattern, script, start);
         if (place.path !== this.#logs[0]?.path)
           this.#logs.push(await ScriptLog.open(place, appends));
       }
@@ -165,13 +165,13 @@ export class ScriptCall {
     this.#exited.abort();
     for (const log of this.#logs) log.close();
     if (this.#input !== undefined) closeSync(this.#input);
-    cleanUpSync(this.words.copyFolder);
-    this.#retireIfSpent();
+    cleanUpSync(this.command.copyFolder);
+    this.#retireIfExhausted();
   }
 }
 
 /** Implements `--no-requeue` with a marker for each attempt, in the private folder of the detached run. */
-function refuseSecondStart(call: ProgramCall, { taskId, attempt }: TaskContext): void {
+function rejectRequeue(call: ProgramCall, { taskId, attempt }: TaskContext): void {
   const notes = process.env[begunCallsVariable];
   if (notes === undefined) return;
   try {

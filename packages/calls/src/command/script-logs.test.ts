@@ -4,8 +4,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { begunCallsFolder, begunCallsVariable } from "../begun-calls.js";
-import { type BatchScript, logPlace } from "./batch-script.js";
-import { killNotes, noteScriptKill, recordScriptLog } from "./kill-notes.js";
+import { type BatchScript, logLocation } from "./batch-script.js";
+import { killMessages, noteScriptKill, recordScriptLog } from "./kill-notes.js";
 import { ScriptLog } from "./script-logs.js";
 
 function project(pattern: string, appends = false) {
@@ -14,7 +14,7 @@ function project(pattern: string, appends = false) {
   const folder = join(home, "logs");
   mkdirSync(folder);
   const env = { SLURM_ARRAY_JOB_ID: "100", SLURM_ARRAY_TASK_ID: "4" };
-  const place = logPlace(pattern, { arrayId: 100 } as BatchScript, { folder, env });
+  const place = logLocation(pattern, { arrayId: 100 } as BatchScript, { folder, env });
   const attempt = async (text: string) => {
     const log = await ScriptLog.open(place, async () => appends);
     log.write(text);
@@ -43,10 +43,10 @@ it("notes a kill once, in the killed attempt's log, although the next attempt ha
   onTestFinished(() => void vi.unstubAllEnvs());
   for (const job of ["7_0", "8_0"]) {
     vi.stubEnv(begunCallsVariable, begunCallsFolder(home, job));
-    const { path, laterPath = "" } = await attempt(`${job}\n`);
-    recordScriptLog(0, [laterPath, path]);
+    const { path, archivePath = "" } = await attempt(`${job}\n`);
+    recordScriptLog(0, [archivePath, path]);
   }
   noteScriptKill(home, 0, "7_0", "time");
   noteScriptKill(home, 0, "7_0", "time");
-  expect(logs()).toEqual({ "100.1_4.old": `7_0\n${killNotes.time}`, "100_4": "8_0\n" });
+  expect(logs()).toEqual({ "100.1_4.old": `7_0\n${killMessages.time}`, "100_4": "8_0\n" });
 });

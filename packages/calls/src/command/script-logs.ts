@@ -15,7 +15,7 @@ import { existsNow, statNow } from "@acme/runtime/files";
 import { batchScriptLimits } from "../limits.js";
 import type { Listener } from "./start-program.js";
 
-export interface LogPlace {
+export interface LogLocation {
   readonly path: string;
   /** Returns the path for the log of an earlier attempt, counted from 1. Undefined if such logs are overwritten. */
   readonly oldPath: ((attempt: number) => string) | undefined;
@@ -26,18 +26,18 @@ export class ScriptLog {
   /** The logs of earlier attempts. */
   readonly oldPaths: string[] = [];
   /** The path to which the next attempt would move this log, if any. */
-  readonly laterPath: string | undefined;
+  readonly archivePath: string | undefined;
   readonly descriptor: number;
   #copiedBytes: number;
 
   /** @param appends - asked only if the log has content, since the answer may take a query */
-  static async open(place: LogPlace, appends: () => Promise<boolean>): Promise<ScriptLog> {
+  static async open(place: LogLocation, appends: () => Promise<boolean>): Promise<ScriptLog> {
     const found = statNow(place.path);
     const hasContent = found?.isFile() === true && found.size > 0;
     return new ScriptLog(place, hasContent && !(await appends()));
   }
 
-  private constructor({ path, oldPath }: LogPlace, replaces: boolean) {
+  private constructor({ path, oldPath }: LogLocation, replaces: boolean) {
     const { O_RDWR, O_CREAT, O_APPEND, O_TRUNC } = constants;
     this.path = path;
     if (oldPath !== undefined) {
@@ -48,7 +48,7 @@ export class ScriptLog {
         renameSync(path, next());
         this.oldPaths.push(next());
       }
-      this.laterPath = next();
+      this.archivePath = next();
     }
     mkdirSync(dirname(path), { recursive: true });
     this.descriptor = openSync(path, O_RDWR | O_CREAT | O_APPEND | (replaces ? O_TRUNC : 0));

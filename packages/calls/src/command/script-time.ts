@@ -8,7 +8,7 @@
 // running, the worker learns of the extension, and asks again 30 minutes later.
 import { setTimeout as delay } from "node:timers/promises";
 import { batchScriptLimits } from "../limits.js";
-import { queryJobTime, queryOverTimeMs } from "./slurm-queries.js";
+import { queryJobTime, queryOvertimeLimitMs } from "./slurm-queries.js";
 
 /**
  * Waits until this process has run for the given time. SLURM stops all processes of a suspended job, so a
@@ -44,7 +44,9 @@ export async function waitForTimeLimit(
     if (jobLimitMs === undefined) break;
     const job = await queryJobTime();
     limitMs = job
-      ? callLimitMs + Math.max(job.limitMs - jobLimitMs, 0) + (await queryOverTimeMs(job.partition))
+      ? callLimitMs +
+        Math.max(job.limitMs - jobLimitMs, 0) +
+        (await queryOvertimeLimitMs(job.partition))
       : usedMs + batchScriptLimits.queryRetryMs;
   }
   signal.throwIfAborted();
@@ -69,7 +71,7 @@ export async function waitForWarning(
   let [leftMs, waitMs]: [number, number] = [expectedLeftMs, trapMs];
   do {
     await waitRunning(waitMs, signal);
-    leftMs = (await queryJobTime())?.leftMs ?? leftMs - waitMs;
+    leftMs = (await queryJobTime())?.remainingMs ?? leftMs - waitMs;
     waitMs = Math.min(leftMs - dueMs, warningPollMs);
   } while (waitMs > 0);
   signal.throwIfAborted();

@@ -19,7 +19,7 @@ interface JobTime {
   /** Infinity if there is no limit. */
   readonly limitMs: number;
   /** SLURM does not count the time during which the job was suspended. */
-  readonly leftMs: number;
+  readonly remainingMs: number;
   readonly partition: string;
 }
 
@@ -33,7 +33,7 @@ export async function queryJobTime(): Promise<JobTime | undefined> {
   const limitMs = parseDuration(limit);
   if (limitMs === undefined) return undefined;
   // Beyond the limit, the time left is INVALID.
-  return { limitMs, leftMs: parseDuration(left) ?? 0, partition };
+  return { limitMs, remainingMs: parseDuration(left) ?? 0, partition };
 }
 
 function parseDuration(text: string): number | undefined {
@@ -53,7 +53,7 @@ async function querySetting(name: string): Promise<string | undefined> {
 }
 
 /** Returns how long jobs in the partition may exceed their limit. Its own setting overrides the cluster's. */
-export async function queryOverTimeMs(partition: string): Promise<number> {
+export async function queryOvertimeLimitMs(partition: string): Promise<number> {
   const shown = await query("scontrol", "--all", "show", "partition", partition);
   const minutes =
     /\bOverTimeLimit=(\d+|UNLIMITED)/.exec(shown)?.[1] ?? (await querySetting("OverTimeLimit"));

@@ -34,11 +34,11 @@ export interface RunningProgram {
   readonly pid: number;
   readonly ended: Promise<ProgramEnd>;
   /** Set if `ended` will not include resource usage. */
-  readonly lacksUsage?: true;
+  readonly hasNoUsage?: true;
   /** Resolves when the output streams close. Child processes may keep them open after the program exits. */
   readonly closed: Promise<unknown>;
   /** Closes our end of the output streams. */
-  letGo(): void;
+  closeStreams(): void;
 }
 
 /** Rejects with the system's error if there is no such program, or it cannot be started. */
@@ -63,16 +63,16 @@ export async function startByNode(start: ProgramStart): Promise<RunningProgram> 
   stdout?.on("data", onOutput);
   stderr?.on("data", onError);
   const streams = [stdout, stderr].filter((stream) => stream !== null);
-  return { pid, ended, lacksUsage: true, ...handleOf(streams) };
+  return { pid, ended, hasNoUsage: true, ...handleOf(streams) };
 }
 
 export const handleOf = (
   streams: readonly Readable[],
-): Pick<RunningProgram, "closed" | "letGo"> => ({
+): Pick<RunningProgram, "closed" | "closeStreams"> => ({
   closed: Promise.all(
     streams.map((stream) => new Promise((resolve) => stream.once("close", resolve))),
   ),
-  letGo() {
+  closeStreams() {
     for (const stream of streams) stream.destroy();
   },
 });

@@ -9,7 +9,7 @@ import { CommandInputError } from "./command-errors.js";
 import { kindOf, textOf } from "./value-text.js";
 
 /** A placeholder for an input. */
-interface Place {
+interface Placeholder {
   /** The placeholder's source text. */
   readonly text: string;
   /** The index of the input. Null if the input is found by its field name instead. */
@@ -21,9 +21,9 @@ interface Place {
 }
 
 /** One argument, as literal texts and placeholders. This is plain data, so that it can be sent to workers. */
-export type Template = readonly (string | Place)[];
+export type Template = readonly (string | Placeholder)[];
 
-const placePattern =
+const placeholderPattern =
   /^(?:(\d+)|([\p{L}_$][\p{L}\p{M}\p{N}_$]*))((?:\.[\p{L}\p{M}\p{N}_$]+)*)(\.\.\.)?$/u;
 
 /**
@@ -34,7 +34,7 @@ const placePattern =
 export function readTemplate(word: string): Template {
   if (word.includes("\0"))
     throw new ArgumentError(`a command argument must not contain a NUL character: ${word}`);
-  const parts: (string | Place)[] = [];
+  const parts: (string | Placeholder)[] = [];
   let text = "";
   for (let at = 0; at < word.length; at++) {
     const char = word[at] as string;
@@ -44,8 +44,8 @@ export function readTemplate(word: string): Template {
       at += 1;
     } else {
       const end = char === "{" ? word.indexOf("}", at) : -1;
-      const place = end < 0 ? undefined : readPlace(word.slice(at + 1, end));
-      if (place === undefined) throw badBrace(word);
+      const place = end < 0 ? undefined : parsePlaceholder(word.slice(at + 1, end));
+      if (place === undefined) throw braceError(word);
       if (text !== "") parts.push(text);
       text = "";
       parts.push(place);
@@ -67,8 +67,8 @@ export const templateText = (template: Template): string =>
     .map((part) => (typeof part === "string" ? part.replaceAll(/[{}]/g, "$&$&") : part.text))
     .join("");
 
-function readPlace(text: string): Place | undefined {
-  const match = placePattern.exec(text);
+function parsePlaceholder(text: string): Placeholder | undefined {
+  const match = placeholderPattern.exec(text);
   if (match === null) return undefined;
   const [, position, name, rest = "", dots] = match;
   const fields = rest.split(".").filter((field) => field !== "");
@@ -77,7 +77,7 @@ function readPlace(text: string): Place | undefined {
   return { text: `{${text}}`, at, fields, isSpread: dots !== undefined };
 }
 
-function badBrace(word: string): ArgumentError {
+function braceError(word: string): ArgumentError {
   return new ArgumentError(
     `${JSON.stringify(word)}: a placeholder is an input position, as {0}, or a ` +
       "field name, as {subject}; for a literal brace write {{ or }}",
@@ -94,7 +94,8 @@ const isBuiltin = (name: string | undefined): name is (typeof builtinNames)[numb
 /** How many inputs a call must have at least. */
 export function inputsNeeded(templates: readonly Template[]): number {
   const places = templates.flat().filter((part) => typeof part !== "string");
-  const least = ({ at, fields }: Place) => (at !== null ? at + 1 : isBuiltin(fields[0]) ? 0 : 1);
+  const least = ({ at, fields }: Placeholder) =>
+    at !== null ? at + 1 : isBuiltin(fields[0]) ? 0 : 1;
   return Math.max(0, ...places.map(least));
 }
 
@@ -141,7 +142,11 @@ const pathParts = new Map<string, (path: string) => string>([
   ["parent", dirname],
 ]);
 
-function valueAt(place: Place, inputs: readonly unknown[], builtins?: BuiltinValues): unknown {
+function valueAt(
+  place: Placeholder,
+  inputs: readonly unknown[],
+  builtins?: BuiltinValues,
+): unknown {
   const { at, fields, text } = place;
   if (at !== null && at >= inputs.length) {
     throw new CommandInputError(`${text} asks for input ${at}, but there are ${inputs.length}`);

@@ -14,7 +14,7 @@ it("samples the CPU time of a program and its children", async () => {
     onOutput: () => {},
     onError: () => {},
   });
-  const meter = new UsageMeter(program.pid, program.lacksUsage).start();
+  const meter = new UsageMeter(program.pid, program.hasNoUsage).start();
   const { cpuMs } = await meter.stop((await program.ended).usage);
   // Only Linux has /proc to sample.
   if (process.platform === "linux") expect(cpuMs).toBeGreaterThanOrEqual(280);

@@ -33,7 +33,7 @@ export class UsageMeter {
   #sampleIn(waitMs: number): void {
     const timer = setTimeout(async () => {
       const { treeBytes } = await this.#tree.measure(this.#peakBytes);
-      const cpuMs = await this.#cpuSoFarMs();
+      const cpuMs = await this.#readCpuMs();
       if (this.#timer !== timer) return;
       if (this.#tree.runs("srun")) this.#usesSrun = true;
       if (cpuMs !== undefined) this.#sampledMs = Math.max(this.#sampledMs ?? 0, cpuMs);
@@ -44,7 +44,7 @@ export class UsageMeter {
   }
 
   /** The parent is read first, so that a child that ends in between is not counted twice. */
-  async #cpuSoFarMs(): Promise<number | undefined> {
+  async #readCpuMs(): Promise<number | undefined> {
     const own = this.#sampledPid === undefined ? undefined : processStat(this.#sampledPid);
     return own && own.cpuMs + (await this.#tree.descendantsCpuMs());
   }

@@ -14,7 +14,7 @@ import { CommandInputError, programLimits } from "./command-errors.js";
  * @throws CommandInputError if the value cannot be represented as text
  */
 export function textOf(value: unknown, place: string): string {
-  const own = ownText(value, place);
+  const own = naturalText(value, place);
   if (typeof own === "number") return numberText(own);
   if (typeof own !== "string") return jsonText(own, place, 0);
   if (own.includes("\0")) throw new CommandInputError(`${place} contains a NUL character`);
@@ -25,7 +25,7 @@ export function textOf(value: unknown, place: string): string {
 const numberText = (value: number): string => String(value).replace("e+", "e");
 
 /** Converts values with a natural text form, such as dates, URLs and decimal types. Returns others unchanged. */
-function ownText(value: unknown, place: string): unknown {
+function naturalText(value: unknown, place: string): unknown {
   if (value instanceof URL) return value.protocol === "file:" ? fileURLToPath(value) : value.href;
   if (Buffer.isBuffer(value)) {
     if (isUtf8(value)) return value.toString();
@@ -47,7 +47,7 @@ function jsonText(value: unknown, place: string, depth: number): string {
     throw new CommandInputError(`${place} is circular or nested too deeply`);
   }
   const inside = (each: unknown): string => {
-    const own = ownText(each, place);
+    const own = naturalText(each, place);
     if (own === undefined || own === null || Number.isNaN(own)) return "null";
     return typeof own === "string" ? JSON.stringify(own) : jsonText(own, place, depth + 1);
   };
@@ -64,11 +64,11 @@ function jsonText(value: unknown, place: string, depth: number): string {
   }
   const what = depth === 0 ? "is" : "holds";
   throw new CommandInputError(
-    `${place} ${what} ${kindOf(value)}, which cannot be converted to text: ${advice(value)}`,
+    `${place} ${what} ${kindOf(value)}, which cannot be converted to text: ${conversionHint(value)}`,
   );
 }
 
-function advice(value: unknown): string {
+function conversionHint(value: unknown): string {
   if (value instanceof Map) return "give Object.fromEntries(map)";
   if (value instanceof Set) return "give a list, as [...set]";
   if (ArrayBuffer.isView(value) || value instanceof ArrayBuffer) return "give a typed array";

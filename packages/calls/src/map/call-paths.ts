@@ -6,7 +6,7 @@ import { fileURLToPath } from "node:url";
 import { rerunLimits } from "@acme/runs/write";
 import { isPlainObject } from "@acme/runtime/values";
 import { CommandInputError } from "../command/command-errors.js";
-import type { CallPlace } from "../command/declared-files.js";
+import type { CallPathContext } from "../command/declared-files.js";
 import type { CommandSpec } from "../command/program-result.js";
 import { fillText, fillWords } from "../command/template.js";
 
@@ -14,7 +14,7 @@ import { fillText, fillWords } from "../command/template.js";
  * Returns the working directory, possible paths and log file of a program call. Returns undefined if an
  * input is missing; the call reports that error when it runs.
  */
-export function commandLine(spec: CommandSpec, { inputs, facts }: CallPlace) {
+export function commandLine(spec: CommandSpec, { inputs, facts }: CallPathContext) {
   const { program, args, env, cwd, stdin, log, defaultCwd } = spec;
   try {
     const folder = resolve(defaultCwd, fillText(cwd ?? [], inputs, facts));

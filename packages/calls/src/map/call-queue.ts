@@ -24,17 +24,17 @@ export interface QueueRules {
 /** A call that is prepared only once: just before it runs, or earlier if it joins a batch. */
 export class QueuedCall {
   readonly context: CurrentCall;
-  readonly own: readonly unknown[];
+  readonly callArgs: readonly unknown[];
   inputs: readonly unknown[] = [];
   /** Throws unless the call has written its declared output files. */
-  checkMade: (() => void) | undefined;
+  checkOutputs: (() => void) | undefined;
   readonly #rules: QueueRules;
   #stored: { readonly value: unknown } | undefined;
   #isPrepared = false;
 
   constructor([index, ...own]: CallRow, rules: QueueRules) {
     this.context = rules.contextOf(index);
-    this.own = own;
+    this.callArgs = own;
     this.#rules = rules;
   }
 
@@ -47,10 +47,10 @@ export class QueuedCall {
   prepare(): void {
     if (this.#isPrepared) return;
     const { layout, shared, declared, watch } = this.#rules;
-    this.inputs = assembleArguments(layout, [...this.own, ...shared]);
+    this.inputs = assembleArguments(layout, [...this.callArgs, ...shared]);
     const place = { inputs: this.inputs, facts: this.context };
-    this.checkMade = declared && watchDeclared(declared, { ...place, folder: declared.folder });
-    this.context.files = watch?.begin(this.context.taskId, place, this.own);
+    this.checkOutputs = declared && watchDeclared(declared, { ...place, folder: declared.folder });
+    this.context.files = watch?.begin(this.context.taskId, place, this.callArgs);
     this.#isPrepared = true;
   }
 }
@@ -61,7 +61,7 @@ export class CallQueue implements BatchSource {
   readonly #rows: readonly CallRow[];
   readonly #rules: QueueRules;
   /** The calls after the current one that have been prepared, by position. */
-  readonly #ahead = new Map<number, QueuedCall>();
+  readonly #prepared = new Map<number, QueuedCall>();
   #current: QueuedCall | undefined;
   #position = 0;
 
@@ -71,9 +71,9 @@ export class CallQueue implements BatchSource {
   }
 
   /** Makes the call at a position the current one. Taking it again starts it afresh. */
-  take(position: number): QueuedCall {
+  select(position: number): QueuedCall {
     const call = this.#callAt(position);
-    this.#ahead.delete(position);
+    this.#prepared.delete(position);
     this.#current = call;
     this.#position = position;
     call.context.batch = this;
@@ -90,7 +90,7 @@ export class CallQueue implements BatchSource {
     this.#current?.context.files?.startInBatch(files);
     for (let at = this.#position + 1; at < this.#rows.length && calls.length < most; at++) {
       const call = this.#callAt(at);
-      this.#ahead.set(at, call);
+      this.#prepared.set(at, call);
       if (!joinsBatch(call, files)) break;
       calls.push(call);
     }
@@ -101,13 +101,13 @@ export class CallQueue implements BatchSource {
   async close(): Promise<void> {
     if (this.stop !== undefined) await this.stop();
     else if (!this.wasCutShort) {
-      for (const { context } of this.#ahead.values()) context.files?.withdraw();
+      for (const { context } of this.#prepared.values()) context.files?.withdraw();
     }
   }
 
   #callAt(position: number): QueuedCall {
     return (
-      this.#ahead.get(position) ?? new QueuedCall(this.#rows[position] as CallRow, this.#rules)
+      this.#prepared.get(position) ?? new QueuedCall(this.#rows[position] as CallRow, this.#rules)
     );
   }
 }

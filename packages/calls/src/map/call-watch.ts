@@ -18,12 +18,16 @@ import {
   statOf,
 } from "@acme/runs/write";
 import { definedOnly, getOrInsert } from "@acme/runtime/values";
-import { type CallPlace, type DeclaredFiles, fillPatterns } from "../command/declared-files.js";
+import {
+  type CallPathContext,
+  type DeclaredFiles,
+  fillPatterns,
+} from "../command/declared-files.js";
 import type { CommandSpec } from "../command/program-result.js";
 import type { CallFiles, NativeRecords, ObservedFiles, ObservedProcess } from "../task-context.js";
 import { commandLine, filesNamedBy } from "./call-paths.js";
 import { FreshFiles } from "./fresh-files.js";
-import { LastingFiles } from "./lasting-files.js";
+import { PersistentFiles } from "./lasting-files.js";
 import { type NativeRules, nativeFiles, noNativeFiles, observationOff } from "./native-files.js";
 
 /** The settings for observing the files of a plan's calls. */
@@ -52,12 +56,12 @@ type Snapshot = Map<string, FileStamp | "folder" | undefined>;
 const freshOf = new WeakMap<ObservedProcess, FreshFiles>();
 /** The gaps of the Python processes that are not observed as a whole. */
 const gapsOf = new WeakMap<ObservedProcess, readonly ObservationGap[]>();
-const lastingOf = new WeakMap<ObservedProcess, LastingFiles>();
+const persistentFilesOf = new WeakMap<ObservedProcess, PersistentFiles>();
 
 /** Collects the file observations of one task's calls. */
 export class TaskWatch {
   readonly #rules: WatchRules;
-  #waiting: ObservedLine[] = [];
+  #pendingLines: ObservedLine[] = [];
   /** The gaps that this task has recorded. Plans need each only once. */
   readonly #gaps = new Set<ObservationGap>();
 
@@ -66,19 +70,23 @@ export class TaskWatch {
   }
 
   /** @param own - the call's arguments that are not shared with other calls */
-  begin(id: number, call: Omit<CallPlace, "folder">, own: readonly unknown[]): CallWatch {
-    const paths = this.#pathsOf({ ...call, folder: this.#rules.cwd }, own);
+  begin(
+    id: number,
+    call: Omit<CallPathContext, "folder">,
+    callArgs: readonly unknown[],
+  ): CallWatch {
+    const paths = this.#pathsOf({ ...call, folder: this.#rules.cwd }, callArgs);
     return new CallWatch(
       this.#rules,
-      { id, paths, own },
+      { id, paths, callArgs },
       {
-        record: (line) => void this.#waiting.push(line),
+        record: (line) => void this.#pendingLines.push(line),
         newGaps: (gaps) => gaps.filter((gap) => !this.#gaps.has(gap) && this.#gaps.add(gap)),
       },
     );
   }
 
-  #pathsOf(call: CallPlace, own: readonly unknown[]): Set<string> {
+  #pathsOf(call: CallPathContext, own: readonly unknown[]): Set<string> {
     const { shared, command, needs } = this.#rules;
     const paths = new Set(shared);
     const line = command && commandLine(command, call);
@@ -97,8 +105,8 @@ export class TaskWatch {
    * @throws errors of the file system
    */
   flush(): void {
-    const lines = this.#waiting;
-    this.#waiting = [];
+    const lines = this.#pendingLines;
+    this.#pendingLines = [];
     if (lines.length > 0) appendObserved(this.#rules.folder, lines, this.#rules);
   }
 }
@@ -106,7 +114,7 @@ export class TaskWatch {
 interface WatchedCall {
   readonly id: number;
   readonly paths: ReadonlySet<string>;
-  readonly own: readonly unknown[];
+  readonly callArgs: readonly unknown[];
 }
 
 interface TaskRecords {
@@ -208,7 +216,7 @@ export class CallWatch implements CallFiles {
 
   observe(process: ObservedProcess, seen: ObservedFiles): void {
     const { cwd, sources, results, nativePaths } = this.#rules;
-    const files = getOrInsert(lastingOf, process, () => new LastingFiles(cwd));
+    const files = getOrInsert(persistentFilesOf, process, () => new PersistentFiles(cwd));
     const records = nativePaths === undefined ? undefined : seen.native;
     const native = records ? nativeFiles(records, this.#rules) : noNativeFiles;
     if (seen.isImport) gapsOf.set(process, records ? native.gaps : [observationOff]);
@@ -222,19 +230,19 @@ export class CallWatch implements CallFiles {
     const freshFiles = getOrInsert(freshOf, process, () => new FreshFiles());
     const inputs = freshFiles.classify({ ...seen, reads: others }, this.#rules);
     const opened = [...inputs.map(({ path, stamp }): FileRead => [path, stamp]), ...native.reads];
-    const { reads, lasting } = seen.isImport
+    const { reads, persistent } = seen.isImport
       ? {
           reads: [],
-          lasting: files.addImport(opened, seen.unrecorded).filter(([path]) => isInput(path)),
+          persistent: files.addImport(opened, seen.unrecorded).filter(([path]) => isInput(path)),
         }
-      : files.addCall(opened, this.#call.own, seen.caches);
+      : files.addCall(opened, this.#call.callArgs, seen.caches);
     const modules = seen.modules.flatMap(([path, sha256 = sources.get(path)]) =>
       sha256 === undefined ? [] : [[path, sha256] as const],
     );
     const line = {
       process: files.hasAny ? process.id : undefined,
       environment: seen.environment,
-      ...nonEmpty({ reads, lasting, modules, wrote, gaps: this.#task.newGaps(gaps) }),
+      ...nonEmpty({ reads, lasting: persistent, modules, wrote, gaps: this.#task.newGaps(gaps) }),
       ...nonEmpty({
         changed: [...inputs.flatMap(({ path, isFresh }) => (isFresh ? path : [])), ...native.fresh],
       }),

@@ -4,7 +4,7 @@ import { join } from "node:path";
 import { decodeError } from "@acme/serialize";
 import { expect, test } from "vitest";
 import { callLimits } from "../limits.js";
-import { placeOfKey, seed31Of, seedOf } from "../seeds.js";
+import { seed31Of, seedOf, seedSourceOfKey } from "../seeds.js";
 import { getTaskContext } from "../task-context.js";
 import { type ContextRules, CurrentCall } from "./current-call.js";
 import { temporaryFolder } from "./fixtures/temporary-folder.js";
@@ -43,9 +43,12 @@ test("seeds of 31 bits fit signed integers, and differ for all calls of a run", 
 
 test("the key of a task gives its number and the seed of its map", () => {
   const run = "f-0b0f5c1e-5a4e-4f7e-9d57-123456789012";
-  expect(placeOfKey(`${run}-17`)).toEqual({ runSeed: placeOfKey(run).runSeed, index: 17 });
-  expect(placeOfKey(run).index).toBe(0);
-  expect(placeOfKey(run.replace("0b", "0c")).runSeed).not.toBe(placeOfKey(run).runSeed);
+  expect(seedSourceOfKey(`${run}-17`)).toEqual({
+    runSeed: seedSourceOfKey(run).runSeed,
+    index: 17,
+  });
+  expect(seedSourceOfKey(run).index).toBe(0);
+  expect(seedSourceOfKey(run.replace("0b", "0c")).runSeed).not.toBe(seedSourceOfKey(run).runSeed);
 });
 
 test("concurrent calls each see their own context, even after an await", async () => {

@@ -52,25 +52,25 @@ export class CurrentCall implements ProgramContext {
   readonly holdArrays: ProgramContext["holdArrays"];
   #endHolding: (() => void) | undefined;
   readonly #rules: ContextRules;
-  readonly #timeUp: AbortController | undefined;
+  readonly #timeout: AbortController | undefined;
   #programs: Promise<void> | undefined;
   #signal: AbortSignal | undefined;
   #log: CallLog | undefined;
   #shown = "";
-  #isOver = false;
+  #hasEnded = false;
 
   constructor(rules: ContextRules, { index, attempt, timeLimitMs, mayHoldArrays }: CallInfo) {
     this.taskId = index;
     this.attempt = attempt;
     this.#rules = rules;
-    this.#timeUp = timeLimitMs === undefined ? undefined : new AbortController();
+    this.#timeout = timeLimitMs === undefined ? undefined : new AbortController();
     if (mayHoldArrays) this.holdArrays = this.#hold;
   }
 
   #hold(arrays: HeldArrays, done: () => void): void {
     this.held = arrays;
     this.#endHolding = done;
-    if (this.#isOver) this.close();
+    if (this.#hasEnded) this.close();
   }
 
   get seed(): number {
@@ -96,7 +96,7 @@ export class CurrentCall implements ProgramContext {
 
   get signal(): AbortSignal {
     if (this.#signal !== undefined) return this.#signal;
-    const signals = [runningTask()?.signal, this.#timeUp?.signal].filter(
+    const signals = [runningTask()?.signal, this.#timeout?.signal].filter(
       (one) => one !== undefined,
     );
     this.#signal = signals.length === 1 ? (signals[0] as AbortSignal) : AbortSignal.any(signals);
@@ -109,7 +109,7 @@ export class CurrentCall implements ProgramContext {
   }
 
   stopsWith(programEnded: Promise<unknown>): void {
-    if (this.#timeUp === undefined) return;
+    if (this.#timeout === undefined) return;
     this.#programs = Promise.allSettled([this.#programs, programEnded]).then(() => {});
   }
 
@@ -118,7 +118,7 @@ export class CurrentCall implements ProgramContext {
    * overlap with them.
    */
   async timeOut(): Promise<void> {
-    this.#timeUp?.abort(new DOMException("The call exceeded its time limit", "TimeoutError"));
+    this.#timeout?.abort(new DOMException("The call exceeded its time limit", "TimeoutError"));
     await this.#programs;
   }
 
@@ -130,7 +130,7 @@ export class CurrentCall implements ProgramContext {
   write(data: string | Uint8Array): void {
     this.#log ??= new CallLog(this.#rules, this.taskId, this.attempt);
     this.#log.write(data);
-    if (this.#isOver) this.#log.close();
+    if (this.#hasEnded) this.#log.close();
   }
 
   /** Adds output from another process for display. That process has already logged it, unless logs are packed. */
@@ -160,7 +160,7 @@ export class CurrentCall implements ProgramContext {
    * file open.
    */
   close(): void {
-    this.#isOver = true;
+    this.#hasEnded = true;
     this.#log?.close();
     this.#endHolding?.();
     this.#endHolding = undefined;
@@ -194,31 +194,31 @@ export interface LogRules {
 class CallLog {
   tail = "";
   shown = "";
-  readonly #isShown: boolean;
+  readonly #isEchoed: boolean;
   readonly #decoder = new StringDecoder("utf8");
   readonly #path: string | undefined;
   readonly #packs: LogPacks | undefined;
   readonly #index: number;
   #file: number | undefined;
   /** True once this attempt needs no further heading to separate it from earlier output in the file. */
-  #hasBegun: boolean;
-  #room: number = callLimits.logBytes;
+  #hasHeading: boolean;
+  #bytesLeft: number = callLimits.logBytes;
 
   constructor({ name, logs, logPacks, isShown }: LogRules, index: number, attempt: number) {
     this.#packs = logPacks;
     this.#index = index;
-    this.#isShown = isShown;
+    this.#isEchoed = isShown;
     this.#path = logs === null ? undefined : join(logs, `${name}_${index}.log`);
-    this.#hasBegun = attempt > 1;
-    if (attempt > 1) this.#keep(attemptHeading(attempt));
+    this.#hasHeading = attempt > 1;
+    if (attempt > 1) this.#writeToLog(attemptHeading(attempt));
   }
 
   write(data: string | Uint8Array): void {
     // A multi-byte character may be split across two chunks.
     const text = typeof data === "string" ? data : this.#decoder.write(data as Buffer);
     this.tail = (this.tail + text).slice(-callLimits.logTailChars);
-    if (this.#isShown) this.shown = (this.shown + text).slice(0, callLimits.logShownChars);
-    this.#keep(data);
+    if (this.#isEchoed) this.shown = (this.shown + text).slice(0, callLimits.logShownChars);
+    this.#writeToLog(data);
   }
 
   close(): void {
@@ -231,24 +231,24 @@ class CallLog {
   }
 
   /** Writes to the log synchronously, so that the output survives a crash right afterwards. */
-  #keep(data: string | Uint8Array): void {
-    if (this.#path === undefined || this.#room <= 0) return;
+  #writeToLog(data: string | Uint8Array): void {
+    if (this.#path === undefined || this.#bytesLeft <= 0) return;
     const bytes = typeof data === "string" ? Buffer.from(data) : data;
-    this.#room -= bytes.length;
+    this.#bytesLeft -= bytes.length;
     const cut = `… more than ${callLimits.logBytes} bytes are not kept\n`;
-    const kept = this.#room > 0 ? bytes : Buffer.from(cut);
+    const kept = this.#bytesLeft > 0 ? bytes : Buffer.from(cut);
     try {
       if (this.#packs !== undefined) appendLog(this.#packs, this.#index, kept);
       else {
         this.#file ??= openLog(this.#path);
-        if (!this.#hasBegun && fstatSync(this.#file).size > 0)
+        if (!this.#hasHeading && fstatSync(this.#file).size > 0)
           writeSync(this.#file, restartHeading);
-        this.#hasBegun = true;
+        this.#hasHeading = true;
         writeSync(this.#file, kept);
       }
     } catch {
       // A logging error must not fail the call. A full disk is reported when the result is written.
-      this.#room = 0;
+      this.#bytesLeft = 0;
     }
   }
 }

@@ -51,29 +51,29 @@ export class ScriptWatch {
   /** Returns the first script whose content has changed. Touching a file or saving it unchanged does not count. */
   edited(stamps = this.#stamps()): string | undefined {
     const { files } = this.#submitted;
-    return files.find(([path, before], at) => !this.#isSame(path, before, stamps[at]))?.[0];
+    return files.find(([path, before], at) => !this.#isUnchanged(path, before, stamps[at]))?.[0];
   }
 
   #stamps(): (FileStamp | undefined)[] {
     return this.#submitted.files.map(([path]) => stampOf(path));
   }
 
-  #isSame(path: string, before: FileStamp, now: FileStamp | undefined): boolean {
+  #isUnchanged(path: string, before: FileStamp, now: FileStamp | undefined): boolean {
     if (isUntouched(this.#verified.get(path) as FileStamp, now)) return true;
-    if (now === undefined || now.bytes !== before.bytes) return this.#isOfThisHost(path, now);
+    if (now === undefined || now.bytes !== before.bytes) return this.#isHostSpecific(path, now);
     const isSame =
       before.sha256 === undefined
         ? hasSameSizeAndTime(before, now)
         : orElse(() => hash("sha256", readFileSync(path)), "") === before.sha256;
     if (isSame) this.#verified.set(path, now);
-    return isSame || this.#isOfThisHost(path, now);
+    return isSame || this.#isHostSpecific(path, now);
   }
 
   /**
    * Whether a file differs because of this host's installation rather than an edit. A node may have another
    * `/usr/bin/python3` or lack a program, and waiting would not help.
    */
-  #isOfThisHost(path: string, now: FileStamp | undefined): boolean {
+  #isHostSpecific(path: string, now: FileStamp | undefined): boolean {
     const { cwd, lookedMs } = this.#submitted;
     if (path.startsWith(`${cwd}/`)) return false;
     const sinceMs = lookedMs - rerunLimits.clockSkewMs;

@@ -2,17 +2,17 @@
 // No file exists.
 import { type FileRead, rerunLimits } from "@acme/runs/write";
 import { expect, test } from "vitest";
-import { LastingFiles } from "./lasting-files.js";
+import { PersistentFiles } from "./lasting-files.js";
 
 const read = (name: string, mtimeMs = 1): FileRead => [`/p7/${name}`, { bytes: 1, mtimeMs }];
 const names = (reads: readonly FileRead[]) => reads.map(([path]) => path.slice("/p7/".length));
 
 function newProcess() {
-  const files = new LastingFiles("/p7");
+  const files = new PersistentFiles("/p7");
   return (input: unknown, ...opened: string[]) => {
     const reads = opened.map((name) => read(name));
     const counted = files.addCall(reads, [input]);
-    return { reads: names(counted.reads), lasting: names(counted.lasting) };
+    return { reads: names(counted.reads), lasting: names(counted.persistent) };
   };
 }
 
@@ -53,11 +53,11 @@ test("a cached file counts for a pair that has its subject in any place", () => 
 });
 
 test("an unexplained cache hit makes all later calls depend on the cached files", () => {
-  const files = new LastingFiles("/p7");
+  const files = new PersistentFiles("/p7");
   const call = (subject: string, hits: number, ...opened: string[]) => {
     const reads = opened.map((name) => read(name));
     const paths = reads.map(([path]) => path);
-    return names(files.addCall(reads, [subject], [{ id: 0, hits, paths }]).lasting);
+    return names(files.addCall(reads, [subject], [{ id: 0, hits, paths }]).persistent);
   };
   expect([call("ann", 0, "ann.txt"), call("ann", 1)]).toEqual([[], []]);
   expect(call("bob", 1, "bob.txt")).toEqual(["ann.txt"]);
@@ -70,10 +70,10 @@ test("a name is a coincidence if the next call has no such file of its own", () 
 });
 
 test("each version of a lasting file is reported once", () => {
-  const files = new LastingFiles("/p7");
+  const files = new PersistentFiles("/p7");
   expect(files.hasAny).toBe(false);
   expect(files.addImport([read("a")])).toEqual([read("a")]);
-  expect(files.addCall([read("a"), read("a", 2)], ["x"]).lasting).toEqual([read("a", 2)]);
+  expect(files.addCall([read("a"), read("a", 2)], ["x"]).persistent).toEqual([read("a", 2)]);
   expect(files.hasAny).toBe(true);
 });
 

@@ -49,20 +49,20 @@ interface NamedFile {
  * Whether a call's arguments include all the values found in a file's path. Their positions do not matter,
  * because a function that compares two subjects loads both through one cache.
  */
-const fits = ({ values }: NamedFile, texts: InputTexts): boolean =>
+const matchesArguments = ({ values }: NamedFile, texts: InputTexts): boolean =>
   values.every((text) => texts.has(text));
 
 /** What one call depends on, besides the lasting files of earlier calls. */
 interface CountedFiles {
   readonly reads: readonly FileRead[];
   /** Files on which this call and all later calls depend. */
-  readonly lasting: readonly FileRead[];
+  readonly persistent: readonly FileRead[];
 }
 
-export class LastingFiles {
+export class PersistentFiles {
   readonly #cwd: string;
   /** The file versions on which all later calls depend, by their JSON text. */
-  readonly #lasting = new Map<string, FileRead>();
+  readonly #persistent = new Map<string, FileRead>();
   /** Named files, indexed by one of the values in their path. */
   readonly #named = new Map<string, NamedFile[]>();
   /** The first call's named files, kept until another call shows whether their names matched by coincidence. */
@@ -76,7 +76,7 @@ export class LastingFiles {
   }
 
   get hasAny(): boolean {
-    return this.#lasting.size > 0;
+    return this.#persistent.size > 0;
   }
 
   /**
@@ -86,27 +86,27 @@ export class LastingFiles {
    * @param unrecorded - the files that earlier maps have read without recording them here
    */
   addImport(opened: readonly FileRead[], unrecorded: readonly FileRead[] = []): FileRead[] {
-    this.#addLasting([...unrecorded, ...opened]);
-    return [...this.#lasting.values()];
+    this.#addPersistent([...unrecorded, ...opened]);
+    return [...this.#persistent.values()];
   }
 
   /** Marks files as lasting. Returns the ones that were not lasting before. */
-  #addLasting(reads: readonly FileRead[]): FileRead[] {
+  #addPersistent(reads: readonly FileRead[]): FileRead[] {
     return reads.filter((read) => {
       const key = JSON.stringify(read);
-      return !this.#lasting.has(key) && this.#lasting.set(key, read);
+      return !this.#persistent.has(key) && this.#persistent.set(key, read);
     });
   }
 
   /** Records the files that a call has opened, and returns all the files that it depends on. */
   addCall(opened: readonly FileRead[], own: readonly unknown[], caches: Caches = []): CountedFiles {
-    if (opened.length === 0 && this.#named.size === 0) return { reads: [], lasting: [] };
+    if (opened.length === 0 && this.#named.size === 0) return { reads: [], persistent: [] };
     const texts = inputTexts(own);
     const files = opened.map((read) => this.#namedFile(read, texts));
     const paths = new Set(opened.map(([path]) => path));
     const earlier = [...texts]
       .flatMap((text) => this.#named.get(text) ?? [])
-      .filter((file) => fits(file, texts));
+      .filter((file) => matchesArguments(file, texts));
     const inherited = earlier.filter(({ read: [path] }) => !paths.has(path));
     const known = new Set(earlier.map(({ read }) => JSON.stringify(read)));
     const shared = this.#coincidences([...files, ...earlier], texts);
@@ -116,10 +116,12 @@ export class LastingFiles {
     const named = files.filter(({ values }) => values.length > 0);
     if (named.length > 0) this.#unconfirmed ??= named;
     const inheritedReads = inherited.map(({ read }) => read);
-    const ofCaches = caches.flatMap((cache) => this.#unexplained(cache, opened, inheritedReads));
+    const ofCaches = caches.flatMap((cache) =>
+      this.#unexplainedCacheFiles(cache, opened, inheritedReads),
+    );
     return {
       reads: [...opened, ...inheritedReads],
-      lasting: this.#addLasting([...shared.map(({ read }) => read), ...ofCaches]),
+      persistent: this.#addPersistent([...shared.map(({ read }) => read), ...ofCaches]),
     };
   }
 
@@ -128,7 +130,7 @@ export class LastingFiles {
    * arguments explain. Extra hits mean that the call used another input's file, such as that of a reference
    * subject or the previous day.
    */
-  #unexplained(
+  #unexplainedCacheFiles(
     { id, hits, paths }: Caches[number],
     opened: readonly FileRead[],
     inherited: readonly FileRead[],
@@ -158,9 +160,9 @@ export class LastingFiles {
    * belong to input 0 if the call with input 1 has no similar file.
    */
   #coincidences(ofCall: readonly NamedFile[], texts: InputTexts): NamedFile[] {
-    const tested = (this.#unconfirmed ?? []).filter((file) => !fits(file, texts));
+    const tested = (this.#unconfirmed ?? []).filter((file) => !matchesArguments(file, texts));
     if (tested.length === 0) return [];
-    this.#unconfirmed = this.#unconfirmed?.filter((file) => fits(file, texts));
+    this.#unconfirmed = this.#unconfirmed?.filter((file) => matchesArguments(file, texts));
     const kindOf = ({ read: [path] }: NamedFile) => extname(path);
     const kinds = new Set(ofCall.filter(({ values }) => values.length > 0).map(kindOf));
     return tested.filter((file) => !kinds.has(kindOf(file)));

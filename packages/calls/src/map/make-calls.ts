@@ -6,17 +6,17 @@ import { hostname } from "node:os";
 import { isAcmeError } from "@acme/protocol";
 import {
   type ArrayHolder,
+  assertSameRun,
   type CallLayout,
   copyOf,
   type ResultLayout,
   ResultValueError,
   type RunIdentity,
-  refuseOtherRun,
   resultArrays,
 } from "@acme/runs/write";
 import { runningTask } from "@acme/runtime/task";
 import { encodeError, encodeValue, exportsOf, isPromise } from "@acme/serialize";
-import { noteBegun } from "../begun-calls.js";
+import { recordCallStart } from "../begun-calls.js";
 import { type CallShare, setCallVariables } from "../call-variables.js";
 import { checkProducts, type DeclaredFiles, type FilePattern } from "../command/declared-files.js";
 import { CallInterruptedError } from "../errors.js";
@@ -108,7 +108,7 @@ export async function runEach(
   const resetVariables = job.share && setCallVariables(job.share);
   try {
     if (job.cwd !== undefined) process.chdir(job.cwd);
-    await calls.make(sent);
+    await calls.run(sent);
   } finally {
     resetVariables?.();
     if (before !== undefined) process.chdir(before);
@@ -119,18 +119,18 @@ export async function runEach(
 }
 
 /** A mutable version of a report. */
-type Growing<T> = { -readonly [K in keyof T]: T[K] extends readonly (infer E)[] ? E[] : T[K] };
+type Mutable<T> = { -readonly [K in keyof T]: T[K] extends readonly (infer E)[] ? E[] : T[K] };
 
 /** Runs the calls of one task and builds their report. */
 class TaskCalls {
-  readonly report: Growing<CallsReport> & { usages: Measured[] };
+  readonly report: Mutable<CallsReport> & { usages: Measured[] };
   readonly #job: CallJob;
   readonly #queue: CallQueue;
   readonly #store: ResultStore | undefined;
   readonly #watch: TaskWatch | undefined;
   /** Calls whose results are written but not yet durable. They are reported only after a flush. */
   #unflushed: { readonly at: number; readonly logTail: string }[] = [];
-  #spentMs = 0;
+  #elapsedMs = 0;
   /** The signal that interrupted the job, if any. Results since the last flush may then be incomplete. */
   #interruption: string | undefined;
   /** The total size of the frames and strings in the report. */
@@ -149,7 +149,7 @@ class TaskCalls {
     this.#job = job;
     this.#store = store;
     this.#watch = job.watch && new TaskWatch(job.watch);
-    const { context = nobody, timeLimitMs, declared, calls: layout } = job;
+    const { context = defaultContext, timeLimitMs, declared, calls: layout } = job;
     const mayHoldArrays = store?.takesHeldArrays;
     this.#queue = new CallQueue(rows, {
       ...{ layout, shared, declared, watch: this.#watch },
@@ -174,8 +174,8 @@ class TaskCalls {
    * Runs all calls in a single async function. Node runs the async context hooks for every promise, which
    * costs more than a quick call does.
    */
-  async make({ rows }: SentCalls): Promise<void> {
-    const { context = nobody, python } = this.#job;
+  async run({ rows }: SentCalls): Promise<void> {
+    const { context = defaultContext, python } = this.#job;
     const store = this.#store;
     // Skip measuring if the task has several calls (which means they are short) and the run has no journal
     // in which to record their usage.
@@ -183,14 +183,14 @@ class TaskCalls {
     const scripts = this.#job.scripts && new ScriptWatch(this.#job.scripts);
     // A call that is to run again adds nothing to the report.
     while (this.report.values.length < rows.length) {
-      const queued = this.#queue.take(this.report.values.length);
+      const queued = this.#queue.select(this.report.values.length);
       const call = queued.context;
       if (scripts) await scripts.begin(runningTask()?.signal, () => this.flush());
       const startCpuMs = measures === "thread" ? threadCpuMs() : 0;
       let usage: Measured | undefined;
       const startMs = performance.now();
       runningTask()?.beginCall?.(call.taskId);
-      if (this.#job.notesBegun) noteBegun(call.taskId);
+      if (this.#job.notesBegun) recordCallStart(call.taskId);
       let value: unknown;
       try {
         const found = queued.find();
@@ -207,7 +207,7 @@ class TaskCalls {
           call.files?.end(true);
           if (measures === "thread") usage = threadUsage(threadCpuMs() - startCpuMs, call.usage);
           else if (measures || call.usage?.randomStates || call.usage?.importMs) usage = call.usage;
-          value = this.#keep(call, value, rows.length);
+          value = this.#storeResult(call, value, rows.length);
           if (isPromise(value)) value = await value;
           this.#unflushed.push({ at: this.report.values.length, logTail: call.logTail });
         }
@@ -237,7 +237,7 @@ class TaskCalls {
       this.#job;
     const handBackBytes = handBackShare * (runningTask()?.slotBytes ?? Number.POSITIVE_INFINITY);
     const answerBytes = handBackBytes - this.#bytes - (this.#store?.bytes ?? 0);
-    return { ms: handBackMs - this.#spentMs, answerBytes };
+    return { ms: handBackMs - this.#elapsedMs, answerBytes };
   }
 
   #call(queued: QueuedCall): unknown {
@@ -246,13 +246,13 @@ class TaskCalls {
     // outputs.
     if (python === "dask") checkProducts(daskOutcome(queued).products);
     queued.prepare();
-    const { context: call, inputs, checkMade } = queued;
+    const { context: call, inputs, checkOutputs } = queued;
     // For Python, watching starts later, after the process has imported the function.
     if (python === undefined) call.files?.start();
     const returned = call.run(() => callOnce(this.#job, call, inputs));
-    if (checkMade === undefined) return returned;
+    if (checkOutputs === undefined) return returned;
     return Promise.resolve(returned).then((value) => {
-      checkMade();
+      checkOutputs();
       return value;
     });
   }
@@ -294,7 +294,7 @@ class TaskCalls {
    * @param calls - the number of calls in the task
    * @returns the entry for the report's `values`, or a promise of it
    */
-  #keep(call: CurrentCall, returned: unknown, calls: number): unknown {
+  #storeResult(call: CurrentCall, returned: unknown, calls: number): unknown {
     let value = returned;
     if (this.#job.python !== undefined) {
       const [kind, given, shown] = returned as PythonReport;
@@ -302,7 +302,7 @@ class TaskCalls {
       value = this.#store === undefined ? [kind, given] : resultToStore([kind, given]);
     }
     if (this.#store !== undefined) return this.#store.put(call.taskId, value, call.held);
-    if (calls === 1 || isPlain(value)) return value;
+    if (calls === 1 || isPrimitive(value)) return value;
     return encodeValue(value, { isResult: true }).then(({ frames }) => {
       this.report.encoded.push({ at: this.report.values.length, frames: this.#hold(frames) });
       return null;
@@ -341,7 +341,7 @@ class TaskCalls {
     }
     values.push(value);
     durationsMs.push(durationMs);
-    this.#spentMs += durationMs;
+    this.#elapsedMs += durationMs;
     this.#bytes += shownLog.length + (typeof value === "string" ? value.length : 0);
     throwIfCancelled();
   }
@@ -358,7 +358,7 @@ class TaskCalls {
     const unrecorded = this.#recordFiles(unflushed.length > 0);
     if (this.#interruption !== undefined) {
       await this.#store?.discard?.();
-      throw new CallInterruptedError(this.#interruption, this.report.where.worker, this.#spentMs);
+      throw new CallInterruptedError(this.#interruption, this.report.where.worker, this.#elapsedMs);
     }
     // Discard results whose input files could not be recorded, because they would never be detected as
     // outdated.
@@ -377,7 +377,7 @@ class TaskCalls {
     try {
       // This check cannot race: the results' temporary files already exist, and vanish if the folder is
       // replaced later.
-      if (this.#job.run && hasResults) refuseOtherRun(this.#job.run);
+      if (this.#job.run && hasResults) assertSameRun(this.#job.run);
       this.#watch?.flush();
       return undefined;
     } catch (reason) {
@@ -390,8 +390,8 @@ class TaskCalls {
  * Returns the report and declared outputs of a call that a Dask worker has already run. They are sent in
  * place of the call's arguments.
  */
-function daskOutcome({ own }: QueuedCall) {
-  const [report, products] = own as readonly [PythonReport, (readonly FilePattern[] | null)?];
+function daskOutcome({ callArgs }: QueuedCall) {
+  const [report, products] = callArgs as readonly [PythonReport, (readonly FilePattern[] | null)?];
   const [_kind, _value, _shown, durationMs] = report;
   return { durationMs: durationMs ?? 0, products: products ?? [] };
 }
@@ -401,10 +401,16 @@ function throwIfCancelled(): void {
 }
 
 /** The default context for calls that were sent without one. */
-const nobody: ContextRules = { name: "", seed: 0, outputDir: null, logs: null, isShown: false };
+const defaultContext: ContextRules = {
+  name: "",
+  seed: 0,
+  outputDir: null,
+  logs: null,
+  isShown: false,
+};
 
 /** Whether a value is a primitive that can always be serialized. */
-function isPlain(value: unknown): boolean {
+function isPrimitive(value: unknown): boolean {
   if (value === null || value === undefined) return true;
   return ["number", "string", "boolean", "bigint"].includes(typeof value);
 }

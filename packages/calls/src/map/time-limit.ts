@@ -11,7 +11,7 @@ const script = new Script("globalThis[Symbol.for('acme.timed-call')]()");
 
 const calls = globalThis as { [callSymbol]?: (() => unknown) | undefined };
 
-const timeUp = Symbol("time is up");
+const timedOut = Symbol("time is up");
 
 /**
  * Runs `code` and returns its awaited value.
@@ -25,11 +25,11 @@ export async function withTimeLimit(
 ): Promise<unknown> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise((resolve) => {
-    timer = setTimeout(resolve, timeLimitMs, timeUp);
+    timer = setTimeout(resolve, timeLimitMs, timedOut);
   });
   try {
     const value = await Promise.race([runInterruptibly(timeLimitMs, code), late]);
-    if (value !== timeUp) return value;
+    if (value !== timedOut) return value;
   } finally {
     clearTimeout(timer);
   }
@@ -45,7 +45,7 @@ function runInterruptibly(timeLimitMs: number, code: () => unknown): unknown {
     return script.runInThisContext({ timeout: Math.max(1, Math.ceil(timeLimitMs)) });
   } catch (error) {
     const isTimeUp = (error as { code?: unknown } | null)?.code === "ERR_SCRIPT_EXECUTION_TIMEOUT";
-    if (isTimeUp) return timeUp;
+    if (isTimeUp) return timedOut;
     throw error;
   } finally {
     calls[callSymbol] = undefined;

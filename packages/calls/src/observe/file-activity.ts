@@ -57,12 +57,12 @@ const reasons: Readonly<Record<string, string>> = {
 };
 
 /** Python runs this static program to find libraries. It opens no file of the user's. */
-const isHarmless = ({ path }: FileRecord): boolean => basename(path) === "ldconfig";
+const isLibraryProbe = ({ path }: FileRecord): boolean => basename(path) === "ldconfig";
 
 export function fileActivity(text: string, rules: ActivityRules): FileActivity {
   const records = [...parseRecords(text)];
   const gaps = records
-    .filter((record) => record.kind === "G" && !isHarmless(record))
+    .filter((record) => record.kind === "G" && !isLibraryProbe(record))
     .map(({ reason, path }) => `${basename(path)} ${reasons[reason] ?? reason}`.trim());
   const files = new CallFiles(rules, records);
   const all = files.reduce();
@@ -76,7 +76,7 @@ export function fileActivity(text: string, rules: ActivityRules): FileActivity {
 }
 
 /** Removes `.` and `..`. After a link to a folder, `..` leads to the parent of its target. */
-function normalized(path: string): string {
+function normalizePath(path: string): string {
   const plain = resolve(path);
   if (!path.includes("/../")) return plain;
   const real = (one: string) => orElse(() => realpathSync.native(dirname(one)), undefined);
@@ -107,8 +107,8 @@ class CallFiles {
     this.#records = records
       .filter(({ kind, path }) => kind !== "G" && path.startsWith("/"))
       .map((one) => {
-        const otherPath = one.otherPath.startsWith("/") ? normalized(one.otherPath) : "";
-        return { ...one, path: normalized(one.path), otherPath };
+        const otherPath = one.otherPath.startsWith("/") ? normalizePath(one.otherPath) : "";
+        return { ...one, path: normalizePath(one.path), otherPath };
       });
   }
 

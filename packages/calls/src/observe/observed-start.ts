@@ -18,7 +18,7 @@ interface CheckedProgram {
   isCurrent(): boolean;
 }
 
-const checked = new Map<string, CheckedProgram>();
+const checkedPrograms = new Map<string, CheckedProgram>();
 
 function check(library: ObserverLibrary, { program, folder, env }: Start): CheckedProgram {
   // Calls that each have a folder of their own find the same program, unless its path is relative.
@@ -26,7 +26,7 @@ function check(library: ObserverLibrary, { program, folder, env }: Start): Check
     ? program[0] !== "/"
     : /(?:^|:)(?!\/)/.test(env.PATH ?? "");
   const key = `${program}\0${env.PATH}\0${isRelative ? folder : ""}`;
-  const known = checked.get(key);
+  const known = checkedPrograms.get(key);
   if (known?.isCurrent()) return known;
   const text = checkProgram(library, { program, cwd: folder, searchPath: env.PATH });
   const records = [...parseRecords(text)];
@@ -44,8 +44,8 @@ function check(library: ObserverLibrary, { program, folder, env }: Start): Check
       return hasSameSizeAndTime(stamp, now) && stamp.ctimeMs === now?.ctimeMs;
     },
   };
-  if (checked.size >= observerLimits.cachedPrograms) checked.clear();
-  checked.set(key, result);
+  if (checkedPrograms.size >= observerLimits.cachedPrograms) checkedPrograms.clear();
+  checkedPrograms.set(key, result);
   return result;
 }
 
@@ -91,7 +91,7 @@ export class ObservedStart {
   }
 
   /** Describes records that the program has taken from the file itself. */
-  relayed(
+  describeRelayed(
     text: string,
     { times, project }: Partial<Pick<NativeRecords, "times" | "project">>,
   ): NativeRecords {

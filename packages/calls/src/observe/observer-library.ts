@@ -43,20 +43,23 @@ export interface ObserverLibrary {
   readonly folder: string;
 }
 
-let known: ObserverLibrary | string | undefined;
+let cachedLibrary: ObserverLibrary | string | undefined;
 
 /** Returns the library, or a phrase that says why programs cannot be observed on this host. Never throws. */
 export function observerLibrary(): ObserverLibrary | string {
   try {
     // A script or a cleaning job may have removed the folder, and another user may have recreated it.
-    if (typeof known === "object" && !(isPrivate(known.folder) && existsSync(known.path))) {
-      known = undefined;
+    if (
+      typeof cachedLibrary === "object" &&
+      !(isPrivate(cachedLibrary.folder) && existsSync(cachedLibrary.path))
+    ) {
+      cachedLibrary = undefined;
     }
-    known ??= findLibrary();
+    cachedLibrary ??= findLibrary();
   } catch (error) {
-    known = `the library cannot be stored (${systemCodeOf(error) ?? error})`;
+    cachedLibrary = `the library cannot be stored (${systemCodeOf(error) ?? error})`;
   }
-  return known;
+  return cachedLibrary;
 }
 
 function findLibrary(): ObserverLibrary | string {
@@ -111,7 +114,7 @@ function privateFolderIn(place: string): string | undefined {
 /** Puts the library at `path`, from the cache or the compiler. Returns why that failed, if it did. */
 function provide(path: string, name: string): string | undefined {
   const cached = join(process.env.XDG_CACHE_HOME || join(homedir(), ".cache"), "acme", name);
-  if (existsNow(cached) && copyWhole(cached, path)) return undefined;
+  if (existsNow(cached) && copyAtomically(cached, path)) return undefined;
   const compiled = `${path}.${randomUUID()}`;
   // The cc of a conda environment builds for another C library.
   const compiler = existsSync("/usr/bin/cc") ? "/usr/bin/cc" : "cc";
@@ -126,12 +129,12 @@ function provide(path: string, name: string): string | undefined {
   }
   renameSync(compiled, path);
   // Without a cache, as on a full quota, each node compiles for itself.
-  copyWhole(path, cached);
+  copyAtomically(path, cached);
   return undefined;
 }
 
 /** Copies a file so that no other process sees a part of it. Returns whether that succeeded. */
-function copyWhole(from: string, to: string): boolean {
+function copyAtomically(from: string, to: string): boolean {
   const partial = `${to}.${randomUUID()}`;
   try {
     mkdirSync(dirname(to), { recursive: true });

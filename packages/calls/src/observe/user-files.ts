@@ -6,7 +6,7 @@
 import { existsSync, realpathSync } from "node:fs";
 import { homedir } from "node:os";
 import { basename, dirname, join, resolve } from "node:path";
-import { type PlaceLists, readPlaceLists } from "@acme/python";
+import { type FolderLists, readFolderLists } from "@acme/python";
 import { statOf } from "@acme/runs/write";
 import { getOrInsert, orElse } from "@acme/runtime/values";
 import { observerLimits } from "../limits.js";
@@ -103,15 +103,15 @@ function prefixesOf(folders: readonly string[]): string[] {
   return [...new Set(forms)].flatMap((form) => (form === "/" ? [] : `${form}/`));
 }
 
-let lists: PlaceLists | undefined;
+let lists: FolderLists | undefined;
 
 export class UserFiles {
   readonly #project: readonly string[];
   /** The folders of the system and of tools. */
-  readonly #foreign: readonly string[];
+  readonly #systemFolders: readonly string[];
   readonly #temporary: readonly string[];
   /** The starts of the temporary folders' paths within folders that may also hold data. */
-  readonly #temporaryAmongData: readonly string[];
+  readonly #temporaryPrefixes: readonly string[];
   readonly #temporaryNames: readonly string[];
   readonly #searchPath: readonly string[];
   readonly #home = prefixesOf([homedir()]);
@@ -121,11 +121,11 @@ export class UserFiles {
 
   /** @param project - the folder in which the map was started, and those of its function */
   constructor(project: readonly string[], env: Environment) {
-    lists ??= readPlaceLists();
+    lists ??= readFolderLists();
     const valuesOf = (names: readonly string[]) =>
       names.flatMap((name) => env[name]?.split(":") ?? []).filter((one) => one.startsWith("/"));
     this.#project = prefixesOf(project);
-    this.#foreign = prefixesOf([
+    this.#systemFolders = prefixesOf([
       ...lists.systemFolders,
       ...systemFolders,
       ...[...lists.toolFolders, ...toolFolders].map((one) =>
@@ -140,7 +140,7 @@ export class UserFiles {
       ...lists.temporaryFolders,
       ...chosen.filter((one) => /te?mp/i.test(basename(one))),
     ]);
-    this.#temporaryAmongData = prefixesOf(chosen).flatMap((root) =>
+    this.#temporaryPrefixes = prefixesOf(chosen).flatMap((root) =>
       temporaryNames.map((name) => root + name),
     );
     this.#temporaryNames = temporaryNames;
@@ -160,7 +160,8 @@ export class UserFiles {
       this.#isUsersFolder.clear();
       this.#isInstallation.clear();
     }
-    if (!getOrInsert(this.#isUsersFolder, folder, () => !this.#isForeign(folder))) return false;
+    if (!getOrInsert(this.#isUsersFolder, folder, () => !this.#isSystemFolder(folder)))
+      return false;
     if (this.#home.includes(folder) && loginFiles.some((one) => one.test(name))) return false;
     if (name === "slurm.conf" || this.#isInstalledLibrary(folder, name)) return false;
     return !this.#patterns.cacheFile.test(path) && !this.#isInstalledPart(path);
@@ -183,7 +184,7 @@ export class UserFiles {
     return this.#project.some((one) => path.startsWith(one));
   }
 
-  #isForeign(folder: string): boolean {
+  #isSystemFolder(folder: string): boolean {
     const { packageFolder, cacheFolder } = this.#patterns;
     // The folders above the project may have any name.
     const inner = folder.slice(
@@ -193,11 +194,11 @@ export class UserFiles {
       return true;
     if (!this.#isInProject(folder) && outerLibraryFolder.test(folder)) return true;
     const isMade = (start: string) =>
-      folder.startsWith(start) && !this.#isBesideProject(folder, join(dirname(start), "/"));
-    if (this.#temporaryAmongData.some(isMade)) return true;
+      folder.startsWith(start) && !this.#sharesFolderWithProject(folder, join(dirname(start), "/"));
+    if (this.#temporaryPrefixes.some(isMade)) return true;
     const isBelow = (root: string) =>
-      folder.startsWith(root) && !this.#isBesideProject(folder, root);
-    if (this.#foreign.some(isBelow)) return true;
+      folder.startsWith(root) && !this.#sharesFolderWithProject(folder, root);
+    if (this.#systemFolders.some(isBelow)) return true;
     if (this.#temporary.some((root) => isBelow(root) && this.#isTemporary(folder, root)))
       return true;
     return this.#isInInstallation(resolve(folder));
@@ -210,13 +211,13 @@ export class UserFiles {
   }
 
   /** Whether the folder and the project share a subfolder of `root`, such as /usr/src. */
-  #isBesideProject(folder: string, root: string): boolean {
+  #sharesFolderWithProject(folder: string, root: string): boolean {
     const entry = `${root}${folder.slice(root.length).split("/", 1)}/`;
     return this.#project.some((one) => one === root || one.startsWith(entry));
   }
 
   #isInInstallation(folder: string): boolean {
-    if (this.#holdsProject(folder) || folder === "/") return false;
+    if (this.#containsProject(folder) || folder === "/") return false;
     const isRPackage = () => existsSync(join(folder, "Meta/package.rds"));
     return getOrInsert(
       this.#isInstallation,
@@ -231,7 +232,7 @@ export class UserFiles {
     const kinds = installations.filter(({ parts }) => parts.test(basename(path)));
     const prefix = dirname(path);
     // After `python -m venv .`, the user's own `bin` and `lib` are mixed with those of the environment.
-    if (kinds.length === 0 || this.#holdsProject(prefix)) return false;
+    if (kinds.length === 0 || this.#containsProject(prefix)) return false;
     // A link such as `current` hides the version. Within the project, a version proves nothing.
     const name = this.#isInProject(path)
       ? ""
@@ -239,7 +240,7 @@ export class UserFiles {
     return kinds.some(({ isAt }) => isAt(name, (entry) => existsSync(join(prefix, entry))));
   }
 
-  #holdsProject(folder: string): boolean {
+  #containsProject(folder: string): boolean {
     return this.#project.some((one) => one.startsWith(join(folder, "/")));
   }
 }

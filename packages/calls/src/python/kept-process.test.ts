@@ -31,25 +31,25 @@ function afterReading(path: string, stats: FileStats): ProcessReads {
 it("names a file that has changed, disappeared or appeared since it was read", () => {
   const path = join(folder, "data");
   const missing = afterReading(path, { size: -1, mtimeMs: 0, ino: 0, ctimeMs: 0, dev: 0 });
-  expect(missing.obstacle()).toBeUndefined();
+  expect(missing.reuseBlocker()).toBeUndefined();
   writeFileSync(path, "1");
-  expect(missing.obstacle()).toBe(`${path} has changed`);
+  expect(missing.reuseBlocker()).toBe(`${path} has changed`);
   const reads = afterReading(path, statSync(path));
-  expect(reads.obstacle()).toBeUndefined();
+  expect(reads.reuseBlocker()).toBeUndefined();
   writeFileSync(path, "22");
-  expect(reads.obstacle()).toBe(`${path} has changed`);
+  expect(reads.reuseBlocker()).toBe(`${path} has changed`);
   rmSync(path);
-  expect(reads.obstacle()).toBe(`${path} has changed`);
+  expect(reads.reuseBlocker()).toBe(`${path} has changed`);
 });
 
 it("does not trust a recent timestamp in whole seconds", () => {
   const stats = { ...statSync(folder), ctimeMs: Math.floor(Date.now() / 1000) * 1000 };
-  expect(afterReading(join(folder, "recent"), stats).obstacle()).toMatch(/may have changed$/);
+  expect(afterReading(join(folder, "recent"), stats).reuseBlocker()).toMatch(/may have changed$/);
 });
 
 it("ignores the map's own archive", () => {
   const reads = afterReading(join(folder, "archive/deleted.zip"), statSync(folder));
-  expect([reads.obstacle(), reads.takeUnrecorded()]).toEqual([undefined, []]);
+  expect([reads.reuseBlocker(), reads.takeUnrecorded()]).toEqual([undefined, []]);
 });
 
 it("recognizes the devices of GPUs among a process's open files", () => {

@@ -16,7 +16,7 @@ import type { NativeRecords, ObservedFiles } from "../task-context.js";
 
 const secondMs = 1_000;
 
-interface KnownRead extends FileVersionRead {
+interface TrackedRead extends FileVersionRead {
   /** Whether the file could have changed again without getting another timestamp. */
   readonly isAmbiguous: boolean;
 }
@@ -25,7 +25,7 @@ interface KnownRead extends FileVersionRead {
 export class ProcessReads {
   readonly #cwd: string;
   /** The first version that was read, by path. */
-  readonly #reads = new Map<string, KnownRead>();
+  readonly #reads = new Map<string, TrackedRead>();
   /** The reads of maps without a run folder, until a map with one takes them. */
   #unrecorded: FileRead[] = [];
   #userFiles: UserFiles | undefined;
@@ -54,7 +54,7 @@ export class ProcessReads {
   }
 
   /** Returns why these files keep the process from serving another map, or undefined if they do not. */
-  obstacle(): string | undefined {
+  reuseBlocker(): string | undefined {
     if (this.#isFull) return `it has read ${pythonProcessLimits.keptFiles} files`;
     for (const read of this.#reads.values()) {
       if (read.isAmbiguous) return `${read.path} may have changed`;

@@ -23,7 +23,7 @@ export class ProcessGrowth {
   }
 
   /** Returns the size below which the process is never replaced. */
-  harmlessBytes(shareBytes: number): number {
+  replaceThresholdBytes(shareBytes: number): number {
     return (this.#firstBytes ?? 0) + pythonProcessLimits.grownShare * shareBytes;
   }
 
@@ -33,7 +33,7 @@ export class ProcessGrowth {
    */
   isTooLarge(shareBytes: number, workerBytes: () => number): boolean {
     const { fullShare, workerShare } = pythonProcessLimits;
-    if (this.#keptBytes < this.harmlessBytes(shareBytes)) return false;
+    if (this.#keptBytes < this.replaceThresholdBytes(shareBytes)) return false;
     const othersBytes = Math.min(workerBytes(), workerShare * shareBytes);
     return othersBytes + this.#keptBytes + this.#callBytes > fullShare * shareBytes;
   }

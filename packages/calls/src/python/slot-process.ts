@@ -49,7 +49,7 @@ export function withProcess<T>(spec: PythonSpec, use: Use<T>): Promise<T> {
   const context = programContext();
   context.signal.throwIfAborted();
   const known = idle.get(spec.id);
-  const result = known?.take() ? known.use(context, use) : withNewProcess(spec, context, use);
+  const result = known?.acquire() ? known.use(context, use) : withNewProcess(spec, context, use);
   context.stopsWith?.(result);
   return result;
 }
@@ -59,7 +59,7 @@ async function withNewProcess<T>(spec: PythonSpec, context: ProgramContext, use:
   // Wait for the previous process to release its memory, GPU and open files.
   await retiring.get(spec.id);
   for (const kept of [...idle.values()].reverse()) {
-    if (kept.isKeptFor(spec) && (await kept.passOn(spec, context, startMs)))
+    if (kept.isIdleFor(spec) && (await kept.passOn(spec, context, startMs)))
       return kept.use(context, use);
   }
   const candidate = spare;
@@ -71,7 +71,7 @@ async function withNewProcess<T>(spec: PythonSpec, context: ProgramContext, use:
 }
 
 /** Also recognizes a `MemoryError`, which Python raises under an address space limit or on a GPU. */
-const lacksMemory = (error: Error): boolean =>
+const isMemoryError = (error: Error): boolean =>
   isOutOfMemory(error) || (error instanceof PythonException && error.name.endsWith("MemoryError"));
 
 class SlotProcess implements ObservedProcess {
@@ -81,7 +81,7 @@ class SlotProcess implements ObservedProcess {
   #spec: PythonSpec;
   readonly #python: CallProcess;
   readonly #observed: ObservedStart | undefined;
-  readonly #guard = GroupGuard.take();
+  readonly #guard = GroupGuard.acquire();
   readonly #group: ProcessGroup | undefined;
   readonly #meter: UsageMeter;
   readonly #graceMs: number;
@@ -102,7 +102,7 @@ class SlotProcess implements ObservedProcess {
   /** The calls of all its maps. */
   #calls = 0;
   /** True if this process must not run another call. */
-  #isSpent = false;
+  #mustRetire = false;
   #ended: Promise<void> | undefined;
   #timer: NodeJS.Timeout | undefined;
 
@@ -177,7 +177,7 @@ class SlotProcess implements ObservedProcess {
    * Whether this process waits for a map such as this one. A map that has lost it is still running beside
    * the one that took it, and the two must not take turns in reloading it.
    */
-  isKeptFor({ id }: PythonSpec): boolean {
+  isIdleFor({ id }: PythonSpec): boolean {
     const isWaiting = idle.get(this.#spec.id) === this && !this.#python.hasMoreAnswers;
     return isWaiting && this.#reads !== undefined && id !== this.#previousId;
   }
@@ -206,10 +206,11 @@ class SlotProcess implements ObservedProcess {
   async #resetFor(spec: PythonSpec, context: ProgramContext): Promise<string | undefined> {
     if (!this.#wasStartedFor(spec, context)) return "this map starts Python differently";
     if (this.#calls >= (spec.callsPerProcess ?? Infinity)) return "it has made enough calls";
-    if (this.#holdsGpu()) return "it holds a GPU";
+    if (this.#usesGpu()) return "it holds a GPU";
     const reason =
-      this.#reads?.obstacle() ?? (await this.#python.reset(spec.served).catch(() => "it has died"));
-    this.#reads?.add(this.#takeFiles(false), spec.served, false);
+      this.#reads?.reuseBlocker() ??
+      (await this.#python.reset(spec.served).catch(() => "it has died"));
+    this.#reads?.add(this.#collectFiles(false), spec.served, false);
     const limitBytes = pythonProcessLimits.keptShare * shareBytesOf(spec);
     return (
       reason ??
@@ -217,7 +218,7 @@ class SlotProcess implements ObservedProcess {
     );
   }
 
-  #holdsGpu(): boolean {
+  #usesGpu(): boolean {
     return openFilesOf(this.#python.pid ?? 0).some(isGpuDevice);
   }
 
@@ -226,7 +227,7 @@ class SlotProcess implements ObservedProcess {
    *
    * @returns false if that call has other CPUs or GPUs, or the process has died while it was idle
    */
-  take(): boolean {
+  acquire(): boolean {
     clearTimeout(this.#timer);
     idle.delete(this.#spec.id);
     if (this.#python.hasMoreAnswers) return true;
@@ -300,8 +301,8 @@ class SlotProcess implements ObservedProcess {
     }
     if (isOver) await this.#end();
     else if (isAhead) idle.set(this.#spec.id, this);
-    else if (this.#isSpent) this.#retire();
-    else this.#rest();
+    else if (this.#mustRetire) this.#retire();
+    else this.#returnToPool();
   }
 
   readonly #stopBatch = (): Promise<void> => {
@@ -315,7 +316,7 @@ class SlotProcess implements ObservedProcess {
     const spec = this.#spec;
     const { batch } = this.#context;
     const { callsPerProcess = Number.POSITIVE_INFINITY } = spec;
-    const keptBytes = this.#growth.harmlessBytes(shareBytesOf(this.#spec));
+    const keptBytes = this.#growth.replaceThresholdBytes(shareBytesOf(this.#spec));
     // Batch calls only while memory use is steady. The first call sets the baseline, and a process that has
     // grown may have to be replaced after any call.
     const isSteady = this.#calls > 1 && (this.#python.usage?.keptBytes ?? 0) < keptBytes;
@@ -332,21 +333,21 @@ class SlotProcess implements ObservedProcess {
     const context = this.#context;
     context.files?.start();
     this.#calls += 1;
-    this.#isSpent = this.#calls === this.#spec.callsPerProcess;
+    this.#mustRetire = this.#calls === this.#spec.callsPerProcess;
     try {
       return await (this.#python.hasMoreAnswers
         ? this.#python.nextAnswer()
         : this.#sendBatch(inputs));
     } catch (error) {
-      if (this.#calls > 1 && !context.signal.aborted && lacksMemory(error as Error)) {
-        this.#isSpent = true;
+      if (this.#calls > 1 && !context.signal.aborted && isMemoryError(error as Error)) {
+        this.#mustRetire = true;
         context.needsNewProcess = true;
         context.warn?.(
           "it probably ran out of memory in a Python process that had made earlier calls, and was started " +
             "again in a new one",
         );
       } else if (this.#python.isDueToReuse) {
-        this.#isSpent = true;
+        this.#mustRetire = true;
         context.needsNewProcess = true;
       }
       throw error;
@@ -354,8 +355,8 @@ class SlotProcess implements ObservedProcess {
       context.pythonMs = this.#python.durationMs;
       context.warned = this.#python.warned;
       this.#reportFiles(false);
-      if (!this.#isSpent && !this.#python.hasEnded && this.#hasGrownTooLarge()) {
-        this.#isSpent = true;
+      if (!this.#mustRetire && !this.#python.hasEnded && this.#hasGrownTooLarge()) {
+        this.#mustRetire = true;
         context.warn?.(
           "the Python process was replaced afterwards, because earlier calls had left much memory " +
             "in use; global variables are reset",
@@ -365,13 +366,13 @@ class SlotProcess implements ObservedProcess {
   }
 
   /** Returns the files that Python used. A crashed process reports none, and may have written to any file. */
-  #takeFiles(isImport: boolean): ObservedFiles {
+  #collectFiles(isImport: boolean): ObservedFiles {
     const none = { reads: [], writes: [], modules: [], wroteNothing: false };
     const { files } = this.#python;
     // Python passes on the library's records after each call, unless it runs without the library.
     const native =
       files?.records !== undefined
-        ? this.#observed?.relayed(files.records, files)
+        ? this.#observed?.describeRelayed(files.records, files)
         : isImport
           ? this.#observed?.read()
           : undefined;
@@ -379,7 +380,7 @@ class SlotProcess implements ObservedProcess {
   }
 
   #reportFiles(isImport: boolean): void {
-    const seen = this.#takeFiles(isImport);
+    const seen = this.#collectFiles(isImport);
     const { files: watch } = this.#context;
     const unrecorded = watch && isImport ? this.#reads?.takeUnrecorded() : undefined;
     this.#reads?.add(seen, this.#spec.served, watch !== undefined);
@@ -406,7 +407,7 @@ class SlotProcess implements ObservedProcess {
     return this.#growth.isTooLarge(shareBytesOf(this.#spec), () => process.memoryUsage.rss());
   }
 
-  #rest(): void {
+  #returnToPool(): void {
     const { idleMs, idlePerThread } = pythonProcessLimits;
     // Limit the idle pool. Outside a worker, concurrent calls of one map have a process each, and only one
     // is kept.
@@ -419,7 +420,7 @@ class SlotProcess implements ObservedProcess {
   /** Closes an idle process, or lets it wait longer for the next map. */
   #expire(): void {
     const { idleMs, keptMs } = pythonProcessLimits;
-    if (this.#reads === undefined || this.#holdsGpu()) void this.#close();
+    if (this.#reads === undefined || this.#usesGpu()) void this.#close();
     else this.#timer = setTimeout(() => void this.#close(), keptMs - idleMs).unref();
   }
 

@@ -20,7 +20,7 @@ import { ArgumentError } from "../errors.js";
 import { packCalls } from "../graph/pack.js";
 import { registerPacker } from "../graph/packers.js";
 import type { All } from "../known-options.js";
-import { refuseProgramCalls, sharedOutput, templatesOf } from "./program-calls.js";
+import { checkProgramCalls, sharedOutput, templatesOf } from "./program-calls.js";
 
 /** Options of {@link command}. Placeholders in braces are substituted as in the arguments. */
 export interface CommandOptions<O extends CommandOutput = CommandOutput>
@@ -125,8 +125,8 @@ export function commandOf(spec: CommandSpec, name: string): CommandFunction<unkn
   specs.set(fn, spec);
   registerPacker(fn, {
     pack: packCalls,
-    checkMap: (calls) => refuseProgramCalls(spec, calls),
-    whyNoRanks: (ranks) =>
+    checkMap: (calls) => checkProgramCalls(spec, calls),
+    mpiUnsupportedReason: (ranks) =>
       `every rank would start the program ${name}: give ranks to command(), as in ` +
       `command("./model", [], { ranks: ${ranks} })`,
   });
@@ -143,7 +143,7 @@ export function commandInputs(fn: object): number | undefined {
 }
 
 /** Returns warnings to show before a program's calls start. */
-export function commandNotes(fn: object, count: number): string[] {
+export function commandWarnings(fn: object, count: number): string[] {
   const spec = specs.get(fn);
   const file = spec === undefined || count < 2 ? undefined : sharedOutput(spec);
   const notes: string[] = [];
@@ -175,7 +175,7 @@ function check(program: string, args: readonly string[], options: CommandOptions
     );
   }
   checkOptions(commandNames, options);
-  refuseNoText(options);
+  requireStringOptions(options);
   const { output = "text", exitCodes = [0], timeLimitMs, ranks = 1 } = options;
   if (!Number.isSafeInteger(ranks) || ranks < 1) {
     throw new ArgumentError(`ranks is ${ranks}: give the number of processes, at least 1`);
@@ -207,7 +207,7 @@ export const isGracePeriod = (value: unknown): boolean =>
 export const gracePeriods = "milliseconds from 0 up to a day";
 
 /** Rejects options that must be strings. Passing a thread count or a file URL is an easy mistake. */
-function refuseNoText({ env = {}, cwd, stdin, log }: CommandOptions): void {
+function requireStringOptions({ env = {}, cwd, stdin, log }: CommandOptions): void {
   const variables = Object.entries(env).map(([name, value]) => [`env.${name}`, value] as const);
   for (const [name, value] of [
     ...variables,

@@ -23,18 +23,19 @@ export const templatesOf = ({ program, args, env, cwd, stdin, log }: CommandSpec
 ];
 
 /** @throws ArgumentError */
-export function refuseProgramCalls(spec: CommandSpec, calls: MapCalls): void {
+export function checkProgramCalls(spec: CommandSpec, calls: MapCalls): void {
   const { count, argumentsOf } = calls;
   if (count === 0) return;
-  refuseOtherVariables(spec);
-  if (argumentsOf !== undefined) refuseUnfilled(spec, count, argumentsOf);
-  if (!calls.areNumbered && count > 1) refuseTaskId(spec, argumentsOf?.(0) ?? []);
+  rejectChangedVariables(spec);
+  if (argumentsOf !== undefined) rejectUnfilledPlaceholders(spec, count, argumentsOf);
+  if (!calls.areNumbered && count > 1) rejectTaskIdMisuse(spec, argumentsOf?.(0) ?? []);
   const { log, cwd } = spec;
-  if (log !== null && count > 1) refuseSharedLog(log, cwd ?? [], calls);
+  if (log !== null && count > 1) rejectSharedLog(log, cwd ?? [], calls);
 }
 
-function refuseTaskId(spec: CommandSpec, inputs: readonly unknown[]): void {
-  if (!inputs.every(isKnown) || inputs.some((one) => isPlainObject(one) && "taskId" in one)) return;
+function rejectTaskIdMisuse(spec: CommandSpec, inputs: readonly unknown[]): void {
+  if (!inputs.every(isPlainData) || inputs.some((one) => isPlainObject(one) && "taskId" in one))
+    return;
   const parts = templatesOf(spec).flat();
   if (!parts.some((part) => typeof part !== "string" && part.text === "{taskId}")) return;
   throw new ArgumentError(
@@ -47,14 +48,14 @@ function refuseTaskId(spec: CommandSpec, inputs: readonly unknown[]): void {
  * Rejects placeholders that neither the first nor the last call can fill. Two calls are checked so that a
  * single bad row does not stop the whole map.
  */
-function refuseUnfilled(
+function rejectUnfilledPlaceholders(
   spec: CommandSpec,
   count: number,
   argumentsOf: (index: number) => readonly unknown[],
 ): void {
   const problems = [0, count - 1].map((index) => {
     const inputs = argumentsOf(index);
-    if (!inputs.every(isKnown)) return undefined;
+    if (!inputs.every(isPlainData)) return undefined;
     try {
       for (const template of templatesOf(spec)) fillWords(template, inputs, builtinValuesOf(index));
       return undefined;
@@ -69,10 +70,10 @@ function refuseUnfilled(
 }
 
 /** Whether a value is plain data. A future's value, for example, is known only on the worker. */
-function isKnown(value: unknown): boolean {
-  if (Array.isArray(value)) return value.every(isKnown);
+function isPlainData(value: unknown): boolean {
+  if (Array.isArray(value)) return value.every(isPlainData);
   if (typeof value !== "object" || value === null || isList(value)) return true;
-  if (isPlainObject(value)) return Object.values(value).every(isKnown);
+  if (isPlainObject(value)) return Object.values(value).every(isPlainData);
   return value instanceof Date || value instanceof URL || value instanceof Map;
 }
 
@@ -85,7 +86,7 @@ const builtinValuesOf = (taskId: number): BuiltinValues => ({
   outputDir: "",
 });
 
-function refuseSharedLog(log: Template, cwd: Template, calls: MapCalls): void {
+function rejectSharedLog(log: Template, cwd: Template, calls: MapCalls): void {
   const { count, argumentsOf, areNumbered } = calls;
   const places = [...cwd, ...log].filter((part) => typeof part !== "string");
   const isOwn = ({ text }: { text: string }) => /^\{(?:taskId|seed|seed31)\}$/.test(text);
@@ -168,7 +169,7 @@ export const changedVariables = ({ script }: CommandSpec): string[] =>
  * Rejects a batch script whose recorded environment variables have changed. A run resumed from another
  * shell would otherwise compute its remaining calls with different settings.
  */
-function refuseOtherVariables(spec: CommandSpec): void {
+function rejectChangedVariables(spec: CommandSpec): void {
   const [name] = changedVariables(spec);
   if (name === undefined) return;
   throw new ArgumentError(

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { type CommandOutput, guardProgram, isGroupThere } from "@acme/calls";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { packerOf } from "../graph/packers.js";
-import { type CommandOptions, command, commandNotes } from "./command.js";
+import { type CommandOptions, command, commandWarnings } from "./command.js";
 
 function temporaryFolder(): string {
   const folder = mkdtempSync(join(tmpdir(), "command-"));
@@ -100,7 +100,7 @@ it("rejects a log shared by several calls, and unfilled placeholders", () => {
 
 it("warns about a file that all calls seem to write", () => {
   const notesOf = (program: string, args: string[], cwd?: string) =>
-    commandNotes(command(program, args, { cwd }), 3)[0];
+    commandWarnings(command(program, args, { cwd }), 3)[0];
   const shell = (line: string) => notesOf("sh", ["-c", line]);
   expect(shell("fit {0} > out.txt; date")).toMatch(/writes out.txt, .* use out_\{taskId\}.txt$/);
   expect(notesOf("fit", ["{0}", "-o", "fit.nii"])).toContain("every call writes fit.nii");

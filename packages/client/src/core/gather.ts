@@ -5,7 +5,7 @@ import { type Serialized, type TaskKey, wireKey } from "@acme/protocol";
 import { clientLimits } from "../limits.js";
 import type { ClientState, FutureEntry, GatherRequest, Turn } from "./state.js";
 
-export function wanted(turn: Turn, keys: readonly TaskKey[]): void {
+export function onWanted(turn: Turn, keys: readonly TaskKey[]): void {
   for (const key of keys) {
     const entry = turn.state.futures.get(key);
     // Errors and cancellations were already reported through `out.settled`.
@@ -23,7 +23,7 @@ export function deliverOrGather(turn: Turn, entry: FutureEntry): void {
     return;
   }
   if (state.closed) {
-    giveUp(turn, entry, "the client is closed");
+    failGather(turn, entry, "the client is closed");
     return;
   }
   if (entry.gatherId !== 0 || state.link === null || state.gatherAtMs.has(entry.key)) return;
@@ -31,13 +31,13 @@ export function deliverOrGather(turn: Turn, entry: FutureEntry): void {
 }
 
 /** Stops waiting for a result. Its value in any gather in flight will be ignored. */
-export function unwanted(state: ClientState, entry: FutureEntry): void {
+export function onUnwanted(state: ClientState, entry: FutureEntry): void {
   entry.wanted = false;
   entry.gatherId = 0;
   state.gatherAtMs.delete(entry.key);
 }
 
-export function gathered(
+export function onGathered(
   turn: Turn,
   gatherId: number,
   values: ReadonlyMap<TaskKey, Serialized>,
@@ -45,14 +45,14 @@ export function gathered(
   for (const entry of endGather(turn.state, gatherId)) {
     const value = values.get(entry.key);
     if (value !== undefined) deliver(turn, entry, value);
-    else missing(turn, entry);
+    else onMissing(turn, entry);
   }
 }
 
-function missing(turn: Turn, entry: FutureEntry): void {
+function onMissing(turn: Turn, entry: FutureEntry): void {
   entry.failedGathers += 1;
   if (entry.failedGathers > clientLimits.failedGathers) {
-    giveUp(turn, entry, "the workers that should hold it repeatedly did not have it");
+    failGather(turn, entry, "the workers that should hold it repeatedly did not have it");
     return;
   }
   if (entry.status !== "finished") return;
@@ -67,7 +67,7 @@ export function gatherFailed(turn: Turn, gatherId: number, message: string): voi
   for (const entry of endGather(turn.state, gatherId)) {
     // A failure while disconnected does not count. The key is requested again after reconnecting.
     if (turn.state.link !== null) entry.failedGathers += 1;
-    if (entry.failedGathers > clientLimits.failedGathers) giveUp(turn, entry, message);
+    if (entry.failedGathers > clientLimits.failedGathers) failGather(turn, entry, message);
     else if (entry.status === "finished") deliverOrGather(turn, entry);
   }
 }
@@ -87,13 +87,13 @@ function endGather(state: ClientState, gatherId: number): FutureEntry[] {
 }
 
 function deliver(turn: Turn, entry: FutureEntry, value: Serialized): void {
-  unwanted(turn.state, entry);
+  onUnwanted(turn.state, entry);
   entry.failedGathers = 0;
   turn.out.values.push({ key: entry.key, value });
 }
 
-export function giveUp(turn: Turn, entry: FutureEntry, message: string): void {
-  unwanted(turn.state, entry);
+export function failGather(turn: Turn, entry: FutureEntry, message: string): void {
+  onUnwanted(turn.state, entry);
   entry.failedGathers = 0;
   turn.out.values.push({ key: entry.key, value: null, message });
 }

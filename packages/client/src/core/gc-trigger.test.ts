@@ -9,7 +9,7 @@ function collections(heapMiB: number, { drops = false } = {}): number[] {
   const trigger = new GcTrigger();
   const found = [];
   for (let made = 0, retained = 0; made < 1_200; made++, retained++) {
-    if (!trigger.isDue(retained * MiB, () => heapMiB * MiB)) continue;
+    if (!trigger.shouldCollect(retained * MiB, () => heapMiB * MiB)) continue;
     found.push(retained);
     while (drops && retained > 0) trigger.shrankTo(--retained * MiB);
   }

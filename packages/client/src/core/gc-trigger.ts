@@ -16,7 +16,7 @@ export class GcTrigger {
    * @param heapBytes - returns the heap size; a collection is not worth its cost if futures retain less
    *   than this
    */
-  isDue(retainedBytes: number, heapBytes: () => number): boolean {
+  shouldCollect(retainedBytes: number, heapBytes: () => number): boolean {
     if (retainedBytes < this.#thresholdBytes) return false;
     this.#thresholdBytes = thresholdAfter(retainedBytes);
     return heapBytes() <= retainedBytes;

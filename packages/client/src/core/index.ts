@@ -8,7 +8,7 @@ export {
   type ClientLogEntry,
   ClientOutbox,
   ClientState,
-  type Delivered,
+  type Delivery,
   type FutureEntry,
   type FutureStatus,
   type GatherRequest,
@@ -18,7 +18,7 @@ export {
   newState,
   type RemoteBytes,
   type SentGraph,
-  type Settled,
+  type StatusChange,
   type Turn,
   validate,
 } from "./state.js";

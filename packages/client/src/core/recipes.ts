@@ -23,7 +23,7 @@ export function addGraph(state: ClientState, graph: NativeGraph): SentGraph {
   for (const one of needs) one.users += 1;
   const sequence = state.lastSequence;
   const kept = addTemplates(state, graph);
-  return { sequence, graph: kept, bytes: 0, users: 0, needs: [...needs], isAgain: false };
+  return { sequence, graph: kept, bytes: 0, users: 0, requiredGraphs: [...needs], isResent: false };
 }
 
 /** Sets the graph that produces a future's key (null for none), and updates the reference counts. */
@@ -32,11 +32,11 @@ export function setOrigin(state: ClientState, entry: FutureEntry, origin: SentGr
   if (origin !== null) origin.users += 1;
   entry.origin = origin;
   releaseTemplate(entry);
-  if (before !== null) leave(state, before);
+  if (before !== null) releaseGraph(state, before);
 }
 
 /** Drops a reference to a graph. An unused graph is removed, along with any graphs that only it needed. */
-function leave(state: ClientState, first: SentGraph): void {
+function releaseGraph(state: ClientState, first: SentGraph): void {
   first.users -= 1;
   if (first.users === 0 && !state.unacknowledged.has(first.sequence)) drop(state, first);
 }
@@ -47,11 +47,11 @@ function drop(state: ClientState, first: SentGraph): void {
     if (state.recipes.delete(sent.sequence)) state.recipeBytes -= sent.bytes;
     if (sent.graph !== null) dropTemplates(state, sent.graph);
     sent.graph = null;
-    for (const needed of sent.needs) {
+    for (const needed of sent.requiredGraphs) {
       needed.users -= 1;
       if (needed.users === 0 && !state.unacknowledged.has(needed.sequence)) stack.push(needed);
     }
-    sent.needs = [];
+    sent.requiredGraphs = [];
   }
 }
 
@@ -92,11 +92,11 @@ const bytesOf = ({ items, buffers, dependencies, keys }: NativeGraph): number =>
  * Resends the unacknowledged graphs after a reconnect, or all kept graphs if the scheduler does not know
  * this client.
  */
-export function sendAgain({ state, out }: Turn, isNew: boolean): void {
+export function resendGraphs({ state, out }: Turn, isNew: boolean): void {
   if (isNew && state.recipes.size > 0) {
-    recallAll(state);
+    markAllUnacknowledged(state);
     // Request the keys that no kept graph produces first, because the graphs may depend on them.
-    const foreign = [...state.futures.values()].filter(isForeign);
+    const foreign = [...state.futures.values()].filter(hasNoRecipe);
     const keys = foreign.map(({ key }) => wireKey(key));
     if (keys.length > 0) out.toScheduler.push({ op: "client-desires-keys", keys, again: true });
   }
@@ -107,18 +107,18 @@ export function sendAgain({ state, out }: Turn, isNew: boolean): void {
   for (const sent of state.unacknowledged.values()) {
     // Resend an unacknowledged graph unchanged, since a later graph may need keys that were released
     // meanwhile. The caller then sends the full list of wanted keys, which releases the others.
-    if (sent.isAgain) out.toScheduler.push(recipe(state, sent, needed));
+    if (sent.isResent) out.toScheduler.push(recipe(state, sent, needed));
     else out.toScheduler.push(graphUpdate(state, sent.sequence, sent.graph as NativeGraph));
   }
 }
 
 /** Whether no kept graph produces the key, as with scattered data or another client's task. */
-const isForeign = ({ status, origin }: FutureEntry): boolean =>
+const hasNoRecipe = ({ status, origin }: FutureEntry): boolean =>
   status !== "cancelled" && (origin === null || origin.graph === null);
 
 /** Marks all kept graphs as unacknowledged. */
-function recallAll(state: ClientState): void {
-  for (const sent of state.recipes.values()) sent.isAgain = true;
+function markAllUnacknowledged(state: ClientState): void {
+  for (const sent of state.recipes.values()) sent.isResent = true;
   const all = [...state.recipes, ...state.unacknowledged];
   const [first] = all[0] as (typeof all)[number];
   state.unacknowledged = new Map(all);

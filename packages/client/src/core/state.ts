@@ -28,7 +28,7 @@ export interface FutureEntry {
    */
   origin: SentGraph | null;
   /** The large template that this task keeps alive on the current scheduler. Null if none is tracked. */
-  template: KeptTemplate | null;
+  template: CachedTemplate | null;
   /** The number of references ("desires") to the key. The entry is removed when it reaches 0. */
   desires: number;
   /** The result, if it arrived inline. Only a cancellation clears it. */
@@ -46,7 +46,7 @@ export interface FutureEntry {
 }
 
 /** A large template; see `templates.ts`. */
-interface KeptTemplate {
+interface CachedTemplate {
   readonly body: Serialized | null;
   /** The number of kept graphs that contain the template. */
   graphs: number;
@@ -64,9 +64,9 @@ export interface SentGraph {
   /** The number of futures and later graphs that depend on this graph. */
   users: number;
   /** Earlier graphs whose keys it needs. */
-  needs: readonly SentGraph[];
+  requiredGraphs: readonly SentGraph[];
   /** Whether an earlier scheduler had already received the graph. */
-  isAgain: boolean;
+  isResent: boolean;
 }
 
 export class ClientState {
@@ -83,7 +83,7 @@ export class ClientState {
   recipes = new Map<number, SentGraph>();
   recipeBytes = 0;
   /** The large templates in all these graphs, by id. */
-  readonly templates = new Map<string, KeptTemplate>();
+  readonly templates = new Map<string, CachedTemplate>();
   /** Whether the warning about dropping recipes over the size limit has been logged. */
   hasDroppedRecipes = false;
   /** Graph updates count from 0. */
@@ -95,11 +95,11 @@ export class ClientState {
   /** The keys waiting to be gathered, with the earliest time for each request. */
   gatherAtMs = new Map<TaskKey, number>();
   /** Forced cancels made without a connection. */
-  owedCancels: TaskKey[] = [];
+  queuedCancels: TaskKey[] = [];
   /** Messages queued while disconnected. */
-  owedMessages: ClientToScheduler[] = [];
+  queuedMessages: ClientToScheduler[] = [];
   /** Keys released without a connection, which the scheduler may still hold for this client. */
-  owedReleases: TaskKey[] = [];
+  queuedReleases: TaskKey[] = [];
   heartbeatIntervalMs: number = clientLimits.heartbeatMs;
   nextHeartbeatMs = Number.POSITIVE_INFINITY;
 
@@ -193,7 +193,7 @@ export interface GatherRequest {
 }
 
 /** A change of a future's status. `pending` and `lost` undo an earlier outcome. */
-export type Settled =
+export type StatusChange =
   | { key: TaskKey; status: "finished"; nbytes?: number | undefined }
   | { key: TaskKey; status: "error"; exception: RemoteBytes; traceback: RemoteBytes | null }
   | { key: TaskKey; status: "cancelled"; reason: string; message: string }
@@ -203,7 +203,7 @@ export type Settled =
   | { key: TaskKey; status: "pending" };
 
 /** The answer to `wanted`, unless the future settled as an error or was cancelled meanwhile. */
-export type Delivered =
+export type Delivery =
   | { key: TaskKey; value: Serialized }
   /** The result could not be fetched. */
   | { key: TaskKey; value: null; message: string };
@@ -222,8 +222,8 @@ export class ClientOutbox {
   /** Messages for the current connection, in order. Empty while disconnected. */
   toScheduler: ClientToScheduler[] = [];
   gather: GatherRequest[] = [];
-  settled: Settled[] = [];
-  values: Delivered[] = [];
+  settled: StatusChange[] = [];
+  values: Delivery[] = [];
   log: ClientLogEntry[] = [];
   /** Events from subscribed topics. */
   events: (readonly [topic: string, event: unknown])[] = [];

@@ -22,14 +22,14 @@ import {
 import { clientLimits } from "../limits.js";
 import {
   deliverOrGather,
-  gathered,
+  failGather,
   gatherFailed,
-  giveUp,
+  onGathered,
+  onUnwanted,
+  onWanted,
   requestGathers,
-  unwanted,
-  wanted,
 } from "./gather.js";
-import { addGraph, graphReceived, graphUpdate, sendAgain, setOrigin } from "./recipes.js";
+import { addGraph, graphReceived, graphUpdate, resendGraphs, setOrigin } from "./recipes.js";
 import {
   type ClientEvent,
   type ClientLogEntry,
@@ -65,29 +65,29 @@ export function step(
 function apply(turn: Turn, event: ClientEvent): void {
   switch (event.type) {
     case "submitted":
-      return void submitted(turn, event);
+      return void onSubmitted(turn, event);
     case "desired":
-      return void desired(turn, event.keys);
+      return void onDesired(turn, event.keys);
     case "released":
-      return void released(turn, event.keys);
+      return void onReleased(turn, event.keys);
     case "cancelled":
-      return void cancelled(turn, event.keys, event.force);
+      return void onCancelled(turn, event.keys, event.force);
     case "wanted":
-      return void wanted(turn, event.keys);
+      return void onWanted(turn, event.keys);
     case "said":
       return void sendOrQueue(turn, event.message);
     case "connected":
-      return void connected(turn, event.link, event.isNew === true);
+      return void onConnected(turn, event.link, event.isNew === true);
     case "disconnected":
-      return void disconnected(turn, event.link);
+      return void onDisconnected(turn, event.link);
     case "scheduler-messages":
       return void schedulerMessages(turn, event.link, event.messages);
     case "gathered":
-      return void gathered(turn, event.gatherId, event.values);
+      return void onGathered(turn, event.gatherId, event.values);
     case "gather-failed":
       return void gatherFailed(turn, event.gatherId, event.message);
     case "closed":
-      return void closed(turn, event.reason);
+      return void onClosed(turn, event.reason);
     default:
       assertNever(event);
   }
@@ -96,7 +96,7 @@ function apply(turn: Turn, event: ClientEvent): void {
 function schedulerMessages(turn: Turn, link: Link, messages: readonly SchedulerToClient[]): void {
   // Ignore late messages from an earlier connection.
   if (link !== turn.state.link) return;
-  for (const message of messages) reported(turn, message);
+  for (const message of messages) onReport(turn, message);
 }
 
 function nextWake(state: ClientState): number {
@@ -108,7 +108,7 @@ function nextWake(state: ClientState): number {
 // Requests from the program: submitting, referencing, releasing and cancelling keys. References are counted
 // here, so the scheduler is notified only of a key's first reference and last release.
 
-function submitted(
+function onSubmitted(
   turn: Turn,
   { graph, desired: keys, reusable }: Extract<ClientEvent, { type: "submitted" }>,
 ): void {
@@ -127,7 +127,7 @@ function submitted(
     entry.desires += 1;
   }
   if (state.closed) {
-    cancelEach(turn, keys, "closed", "the client is closed");
+    markCancelled(turn, keys, "closed", "the client is closed");
     return;
   }
   if (state.link !== null) {
@@ -143,7 +143,7 @@ function revive(entry: FutureEntry): void {
   entry.failedGathers = 0;
 }
 
-function desired(turn: Turn, keys: readonly TaskKey[]): void {
+function onDesired(turn: Turn, keys: readonly TaskKey[]): void {
   const fresh: TaskKey[] = [];
   for (const key of keys) {
     let entry = turn.state.futures.get(key);
@@ -155,13 +155,13 @@ function desired(turn: Turn, keys: readonly TaskKey[]): void {
     entry.desires += 1;
   }
   if (turn.state.closed) {
-    cancelEach(turn, fresh, "closed", "the client is closed");
+    markCancelled(turn, fresh, "closed", "the client is closed");
     return;
   }
   sendKeys(turn, "client-desires-keys", fresh);
 }
 
-function released(turn: Turn, keys: readonly TaskKey[]): void {
+function onReleased(turn: Turn, keys: readonly TaskKey[]): void {
   const gone: TaskKey[] = [];
   for (const key of keys) {
     const entry = turn.state.futures.get(key);
@@ -174,37 +174,37 @@ function released(turn: Turn, keys: readonly TaskKey[]): void {
     // Cancelled keys need no release message, because the scheduler has already released them.
     if (entry.status !== "cancelled") gone.push(key);
   }
-  const { link, closed, owedReleases } = turn.state;
-  if (link === null && !closed) for (const key of gone) owedReleases.push(key);
+  const { link, closed, queuedReleases } = turn.state;
+  if (link === null && !closed) for (const key of gone) queuedReleases.push(key);
   sendKeys(turn, "client-releases-keys", gone);
 }
 
-function cancelled(turn: Turn, keys: readonly TaskKey[], force: boolean): void {
+function onCancelled(turn: Turn, keys: readonly TaskKey[], force: boolean): void {
   const { state } = turn;
   const known = keys.filter((key) => {
     const entry = state.futures.get(key);
     return entry !== undefined && entry.status !== "cancelled";
   });
   if (known.length === 0) return;
-  cancelEach(turn, known, "cancelled", "this client called cancel()");
+  markCancelled(turn, known, "cancelled", "this client called cancel()");
   if (state.link !== null) {
     sendCancelled(turn, known, force);
   } else if (force && !state.closed) {
     // Queue only forced cancels. An ordinary cancel takes effect on reconnect, because the key is missing
     // from the list of wanted keys that is sent then.
-    for (const key of known) state.owedCancels.push(key);
+    for (const key of known) state.queuedCancels.push(key);
   }
 }
 
 /** Marks keys as cancelled, regardless of their current status. */
-function cancelEach(turn: Turn, keys: Iterable<TaskKey>, reason: string, message: string): void {
+function markCancelled(turn: Turn, keys: Iterable<TaskKey>, reason: string, message: string): void {
   for (const key of keys) {
     const entry = turn.state.futures.get(key);
     if (entry === undefined || entry.status === "cancelled") continue;
     entry.status = "cancelled";
     entry.value = null;
     entry.failure = null;
-    unwanted(turn.state, entry);
+    onUnwanted(turn.state, entry);
     if (entry.origin !== null) setOrigin(turn.state, entry, null);
     turn.out.settled.push({ key, status: "cancelled", reason, message });
   }
@@ -240,19 +240,19 @@ function sendKeys(
 
 // Connections. Futures survive a reconnect, after which the client sends everything that the scheduler may
 // have missed: unacknowledged graphs, queued cancellations, and the full set of desires.
-function connected(turn: Turn, link: Link, isNew: boolean): void {
+function onConnected(turn: Turn, link: Link, isNew: boolean): void {
   const { state, out, nowMs } = turn;
   state.link = link;
   state.nextHeartbeatMs = nowMs + state.heartbeatIntervalMs;
-  sendAgain(turn, isNew);
-  sendCancelled(turn, state.owedCancels, true);
-  state.owedCancels = [];
-  const released = state.owedReleases.filter((key) => !state.futures.has(key));
-  state.owedReleases = [];
+  resendGraphs(turn, isNew);
+  sendCancelled(turn, state.queuedCancels, true);
+  state.queuedCancels = [];
+  const released = state.queuedReleases.filter((key) => !state.futures.has(key));
+  state.queuedReleases = [];
   sendKeys(turn, "client-releases-keys", released);
   // Sent even when empty: it replaces whatever the scheduler still holds for this client.
   out.toScheduler.push({ op: "client-desires-keys", keys: allDesires(turn), all: true });
-  for (const message of state.owedMessages.splice(0)) out.toScheduler.push(message);
+  for (const message of state.queuedMessages.splice(0)) out.toScheduler.push(message);
   for (const entry of state.futures.values()) {
     releaseTemplate(entry);
     if (entry.wanted && entry.status === "finished") deliverOrGather(turn, entry);
@@ -262,8 +262,8 @@ function connected(turn: Turn, link: Link, isNew: boolean): void {
 /** Sends a general message, or queues it, up to a limit, while disconnected. */
 function sendOrQueue({ state, out }: Turn, message: ClientToScheduler): void {
   if (state.link !== null) out.toScheduler.push(message);
-  else if (!state.closed && state.owedMessages.length < clientLimits.owedMessages) {
-    state.owedMessages.push(message);
+  else if (!state.closed && state.queuedMessages.length < clientLimits.owedMessages) {
+    state.queuedMessages.push(message);
   }
 }
 
@@ -275,7 +275,7 @@ function allDesires(turn: Turn): WireKey[] {
   return keys;
 }
 
-function disconnected(turn: Turn, link: Link): void {
+function onDisconnected(turn: Turn, link: Link): void {
   const { state, out } = turn;
   if (state.link !== link) return;
   state.link = null;
@@ -287,9 +287,9 @@ function disconnected(turn: Turn, link: Link): void {
 }
 
 /** Closes the client: cancels unfinished futures and fails the fetches that are still waiting. */
-function closed(turn: Turn, reason: string): void {
+function onClosed(turn: Turn, reason: string): void {
   const { state } = turn;
-  if (state.link !== null) disconnected(turn, state.link);
+  if (state.link !== null) onDisconnected(turn, state.link);
   state.closed = true;
   for (const sent of [...state.unacknowledged.values(), ...state.recipes.values()]) {
     sent.graph = null;
@@ -298,15 +298,15 @@ function closed(turn: Turn, reason: string): void {
   state.recipes.clear();
   state.templates.clear();
   state.recipeBytes = 0;
-  state.owedCancels = [];
-  state.owedReleases = [];
-  state.owedMessages = [];
+  state.queuedCancels = [];
+  state.queuedReleases = [];
+  state.queuedMessages = [];
   const lost: TaskKey[] = [];
   for (const entry of state.futures.values()) {
     if (entry.status === "pending" || entry.status === "lost") lost.push(entry.key);
-    else if (entry.wanted) giveUp(turn, entry, reason);
+    else if (entry.wanted) failGather(turn, entry, reason);
   }
-  cancelEach(turn, lost, "closed", reason);
+  markCancelled(turn, lost, "closed", reason);
 }
 
 function heartbeat(turn: Turn): void {
@@ -324,7 +324,7 @@ const unknownKeyText =
 
 type Report<Op> = Extract<SchedulerToClient, { op: Op }>;
 
-function reported(turn: Turn, message: SchedulerToClient): void {
+function onReport(turn: Turn, message: SchedulerToClient): void {
   switch (message.op) {
     case "graph-received":
       graphReceived(turn, message.sequence);
@@ -374,14 +374,14 @@ const textOf = (event: unknown): string => String(Array.isArray(event) ? event[1
 const sequenceOf = ({ origin }: FutureEntry): number => origin?.sequence ?? -1;
 
 /** Returns the future that a scheduler report refers to, or undefined if the report should be ignored. */
-function concerned(state: ClientState, key: WireKey): FutureEntry | undefined {
+function entryForReport(state: ClientState, key: WireKey): FutureEntry | undefined {
   const entry = state.futures.get(taskKey(key));
   if (entry === undefined || entry.status === "cancelled") return undefined;
   return sequenceOf(entry) > state.receivedSequence ? undefined : entry;
 }
 
 function keyInMemory(turn: Turn, message: Report<"key-in-memory">): void {
-  const entry = concerned(turn.state, message.key);
+  const entry = entryForReport(turn.state, message.key);
   if (entry === undefined) return;
   if (entry.value === null && message.result !== undefined) entry.value = message.result;
   entry.holder = message.workers?.[0] ?? null;
@@ -394,18 +394,18 @@ function keyInMemory(turn: Turn, message: Report<"key-in-memory">): void {
 }
 
 function taskErred(turn: Turn, message: Report<"task-erred">): void {
-  const entry = concerned(turn.state, message.key);
+  const entry = entryForReport(turn.state, message.key);
   if (entry === undefined || entry.value !== null) return;
   const { op: _op, key: _key, ...failure } = message;
   const { exception, traceback } = failure;
   entry.status = "error";
   entry.failure = failure;
-  unwanted(turn.state, entry);
+  onUnwanted(turn.state, entry);
   turn.out.settled.push({ key: entry.key, status: "error", exception, traceback });
 }
 
 function lostData(turn: Turn, key: WireKey): void {
-  const entry = concerned(turn.state, key);
+  const entry = entryForReport(turn.state, key);
   if (entry === undefined || entry.value !== null || entry.status !== "finished") return;
   entry.status = "lost";
   turn.state.gatherAtMs.delete(entry.key);
@@ -413,7 +413,7 @@ function lostData(turn: Turn, key: WireKey): void {
 }
 
 function taskRetried(turn: Turn, key: WireKey): void {
-  const entry = concerned(turn.state, key);
+  const entry = entryForReport(turn.state, key);
   if (entry === undefined || entry.value !== null || entry.status === "pending") return;
   entry.status = "pending";
   entry.failure = null;
@@ -425,13 +425,13 @@ function cancelledKeys(turn: Turn, message: Report<"cancelled-keys">): void {
   const keys: TaskKey[] = [];
   const isUnknown = message.reason === unknownKeyReason;
   for (const key of message.keys) {
-    const entry = concerned(turn.state, key);
+    const entry = entryForReport(turn.state, key);
     if (entry === undefined) continue;
     // Keep a result that arrived inline, and keep an error if the scheduler merely does not know the key.
     const isKept = entry.value !== null || (isUnknown && entry.status === "error");
     if (!isKept) keys.push(entry.key);
   }
-  cancelEach(turn, keys, message.reason ?? "", message.msg ?? (isUnknown ? unknownKeyText : ""));
+  markCancelled(turn, keys, message.reason ?? "", message.msg ?? (isUnknown ? unknownKeyText : ""));
   // Release the keys, since a request for them may still be in flight and would make the scheduler keep
   // them.
   sendKeys(turn, "client-releases-keys", keys);
@@ -444,7 +444,7 @@ function restart(turn: Turn): void {
   for (const entry of futures.values()) {
     if (sequenceOf(entry) <= receivedSequence) keys.push(entry.key);
   }
-  cancelEach(turn, keys, "restart", "the cluster was restarted");
+  markCancelled(turn, keys, "restart", "the cluster was restarted");
 }
 
 function adjustHeartbeat(turn: Turn, wantedMs: number): void {

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { clientLimits } from "../limits.js";
 import { buildGraph } from "./build-graph.js";
 import { batchOf, packed, readGraph, template } from "./fixtures/read-graph.js";
-import { withOwnBuffers } from "./references.js";
+import { withCopiedBuffers } from "./references.js";
 
 const named = (count: number, from = 0): [string, string][] =>
   Array.from({ length: count }, (_, i) => [`f-${from + i}`, `item ${from + i}`]);
@@ -61,7 +61,7 @@ test("slabs stay within their limit, and one huge item does not break up the oth
 test("a buffer given to many calls is copied and sent once", () => {
   const array = new Uint8Array(2000).fill(7);
   const other = array.subarray(0, 1000);
-  const packedArgs = withOwnBuffers([
+  const packedArgs = withCopiedBuffers([
     packed("a", [], [array]),
     packed("b", [], [other, array.subarray()]),
     packed("c"),

@@ -38,8 +38,8 @@ export function buildGraph(
 class GraphColumns {
   readonly #indexOf = new Map<TaskKey, number>();
   readonly #packedArgs: PackedValue[] = [];
-  readonly #templates = new Interned<PackedTemplate>();
-  readonly #constraints = new Interned<ConstraintSpec>();
+  readonly #templates = new InternTable<PackedTemplate>();
+  readonly #constraints = new InternTable<ConstraintSpec>();
   readonly #templateOf = new Column<number>();
   readonly #constraintOf = new Column<number>();
   readonly #retries = new Column<number>();
@@ -67,7 +67,7 @@ class GraphColumns {
     this.#constraintOf.add(
       constraint === null
         ? -1
-        : this.#constraints.indexOf(JSON.stringify(sorted(constraint)), constraint),
+        : this.#constraints.indexOf(JSON.stringify(canonicalConstraint(constraint)), constraint),
       count,
     );
     this.#retries.add(retries, count);
@@ -114,16 +114,16 @@ function wireTemplate(template: PackedTemplate, index: DependencyIndex): TaskTem
 }
 
 /** A list of distinct values, with an index by id. */
-class Interned<T> {
+class InternTable<T> {
   readonly values: T[] = [];
-  readonly #places = new Map<string, number>();
+  readonly #indexes = new Map<string, number>();
 
   indexOf(id: string, value: T): number {
-    return getOrInsert(this.#places, id, () => this.values.push(value) - 1);
+    return getOrInsert(this.#indexes, id, () => this.values.push(value) - 1);
   }
 }
 
-function sorted(constraint: ConstraintSpec): unknown {
+function canonicalConstraint(constraint: ConstraintSpec): unknown {
   const { resources, ...rest } = constraint;
   return [Object.entries(rest).sort(), [...(resources ?? [])].sort()];
 }
@@ -143,7 +143,7 @@ export function planUpdates(batches: readonly TaskBatch[]): GraphUpdates {
   const heldOfUpdate =
     groups.length === 1 || batches.every(({ desired }) => desired)
       ? groups.map(() => new Set<TaskKey>())
-      : findHeld(groups);
+      : findHeldKeys(groups);
   const updates = groups.map((group, i) => {
     const held = heldOfUpdate[i] as Set<TaskKey>;
     // Not flatMap, which calls into the runtime of V8 for each key.
@@ -198,7 +198,7 @@ function slice(batch: TaskBatch, start: number, end: number): TaskBatch[] {
   return [{ ...batch, keys, packedArgs: batch.packedArgs.slice(start, end) }];
 }
 
-function findHeld(updates: readonly TaskBatch[][]): Set<TaskKey>[] {
+function findHeldKeys(updates: readonly TaskBatch[][]): Set<TaskKey>[] {
   const needed = new Set<TaskKey>();
   const heldOfUpdate: Set<TaskKey>[] = [];
   for (let p = updates.length - 1; p >= 0; p--) {
@@ -253,11 +253,12 @@ function layOutSlabs(packedArgs: readonly PackedValue[]): Slabs {
 function chooseSlabTasks(packedArgs: readonly PackedValue[]): number {
   let slabTasks: number = clientLimits.slabTasks;
   while (slabTasks >= packedArgs.length * 2) slabTasks /= 2;
-  while (slabTasks > clientLimits.slabTasksMin && !fits(packedArgs, slabTasks)) slabTasks /= 2;
+  while (slabTasks > clientLimits.slabTasksMin && !fitsInSlabs(packedArgs, slabTasks))
+    slabTasks /= 2;
   return Math.max(1, slabTasks);
 }
 
-function fits(packedArgs: readonly PackedValue[], slabTasks: number): boolean {
+function fitsInSlabs(packedArgs: readonly PackedValue[], slabTasks: number): boolean {
   let bytes = 0;
   for (let i = 0; i < packedArgs.length; i++) {
     if (i % slabTasks === 0) bytes = 0;
@@ -271,12 +272,12 @@ function fits(packedArgs: readonly PackedValue[], slabTasks: number): boolean {
 // keys refer to the `external` list.
 class DependencyIndex {
   readonly external: TaskKey[] = [];
-  readonly #own: ReadonlyMap<TaskKey, number>;
+  readonly #indexOfKey: ReadonlyMap<TaskKey, number>;
   readonly #external = new Map<TaskKey, number>();
 
   /** @param own - index of each key of the graph */
   constructor(own: ReadonlyMap<TaskKey, number>) {
-    this.#own = own;
+    this.#indexOfKey = own;
   }
 
   /** Returns the distinct indices of the keys that a value refers to. */
@@ -288,10 +289,10 @@ class DependencyIndex {
   }
 
   #indexOf(key: TaskKey): number {
-    const own = this.#own.get(key);
+    const own = this.#indexOfKey.get(key);
     if (own !== undefined) return own;
     const index = getOrInsert(this.#external, key, () => this.external.push(key) - 1);
-    return this.#own.size + index;
+    return this.#indexOfKey.size + index;
   }
 }
 
@@ -313,30 +314,30 @@ function dependencyRows(
 
 /** A per-task property, stored as a single value as long as all tasks have the same. */
 class Column<T> {
-  #same: T | undefined;
-  #each: T[] | null = null;
+  #common: T | undefined;
+  #perTask: T[] | null = null;
   #length = 0;
 
   add(value: T, count = 1): void {
-    if (this.#length === 0) this.#same = value;
-    if (this.#each === null && value !== this.#same) {
-      this.#each = new Array<T>(this.#length).fill(this.#same as T);
+    if (this.#length === 0) this.#common = value;
+    if (this.#perTask === null && value !== this.#common) {
+      this.#perTask = new Array<T>(this.#length).fill(this.#common as T);
     }
-    if (this.#each !== null) for (let i = 0; i < count; i++) this.#each.push(value);
+    if (this.#perTask !== null) for (let i = 0; i < count; i++) this.#perTask.push(value);
     this.#length += count;
   }
 
   /** Returns the common value, or a list with one value per task. */
   dense(): T | T[] {
-    return this.#each ?? (this.#same as T);
+    return this.#perTask ?? (this.#common as T);
   }
 
   /** Returns the common value, or the values that differ from `standard` by task index. */
   sparse(standard: T): T | Map<number, T> {
-    if (this.#each === null) return this.#same as T;
+    if (this.#perTask === null) return this.#common as T;
     const map = new Map<number, T>();
-    for (let i = 0; i < this.#each.length; i++) {
-      const value = this.#each[i] as T;
+    for (let i = 0; i < this.#perTask.length; i++) {
+      const value = this.#perTask[i] as T;
       if (value !== standard) map.set(i, value);
     }
     return map;

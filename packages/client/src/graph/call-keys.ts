@@ -36,9 +36,9 @@ export function zip(lists: readonly ArrayLike<unknown>[]): unknown[][] {
     );
   }
   const length = lists[0]?.length ?? 0;
-  const ownArgs: unknown[][] = [];
-  for (let i = 0; i < length; i++) ownArgs.push(lists.map((list) => list[i]));
-  return ownArgs;
+  const callArgs: unknown[][] = [];
+  for (let i = 0; i < length; i++) callArgs.push(lists.map((list) => list[i]));
+  return callArgs;
 }
 
 export function mapKeys(
@@ -63,7 +63,7 @@ const hashLength = 32;
 const scratchBytes = 4096;
 
 /** The key prefix for anonymous functions. */
-const nameless = "anonymous";
+const anonymousPrefix = "anonymous";
 
 /** Returns a key `<name>-<hash>` for each call, by hashing the serialized function and arguments. */
 export function contentKeys(
@@ -84,7 +84,7 @@ export function contentKeys(
     } else {
       text = hashFrames(frames, seed);
     }
-    return taskKey(`${template.name || nameless}-${text.slice(0, hashLength)}`);
+    return taskKey(`${template.name || anonymousPrefix}-${text.slice(0, hashLength)}`);
   });
 }
 
@@ -107,4 +107,4 @@ export function freshKeys(): (key: TaskKey) => TaskKey {
 }
 
 /** The function name shown in keys and on the dashboard. */
-export const functionName = (fn: { readonly name: string }): string => fn.name || nameless;
+export const functionName = (fn: { readonly name: string }): string => fn.name || anonymousPrefix;

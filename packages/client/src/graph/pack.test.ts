@@ -7,7 +7,7 @@ import { buildGraph, planUpdates } from "./build-graph.js";
 import { contentKeys } from "./call-keys.js";
 import { packCalls } from "./pack.js";
 import { packerOf } from "./packers.js";
-import { type NameRemote, ref, refuseRemote } from "./references.js";
+import { type NameRemote, ref, rejectRemote } from "./references.js";
 import type { TaskBatch } from "./task-batch.js";
 import { packDelayed, packTaskGraph } from "./task-graph.js";
 
@@ -25,15 +25,15 @@ const call = async (
 describe("packing calls", () => {
   test("a task receives both its own and the shared arguments", async () => {
     const packed = await packCalls(
-      { fn: add, ownArgs: [[1], [2]], shared: [10] },
-      { name: refuseRemote },
+      { fn: add, callArgs: [[1], [2]], shared: [10] },
+      { name: rejectRemote },
     );
     expect(await call(packed, 1)).toBe(12);
   });
 
   test("the warnings of a call's own arguments are passed on", async () => {
-    const ownArgs = [[1], [new Int32Array(new SharedArrayBuffer(4))]];
-    const packed = await packCalls({ fn: add, ownArgs, shared: [] }, { name: refuseRemote });
+    const callArgs = [[1], [new Int32Array(new SharedArrayBuffer(4))]];
+    const packed = await packCalls({ fn: add, callArgs, shared: [] }, { name: rejectRemote });
     expect(packed.warnings.map(({ code }) => code)).toEqual(["SHARED_MEMORY"]);
   });
 
@@ -48,7 +48,7 @@ describe("packing calls", () => {
       });
     };
     const join = (x: { deep: unknown[] }, y: unknown) => JSON.stringify([x, y]);
-    const calls = { fn: join, ownArgs: [[{ deep: [ref("a")] }]], shared: [ref("b")] };
+    const calls = { fn: join, callArgs: [[{ deep: [ref("a")] }]], shared: [ref("b")] };
     const packed = await packCalls(calls as never, { name });
     expect(attempts).toBe(4);
     expect([packed.template.refs, packed.packedArgs[0]?.refs]).toEqual([["k-1"], ["k-1"]]);
@@ -58,8 +58,8 @@ describe("packing calls", () => {
   test("the same call has the same key, another function or argument another", async () => {
     const keyOf = async (fn: (...args: never[]) => unknown, ...row: unknown[]) => {
       const { template, packedArgs } = await packCalls(
-        { fn, ownArgs: [row], shared: [] },
-        { name: refuseRemote },
+        { fn, callArgs: [row], shared: [] },
+        { name: rejectRemote },
       );
       return contentKeys(template, packedArgs)[0];
     };
@@ -79,7 +79,7 @@ describe("packing calls", () => {
     const packed = [];
     for (k = 1; k <= 5; k++) {
       packed.push(
-        await packCalls({ fn: addK, ownArgs: [[10]], shared: [] }, { name: refuseRemote }),
+        await packCalls({ fn: addK, callArgs: [[10]], shared: [] }, { name: rejectRemote }),
       );
     }
     const results = await Promise.all(packed.map((each) => call(each)));
@@ -98,7 +98,7 @@ describe("packing calls", () => {
       captured.table.fill(10 * i);
       own.fill(100 * i);
       shared.offset = 1_000 * i;
-      packing.push(packCalls({ fn, ownArgs: [[own]], shared: [shared] }, { name: refuseRemote }));
+      packing.push(packCalls({ fn, callArgs: [[own]], shared: [shared] }, { name: rejectRemote }));
     }
     const results = await Promise.all(packing.map(async (packed) => call(await packed)));
     expect(results).toEqual(["1,10,100,1000", "2,20,200,2000", "3,30,300,3000"]);
@@ -114,19 +114,19 @@ describe("packing calls", () => {
     };
     const named = { unit: "before" };
     const fn = python("m:f").with({ named, later: ref("a") });
-    const packing = packerOf(fn).pack({ fn, ownArgs: [[]], shared: [] }, { name });
+    const packing = packerOf(fn).pack({ fn, callArgs: [[]], shared: [] }, { name });
     named.unit = "after";
     const { frames } = (await packing).template;
     expect(Buffer.concat(frames).toString("latin1")).toMatch(/unit.*before/s);
   });
 
   test("unserializable values and misplaced references are rejected", async () => {
-    const calls = { fn: add, ownArgs: [[{ inner: new WeakMap() }]], shared: [] };
-    await expect(packCalls(calls as never, { name: refuseRemote })).rejects.toThrow(
+    const calls = { fn: add, callArgs: [[{ inner: new WeakMap() }]], shared: [] };
+    await expect(packCalls(calls as never, { name: rejectRemote })).rejects.toThrow(
       FunctionShipError,
     );
-    const remote = { fn: add, ownArgs: [[ref("x"), 1]], shared: [] };
-    await expect(packCalls(remote as never, { name: refuseRemote })).rejects.toThrow(
+    const remote = { fn: add, callArgs: [[ref("x"), 1]], shared: [] };
+    await expect(packCalls(remote as never, { name: rejectRemote })).rejects.toThrow(
       /cannot be used here/,
     );
   });
@@ -140,7 +140,7 @@ describe("graphs of tasks", () => {
     const base = lazy(1, 2);
     const left = lazy(base, 3);
     const root = lazy(left, base);
-    const batches = await packDelayed([root as Delayed], { name: refuseRemote }, same);
+    const batches = await packDelayed([root as Delayed], { name: rejectRemote }, same);
     expect(batches.map((batch) => batch.keys[0])).toEqual([base.key, left.key, root.key]);
     expect(batches.map((batch) => batch.desired)).toEqual([false, false, true]);
     const graph = buildGraph(batches);
@@ -152,7 +152,7 @@ describe("graphs of tasks", () => {
     const lazy = delayed((x: number) => x + 1);
     let last = lazy(0);
     for (let i = 0; i < 10_000; i++) last = lazy(last);
-    const batches = await packDelayed([last as Delayed], { name: refuseRemote }, same);
+    const batches = await packDelayed([last as Delayed], { name: rejectRemote }, same);
     expect(batches.length).toBe(10_001);
     expect(batches.at(-1)?.keys).toEqual([last.key]);
   });
@@ -166,7 +166,7 @@ describe("graphs of tasks", () => {
     const batches = await packTaskGraph(
       graph,
       new Set(),
-      { name: refuseRemote },
+      { name: rejectRemote },
       { onCluster: same },
     );
     expect(batches.map((batch) => batch.keys[0])).toEqual(["x", "total", "alias"]);
@@ -179,7 +179,7 @@ describe("graphs of tasks", () => {
     const join = (...parts: unknown[]) => parts.join();
     const first = delayed(join, { retries: 2 })(1, 2);
     const roots = [first, delayed(add)(3, 4), delayed(join)(5), delayed(join)(first, 6)];
-    const batches = await packDelayed(roots as Delayed[], { name: refuseRemote }, same);
+    const batches = await packDelayed(roots as Delayed[], { name: rejectRemote }, same);
     expect(batches.map(({ keys }) => keys)).toEqual(roots.map(({ key }) => [key]));
     expect(batches.map(({ options }) => options.retries)).toEqual([2, 0, 0, 0]);
     expect(batches.map(({ packedArgs }) => packedArgs[0]?.refs)).toEqual([[], [], [], [first.key]]);
@@ -189,19 +189,19 @@ describe("graphs of tasks", () => {
 
   test("a cycle is refused", async () => {
     const graph = { a: [add, ref("b"), 1], b: [add, ref("a"), 1] };
-    const packed = packTaskGraph(graph, new Set(), { name: refuseRemote }, { onCluster: same });
+    const packed = packTaskGraph(graph, new Set(), { name: rejectRemote }, { onCluster: same });
     await expect(packed).rejects.toThrow(/cycle/);
   });
 });
 
 test("a map of 10^5 calls is packed, named and laid out (about 4 µs a call on a free core)", async () => {
   const count = 100_000;
-  const ownArgs = Array.from({ length: count }, (_, i) => [i, `subject-${i}`]);
+  const callArgs = Array.from({ length: count }, (_, i) => [i, `subject-${i}`]);
   const times: number[] = [];
   for (let round = 0; round < 3; round++) {
     const cpuBefore = process.cpuUsage();
     const start = performance.now();
-    const packed = await packCalls({ fn: add, ownArgs, shared: [] }, { name: refuseRemote });
+    const packed = await packCalls({ fn: add, callArgs, shared: [] }, { name: rejectRemote });
     const packedMs = performance.now() - start;
     const keys = contentKeys(packed.template, packed.packedArgs);
     const keysMs = performance.now() - start - packedMs;

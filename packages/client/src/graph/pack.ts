@@ -74,7 +74,7 @@ async function packOnce(calls: CallsToPack, context: PackContext): Promise<Packi
   const names = new ReferenceNames(context);
   // Start both synchronously, so that both see the same values.
   const [packedArgs, { template, waitFor }] = await Promise.all([
-    encodeItems(calls.ownArgs, names),
+    encodeItems(calls.callArgs, names),
     templateOf(calls, context),
   ]);
   const warnings = [...template.warnings];
@@ -83,7 +83,7 @@ async function packOnce(calls: CallsToPack, context: PackContext): Promise<Packi
 }
 
 async function templateOf(calls: CallsToPack, context: PackContext): Promise<TemplateAttempt> {
-  const arity = calls.ownArgs[0]?.length ?? 0;
+  const arity = calls.callArgs[0]?.length ?? 0;
   const byArity = context.templates?.get(calls.fn) ?? new Map<number, Promise<TemplateAttempt>>();
   const making = byArity.get(arity) ?? newTemplate(calls, arity, context);
   context.templates?.set(calls.fn, byArity.set(arity, making));

@@ -10,7 +10,7 @@ export interface Packer {
   /** Rejects a map that is certain to fail, before anything is submitted. @throws ArgumentError */
   readonly checkMap?: (calls: MapCalls) => void;
   /** Why a team of MPI processes cannot call the function. */
-  readonly whyNoRanks?: (ranks: number) => string;
+  readonly mpiUnsupportedReason?: (ranks: number) => string;
 }
 
 /** The calls of a map, as seen before submission. */
@@ -23,11 +23,11 @@ export interface MapCalls {
   readonly argumentsOf: ((index: number) => readonly unknown[]) | undefined;
 }
 
-const plain: Packer = { pack: packCalls };
+const defaultPacker: Packer = { pack: packCalls };
 const packers = new WeakMap<object, Packer>();
 
 export function registerPacker(fn: object, packer: Packer): void {
   packers.set(fn, packer);
 }
 
-export const packerOf = (fn: AnyFunction): Packer => packers.get(fn) ?? plain;
+export const packerOf = (fn: AnyFunction): Packer => packers.get(fn) ?? defaultPacker;

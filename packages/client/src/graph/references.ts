@@ -84,11 +84,11 @@ export class ReferenceNames {
   readonly ownBytes = (bytes: Uint8Array): Uint8Array =>
     this.waitFor.size > 0 || this.snapshot?.owns(bytes.buffer)
       ? bytes
-      : this.#copies.getOrMake(bytes, () => copyOf(bytes));
+      : this.#copies.getOrCreate(bytes, () => copyOf(bytes));
 }
 
 /** Rejects remote values where they are not allowed. */
-export const refuseRemote: NameRemote = (value) => {
+export const rejectRemote: NameRemote = (value) => {
   throw new FutureUseError(`${value.describe()} cannot be used here: give the value itself`);
 };
 
@@ -111,7 +111,7 @@ function copyOf(bytes: Uint8Array): Uint8Array {
       lastCopies = undefined;
     });
   }
-  const last = lastCopies.getOrMake(bytes, () => ({}));
+  const last = lastCopies.getOrCreate(bytes, () => ({}));
   if (last.copy === undefined || Buffer.compare(last.copy, bytes) !== 0) last.copy = bytes.slice();
   return last.copy;
 }
@@ -120,7 +120,7 @@ function copyOf(bytes: Uint8Array): Uint8Array {
 class StretchMap<T> {
   readonly #ofBuffer = new WeakMap<ArrayBufferLike, Map<string, T>>();
 
-  getOrMake(frame: Uint8Array, make: () => T): T {
+  getOrCreate(frame: Uint8Array, make: () => T): T {
     const range = `${frame.byteOffset}:${frame.byteLength}`;
     const ranges = getOrInsert(this.#ofBuffer, frame.buffer, () => new Map());
     return getOrInsert(ranges, range, make);
@@ -128,12 +128,12 @@ class StretchMap<T> {
 }
 
 /** Returns the values with their buffers copied. Views of the same memory range share one copy. */
-export function withOwnBuffers<V extends PackedValue>(values: readonly V[]): V[] {
+export function withCopiedBuffers<V extends PackedValue>(values: readonly V[]): V[] {
   const copies = new StretchMap<Uint8Array>();
   return values.map((value) => {
     if (value.frames.length === 1) return value;
     const copied = value.frames.map((frame, place) =>
-      place === 0 ? frame : copies.getOrMake(frame, () => copyOf(frame)),
+      place === 0 ? frame : copies.getOrCreate(frame, () => copyOf(frame)),
     );
     return { ...value, frames: copied };
   });
@@ -144,14 +144,14 @@ export class SharedBuffers {
   readonly frames: Uint8Array[] = [];
   /** For a task, which frames it needs, in order. */
   readonly ofTask = new Map<number, number[]>();
-  readonly #places = new StretchMap<number>();
+  readonly #indexes = new StretchMap<number>();
 
   add(task: number, args: PackedValue): void {
     if (args.frames.length === 1) return;
     const places: number[] = [];
     for (let i = 1; i < args.frames.length; i++) {
       const frame = args.frames[i] as Uint8Array;
-      places.push(this.#places.getOrMake(frame, () => this.frames.push(frame) - 1));
+      places.push(this.#indexes.getOrCreate(frame, () => this.frames.push(frame) - 1));
     }
     this.ofTask.set(task, places);
   }

@@ -48,7 +48,7 @@ export const packedBytes = (value: PackedValue): number => totalBytes(value.fram
 export interface CallsToPack {
   readonly fn: AnyFunction;
   /** The arguments of each call. All calls have the same number. */
-  readonly ownArgs: readonly (readonly unknown[])[];
+  readonly callArgs: readonly (readonly unknown[])[];
   /** Arguments that all calls share, after their own. */
   readonly shared: readonly unknown[];
 }

@@ -115,7 +115,7 @@ async function packNodes(nodes: readonly Node[], context: PackContext): Promise<
   const packing = likeCalls(nodes).map(async (places) => {
     const like = places.map((at) => nodes[at] as Node);
     const [{ fn, options }] = like as [Node];
-    const calls = { fn, ownArgs: like.map(({ args }) => args), shared: [] };
+    const calls = { fn, callArgs: like.map(({ args }) => args), shared: [] };
     const { template, packedArgs } = await packerFor(fn, options).pack(calls, context);
     for (const [at, { key, options, isDesired }] of like.entries()) {
       batches[places[at] as number] = {
@@ -161,7 +161,7 @@ function sortByNeed(batches: ReadonlyMap<TaskKey, TaskBatch>): TaskBatch[] {
         stack.pop();
       } else {
         state.set(key, "open");
-        for (const need of needsOf(batch)) {
+        for (const need of dependenciesOf(batch)) {
           if (state.get(need) === "open")
             throw new ArgumentError(`the graph has a cycle at ${need}`);
           if (state.get(need) === undefined) stack.push(need);
@@ -172,7 +172,7 @@ function sortByNeed(batches: ReadonlyMap<TaskKey, TaskBatch>): TaskBatch[] {
   return sorted;
 }
 
-function needsOf({ template, packedArgs }: TaskBatch): TaskKey[] {
+function dependenciesOf({ template, packedArgs }: TaskBatch): TaskKey[] {
   const refs = (value: PackedValue) => value.refs.map(taskKey);
   return [...refs(template), ...packedArgs.flatMap(refs)];
 }

@@ -38,7 +38,7 @@ export async function onTeam(
   stored?: StoredModules,
 ): Promise<AnyFunction> {
   if (ranks === undefined) return fn;
-  const refusal = packerOf(fn).whyNoRanks?.(ranks);
+  const refusal = packerOf(fn).mpiUnsupportedReason?.(ranks);
   if (refusal !== undefined) throw new ArgumentError(refusal);
   const refOf = (value: object) => {
     if (!(value instanceof RemoteValue)) return undefined;

@@ -16,7 +16,7 @@ import {
   countedInputs,
   type Inputs,
   repeatInputs,
-  takeInputs,
+  snapshotInputs,
   zipInputs,
 } from "./inputs/inputs.js";
 import { labelledInputs } from "./inputs/labelled-inputs.js";
@@ -28,15 +28,15 @@ import {
   type Output,
   optionsOf,
 } from "./options/compute-options.js";
-import { type ResumePlace, resumedOptions } from "./options/earlier-options.js";
+import { type ResumeContext, resumedOptions } from "./options/earlier-options.js";
 import { splitPerCall, type WithPerCall } from "./options/per-call-options.js";
-import { adviseReader } from "./report/advice.js";
+import { adaptErrorToFrontend } from "./report/advice.js";
 import { pickledFunction } from "./rerun/pickled-map.js";
 import type { UpdatePlan } from "./rerun/plan-report.js";
 import { type RestoredMap, restoreRun, type WhichMap, whichMapNames } from "./rerun/restore-run.js";
 import { MapRun } from "./run/map-run.js";
 import {
-  askToGoOn,
+  confirmContinue,
   type DryRunReport,
   dryRun,
   dryRunText,
@@ -45,7 +45,7 @@ import {
   estimateNames,
   type MapEstimate,
 } from "./run/trial-calls.js";
-import { confirmOthersCode } from "./status/run-author.js";
+import { confirmOtherUsersCode } from "./status/run-author.js";
 
 /** Options of {@link ParallelMap.resume}. */
 export interface ResumeRunOptions<E extends OnError = OnError>
@@ -56,12 +56,12 @@ export interface ResumeRunOptions<E extends OnError = OnError>
 type EarlierRun = Pick<RestoredMap, "options" | "cwd">;
 
 /** Passed to the constructor in place of arguments by the static factories, which build the inputs themselves. */
-class MadeInputs {
-  readonly make: () => Inputs;
+class PrebuiltInputs {
+  readonly build: () => Inputs;
   readonly earlier: EarlierRun | undefined;
 
   constructor(make: () => Inputs, earlier?: EarlierRun) {
-    this.make = make;
+    this.build = make;
     this.earlier = earlier;
   }
 }
@@ -104,9 +104,9 @@ export class ParallelMap<const A extends readonly unknown[], R> {
     }
     const [first] = args;
     this.#fn = fn as (...args: never[]) => unknown;
-    const made = first instanceof MadeInputs ? first : undefined;
+    const made = first instanceof PrebuiltInputs ? first : undefined;
     this.#earlier = made?.earlier;
-    this.#inputs = made?.make() ?? zipInputs(this.#fn, args);
+    this.#inputs = made?.build() ?? zipInputs(this.#fn, args);
   }
 
   /**
@@ -164,7 +164,7 @@ export class ParallelMap<const A extends readonly unknown[], R> {
   ): Promise<ParallelMap<readonly unknown[], unknown>> {
     expectKind(["the folder of a run", dir], "text", 'ParallelMap.open("results")');
     checkOptions(whichMapNames, which);
-    await confirmOthersCode(await findRun(dir, which), which.interactive ?? true);
+    await confirmOtherUsersCode(await findRun(dir, which), which.interactive ?? true);
     const { fn, inputs, ...earlier } = await restoreRun(dir, which);
     return ParallelMap.#of(fn, () => inputs, earlier);
   }
@@ -205,8 +205,11 @@ export class ParallelMap<const A extends readonly unknown[], R> {
     make: () => Inputs,
     earlier?: EarlierRun,
   ): ParallelMap<A, R> {
-    const Made = ParallelMap as unknown as new (fn: unknown, made: MadeInputs) => ParallelMap<A, R>;
-    return new Made(fn, new MadeInputs(make, earlier));
+    const Made = ParallelMap as unknown as new (
+      fn: unknown,
+      made: PrebuiltInputs,
+    ) => ParallelMap<A, R>;
+    return new Made(fn, new PrebuiltInputs(make, earlier));
   }
 
   /** @internal Advice for the error that is thrown when a map is passed to a task or returned from one. */
@@ -268,7 +271,7 @@ export class ParallelMap<const A extends readonly unknown[], R> {
     const run = new MapRun<unknown, Output>(definition);
     if (triesOne && !options.resume?.plan) {
       standardError.write(`acme: ${dryRunText(await dryRun(definition))}\n`);
-      await askToGoOn(options.interactive ?? true);
+      await confirmContinue(options.interactive ?? true);
     }
     const results: unknown[] = [];
     // Failed calls have null as their path, since JSON and other languages have no undefined.
@@ -370,7 +373,7 @@ export class ParallelMap<const A extends readonly unknown[], R> {
    */
   async dryRun(options: Pick<ComputeMapOptions, "python"> = {}): Promise<DryRunReport> {
     checkOptions(["python"], options);
-    return dryRun(this.#tried(options.python));
+    return dryRun(this.#trialDefinition(options.python));
   }
 
   /**
@@ -385,24 +388,24 @@ export class ParallelMap<const A extends readonly unknown[], R> {
    */
   async estimate(options: EstimateOptions = {}): Promise<MapEstimate> {
     checkOptions(estimateNames, options);
-    return estimateMap(this.#tried(options.python), options);
+    return estimateMap(this.#trialDefinition(options.python), options);
   }
 
-  #tried(python = this.#earlier?.options.python) {
+  #trialDefinition(python = this.#earlier?.options.python) {
     return { fn: this.#fn, inputs: this.#inputs, cwd: this.#earlier?.cwd, options: { python } };
   }
 
   /** Builds the map's definition from a snapshot of its current inputs and options. */
-  #plan(given: WithPerCall<ComputeMapOptions>, place?: ResumePlace) {
+  #plan(given: WithPerCall<ComputeMapOptions>, place?: ResumeContext) {
     const fn = this.#fn;
-    const taken = takeInputs(fn, this.#inputs);
+    const taken = snapshotInputs(fn, this.#inputs);
     const resumed =
       this.#earlier && resumedOptions(this.#earlier.options, given, place, taken.requests);
     let split: ReturnType<typeof splitPerCall>;
     try {
       split = splitPerCall(resumed?.options ?? given, taken);
     } catch (error) {
-      throw adviseReader(error, given.advice);
+      throw adaptErrorToFrontend(error, given.advice);
     }
     const { options, requests } = split;
     const inputs = { ...taken, requests };
@@ -418,7 +421,7 @@ export class ParallelMap<const A extends readonly unknown[], R> {
       keepsJobOptions: resumed !== undefined && given.jobOptions === undefined,
       options: { ...new Snapshot().take(data), client, signal, onProgress },
       estimateMemory: async () => {
-        estimate ??= estimateMap({ ...this.#tried(data.python), inputs }, {});
+        estimate ??= estimateMap({ ...this.#trialDefinition(data.python), inputs }, {});
         return (await estimate).memoryPerTask;
       },
       onContainer: (container: string | undefined) => {

@@ -103,9 +103,9 @@ function update(graph: NativeGraph, tasks: readonly number[], options: Options):
     submitting_task: null,
     fifo_timeout: 0,
     actors: null,
-    code: pickled(PyTuple.of()),
-    annotations: pickled(annotations),
-    span_metadata: pickled(new Map()),
+    code: toPickled(PyTuple.of()),
+    annotations: toPickled(annotations),
+    span_metadata: toPickled(new Map()),
   };
 }
 
@@ -115,7 +115,7 @@ function expressionOf(dsk: Map<PickleNode, PickleNode>): PickleNode {
   return pyCall("dask._expr", "Expr._reconstruct", kind, dsk, randomUUID(), new Map());
 }
 
-const pickled = (node: PickleNode): Pickled => Pickled.of(writePickle(node).bytes);
+const toPickled = (node: PickleNode): Pickled => Pickled.of(writePickle(node).bytes);
 
 const annotation = (value: unknown): PickleNode =>
   typeof value === "object" && value !== null && !Array.isArray(value)

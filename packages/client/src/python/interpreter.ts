@@ -10,7 +10,7 @@ import { wheelInterpreter } from "@acme/runtime";
 import { ArgumentError } from "../errors.js";
 import type { PythonFunctionInfo } from "./function-info.js";
 import { placedFunction } from "./package-place.js";
-import { modulesOf, placeOf } from "./python-function.js";
+import { displayPathOf, modulesOf } from "./python-function.js";
 
 /** Asks whether a function accepts arguments of these shapes. Without `shapes`, asks for its parameter names. */
 export interface SignatureQuery {
@@ -34,7 +34,7 @@ interface Interpreter {
 export const searchedByKernel = new WeakMap<PickledFunction, PickledMap["searched"]>();
 
 /** The output of check.py. If Python is too old, only its path and version are present. */
-interface Checked extends Interpreter {
+interface InterpreterReport extends Interpreter {
   readonly version: readonly [number, number];
   readonly problem: string;
   /** False if there is certainly no module of that name. */
@@ -44,7 +44,7 @@ interface Checked extends Interpreter {
 
 interface Search {
   /** Whether the workers were started separately, and may have an interpreter that this machine lacks. */
-  readonly mayBeElsewhere: boolean;
+  readonly mayBeRemote: boolean;
   /** Whether the module must exist on this machine. If false, it may exist only on the workers. */
   readonly needsModule: boolean;
   /** Whether the calls run stored sources, so that problems in the current files do not matter. */
@@ -64,7 +64,7 @@ interface Search {
 export async function findInterpreter(
   given: string | true,
   info: PythonFunctionInfo,
-  { mayBeElsewhere, needsModule, isStored, cwd, query }: Search,
+  { mayBeRemote, needsModule, isStored, cwd, query }: Search,
 ): Promise<Interpreter> {
   const { target } = info;
   const pickled = target.type === "source" ? target.source.pickled : undefined;
@@ -74,8 +74,7 @@ export async function findInterpreter(
     return { executable: searched.python };
   }
   const path = pathOf(given);
-  if (path === undefined && mayBeElsewhere)
-    return { executable: given === true ? "python3" : given };
+  if (path === undefined && mayBeRemote) return { executable: given === true ? "python3" : given };
   const refuse = (why: string, cause?: unknown) =>
     new ArgumentError(
       (spell) =>
@@ -110,7 +109,7 @@ export async function findModules(info: PythonFunctionInfo, cwd: string): Promis
 const oldestMinor = 9;
 
 function pathOf(given: string | true): string | undefined {
-  return (given === true ? usualInterpreters() : [given]).flatMap(placesOf).find(existsSync);
+  return (given === true ? usualInterpreters() : [given]).flatMap(candidatePaths).find(existsSync);
 }
 
 /**
@@ -126,7 +125,7 @@ function usualInterpreters(): string[] {
 }
 
 /** Lists a command's possible paths. Symlinks are kept, because the path selects the virtual environment. */
-function placesOf(command: string): string[] {
+function candidatePaths(command: string): string[] {
   if (command.includes("/")) return [resolve(command)];
   return (process.env.PATH ?? "").split(delimiter).map((folder) => resolve(folder, command));
 }
@@ -136,26 +135,33 @@ async function check(
   info: PythonFunctionInfo,
   cwd: string,
   query?: SignatureQuery,
-): Promise<Checked> {
+): Promise<InterpreterReport> {
   const { target } = info;
   const request = {
     oldest: [3, oldestMinor],
     calls: query && { ...query, keywords: info.keywords },
     function: placedFunction(info, cwd),
-    place: target.type === "source" ? (placeOf(target) ?? target.source.filename) : undefined,
+    place: target.type === "source" ? (displayPathOf(target) ?? target.source.filename) : undefined,
   };
-  const checked = await ask(executable, JSON.stringify(request), cwd);
+  const checked = await runCheckScript(executable, JSON.stringify(request), cwd);
   enterModules(info, checked);
   return checked;
 }
 
-function enterModules({ target }: PythonFunctionInfo, found: Pick<Checked, "modules">): void {
+function enterModules(
+  { target }: PythonFunctionInfo,
+  found: Pick<InterpreterReport, "modules">,
+): void {
   const modules = found.modules?.map(([path, isNeighbour]) => ({ path, isNeighbour }));
   if (modules !== undefined) modulesOf.set(target, modules);
 }
 
 /** check.py prints one or two lines of JSON, perhaps among the output of a wrapper script. */
-function ask(executable: string, request: string, cwd: string): Promise<Checked> {
+function runCheckScript(
+  executable: string,
+  request: string,
+  cwd: string,
+): Promise<InterpreterReport> {
   return new Promise((done, fail) => {
     const args = pythonArguments("check");
     const options = {

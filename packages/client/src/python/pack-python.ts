@@ -5,7 +5,7 @@ import { importedName } from "@acme/serialize";
 import { ArgumentError } from "../errors.js";
 import { type Pack, type PackContext, packWhenNamed } from "../graph/pack.js";
 import type { Packer } from "../graph/packers.js";
-import { ReferenceNames, RemoteValue, withOwnBuffers } from "../graph/references.js";
+import { ReferenceNames, RemoteValue, withCopiedBuffers } from "../graph/references.js";
 import type {
   CallsToPack,
   PackedTemplate,
@@ -40,7 +40,7 @@ export const pythonPacker = (info: PythonFunctionInfo): Packer => ({
       pickle({ ...taken, target, lang: "py" }, attempt),
     );
   },
-  whyNoRanks: () => "ranks is for functions of JavaScript: Python has mpi4py of its own",
+  mpiUnsupportedReason: () => "ranks is for functions of JavaScript: Python has mpi4py of its own",
 });
 
 interface CallsToPickle extends CallsToPack {
@@ -50,13 +50,13 @@ interface CallsToPickle extends CallsToPack {
 }
 
 function pickle(calls: CallsToPickle, context: PackContext): PackingAttempt {
-  const { fn, ownArgs, shared, target, keywords, lang } = calls;
+  const { fn, callArgs, shared, target, keywords, lang } = calls;
   const names = new ReferenceNames(context);
   const writer = new CallWriter({ target: target(names), shared, keywords }, names.refOf);
-  const packedArgs = ownArgs.map((args) => writer.item(args));
+  const packedArgs = callArgs.map((args) => writer.item(args));
   const waitFor = [...names.waitFor];
   const own = <V extends PackedValue>(values: readonly V[]) =>
-    waitFor.length > 0 ? values : withOwnBuffers(values);
+    waitFor.length > 0 ? values : withCopiedBuffers(values);
   const [template] = own([{ ...writer.template, name: fn.name, lang }]);
   return {
     template: template as PackedTemplate,

@@ -16,7 +16,7 @@ export function placedFunction(info: PythonFunctionInfo, cwd: string) {
     return { ...target.source, pickled };
   }
   if (target.type === "module" || path === undefined) return namedIn(info);
-  return { ...target.source, path, package: packagePlace(path, target.source.text, cwd) };
+  return { ...target.source, path, package: findPackage(path, target.source.text, cwd) };
 }
 
 const tripleQuoted = /("""|''')[\s\S]*?\1/g;
@@ -37,7 +37,7 @@ const hasInit = (folder: string): boolean => existsSync(join(folder, "__init__.p
  * @param path - the absolute path of the file
  * @returns undefined for a file outside of any package
  */
-function packagePlace(path: string, text: string, cwd: string): PackagePlace | undefined {
+function findPackage(path: string, text: string, cwd: string): PackagePlace | undefined {
   const depth = relativeDepth(text);
   let top = dirname(path);
   if (depth === 0 && !hasInit(top)) return undefined;

@@ -11,10 +11,10 @@ import type { AnyFunction } from "../graph/task-batch.js";
 import type { PythonFunctionInfo, PythonTarget } from "./function-info.js";
 import { pythonPacker } from "./pack-python.js";
 
-type Untyped = (...args: unknown[]) => unknown;
+type UntypedFunction = (...args: unknown[]) => unknown;
 
 /** A function that runs on Python workers; see {@link python}. */
-export type PythonFunction<F extends AnyFunction = Untyped> = F & {
+export type PythonFunction<F extends AnyFunction = UntypedFunction> = F & {
   /**
    * The same function with keyword arguments, as `functools.partial`.
    *
@@ -35,10 +35,10 @@ export function pickledOf(fn: object): PickledFunction | undefined {
 }
 
 /** The path of each source file as the user wrote it. */
-const places = new WeakMap<PythonTarget, string>();
+const displayPaths = new WeakMap<PythonTarget, string>();
 
 /** Returns the path to show in messages about a function's file, if the user gave one. */
-export const placeOf = (target: PythonTarget): string | undefined => places.get(target);
+export const displayPathOf = (target: PythonTarget): string | undefined => displayPaths.get(target);
 
 const files = new WeakMap<PythonTarget, string>();
 
@@ -61,19 +61,19 @@ export const modulesOf = new WeakMap<PythonTarget, readonly UsersModule[]>();
  * @param path - the absolute path of the source file
  * @param place - the path as the user wrote it
  */
-export function pythonFromText<F extends AnyFunction = Untyped>(
+export function pythonFromText<F extends AnyFunction = UntypedFunction>(
   source: PythonSource,
   path?: string,
   place?: string,
 ): PythonFunction<F> {
   const target = { type: "source", source } as const;
   if (path !== undefined) files.set(target, path);
-  if (place !== undefined) places.set(target, place);
+  if (place !== undefined) displayPaths.set(target, place);
   return functionOf<F>({ target, keywords: {} });
 }
 
 const identifier = "[A-Za-z_][A-Za-z0-9_]*";
-const dotted = new RegExp(`^${identifier}(\\.${identifier})*$`);
+const dottedName = new RegExp(`^${identifier}(\\.${identifier})*$`);
 
 /**
  * Refers to a Python function, for use with `submit`, `map`, `delayed` and `ParallelMap`. A `ParallelMap` runs it in
@@ -97,7 +97,7 @@ export function python<F extends AnyFunction>(where: string): PythonFunction<F> 
   const colon = where.lastIndexOf(":");
   const place = where.slice(0, colon);
   const name = where.slice(colon + 1);
-  if (colon < 1 || !dotted.test(name)) {
+  if (colon < 1 || !dottedName.test(name)) {
     throw new ArgumentError(
       `${JSON.stringify(where)} names no Python function: write "module:function", ` +
         'or "./file.py:function"',
@@ -108,7 +108,7 @@ export function python<F extends AnyFunction>(where: string): PythonFunction<F> 
     const source = { text: readSource(path), filename: basename(place), name };
     return pythonFromText<F>(source, resolve(path), place);
   }
-  if (!dotted.test(place)) {
+  if (!dottedName.test(place)) {
     throw new ArgumentError(`${JSON.stringify(place)} is neither a Python module nor a .py file`);
   }
   return functionOf<F>({ target: { type: "module", module: place, name }, keywords: {} });
@@ -138,7 +138,7 @@ function source<F extends AnyFunction>(
   name: string,
   filename = `<${name}>`,
 ): PythonFunction<F> {
-  if (!dotted.test(name)) {
+  if (!dottedName.test(name)) {
     throw new ArgumentError(`${JSON.stringify(name)} is not a valid Python function name`);
   }
   return pythonFromText<F>({ text, filename, name });

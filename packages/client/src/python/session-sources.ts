@@ -8,7 +8,7 @@ import { clientLimits } from "../limits.js";
 import type { FutureRecord } from "../shell/future-record.js";
 import type { GraphQueue } from "../shell/graph-queue.js";
 import { namedIn, type PythonFunctionInfo } from "./function-info.js";
-import { placeOf } from "./python-function.js";
+import { displayPathOf } from "./python-function.js";
 
 interface Owner {
   readonly graphs: GraphQueue;
@@ -19,7 +19,7 @@ interface Owner {
   release(record: FutureRecord): void;
 }
 
-interface Held {
+interface CachedSource {
   /** Null until the task has been queued for sending. */
   readonly record: FutureRecord | null;
   /** The owner's `connectionChanges` when the task was sent. */
@@ -30,7 +30,7 @@ export class SessionSources {
   readonly #owner: Owner;
   readonly #keys = new WeakMap<object, TaskKey>();
   /** The functions kept on the cluster, least recently used first. */
-  readonly #held = new Map<TaskKey, Held>();
+  readonly #cached = new Map<TaskKey, CachedSource>();
   #timer: NodeJS.Timeout | undefined;
   #wasUsed = false;
 
@@ -44,12 +44,12 @@ export class SessionSources {
     this.#timer ??= setInterval(() => this.#dropUnused(), clientLimits.pythonSourcesMs).unref();
     // Keyword arguments are sent with the calls, so they are not part of the cache key.
     const known = this.#keys.get(info.rules ?? info.target);
-    const held = known === undefined ? undefined : this.#held.get(known);
-    if (known === undefined || held === undefined || !this.#isThere(held)) {
+    const held = known === undefined ? undefined : this.#cached.get(known);
+    if (known === undefined || held === undefined || !this.#isOnCluster(held)) {
       return this.#send(info);
     }
-    this.#held.delete(known);
-    this.#held.set(known, held);
+    this.#cached.delete(known);
+    this.#cached.set(known, held);
     return known;
   }
 
@@ -64,13 +64,13 @@ export class SessionSources {
     if (isNeeded) return;
     clearInterval(this.#timer);
     this.#timer = undefined;
-    for (const { record } of this.#held.values()) {
+    for (const { record } of this.#cached.values()) {
       if (record !== null && owner.isOpen) owner.release(record);
     }
-    this.#held.clear();
+    this.#cached.clear();
   }
 
-  #isThere({ record, connection }: Held): boolean {
+  #isOnCluster({ record, connection }: CachedSource): boolean {
     return connection === this.#owner.connectionChanges && record?.status !== "cancelled";
   }
 
@@ -78,10 +78,10 @@ export class SessionSources {
     const { template, packedArgs } = packSource(info);
     const key = contentKeys(template, packedArgs)[0] ?? taskKey(template.id);
     this.#keys.set(info.rules ?? info.target, key);
-    const before = this.#held.get(key);
-    if (before !== undefined && this.#isThere(before)) return key;
+    const before = this.#cached.get(key);
+    if (before !== undefined && this.#isOnCluster(before)) return key;
     const connection = this.#owner.connectionChanges;
-    this.#held.set(key, { record: before?.record ?? null, connection });
+    this.#cached.set(key, { record: before?.record ?? null, connection });
     const options = { constraint: null, retries: 0, userPriority: 0 };
     this.#owner.graphs.add({
       batches: [{ template, keys: [key], packedArgs, desired: true, options }],
@@ -92,13 +92,13 @@ export class SessionSources {
     return key;
   }
 
-  #hold(key: TaskKey, held: Held): void {
-    const before = this.#held.get(key)?.record ?? null;
-    this.#held.set(key, held);
+  #hold(key: TaskKey, held: CachedSource): void {
+    const before = this.#cached.get(key)?.record ?? null;
+    this.#cached.set(key, held);
     if (before !== null) this.#owner.release(before);
-    if (this.#held.size <= clientLimits.pythonSources) return;
-    const [oldest, forgotten] = this.#held.entries().next().value as [TaskKey, Held];
-    this.#held.delete(oldest);
+    if (this.#cached.size <= clientLimits.pythonSources) return;
+    const [oldest, forgotten] = this.#cached.entries().next().value as [TaskKey, CachedSource];
+    this.#cached.delete(oldest);
     if (forgotten.record !== null) this.#owner.release(forgotten.record);
   }
 }
@@ -109,7 +109,7 @@ function packSource(info: PythonFunctionInfo): {
   readonly packedArgs: readonly PackedValue[];
 } {
   const source = namedIn(info);
-  const called = { place: placeOf(info.target), rules: info.rules };
+  const called = { place: displayPathOf(info.target), rules: info.rules };
   const { target, args } = sourceCall(source, called);
   const writer = new CallWriter({ target, shared: args, keywords: {} }, () => undefined);
   const name = internalKey(`source-${source.name}`);

@@ -14,7 +14,7 @@ import type { PythonFunction } from "./python-function.js";
 export const namedArgumentsMarker = "<named arguments>";
 
 /** This marker is part of the code hash, because it changes the call: older runs passed the input as a dict. */
-const loneInputMarker = "<named inputs>";
+const singleInputMarker = "<named inputs>";
 
 type Call = readonly unknown[];
 
@@ -32,7 +32,7 @@ export function calledFromShell(
   const isLoneField = ([first, ...others]: Call) =>
     others.length === 0 && isPlainObject(first) && Object.keys(first).length === 1;
   return (fn as PythonFunction).with({
-    ...(calls.some(isLoneField) && { [loneInputMarker]: true }),
+    ...(calls.some(isLoneField) && { [singleInputMarker]: true }),
     ...(namedArguments !== undefined && { [namedArgumentsMarker]: namedArguments }),
   });
 }
@@ -78,7 +78,7 @@ export async function pythonParameters(
   python: string | true,
 ): Promise<readonly string[] | undefined> {
   const cwd = process.cwd();
-  const search = { mayBeElsewhere: true, needsModule: false, isStored: false, cwd };
+  const search = { mayBeRemote: true, needsModule: false, isStored: false, cwd };
   return (await findInterpreter(python, info, { ...search, query: {} })).calls?.names;
 }
 

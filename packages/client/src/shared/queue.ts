@@ -57,24 +57,26 @@ export class Queue<T extends SharedValue | Future = SharedValue | Future> extend
 
   /** Appends an item, waiting while the queue is full. @throws WaitTimeoutError; WireFormatError unless plain data */
   async put(value: T, options: WaitOptions = {}): Promise<void> {
-    await this.#ask({ op: "queue_put", ...(await fieldsOf(value)) }, options);
+    await this.#request({ op: "queue_put", ...(await fieldsOf(value)) }, options);
   }
 
   /** Removes and returns the first item, waiting until there is one. @throws WaitTimeoutError */
   async get(options: WaitOptions = {}): Promise<T> {
-    return this.#taker(await this.connected())(await this.#ask({ op: "queue_get" }, options));
+    return this.#recordDecoder(await this.connected())(
+      await this.#request({ op: "queue_get" }, options),
+    );
   }
 
   /** Removes and returns `count` items once they are available; by default, all that are queued now. */
   async getBatch(count?: number, options: Pick<WaitOptions, "signal"> = {}): Promise<T[]> {
     if (count !== undefined && count < 1) return [];
-    const records = await this.#ask({ op: "queue_get", batch: count ?? true }, options);
-    return (records as unknown[]).map(this.#taker(await this.connected()));
+    const records = await this.#request({ op: "queue_get", batch: count ?? true }, options);
+    return (records as unknown[]).map(this.#recordDecoder(await this.connected()));
   }
 
   /** Returns the number of queued items. */
   async size(): Promise<number> {
-    return Number(await this.#ask({ op: "queue_qsize" }));
+    return Number(await this.#request({ op: "queue_qsize" }));
   }
 
   /** Closes the queue for this client. It is deleted with its items once all clients have closed it. */
@@ -82,14 +84,14 @@ export class Queue<T extends SharedValue | Future = SharedValue | Future> extend
     if (this.forget()) this.send({ op: "queue_release", name: this.name });
   }
 
-  #taker(session: Session): (record: unknown) => T {
+  #recordDecoder(session: Session): (record: unknown) => T {
     const { name } = this;
     const taken = ({ key }: { key: WireKey }) =>
       session.say({ op: "queue-future-release", name, key });
     return (record) => openRecord(session, record, taken) as T;
   }
 
-  #ask(request: SchedulerCall, options?: WaitOptions): Promise<unknown> {
+  #request(request: SchedulerCall, options?: WaitOptions): Promise<unknown> {
     return this.ask(request, options, { op: "queue_create", maxsize: this.#maxSize });
   }
 }

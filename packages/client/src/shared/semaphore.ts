@@ -4,12 +4,12 @@ import { randomUUID } from "node:crypto";
 import { checkOptions, wrongArgument } from "@acme/protocol";
 import { timerMsMax } from "@acme/runtime";
 import type { Client } from "../client.js";
-import { type ClientOption, givenClient, withOptions } from "../current-client.js";
+import { type ClientOption, clientFromArgument, withOptions } from "../current-client.js";
 import { FutureUseError } from "../errors.js";
 import type { All } from "../known-options.js";
 import { clientLimits } from "../limits.js";
 import type { WaitOptions } from "../shell/limited.js";
-import { falseIfLate, Shared } from "./shared-values.js";
+import { falseOnTimeout, Shared } from "./shared-values.js";
 
 /** Options of a {@link Semaphore}. */
 export interface SemaphoreOptions {
@@ -79,7 +79,7 @@ export class Semaphore extends Shared {
     const first = { op: "semaphore_register", max_leases: this.#max, lease_timeout };
     const lease_id = randomUUID().replaceAll("-", "");
     const acquired = await this.ask({ op: "semaphore_acquire", lease_id }, options, first).catch(
-      falseIfLate,
+      falseOnTimeout,
     );
     if (options.signal?.aborted) {
       // The lease may have been granted before the abort reached the scheduler.
@@ -159,7 +159,7 @@ export class Lock extends Semaphore {
    * @throws NoClusterError if there is no client
    */
   constructor(name?: string, client?: Client | ClientOption) {
-    super(name, givenClient(client, "a Lock", 'new Lock("name", client)'));
+    super(name, clientFromArgument(client, "a Lock", 'new Lock("name", client)'));
   }
 
   /** Returns whether any client holds the lock. */

@@ -14,11 +14,16 @@ import {
 } from "@acme/protocol";
 import { Snapshot } from "@acme/serialize";
 import type { Client } from "../client.js";
-import { type ClientOption, clientOfTask, currentClient, givenClient } from "../current-client.js";
+import {
+  type ClientOption,
+  clientFromArgument,
+  clientOfTask,
+  currentClient,
+} from "../current-client.js";
 import { NoClusterError, WaitTimeoutError } from "../errors.js";
 import { Future } from "../future.js";
 import { isInTask } from "../in-task.js";
-import { answeredBy, limited, type WaitOptions, waitingNames } from "../shell/limited.js";
+import { answeredBy, type WaitOptions, waitingNames, withDeadline } from "../shell/limited.js";
 import type { SchedulerCall, Session } from "../shell/session.js";
 import { Submission } from "../shell/submission.js";
 
@@ -40,7 +45,7 @@ export abstract class Shared {
   /** Inside a task without a client, this is undefined until the first request. */
   #session: Session | undefined;
   /** The request that registered this object, and which of the client's schedulers received it. */
-  #introduced: { readonly scheduler: number; readonly answer: Promise<unknown> } | undefined;
+  #registration: { readonly scheduler: number; readonly answer: Promise<unknown> } | undefined;
   #closings = 0;
 
   constructor(kind: string, name: string | undefined, client: Client | ClientOption | undefined) {
@@ -48,7 +53,7 @@ export abstract class Shared {
     if (name !== undefined && typeof name !== "string") {
       throw wrongArgument(`the name of a ${kind}`, name, `a text, as in ${right}`);
     }
-    const used = givenClient(client, `a ${kind}`, right) ?? currentClient();
+    const used = clientFromArgument(client, `a ${kind}`, right) ?? currentClient();
     if (used === undefined && !isInTask()) {
       throw new NoClusterError(`a ${kind} needs a client: give one, as in ${right}`);
     }
@@ -103,7 +108,8 @@ export abstract class Shared {
     const askOnce = async () => {
       // A queued request must not recreate an object that was closed in the meantime.
       const isWanted = introduction !== undefined && closings === this.#closings;
-      if (isWanted) await limited(this.#introduce(session, introduction), () => what, ending());
+      if (isWanted)
+        await withDeadline(this.#introduce(session, introduction), () => what, ending());
       const timeout = timeoutMs && Math.max(0, endMs - performance.now()) / 1000;
       const how = { ...ending(), withdraw: withdrawableOps.has(request.op) };
       return session.call({ name: this.name, timeout, ...request }, how, mayWait);
@@ -116,7 +122,7 @@ export abstract class Shared {
         } catch (error) {
           signal?.throwIfAborted();
           if (timeoutMs !== undefined && isTimeout(error)) break;
-          if (!session.isOpen || !mayAskAgain(error, request)) throw error;
+          if (!session.isOpen || !canRetry(error, request)) throw error;
         }
       } while (await session.untilConnected(signal, endMs));
       throw new WaitTimeoutError(what, timeoutMs as number);
@@ -127,27 +133,27 @@ export abstract class Shared {
 
   /** @internal Marks the object as closed. Returns whether it had been registered with a scheduler. */
   protected forget(): boolean {
-    const wasKnown = this.#introduced !== undefined;
-    this.#introduced = undefined;
+    const wasKnown = this.#registration !== undefined;
+    this.#registration = undefined;
     this.#closings += 1;
     return wasKnown;
   }
 
   #introduce(session: Session, introduction: SchedulerCall): Promise<unknown> {
     const { schedulers: scheduler } = session;
-    if (this.#introduced?.scheduler !== scheduler) {
+    if (this.#registration?.scheduler !== scheduler) {
       const answer = session.call({ name: this.name, ...introduction });
-      this.#introduced = { scheduler, answer };
+      this.#registration = { scheduler, answer };
       answer.catch(() => {
-        this.#introduced = undefined;
+        this.#registration = undefined;
       });
     }
-    return this.#introduced?.answer as Promise<unknown>;
+    return this.#registration?.answer as Promise<unknown>;
   }
 }
 
 /** Converts a timeout to `false`, and rethrows other errors. */
-export function falseIfLate(error: unknown): false {
+export function falseOnTimeout(error: unknown): false {
   if (error instanceof WaitTimeoutError) return false;
   throw error;
 }
@@ -159,7 +165,7 @@ const canWait = ({ op, batch }: SchedulerCall): boolean =>
   waitingOps.includes(op) && batch !== true;
 
 /** Whether a retry is safe. A queue's put or get may have taken effect before the connection closed. */
-function mayAskAgain(error: unknown, { op }: SchedulerCall): boolean {
+function canRetry(error: unknown, { op }: SchedulerCall): boolean {
   if (isAcmeError(error, "CONNECT_FAILED") || isAcmeError(error, "HANDSHAKE_FAILED")) return true;
   return isAcmeError(error, "CONNECTION_CLOSED") && op !== "queue_put" && op !== "queue_get";
 }
@@ -180,15 +186,15 @@ function isTimeout(error: unknown): boolean {
 export async function fieldsOf(value: unknown): Promise<{ key?: string; data?: unknown }> {
   if (!(value instanceof Future)) return { data: new Snapshot().take(value) ?? null };
   const key = await value.submitted();
-  await value.handedOver();
+  await value.whenQueued();
   return { key };
 }
 
 /** Converts a decoded value back to plain data. Maps with only string keys become objects. */
-function plainValue(value: unknown): unknown {
-  if (Array.isArray(value)) return value.map(plainValue);
+function toPlainData(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(toPlainData);
   if (!(value instanceof Map)) return value;
-  const entries = [...value].map(([key, one]) => [key, plainValue(one)] as const);
+  const entries = [...value].map(([key, one]) => [key, toPlainData(one)] as const);
   const isText = entries.every(([key]) => typeof key === "string");
   return isText ? Object.fromEntries(entries) : new Map(entries);
 }
@@ -203,7 +209,7 @@ export function openRecord(
   taken: (fields: { key: WireKey; token: string }) => void,
 ): unknown {
   const fields = record as ReadonlyMap<string, unknown>;
-  if (fields.get("type") !== "Future") return plainValue(fields.get("value"));
+  if (fields.get("type") !== "Future") return toPlainData(fields.get("value"));
   const key = fields.get("value") as WireKey;
   const submission = Submission.ofRecords(session.desire([taskKey(key)]));
   taken({ key, token: String(fields.get("token") ?? "") });
@@ -278,7 +284,7 @@ export class Event extends Shared {
 
   /** Waits until the event is set, and returns false on timeout. @throws the signal's reason */
   async wait(options: WaitOptions = {}): Promise<boolean> {
-    return (await this.ask({ op: "event_wait" }, options).catch(falseIfLate)) === true;
+    return (await this.ask({ op: "event_wait" }, options).catch(falseOnTimeout)) === true;
   }
 
   /** Sets the event and wakes all waiters. */

@@ -1,8 +1,8 @@
 // What collections of garbage find in a client, with real ones.
 import { garbageCollector } from "@acme/comm/garbage-collector";
 import { expect, it, vi } from "vitest";
-import { withOwnBuffers } from "../graph/references.js";
-import { collectSoon, droppedFutures } from "./dropped-futures.js";
+import { withCopiedBuffers } from "../graph/references.js";
+import { droppedFutures, scheduleGc } from "./dropped-futures.js";
 
 it("distinguishes forced collections from V8's own, even if reported late", async () => {
   const reported: boolean[] = [];
@@ -10,7 +10,7 @@ it("distinguishes forced collections from V8's own, even if reported late", asyn
     for (let i = 0; i < 1_000; i++)
       droppedFutures.register({}, { held: { onDropped: (was) => reported.push(was) } });
   };
-  collectSoon(true);
+  scheduleGc(true);
   // The program computes between the collection and its report.
   setTimeout(() => Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 1_100), 0);
   drop();
@@ -25,7 +25,7 @@ it("distinguishes forced collections from V8's own, even if reported late", asyn
 it("does not keep the user's array alive after copying it", () => {
   const bytes = 2 ** 24;
   const copy = () =>
-    withOwnBuffers([{ frames: [Buffer.alloc(1), new Uint8Array(bytes)], refs: [] }]);
+    withCopiedBuffers([{ frames: [Buffer.alloc(1), new Uint8Array(bytes)], refs: [] }]);
   const before = process.memoryUsage().arrayBuffers;
   const copies = Array.from({ length: 8 }, copy);
   // The second waits until the buffers that the first has found are free.

@@ -9,7 +9,7 @@ interface Droppable {
 }
 
 /** The state of forced collections. It is global, since all clients share the heap. */
-const forced = { timer: undefined as NodeJS.Timeout | undefined, unreported: 0, nextAtMs: 0 };
+const forcedGc = { timer: undefined as NodeJS.Timeout | undefined, unreported: 0, nextAtMs: 0 };
 
 /** The finalization registry's entry for a future. It is emptied if the future is released explicitly. */
 export interface Ticket {
@@ -21,11 +21,11 @@ export interface Ticket {
  * share one registry, because V8 stops serving registries if one is collected with callbacks pending.
  */
 export const droppedFutures: FinalizationRegistry<Ticket> = new FinalizationRegistry(({ held }) =>
-  held?.onDropped(forced.unreported > 0),
+  held?.onDropped(forcedGc.unreported > 0),
 );
 
 /** Marks the end of a forced collection's callbacks, which V8 delivers in one batch, however late. */
-const marker: Droppable = { onDropped: () => setImmediate(() => forced.unreported--) };
+const marker: Droppable = { onDropped: () => setImmediate(() => forcedGc.unreported--) };
 const dropMarker = (): void => droppedFutures.register({}, { held: marker });
 
 /**
@@ -34,22 +34,22 @@ const dropMarker = (): void => droppedFutures.register({}, { held: marker });
  * @param mayWait - whether to delay the collection to stay within `gcTimeShare`. Pass false while futures
  *   are being created, or each delay would lengthen the collection, and thus the next delay
  */
-export function collectSoon(mayWait: boolean): void {
-  if (mayWait && forced.timer !== undefined) return;
-  clearTimeout(forced.timer);
-  const waitMs = mayWait ? Math.max(0, forced.nextAtMs - performance.now()) : 0;
-  forced.timer = setTimeout(collect, waitMs).unref();
+export function scheduleGc(mayWait: boolean): void {
+  if (mayWait && forcedGc.timer !== undefined) return;
+  clearTimeout(forcedGc.timer);
+  const waitMs = mayWait ? Math.max(0, forcedGc.nextAtMs - performance.now()) : 0;
+  forcedGc.timer = setTimeout(collect, waitMs).unref();
 }
 
 function collect(): void {
   const startMs = performance.now();
-  forced.timer = undefined;
-  forced.unreported += 1;
+  forcedGc.timer = undefined;
+  forcedGc.unreported += 1;
   dropMarker();
   try {
     garbageCollector()();
   } catch {
     // This engine cannot force a collection. Its regular collections will find the futures.
   }
-  forced.nextAtMs = startMs + (performance.now() - startMs) / clientLimits.gcTimeShare;
+  forcedGc.nextAtMs = startMs + (performance.now() - startMs) / clientLimits.gcTimeShare;
 }

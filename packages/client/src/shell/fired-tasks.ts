@@ -14,7 +14,7 @@ interface SessionPort {
 }
 
 /** Cancellation reasons that the program caused itself, which need no warning. */
-const wantedEnds = new Set(["cancelled", "closed", "released"]);
+const expectedCancelReasons = new Set(["cancelled", "closed", "released"]);
 
 export class FiredTasks {
   readonly #session: SessionPort;
@@ -34,14 +34,14 @@ export class FiredTasks {
 
   /** Marks tasks as fire-and-forget. Call this before releasing their futures. */
   fire(records: readonly FutureRecord[]): void {
-    for (const record of records) if (record.isSettled) this.#ended(record);
+    for (const record of records) if (record.isSettled) this.#onEnded(record);
     const open = records.filter((record) => !record.isSettled);
     if (open.length === 0) return;
     const keys = open.map(({ key }) => wireKey(key));
     this.#session.say({ op: "client-desires-keys", keys, client: "fire-and-forget" });
     // Also hold a reference to each task. The fire-and-forget message is lost if the connection breaks,
     // whereas references are resent after reconnecting.
-    for (const record of open) this.#keep(record);
+    for (const record of open) this.#retain(record);
   }
 
   /** Resolves when all fired calls have been packed and posted. Undefined if they already have been. */
@@ -57,18 +57,19 @@ export class FiredTasks {
     this.#packing.add(packed);
   }
 
-  #keep({ key }: FutureRecord): void {
+  #retain({ key }: FutureRecord): void {
     const [record] = this.#session.desire([key]) as [FutureRecord];
     const stop = record.watch(() => {
       if (!record.isSettled) return;
       stop();
-      this.#ended(record);
+      this.#onEnded(record);
       this.#session.release(record);
     });
   }
 
-  #ended(record: FutureRecord): void {
-    const isWanted = record.status === "finished" || wantedEnds.has(record.cancelled?.reason ?? "");
+  #onEnded(record: FutureRecord): void {
+    const isWanted =
+      record.status === "finished" || expectedCancelReasons.has(record.cancelled?.reason ?? "");
     if (!isWanted) this.#warn(failureOf(record));
   }
 

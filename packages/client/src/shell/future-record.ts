@@ -2,7 +2,12 @@
 // same key have separate records, so that one can be cancelled without the others. Cancellation is final.
 import { getHeapStatistics } from "node:v8";
 import type { Serialized, TaskKey } from "@acme/protocol";
-import { type FutureStatus, GcTrigger, type RemoteBytes, type Settled } from "../core/index.js";
+import {
+  type FutureStatus,
+  GcTrigger,
+  type RemoteBytes,
+  type StatusChange,
+} from "../core/index.js";
 import { clientLimits } from "../limits.js";
 
 /** A result that has not been decoded yet. */
@@ -20,7 +25,7 @@ export interface ValueWaiter {
 }
 
 /** A shared empty list. Pushing to an empty array would allocate 17 slots in every record. */
-const nobody: readonly ValueWaiter[] = [];
+const noWaiters: readonly ValueWaiter[] = [];
 
 export class FutureRecord {
   readonly key: TaskKey;
@@ -43,7 +48,7 @@ export class FutureRecord {
   givenUp: Error | null = null;
   /** Why the last attempt to fetch the result failed, or null. */
   lostBecause: string | null = null;
-  #waiters: readonly ValueWaiter[] = nobody;
+  #waiters: readonly ValueWaiter[] = noWaiters;
   #watchers: Set<() => void> | null = null;
 
   constructor(key: TaskKey, tasks = 1) {
@@ -67,7 +72,7 @@ export class FutureRecord {
 
   /** Returns true for the first waiter, in which case the caller must request the result. */
   addWaiter(waiter: ValueWaiter): boolean {
-    const isFirst = this.#waiters === nobody;
+    const isFirst = this.#waiters === noWaiters;
     if (isFirst) this.#waiters = [waiter];
     else (this.#waiters as ValueWaiter[]).push(waiter);
     return isFirst;
@@ -75,7 +80,7 @@ export class FutureRecord {
 
   removeWaiters(isGone: (waiter: ValueWaiter) => boolean): void {
     const left = this.#waiters.filter((waiter) => !isGone(waiter));
-    this.#waiters = left.length === 0 ? nobody : left;
+    this.#waiters = left.length === 0 ? noWaiters : left;
   }
 
   /** Calls `changed` after each status change. Returns a function that unsubscribes. */
@@ -86,7 +91,7 @@ export class FutureRecord {
     return () => void watchers.delete(changed);
   }
 
-  settle(settled: Settled): void {
+  settle(settled: StatusChange): void {
     this.status = settled.status;
     this.failure = settled.status === "error" ? settled : null;
     if (settled.status === "cancelled") this.cancelled = settled;
@@ -118,7 +123,7 @@ export class FutureRecord {
 
   #takeWaiters(): readonly ValueWaiter[] {
     const waiters = this.#waiters;
-    this.#waiters = nobody;
+    this.#waiters = noWaiters;
     return waiters;
   }
 }
@@ -173,13 +178,13 @@ export class FutureRecords {
   }
 
   /** Updates the collection threshold after a garbage-collected future has been released. */
-  noteDropped(): void {
+  recordDropped(): void {
     this.#countTasks();
     this.#gcTrigger.shrankTo(this.#valueBytes + this.#taskBytes);
   }
 
   /** Whether no other future of this client wants the same task. */
-  isAlone(record: FutureRecord): boolean {
+  isOnlyReference(record: FutureRecord): boolean {
     return this.#first.get(record.key) === record && record.next === null;
   }
 
@@ -202,15 +207,15 @@ export class FutureRecords {
       before.next = record.next;
     }
     record.next = null;
-    this.#weigh(record, 0);
+    this.#trackBytes(record, 0);
     if (!record.isSettled) this.pending -= 1;
   }
 
-  settle(settled: Settled): void {
+  settle(settled: StatusChange): void {
     const records = this.#of(settled.key);
     if (settled.status === "cancelled") for (const record of records) this.#delete(record);
     const nbytes = settled.status === "finished" ? (settled.nbytes ?? 0) : 0;
-    for (const record of records) this.#weigh(record, nbytes);
+    for (const record of records) this.#trackBytes(record, nbytes);
     for (const record of records) {
       const wasSettled = record.isSettled;
       record.settle(settled);
@@ -234,7 +239,7 @@ export class FutureRecords {
     }
   }
 
-  #weigh(record: FutureRecord, nbytes: number): void {
+  #trackBytes(record: FutureRecord, nbytes: number): void {
     if (nbytes === record.nbytes) return;
     this.#valueBytes += nbytes - record.nbytes;
     record.nbytes = nbytes;
@@ -246,7 +251,7 @@ export class FutureRecords {
   }
 
   #isGcDue(): boolean {
-    return this.#gcTrigger.isDue(this.#valueBytes + this.#taskBytes, heapBytes);
+    return this.#gcTrigger.shouldCollect(this.#valueBytes + this.#taskBytes, heapBytes);
   }
 
   /** Returns a key's records as a new array, since callbacks may release records during iteration. */
@@ -260,16 +265,16 @@ export class FutureRecords {
 }
 
 /** Keeps the process alive while an unref'd client has results that are awaited. */
-export class StayAwake {
+export class KeepAlive {
   readonly #records: FutureRecords;
   #timer: NodeJS.Timeout | undefined;
   /** Where the last scan stopped. Resuming there avoids rescanning records that have finished. */
-  #rest: Iterator<FutureRecord>;
+  #scanCursor: Iterator<FutureRecord>;
   #awaited: FutureRecord | undefined;
 
   constructor(records: FutureRecords) {
     this.#records = records;
-    this.#rest = records.values();
+    this.#scanCursor = records.values();
     this.touch();
   }
 
@@ -288,13 +293,13 @@ export class StayAwake {
   #isNeeded(): boolean {
     if (this.#findAwaited()) return true;
     // Rescan from the start, because an earlier record may be awaited again.
-    this.#rest = this.#records.values();
+    this.#scanCursor = this.#records.values();
     return this.#findAwaited();
   }
 
   #findAwaited(): boolean {
     while (this.#awaited?.isAwaited !== true) {
-      const next = this.#rest.next();
+      const next = this.#scanCursor.next();
       this.#awaited = next.done ? undefined : next.value;
       if (next.done) return false;
     }

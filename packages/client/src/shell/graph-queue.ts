@@ -28,7 +28,7 @@ export class GraphQueue {
   readonly #loop: StepLoop;
   readonly #records: RecordTable;
   readonly #queued: QueuedCalls[] = [];
-  #turn: NodeJS.Immediate | undefined;
+  #flushTask: NodeJS.Immediate | undefined;
 
   constructor(loop: StepLoop, records: RecordTable) {
     this.#loop = loop;
@@ -39,8 +39,8 @@ export class GraphQueue {
   add(calls: QueuedCalls): void {
     this.#records.expectMore();
     this.#queued.push(calls);
-    if (this.#turn !== undefined) return;
-    this.#turn = setImmediate(() => this.flush());
+    if (this.#flushTask !== undefined) return;
+    this.#flushTask = setImmediate(() => this.flush());
     // Defer the core's step, so that this turn's releases are sent together with these calls.
     this.#loop.yield();
   }
@@ -48,8 +48,8 @@ export class GraphQueue {
   /** Posts all that is queued now. */
   flush(): void {
     const queued = this.#queued.splice(0);
-    clearImmediate(this.#turn);
-    this.#turn = undefined;
+    clearImmediate(this.#flushTask);
+    this.#flushTask = undefined;
     let together: TaskBatch[] = [];
     const adopted: (() => void)[] = [];
     for (const { batches, keys, onPosted, isAgain = false } of queued) {

@@ -36,7 +36,11 @@ export const answeredBy = (endMs: number, signal: AbortSignal | undefined): Wait
  * @param what - describes the wait for the error; called lazily, since a key may not be known yet
  * @throws WaitTimeoutError, or the reason of the signal
  */
-export function limited<T>(work: Promise<T>, what: () => string, options: WaitOptions): Promise<T> {
+export function withDeadline<T>(
+  work: Promise<T>,
+  what: () => string,
+  options: WaitOptions,
+): Promise<T> {
   const { signal, timeoutMs } = options;
   if (signal === undefined && timeoutMs === undefined) return work;
   return new Promise<T>((resolve, reject) => {
@@ -61,25 +65,25 @@ export function limited<T>(work: Promise<T>, what: () => string, options: WaitOp
 }
 
 /** Registers a cleanup that runs when the wait is abandoned, or immediately if it already has been. */
-export type IfGivenUp = (undo: () => void) => void;
+export type OnAbandon = (undo: () => void) => void;
 
-const never: IfGivenUp = () => {};
+const ignoreAbandon: OnAbandon = () => {};
 
 /**
- * Like {@link limited}, but runs cleanups when the wait is abandoned. Otherwise a program that polls for
+ * Like {@link withDeadline}, but runs cleanups when the wait is abandoned. Otherwise a program that polls for
  * hours would leak a listener on each timeout.
  *
  * @throws WaitTimeoutError, or the reason of the signal
  */
 export function limitedWait<T>(
-  begin: (ifGivenUp: IfGivenUp) => Promise<T>,
+  begin: (onAbandon: OnAbandon) => Promise<T>,
   what: () => string,
   options: WaitOptions,
 ): Promise<T> {
-  if (options.signal === undefined && options.timeoutMs === undefined) return begin(never);
+  if (options.signal === undefined && options.timeoutMs === undefined) return begin(ignoreAbandon);
   let undos: (() => void)[] | undefined = [];
   const work = begin((undo) => (undos === undefined ? undo() : void undos.push(undo)));
-  return limited(work, what, options).catch((error) => {
+  return withDeadline(work, what, options).catch((error) => {
     for (const undo of undos ?? []) undo();
     undos = undefined;
     throw error;

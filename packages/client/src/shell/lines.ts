@@ -6,21 +6,21 @@ import { commLimits } from "@acme/comm";
 import { LimitError } from "@acme/protocol";
 import { deferred } from "@acme/runtime";
 import { clientLimits } from "../limits.js";
-import { limited, type WaitOptions } from "./limited.js";
+import { type WaitOptions, withDeadline } from "./limited.js";
 
 interface Line {
-  underWay: number;
+  inFlight: number;
   /** The callback that resumes each waiting request, with its weight, in arrival order. */
   readonly waiting: Map<() => void, number>;
 }
 
 export class Lines {
   readonly #lines = new Map<string, Line>();
-  readonly #room: number;
+  readonly #capacity: number;
 
   /** @param room - a request may start while the total weight in flight of its kind is below this */
   constructor(room: number = clientLimits.waitingPerName) {
-    this.#room = room;
+    this.#capacity = room;
   }
 
   /**
@@ -30,10 +30,10 @@ export class Lines {
    * @throws LimitError, the signal's reason
    */
   async enter(kind: string, options: WaitOptions, weight = 1): Promise<boolean> {
-    const line = this.#lines.get(kind) ?? { underWay: 0, waiting: new Map() };
+    const line = this.#lines.get(kind) ?? { inFlight: 0, waiting: new Map() };
     this.#lines.set(kind, line);
-    if (line.underWay < this.#room) {
-      line.underWay += weight;
+    if (line.inFlight < this.#capacity) {
+      line.inFlight += weight;
       return true;
     }
     const { size } = line.waiting;
@@ -42,7 +42,7 @@ export class Lines {
     const { promise: turn, resolve } = deferred<boolean>();
     const goOn = () => resolve(true);
     line.waiting.set(goOn, weight);
-    return limited(turn, () => kind, options).catch(() => {
+    return withDeadline(turn, () => kind, options).catch(() => {
       // The request may have been admitted just as the wait ended.
       if (!line.waiting.delete(goOn)) this.leave(kind, weight);
       options.signal?.throwIfAborted();
@@ -52,13 +52,13 @@ export class Lines {
 
   leave(kind: string, weight = 1): void {
     const line = this.#lines.get(kind) as Line;
-    line.underWay -= weight;
+    line.inFlight -= weight;
     for (const [goOn, itsWeight] of line.waiting) {
-      if (line.underWay >= this.#room) break;
+      if (line.inFlight >= this.#capacity) break;
       line.waiting.delete(goOn);
-      line.underWay += itsWeight;
+      line.inFlight += itsWeight;
       goOn();
     }
-    if (line.underWay === 0) this.#lines.delete(kind);
+    if (line.inFlight === 0) this.#lines.delete(kind);
   }
 }

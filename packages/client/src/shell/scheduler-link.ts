@@ -28,7 +28,7 @@ interface LinkOptions {
   readonly onMessages: (messages: SchedulerToClient[]) => void;
   /** Receives the scheduler's warning about mismatched versions. */
   readonly onWarning: (message: string) => void;
-  /** Called when a registered connection ends. `farewell` is set if the scheduler announced its shutdown. */
+  /** Called when a registered connection ends. `closeReason` is set if the scheduler announced its shutdown. */
   readonly onClose: (info: CloseInfo, farewell: string | undefined) => void;
 }
 
@@ -36,14 +36,14 @@ type Contact = Pick<LinkOptions, "address" | "security">;
 
 export class SchedulerLink {
   /** An idle connection for this thread's next task, since connecting takes longer than a short task. */
-  static #kept: { readonly link: SchedulerLink; readonly timer: Timer } | undefined;
+  static #idleLink: { readonly link: SchedulerLink; readonly timer: Timer } | undefined;
 
   /** Whether the scheduler is Dask's own. */
   readonly isDask: boolean;
   /** The scheduler's HTTP port, or null if it has none. */
   readonly httpPort: number | null;
   /** Whether the scheduler already knew this client when it registered. */
-  isKnown = false;
+  wasKnown = false;
   readonly #contact: Contact;
   readonly #stream: Stream;
   /** Undefined while no client is registered. */
@@ -51,8 +51,8 @@ export class SchedulerLink {
   /** The registration that is waiting for a reply. */
   #newcomer: { readonly options: LinkOptions; readonly registered: Deferred } | undefined;
   /** Called after the client has unregistered, with whether the stream stays open. */
-  #onLeft: ((isKept: boolean) => void) | undefined;
-  #farewell: string | undefined;
+  #onUnregistered: ((isKept: boolean) => void) | undefined;
+  #closeReason: string | undefined;
 
   private constructor(contact: Contact, connection: Connection, identity: Identity) {
     this.#contact = contact;
@@ -63,8 +63,8 @@ export class SchedulerLink {
       onClose: (info) => {
         const why = `the connection ended: ${info.reason}`;
         this.#newcomer?.registered.reject(new RegistrationError(contact.address, why));
-        this.#onLeft?.(false);
-        this.#client?.onClose(info, this.#farewell);
+        this.#onUnregistered?.(false);
+        this.#client?.onClose(info, this.#closeReason);
       },
     });
   }
@@ -72,13 +72,13 @@ export class SchedulerLink {
   /** @throws ConnectError, HandshakeError, RegistrationError */
   static async open(options: LinkOptions): Promise<SchedulerLink> {
     const { address, security, timeoutMs, signal } = options;
-    const kept = await SchedulerLink.#takeKept(options);
+    const kept = await SchedulerLink.#reuseIdle(options);
     if (kept !== undefined) return kept;
     const limits = { queuedBytes: clientLimits.queuedBytes };
     const connection = await connect(address, { security, limits, timeoutMs, signal, retry: true });
-    const identity = await askIdentity(connection, options);
+    const identity = await queryIdentity(connection, options);
     const link = new SchedulerLink({ address, security }, connection, identity);
-    const own = identity.isDask ? { versions: {} } : { ...ownRegistration(), columns: true };
+    const own = identity.isDask ? { versions: {} } : { ...acmeRegistration(), columns: true };
     await link.#register(options, timeoutMs, () =>
       connection.send({ op: "register-client", client: options.client, reply: false, ...own }),
     );
@@ -86,18 +86,18 @@ export class SchedulerLink {
   }
 
   /** Reuses the idle connection. Returns undefined on any failure, leaving a new connection to report it. */
-  static async #takeKept(options: LinkOptions): Promise<SchedulerLink | undefined> {
+  static async #reuseIdle(options: LinkOptions): Promise<SchedulerLink | undefined> {
     const { address, security, client } = options;
-    const kept = SchedulerLink.#kept;
+    const kept = SchedulerLink.#idleLink;
     if (kept === undefined || !options.isOfTask || options.signal?.aborted) return undefined;
     const { link, timer } = kept;
     if (!isDeepStrictEqual(link.#contact, { address, security })) return undefined;
-    SchedulerLink.#kept = undefined;
+    SchedulerLink.#idleLink = undefined;
     timer.clear();
     if (!link.#stream.isOpen) return undefined;
     link.#stream.connection.ref();
     const timeoutMs = Math.min(options.timeoutMs, clientLimits.reconnectTryMs);
-    const ask = () => link.#stream.send([{ op: "register-client", client, ...ownRegistration() }]);
+    const ask = () => link.#stream.send([{ op: "register-client", client, ...acmeRegistration() }]);
     return link.#register(options, timeoutMs, ask).then(
       () => link,
       () => undefined,
@@ -161,31 +161,31 @@ export class SchedulerLink {
       () => this.abort("the scheduler did not confirm the close"),
       clientLimits.closeMs,
     );
-    if (keep && (await this.#left())) this.#keep();
+    if (keep && (await this.#unregister())) this.#parkForReuse();
     else await this.#stream.close({ reason: "the client is closed" });
     timer.clear();
   }
 
-  #left(): Promise<boolean> {
+  #unregister(): Promise<boolean> {
     return new Promise((resolve) => {
-      this.#onLeft = resolve;
+      this.#onUnregistered = resolve;
     });
   }
 
   /** Keeps this connection for reuse, closing any that was kept before. */
-  #keep(): void {
+  #parkForReuse(): void {
     this.#client = undefined;
-    this.#farewell = undefined;
+    this.#closeReason = undefined;
     this.unref();
-    SchedulerLink.#endKept();
-    const timer = new Timer(SchedulerLink.#endKept, clientLimits.keptConnectionMs).unref();
-    SchedulerLink.#kept = { link: this, timer };
+    SchedulerLink.#closeIdle();
+    const timer = new Timer(SchedulerLink.#closeIdle, clientLimits.keptConnectionMs).unref();
+    SchedulerLink.#idleLink = { link: this, timer };
   }
 
-  static #endKept(): void {
-    const kept = SchedulerLink.#kept;
+  static #closeIdle(): void {
+    const kept = SchedulerLink.#idleLink;
     if (kept === undefined) return;
-    SchedulerLink.#kept = undefined;
+    SchedulerLink.#idleLink = undefined;
     kept.timer.clear();
     void kept.link.#stream.close({ reason: "the idle connection expired" });
   }
@@ -201,7 +201,7 @@ export class SchedulerLink {
     const { address } = options;
     const [reply, ...rest] = batch;
     this.#newcomer = undefined;
-    this.isKnown = reply?.get("known") === true;
+    this.wasKnown = reply?.get("known") === true;
     const warning = reply?.get("warning");
     // Ignore Dask's warning, which only says that this client lacks Python packages.
     if (typeof warning === "string" && !this.isDask) options.onWarning(warning);
@@ -226,10 +226,10 @@ export class SchedulerLink {
       const message = schedulerToClient.read(each);
       // Skip unknown messages, which may come from a newer scheduler.
       if (message.op === null) continue;
-      if (message.op === "close") this.#farewell = farewell;
+      if (message.op === "close") this.#closeReason = defaultCloseReason;
       if (message.op === "stream-closed") {
-        this.#farewell = farewellFor(message.reason);
-        this.#onLeft?.(message.kept === true);
+        this.#closeReason = closeMessage(message.reason);
+        this.#onUnregistered?.(message.kept === true);
       }
       messages.push(message);
     }
@@ -237,10 +237,10 @@ export class SchedulerLink {
   }
 }
 
-const farewell = "the scheduler was closed";
+const defaultCloseReason = "the scheduler was closed";
 
-const farewellFor = (reason = farewell): string =>
-  reason === farewell ? farewell : `${farewell}: ${reason}`;
+const closeMessage = (reason = defaultCloseReason): string =>
+  reason === defaultCloseReason ? defaultCloseReason : `${defaultCloseReason}: ${reason}`;
 
 function keyCount(message: ClientToScheduler): number {
   if (message.op === "update-graph") return message.graph?.keys.length ?? 0;
@@ -250,7 +250,7 @@ function keyCount(message: ClientToScheduler): number {
 type Identity = Pick<SchedulerLink, "isDask" | "httpPort">;
 
 /** Identifies the scheduler before registering, because Dask's would reject acme's registration. */
-async function askIdentity(connection: Connection, options: LinkOptions): Promise<Identity> {
+async function queryIdentity(connection: Connection, options: LinkOptions): Promise<Identity> {
   const timer = new Timer(() => connection.abort("it did not identify itself"), options.timeoutMs);
   try {
     connection.send({ op: "identity", n_workers: 0 });
@@ -269,22 +269,22 @@ async function askIdentity(connection: Connection, options: LinkOptions): Promis
   }
 }
 
-type Outgoing = Readonly<Record<string, unknown>> & { readonly op: string };
+type OutgoingMessage = Readonly<Record<string, unknown>> & { readonly op: string };
 
-interface Translated {
-  readonly messages: Outgoing[];
+interface Translation {
+  readonly messages: OutgoingMessage[];
   /** The replies that acme's scheduler would send, simulated locally. */
   readonly replies: SchedulerToClient[];
 }
 
 /** Translates client messages for Dask's scheduler. */
-function toDask(messages: readonly ClientToScheduler[]): Translated {
-  const translated: Translated = { messages: [], replies: [] };
+function toDask(messages: readonly ClientToScheduler[]): Translation {
+  const translated: Translation = { messages: [], replies: [] };
   for (const message of messages) translate(message, translated);
   return translated;
 }
 
-function translate(message: ClientToScheduler, { messages, replies }: Translated): void {
+function translate(message: ClientToScheduler, { messages, replies }: Translation): void {
   switch (message.op) {
     case "update-graph": {
       if (message.graph === undefined) return;
@@ -319,4 +319,4 @@ export const hostVersions = (): object => ({
   packages: { acme: version },
 });
 
-const ownRegistration = () => ({ versions: hostVersions(), acme: acmeProtocol });
+const acmeRegistration = () => ({ versions: hostVersions(), acme: acmeProtocol });

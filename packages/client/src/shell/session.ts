@@ -23,9 +23,9 @@ import { holdExecutor, secede } from "../in-task.js";
 import { clientLimits } from "../limits.js";
 import { SessionSources } from "../python/session-sources.js";
 import type { ClusterHandle, ConnectOptions, Contact } from "../target.js";
-import { collectSoon, droppedFutures } from "./dropped-futures.js";
+import { droppedFutures, scheduleGc } from "./dropped-futures.js";
 import { FiredTasks } from "./fired-tasks.js";
-import { type FutureRecord, FutureRecords, StayAwake } from "./future-record.js";
+import { type FutureRecord, FutureRecords, KeepAlive } from "./future-record.js";
 import { GraphQueue } from "./graph-queue.js";
 import type { WaitOptions } from "./limited.js";
 import { Lines } from "./lines.js";
@@ -80,12 +80,12 @@ export class Session {
   readonly #leaveExecutor = holdExecutor();
   #link: SchedulerLink | undefined;
   /** Set by `unref()`. Until then the connection itself keeps the process alive. */
-  #awake: StayAwake | undefined;
+  #keepAlive: KeepAlive | undefined;
   #lastLink = 0;
   #connectionChanges = 0;
   #schedulers = 0;
   #isDask = false;
-  #closedBecause: string | undefined;
+  #closeReason: string | undefined;
   #address: string;
   #mayCollect: boolean | undefined;
 
@@ -107,7 +107,7 @@ export class Session {
     const submittingTask =
       options.ownTask === undefined ? null : wireKey(options.ownTask as TaskKey);
     const who = { client: this.id, submittingTask };
-    this.#loop = new StepLoop(who, (out) => this.#carryOut(out));
+    this.#loop = new StepLoop(who, (out) => this.#execute(out));
     this.graphs = new GraphQueue(this.#loop, this);
     this.sources = new SessionSources(this);
   }
@@ -143,7 +143,7 @@ export class Session {
   }
 
   get isOpen(): boolean {
-    return this.#closedBecause === undefined;
+    return this.#closeReason === undefined;
   }
 
   /** Whether the scheduler is Dask's own, which accepts only pickled tasks. */
@@ -186,7 +186,7 @@ export class Session {
 
   /** @throws ClientClosedError */
   assertOpen(): void {
-    if (this.#closedBecause !== undefined) throw new ClientClosedError(this.#closedBecause);
+    if (this.#closeReason !== undefined) throw new ClientClosedError(this.#closeReason);
   }
 
   /**
@@ -211,7 +211,7 @@ export class Session {
 
   adopt(key: TaskKey, tasks?: number): FutureRecord {
     const record = this.#records.add(key, tasks);
-    this.#awake?.touch();
+    this.#keepAlive?.touch();
     return record;
   }
 
@@ -239,7 +239,7 @@ export class Session {
 
   /** A future was released because the program has dropped it. */
   noteDropped(): void {
-    this.#records.noteDropped();
+    this.#records.recordDropped();
   }
 
   /**
@@ -252,7 +252,7 @@ export class Session {
     for (const record of records) {
       if (record.isReleased || record.status === "cancelled") continue;
       record.givenUp = because;
-      if (this.#records.isAlone(record)) {
+      if (this.#records.isOnlyReference(record)) {
         alone.push(record.key);
         continue;
       }
@@ -275,7 +275,7 @@ export class Session {
 
   /** Requests the results of records, which are delivered to their waiters when available. */
   want(records: readonly FutureRecord[]): void {
-    this.#awake?.touch();
+    this.#keepAlive?.touch();
     this.#loop.postKeys(
       "wanted",
       records.map((record) => record.key),
@@ -289,14 +289,14 @@ export class Session {
   awaited(record: FutureRecord, isAwaited: boolean): void {
     record.waits += isAwaited ? 1 : -1;
     const postponed = record.waits <= 0;
-    if (record.isPostponed === postponed || (postponed && !this.#isOnlyOurs(record))) return;
+    if (record.isPostponed === postponed || (postponed && !this.#isExclusive(record))) return;
     record.isPostponed = postponed;
     if (this.#isDask) return;
     this.say({ op: "postpone-keys", keys: [wireKey(record.key)], postponed });
   }
 
-  #isOnlyOurs(record: FutureRecord): boolean {
-    return !record.isSettled && !record.isReleased && this.#records.isAlone(record);
+  #isExclusive(record: FutureRecord): boolean {
+    return !record.isSettled && !record.isReleased && this.#records.isOnlyReference(record);
   }
 
   /** Sends a message to the scheduler in order, queuing it while disconnected. */
@@ -318,20 +318,20 @@ export class Session {
   /** From now on only results that are waited for keep the process alive. */
   unref(): void {
     if (!this.isOpen) return;
-    this.#awake ??= new StayAwake(this.#records);
+    this.#keepAlive ??= new KeepAlive(this.#records);
     this.#link?.unref();
   }
 
   /** Ends everything; pending futures are cancelled. Safe to call again. */
   async close(reason: string): Promise<void> {
-    if (this.#closedBecause === undefined) {
+    if (this.#closeReason === undefined) {
       this.graphs.flush();
-      this.#closedBecause = reason;
+      this.#closeReason = reason;
       this.#closing.abort(new ClientClosedError(reason));
       this.#loop.now({ type: "closed", reason });
       this.#loop.stop();
       droppedFutures.unregister(this);
-      this.#awake?.stop();
+      this.#keepAlive?.stop();
       this.#leaveExecutor?.();
     }
     const link = this.#link;
@@ -379,11 +379,11 @@ export class Session {
     });
     if (!this.isOpen) return link.abort("the client was closed meanwhile");
     this.#link = link;
-    if (this.#awake !== undefined) link.unref();
+    if (this.#keepAlive !== undefined) link.unref();
     this.#isDask = link.isDask;
     this.#connectionChanges += 1;
-    if (!link.isKnown) this.#schedulers += 1;
-    this.#loop.now({ type: "connected", link: number, isNew: !link.isKnown });
+    if (!link.wasKnown) this.#schedulers += 1;
+    this.#loop.now({ type: "connected", link: number, isNew: !link.wasKnown });
   }
 
   #lost(number: number, reason: string, farewell: string | undefined): void {
@@ -440,7 +440,7 @@ export class Session {
       this.#log("warn", "configuration", error.message);
       this.#mayCollect = true;
     }
-    if (this.#mayCollect) collectSoon(mayWait);
+    if (this.#mayCollect) scheduleGc(mayWait);
   }
 
   #isAwaited(): boolean {
@@ -448,12 +448,12 @@ export class Session {
     return false;
   }
 
-  #carryOut(out: ClientOutbox): void {
+  #execute(out: ClientOutbox): void {
     if (out.toScheduler.length > 0) this.#link?.send(out.toScheduler);
     for (const request of out.gather) void this.#gather(request);
     for (const settled of out.settled) {
       // The task runs again, so the process must stay alive for it.
-      if (settled.status === "lost" || settled.status === "pending") this.#awake?.touch();
+      if (settled.status === "lost" || settled.status === "pending") this.#keepAlive?.touch();
       this.#records.settle(settled);
     }
     for (const delivered of out.values) {

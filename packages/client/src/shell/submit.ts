@@ -5,7 +5,7 @@ import { CallTimeoutError } from "@acme/calls";
 import type { TaskKey } from "@acme/protocol";
 import { onAbort, Timer } from "@acme/runtime";
 import { TooManyPendingError } from "../errors.js";
-import { Loans } from "../future.js";
+import { BorrowedFutures } from "../future.js";
 import { contentKeys } from "../graph/call-keys.js";
 import type { PackContext } from "../graph/pack.js";
 import type { CallsToPack, TaskBatch } from "../graph/task-batch.js";
@@ -17,7 +17,7 @@ import type { Session } from "./session.js";
 import { Submission } from "./submission.js";
 
 /** Returns the context for packing this client's calls. */
-export const packContext = (session: Session, loans?: Loans): PackContext => ({
+export const packContext = (session: Session, loans?: BorrowedFutures): PackContext => ({
   name: (value) => value.keyFor(session, loans),
   packFunction: session.isDask ? packByName : undefined,
   onRanks: (ranks) => void checkTeams(session, ranks),
@@ -30,7 +30,7 @@ export function submitCalls(
   keys: readonly TaskKey[] | null,
   options: TaskOptions & CallLimits,
 ): Submission {
-  return submitBatches(session, calls.ownArgs.length, keys, options, async (context) => {
+  return submitBatches(session, calls.callArgs.length, keys, options, async (context) => {
     const { template, packedArgs, warnings } = await packerFor(calls.fn, options).pack(
       calls,
       context,
@@ -63,13 +63,13 @@ export function submitBatches(
     throw new TooManyPendingError(session.pending, maxPending);
   }
   const submission = new Submission(keys);
-  const loans = new Loans();
+  const loans = new BorrowedFutures();
   session.packing += count;
   void submission.done.then(() => {
     session.packing -= count;
     loans.end();
   });
-  endEarly(session, submission, limits);
+  cancelOnAbortOrTimeout(session, submission, limits);
   pack(packContext(session, loans)).then(
     (batches) => {
       const named = keys ?? batches.flatMap((batch) => batch.keys);
@@ -97,7 +97,7 @@ export function submitBatches(
 }
 
 /** Cancels the unfinished calls when the signal aborts or the time limit expires. */
-function endEarly(
+function cancelOnAbortOrTimeout(
   session: Session,
   submission: Submission,
   { signal, timeLimitMs }: CallLimits & Pick<TaskOptions, "signal">,

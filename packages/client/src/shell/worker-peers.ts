@@ -17,19 +17,19 @@ import { clientLimits } from "../limits.js";
 type Values = ReadonlyMap<TaskKey, Serialized>;
 
 /** Asks the scheduler which of these workers it has. @throws AcmeError */
-type StillThere = (addresses: string[]) => Promise<{ has(address: string): boolean }>;
+type FilterLiveWorkers = (addresses: string[]) => Promise<{ has(address: string): boolean }>;
 
 export class WorkerPeers {
   readonly #pool: RpcPool;
   /** When each worker that did not answer may be asked again. */
   readonly #silentUntilMs = new Map<string, number>();
   /** The number of requests in flight to each worker. */
-  readonly #underWay = new Map<string, number>();
-  readonly #stillThere: StillThere;
+  readonly #inFlight = new Map<string, number>();
+  readonly #filterLive: FilterLiveWorkers;
   #checkTimer: NodeJS.Timeout | undefined;
 
-  constructor(security: Security | undefined, stillThere: StillThere) {
-    this.#stillThere = stillThere;
+  constructor(security: Security | undefined, stillThere: FilterLiveWorkers) {
+    this.#filterLive = stillThere;
     this.#pool = new RpcPool({ security, connectTimeoutMs: clientLimits.workerConnectMs });
   }
 
@@ -66,7 +66,7 @@ export class WorkerPeers {
   }
 
   async #call(address: string, request: { op: string }, acknowledge: boolean): Promise<unknown> {
-    this.#underWay.set(address, (this.#underWay.get(address) ?? 0) + 1);
+    this.#inFlight.set(address, (this.#inFlight.get(address) ?? 0) + 1);
     this.#checkTimer ??= setInterval(
       () => void this.#abortRemovedPeers(),
       clientLimits.workerLookMs,
@@ -80,22 +80,22 @@ export class WorkerPeers {
       this.#silentUntilMs.set(address, performance.now() + clientLimits.workerSilenceMs);
       return undefined;
     } finally {
-      const left = (this.#underWay.get(address) as number) - 1;
-      if (left === 0) this.#underWay.delete(address);
-      else this.#underWay.set(address, left);
+      const left = (this.#inFlight.get(address) as number) - 1;
+      if (left === 0) this.#inFlight.delete(address);
+      else this.#inFlight.set(address, left);
     }
   }
 
   /** Aborts requests to workers that the scheduler has removed. A dead machine never closes its connections. */
   async #abortRemovedPeers(): Promise<void> {
-    const asked = [...this.#underWay.keys()];
+    const asked = [...this.#inFlight.keys()];
     if (asked.length === 0) {
       clearInterval(this.#checkTimer);
       this.#checkTimer = undefined;
       return;
     }
     try {
-      const there = await this.#stillThere(asked);
+      const there = await this.#filterLive(asked);
       for (const address of asked) if (!there.has(address)) this.#pool.forget(address);
     } catch (error) {
       if (!isAcmeError(error)) throw error;
@@ -190,7 +190,7 @@ async function gatherDirect(
     if (found.size === keys.length) return found;
   }
   const values = new Map<TaskKey, Serialized>();
-  const ask = (op: string) => askAbout(keys, op, pool, address);
+  const ask = (op: string) => queryKeys(keys, op, pool, address);
   const holders = await ask("who_has");
   const sizes = keys.length > 1 ? await ask("nbytes") : new Map();
   const work = [...batchesOf(holders, sizes, peers)].map(async ([peer, batches]) => {
@@ -205,7 +205,7 @@ async function gatherDirect(
 }
 
 /** Queries the scheduler about keys. Returns an empty map on failure; the fallback gather reports errors. */
-async function askAbout(
+async function queryKeys(
   keys: readonly TaskKey[],
   op: string,
   pool: RpcPool,

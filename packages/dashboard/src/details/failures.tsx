@@ -9,7 +9,7 @@ import {
   DetailList,
   FunctionName,
   Panel,
-  Printed,
+  Preformatted,
   SearchField,
   TaskLink,
   WorkerLink,
@@ -25,7 +25,7 @@ import {
   mentions,
 } from "./incidents.js";
 
-const shownAtOnce = 100;
+const pageSize = 100;
 
 /** Shows the failures, optionally filtered by `?function=…` or `?kind=…`. */
 export function FailuresView({ query }: { query: URLSearchParams }) {
@@ -34,7 +34,7 @@ export function FailuresView({ query }: { query: URLSearchParams }) {
   const [text, setText] = useState("");
   const [isLatestFirst, setLatestFirst] = useState(false);
   useFunctionColours(tasks.answer?.failures.map((one) => one.function));
-  const trouble = tasks.trouble ?? status.trouble;
+  const trouble = tasks.error ?? status.error;
   if (tasks.answer === undefined || status.answer === undefined) {
     return <p class={trouble ? "failed" : "soft"}>{trouble ?? "Loading…"}</p>;
   }
@@ -42,7 +42,7 @@ export function FailuresView({ query }: { query: URLSearchParams }) {
   const all = incidentsOf(tasks.answer, maps);
   const failed = failedIn(tasks.answer, maps);
   const total = failed.tasks + failed.calls;
-  if (total === 0) return <NothingFailed />;
+  if (total === 0) return <NoFailures />;
   const kind = query.get("kind");
   const called = query.get("function");
   const chosen = all.filter(
@@ -91,7 +91,7 @@ export function FailuresView({ query }: { query: URLSearchParams }) {
   );
 }
 
-const NothingFailed = () => (
+const NoFailures = () => (
   <Panel title="Failures">
     <p>Nothing has failed.</p>
     <p class="soft">Failed tasks and map calls appear here, with their errors and stack traces.</p>
@@ -121,7 +121,7 @@ function Kinds(props: {
           </tr>
         </thead>
         <tbody>
-          {props.of.slice(0, shownAtOnce).map(({ id, function: name, error, count, incidents }) => (
+          {props.of.slice(0, pageSize).map(({ id, function: name, error, count, incidents }) => (
             <tr key={id} class={id === props.chosen ? "chosen" : ""}>
               <td>{number(count)}</td>
               <td class="text">
@@ -154,7 +154,7 @@ function Kinds(props: {
 }
 
 function Incidents({ of: all }: { of: readonly Incident[] }) {
-  const [most, setMost] = useState(shownAtOnce);
+  const [most, setMost] = useState(pageSize);
   if (all.length === 0) return <p class="soft">No matching failures.</p>;
   return (
     <>
@@ -164,7 +164,7 @@ function Incidents({ of: all }: { of: readonly Incident[] }) {
         ))}
       </ol>
       {all.length > most ? (
-        <button type="button" onClick={() => setMost(most + shownAtOnce)}>
+        <button type="button" onClick={() => setMost(most + pageSize)}>
           Show more of {number(all.length)}
         </button>
       ) : null}
@@ -223,6 +223,6 @@ const Part = ({ title, text }: { title: string; text: string | null }) =>
   text ? (
     <>
       <h3>{title}</h3>
-      <Printed text={text} />
+      <Preformatted text={text} />
     </>
   ) : null;

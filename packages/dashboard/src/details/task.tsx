@@ -8,7 +8,7 @@ import {
   Answer,
   DetailList,
   FunctionName,
-  LeftOut,
+  MoreItems,
   Notices,
   TaskLink,
   WorkerLink,
@@ -69,8 +69,8 @@ function Task({ of: task }: { of: TaskDetails }) {
           </a>
         </section>
       )}
-      <Related title="Dependencies" of={task.dependencies} none="No dependencies." />
-      <Related title="Dependents" of={task.dependents} none="No dependents." />
+      <RelatedTaskLinks title="Dependencies" of={task.dependencies} none="No dependencies." />
+      <RelatedTaskLinks title="Dependents" of={task.dependents} none="No dependents." />
       <section>
         <h2>State transitions</h2>
         {task.story.length === 0 ? (
@@ -84,7 +84,7 @@ function Task({ of: task }: { of: TaskDetails }) {
 }
 
 /** Links to other tasks, with their states. */
-export function Related(props: { title: string; of: RelatedTasks; none: string }) {
+export function RelatedTaskLinks(props: { title: string; of: RelatedTasks; none: string }) {
   const { count: total, tasks } = props.of;
   return (
     <section>
@@ -99,7 +99,7 @@ export function Related(props: { title: string; of: RelatedTasks; none: string }
           </li>
         ))}
       </ul>
-      <LeftOut shown={tasks.length} of={total} one="task" />
+      <MoreItems shown={tasks.length} of={total} noun="task" />
     </section>
   );
 }

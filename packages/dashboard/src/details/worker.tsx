@@ -1,10 +1,10 @@
 // The details of one worker: why it is idle, its tasks and results, its past load and its log.
 import type { WorkerDetails } from "@acme/protocol/dashboard";
 import { LogLines } from "../events/log-lines.js";
-import { useAnswer, useInquirer } from "../shell/asking.js";
+import { useAnswer, useQueryClient } from "../shell/asking.js";
 import { bytes, count, number, rate } from "../shell/formats.js";
 import { Answer, DetailList, FunctionName } from "../shell/parts.js";
-import { Related } from "./task.js";
+import { RelatedTaskLinks } from "./task.js";
 import { TimeChart } from "./time-chart.js";
 
 /** Shows the worker `?address=…`. The optional `&at=…` scrolls the log to that time. */
@@ -73,8 +73,8 @@ function Worker({ of, aroundMs }: { of: WorkerDetails; aroundMs: number | undefi
           )}
         </section>
       ) : null}
-      <Related title="Assigned tasks" of={executing} none="No tasks." />
-      <Held of={holds} />
+      <RelatedTaskLinks title="Assigned tasks" of={executing} none="No tasks." />
+      <StoredResults of={holds} />
       <section>
         <h2>Log</h2>
         <Log of={log} aroundMs={aroundMs} />
@@ -83,7 +83,7 @@ function Worker({ of, aroundMs }: { of: WorkerDetails; aroundMs: number | undefi
   );
 }
 
-function Held({ of: holds }: { of: WorkerDetails["holds"] }) {
+function StoredResults({ of: holds }: { of: WorkerDetails["holds"] }) {
   return (
     <section>
       <h2>Stored results</h2>
@@ -116,7 +116,7 @@ function Held({ of: holds }: { of: WorkerDetails["holds"] }) {
 }
 
 function Log(props: { of: WorkerDetails["log"]; aroundMs: number | undefined }) {
-  const { isRecorded } = useInquirer().source;
+  const { isRecorded } = useQueryClient().source;
   if (props.of === null) {
     return (
       <p class="soft">

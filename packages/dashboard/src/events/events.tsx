@@ -1,10 +1,10 @@
 // The scheduler's event log: connections, disconnections, losses and warnings.
-import { useAnswer, useInquirer } from "../shell/asking.js";
+import { useAnswer, useQueryClient } from "../shell/asking.js";
 import { Answer, Panel } from "../shell/parts.js";
 import { LogLines } from "./log-lines.js";
 
 export function EventsView() {
-  const { isRecorded } = useInquirer().source;
+  const { isRecorded } = useQueryClient().source;
   const asked = useAnswer("events.json", {}, 2000);
   const { timeZone } = Intl.DateTimeFormat().resolvedOptions();
   return (

@@ -5,7 +5,7 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import { clock, count, rankOf, ranks } from "../shell/formats.js";
 import { SearchField, WorkerLink } from "../shell/parts.js";
 
-const shownAtOnce = 500;
+const pageSize = 500;
 type Rank = (typeof ranks)[number];
 
 /** @param props.aroundMs - the time to scroll to and highlight */
@@ -38,8 +38,8 @@ export function LogLines(props: { of: readonly Notice[]; aroundMs?: number | und
             : `${found.length} of ${count(props.of.length, "line")}`}
         </span>
       </div>
-      <Lines of={found.slice(0, shownAtOnce)} aroundMs={props.aroundMs} />
-      {found.length > shownAtOnce ? (
+      <Lines of={found.slice(0, pageSize)} aroundMs={props.aroundMs} />
+      {found.length > pageSize ? (
         <p class="soft">Older lines are hidden: use the search to find them.</p>
       ) : null}
     </>

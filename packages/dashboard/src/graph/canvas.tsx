@@ -86,7 +86,7 @@ export function Canvas(props: {
                 at={drawing.nodes[place] as Point}
                 place={place}
                 link={linkOf(graph, node, chosen)}
-                needsItself={selfish.has(place)}
+                hasSelfDependency={selfish.has(place)}
               />
             ))}
           </div>
@@ -196,16 +196,16 @@ interface NodeProps {
   readonly place: number;
   readonly link: string;
   /** Whether tasks of this function depend on each other. No edge is drawn for that. */
-  readonly needsItself: boolean;
+  readonly hasSelfDependency: boolean;
 }
 
-function NodeBox({ of: node, size, at, place, link, needsItself }: NodeProps) {
+function NodeBox({ of: node, size, at, place, link, hasSelfDependency }: NodeProps) {
   const { ofFunction } = useColours();
   const { name, states } = node;
   const known = Object.keys(stateStyles).filter((state) => (states[state] ?? 0) > 0);
   const total = known.reduce((sum, state) => sum + (states[state] ?? 0), 0);
   const summary = known
-    .map((state) => `${number(states[state])} ${styleOf(state).words}`)
+    .map((state) => `${number(states[state])} ${styleOf(state).label}`)
     .join(", ");
   const isTask = size.height < 40;
   const tone = styleOf(known.includes("erred") ? "erred" : (known[0] ?? "")).tone;
@@ -216,7 +216,7 @@ function NodeBox({ of: node, size, at, place, link, needsItself }: NodeProps) {
       data-place={place}
       draggable={false}
       tabIndex={place === 0 ? 0 : -1}
-      title={isTask ? `${name}: ${styleOf(known[0] ?? "").words}` : `${name}: ${summary}`}
+      title={isTask ? `${name}: ${styleOf(known[0] ?? "").label}` : `${name}: ${summary}`}
       style={{
         left: `${at.x - size.width / 2}px`,
         top: `${at.y - size.height / 2}px`,
@@ -237,7 +237,7 @@ function NodeBox({ of: node, size, at, place, link, needsItself }: NodeProps) {
           />
           <small>
             {number(states.memory ?? 0)} of {number(total)} done
-            {needsItself ? ", in chains" : ""}
+            {hasSelfDependency ? ", in chains" : ""}
           </small>
         </>
       )}
@@ -263,7 +263,7 @@ interface LinesProps {
 
 /** Draws the edges. There may be thousands, so edges of the same width share one SVG path. */
 function Lines({ of: graph, drawing, host }: LinesProps) {
-  const near = useNear(host);
+  const near = useActiveNode(host);
   const { width, height, edges: ways } = drawing;
   const paths = useMemo(() => {
     const most = Math.max(2, ...graph.edges.map(([, , tasks]) => tasks));
@@ -291,7 +291,7 @@ function Lines({ of: graph, drawing, host }: LinesProps) {
 }
 
 /** Returns the index of the hovered or focused node, or −1 if there is none. */
-function useNear(host: RefObject<HTMLElement | null>): number {
+function useActiveNode(host: RefObject<HTMLElement | null>): number {
   const [near, setNear] = useState(-1);
   useEffect(() => {
     const over = new AbortController();
@@ -327,7 +327,7 @@ function Legend({ of: { nodes } }: { of: GraphView }) {
       {sums.map(([state, sum]) =>
         sum === 0 ? null : (
           <span key={state}>
-            <i class={styleOf(state).tone} /> {number(sum)} {styleOf(state).words}
+            <i class={styleOf(state).tone} /> {number(sum)} {styleOf(state).label}
           </span>
         ),
       )}

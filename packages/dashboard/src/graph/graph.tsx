@@ -14,7 +14,7 @@ export function GraphView({ query }: { query: URLSearchParams }) {
   const chosen = query.get("function");
   const asked = useRepeated({
     name: "graph",
-    ask: (source) => source.ask("graph.json"),
+    fetch: (source) => source.fetch("graph.json"),
     // Each request makes the scheduler scan all tasks, so poll large graphs less often: every 10 s for
     // 100,000 tasks.
     pauseMs: ({ total }) => Math.min(60_000, Math.max(3000, total / 10)),
@@ -24,7 +24,7 @@ export function GraphView({ query }: { query: URLSearchParams }) {
   const functions = graph?.of === "functions" ? status?.functions : undefined;
   // Redraw only after a change. Drawing hundreds of nodes every second would be too slow.
   const shown = useMemo(
-    () => graph && <Shown graph={withLatest(graph, functions)} chosen={chosen} />,
+    () => graph && <GraphContent graph={withLatest(graph, functions)} chosen={chosen} />,
     [graph, functions, chosen],
   );
   useFunctionColours(graph?.nodes.map((node) => node.function));
@@ -52,8 +52,8 @@ const Empty = () => (
   </Panel>
 );
 
-function Shown({ graph, chosen }: { graph: Graph; chosen: string | null }) {
-  const part = useMemo(() => partAround(graph, chosen), [graph, chosen]);
+function GraphContent({ graph, chosen }: { graph: Graph; chosen: string | null }) {
+  const part = useMemo(() => subgraphAround(graph, chosen), [graph, chosen]);
   return (
     <Panel title="Graph" aside={<GraphSummary graph={graph} />}>
       {part.nodes.length === 0 ? (
@@ -123,7 +123,7 @@ function functionsOf({ nodes }: Graph): [string, number][] {
 const byName = new Intl.Collator("en", { numeric: true }).compare;
 
 /** Returns the subgraph around the chosen function, with nodes in natural order (`load-2` before `load-10`). */
-function partAround(graph: Graph, chosen: string | null): Graph {
+function subgraphAround(graph: Graph, chosen: string | null): Graph {
   const { nodes, edges } = graph;
   const places = nodes.flatMap((node, i) =>
     chosen === null || node.function === chosen ? [i] : [],

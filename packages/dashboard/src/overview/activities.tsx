@@ -1,25 +1,25 @@
 // Shows the maps and batch jobs that clients report to the scheduler.
 import type { JobStatus, MapStatus } from "@acme/protocol/dashboard";
 import { clock, count, duration, number } from "../shell/formats.js";
-import { endWords, unfinishedCalls } from "../shell/map-end.js";
-import { LeftOut, Meter } from "../shell/parts.js";
+import { endLabel, unfinishedCalls } from "../shell/map-end.js";
+import { Meter, MoreItems } from "../shell/parts.js";
 import { linkTo } from "../shell/views.js";
 
-const shownMaps = 10;
-const shownJobs = 20;
+const maxMaps = 10;
+const maxJobs = 20;
 
 export function Maps({ of: maps, atMs }: { of: readonly MapStatus[]; atMs: number }) {
   return (
     <>
-      {maps.slice(0, shownMaps).map((map) => (
+      {maps.slice(0, maxMaps).map((map) => (
         <MapLine key={map.id} of={map} atMs={atMs} />
       ))}
-      <LeftOut shown={shownMaps} of={maps.length} one="map" />
+      <MoreItems shown={maxMaps} of={maps.length} noun="map" />
     </>
   );
 }
 
-const words = { running: "running", done: "done", failed: "failed", cancelled: "cancelled" };
+const stateLabels = { running: "running", done: "done", failed: "failed", cancelled: "cancelled" };
 
 function MapLine({ of: map, atMs }: { of: MapStatus; atMs: number }) {
   const { name, state, startedMs, endedMs } = map;
@@ -29,7 +29,7 @@ function MapLine({ of: map, atMs }: { of: MapStatus; atMs: number }) {
       <p>
         <b>{name}</b>{" "}
         <span class={state === "failed" ? "failed" : "soft"}>
-          {words[state]} {endedMs === null ? `since ${clock(startedMs)}` : `in ${took}`}
+          {stateLabels[state]} {endedMs === null ? `since ${clock(startedMs)}` : `in ${took}`}
         </span>
       </p>
       <Counts of={map} hasEnded={state !== "running"} />
@@ -45,7 +45,7 @@ export function MapEnd({ of: map, atMs }: { of: MapStatus; atMs: number }) {
     <section class="panel map map-end">
       <p>
         <b>
-          {map.name}: {endWords(map)}
+          {map.name}: {endLabel(map)}
         </b>{" "}
         <span class="soft">
           at {clock(endedMs)}, after {duration(endedMs - map.startedMs)}
@@ -128,7 +128,7 @@ export function Jobs({ of: jobs }: { of: readonly JobStatus[] }) {
           </tr>
         </thead>
         <tbody>
-          {jobs.slice(0, shownJobs).map((job) => (
+          {jobs.slice(0, maxJobs).map((job) => (
             <tr key={`${job.cluster} ${job.id}`}>
               <td>{job.id}</td>
               <td class="text">{job.name}</td>
@@ -141,7 +141,7 @@ export function Jobs({ of: jobs }: { of: readonly JobStatus[] }) {
           ))}
         </tbody>
       </table>
-      <LeftOut shown={shownJobs} of={jobs.length} one="job" />
+      <MoreItems shown={maxJobs} of={jobs.length} noun="job" />
     </>
   );
 }

@@ -14,12 +14,12 @@ import { functionProgress, progressOf, silenceOf } from "./numbers.js";
 
 export interface Advice {
   readonly tone: "failed" | "warn" | "soft";
-  readonly what: string;
-  readonly todo: string;
+  readonly problem: string;
+  readonly action: string;
   readonly link: string;
 }
 
-export interface Known {
+export interface ClusterSnapshot {
   readonly status: Status;
   /** The workers. On a large cluster, this list may be truncated. */
   readonly workers: readonly WorkerStatus[];
@@ -29,14 +29,14 @@ export interface Known {
   readonly isFinal?: boolean;
 }
 
-export function advise(known: Known): readonly Advice[] {
+export function advise(known: ClusterSnapshot): readonly Advice[] {
   if (known.isFinal) return [...failures(known)];
   return [
     ...noWorkers(known),
     ...failures(known),
     ...pausedWorkers(known),
     ...silentWorkers(known),
-    ...unfitWorkers(known),
+    ...unsuitableWorkers(known),
     ...busyScheduler(known),
     ...oneFunction(known),
     ...idleThreads(known),
@@ -44,7 +44,7 @@ export function advise(known: Known): readonly Advice[] {
   ];
 }
 
-function* noWorkers({ status }: Known): Generator<Advice> {
+function* noWorkers({ status }: ClusterSnapshot): Generator<Advice> {
   const { workerCount, jobs } = status;
   const { waiting } = progressOf(status);
   if (workerCount > 0 || waiting === 0) return;
@@ -53,8 +53,8 @@ function* noWorkers({ status }: Known): Generator<Advice> {
   const first = starts.length === 0 ? "" : `, the first expected at ${clock(Math.min(...starts))}`;
   yield {
     tone: "failed",
-    what: `${count(waiting, "task")} ${waiting === 1 ? "waits" : "wait"}: there are no workers.`,
-    todo:
+    problem: `${count(waiting, "task")} ${waiting === 1 ? "waits" : "wait"}: there are no workers.`,
+    action:
       pending.length > 0
         ? `${count(pending.length, "job")} pending in the queue${first}.`
         : "Start workers, for example with acme-worker, or scale the cluster up.",
@@ -62,7 +62,7 @@ function* noWorkers({ status }: Known): Generator<Advice> {
   };
 }
 
-function* failures({ status, failures: known }: Known): Generator<Advice> {
+function* failures({ status, failures: known }: ClusterSnapshot): Generator<Advice> {
   if (known === undefined) return;
   const { tasks, calls } = failedIn(known, status.maps);
   if (tasks + calls === 0) return;
@@ -75,8 +75,8 @@ function* failures({ status, failures: known }: Known): Generator<Advice> {
   const also = others > 0 ? `, and ${number(others)} that depend on them` : "";
   yield {
     tone: "failed",
-    what: `${who.join(" and ")} failed${also}.`,
-    todo:
+    problem: `${who.join(" and ")} failed${also}.`,
+    action:
       kind === undefined
         ? ""
         : `Most often (${number(kind.count)}×) ${kind.function}: ${kind.error}`,
@@ -84,7 +84,7 @@ function* failures({ status, failures: known }: Known): Generator<Advice> {
   };
 }
 
-const named = (workers: readonly WorkerStatus[]): string =>
+const workerNames = (workers: readonly WorkerStatus[]): string =>
   workers.length === 1 ? `Worker ${workers[0]?.name}` : count(workers.length, "worker");
 
 const linkOf = (workers: readonly WorkerStatus[]): string =>
@@ -92,55 +92,55 @@ const linkOf = (workers: readonly WorkerStatus[]): string =>
     ? linkTo("worker", { address: workers[0]?.address ?? "" })
     : linkTo("workers");
 
-function* pausedWorkers({ workers }: Known): Generator<Advice> {
+function* pausedWorkers({ workers }: ClusterSnapshot): Generator<Advice> {
   const paused = workers.filter(({ status }) => status === "paused");
   if (paused.length === 0) return;
   yield {
     tone: "warn",
-    what: `${named(paused)} ${paused.length === 1 ? "has" : "have"} paused: memory is full.`,
-    todo: "Release unused futures, or give workers more memory or fewer threads.",
+    problem: `${workerNames(paused)} ${paused.length === 1 ? "has" : "have"} paused: memory is full.`,
+    action: "Release unused futures, or give workers more memory or fewer threads.",
     link: linkOf(paused),
   };
 }
 
-function* silentWorkers({ status, workers }: Known): Generator<Advice> {
+function* silentWorkers({ status, workers }: ClusterSnapshot): Generator<Advice> {
   const silent = workers.filter((worker) => silenceOf(worker, status.atMs) > 0);
   if (silent.length === 0) return;
   const longest = Math.max(...silent.map((worker) => silenceOf(worker, status.atMs)));
   yield {
     tone: "warn",
-    what: `${named(silent)} ${silent.length === 1 ? "has" : "have"} not responded for ${duration(longest)}.`,
-    todo: "A node may be down, or a function is blocking the worker process.",
+    problem: `${workerNames(silent)} ${silent.length === 1 ? "has" : "have"} not responded for ${duration(longest)}.`,
+    action: "A node may be down, or a function is blocking the worker process.",
     link: linkOf(silent),
   };
 }
 
-function* unfitWorkers({ status }: Known): Generator<Advice> {
+function* unsuitableWorkers({ status }: ClusterSnapshot): Generator<Advice> {
   const homeless = status.tasks["no-worker"] ?? 0;
   if (status.workerCount === 0 || homeless === 0) return;
   const [first] = status.functions.filter(({ states }) => (states["no-worker"] ?? 0) > 0);
   yield {
     tone: "warn",
-    what: `${count(homeless, "task")}${first ? ` of ${first.name}` : ""} cannot run on any worker.`,
-    todo: "They require a worker name, resource or language that no worker provides.",
+    problem: `${count(homeless, "task")}${first ? ` of ${first.name}` : ""} cannot run on any worker.`,
+    action: "They require a worker name, resource or language that no worker provides.",
     link: linkTo("tasks"),
   };
 }
 
 const busyShare = 0.8;
 
-function* busyScheduler({ history }: Known): Generator<Advice> {
+function* busyScheduler({ history }: ClusterSnapshot): Generator<Advice> {
   const share = history?.columns.schedulerBusy?.at(-1) ?? 0;
   if (share < busyShare) return;
   yield {
     tone: "warn",
-    what: `The scheduler itself is busy ${Math.round(100 * share)} % of the time.`,
-    todo: "It may be the bottleneck. Use larger tasks, for example by batching inputs.",
+    problem: `The scheduler itself is busy ${Math.round(100 * share)} % of the time.`,
+    action: "It may be the bottleneck. Use larger tasks, for example by batching inputs.",
     link: linkTo("tasks"),
   };
 }
 
-function* oneFunction({ status }: Known): Generator<Advice> {
+function* oneFunction({ status }: ClusterSnapshot): Generator<Advice> {
   const { running, waiting } = progressOf(status);
   const [most] = [...functionProgress(status)].sort((a, b) => b.running - a.running);
   if (most === undefined || running < status.threads || status.threads < 2) return;
@@ -149,13 +149,13 @@ function* oneFunction({ status }: Known): Generator<Advice> {
   const each = durationMs === null ? "" : `, ${duration(durationMs)} each`;
   yield {
     tone: "soft",
-    what: `All threads are busy with ${name}${each}.`,
-    todo: "Add workers to finish sooner; the profile shows where the time goes.",
+    problem: `All threads are busy with ${name}${each}.`,
+    action: "Add workers to finish sooner; the profile shows where the time goes.",
     link: linkTo("profile", { function: name }),
   };
 }
 
-function* idleThreads({ status }: Known): Generator<Advice> {
+function* idleThreads({ status }: ClusterSnapshot): Generator<Advice> {
   const { running, waiting } = progressOf(status);
   const { waiting: forInputs = 0 } = status.tasks;
   const idle = status.threads - running;
@@ -163,19 +163,19 @@ function* idleThreads({ status }: Known): Generator<Advice> {
   const [most] = [...functionProgress(status)].sort((a, b) => b.running - a.running);
   yield {
     tone: "soft",
-    what: `${number(idle)} of ${count(status.threads, "thread")} are idle.`,
-    todo: `${count(forInputs, "task")} wait for dependencies, such as ${most?.of.name}.`,
+    problem: `${number(idle)} of ${count(status.threads, "thread")} are idle.`,
+    action: `${count(forInputs, "task")} wait for dependencies, such as ${most?.of.name}.`,
     link: linkTo("graph"),
   };
 }
 
-function* onDisk({ status }: Known): Generator<Advice> {
+function* onDisk({ status }: ClusterSnapshot): Generator<Advice> {
   const { spilledBytes, heldBytes } = status.memory;
   if (spilledBytes < heldBytes / 5 || spilledBytes < 2 ** 30) return;
   yield {
     tone: "soft",
-    what: `${bytes(spilledBytes)} of results were spilled to disk because memory is low.`,
-    todo: "Reading them back takes time: more workers or smaller results help.",
+    problem: `${bytes(spilledBytes)} of results were spilled to disk because memory is low.`,
+    action: "Reading them back takes time: more workers or smaller results help.",
     link: linkTo("workers"),
   };
 }

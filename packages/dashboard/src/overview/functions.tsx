@@ -2,7 +2,7 @@
 import type { Status } from "@acme/protocol/dashboard";
 import type { ComponentChildren } from "preact";
 import { duration, number, percent } from "../shell/formats.js";
-import { FunctionName, LeftOut, Meter } from "../shell/parts.js";
+import { FunctionName, Meter, MoreItems } from "../shell/parts.js";
 import { linkTo } from "../shell/views.js";
 import type { StreamBars } from "../stream/bars.js";
 import {
@@ -17,24 +17,24 @@ interface FunctionsProps {
   readonly status: Status;
   readonly bars: StreamBars | undefined;
   /** Whether to show fewer rows and columns. */
-  readonly isBrief?: boolean;
+  readonly isCompact?: boolean;
 }
 
-const briefRows = 12;
+const compactRows = 12;
 
 /** Lists the functions with current tasks, followed by those whose tasks have been forgotten. */
-export function FunctionsTable({ status, bars, isBrief = false }: FunctionsProps) {
+export function FunctionsTable({ status, bars, isCompact = false }: FunctionsProps) {
   const { functionCount } = status;
   const live = functionProgress(status);
   const past = bars === undefined ? [] : pastFunctions(status, bars.header);
   const rows = [...live.map(rowOfLive), ...past.map(rowOfPast)];
-  const shown = isBrief ? rows.slice(0, briefRows) : rows;
+  const shown = isCompact ? rows.slice(0, compactRows) : rows;
   if (rows.length === 0) return <p class="soft">No tasks yet.</p>;
-  const spent = bars?.spentByFunction() ?? new Map<string, number>();
+  const spent = bars?.runTimeByFunction() ?? new Map<string, number>();
   const total = [...spent.values()].reduce((sum, ms) => sum + ms, 0);
   return (
     <>
-      <table class={isBrief ? "brief" : ""}>
+      <table class={isCompact ? "brief" : ""}>
         <thead>
           <tr>
             <th>function</th>
@@ -44,18 +44,22 @@ export function FunctionsTable({ status, bars, isBrief = false }: FunctionsProps
             <th>waiting</th>
             <th>failed</th>
             <th>per task</th>
-            {isBrief ? null : <th title="Total compute time, and its share">total time</th>}
+            {isCompact ? null : <th title="Total compute time, and its share">total time</th>}
           </tr>
         </thead>
         <tbody>
           {shown.map((one) => (
             <Row key={one.name} one={one}>
-              {isBrief ? null : <Spent ms={spent.get(one.name)} of={total} />}
+              {isCompact ? null : <TimeSpentCell ms={spent.get(one.name)} of={total} />}
             </Row>
           ))}
         </tbody>
       </table>
-      <LeftOut shown={shown.length} of={rows.length + functionCount - live.length} one="function" />
+      <MoreItems
+        shown={shown.length}
+        of={rows.length + functionCount - live.length}
+        noun="function"
+      />
     </>
   );
 }
@@ -79,7 +83,7 @@ const rowOfPast = ({ name, done, failed, spentMs }: PastFunction): RowNumbers =>
   durationMs: spentMs / (done + failed),
 });
 
-const Spent = ({ ms, of }: { ms: number | undefined; of: number }) => (
+const TimeSpentCell = ({ ms, of }: { ms: number | undefined; of: number }) => (
   <td>
     {duration(ms)} <span class="soft share">{ms === undefined ? "" : percent(ms, of)}</span>
   </td>

@@ -1,6 +1,6 @@
 // The default view: progress, task stream, failures and advice.
 import type { Status } from "@acme/protocol/dashboard";
-import { useAnswer, useInquirer, useRepeated } from "../shell/asking.js";
+import { useAnswer, useQueryClient, useRepeated } from "../shell/asking.js";
 import { endedMap } from "../shell/map-end.js";
 import { Answer, Panel } from "../shell/parts.js";
 import { linkTo } from "../shell/views.js";
@@ -17,17 +17,17 @@ import { Workers } from "./workers.js";
 export function Overview() {
   const asked = useAnswer("status.json");
   const { isFinal = false } = asked;
-  return <Answer of={asked}>{(status) => <Seen {...{ status, isFinal }} />}</Answer>;
+  return <Answer of={asked}>{(status) => <OverviewContent {...{ status, isFinal }} />}</Answer>;
 }
 
-interface SeenProps {
+interface ContentProps {
   readonly status: Status;
   /** Whether the cluster has shut down. If so, panels about its live state are hidden. */
   readonly isFinal: boolean;
 }
 
-function Seen({ status, isFinal }: SeenProps) {
-  const { isRecorded } = useInquirer().source;
+function OverviewContent({ status, isFinal }: ContentProps) {
+  const { isRecorded } = useQueryClient().source;
   const { answer: bars } = useTimeline();
   const workers = useWorkers(status);
   const { atMs, maps } = status;
@@ -48,7 +48,7 @@ function Seen({ status, isFinal }: SeenProps) {
           class={isFinal ? "whole" : ""}
           aside={<a href={linkTo("tasks")}>all</a>}
         >
-          <FunctionsTable status={status} bars={bars} isBrief />
+          <FunctionsTable status={status} bars={bars} isCompact />
         </Panel>
         {isFinal ? null : (
           <Panel title="Workers" aside={<a href={linkTo("workers")}>all</a>}>
@@ -78,22 +78,22 @@ export function useWorkers({ workers, workerCount }: Status): Status["workers"] 
   const isCut = workerCount > workers.length;
   const { answer } = useRepeated({
     name: isCut ? "all workers" : "no other workers",
-    ask: async (source) => (isCut ? (await source.ask("workers.json")).workers : null),
+    fetch: async (source) => (isCut ? (await source.fetch("workers.json")).workers : null),
     pauseMs: () => 2000,
   });
   return isCut ? (answer ?? workers) : workers;
 }
 
-function Advices({ status, workers, isFinal }: SeenProps & { workers: Status["workers"] }) {
+function Advices({ status, workers, isFinal }: ContentProps & { workers: Status["workers"] }) {
   const { answer: failures } = useAnswer("failures.json", {}, 5000);
   const { answer: history } = useAnswer("history.json", {}, 5000);
   const all = advise({ status, workers, failures, history, isFinal });
   if (all.length === 0) return null;
   return (
     <ul class="panel advice">
-      {all.map(({ tone, what, todo, link }) => (
-        <li key={what} class={tone}>
-          <b>{what}</b> <span>{todo}</span> <a href={link}>show</a>
+      {all.map(({ tone, problem, action, link }) => (
+        <li key={problem} class={tone}>
+          <b>{problem}</b> <span>{action}</span> <a href={link}>show</a>
         </li>
       ))}
     </ul>

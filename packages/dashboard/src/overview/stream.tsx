@@ -1,7 +1,7 @@
 // The task stream panel, which supplies the stream with the current time and the workers' names.
 import { openTasks, type Status } from "@acme/protocol/dashboard";
 import { useEffect, useMemo, useState } from "preact/hooks";
-import { useInquirer } from "../shell/asking.js";
+import { useQueryClient } from "../shell/asking.js";
 import { Answer, Panel } from "../shell/parts.js";
 import { useTimeline } from "../stream/feed.js";
 import { Legend } from "../stream/legend.js";
@@ -10,10 +10,10 @@ import { TaskStream } from "../stream/task-stream.js";
 interface StreamProps {
   readonly status: Status;
   readonly workers: Status["workers"];
-  readonly room?: number;
+  readonly availableHeight?: number;
 }
 
-export function Stream({ status, workers, room = 360 }: StreamProps) {
+export function Stream({ status, workers, availableHeight = 360 }: StreamProps) {
   const timeline = useTimeline();
   const endMs = usePresent(status, timeline.answer?.lastMs ?? 0);
   const nameOf = useMemo(() => {
@@ -27,7 +27,7 @@ export function Stream({ status, workers, room = 360 }: StreamProps) {
           bars.lastMs === 0 ? (
             <p class="soft">Nothing has run yet. Tasks appear here as they run.</p>
           ) : (
-            <TaskStream {...{ bars, endMs, nameOf, room }} />
+            <TaskStream {...{ bars, endMs, nameOf, availableHeight }} />
           )
         }
       </Answer>
@@ -43,7 +43,7 @@ const frameMs = 250;
  * visible in the morning.
  */
 function usePresent({ atMs, startedMs, tasks }: Status, lastMs: number): number {
-  const { isRecorded } = useInquirer().source;
+  const { isRecorded } = useQueryClient().source;
   const isAtWork = !isRecorded && openTasks(tasks) > 0;
   const [passedMs, setPassedMs] = useState(0);
   // Restart the interpolation with each response.

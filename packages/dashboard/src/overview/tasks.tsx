@@ -9,15 +9,21 @@ import { useWorkers } from "./overview.js";
 import { Stream } from "./stream.js";
 
 export function TasksView() {
-  return <Answer of={useAnswer("status.json")}>{(status) => <Seen status={status} />}</Answer>;
+  return (
+    <Answer of={useAnswer("status.json")}>{(status) => <TasksContent status={status} />}</Answer>
+  );
 }
 
-function Seen({ status }: { status: Status }) {
+function TasksContent({ status }: { status: Status }) {
   const workers = useWorkers(status);
   const { answer: bars } = useTimeline();
   return (
     <>
-      <Stream status={status} workers={workers} room={Math.max(360, innerHeight - 320)} />
+      <Stream
+        status={status}
+        workers={workers}
+        availableHeight={Math.max(360, innerHeight - 320)}
+      />
       <Panel title="Functions">
         <FunctionsTable status={status} bars={bars} />
       </Panel>

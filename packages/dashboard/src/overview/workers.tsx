@@ -13,7 +13,7 @@ import { WorkerField } from "./worker-field.js";
 const fullMemory = 0.8;
 
 /** Describes a worker's problem briefly, or returns null if it is healthy. */
-function troubleOf(worker: WorkerStatus, nowMs: number): string | null {
+function problemOf(worker: WorkerStatus, nowMs: number): string | null {
   const { status, memoryBytes, memoryLimitBytes } = worker;
   const silence = silenceOf(worker, nowMs);
   if (silence > 0) return `unresponsive for ${duration(silence)}`;
@@ -34,7 +34,7 @@ interface WorkersProps {
   readonly bars: StreamBars | undefined;
 }
 
-const fewWorkers = 16;
+const smallClusterWorkers = 16;
 const namedTroubles = 6;
 
 /** Shows a table of workers, or a compact grid if there are many. */
@@ -42,14 +42,14 @@ export function Workers({ workers, atMs, bars }: WorkersProps) {
   if (workers.length === 0) {
     return <p class="soft">No workers are connected. Tasks wait for one.</p>;
   }
-  if (workers.length <= fewWorkers) return <WorkersTable {...{ workers, atMs, bars }} />;
+  if (workers.length <= smallClusterWorkers) return <WorkersTable {...{ workers, atMs, bars }} />;
   const troubled = workers.flatMap((worker) => {
-    const trouble = troubleOf(worker, atMs);
+    const trouble = problemOf(worker, atMs);
     return trouble === null ? [] : [{ worker, trouble }];
   });
   return (
     <>
-      <WorkerField workers={workers} isTroubled={(worker) => troubleOf(worker, atMs) !== null} />
+      <WorkerField workers={workers} isTroubled={(worker) => problemOf(worker, atMs) !== null} />
       {troubled.length === 0 ? null : (
         <ul class="troubles">
           {troubled.slice(0, namedTroubles).map(({ worker, trouble }) => (
@@ -71,7 +71,7 @@ export function Workers({ workers, atMs, bars }: WorkersProps) {
   );
 }
 
-const shownAtOnce = 100;
+const pageSize = 100;
 
 const share = (part: number | null, whole: number | null): number =>
   part === null || !whole ? 0 : part / whole;
@@ -89,12 +89,12 @@ const orders = {
   processor: ({ cpuPercent }) => cpuPercent ?? 0,
   memory: ({ memoryBytes, memoryLimitBytes }) => share(memoryBytes, memoryLimitBytes),
   results: ({ heldBytes }) => heldBytes,
-  trouble: (worker, atMs) => (troubleOf(worker, atMs) === null ? 0 : 1),
+  trouble: (worker, atMs) => (problemOf(worker, atMs) === null ? 0 : 1),
 } satisfies Record<string, ((worker: WorkerStatus, atMs: number) => number) | null>;
 
 type Order = keyof typeof orders;
 
-function sorted(workers: readonly WorkerStatus[], order: Order, atMs: number) {
+function sortWorkers(workers: readonly WorkerStatus[], order: Order, atMs: number) {
   const weigh = orders[order];
   if (weigh !== null) return [...workers].sort((a, b) => weigh(b, atMs) - weigh(a, atMs));
   return [...workers].sort((a, b) => a.name.localeCompare(b.name, "en", { numeric: true }));
@@ -102,7 +102,7 @@ function sorted(workers: readonly WorkerStatus[], order: Order, atMs: number) {
 
 function WorkersTable({ workers, atMs, bars, first = "worker" }: WorkersProps & { first?: Order }) {
   const [order, setOrder] = useState<Order>(first);
-  const [most, setMost] = useState(shownAtOnce);
+  const [most, setMost] = useState(pageSize);
   const doing = bars?.runningByWorker();
   return (
     <>
@@ -123,15 +123,18 @@ function WorkersTable({ workers, atMs, bars, first = "worker" }: WorkersProps & 
           </tr>
         </thead>
         <tbody>
-          {sorted(workers, order, atMs)
+          {sortWorkers(workers, order, atMs)
             .slice(0, most)
             .map((worker) => (
-              <Row key={worker.address} {...{ worker, atMs, does: doing?.get(worker.address) }} />
+              <Row
+                key={worker.address}
+                {...{ worker, atMs, threadsByFunction: doing?.get(worker.address) }}
+              />
             ))}
         </tbody>
       </table>
       {workers.length > most ? (
-        <button type="button" onClick={() => setMost(most + shownAtOnce)}>
+        <button type="button" onClick={() => setMost(most + pageSize)}>
           Show more of {number(workers.length)}
         </button>
       ) : null}
@@ -143,16 +146,18 @@ interface RowProps {
   readonly worker: WorkerStatus;
   readonly atMs: number;
   /** The number of threads running each function. */
-  readonly does: ReadonlyMap<string, number> | undefined;
+  readonly threadsByFunction: ReadonlyMap<string, number> | undefined;
 }
 
-function Row({ worker, atMs, does }: RowProps) {
+function Row({ worker, atMs, threadsByFunction }: RowProps) {
   const { address, name, threads, cpuPercent, memoryBytes, memoryLimitBytes } = worker;
   const full = share(memoryBytes, memoryLimitBytes);
-  const trouble = troubleOf(worker, atMs);
+  const trouble = problemOf(worker, atMs);
   // Very short tasks are never reported as running, so a worker can be busy with no function to show.
   const others = busyThreads(worker) > 0 ? "short tasks" : trouble === null ? "idle" : "";
-  const doing = [...(does ?? [])].map(([one, times]) => (times > 1 ? `${times} × ${one}` : one));
+  const doing = [...(threadsByFunction ?? [])].map(([one, times]) =>
+    times > 1 ? `${times} × ${one}` : one,
+  );
   return (
     <tr>
       <td>

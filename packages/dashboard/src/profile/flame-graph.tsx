@@ -43,7 +43,7 @@ class Drawn {
   readonly #host: HTMLElement;
   readonly #chart: Chart<ProfileNode>;
   /** The path from the root to the zoomed call. */
-  #enlarged: readonly string[] = [];
+  #zoomPath: readonly string[] = [];
   #isNew = true;
 
   constructor(host: HTMLElement, onCaption: (text: string) => void) {
@@ -61,7 +61,7 @@ class Drawn {
         onCaption(`${count(found.length, "call")} found, with ${percent(sum, all)} of the time`);
       })
       .onClick((call) => {
-        this.#enlarged = pathOf(call);
+        this.#zoomPath = pathOf(call);
       });
   }
 
@@ -75,7 +75,7 @@ class Drawn {
     if (this.#isNew) select<Call>(this.#host).datum(copy).call(this.#chart);
     else this.#chart.update(copy);
     this.#isNew = false;
-    const enlarged = callAt(this.#root, this.#enlarged);
+    const enlarged = callAt(this.#root, this.#zoomPath);
     if (enlarged.parent !== null) this.#chart.zoomTo(enlarged);
     this.#chart.search(search);
     for (const [i, element] of this.#elements().entries()) element.tabIndex = i === 0 ? 0 : -1;
@@ -86,7 +86,7 @@ class Drawn {
     if (element === null) return;
     const call = select<Call>(element).datum();
     if (event.key === "Enter" || event.key === " ") {
-      this.#enlarged = pathOf(call);
+      this.#zoomPath = pathOf(call);
       this.#chart.zoomTo(call);
     } else {
       const next = neighbour(call, event.key);

@@ -1,7 +1,7 @@
 // The table beside the flame graph: time of functions themselves, and with what they call.
 import type { ProfileNode } from "@acme/protocol/dashboard";
 import { expect, it } from "vitest";
-import { hottest, placeOf } from "./hottest.js";
+import { hottest, parseRoute } from "./hottest.js";
 
 const call = (name: string, value: number, children: ProfileNode[] = []): ProfileNode => {
   return { name, file: "/x/a.ts", line: 7, value, children };
@@ -18,6 +18,6 @@ it("sums calls from all callers, and counts recursive calls once", () => {
 });
 
 it("formats locations without folders, and as empty without a file", () => {
-  expect(placeOf({ file: "C:\\x\\a.ts", line: 0 })).toBe("a.ts");
-  expect(placeOf({ file: "", line: 3 })).toBe("");
+  expect(parseRoute({ file: "C:\\x\\a.ts", line: 0 })).toBe("a.ts");
+  expect(parseRoute({ file: "", line: 3 })).toBe("");
 });

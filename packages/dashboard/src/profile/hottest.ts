@@ -11,7 +11,7 @@ export interface Hot {
 }
 
 /** Formats a location as `load.ts:12`. Empty if there is no file. */
-export function placeOf({ file, line }: Pick<ProfileNode, "file" | "line">): string {
+export function parseRoute({ file, line }: Pick<ProfileNode, "file" | "line">): string {
   if (file === "") return "";
   const name = file.slice(Math.max(file.lastIndexOf("/"), file.lastIndexOf("\\")) + 1);
   return line > 0 ? `${name}:${line}` : name;
@@ -24,7 +24,7 @@ export function hottest(root: ProfileNode): Hot[] {
   const visit = (node: ProfileNode) => {
     const id = `${node.name}\n${node.file}\n${node.line}`;
     const inside = node.children.reduce((sum, { value }) => sum + value, 0);
-    const sum = sums.get(id) ?? { name: node.name, place: placeOf(node), own: 0, whole: 0 };
+    const sum = sums.get(id) ?? { name: node.name, place: parseRoute(node), own: 0, whole: 0 };
     sums.set(id, sum);
     sum.own += Math.max(0, node.value - inside);
     const isOutermost = !above.has(id);

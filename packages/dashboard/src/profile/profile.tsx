@@ -2,7 +2,7 @@
 // profiles are being requested, so the view keeps polling.
 import type { Profile, Status } from "@acme/protocol/dashboard";
 import { useMemo, useState } from "preact/hooks";
-import { useAnswer, useInquirer } from "../shell/asking.js";
+import { useAnswer, useQueryClient } from "../shell/asking.js";
 import { count, number, percent } from "../shell/formats.js";
 import { Answer, Panel, SearchField } from "../shell/parts.js";
 import { linkTo } from "../shell/views.js";
@@ -11,14 +11,14 @@ import { hottest } from "./hottest.js";
 
 /** `?function=…` and `?worker=…` choose what is sampled. */
 export function ProfileView({ query }: { query: URLSearchParams }) {
-  const { isRecorded } = useInquirer().source;
+  const { isRecorded } = useQueryClient().source;
   const asked = useAnswer("profile.json", Object.fromEntries(query), 2000);
   const status = useAnswer("status.json").answer;
   const [search, setSearch] = useState("");
   return (
     <Panel
       title="Time by function"
-      aside={asked.answer?.samples ? <Sampled of={asked.answer} /> : undefined}
+      aside={asked.answer?.samples ? <SampleSummary of={asked.answer} /> : undefined}
     >
       <div class="tools">
         {isRecorded || status === undefined ? null : <Choices query={query} status={status} />}
@@ -27,7 +27,7 @@ export function ProfileView({ query }: { query: URLSearchParams }) {
       <Answer of={asked}>
         {(profile) =>
           profile.samples === 0 ? (
-            <p>{isRecorded ? "No samples were taken." : whyNothing(profile, status)}</p>
+            <p>{isRecorded ? "No samples were taken." : noSamplesText(profile, status)}</p>
           ) : (
             <div class="profile">
               <div>
@@ -42,7 +42,7 @@ export function ProfileView({ query }: { query: URLSearchParams }) {
   );
 }
 
-const Sampled = ({ of: { samples, workers, workerCount } }: { of: Profile }) => (
+const SampleSummary = ({ of: { samples, workers, workerCount } }: { of: Profile }) => (
   <>
     {count(samples, "sample")} of {workers === workerCount ? "" : `${number(workers)} of `}
     {count(workerCount, "worker")}
@@ -50,7 +50,7 @@ const Sampled = ({ of: { samples, workers, workerCount } }: { of: Profile }) => 
 );
 
 /** Explains why there are no samples and how to get some. */
-function whyNothing({ workers, workerCount }: Profile, status: Status | undefined): string {
+function noSamplesText({ workers, workerCount }: Profile, status: Status | undefined): string {
   if (workerCount === 0) return "No samples: no workers are connected.";
   if (workers === 0) return "None of the selected workers is profiling.";
   if ((status?.tasks.processing ?? 0) === 0) {
@@ -99,7 +99,7 @@ function Choices({ query, status }: { query: URLSearchParams; status: Status }) 
   );
 }
 
-const rowsShown = 20;
+const maxRows = 20;
 
 function Hottest({ of: { root }, onChoose }: { of: Profile; onChoose: (name: string) => void }) {
   const hot = useMemo(() => hottest(root), [root]);
@@ -113,7 +113,7 @@ function Hottest({ of: { root }, onChoose }: { of: Profile; onChoose: (name: str
         </tr>
       </thead>
       <tbody>
-        {hot.slice(0, rowsShown).map(({ name, place, own, whole }) => (
+        {hot.slice(0, maxRows).map(({ name, place, own, whole }) => (
           <tr key={`${name} ${place}`}>
             <td>
               <button type="button" title="Find in the flame graph" onClick={() => onChoose(name)}>

@@ -13,7 +13,7 @@ import { colourLevels, colourOf, numberAxis } from "./result-charts.js";
 import type { Column, Open, Run } from "./run.js";
 
 /** The number of images shown before the user clicks "Show all". */
-const imagesShown = 16;
+const maxImages = 16;
 /** Curves with at most this many points get markers, so that a point between two gaps is visible. */
 const markedPoints = 30;
 
@@ -149,7 +149,7 @@ function Images({ run, previews, open }: Props) {
   useEffect(() => {
     legend.current?.replaceChildren(Plot.legend({ color, ticks: 4, tickFormat: "~g" }));
   }, [color]);
-  const shown = showsAll ? previews : previews.slice(0, imagesShown);
+  const shown = showsAll ? previews : previews.slice(0, maxImages);
   return (
     <>
       <div ref={legend} />

@@ -3,7 +3,7 @@
 import { sizeText } from "@acme/runtime/text";
 import { useEffect, useRef } from "preact/hooks";
 import { duration } from "../shell/formats.js";
-import { DetailList, Printed } from "../shell/parts.js";
+import { DetailList, Preformatted } from "../shell/parts.js";
 import { CallArrays } from "./arrays.js";
 import type { Run } from "./run.js";
 import { Pairs } from "./summary.js";
@@ -13,7 +13,7 @@ export function CallDetails({ run, row, close }: { run: Run; row: number; close:
   useEffect(() => dialog.current?.showModal(), []);
   const call = run.callAt(row);
   const { outputs, runWords } = run.page;
-  const words = `${runWords} ${run.callWords(row)}`;
+  const words = `${runWords} ${run.callSelector(row)}`;
   const { log, stack } = outputs[call] ?? {};
   const cell = (name: string) => run.column(name).values[row] ?? null;
   const milliseconds = (name: string) => 1000 * Number(cell(name) ?? Number.NaN);
@@ -44,15 +44,15 @@ export function CallDetails({ run, row, close }: { run: Run; row: number; close:
       {error === null ? null : (
         <>
           <h3>Error</h3>
-          <Printed text={errorText(String(error), stack)} />
+          <Preformatted text={errorText(String(error), stack)} />
         </>
       )}
       <h3>Log</h3>
-      {log ? <Printed text={log} /> : null}
+      {log ? <Preformatted text={log} /> : null}
       {log === "" ? <p class="soft">It printed nothing.</p> : null}
       {log === undefined ? <p class="soft">The report has no room for this call's log.</p> : null}
       <h3>To read the whole log, or to run this call again under a debugger</h3>
-      <Printed text={`acme log ${words}\nacme debug ${words}`} />
+      <Preformatted text={`acme log ${words}\nacme debug ${words}`} />
     </dialog>
   );
 }

@@ -11,9 +11,9 @@ import { charPx, colourOf, gridChart, levelAxis, numberAxis, tickText } from "./
 import { Column, cellText, inputsText } from "./run.js";
 
 /** With more values of the second input, a heat map is easier to read than a curve for each. */
-const curvesShown = 5;
+const maxCurves = 5;
 /** A ranking shows this many settings from each end. */
-const ranksShown = 12;
+const maxRanks = 12;
 
 interface Summary {
   readonly name: string;
@@ -61,7 +61,7 @@ export function Means({ of, name }: { of: Repetitions; name: string }) {
     };
   }, [of, name]);
   const { inputs, settings } = summary;
-  const sorted = ranked(summary);
+  const sorted = rankSettings(summary);
   const ends =
     inputs.length === 0
       ? { Mean: sorted[0] }
@@ -103,7 +103,7 @@ export function Means({ of, name }: { of: Repetitions; name: string }) {
 export const tiesText = (equal: number, noun: string): string =>
   equal > 1 ? `, tied with ${count(equal - 1, `other ${noun}`)}` : "";
 
-const ranked = ({ settings }: Summary) =>
+const rankSettings = ({ settings }: Summary) =>
   settings.filter(({ value }) => !Number.isNaN(value)).sort((a, b) => a.value - b.value);
 
 function chartOf(summary: Summary, width: number): Plot.PlotOptions {
@@ -117,7 +117,7 @@ function chartOf(summary: Summary, width: number): Plot.PlotOptions {
     const rows = summary.settings.map((one) => ({ ...one, y: String(x.values[one.at]) }));
     return rowsChart(summary, rows, width);
   }
-  if (y === undefined || y.levels.length <= curvesShown) return curvesChart(summary, x, y, width);
+  if (y === undefined || y.levels.length <= maxCurves) return curvesChart(summary, x, y, width);
   const cells = summary.settings.map((one) => ({
     ...one,
     x: String(x.values[one.at]),
@@ -129,7 +129,7 @@ function chartOf(summary: Summary, width: number): Plot.PlotOptions {
 /** Whether the names of an input do not fit side by side, and are few enough to get a row each. */
 const hasLongNames = ({ numbers, levels }: Column, width: number): boolean =>
   numbers === null &&
-  levels.length <= 2 * ranksShown &&
+  levels.length <= 2 * maxRanks &&
   levelAxis(levels.map(String), width - 80).axis.tickRotate !== 0;
 
 const scaleOf = ({ name, settings }: Summary): Plot.ScaleOptions => ({
@@ -189,8 +189,11 @@ function curvesChart(
 }
 
 function rankingChart(summary: Summary, width: number): Plot.PlotOptions {
-  const all = ranked(summary).map((one, rank) => ({ ...one, y: `${rank + 1}. ${one.label}` }));
-  const shown = all.filter((_, rank) => rank < ranksShown || rank >= all.length - ranksShown);
+  const all = rankSettings(summary).map((one, rank) => ({
+    ...one,
+    y: `${rank + 1}. ${one.label}`,
+  }));
+  const shown = all.filter((_, rank) => rank < maxRanks || rank >= all.length - maxRanks);
   return rowsChart(summary, shown, width);
 }
 

@@ -4,9 +4,9 @@ import { type Column, extremesOf, type Run } from "./run.js";
 /** The maximum number of values on each axis of a heat map. */
 const gridSide = 100;
 /** The maximum number of small plots, each of which shows one input. */
-export const plotsShown = 12;
+export const maxPlots = 12;
 /** The limit on points per plot. More would make the page slow to open. */
-export const pointsShown = 1_500;
+export const maxPoints = 1_500;
 
 /** Returns the columns that can be plotted, most informative first. */
 export function plottable(run: Run): Column[] {
@@ -36,7 +36,7 @@ export function usualAxes({ inputs, ...run }: Pick<Run, "inputs" | "columns">): 
   const [first = run.columns[0] as Column, second] = inputs;
   if (second === undefined) return [[first]];
   if (inputs.length === 2 && isGrid(first, second)) return [[first, second]];
-  return inputs.slice(0, plotsShown).map((input) => [input]);
+  return inputs.slice(0, maxPlots).map((input) => [input]);
 }
 
 /** Whether a log scale fits: the values are positive, span a factor of 100, and are mostly near the low end. */
@@ -49,9 +49,9 @@ export function isLogarithmic(values: readonly number[]): boolean {
 }
 
 /** Samples the rows at irregular intervals, always keeping the lowest and highest value. */
-export function thinned(rows: readonly number[], column: Column): readonly number[] {
-  if (rows.length <= pointsShown) return rows;
+export function downsample(rows: readonly number[], column: Column): readonly number[] {
+  if (rows.length <= maxPoints) return rows;
   const extremes = extremesOf(column, rows) ?? [];
-  const isDrawn = (at: number) => ((at * (Math.sqrt(5) - 1)) / 2) % 1 < pointsShown / rows.length;
+  const isDrawn = (at: number) => ((at * (Math.sqrt(5) - 1)) / 2) % 1 < maxPoints / rows.length;
   return rows.filter((row, at) => isDrawn(at) || row === extremes[0] || row === extremes[1]);
 }

@@ -7,7 +7,7 @@ import { Panel } from "../shell/parts.js";
 import { CallLink } from "./call-link.js";
 import { Chart } from "./chart.js";
 import { Means, tiesText } from "./means.js";
-import { type Axes, isGrid, plotsShown, plottable, pointsShown, usualAxes } from "./plot-choice.js";
+import { type Axes, isGrid, maxPlots, maxPoints, plottable, usualAxes } from "./plot-choice.js";
 import { heatMap, pointsChart } from "./result-charts.js";
 import { filterRepetitions } from "./row-filter.js";
 import { type Column, cellText, extremesOf, type Open, type Run } from "./run.js";
@@ -131,11 +131,11 @@ function legendText(
     hasMeans && "Lines and diamonds are means of the calls with the same value.",
     run.page.counts.failed > 0 && "× marks failed calls.",
     !isMap &&
-      rows.length > pointsShown &&
-      `About ${number(pointsShown)} calls are drawn, the extremes included.`,
-    axes.length === plotsShown &&
-      run.inputs.length > plotsShown &&
-      `The first ${plotsShown} inputs are shown.`,
+      rows.length > maxPoints &&
+      `About ${number(maxPoints)} calls are drawn, the extremes included.`,
+    axes.length === maxPlots &&
+      run.inputs.length > maxPlots &&
+      `The first ${maxPlots} inputs are shown.`,
   ]
     .filter(Boolean)
     .join(" ");

@@ -4,10 +4,10 @@ import { inputText, shortenMiddle } from "@acme/runtime/text";
 import { groupBy } from "@acme/runtime/values";
 import * as Plot from "@observablehq/plot";
 import { colourRange } from "./colour-scale.js";
-import { isLogarithmic, thinned } from "./plot-choice.js";
+import { downsample, isLogarithmic } from "./plot-choice.js";
 import { type Column, cellText, type Run } from "./run.js";
 
-export interface Drawing {
+export interface ChartInput {
   readonly run: Run;
   readonly rows: readonly number[];
   /** Must be a numeric column. */
@@ -44,12 +44,12 @@ function labelFormat(labels: readonly string[]): (label: string) => string {
 const meanOf = (rows: readonly number[], numbers: Float64Array): number =>
   rows.reduce((sum, row) => sum + (numbers[row] as number), 0) / rows.length;
 
-const failedOf = ({ run, rows }: Drawing): number[] => {
+const failedOf = ({ run, rows }: ChartInput): number[] => {
   const { values } = run.column("status");
   return rows.filter((row) => values[row] === "failed");
 };
 
-function tipText({ run, result }: Drawing, row: number): string {
+function tipText({ run, result }: ChartInput, row: number): string {
   const value = result.values[row];
   const what =
     value === null ? run.column("status").values[row] : `${result.name} = ${cellText(value)}`;
@@ -88,14 +88,14 @@ export function levelAxis(labels: readonly string[], roomPx: number, isVertical 
 const labelAt = ({ values }: Column, row: number): string => String(values[row]);
 
 /** Returns a scatter plot. A line joins the points, or their means if several calls share an input value. */
-export function pointsChart(drawing: Drawing): Plot.PlotOptions {
+export function pointsChart(drawing: ChartInput): Plot.PlotOptions {
   const { rows, result, x, second, width } = drawing;
   const numbers = result.numbers as Float64Array;
   const isNumeric =
     x.numbers !== null && !x.values.includes(null) && x.numbers.every(Number.isFinite);
   const xAt = (row: number) => (isNumeric ? (x.numbers?.[row] as number) : labelAt(x, row));
   const known = rows.filter((row) => Number.isFinite(numbers[row]));
-  const [drawn, failed] = [thinned(known, result), thinned(failedOf(drawing), result)];
+  const [drawn, failed] = [downsample(known, result), downsample(failedOf(drawing), result)];
   const colour = second && colourOf(second);
   const points = drawn.map((row) => ({
     row,
@@ -150,7 +150,7 @@ export function pointsChart(drawing: Drawing): Plot.PlotOptions {
 }
 
 function meansMark(
-  { run, rows: all, result, x }: Drawing,
+  { run, rows: all, result, x }: ChartInput,
   { xAt, isNumeric }: { xAt: (row: number) => number | string; isNumeric: boolean },
 ): Plot.Markish {
   const numbers = result.numbers as Float64Array;
@@ -202,7 +202,7 @@ export function colourOf(column: Column) {
 }
 
 /** Returns a heat map with a cell for each combination of inputs, showing the mean of its calls. */
-export function heatMap(drawing: Drawing & { readonly second: Column }): Plot.PlotOptions {
+export function heatMap(drawing: ChartInput & { readonly second: Column }): Plot.PlotOptions {
   const { rows, result, x, second: y, width } = drawing;
   const numbers = result.numbers as Float64Array;
   const failed = new Set(failedOf(drawing));

@@ -33,7 +33,7 @@ export function filterRows(run: Run, { text, status }: Filter): readonly number[
   const comparison = new RegExp(`(?<=^|[\\s,])(${names})\\s*([<>=!]=|[<>=])\\s*([^\\s,]*),?`, "g");
   const plain = text.replaceAll("≥", ">=").replaceAll("≤", "<=");
   const rest = plain.replace(comparison, (_, name: string, sign: string, value: string) => {
-    if (value !== "") tests.push(comparing(run.column(name), sign, value));
+    if (value !== "") tests.push(comparisonFilter(run.column(name), sign, value));
     return "";
   });
   for (const word of rest
@@ -58,7 +58,7 @@ export function filterRows(run: Run, { text, status }: Filter): readonly number[
 const isShownAs = (cell: Cell | undefined, typed: SortKey): boolean =>
   typeof cell === "number" && typeof typed === "number" && Number(roundedText(cell)) === typed;
 
-function comparing(
+function comparisonFilter(
   { values, role }: Column,
   sign: string,
   value: string,

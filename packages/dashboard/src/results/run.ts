@@ -87,7 +87,7 @@ export class Run {
   }
 
   /** The words that select a row's call in `acme log` and `acme debug`. */
-  callWords(row: number): string {
+  callSelector(row: number): string {
     return this.page.isScript ? `--index ${this.#indexAt(row)}` : `${this.callAt(row)}`;
   }
 

@@ -41,14 +41,14 @@ export function Summary({ run }: { run: Run }) {
           ["Time in all calls", duration(1000 * totalSeconds)],
         ]}
       />
-      <Remarks label="Warning" tone="warn" texts={warnings} />
-      <Remarks label="Advice" tone="" texts={advice} />
-      <Remarks label="Note" tone="soft" texts={notes} />
+      <Notices label="Warning" tone="warn" texts={warnings} />
+      <Notices label="Advice" tone="" texts={advice} />
+      <Notices label="Note" tone="soft" texts={notes} />
     </section>
   );
 }
 
-const Remarks = (props: { label: string; tone: string; texts: readonly string[] }) => (
+const Notices = (props: { label: string; tone: string; texts: readonly string[] }) => (
   <>
     {props.texts.map((text) => (
       <p key={text} class={`remark ${props.tone}`}>

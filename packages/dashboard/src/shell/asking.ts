@@ -3,37 +3,37 @@
 import { createContext } from "preact";
 import { useContext, useEffect, useState } from "preact/hooks";
 import type { Answers, Source } from "../source.js";
-import { isKnownFunction, learnFunctions } from "./colours.js";
+import { isKnownFunction, registerFunctions } from "./colours.js";
 
-export interface Asked<T> {
+export interface QueryState<T> {
   /** The latest response, which is kept while the scheduler is unreachable. */
   readonly answer?: T;
   /** Why the last request failed. Undefined if it succeeded. */
-  readonly trouble?: string;
+  readonly error?: string;
   /** When requests began to fail, by the browser's clock. */
-  readonly troubleSinceMs?: number;
+  readonly failingSinceMs?: number;
   /** Whether the scheduler has shut down cleanly, in which case failed requests are expected. */
   readonly isFinal?: boolean;
 }
 
-type Listener = (asked: Asked<never>) => void;
+type Listener = (asked: QueryState<never>) => void;
 
 interface Query {
-  asked: Asked<never>;
+  queryState: QueryState<never>;
   readonly listeners: Set<Listener>;
   readonly stop: () => void;
 }
 
 /** A polled request. Subscribers that use the same name share its responses. */
-export interface Repeated<T> {
+export interface PolledQuery<T> {
   readonly name: string;
-  readonly ask: (source: Source) => Promise<T>;
+  readonly fetch: (source: Source) => Promise<T>;
   /** Returns the delay between a response and the next request. A slow scheduler is thus polled less often. */
   readonly pauseMs: (answer: T) => number;
 }
 
 /** Polls a source, sharing each request among its subscribers. */
-export class Inquirer {
+export class QueryClient {
   readonly source: Source;
   readonly #queries = new Map<string, Query>();
 
@@ -42,24 +42,24 @@ export class Inquirer {
   }
 
   /** Subscribes to a request, and returns a function that unsubscribes. */
-  watch<T>(repeated: Repeated<T>, listener: (asked: Asked<T>) => void): () => void {
+  watch<T>(repeated: PolledQuery<T>, listener: (asked: QueryState<T>) => void): () => void {
     const { source } = this;
     const { name } = repeated;
     let query = this.#queries.get(name);
     if (query === undefined) {
-      const notify = (asked: Asked<T>) => {
+      const notify = (asked: QueryState<T>) => {
         query = this.#queries.get(name);
         if (query === undefined) return;
-        query.asked = asked as Asked<never>;
-        for (const each of query.listeners) each(query.asked);
+        query.queryState = asked as QueryState<never>;
+        for (const each of query.listeners) each(query.queryState);
       };
       const stop = repeat(source, repeated, notify);
-      query = { asked: {}, listeners: new Set(), stop };
+      query = { queryState: {}, listeners: new Set(), stop };
       this.#queries.set(name, query);
     }
-    const { asked, listeners, stop } = query;
+    const { queryState, listeners, stop } = query;
     listeners.add(listener as Listener);
-    listener(asked as Asked<T>);
+    listener(queryState as QueryState<T>);
     return () => {
       listeners.delete(listener as Listener);
       if (listeners.size > 0) return;
@@ -71,27 +71,27 @@ export class Inquirer {
 
 /** A hidden tab polls this many times less often. It still polls because its title is visible. */
 const hiddenFactor = 5;
-const troublePauseMs = 1000;
+const retryPauseMs = 1000;
 
 function repeat<T>(
   source: Source,
-  { ask, pauseMs }: Repeated<T>,
-  notify: (asked: Asked<T>) => void,
+  { fetch, pauseMs }: PolledQuery<T>,
+  notify: (asked: QueryState<T>) => void,
 ): () => void {
-  let asked: Asked<T> = {};
+  let asked: QueryState<T> = {};
   let timer: ReturnType<typeof setTimeout> | undefined;
   let isOver = false;
   const turn = async (): Promise<void> => {
     timer = undefined;
     const isFinal = source.ended?.aborted === true;
-    let nextMs = troublePauseMs;
+    let nextMs = retryPauseMs;
     try {
-      const answer = await ask(source);
+      const answer = await fetch(source);
       asked = { answer };
       nextMs = pauseMs(answer);
     } catch (error) {
-      const { troubleSinceMs = Date.now(), ...before } = asked;
-      asked = { ...before, trouble: (error as Error).message, troubleSinceMs };
+      const { failingSinceMs = Date.now(), ...before } = asked;
+      asked = { ...before, error: (error as Error).message, failingSinceMs };
     }
     if (isOver) return;
     // The scheduler shut down during the request, so ask again for the final state.
@@ -118,29 +118,32 @@ function repeat<T>(
   };
 }
 
-export const InquirerContext = createContext<Inquirer | null>(null);
+export const InquirerContext = createContext<QueryClient | null>(null);
 
-export function useInquirer(): Inquirer {
-  const inquirer = useContext(InquirerContext);
-  if (inquirer === null) throw new Error("a view was rendered outside InquirerContext");
-  return inquirer;
+export function useQueryClient(): QueryClient {
+  const queryClient = useContext(InquirerContext);
+  if (queryClient === null) throw new Error("a view was rendered outside InquirerContext");
+  return queryClient;
 }
 
 /**
  * Polls with a custom function; for a single endpoint, use {@link useAnswer}. The name must uniquely
- * identify what `ask` requests.
+ * identify what `fetch` requests.
  */
-export function useRepeated<T>(repeated: Repeated<T>): Asked<T> {
+export function useRepeated<T>(repeated: PolledQuery<T>): QueryState<T> {
   const { name } = repeated;
-  const inquirer = useInquirer();
-  const [result, setResult] = useState<{ name: string; asked: Asked<T> }>({ name, asked: {} });
+  const queryClient = useQueryClient();
+  const [result, setResult] = useState<{ name: string; queryState: QueryState<T> }>({
+    name,
+    queryState: {},
+  });
   // The name identifies the request, so `repeated` need not be a dependency.
   useEffect(
-    () => inquirer.watch(repeated, (asked) => setResult({ name, asked })),
-    [inquirer, name],
+    () => queryClient.watch(repeated, (queryState) => setResult({ name, queryState })),
+    [queryClient, name],
   );
   // After the name changes, ignore the response to the previous request.
-  return result.name === name ? result.asked : {};
+  return result.name === name ? result.queryState : {};
 }
 
 /**
@@ -154,25 +157,25 @@ export function useAnswer<P extends keyof Answers>(
   path: P,
   query: Readonly<Record<string, string>> = {},
   everyMs = 1000,
-): Asked<Answers[P]> {
+): QueryState<Answers[P]> {
   const name = `${path} ${JSON.stringify(query)} ${everyMs}`;
   return useRepeated({
     name,
-    ask: (source) => source.ask(path, query),
+    fetch: (source) => source.fetch(path, query),
     pauseMs: () => everyMs,
   });
 }
 
-/** Fetches the scheduler's list of functions if any shown function still has no colour after `patienceMs`. */
-export function useFunctionColours(shown: readonly string[] = [], patienceMs = 0): void {
-  const { source } = useInquirer();
+/** Fetches the scheduler's list of functions if any shown function still has no colour after `timeoutMs`. */
+export function useFunctionColours(shown: readonly string[] = [], timeoutMs = 0): void {
+  const { source } = useQueryClient();
   const isNew = shown.some((name) => !isKnownFunction(name));
   useEffect(() => {
     if (!isNew) return;
     const timer = setTimeout(async () => {
-      const timeline = await source.ask("timeline.json", { most: "0" }).catch(() => null);
-      if (timeline !== null) learnFunctions(timeline.functions);
-    }, patienceMs);
+      const timeline = await source.fetch("timeline.json", { most: "0" }).catch(() => null);
+      if (timeline !== null) registerFunctions(timeline.functions);
+    }, timeoutMs);
     return () => clearTimeout(timer);
-  }, [source, isNew, patienceMs]);
+  }, [source, isNew, timeoutMs]);
 }

@@ -4,18 +4,18 @@ import { useEffect, useState } from "preact/hooks";
 import { palettes } from "./palettes.js";
 
 const dark = matchMedia("(prefers-color-scheme: dark)");
-const places = new Map<string, number>();
+const colourIndexes = new Map<string, number>();
 const listeners = new Set<() => void>();
 
 /** Records the functions, given in the order in which the scheduler first ran them. */
-export function learnFunctions(names: readonly string[]): void {
-  if (names.length <= places.size) return;
-  places.clear();
-  for (const [place, name] of names.entries()) places.set(name, place);
+export function registerFunctions(names: readonly string[]): void {
+  if (names.length <= colourIndexes.size) return;
+  colourIndexes.clear();
+  for (const [place, name] of names.entries()) colourIndexes.set(name, place);
   for (const each of listeners) each();
 }
 
-export const isKnownFunction = (name: string): boolean => places.has(name);
+export const isKnownFunction = (name: string): boolean => colourIndexes.has(name);
 
 dark.addEventListener("change", () => {
   for (const each of listeners) each();
@@ -26,7 +26,7 @@ export const functionColours = (): readonly string[] => palettes[dark.matches ? 
 /** Returns a function's colour, or grey if it has not run yet. */
 function ofFunction(name: string): string {
   const colours = functionColours();
-  const place = places.get(name);
+  const place = colourIndexes.get(name);
   return place === undefined ? "var(--waiting)" : (colours[place % colours.length] as string);
 }
 

@@ -9,7 +9,7 @@ const retryMs = 2000;
  * that holds a lock sends the request, and it broadcasts the response. Over plain HTTP from another
  * machine, browsers provide no locks, and this never resolves.
  */
-export function awaitEnding(headers: Record<string, string>): Promise<Ending> {
+export function awaitFinalState(headers: Record<string, string>): Promise<Ending> {
   return new Promise((resolve) => {
     // Name the channel by the full URL, because schedulers behind a proxy share an origin.
     const url = new URL("end.json", location.href).href;

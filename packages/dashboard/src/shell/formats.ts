@@ -2,33 +2,34 @@
 // undefined.
 import { formatBytes } from "@acme/runtime/text";
 
-const none = "–";
+const noValue = "–";
 const isNumber = (value: unknown): value is number =>
   typeof value === "number" && Number.isFinite(value);
-const grouped = new Intl.NumberFormat("en", { maximumFractionDigits: 0 });
+const integerFormat = new Intl.NumberFormat("en", { maximumFractionDigits: 0 });
 
-type Maybe = number | null | undefined;
+type OptionalNumber = number | null | undefined;
 
 /** Formats an integer, as in `12,345`. */
-export const number = (value: Maybe): string => (isNumber(value) ? grouped.format(value) : none);
+export const number = (value: OptionalNumber): string =>
+  isNumber(value) ? integerFormat.format(value) : noValue;
 
 /** Formats a count with its noun: `1 thread`, `2 threads`. */
-export const count = (value: Maybe, one: string, many = `${one}s`): string =>
+export const count = (value: OptionalNumber, one: string, many = `${one}s`): string =>
   `${number(value)} ${value === 1 ? one : many}`;
 
 /** Formats a rate: `0.4`, `12`, `1,234`. */
-export function rate(value: Maybe): string {
-  if (!isNumber(value)) return none;
-  return value > 0 && value < 9.95 ? value.toFixed(1) : grouped.format(value);
+export function rate(value: OptionalNumber): string {
+  if (!isNumber(value)) return noValue;
+  return value > 0 && value < 9.95 ? value.toFixed(1) : integerFormat.format(value);
 }
 
 /** Formats a size, as in `3.2 GiB`. */
-export const bytes = (value: Maybe): string =>
-  isNumber(value) ? formatBytes(value, "short") : none;
+export const bytes = (value: OptionalNumber): string =>
+  isNumber(value) ? formatBytes(value, "short") : noValue;
 
 /** Formats a duration: `350 µs`, `12 ms`, `3.4 s`, `5 min 10 s`, `3 h 20 min`, `2 d 4 h`. */
-export function duration(ms: Maybe): string {
-  if (!isNumber(ms)) return none;
+export function duration(ms: OptionalNumber): string {
+  if (!isNumber(ms)) return noValue;
   if (ms <= 0) return "0 s";
   if (ms < 0.9995) return `${Math.round(ms * 1000)} µs`;
   if (ms < 999.5) return `${ms.toFixed(ms < 9.95 ? 1 : 0)} ms`;
@@ -46,8 +47,8 @@ const pair = ([a, unitOfA]: Amount, [b, unitOfB]: Amount): string =>
   `${a} ${unitOfA}${b > 0 ? ` ${b} ${unitOfB}` : ""}`;
 
 /** Formats a percentage, as in `37 %`. Never rounds to 0 % or 100 %. */
-export function percent(part: Maybe, whole: Maybe): string {
-  if (!isNumber(part) || !isNumber(whole) || whole <= 0) return none;
+export function percent(part: OptionalNumber, whole: OptionalNumber): string {
+  if (!isNumber(part) || !isNumber(whole) || whole <= 0) return noValue;
   const share = (100 * part) / whole;
   if (share > 0 && share < 1) return "< 1 %";
   if (share > 99 && share < 100) return "99 %";
@@ -55,8 +56,8 @@ export function percent(part: Maybe, whole: Maybe): string {
 }
 
 /** Formats the time of day, with the date unless it is today. */
-export function clock(ms: Maybe): string {
-  if (!isNumber(ms)) return none;
+export function clock(ms: OptionalNumber): string {
+  if (!isNumber(ms)) return noValue;
   const then = new Date(ms);
   const time = then.toLocaleTimeString("en-GB");
   return then.toDateString() === new Date().toDateString()

@@ -16,7 +16,7 @@ export function endedMap(status: Status, isFinal: boolean): MapStatus | undefine
 export const unfinishedCalls = ({ calls, done, failed }: MapStatus): number =>
   Math.max(0, (calls ?? 0) - done - failed);
 
-export function endWords(map: MapStatus): string {
+export function endLabel(map: MapStatus): string {
   if (map.state === "done") return "finished";
   const isThrough = map.state === "failed" && map.failed > 0 && unfinishedCalls(map) === 0;
   if (isThrough) return "finished with failures";

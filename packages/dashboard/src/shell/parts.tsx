@@ -2,7 +2,7 @@
 import type { Notice } from "@acme/protocol/dashboard";
 import type { ComponentChildren, JSX, RefObject } from "preact";
 import { useLayoutEffect, useState } from "preact/hooks";
-import type { Asked } from "./asking.js";
+import type { QueryState } from "./asking.js";
 import { useColours } from "./colours.js";
 import { clock, count, rankOf } from "./formats.js";
 import { linkTo } from "./views.js";
@@ -29,10 +29,13 @@ export function Panel(props: {
 }
 
 /** Renders a response, or a loading or error message while there is none. */
-export function Answer<T>(props: { of: Asked<T>; children: (answer: T) => ComponentChildren }) {
-  const { answer, trouble, isFinal } = props.of;
+export function Answer<T>(props: {
+  of: QueryState<T>;
+  children: (answer: T) => ComponentChildren;
+}) {
+  const { answer, error, isFinal } = props.of;
   if (answer !== undefined) return <>{props.children(answer)}</>;
-  if (trouble !== undefined) return <p class={isFinal ? "soft" : "failed"}>{trouble}</p>;
+  if (error !== undefined) return <p class={isFinal ? "soft" : "failed"}>{error}</p>;
   return <p class="soft">Loading…</p>;
 }
 
@@ -90,8 +93,8 @@ export const WorkerLink = ({ address, name = address }: { address: string; name?
 );
 
 /** Shows "and N more" below a truncated list. */
-export const LeftOut = ({ shown, of, one }: { shown: number; of: number; one: string }) =>
-  of > shown ? <p class="soft">and {count(of - shown, `more ${one}`)}</p> : null;
+export const MoreItems = ({ shown, of, noun }: { shown: number; of: number; noun: string }) =>
+  of > shown ? <p class="soft">and {count(of - shown, `more ${noun}`)}</p> : null;
 
 const toneOfRank = { error: "failed", warn: "warn", info: "", debug: "" } as const;
 
@@ -123,7 +126,7 @@ export const SearchField = (props: {
 );
 
 /** Preformatted text, such as a stack trace. */
-export const Printed = ({ text }: { text: string }): JSX.Element => <pre>{text}</pre>;
+export const Preformatted = ({ text }: { text: string }): JSX.Element => <pre>{text}</pre>;
 
 /** Tracks an element's width in pixels. Returns 0 until the element is mounted. */
 export function useWidth(ref: RefObject<HTMLElement | null>): number {

@@ -2,18 +2,18 @@
 import { type Status, totalsOf } from "@acme/protocol/dashboard";
 import { Component, type ComponentChildren } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
-import { type Asked, useAnswer, useFunctionColours, useInquirer } from "./asking.js";
+import { type QueryState, useAnswer, useFunctionColours, useQueryClient } from "./asking.js";
 import { clock, count, duration, percent } from "./formats.js";
-import { endedMap, endWords } from "./map-end.js";
-import { linkTo, type Place, placeOf, type View } from "./views.js";
+import { endedMap, endLabel } from "./map-end.js";
+import { linkTo, parseRoute, type Route, type View } from "./views.js";
 
 /** The delay before requesting function colours. A visible task stream usually supplies them sooner. */
-const colourPatienceMs = 1500;
+const colourDelayMs = 1500;
 
 /** Renders the page. The first of `views` is the default. */
 export function Shell({ views }: { views: readonly View[] }) {
   const asked = useAnswer("status.json");
-  const { main, details, close } = usePlaces(views);
+  const { main, details, close } = useRoutes(views);
   const [isHelpOpen, setHelpOpen] = useState(false);
   const named = views.filter(({ name }) => name !== undefined);
   useKeys({
@@ -25,7 +25,7 @@ export function Shell({ views }: { views: readonly View[] }) {
   const begun = asked.answer?.functions.filter(({ durationMs }) => durationMs !== null);
   useFunctionColours(
     begun?.map(({ name }) => name),
-    colourPatienceMs,
+    colourDelayMs,
   );
   return (
     <>
@@ -45,21 +45,21 @@ export function Shell({ views }: { views: readonly View[] }) {
             </a>
           ))}
         </nav>
-        <Contact asked={asked} />
+        <ConnectionStatus queryState={asked} />
         <button type="button" title="Keyboard shortcuts (?)" onClick={() => setHelpOpen(true)}>
           ?
         </button>
       </header>
       <main>
-        <Guarded key={main.view.path}>
+        <ErrorBoundary key={main.view.path}>
           <main.view.Show query={main.query} />
-        </Guarded>
+        </ErrorBoundary>
       </main>
       {details === null ? null : (
         <Drawer key={location.hash} close={close}>
-          <Guarded>
+          <ErrorBoundary>
             <details.view.Show query={details.query} />
-          </Guarded>
+          </ErrorBoundary>
         </Drawer>
       )}
       {isHelpOpen ? <Help views={named} close={() => setHelpOpen(false)} /> : null}
@@ -68,7 +68,7 @@ export function Shell({ views }: { views: readonly View[] }) {
 }
 
 /** An error boundary, which keeps the other views usable when one fails to render. */
-class Guarded extends Component<{ children: ComponentChildren }, { error: unknown }> {
+class ErrorBoundary extends Component<{ children: ComponentChildren }, { error: unknown }> {
   override state = { error: null };
 
   static override getDerivedStateFromError(error: unknown) {
@@ -87,21 +87,21 @@ class Guarded extends Component<{ children: ComponentChildren }, { error: unknow
   }
 }
 
-interface Shown {
+interface ActiveView {
   readonly view: View;
   readonly query: URLSearchParams;
   readonly hash: string;
 }
 
 /** Tracks the current view and details drawer. Closing the drawer returns to the view that opened it. */
-function usePlaces(views: readonly View[]) {
-  const find = (place: Place, hash: string): Shown => {
+function useRoutes(views: readonly View[]) {
+  const find = (place: Route, hash: string): ActiveView => {
     const view = views.find(({ path }) => path === place.path) ?? (views[0] as View);
     return { view, query: place.query, hash };
   };
   const home = () => find({ path: "", query: new URLSearchParams() }, linkTo(""));
-  const read = (before: Shown) => {
-    const now = find(placeOf(location.hash), location.hash);
+  const read = (before: ActiveView) => {
+    const now = find(parseRoute(location.hash), location.hash);
     return now.view.name === undefined
       ? { main: before, details: now }
       : { main: now, details: null };
@@ -142,20 +142,20 @@ function useKeys({ views, help, close }: Keys): void {
 }
 
 /** Shows the progress in the tab's title. */
-function useTitle({ answer: status, isFinal = false }: Asked<Status>): void {
+function useTitle({ answer: status, isFinal = false }: QueryState<Status>): void {
   const { done = 0, failed = 0, open = 0 } = status === undefined ? {} : totalsOf(status);
   const ended = done + failed;
   const map = status && endedMap(status, isFinal);
   const progress = open > 0 && !isFinal ? `${percent(ended, ended + open)} – ` : "";
-  const title = `${map ? `${endWords(map)} – ` : progress}acme`;
+  const title = `${map ? `${endLabel(map)} – ` : progress}acme`;
   useEffect(() => {
     document.title = title;
   }, [title]);
 }
 
-function Contact({ asked }: { asked: Asked<Status> }) {
-  const { isRecorded } = useInquirer().source;
-  const { answer, trouble, troubleSinceMs, isFinal } = asked;
+function ConnectionStatus({ queryState }: { queryState: QueryState<Status> }) {
+  const { isRecorded } = useQueryClient().source;
+  const { answer, error, failingSinceMs, isFinal } = queryState;
   if (isFinal) {
     return (
       <p class="contact soft" role="status">
@@ -163,10 +163,10 @@ function Contact({ asked }: { asked: Asked<Status> }) {
       </p>
     );
   }
-  if (trouble !== undefined) {
+  if (error !== undefined) {
     return (
       <p class="contact failed" role="status">
-        No answer from the scheduler since {clock(answer?.atMs ?? troubleSinceMs)}: {trouble}
+        No answer from the scheduler since {clock(answer?.atMs ?? failingSinceMs)}: {error}
         {answer === undefined ? null : " Showing the last data received."} Retrying.
       </p>
     );

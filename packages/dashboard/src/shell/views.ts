@@ -16,12 +16,12 @@ export function linkTo(path: string, query: Readonly<Record<string, string>> = {
   return `#/${path}${text === "" ? "" : `?${text}`}`;
 }
 
-export interface Place {
+export interface Route {
   readonly path: string;
   readonly query: URLSearchParams;
 }
 
-export function placeOf(hash: string): Place {
+export function parseRoute(hash: string): Route {
   const [path = "", ...query] = hash.replace(/^#?\/?/, "").split("?");
   return { path, query: new URLSearchParams(query.join("?")) };
 }

@@ -5,10 +5,10 @@ import { functionColours, toneColour } from "../shell/colours.js";
 import type { BarStyles } from "./raster.js";
 
 /** The looks that do not belong to a function, in index order. */
-export const reserved = ["failed", "waiting", "transfer", "disk", "convert"] as const;
-export type Reserved = (typeof reserved)[number];
+export const reservedStyles = ["failed", "waiting", "transfer", "disk", "convert"] as const;
+export type ReservedStyle = (typeof reservedStyles)[number];
 
-const styleOfKind: Readonly<Record<Exclude<BarKind, "compute">, Reserved>> = {
+const styleOfKind: Readonly<Record<Exclude<BarKind, "compute">, ReservedStyle>> = {
   failed: "failed",
   waiting: "waiting",
   transfer: "transfer",
@@ -18,11 +18,11 @@ const styleOfKind: Readonly<Record<Exclude<BarKind, "compute">, Reserved>> = {
   deserialize: "convert",
 };
 
-export const reservedStyle = (kind: BarKind): Reserved | null =>
+export const reservedStyle = (kind: BarKind): ReservedStyle | null =>
   kind === "compute" ? null : styleOfKind[kind];
 
 /** Each pattern selects one of two colours for a pixel of a repeating 8 × 8 tile. */
-const patterns: Readonly<Record<Reserved, (x: number, y: number) => boolean>> = {
+const patterns: Readonly<Record<ReservedStyle, (x: number, y: number) => boolean>> = {
   failed: (x, y) => (x + y) % 8 < 2 || (x + 8 - y) % 8 < 2,
   waiting: (x, y) => x % 4 < 2 && y % 4 < 2,
   transfer: (x, y) => (x + y) % 4 < 2,
@@ -36,14 +36,15 @@ export const imageOf = (pixels: Uint32Array<ArrayBuffer>, width: number): ImageD
 
 export function currentStyles(): BarStyles {
   const colours = functionColours();
-  const count = colours.length + reserved.length;
+  const count = colours.length + reservedStyles.length;
   const tiles = new Uint32Array(64 * count);
   for (const [i, colour] of colours.entries()) tiles.fill(pixel(colour), 64 * i, 64 * (i + 1));
   const ground = pixel(toneColour("panel"));
-  for (const [i, name] of reserved.entries()) {
+  for (const [i, name] of reservedStyles.entries()) {
     const colour = pixel(toneColour(name));
     // Use a stronger background for failures, so that they stand out.
-    const other = name === "failed" ? mixed(colour, ground, 0.35) : mixed(colour, ground, 0.75);
+    const other =
+      name === "failed" ? mixColours(colour, ground, 0.35) : mixColours(colour, ground, 0.75);
     const at = 64 * (colours.length + i);
     for (let y = 0; y < 8; y++) {
       for (let x = 0; x < 8; x++) tiles[at + 8 * y + x] = patterns[name](x, y) ? colour : other;
@@ -55,7 +56,7 @@ export function currentStyles(): BarStyles {
     tiles,
     ofKind: Int8Array.from(barKinds, (kind) => {
       const style = reservedStyle(kind);
-      return style === null ? -1 : colours.length + reserved.indexOf(style);
+      return style === null ? -1 : colours.length + reservedStyles.indexOf(style);
     }),
     ofFunction: (place) => place % colours.length,
   };
@@ -68,7 +69,7 @@ function pixel(colour: string): number {
   return ((255 << 24) | (b << 16) | (g << 8) | r) >>> 0;
 }
 
-function mixed(a: number, b: number, share: number): number {
+function mixColours(a: number, b: number, share: number): number {
   let sum = 255 << 24;
   for (const shift of [0, 8, 16]) {
     const mix = ((a >> shift) & 255) * (1 - share) + ((b >> shift) & 255) * share;

@@ -61,7 +61,7 @@ export class StreamBars {
   /** The start of the latest period of activity, ignoring short pauses. */
   recentMs = 0;
   /** Incremented with each response. */
-  turn = 0;
+  revision = 0;
   #epoch = -1;
   #parts: Piece[] = [];
   /** The growing and running bars, which each response replaces. */
@@ -73,11 +73,11 @@ export class StreamBars {
   /** Fetches the new bars. `ask` must request `/timeline.json`. */
   async update(ask: (query: Record<string, string>) => Promise<Timeline>): Promise<void> {
     const answer = await ask(this.#next());
-    this.take(answer);
+    this.applyResponse(answer);
     this.isPart = answer.parts.length >= timelinePartsPerAnswer;
   }
 
-  take(answer: Timeline): void {
+  applyResponse(answer: Timeline): void {
     if (answer.epoch !== this.#epoch) this.#parts = [];
     this.#epoch = answer.epoch;
     this.header = answer;
@@ -88,7 +88,7 @@ export class StreamBars {
       ...answer.growing.map((part) => pieceOf(part, "growing")),
       ...answer.running.map((part) => pieceOf(part, "running")),
     ];
-    this.turn += 1;
+    this.revision += 1;
     const pieces = [...this.pieces()];
     this.lastMs = Math.max(0, ...pieces.map(({ toMs }) => toMs));
     this.firstMs = Math.min(this.lastMs, ...pieces.map(({ fromMs }) => fromMs));
@@ -124,7 +124,7 @@ export class StreamBars {
   }
 
   /** Returns each function's total run time in milliseconds, including failed runs. */
-  spentByFunction(): Map<string, number> {
+  runTimeByFunction(): Map<string, number> {
     const { functions, spent } = this.header;
     const sums = new Map<string, number>();
     for (const { function: place, kind, ms } of spent) {

@@ -1,9 +1,9 @@
 // Polls for the task stream's bars while a view shows them, and caches them between views.
-import { type Asked, type Inquirer, useInquirer, useRepeated } from "../shell/asking.js";
-import { learnFunctions } from "../shell/colours.js";
+import { type QueryClient, type QueryState, useQueryClient, useRepeated } from "../shell/asking.js";
+import { registerFunctions } from "../shell/colours.js";
 import { StreamBars } from "./bars.js";
 
-const known = new WeakMap<Inquirer, StreamBars>();
+const barsCache = new WeakMap<QueryClient, StreamBars>();
 /**
  * The target number of lanes (about one per thread) fetched per second. Each response repeats the running
  * bar of every thread, so large clusters are polled less often.
@@ -11,15 +11,15 @@ const known = new WeakMap<Inquirer, StreamBars>();
 const perSecond = 400;
 
 /** Returns the bars. The same object is updated in place with each response. */
-export function useTimeline(): Asked<StreamBars> {
-  const inquirer = useInquirer();
-  const bars = known.get(inquirer) ?? new StreamBars();
-  known.set(inquirer, bars);
+export function useTimeline(): QueryState<StreamBars> {
+  const queryClient = useQueryClient();
+  const bars = barsCache.get(queryClient) ?? new StreamBars();
+  barsCache.set(queryClient, bars);
   return useRepeated({
     name: "timeline",
-    ask: async (source) => {
-      await bars.update((query) => source.ask("timeline.json", query));
-      learnFunctions(bars.header.functions);
+    fetch: async (source) => {
+      await bars.update((query) => source.fetch("timeline.json", query));
+      registerFunctions(bars.header.functions);
       return bars;
     },
     pauseMs: () => {

@@ -2,10 +2,10 @@
 import type { BarKind } from "@acme/protocol/dashboard";
 import { percent } from "../shell/formats.js";
 import { FunctionName } from "../shell/parts.js";
-import { type Reserved, reserved, reservedStyle } from "./bar-styles.js";
+import { type ReservedStyle, reservedStyle, reservedStyles } from "./bar-styles.js";
 import type { StreamBars } from "./bars.js";
 
-const words: Readonly<Record<Reserved, string>> = {
+const labels: Readonly<Record<ReservedStyle, string>> = {
   failed: "failed",
   waiting: "waiting for subtasks",
   transfer: "transfer",
@@ -16,7 +16,7 @@ const words: Readonly<Record<Reserved, string>> = {
 const most = 6;
 
 export function Legend({ bars }: { bars: StreamBars }) {
-  const spent = [...bars.spentByFunction()].sort(([, a], [, b]) => b - a);
+  const spent = [...bars.runTimeByFunction()].sort(([, a], [, b]) => b - a);
   const total = spent.reduce((sum, [, ms]) => sum + ms, 0);
   const kinds = new Set(
     bars.header.spent.map(({ kind }: { kind: BarKind }) => reservedStyle(kind)),
@@ -29,11 +29,11 @@ export function Legend({ bars }: { bars: StreamBars }) {
         </span>
       ))}
       {spent.length > most ? <span>+ {spent.length - most}</span> : null}
-      {reserved
+      {reservedStyles
         .filter((name) => kinds.has(name))
         .map((name) => (
           <span key={name}>
-            <i class={`look ${name}`} /> {words[name]}
+            <i class={`look ${name}`} /> {labels[name]}
           </span>
         ))}
     </span>

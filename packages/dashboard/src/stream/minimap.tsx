@@ -6,7 +6,7 @@ import { currentStyles, imageOf } from "./bar-styles.js";
 import type { StreamBars } from "./bars.js";
 import { Raster } from "./raster.js";
 import { inOneRow } from "./rows.js";
-import { placed, type Run, type TimeView, type TimeWindow } from "./window.js";
+import { clampView, type Run, type TimeView, type TimeWindow } from "./window.js";
 
 interface MinimapProps {
   readonly bars: StreamBars;
@@ -39,7 +39,7 @@ export function Minimap({ bars, run, window, gutter, width, show }: MinimapProps
     if (event.buttons !== 1) return;
     const { left } = (event.currentTarget as Element).getBoundingClientRect();
     const atMs = run.fromMs + ((event.clientX - left) / plot) * runMs;
-    show(placed(atMs - spanMs / 2, spanMs, run));
+    show(clampView(atMs - spanMs / 2, spanMs, run));
   };
   const share = (ms: number) => `${Math.min(100, (100 * ms) / runMs)}%`;
   return (

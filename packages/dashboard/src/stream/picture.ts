@@ -2,7 +2,7 @@
 import { toneColour } from "../shell/colours.js";
 import { currentStyles, imageOf } from "./bar-styles.js";
 import type { StreamBars } from "./bars.js";
-import { type BarStyles, type Painted, Raster } from "./raster.js";
+import { type BarStyles, Raster, type RasterResult } from "./raster.js";
 import type { Row, Rows } from "./rows.js";
 import { type TimeWindow, tickLabel, ticks } from "./window.js";
 
@@ -20,7 +20,7 @@ export interface Scene {
 const axisHeight = 20;
 const font = "11px system-ui, sans-serif";
 /** The approximate width of a character in pixels. */
-const letter = 6;
+const charWidth = 6;
 
 const heightOf = (rows: Rows): number => rows.height + axisHeight;
 
@@ -75,13 +75,13 @@ export class Picture {
     this.#nameBars(context, scene, painted, across);
     nameRows(context, scene);
     drawTimes(context, scene);
-    return painted.joined;
+    return painted.mergedBars;
   }
 
   #nameBars(
     context: CanvasRenderingContext2D,
     { bars, rows, gutter }: Scene,
-    { wide }: Painted,
+    { wide }: RasterResult,
     across: number,
   ): void {
     const { functions } = bars.header;
@@ -90,7 +90,7 @@ export class Picture {
       const { top, height, threads } = rows.rows[row] as Row;
       const name = functions[place];
       if (height < 11 || threads > 1 || name === undefined) continue;
-      const letters = Math.floor(((to - from) / across - 8) / letter);
+      const letters = Math.floor(((to - from) / across - 8) / charWidth);
       if (letters < 3) continue;
       context.fillStyle = isLight(styles.tiles[64 * styles.ofFunction(place)] as number)
         ? "#000000"
@@ -113,7 +113,7 @@ function nameRows(context: CanvasRenderingContext2D, { rows, gutter, nameOf }: S
   context.fillStyle = toneColour("soft");
   let last = "";
   let free = 0;
-  const letters = Math.floor((gutter - 10) / letter);
+  const letters = Math.floor((gutter - 10) / charWidth);
   for (const row of rows.rows) {
     const name = nameOf(row);
     const y = row.top + row.height / 2;
@@ -136,7 +136,7 @@ function drawTimes(context: CanvasRenderingContext2D, scene: Scene): void {
     const x = gutter + ((ms - startMs - fromMs) / (toMs - fromMs)) * (width - gutter);
     context.fillRect(Math.round(x), y, 1, 4);
     const text = tickLabel(ms, stepMs);
-    const room = text.length * letter;
+    const room = text.length * charWidth;
     if (x + room + 8 < width) context.fillText(text, x + 3, y + 11);
   }
 }

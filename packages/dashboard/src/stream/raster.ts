@@ -37,11 +37,11 @@ export interface Wide {
   readonly to: number;
 }
 
-export interface Painted {
+export interface RasterResult {
   readonly pixels: Uint32Array<ArrayBuffer>;
   readonly wide: readonly Wide[];
   /** The number of bars that were merged because they are narrower than a CSS pixel. */
-  readonly joined: number;
+  readonly mergedBars: number;
 }
 
 const wideFrom = 40;
@@ -60,18 +60,19 @@ export class Raster {
   #marks = new Uint8Array(0);
   #pixels = new Uint32Array(0);
 
-  paint(bars: StreamBars, styles: BarStyles, frame: Frame): Painted {
+  paint(bars: StreamBars, styles: BarStyles, frame: Frame): RasterResult {
     const { rows, width, scale, fromMs, toMs } = frame;
     this.#clear(rows.rows.length, styles.count, width);
     const wide: Wide[] = [];
-    let joined = 0;
-    for (const piece of bars.pieces(fromMs, toMs)) joined += this.#add(piece, styles, frame, wide);
+    let mergedBars = 0;
+    for (const piece of bars.pieces(fromMs, toMs))
+      mergedBars += this.#add(piece, styles, frame, wide);
     const size = width * Math.max(1, Math.round(rows.height * scale));
     if (this.#pixels.length === size) this.#pixels.fill(0);
     else this.#pixels = new Uint32Array(size);
     this.#fill(this.#pixels, styles, frame);
     this.#showMarks(this.#pixels, styles, frame);
-    return { pixels: this.#pixels, wide, joined };
+    return { pixels: this.#pixels, wide, mergedBars };
   }
 
   /** Resets the buffers, skipping looks that the last frame did not use. */

@@ -10,7 +10,7 @@ import { expect, it } from "vitest";
 import { StreamBars } from "./bars.js";
 import { Raster } from "./raster.js";
 import { arrange } from "./rows.js";
-import { panned, recentView, wholeRun, windowOf, zoomed } from "./window.js";
+import { panView, recentView, wholeRun, windowOf, zoomView } from "./window.js";
 
 interface TestBar {
   startMs: number;
@@ -47,7 +47,7 @@ const answer = (rest: Partial<Timeline>): Timeline => ({
 
 function barsOf(rest: Partial<Timeline>) {
   const bars = new StreamBars();
-  bars.take(answer(rest));
+  bars.applyResponse(answer(rest));
   return bars;
 }
 
@@ -92,13 +92,13 @@ it("follows the current time until the user pans away", () => {
   const run = { fromMs: 0, toMs: 3_600_000, recentMs: 3_500_000 };
   expect(windowOf(recentView, run)).toEqual({ fromMs: 3_500_000, toMs: 3_600_000 });
   expect(windowOf(wholeRun, run)).toEqual({ fromMs: 0, toMs: 3_600_000 });
-  const closer = zoomed(wholeRun, 4, 1_800_000, run);
+  const closer = zoomView(wholeRun, 4, 1_800_000, run);
   expect(windowOf(closer, run)).toEqual({ fromMs: 1_350_000, toMs: 2_250_000 });
   const later = { ...run, toMs: 4_000_000 };
   expect(windowOf(closer, later)).toEqual(windowOf(closer, run));
-  const back = panned(closer, 9_999_999, run);
+  const back = panView(closer, 9_999_999, run);
   expect(windowOf(back, later).toMs).toBe(4_000_000);
-  expect(zoomed(closer, 1 / 100, 0, run)).toBe(wholeRun);
+  expect(zoomView(closer, 1 / 100, 0, run)).toBe(wholeRun);
 });
 
 it("finds where the latest work began", () => {
@@ -121,12 +121,12 @@ const styles = {
 function paint(bars: StreamBars, lanes: TimelineLane[], width: number) {
   const rows = arrange(lanes, 14);
   const frame = { rows, fromMs: 0, toMs: 100, width, scale: 1, across: 1 };
-  const { pixels, joined } = new Raster().paint(bars, styles, frame);
+  const { pixels, mergedBars } = new Raster().paint(bars, styles, frame);
   const { height = 0 } = rows.rows[0] ?? {};
   const columns = Array.from({ length: width }, (_, x) =>
     Array.from({ length: height }, (_, y) => pixels[y * width + x]),
   );
-  return { columns, joined, height };
+  return { columns, joined: mergedBars, height };
 }
 
 it("draws sub-pixel bars by their share, and always draws failures", () => {

@@ -11,8 +11,8 @@ import { useGestures } from "./gestures.js";
 import { Minimap } from "./minimap.js";
 import { Picture } from "./picture.js";
 import { arrange, type Row, type Rows } from "./rows.js";
-import { type Pointed, StreamTip } from "./tip.js";
-import { panned, recentView, type TimeView, wholeRun, windowOf, zoomed } from "./window.js";
+import { type HoverTarget, StreamTip } from "./tip.js";
+import { panView, recentView, type TimeView, wholeRun, windowOf, zoomView } from "./window.js";
 
 interface StreamProps {
   readonly bars: StreamBars;
@@ -20,7 +20,7 @@ interface StreamProps {
   readonly endMs: number;
   readonly nameOf: (address: string) => string;
   /** The height in pixels available for the rows. */
-  readonly room?: number;
+  readonly availableHeight?: number;
   /** If set, only these workers are shown. */
   readonly workers?: ReadonlySet<string> | null;
 }
@@ -30,27 +30,36 @@ const gutterWidth = 120;
 /** The pointer hits a bar within this distance. */
 const slackPixels = 3;
 
-export function TaskStream({ bars, endMs, nameOf, room = 360, workers = null }: StreamProps) {
+export function TaskStream({
+  bars,
+  endMs,
+  nameOf,
+  availableHeight = 360,
+  workers = null,
+}: StreamProps) {
   const plot = useRef<HTMLDivElement>(null);
   const canvas = useRef<HTMLCanvasElement>(null);
   const [view, setView] = useState<TimeView>(recentView);
   const [only, setOnly] = useState(workers);
-  const [pointed, setPointed] = useState<Pointed | null>(null);
+  const [hovered, setPointed] = useState<HoverTarget | null>(null);
   const width = useWidth(plot);
   const gutter = width < narrowWidth ? 0 : gutterWidth;
   const run = { fromMs: bars.firstMs, toMs: endMs, recentMs: bars.recentMs };
   const window = windowOf(view, run);
   const { lanes } = bars.header;
   // Lanes are only appended, so their count suffices to detect a change.
-  const rows = useMemo(() => arrange(lanes, room, only), [lanes.length, room, only]);
-  const joined = usePicture(canvas, { bars, rows, window, width, gutter, nameOf });
+  const rows = useMemo(
+    () => arrange(lanes, availableHeight, only),
+    [lanes.length, availableHeight, only],
+  );
+  const mergedBars = usePicture(canvas, { bars, rows, window, width, gutter, nameOf });
 
   const spanMs = window.toMs - window.fromMs;
   const msAt = (x: number) => window.fromMs + ((x - gutter) / (width - gutter)) * spanMs;
   const zoom = (factor: number, atMs = msAt(width)) =>
-    setView((now) => zoomed(now, factor, atMs, run));
-  const pan = (byMs: number) => setView((now) => panned(now, byMs, run));
-  const find = ({ x, y }: { x: number; y: number }): Pointed | null => {
+    setView((now) => zoomView(now, factor, atMs, run));
+  const pan = (byMs: number) => setView((now) => panView(now, byMs, run));
+  const find = ({ x, y }: { x: number; y: number }): HoverTarget | null => {
     const row = rows.rows.find(({ top, height }) => y >= top && y <= top + height);
     if (row === undefined || x < gutter) return null;
     const slackMs = (slackPixels * spanMs) / (width - gutter);
@@ -101,7 +110,7 @@ export function TaskStream({ bars, endMs, nameOf, room = 360, workers = null }: 
           </button>
         )}
         <span class="soft">
-          {explain(rows, { joined, msPerPixel: spanMs / Math.max(1, width - gutter) })}
+          {explain(rows, { mergedBars, msPerPixel: spanMs / Math.max(1, width - gutter) })}
         </span>
       </div>
       <div class="plot" ref={plot}>
@@ -110,7 +119,7 @@ export function TaskStream({ bars, endMs, nameOf, room = 360, workers = null }: 
           role="img"
           aria-label={`Task stream of ${count(rows.rows.length, "row")}, ${duration(spanMs)} long`}
         />
-        {pointed === null ? null : <StreamTip {...{ pointed, bars, rows, nameOf, width }} />}
+        {hovered === null ? null : <StreamTip {...{ hovered, bars, rows, nameOf, width }} />}
       </div>
       <Minimap {...{ bars, run, window, gutter, width, show: setView }} />
     </div>
@@ -120,7 +129,7 @@ export function TaskStream({ bars, endMs, nameOf, room = 360, workers = null }: 
 /** Returns a note that explains grouped rows and merged bars, if there are any. */
 function explain(
   rows: Rows,
-  { joined, msPerPixel }: { joined: number; msPerPixel: number },
+  { mergedBars, msPerPixel }: { mergedBars: number; msPerPixel: number },
 ): string {
   const { workersPerRow } = rows;
   const group = workersPerRow === 1 ? "one worker" : count(workersPerRow, "worker");
@@ -128,9 +137,9 @@ function explain(
     workersPerRow > 0
       ? `Each row is ${group}, filled by its share of busy threads: click to expand.`
       : "",
-    joined > 0
-      ? `${count(joined, "bar")} shorter than a pixel (${duration(msPerPixel)}) ` +
-        `${joined === 1 ? "is" : "are"} merged with others.`
+    mergedBars > 0
+      ? `${count(mergedBars, "bar")} shorter than a pixel (${duration(msPerPixel)}) ` +
+        `${mergedBars === 1 ? "is" : "are"} merged with others.`
       : "",
   ];
   return parts.filter((part) => part !== "").join(" ");
@@ -170,7 +179,7 @@ function usePicture(canvas: RefObject<HTMLCanvasElement | null>, scene: Scene): 
       cancelAnimationFrame(request);
       clearTimeout(rest);
     };
-  }, [bars.turn, rows, width, gutter, nameOf, isDark, spanMs, toPixel]);
+  }, [bars.revision, rows, width, gutter, nameOf, isDark, spanMs, toPixel]);
   return joined;
 }
 

@@ -4,7 +4,7 @@ import type { Bar, StreamBars } from "./bars.js";
 import type { Row, Rows } from "./rows.js";
 import { tickLabel } from "./window.js";
 
-export interface Pointed {
+export interface HoverTarget {
   readonly x: number;
   readonly y: number;
   readonly atMs: number;
@@ -14,7 +14,7 @@ export interface Pointed {
 }
 
 interface TipProps {
-  readonly pointed: Pointed;
+  readonly hovered: HoverTarget;
   readonly bars: StreamBars;
   readonly rows: Rows;
   readonly nameOf: (address: string) => string;
@@ -23,8 +23,8 @@ interface TipProps {
 
 const tipWidth = 340;
 
-export function StreamTip({ pointed, bars, rows, nameOf, width }: TipProps) {
-  const { x, y, row, bar, atMs } = pointed;
+export function StreamTip({ hovered, bars, rows, nameOf, width }: TipProps) {
+  const { x, y, row, bar, atMs } = hovered;
   const [first = ""] = row.workers;
   const place = {
     left: `${Math.max(0, Math.min(x + 12, width - tipWidth))}px`,

@@ -35,23 +35,23 @@ export function windowOf({ spanMs, fromMs }: TimeView, run: Run): TimeWindow {
 }
 
 /** Zooms around `atMs`. A factor above 1 zooms in. */
-export function zoomed(view: TimeView, factor: number, atMs: number, run: Run): TimeView {
+export function zoomView(view: TimeView, factor: number, atMs: number, run: Run): TimeView {
   const { fromMs, toMs } = windowOf(view, run);
   const spanMs = Math.max(leastMs, Math.min(lengthOf(run), (toMs - fromMs) / factor));
   const share = (atMs - fromMs) / (toMs - fromMs);
-  return placed(atMs - share * spanMs, spanMs, run);
+  return clampView(atMs - share * spanMs, spanMs, run);
 }
 
-export function panned(view: TimeView, byMs: number, run: Run): TimeView {
+export function panView(view: TimeView, byMs: number, run: Run): TimeView {
   const { fromMs, toMs } = windowOf(view, run);
-  return placed(fromMs + byMs, toMs - fromMs, run);
+  return clampView(fromMs + byMs, toMs - fromMs, run);
 }
 
 /**
  * Positions the window. A window at the end of the run follows the current time again, and a window that
  * covers the whole run grows with the run.
  */
-export function placed(fromMs: number, spanMs: number, run: Run): TimeView {
+export function clampView(fromMs: number, spanMs: number, run: Run): TimeView {
   if (spanMs >= lengthOf(run)) return wholeRun;
   if (fromMs >= run.toMs - spanMs - spanMs / 500) return { spanMs, fromMs: null };
   return { spanMs, fromMs: Math.max(run.fromMs, fromMs) };

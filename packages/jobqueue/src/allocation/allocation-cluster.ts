@@ -12,8 +12,8 @@ import { deferred } from "@acme/runtime";
 import { cleanUpSync } from "@acme/runtime/files";
 import { shellLines } from "../drivers/script-text.js";
 import type { ResolvedJob } from "../options/job-options.js";
-import { prologueFailures, prologueNotes, watchedPrologue } from "../prologue.js";
-import type { HeldScheduler } from "../scheduler/scheduler-option.js";
+import { prologueFailures, prologueFailuresPath, watchedPrologue } from "../prologue.js";
+import type { SchedulerHandle } from "../scheduler/scheduler-option.js";
 import { readTail } from "../shell/job-logs.js";
 import { shellLimits } from "../shell/limits.js";
 import { workerCommand } from "../worker-command.js";
@@ -24,11 +24,11 @@ import { stepCommand, stepLines } from "./step-command.js";
 
 export interface AllocationParts {
   readonly directory: PassingCluster;
-  readonly scheduler: HeldScheduler;
+  readonly scheduler: SchedulerHandle;
   /** The configured worker settings. The sizes in them are overridden for each node. */
   readonly job: ResolvedJob;
   /** Returns why the allocation has ended, or undefined if it is still running or SLURM does not answer. */
-  whyOver(): Promise<string | undefined>;
+  endReason(): Promise<string | undefined>;
   warn(text: string): void;
 }
 
@@ -54,7 +54,7 @@ export class AllocationCluster implements ClusterHandle {
     this.schedulerAddress = parts.scheduler.address;
     this.security = parts.directory.security;
     this.dashboardLink = parts.scheduler.dashboardLink;
-    this.#logs = dirname(prologueNotes(parts.directory.name));
+    this.#logs = dirname(prologueFailuresPath(parts.directory.name));
     mkdirSync(this.#logs, { recursive: true, mode: 0o700 });
     const nodes = placement.map((workers, at) =>
       this.#keepRunning(workers, at).catch((error: Error) => error.message),
@@ -85,7 +85,7 @@ export class AllocationCluster implements ClusterHandle {
     const { directory, job } = this.#parts;
     let notes: string;
     try {
-      notes = readFileSync(prologueNotes(directory.name), "utf8");
+      notes = readFileSync(prologueFailuresPath(directory.name), "utf8");
     } catch {
       // The file exists only after a failure.
       return;
@@ -100,7 +100,7 @@ export class AllocationCluster implements ClusterHandle {
 
   /** Runs a node's workers, restarting them when they exit. Returns the reason once it gives up. */
   async #keepRunning(workers: NodeWorkers, position: number): Promise<string> {
-    const { restarts, restartPauseMs, steadyMs, stepSpacingMs } = allocationLimits;
+    const { restarts, restartPauseMs, stableMs, stepSpacingMs } = allocationLimits;
     const { signal } = this.#closed;
     const { name } = workers.node;
     const log = join(this.#logs, `${name}.out`);
@@ -117,11 +117,11 @@ export class AllocationCluster implements ClusterHandle {
       // Pause before restarting. If the time limit ended the step, this process is about to be signalled
       // too.
       await sleep(restartPauseMs, undefined, { signal });
-      const over = await this.#parts.whyOver();
+      const over = await this.#parts.endReason();
       if (over !== undefined) return over;
       signal.throwIfAborted();
       this.#keepsLogs = true;
-      if (performance.now() - startMs > steadyMs) ends = 1;
+      if (performance.now() - startMs > stableMs) ends = 1;
       const what = `the workers on ${name} ended (${how})`;
       if (ends === 1) this.#parts.warn(`${what} and are started again; see ${log}`);
       if (ends <= restarts) continue;
@@ -143,7 +143,7 @@ export class AllocationCluster implements ClusterHandle {
       resources: { ...configured.resources, ...resources },
       // Multiple workers require nannies, which are also the only way to restart a single worker.
       nanny: true,
-      prologue: watchedPrologue(configured.prologue, prologueNotes(directory.name)),
+      prologue: watchedPrologue(configured.prologue, prologueFailuresPath(directory.name)),
     };
     const entry = createRequire(import.meta.url).resolve("@acme/worker/cli");
     // Include the process id in the name, since the node's previous workers may still be registered.

@@ -35,7 +35,7 @@ export const allocationProvider: ClusterProvider = {
     }
     const commands = new Commands();
     const { state, nodes } = await readAllocation(jobId, commands);
-    if (state !== "RUNNING") throw new AllocationError(overText(jobId, state));
+    if (state !== "RUNNING") throw new AllocationError(endedText(jobId, state));
     const sized = await withMemory(nodes, commands);
     const placement = placeWorkers(sized, wish);
     const count = placement.reduce((sum, workers) => sum + workers.count, 0);
@@ -45,7 +45,7 @@ export const allocationProvider: ClusterProvider = {
     const warning = fewerWorkersWarning(sized, wish);
     if (warning !== undefined) line.print(`warning: ${warning}`);
     line.print(`starting ${counted(count, "worker")} on ${where}`);
-    const cluster = await startCluster(placement, wish, whyOverOf(jobId, commands));
+    const cluster = await startCluster(placement, wish, endReasonQuery(jobId, commands));
     try {
       await awaitWorkers(cluster, count, wish);
       return cluster;
@@ -78,19 +78,19 @@ async function withMemory(nodes: readonly AllocatedNode[], commands: Commands) {
   return withNodeMemory(nodes, await commands.run({ argv, unset: ["SINFO_*", "SLURM_CLUSTERS"] }));
 }
 
-const overText = (jobId: string, state: string): string =>
+const endedText = (jobId: string, state: string): string =>
   `the allocation ${jobId} has ended (${state}): continue in a new one`;
 
 /**
  * Returns a function that checks whether the allocation has ended. Concurrent calls share one query, since
  * the steps of all nodes end together.
  */
-function whyOverOf(jobId: string, commands: Commands): () => Promise<string | undefined> {
+function endReasonQuery(jobId: string, commands: Commands): () => Promise<string | undefined> {
   let asking: Promise<string | undefined> | undefined;
   const ask = async () => {
     // If the controller does not answer, assume that the allocation is still running.
     const { state = "RUNNING" } = (await readAllocation(jobId, commands).catch(() => null)) ?? {};
-    if (state !== "RUNNING" && state !== "SUSPENDED") return overText(jobId, state);
+    if (state !== "RUNNING" && state !== "SUSPENDED") return endedText(jobId, state);
     asking = undefined;
     return undefined;
   };
@@ -103,7 +103,7 @@ function whyOverOf(jobId: string, commands: Commands): () => Promise<string | un
 async function startCluster(
   placement: readonly NodeWorkers[],
   wish: ProvideOptions,
-  whyOver: () => Promise<string | undefined>,
+  endReason: () => Promise<string | undefined>,
 ): Promise<AllocationCluster> {
   // Load these on demand, because every program imports the providers.
   const { jobOf } = await import("../start-parts.js");
@@ -120,7 +120,7 @@ async function startCluster(
     const scheduler = await schedulerInProcess(host, options, directory);
     const warn = (text: string) => void standardError.write(`acme: WARNING: ${text}\n`);
     try {
-      return new AllocationCluster({ directory, scheduler, job, whyOver, warn }, placement);
+      return new AllocationCluster({ directory, scheduler, job, endReason, warn }, placement);
     } catch (error) {
       await scheduler.close("the cluster could not start");
       throw error;

@@ -13,7 +13,7 @@ export const allocationLimits = Object.freeze({
   restarts: 3,
   restartPauseMs: 1_000,
   /** The restart count is reset when workers have run this long. */
-  steadyMs: 600_000,
+  stableMs: 600_000,
   /** On close, how long to wait for a step to exit before sending SIGTERM, and again before SIGKILL. */
   stepEndMs: 5_000,
 });

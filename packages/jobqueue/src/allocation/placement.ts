@@ -47,11 +47,11 @@ export function placeWorkers(
     gpus: needs.gpus ?? 0,
   };
   const total = Math.max(1, Math.min(workers, calls));
-  if (wish.callsDiffer && ownLimit === 0) return wholeNodes(nodes, size, total);
-  const room = nodes.map((node) => roomOn(node, size));
+  if (wish.callsDiffer && ownLimit === 0) return oneWorkerPerNode(nodes, size, total);
+  const room = nodes.map((node) => capacityOf(node, size));
   if (room.every((count) => count === 0))
     throw new AllocationError(tooLargeText(nodes, size) + fittingText(nodes, wish));
-  const counts = dealOut(total, room);
+  const counts = distribute(total, room);
   return nodes.flatMap((node, at) => {
     const count = counts[at] as number;
     if (count === 0) return [];
@@ -67,18 +67,22 @@ export function placeWorkers(
  * @param most - the maximum of each resource over all calls
  * @param total - the number of calls that may run at once
  */
-function wholeNodes(nodes: readonly AllocatedNode[], most: Size, total: number): NodeWorkers[] {
+function oneWorkerPerNode(
+  nodes: readonly AllocatedNode[],
+  most: Size,
+  total: number,
+): NodeWorkers[] {
   const least = { cpus: 1, memoryBytes: 0, gpus: 0 };
   const amounts = (["cpus", "memoryBytes", "gpus"] as const).map((kind) => ({
     ...least,
     [kind]: most[kind],
   }));
-  const tooLarge = amounts.find((size) => nodes.every((node) => roomOn(node, size) === 0));
+  const tooLarge = amounts.find((size) => nodes.every((node) => capacityOf(node, size) === 0));
   if (tooLarge !== undefined) throw new AllocationError(tooLargeText(nodes, tooLarge));
   // If only some nodes are used, prefer those that fit the largest calls.
-  const fits = (node: AllocatedNode) => amounts.filter((size) => roomOn(node, size) > 0).length;
+  const fits = (node: AllocatedNode) => amounts.filter((size) => capacityOf(node, size) > 0).length;
   const sorted = nodes.toSorted((a, b) => fits(b) - fits(a));
-  const shares = dealOut(
+  const shares = distribute(
     total,
     sorted.map(({ cpus }) => cpus),
   );
@@ -119,7 +123,7 @@ function overheadLoss(nodes: readonly AllocatedNode[], wish: PlacementRequest) {
     return Math.min(
       limit,
       calls,
-      nodes.reduce((sum, node) => sum + roomOn(node, size), 0),
+      nodes.reduce((sum, node) => sum + capacityOf(node, size), 0),
     );
   };
   const workers = roomWith(needs.memoryBytes as number);
@@ -131,14 +135,14 @@ function overheadLoss(nodes: readonly AllocatedNode[], wish: PlacementRequest) {
   return { workers, without, atMost: atMostText(mostMib, call.spell) };
 }
 
-function roomOn({ cpus, memoryBytes, gpus }: AllocatedNode, size: Size): number {
+function capacityOf({ cpus, memoryBytes, gpus }: AllocatedNode, size: Size): number {
   const byMemory = size.memoryBytes && memoryBytes ? memoryBytes / size.memoryBytes : Infinity;
   const byGpus = size.gpus ? gpus / size.gpus : Infinity;
   return Math.floor(Math.min(cpus / size.cpus, byMemory, byGpus));
 }
 
 /** Distributes workers round-robin, so that a few workers spread over the nodes and get more memory each. */
-function dealOut(total: number, room: readonly number[]): number[] {
+function distribute(total: number, room: readonly number[]): number[] {
   const counts = room.map(() => 0);
   let left = total;
   for (let turn = 0; left > 0 && room.some((count) => count > turn); turn++) {

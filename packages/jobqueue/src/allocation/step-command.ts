@@ -77,10 +77,10 @@ export function stepLines({ node, count, cpus, gpus, resources }: NodeWorkers): 
     // Leave the CPU count unset if calls of different sizes share a worker, since no single value is right.
     ...(resources === undefined ? [`export SLURM_CPUS_PER_TASK=${cpus}`] : []),
     // Hide surplus GPUs, because the workers divide all visible GPUs among themselves.
-    ...(gpus === 0 ? [] : [keepGpus(count * gpus)]),
+    ...(gpus === 0 ? [] : [limitGpus(count * gpus)]),
   ];
 }
 
-const keepGpus = (count: number): string =>
+const limitGpus = (count: number): string =>
   `[ -z "\${CUDA_VISIBLE_DEVICES-}" ] || ` +
   `CUDA_VISIBLE_DEVICES=$(echo "$CUDA_VISIBLE_DEVICES" | cut -d, -f1-${count})`;

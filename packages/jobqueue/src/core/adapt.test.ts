@@ -86,19 +86,19 @@ describe("shrinking", () => {
   it("waits for several lower targets in a row, and uses the highest", () => {
     const { bench } = settled(4);
     answerTarget(bench, 4);
-    expect(answerTarget(bench, 1).whoGoes).toBeNull();
-    expect(answerTarget(bench, 2).whoGoes).toBeNull();
-    expect(answerTarget(bench, 1).whoGoes).toBe(2);
+    expect(answerTarget(bench, 1).workersToRetire).toBeNull();
+    expect(answerTarget(bench, 2).workersToRetire).toBeNull();
+    expect(answerTarget(bench, 1).workersToRetire).toBe(2);
     // One question at a time.
-    expect(answerTarget(bench, 1).whoGoes).toBeNull();
+    expect(answerTarget(bench, 1).workersToRetire).toBeNull();
   });
 
   it("waits for the cooldown after growing", () => {
     const { bench, refs } = settled(2, { cooldownMs: 10_000 });
     bench.runs([...refs, ...bench.submit(answerTarget(bench, 4))]);
-    for (let i = 0; i < 8; i++) expect(answerTarget(bench, 0).whoGoes).toBeNull();
+    for (let i = 0; i < 8; i++) expect(answerTarget(bench, 0).workersToRetire).toBeNull();
     for (let i = 0; i < 2; i++) answerTarget(bench, 0);
-    expect(bench.state.adapting?.asksWhoGoes).toBe(true);
+    expect(bench.state.adapting?.awaitsRetireChoice).toBe(true);
   });
 
   it("retires whole jobs, least useful first, without replacing them", () => {

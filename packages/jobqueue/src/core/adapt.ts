@@ -3,37 +3,37 @@
 // workers to retire, and a job is always retired as a whole, after its workers have handed over their
 // results. See state.ts for slots, detached runs and coordinators.
 
-import { isOwn } from "./detached.js";
-import { cancel, drain, giveUp } from "./job-ends.js";
+import { isCoordinatorSlot } from "./detached.js";
+import { cancel, drain, stopSubmitting } from "./job-ends.js";
 import { isSuspended } from "./job-states.js";
 import type { AdaptRules } from "./limits.js";
 import {
-  type Adapting,
+  type AdaptiveState,
   countSlots,
-  hasPlace,
+  countsTowardTarget,
   isBusyFinishing,
   isLive,
   type ReconcileState,
   type Slot,
+  setTarget,
   slotName,
   type Turn,
-  want,
 } from "./state.js";
 
 export function beginAdapting(turn: Turn, rules: AdaptRules | null): void {
   const { state, nowMs } = turn;
   state.adapting = null;
   if (rules === null) return;
-  const [recentTargets, surplus, asksWhoGoes] = [[], null, false];
-  const grewMs = Number.NEGATIVE_INFINITY;
+  const [recentTargets, surplus, awaitsRetireChoice] = [[], null, false];
+  const lastGrowthMs = Number.NEGATIVE_INFINITY;
   state.adapting = {
     rules,
-    askAtMs: nowMs,
+    nextRequestMs: nowMs,
     recentTargets,
-    unbounded: Number.POSITIVE_INFINITY,
-    grewMs,
+    unclampedTarget: Number.POSITIVE_INFINITY,
+    lastGrowthMs,
     surplus,
-    asksWhoGoes,
+    awaitsRetireChoice,
   };
   state.isBroken = false;
   state.failures = [];
@@ -43,12 +43,12 @@ export function beginAdapting(turn: Turn, rules: AdaptRules | null): void {
 /** Requests the scheduler's target number of workers, if the interval has passed. */
 export function requestTarget({ state, out, nowMs }: Turn): void {
   const { adapting } = state;
-  if (adapting === null || nowMs < adapting.askAtMs) return;
-  if (isEnding(state)) {
-    adapting.askAtMs = nowMs + adapting.rules.intervalMs;
+  if (adapting === null || nowMs < adapting.nextRequestMs) return;
+  if (isShuttingDown(state)) {
+    adapting.nextRequestMs = nowMs + adapting.rules.intervalMs;
     return;
   }
-  adapting.askAtMs = Number.POSITIVE_INFINITY;
+  adapting.nextRequestMs = Number.POSITIVE_INFINITY;
   out.targetRequestMs = adapting.rules.targetDurationMs;
 }
 
@@ -62,12 +62,12 @@ export function scaleToTarget(turn: Turn, workers: number | null, pythonWorkers 
   const { adapting } = state;
   if (adapting === null) return;
   const { rules, recentTargets } = adapting;
-  adapting.askAtMs = nowMs + rules.intervalMs;
-  if (workers === null || isEnding(state)) return;
+  adapting.nextRequestMs = nowMs + rules.intervalMs;
+  if (workers === null || isShuttingDown(state)) return;
   const forPython = state.pythonProcesses === 0 ? 0 : pythonWorkers / state.pythonProcesses;
   const jobs = Math.ceil(Math.max(workers / state.processes, forPython));
   const targetJobs = Math.max(rules.minimumJobs, Math.min(jobs, rules.maximumJobs));
-  adapting.unbounded = jobs;
+  adapting.unclampedTarget = jobs;
   recentTargets.push(targetJobs);
   if (recentTargets.length > rules.waitCount) recentTargets.shift();
   // Once submissions have been given up, the target cannot exceed the jobs that exist.
@@ -86,11 +86,11 @@ export function scaleToTarget(turn: Turn, workers: number | null, pythonWorkers 
  * count against the map's limit on workers forever, and its clusters of other job sizes would get none.
  */
 function dropUnreplaced(turn: Turn, { maximumJobs }: AdaptRules): void {
-  const possible = Math.max(maximumJobs, countSlots(turn.state.slots, hasPlace));
-  if (turn.state.wantedJobs > possible) want(turn, possible, "adapt");
+  const possible = Math.max(maximumJobs, countSlots(turn.state.slots, countsTowardTarget));
+  if (turn.state.wantedJobs > possible) setTarget(turn, possible, "adapt");
 }
 
-function growTo(turn: Turn, adapting: Adapting, targetJobs: number): void {
+function growTo(turn: Turn, adapting: AdaptiveState, targetJobs: number): void {
   const { state, nowMs } = turn;
   adapting.surplus = null;
   if (targetJobs === state.wantedJobs || state.isBroken) return;
@@ -98,11 +98,11 @@ function growTo(turn: Turn, adapting: Adapting, targetJobs: number): void {
   // are exempt, since they can afford to wait and must regain their size after a change of coordinator.
   const isQueueLong = counts(turn).waitingSinceMs + adapting.rules.patienceMs < nowMs;
   if (isQueueLong && state.detached === null) return;
-  adapting.grewMs = nowMs;
-  want(turn, targetJobs, "adapt");
+  adapting.lastGrowthMs = nowMs;
+  setTarget(turn, targetJobs, "adapt");
 }
 
-function shrinkTowards(turn: Turn, adapting: Adapting, targetJobs: number): void {
+function shrinkTowards(turn: Turn, adapting: AdaptiveState, targetJobs: number): void {
   const { state, out, nowMs } = turn;
   const { rules, recentTargets } = adapting;
   adapting.surplus ??= { sinceMs: nowMs, most: targetJobs };
@@ -113,24 +113,24 @@ function shrinkTowards(turn: Turn, adapting: Adapting, targetJobs: number): void
   // out.
   const { live, up } = counts(turn);
   const unneeded = state.detached === null ? state.wantedJobs - most : live - up - most;
-  if (nowMs - sinceMs >= rules.patienceMs) giveUpWaiting(turn, unneeded);
+  if (nowMs - sinceMs >= rules.patienceMs) cancelPendingJobs(turn, unneeded);
   const isHasty =
-    recentTargets.length < rules.waitCount || nowMs - adapting.grewMs < rules.cooldownMs;
-  if (isHasty || adapting.asksWhoGoes) return;
+    recentTargets.length < rules.waitCount || nowMs - adapting.lastGrowthMs < rules.cooldownMs;
+  if (isHasty || adapting.awaitsRetireChoice) return;
   const excess = counts(turn).up - Math.max(...recentTargets);
   if (excess <= 0) return;
-  adapting.asksWhoGoes = true;
-  out.whoGoes = excess * state.processes;
+  adapting.awaitsRetireChoice = true;
+  out.workersToRetire = excess * state.processes;
 }
 
 /** Cancels up to `most` pending jobs, newest first. */
-function giveUpWaiting(turn: Turn, most: number): void {
+function cancelPendingJobs(turn: Turn, most: number): void {
   const waiting = [...turn.state.slots.values()].filter(
     (slot) => isLive(slot) && (slot.phase === "queued" || slot.phase === "submitting"),
   );
   const leaving = waiting.reverse().slice(0, Math.max(0, most));
   for (const slot of leaving) cancel(turn, slot, "unwanted");
-  want(turn, turn.state.wantedJobs - leaving.length, "adapt");
+  setTarget(turn, turn.state.wantedJobs - leaving.length, "adapt");
 }
 
 /**
@@ -138,13 +138,13 @@ function giveUpWaiting(turn: Turn, most: number): void {
  *
  * @param workers - addresses of the workers that may be retired, least useful first
  */
-export function whoGoes(turn: Turn, workers: readonly string[]): void {
+export function drainSurplusJobs(turn: Turn, workers: readonly string[]): void {
   const { state } = turn;
   const { adapting } = state;
   if (adapting === null) return;
-  adapting.asksWhoGoes = false;
+  adapting.awaitsRetireChoice = false;
   // The target may have risen since the scheduler was asked.
-  if (adapting.surplus === null || isEnding(state)) return;
+  if (adapting.surplus === null || isShuttingDown(state)) return;
   const excess = counts(turn).up - Math.max(...adapting.recentTargets);
   const order = new Map(workers.map((address, at) => [address, at]));
   const free = [...state.slots.values()].filter(
@@ -152,29 +152,29 @@ export function whoGoes(turn: Turn, workers: readonly string[]): void {
   );
   // Retire the coordinator's job last, because another job would have to take over.
   const first = (slot: Slot): number =>
-    isOwn(state, slot) ? order.size : (order.get(slot.workers[0]?.address ?? "") ?? 0);
+    isCoordinatorSlot(state, slot) ? order.size : (order.get(slot.workers[0]?.address ?? "") ?? 0);
   const leaving = free.sort((a, b) => first(a) - first(b)).slice(0, Math.max(0, excess));
   for (const slot of leaving) drain(turn, slot, "idle");
-  want(turn, state.wantedJobs - leaving.length, "adapt");
+  setTarget(turn, state.wantedJobs - leaving.length, "adapt");
 }
 
 /** Whether the cluster is closing or detaching, so that no scaling may start. Detaching can still be aborted. */
-const isEnding = ({ closing, detaching }: ReconcileState): boolean =>
+const isShuttingDown = ({ closing, detaching }: ReconcileState): boolean =>
   closing !== null || detaching !== null;
 
 const isUp = (slot: Slot): boolean => isLive(slot) && slot.phase === "up" && !slot.expiring;
 
 /** Cancels a job whose request can never be met, and stops submitting, since all jobs make the same request. */
-export function hopeless(turn: Turn, slot: Slot): void {
+export function cancelImpossibleJob(turn: Turn, slot: Slot): void {
   const { state, nowMs } = turn;
   if (state.adapting === null || slot.phase !== "queued" || slot.ref === null) return;
   const name = slotName(slot.ref);
   const text = `job ${name} can never run: the queue says ${slot.status?.reason}`;
   cancel(turn, slot, "failed");
-  want(turn, state.wantedJobs - 1, "adapt");
+  setTarget(turn, state.wantedJobs - 1, "adapt");
   if (state.isBroken) return;
   state.failures.push({ atMs: nowMs, slot: null, text });
-  giveUp(turn, "NEVER_RUNS", text);
+  stopSubmitting(turn, "NEVER_RUNS", text);
 }
 
 interface Counts {

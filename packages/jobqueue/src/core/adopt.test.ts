@@ -92,7 +92,7 @@ describe("a submission without an answer", () => {
   const busy = { type: "submit-failed", why: "busy", message: "Socket timed out" } as const;
 
   function unanswered() {
-    const bench = new Bench({ tag, others: ["5_0"] });
+    const bench = new Bench({ tag, nonWorkerJobs: ["5_0"] });
     bench.setStatus({ jobId: "5", index: 0 }, { state: "running", comment: tag });
     bench.do({ type: "scale", requestId: 1, jobs: 2 });
     const out = bench.do({ ...busy, submission: 0 });

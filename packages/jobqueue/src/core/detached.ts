@@ -13,11 +13,11 @@
 // runs the scheduler and sends the calls, often inside one of the jobs. A slot is our record of one job.
 import type { JobDemand, SubmitObstacle } from "@acme/client";
 import type { JobMark, SubmitFailure } from "./outbox.js";
-import { noteFullQuota } from "./quota.js";
+import { recordQuotaFull } from "./quota.js";
 import {
   countSlots,
-  type Detached,
-  hasPlace,
+  countsTowardTarget,
+  type DetachedState,
   isBusyFinishing,
   neededJobs,
   type ReconcileState,
@@ -28,11 +28,11 @@ import {
 } from "./state.js";
 
 /** Whether a slot is the job in which this coordinator runs. */
-export const isOwn = ({ detached }: ReconcileState, { ref }: Slot): boolean =>
+export const isCoordinatorSlot = ({ detached }: ReconcileState, { ref }: Slot): boolean =>
   ref !== null && slotName(ref) === detached?.ownJob;
 
-export const ownSlot = (state: ReconcileState): Slot | undefined =>
-  [...state.slots.values()].find((slot) => isOwn(state, slot));
+export const coordinatorSlot = (state: ReconcileState): Slot | undefined =>
+  [...state.slots.values()].find((slot) => isCoordinatorSlot(state, slot));
 
 /** Returns the later of two marks, comparing by ended calls, then by round, and then by time. */
 export function laterMark(a: JobMark | null, b: JobMark | null): JobMark | null {
@@ -49,7 +49,7 @@ export function laterMark(a: JobMark | null, b: JobMark | null): JobMark | null 
  * @returns undefined if the job may not be submitted. Except for a standby, `detached.obstacle` then says
  *   whether and when to retry.
  */
-export function nextMark(turn: Turn, detached: Detached, after?: Slot): JobMark | undefined {
+export function nextMark(turn: Turn, detached: DetachedState, after?: Slot): JobMark | undefined {
   const { state, nowMs } = turn;
   const { endedCalls } = detached;
   let last = laterMark(detached.lastUsedRound, after?.mark ?? null);
@@ -62,14 +62,18 @@ export function nextMark(turn: Turn, detached: Detached, after?: Slot): JobMark 
   const retryAtMs = pauseMs === undefined ? null : last.atMs + pauseMs;
   if (after === undefined) {
     const text = state.failures.at(-1)?.text ?? detached.lastEnd;
-    holdUp(turn, detached, { kind: retryAtMs === null ? "given-up" : "failing", text, retryAtMs });
+    recordObstacle(turn, detached, {
+      kind: retryAtMs === null ? "given-up" : "failing",
+      text,
+      retryAtMs,
+    });
   }
   return undefined;
 }
 
-function holdUp(
+function recordObstacle(
   { nowMs }: Turn,
-  detached: Detached,
+  detached: DetachedState,
   obstacle: Omit<SubmitObstacle, "sinceMs">,
 ): void {
   const before = detached.obstacle;
@@ -81,41 +85,41 @@ function holdUp(
  * Clears an obstacle caused by failed jobs. Called once no job is missing. An obstacle caused by a
  * submission error stays, because submitting the standby job would hit the same error.
  */
-export function forgetPause(detached: Detached): void {
+export function forgetPause(detached: DetachedState): void {
   const { kind } = detached.obstacle ?? {};
   if (kind === "failing" || kind === "given-up") detached.obstacle = null;
 }
 
 /** Whether the run would have no job in the queue if the running ones were lost. */
-export function lacksStandby(state: ReconcileState, detached: Detached): boolean {
+export function lacksStandby(state: ReconcileState, detached: DetachedState): boolean {
   if (!detached.keepsStandby) return false;
-  const own = ownSlot(state);
-  if (own !== undefined && !hasPlace(own)) return false;
+  const own = coordinatorSlot(state);
+  if (own !== undefined && !countsTowardTarget(own)) return false;
   return !someSlot(state.slots, isWaiting);
 }
 
-const isWaiting = ({ phase, leaving }: Slot): boolean =>
-  leaving === null && (phase === "submitting" || phase === "queued");
+const isWaiting = ({ phase, leaveReason }: Slot): boolean =>
+  leaveReason === null && (phase === "submitting" || phase === "queued");
 
 /** Whether each task has a job, as in a job array, so that running jobs need not start further tasks. */
 export function hasJobForEachTask({ detached, adapting, slots }: ReconcileState): boolean {
   if (detached === null || adapting === null) return false;
-  const tasks = adapting.unbounded + countSlots(slots, isBusyFinishing);
-  return countSlots(slots, hasPlace) >= tasks && someSlot(slots, isWaitingForTask);
+  const tasks = adapting.unclampedTarget + countSlots(slots, isBusyFinishing);
+  return countSlots(slots, countsTowardTarget) >= tasks && someSlot(slots, isWaitingForTask);
 }
 
 const isWaitingForTask = (slot: Slot): boolean => isWaiting(slot) && !slot.isStandby;
 
 /** Returns the jobs to cancel because the coordinator's own job is ending. */
-export function inTheWay(state: ReconcileState, detached: Detached): Slot[] {
-  const own = ownSlot(state);
+export function jobsBlockingSuccessor(state: ReconcileState, detached: DetachedState): Slot[] {
+  const own = coordinatorSlot(state);
   if (own === undefined) return [];
   const slots = [...state.slots.values()];
-  const standbys = slots.filter((slot) => slot.isStandby && slot.leaving === null);
+  const standbys = slots.filter((slot) => slot.isStandby && slot.leaveReason === null);
   // The standby is not needed: other jobs have all the work, and one of them will become the coordinator.
-  if (own.leaving === "idle" || own.leaving === "unwanted") return standbys;
-  if (!hasPlace(own)) {
-    const places = countSlots(state.slots, hasPlace);
+  if (own.leaveReason === "idle" || own.leaveReason === "unwanted") return standbys;
+  if (!countsTowardTarget(own)) {
+    const places = countSlots(state.slots, countsTowardTarget);
     if (places > 0 && places >= neededJobs(state)) return standbys;
     for (const standby of standbys) standby.isStandby = false;
   }
@@ -129,21 +133,26 @@ export function inTheWay(state: ReconcileState, detached: Detached): Slot[] {
 }
 
 /** Records the mark and description of a job that has ended. */
-export function noteSpent({ state }: Turn, slot: Slot, story: string): void {
+export function recordEndedJob({ state }: Turn, slot: Slot, story: string): void {
   const { detached } = state;
   if (detached === null) return;
   detached.lastUsedRound = laterMark(detached.lastUsedRound, slot.mark);
   detached.lastEnd = story;
 }
 
-export function noteAccepted(detached: Detached): void {
+export function recordAccepted(detached: DetachedState): void {
   detached.obstacle = null;
   detached.refusals = 0;
   detached.isRefusalFinal = false;
 }
 
 /** Plans the next attempt after a submission of one job has failed. */
-export function retryLater(turn: Turn, detached: Detached, why: SubmitFailure, text: string): void {
+export function retryLater(
+  turn: Turn,
+  detached: DetachedState,
+  why: SubmitFailure,
+  text: string,
+): void {
   const { state, out, nowMs } = turn;
   const { limits } = state;
   const kind = ({ busy: "unanswered", "too-many": "quota", refused: "refused" } as const)[why];
@@ -152,19 +161,19 @@ export function retryLater(turn: Turn, detached: Detached, why: SubmitFailure, t
   const longestMs = kind === "refused" ? limits.refusedPauseMaxMs : limits.retryPauseMaxMs;
   const pauseMs = Math.min(limits.submitBackoffMs * 2 ** (detached.refusals - 1), longestMs);
   if (kind !== "quota") state.submitAfterMs = nowMs + pauseMs;
-  const retryAtMs = kind === "quota" ? noteFullQuota(turn) : state.submitAfterMs;
-  holdUp(turn, detached, { kind, text, retryAtMs });
+  const retryAtMs = kind === "quota" ? recordQuotaFull(turn) : state.submitAfterMs;
+  recordObstacle(turn, detached, { kind, text, retryAtMs });
   if (isNew) out.log.push({ level: "warn", text: `a job will be submitted later: ${text}` });
 }
 
 /** Reports the cluster's demand for jobs, if it has changed. */
-export function reportDemand(turn: Turn, detached: Detached): void {
+export function reportDemand(turn: Turn, detached: DetachedState): void {
   const { state, out } = turn;
   const text = state.failures.at(-1)?.text ?? "";
-  if (state.isBroken) holdUp(turn, detached, { kind: "given-up", text, retryAtMs: null });
+  if (state.isBroken) recordObstacle(turn, detached, { kind: "given-up", text, retryAtMs: null });
   const demand: JobDemand = {
     wanted: neededJobs(state),
-    live: countSlots(state.slots, (slot) => hasPlace(slot) || slot.workers.length > 0),
+    live: countSlots(state.slots, (slot) => countsTowardTarget(slot) || slot.workers.length > 0),
     working: countSlots(state.slots, (slot) => slot.workers.length > 0),
     obstacle: state.closing === null ? detached.obstacle : null,
     ...(state.quota ? { quota: state.quota } : {}),

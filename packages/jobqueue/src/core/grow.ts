@@ -3,23 +3,23 @@
 // runs, coordinators and standby jobs.
 import type { JobRef } from "../drivers/driver.js";
 import {
+  coordinatorSlot,
   forgetPause,
-  inTheWay,
-  isOwn,
+  isCoordinatorSlot,
+  jobsBlockingSuccessor,
   lacksStandby,
   nextMark,
-  noteAccepted,
-  ownSlot,
+  recordAccepted,
   retryLater,
 } from "./detached.js";
 import { cancel, drain, fail } from "./job-ends.js";
 import type { Phase, ReconcileEvent, Submission } from "./outbox.js";
-import { noteFullQuota, noteQuotaAccepted, roomInQuota } from "./quota.js";
+import { quotaRemaining, recordQuotaAccepted, recordQuotaFull } from "./quota.js";
 import {
   countSlots,
-  type Detached,
+  countsTowardTarget,
+  type DetachedState,
   enter,
-  hasPlace,
   isLive,
   neededJobs,
   type ReconcileState,
@@ -32,17 +32,17 @@ export function grow(turn: Turn): void {
   const { state } = turn;
   const { limits, slots, detached } = state;
   if (detached !== null)
-    for (const slot of inTheWay(state, detached)) cancel(turn, slot, "unwanted");
+    for (const slot of jobsBlockingSuccessor(state, detached)) cancel(turn, slot, "unwanted");
   let missing = Math.min(missingJobs(state), limits.queuedJobs - slots.size);
   while (missing > 0 && maySubmit(turn)) {
-    const count = Math.min(missing, state.jobsAtOnce, roomInQuota(turn));
+    const count = Math.min(missing, state.jobsAtOnce, quotaRemaining(turn));
     const mark = detached === null ? null : nextMark(turn, detached);
     if (mark === undefined) break;
     submit(turn, { count, ...(mark && { mark }) });
     missing -= count;
   }
   if (missing <= 0) state.isFull = false;
-  if (missing <= 0 && detached !== null) keepStandby(turn, detached);
+  if (missing <= 0 && detached !== null) ensureStandby(turn, detached);
   if (state.scaling.size === 0) return;
   const { kind = "unanswered" } = detached?.obstacle ?? {};
   const isHeldUp = state.isBroken || state.isFull || kind !== "unanswered";
@@ -60,7 +60,7 @@ export function grow(turn: Turn): void {
 
 function missingJobs(state: ReconcileState): number {
   const { slots, servesMap, adapting, detached } = state;
-  const missing = neededJobs(state) - countSlots(slots, hasPlace);
+  const missing = neededJobs(state) - countSlots(slots, countsTowardTarget);
   if (!servesMap) return missing;
   // A new coordinator does not know how many jobs are needed until it has sent its calls.
   if (adapting === null) return detached?.ownJob && state.scaling.size === 0 ? 0 : missing;
@@ -69,20 +69,22 @@ function missingJobs(state: ReconcileState): number {
 
 /** Whether a job may be running calls. This includes a draining job, which may be in the middle of a call. */
 const mayRunCalls = (slot: Slot): boolean =>
-  hasPlace(slot) || (slot.phase === "draining" && slot.workers.length > 0 && !slot.expiring);
+  countsTowardTarget(slot) ||
+  (slot.phase === "draining" && slot.workers.length > 0 && !slot.expiring);
 
-function keepStandby(turn: Turn, detached: Detached): void {
+function ensureStandby(turn: Turn, detached: DetachedState): void {
   forgetPause(detached);
   if (!lacksStandby(turn.state, detached) || !maySubmit(turn)) return;
-  const mark = nextMark(turn, detached, ownSlot(turn.state));
+  const mark = nextMark(turn, detached, coordinatorSlot(turn.state));
   if (mark !== undefined) submit(turn, { count: 1, mark, isStandby: true });
 }
 
 function maySubmit(turn: Turn): boolean {
   const { state, nowMs } = turn;
-  if (roomInQuota(turn) === 0) return false;
-  // After an unanswered submission (`doubtMs`), poll the queue first, since its jobs may exist after all.
-  if (state.isBroken || nowMs < state.submitAfterMs || state.doubtMs !== null) return false;
+  if (quotaRemaining(turn) === 0) return false;
+  // After an unanswered submission (`unconfirmedSubmitMs`), poll the queue first, since its jobs may exist after all.
+  if (state.isBroken || nowMs < state.submitAfterMs || state.unconfirmedSubmitMs !== null)
+    return false;
   // While probing a site's limits, allow only one submission at a time.
   if (state.jobsAtOnce >= state.limits.arraySize && state.quota === null && !state.isFull)
     return true;
@@ -104,17 +106,17 @@ function submit(turn: Turn, jobs: Omit<Submission, "submission">): void {
   out.submit.push({ submission, ...jobs });
 }
 
-export function submitted(turn: Turn, submission: number, refs: readonly JobRef[]): void {
+export function onSubmitted(turn: Turn, submission: number, refs: readonly JobRef[]): void {
   const { state, nowMs } = turn;
   const open = slotsOf(turn, submission);
   state.jobsAtOnce = Math.min(2 * state.jobsAtOnce, state.limits.arraySize);
-  noteQuotaAccepted(turn);
-  if (state.detached !== null) noteAccepted(state.detached);
+  recordQuotaAccepted(turn);
+  if (state.detached !== null) recordAccepted(state.detached);
   for (const [i, slot] of open.entries()) {
     slot.ref = refs[i] ?? null;
     slot.namedMs = nowMs;
     // If the job was cancelled during its submission, send the cancellation now that it has an id.
-    if (slot.leaving === null) enter(slot, "queued", nowMs);
+    if (slot.leaveReason === null) enter(slot, "queued", nowMs);
     else {
       enter(slot, "cancelling", nowMs);
       slot.deadlineMs = nowMs + state.limits.cancelMs;
@@ -122,7 +124,7 @@ export function submitted(turn: Turn, submission: number, refs: readonly JobRef[
     }
     turn.touched.add(slot.id);
   }
-  state.pollAtMs = Math.min(state.pollAtMs, nowMs + state.limits.pollSoonMs);
+  state.pollAtMs = Math.min(state.pollAtMs, nowMs + state.limits.pollAfterChangeMs);
 }
 
 type SubmitFailed = Extract<ReconcileEvent, { type: "submit-failed" }>;
@@ -132,10 +134,10 @@ export function submitFailed(turn: Turn, { submission, why, message }: SubmitFai
   const refused = slotsOf(turn, submission);
   for (const slot of refused) state.slots.delete(slot.id);
   if (why === "busy") {
-    state.doubted = refused[0] ?? null;
-    state.doubtMs = nowMs + state.limits.catchUpMs;
-    state.straysUntilMs = nowMs + state.limits.strayMs;
-    state.pollAtMs = Math.min(state.pollAtMs, state.doubtMs + 1);
+    state.unconfirmedJob = refused[0] ?? null;
+    state.unconfirmedSubmitMs = nowMs + state.limits.catchUpMs;
+    state.lateJobsUntilMs = nowMs + state.limits.lateJobMs;
+    state.pollAtMs = Math.min(state.pollAtMs, state.unconfirmedSubmitMs + 1);
   }
   // Sites limit the jobs per user and per array, and reveal those limits only by rejecting a submission. So
   // retry with half as many jobs, down to one.
@@ -149,13 +151,13 @@ export function submitFailed(turn: Turn, { submission, why, message }: SubmitFai
     retryLater(turn, detached, why, message);
     return;
   }
-  if (why === "too-many" && makeDoWithFewer(turn, message)) return;
+  if (why === "too-many" && continueWithinQuota(turn, message)) return;
   if (why === "busy") {
     out.log.push({ level: "warn", text: `jobs could not be submitted yet: ${message}` });
     state.submitAfterMs = nowMs + state.limits.submitBackoffMs;
     return;
   }
-  if (state.servesMap && state.wasPossible) {
+  if (state.servesMap && state.wasAccepted) {
     // Retry later. A limit may have been lowered or an account suspended only temporarily.
     out.log.push({ level: "warn", text: `a job will be submitted later: ${message}` });
     state.submitAfterMs = nowMs + state.limits.refusedPauseMaxMs;
@@ -177,11 +179,11 @@ export function submitFailed(turn: Turn, { submission, why, message }: SubmitFai
  * Continues with the jobs that fit in the user's quota. Returns false if no job was ever accepted, which
  * suggests that the request itself is at fault.
  */
-function makeDoWithFewer(turn: Turn, message: string): boolean {
+function continueWithinQuota(turn: Turn, message: string): boolean {
   const { state, out } = turn;
-  const live = countSlots(state.slots, hasPlace);
-  if (live === 0 && !state.limits.sharesQuota && !state.wasPossible) return false;
-  noteFullQuota(turn);
+  const live = countSlots(state.slots, countsTowardTarget);
+  if (live === 0 && !state.limits.sharesQuota && !state.wasAccepted) return false;
+  recordQuotaFull(turn);
   if (!state.isFull) {
     const rest = `${live} of ${state.wantedJobs} jobs are in the queue, others follow as they end`;
     out.log.push({ level: "warn", text: `no more jobs are allowed now: ${rest} (${message})` });
@@ -201,10 +203,11 @@ export function shrink(turn: Turn): void {
   const { state } = turn;
   if (state.detached?.coordinates === false) return;
   cancelAboveMaximum(turn);
-  const excess = countSlots(state.slots, hasPlace) - state.wantedJobs;
+  const excess = countSlots(state.slots, countsTowardTarget) - state.wantedJobs;
   if (excess <= 0) return;
   const live = [...state.slots.values()].filter((slot) => isLive(slot) && !slot.expiring);
-  const ownLast = (a: Slot, b: Slot) => Number(isOwn(state, a)) - Number(isOwn(state, b));
+  const ownLast = (a: Slot, b: Slot) =>
+    Number(isCoordinatorSlot(state, a)) - Number(isCoordinatorSlot(state, b));
   for (const slot of live.sort((a, b) => ownLast(a, b) || compare(a, b)).slice(0, excess)) {
     if (slot.phase === "up") drain(turn, slot, "unwanted");
     else cancel(turn, slot, "unwanted");
@@ -215,7 +218,7 @@ export function shrink(turn: Turn): void {
 function cancelAboveMaximum(turn: Turn): void {
   const { servesMap, adapting, slots } = turn.state;
   if (!servesMap || adapting === null) return;
-  const excess = countSlots(slots, hasPlace) - adapting.rules.maximumJobs;
+  const excess = countSlots(slots, countsTowardTarget) - adapting.rules.maximumJobs;
   if (excess <= 0) return;
   const waiting = [...slots.values()].filter(
     (slot) => isLive(slot) && slot.phase === "queued" && slot.status !== null,

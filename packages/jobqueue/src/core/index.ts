@@ -11,12 +11,12 @@ export {
   type JobReport,
   type Notification,
   newOutbox,
+  type OrphanResultPolicy,
   type ReconcileEvent,
   ReconcileOutbox,
   type Submission,
   type SubmitFailure,
-  type Untaken,
-  type WorkerSight,
+  type WorkerView,
 } from "./outbox.js";
 export * as view from "./state.js";
 export { type DetachedOptions, newState, type ReconcileState, slotName } from "./state.js";

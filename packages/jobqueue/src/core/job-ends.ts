@@ -1,11 +1,11 @@
 // Drains and cancels jobs, and backs off after job failures. Also logs how jobs ended, combining many
 // identical endings into one line. See state.ts for slots, detached runs and coordinators.
 import { getOrInsert } from "@acme/runtime/values";
-import { isOwn } from "./detached.js";
+import { isCoordinatorSlot } from "./detached.js";
 import { isSuspended } from "./job-states.js";
 import type { ErrorCode } from "./outbox.js";
 import {
-  type Ending,
+  type EndGroup,
   enter,
   type LeaveReason,
   type ReconcileState,
@@ -14,16 +14,21 @@ import {
   type Turn,
 } from "./state.js";
 
-export function noteEnd(turn: Turn, name: string, ending: string, level: Ending["level"]): void {
+export function recordEnd(
+  turn: Turn,
+  name: string,
+  ending: string,
+  level: EndGroup["level"],
+): void {
   getOrInsert(turn.endings, ending, () => ({ level, names: [] })).names.push(name);
 }
 
 /** Logs the jobs that ended in this step, ahead of any messages about the consequences. */
 export function logEndedJobs({ endings, out }: Turn): void {
   const lines = [...endings].flatMap(([ending, { level, names }]) =>
-    names.length <= linesEach
+    names.length <= maxSeparateLines
       ? names.map((name) => ({ level, text: `job ${name} ended: ${ending}` }))
-      : [{ level, text: `${names.length} jobs ended: ${ending} (${some(names)})` }],
+      : [{ level, text: `${names.length} jobs ended: ${ending} (${abbreviateNames(names)})` }],
   );
   out.log.unshift(...lines);
 }
@@ -53,11 +58,11 @@ export function fail(turn: Turn, slot: Slot | null, text: string): void {
   // (detached.ts).
   if (count < limits.failures || state.detached !== null) return;
   const when = `${count} jobs failed within ${limits.failureWindowMs / 1000} s`;
-  giveUp(turn, "JOBS_FAILED", `${when}, the last one: ${text}`);
+  stopSubmitting(turn, "JOBS_FAILED", `${when}, the last one: ${text}`);
 }
 
 /** Stops submitting jobs until the next `scale()` or `adapt()`, and reports why. */
-export function giveUp({ state, out }: Turn, code: ErrorCode, message: string): void {
+export function stopSubmitting({ state, out }: Turn, code: ErrorCode, message: string): void {
   state.isBroken = true;
   const until = "no more are submitted until the next scale() or adapt()";
   out.log.push({ level: "error", text: `${message}; ${until}` });
@@ -65,7 +70,7 @@ export function giveUp({ state, out }: Turn, code: ErrorCode, message: string): 
 }
 
 /** Adds the end of a failed job's output to its failure record, and logs it. */
-export function tailed({ state, out }: Turn, slot: number, text: string): void {
+export function onLogTail({ state, out }: Turn, slot: number, text: string): void {
   state.tails.delete(slot);
   const at = state.failures.findIndex((one) => one.slot === slot);
   const failure = state.failures[at];
@@ -81,22 +86,22 @@ export function cancel(turn: Turn, slot: Slot, reason: LeaveReason): void {
   const { state, out, nowMs } = turn;
   const isInGoodOrder =
     state.closing !== null || (slot.phase === "draining" && reason !== "failed");
-  if (isInGoodOrder && isOwn(state, slot)) {
-    leaveToItself(turn, slot);
+  if (isInGoodOrder && isCoordinatorSlot(state, slot)) {
+    untrackJob(turn, slot);
     return;
   }
-  slot.leaving = reason;
+  slot.leaveReason = reason;
   turn.touched.add(slot.id);
   if (slot.ref === null) return;
   enter(slot, "cancelling", nowMs);
   slot.deadlineMs = nowMs + state.limits.cancelMs;
   out.cancel.push(slot.ref);
-  state.pollAtMs = Math.min(state.pollAtMs, nowMs + state.limits.pollSoonMs);
+  state.pollAtMs = Math.min(state.pollAtMs, nowMs + state.limits.pollAfterChangeMs);
 }
 
 /** Whether a job will end without being cancelled once the scheduler has closed. */
-export function endsByItself(state: ReconcileState, slot: Slot): boolean {
-  if (isOwn(state, slot) || isSuspended(slot.status)) return false;
+export function endsWithoutCancel(state: ReconcileState, slot: Slot): boolean {
+  if (isCoordinatorSlot(state, slot) || isSuspended(slot.status)) return false;
   // The job of the previous coordinator has no worker any more, and is about to exit.
   if (slot.ref !== null && slotName(slot.ref) === state.detached?.previousJob) return true;
   return slot.phase === "up" || slot.phase === "silent" || slot.phase === "draining";
@@ -104,17 +109,17 @@ export function endsByItself(state: ReconcileState, slot: Slot): boolean {
 
 /** Gives a job time to exit, so that the accounting shows it as completed and not as cancelled. */
 export function awaitExit({ state, nowMs, touched }: Turn, slot: Slot): void {
-  slot.leaving = "unwanted";
+  slot.leaveReason = "unwanted";
   enter(slot, "draining", nowMs);
   slot.deadlineMs = nowMs + state.limits.exitMs;
   touched.add(slot.id);
-  state.pollAtMs = Math.min(state.pollAtMs, nowMs + state.limits.pollSoonMs);
+  state.pollAtMs = Math.min(state.pollAtMs, nowMs + state.limits.pollAfterChangeMs);
 }
 
 /** Stops tracking the coordinator's job without cancelling it, since it may still have to write the results file. */
-function leaveToItself({ state }: Turn, slot: Slot): void {
+function untrackJob({ state }: Turn, slot: Slot): void {
   state.slots.delete(slot.id);
-  state.others = [...state.others, nameOf(slot)];
+  state.nonWorkerJobs = [...state.nonWorkerJobs, nameOf(slot)];
   if (state.detached !== null) state.detached.keepsStandby = false;
 }
 
@@ -125,7 +130,7 @@ export function drain(turn: Turn, slot: Slot, reason: LeaveReason): void {
     return;
   }
   const { state, out, nowMs } = turn;
-  slot.leaving = reason;
+  slot.leaveReason = reason;
   enter(slot, "draining", nowMs);
   // The tasks of an expiring job may run until the batch system enforces its time limit.
   const endMs = reason === "expired" ? (slot.status?.endMs ?? 0) : 0;
@@ -134,13 +139,13 @@ export function drain(turn: Turn, slot: Slot, reason: LeaveReason): void {
   const workers = slot.members.map(({ address }) => address);
   const withinMs = slot.deadlineMs - nowMs;
   // A closing cluster drops its results. An expiring job waits for its replacement to take them.
-  const untaken = state.closing !== null ? "drop" : reason === "expired" ? "wait" : "stay";
-  out.retire.push({ slot: slot.id, workers, withinMs, untaken });
+  const orphanResults = state.closing !== null ? "drop" : reason === "expired" ? "wait" : "stay";
+  out.retire.push({ slot: slot.id, workers, withinMs, orphanResults });
 }
 
 /** Up to this many jobs with the same ending get a log line each. More than that share one line. */
-const linesEach = 3;
+const maxSeparateLines = 3;
 
-function some(names: readonly string[]): string {
-  return `${names.slice(0, linesEach).join(", ")} and ${names.length - linesEach} more`;
+function abbreviateNames(names: readonly string[]): string {
+  return `${names.slice(0, maxSeparateLines).join(", ")} and ${names.length - maxSeparateLines} more`;
 }

@@ -7,7 +7,7 @@ export const reconcileLimits = {
   /** Poll interval while no change is expected. */
   pollSteadyMs: 30_000,
   /** Delay before the poll that follows a submission or cancellation. */
-  pollSoonMs: 1_000,
+  pollAfterChangeMs: 1_000,
   /** Maximum poll interval while the batch system is not answering. */
   pollBackoffMs: 60_000,
   /** A job that runs must have all its workers registered within this time. */
@@ -21,7 +21,7 @@ export const reconcileLimits = {
   /** A cancelled job is cancelled again after this time. */
   cancelMs: 15_000,
   /** A job that the queue shows as completing for longer than this is assumed to have no processes left. */
-  endingMs: 600_000,
+  completingTimeoutMs: 600_000,
   /** A job that ends this close to its time limit, with no reported reason, is assumed to have timed out. */
   atLimitMs: 10_000,
   /** How long a newly submitted job may be missing from the queue listing. */
@@ -43,7 +43,7 @@ export const reconcileLimits = {
   /** How long a controller that has recovered may need to process its backlog of requests. */
   catchUpMs: 3_000,
   /** How long the jobs of an unanswered submission may take to appear in the queue. */
-  strayMs: 600_000,
+  lateJobMs: 600_000,
   /** Delay before trying another job when the user's quota is full. It doubles with each rejection. */
   fullBackoffMs: 30_000,
   /** The maximum of that delay while we have jobs in the queue. A job that ends is still replaced at once. */

@@ -58,7 +58,7 @@ export type ReconcileEvent =
   /** The scheduler's workers by the name of their slot. */
   | {
       type: "workers";
-      bySlot: ReadonlyMap<string, readonly WorkerSight[]>;
+      bySlot: ReadonlyMap<string, readonly WorkerView[]>;
       /** Whether the workers' load figures are current. Otherwise they may be older than the list of workers. */
       isFresh?: boolean;
       /** A lower bound on the duration of the waiting tasks, or 0 if none is waiting. */
@@ -96,14 +96,14 @@ export type Notification =
   | { type: "scale"; cause: "scale" | "adapt"; jobs: number; before: number }
   | { type: "error"; code: ErrorCode; message: string };
 
-export type Untaken = "stay" | "wait" | "drop";
+export type OrphanResultPolicy = "stay" | "wait" | "drop";
 
 interface Retire {
   readonly slot: number;
   readonly workers: readonly string[];
   readonly withinMs: number;
   /** What the workers do if no other worker can take their results: stay, wait for a worker, or drop the results. */
-  readonly untaken: Untaken;
+  readonly orphanResults: OrphanResultPolicy;
 }
 
 /** The outlook for missing workers. The scheduler passes it on to clients that are waiting for workers. */
@@ -126,7 +126,7 @@ export class ReconcileOutbox {
   /** Asks the scheduler how many workers are needed to finish the work in this many milliseconds. */
   targetRequestMs: number | null = null;
   /** Asks the scheduler to choose this many workers to retire, grouped by job. */
-  whoGoes: number | null = null;
+  workersToRetire: number | null = null;
   /** Null if the forecast has not changed. */
   forecast: Forecast | null = null;
   /** Whether `view.runningJobs` has changed and must be sent to the scheduler. */
@@ -146,7 +146,7 @@ export class ReconcileOutbox {
 export const newOutbox = (): ReconcileOutbox => new ReconcileOutbox();
 
 /** A worker as the scheduler knows it. */
-export interface WorkerSight {
+export interface WorkerView {
   readonly address: string;
   readonly status: string;
   /** Estimated seconds of work assigned to the worker. */

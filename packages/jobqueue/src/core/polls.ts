@@ -2,17 +2,17 @@
 // changes are expected, rare in a steady state, and back off while the batch system is not answering. See
 // state.ts for slots, detached runs and the supervisor.
 import type { JobRef, JobStatus } from "../drivers/driver.js";
-import { noteAccepted } from "./detached.js";
+import { recordAccepted } from "./detached.js";
 import { cancel } from "./job-ends.js";
 import type { ReconcileEvent } from "./outbox.js";
 import { enter, isUnsettled, runningJobs, Slot, slotName, someSlot, type Turn } from "./state.js";
-import { statusChanged, vanished } from "./watch.js";
+import { onVanished, statusChanged } from "./watch.js";
 
-type Polled = Extract<ReconcileEvent, { type: "polled" }>;
+type PollEvent = Extract<ReconcileEvent, { type: "polled" }>;
 
-export function polled(turn: Turn, { askedMs, statuses }: Polled): void {
+export function onPoll(turn: Turn, { askedMs, statuses }: PollEvent): void {
   const { state, nowMs } = turn;
-  state.pollUnderWay = false;
+  state.isPolling = false;
   // Log the recovery at the same level as the outage.
   if (state.pollFailures > 0)
     turn.out.log.push({ level: "warn", text: "the batch system is responding again" });
@@ -24,13 +24,14 @@ export function polled(turn: Turn, { askedMs, statuses }: Polled): void {
     const status = byName.get(slotName(slot.ref));
     if (status !== undefined) {
       slot.namedMs = nowMs;
-      slot.wasNamed = true;
+      slot.wasListed = true;
       statusChanged(turn, slot, status);
-    } else if (mayBeGone(slot, askedMs, state.limits.unknownMs)) vanished(turn, slot);
+    } else if (mayBeGone(slot, askedMs, state.limits.unknownMs)) onVanished(turn, slot);
   }
-  adoptStrays(turn, statuses);
+  adoptUnknownJobs(turn, statuses);
   reportRunning(turn);
-  if (state.doubtMs !== null && askedMs > state.doubtMs) state.doubtMs = null;
+  if (state.unconfirmedSubmitMs !== null && askedMs > state.unconfirmedSubmitMs)
+    state.unconfirmedSubmitMs = null;
 }
 
 /** Sends the running jobs to the scheduler, so that it does not restart a task that may still run in one. */
@@ -44,14 +45,15 @@ function reportRunning({ state, out, nowMs }: Turn): void {
 // controller may not list a new job yet. Jobs that were listed before or cancelled get no grace period.
 function mayBeGone(slot: Slot, askedMs: number, unknownMs: number): boolean {
   if (askedMs <= slot.sinceMs && slot.phase !== "up") return false;
-  const isExpected = slot.wasNamed || slot.phase === "cancelling";
+  const isExpected = slot.wasListed || slot.phase === "cancelling";
   return askedMs > slot.namedMs + (isExpected ? 0 : unknownMs);
 }
 
 export function pollFailed(turn: Turn, message: string): void {
   const { state, out, nowMs } = turn;
-  if (state.doubtMs !== null) state.doubtMs = nowMs + state.limits.catchUpMs;
-  state.pollUnderWay = false;
+  if (state.unconfirmedSubmitMs !== null)
+    state.unconfirmedSubmitMs = nowMs + state.limits.catchUpMs;
+  state.isPolling = false;
   state.pollFailures += 1;
   if (state.pollFailures > 1) return;
   out.log.push({ level: "warn", text: `the batch system does not answer: ${message}` });
@@ -60,15 +62,19 @@ export function pollFailed(turn: Turn, message: string): void {
 export function planPoll(turn: Turn): void {
   const { state, out, nowMs } = turn;
   const { slots } = state;
-  if (state.pollUnderWay) return;
+  if (state.isPolling) return;
   const mayGetOthers = state.detached?.obstacle != null;
-  if (state.doubtMs === null && !mayGetOthers && !someSlot(slots, ({ ref }) => ref !== null)) {
+  if (
+    state.unconfirmedSubmitMs === null &&
+    !mayGetOthers &&
+    !someSlot(slots, ({ ref }) => ref !== null)
+  ) {
     state.pollAtMs = Number.POSITIVE_INFINITY;
     return;
   }
   if (nowMs >= state.pollAtMs) {
     out.poll = true;
-    state.pollUnderWay = true;
+    state.isPolling = true;
     state.pollAtMs = Number.POSITIVE_INFINITY;
     return;
   }
@@ -77,14 +83,15 @@ export function planPoll(turn: Turn): void {
 }
 
 function pauseMs({ state }: Turn): number {
-  const { limits, slots, pollFailures, doubtMs } = state;
+  const { limits, slots, pollFailures, unconfirmedSubmitMs } = state;
   if (pollFailures > 0) {
     return Math.min(limits.pollWaitingMs * 2 ** (pollFailures - 1), limits.pollBackoffMs);
   }
   // Poll quickly, because the caller of `close()` is waiting.
-  if (state.closing !== null) return limits.pollSoonMs;
+  if (state.closing !== null) return limits.pollAfterChangeMs;
   const isBusy =
-    doubtMs !== null || someSlot(slots, (slot) => slot.ref !== null && isUnsettled(slot));
+    unconfirmedSubmitMs !== null ||
+    someSlot(slots, (slot) => slot.ref !== null && isUnsettled(slot));
   return isBusy ? limits.pollWaitingMs : limits.pollSteadyMs;
 }
 
@@ -93,12 +100,12 @@ function pauseMs({ state }: Turn): number {
  * run, from the supervisor process. They count towards the target, so if replacements were submitted in the
  * meantime, the newest jobs are cancelled.
  */
-function adoptStrays(turn: Turn, statuses: readonly JobStatus[]): void {
+function adoptUnknownJobs(turn: Turn, statuses: readonly JobStatus[]): void {
   const { state, out, nowMs } = turn;
-  if ((nowMs > state.straysUntilMs && state.detached === null) || state.tag === null) return;
+  if ((nowMs > state.lateJobsUntilMs && state.detached === null) || state.tag === null) return;
   // Unknown jobs may belong to a submit command that is still running.
   if (someSlot(state.slots, ({ phase }) => phase === "submitting")) return;
-  const known = new Set(state.others);
+  const known = new Set(state.nonWorkerJobs);
   for (const { ref } of state.slots.values()) if (ref !== null) known.add(slotName(ref));
   const strays = statuses.filter(
     ({ ref, comment, state: now }) =>
@@ -106,24 +113,24 @@ function adoptStrays(turn: Turn, statuses: readonly JobStatus[]): void {
   );
   if (strays.length === 0) return;
   for (const status of strays) {
-    const slot = take(turn, status.ref);
-    slot.mark = state.doubted?.mark ?? null;
-    slot.isStandby = state.doubted?.isStandby === true;
+    const slot = adoptJob(turn, status.ref);
+    slot.mark = state.unconfirmedJob?.mark ?? null;
+    slot.isStandby = state.unconfirmedJob?.isStandby === true;
     statusChanged(turn, slot, status);
     if (state.closing !== null) cancel(turn, slot, "unwanted");
   }
   state.nextSubmission += 1;
-  state.doubted = null;
-  if (state.detached !== null) noteAccepted(state.detached);
+  state.unconfirmedJob = null;
+  if (state.detached !== null) recordAccepted(state.detached);
   const text = `${strays.length} jobs with this cluster's tag were found in the queue and adopted`;
   out.log.push({ level: "info", text });
 }
 
-export function take({ state, nowMs, touched }: Turn, ref: JobRef): Slot {
+export function adoptJob({ state, nowMs, touched }: Turn, ref: JobRef): Slot {
   const slot = new Slot(state.nextSlot, state.nextSubmission, nowMs);
   state.nextSlot += 1;
   slot.ref = ref;
-  slot.wasNamed = true;
+  slot.wasListed = true;
   enter(slot, "queued", nowMs);
   state.slots.set(slot.id, slot);
   touched.add(slot.id);

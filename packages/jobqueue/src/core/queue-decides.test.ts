@@ -89,7 +89,7 @@ it("gives up the place of a failed job that a lowered maximum does not allow it 
 });
 
 it("retires a worker that was warned, although its job has been extended since", () => {
-  expect(busyJob().see({ status: "finishing" }).retire).toMatchObject([{ untaken: "wait" }]);
+  expect(busyJob().see({ status: "finishing" }).retire).toMatchObject([{ orphanResults: "wait" }]);
 });
 
 it.each([

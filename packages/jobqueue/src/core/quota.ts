@@ -4,12 +4,12 @@
 import type { ReconcileState, Turn } from "./state.js";
 
 /** Counts our jobs, including the coordinator's, which stays in the queue after its slot is removed. */
-function jobsInQueue({ slots, others, detached }: ReconcileState): number {
-  return slots.size + Number(others.includes(detached?.ownJob ?? ""));
+function jobsInQueue({ slots, nonWorkerJobs, detached }: ReconcileState): number {
+  return slots.size + Number(nonWorkerJobs.includes(detached?.ownJob ?? ""));
 }
 
 /** @returns how many jobs the next submission may ask for */
-export function roomInQuota({ state, nowMs }: Turn): number {
+export function quotaRemaining({ state, nowMs }: Turn): number {
   if (state.quota === null) return Number.POSITIVE_INFINITY;
   // The probe time is unset if the quota was inherited from an earlier coordinator.
   state.quotaProbeMs ??= nowMs + state.limits.retryPauseMaxMs;
@@ -18,7 +18,7 @@ export function roomInQuota({ state, nowMs }: Turn): number {
 }
 
 /** Records that the quota rejected a single job. Returns when to retry, unless one of our jobs ends sooner. */
-export function noteFullQuota({ state, nowMs }: Turn): number {
+export function recordQuotaFull({ state, nowMs }: Turn): number {
   const { fullBackoffMs, fullBackoffMaxMs, retryPauseMaxMs } = state.limits;
   state.quota = jobsInQueue(state);
   // With none of our jobs in the queue, no job's end will signal free room, so retry sooner.
@@ -32,7 +32,7 @@ export function noteFullQuota({ state, nowMs }: Turn): number {
 }
 
 /** Forgets the quota if the queue has just taken more jobs than it allowed before. */
-export function noteQuotaAccepted({ state }: Turn): void {
+export function recordQuotaAccepted({ state }: Turn): void {
   if (state.quota === null || jobsInQueue(state) <= state.quota) return;
   state.quota = null;
   state.quotaProbeMs = null;

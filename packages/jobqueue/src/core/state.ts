@@ -16,7 +16,7 @@ import type {
   Phase,
   ReconcileOutbox,
   RequestId,
-  WorkerSight,
+  WorkerView,
 } from "./outbox.js";
 
 export interface Failure {
@@ -59,7 +59,7 @@ export interface DetachedOptions {
   isSupervised?: boolean | undefined;
 }
 
-export interface Detached extends DetachedOptions {
+export interface DetachedState extends DetachedOptions {
   obstacle: SubmitObstacle | null;
   /** Submissions in a row that failed in the same way. */
   refusals: number;
@@ -69,7 +69,7 @@ export interface Detached extends DetachedOptions {
 
 export class ReconcileState {
   /** Null unless the cluster's jobs belong to a detached run. */
-  readonly detached: Detached | null;
+  readonly detached: DetachedState | null;
   readonly limits: ReconcileLimits;
   /** Worker processes of one job. */
   readonly processes: number;
@@ -80,7 +80,7 @@ export class ReconcileState {
   /** The tag that identifies our jobs in the queue. Null if they can be identified only by id. */
   readonly tag: string | null;
   /** Names of jobs that have our tag but are not worker jobs. */
-  others: readonly string[];
+  nonWorkerJobs: readonly string[];
   /** The requested time limit of a job. Null if the queue's default applies. */
   readonly walltimeMs: number | null;
   /**
@@ -89,7 +89,7 @@ export class ReconcileState {
    */
   servesMap: boolean;
   /** Whether the batch system has accepted this request before, so that a limit blocking it may be temporary. */
-  wasPossible: boolean;
+  wasAccepted: boolean;
   /** The list of running jobs that was last sent to the scheduler. */
   reportedRunning = "";
   wantedJobs = 0;
@@ -114,11 +114,11 @@ export class ReconcileState {
    * Set after a submission that got no answer but may have succeeded. A poll started after this time shows
    * whether it did. Null if no submission is in doubt.
    */
-  doubtMs: number | null = null;
+  unconfirmedSubmitMs: number | null = null;
   /** The properties to give the jobs of an unanswered submission if they appear. */
-  doubted: Pick<Slot, "mark" | "isStandby"> | null = null;
+  unconfirmedJob: Pick<Slot, "mark" | "isStandby"> | null = null;
   /** Until when the jobs of an unanswered submission may appear in the queue. */
-  straysUntilMs = Number.NEGATIVE_INFINITY;
+  lateJobsUntilMs = Number.NEGATIVE_INFINITY;
   /** Recent failures, oldest first. */
   failures: Failure[] = [];
   /** The slots of failed jobs whose last output is being read. */
@@ -126,7 +126,7 @@ export class ReconcileState {
   /** Whether submissions have been given up until the next `scale()` or `adapt()`. */
   isBroken = false;
   pollAtMs = Number.POSITIVE_INFINITY;
-  pollUnderWay = false;
+  isPolling = false;
   pollFailures = 0;
   /** Scale requests, each with the submissions that it waits for. */
   scaling = new Map<RequestId, Set<number>>();
@@ -134,7 +134,7 @@ export class ReconcileState {
   /** The forecast last sent to the scheduler. Null if we have sent none, though an earlier process may have. */
   forecast: Forecast | null = null;
   /** The state of adaptive scaling. Null if the cluster has a fixed size. */
-  adapting: Adapting | null = null;
+  adapting: AdaptiveState | null = null;
   closing: RequestId | null = null;
   /** The detach request, if any. While it is set, the cluster does not scale. */
   detaching: RequestId | null = null;
@@ -149,12 +149,12 @@ export class ReconcileState {
     this.pythonProcesses = options.pythonProcesses ?? 0;
     this.requeues = options.requeues ?? false;
     this.tag = options.tag ?? null;
-    this.others = options.others ?? [];
+    this.nonWorkerJobs = options.nonWorkerJobs ?? [];
     this.walltimeMs = options.walltimeMs ?? null;
     this.jobsAtOnce = this.limits.arraySize;
     const { detached } = options;
     this.servesMap = detached !== undefined;
-    this.wasPossible = detached?.hasEarlierJobs === true;
+    this.wasAccepted = detached?.hasEarlierJobs === true;
     this.quota = detached?.quota ?? null;
     if (this.quota !== null) this.quotaRefusals = this.limits.inheritedRefusals;
     this.detached = detached
@@ -170,7 +170,7 @@ export interface ReconcileOptions {
   pythonProcesses?: number | undefined;
   requeues?: boolean;
   tag?: string;
-  others?: readonly string[];
+  nonWorkerJobs?: readonly string[];
   walltimeMs?: number | null;
   limits?: Partial<ReconcileLimits>;
   detached?: DetachedOptions | undefined;
@@ -185,7 +185,7 @@ export interface Turn {
   /** Slots that changed in this step. */
   readonly touched: Set<number>;
   /** How jobs ended in this step. */
-  readonly endings: Map<string, Ending>;
+  readonly endings: Map<string, EndGroup>;
 }
 
 export class Slot {
@@ -199,12 +199,12 @@ export class Slot {
   /** When the job was last listed in the queue. */
   namedMs: number;
   /** Whether the queue has ever listed the job, so that its absence means that it has ended. */
-  wasNamed = false;
-  workers: readonly WorkerSight[] = [];
+  wasListed = false;
+  workers: readonly WorkerView[] = [];
   /** All workers of the job, including its Python workers. */
-  members: readonly WorkerSight[] = [];
+  members: readonly WorkerView[] = [];
   /** Why the job is being drained or cancelled. Null if it is not. */
-  leaving: LeaveReason | null = null;
+  leaveReason: LeaveReason | null = null;
   /** Whether the job is about to end and no longer counts towards the target, so that it gets a replacement. */
   expiring = false;
   /** Whether the job will reach its time limit within `replaceLeadMs`. */
@@ -212,7 +212,7 @@ export class Slot {
   /** The job's time limit and when it expires, as last reported while the job was running. */
   limit: { readonly ms: number; readonly atMs: number } | null = null;
   /** When the queue first showed the job as completing. */
-  endingSinceMs: number | null = null;
+  completingSinceMs: number | null = null;
   /** Whether the workers have finished their tasks and are only waiting to hand over their results. */
   isDone = false;
   /** Whether the workers had tasks when last seen, and have not retired cleanly since. */
@@ -245,17 +245,17 @@ export function enter(slot: Slot, phase: Phase, nowMs: number): void {
 
 /** Whether a job is neither leaving nor a standby. */
 export const isLive = (slot: Slot): boolean =>
-  slot.leaving === null &&
+  slot.leaveReason === null &&
   !slot.isStandby &&
   slot.phase !== "draining" &&
   slot.phase !== "cancelling";
 
 /** Whether a job near its time limit is only finishing its started tasks, which may take a long time. */
 export const isFinishing = (slot: Slot): boolean =>
-  slot.phase === "draining" && slot.leaving === "expired" && slot.workers.length > 0;
+  slot.phase === "draining" && slot.leaveReason === "expired" && slot.workers.length > 0;
 
 /** Whether a job counts towards the target, so that it needs no replacement yet. */
-export const hasPlace = (slot: Slot): boolean =>
+export const countsTowardTarget = (slot: Slot): boolean =>
   !slot.expiring && (isLive(slot) || isFinishing(slot));
 
 /** Whether a job near its time limit starts no more tasks, but is still running some. */
@@ -267,7 +267,7 @@ export function neededJobs(state: ReconcileState): number {
   const { servesMap, adapting, wantedJobs, slots, detached } = state;
   if (!servesMap || adapting === null) return wantedJobs;
   const { minimumJobs, maximumJobs } = adapting.rules;
-  const forCalls = adapting.unbounded + countSlots(slots, isBusyFinishing);
+  const forCalls = adapting.unclampedTarget + countSlots(slots, isBusyFinishing);
   // A detached run needs a job after its last call too, for its coordinator.
   const least = detached === null ? 0 : minimumJobs;
   return Math.min(wantedJobs, maximumJobs, Math.max(least, forCalls));
@@ -275,9 +275,9 @@ export function neededJobs(state: ReconcileState): number {
 
 /** Names of the jobs in which tasks may be running or suspended, according to the queue. */
 export function runningJobs({ slots, limits }: ReconcileState, nowMs: number): string[] {
-  const mayRun = ({ status, endingSinceMs }: Slot) =>
+  const mayRun = ({ status, completingSinceMs }: Slot) =>
     status?.state === "running" ||
-    (endingSinceMs !== null && nowMs < endingSinceMs + limits.endingMs);
+    (completingSinceMs !== null && nowMs < completingSinceMs + limits.completingTimeoutMs);
   return [...slots.values()].flatMap((slot) =>
     slot.ref && mayRun(slot) ? slotName(slot.ref) : [],
   );
@@ -334,8 +334,8 @@ export function refs(state: ReconcileState): JobRef[] {
 }
 
 /** Whether the jobs of an unanswered submission may still appear in the queue. */
-export const mayHaveStrays = ({ straysUntilMs }: ReconcileState, nowMs: number): boolean =>
-  nowMs < straysUntilMs;
+export const mayHaveLateJobs = ({ lateJobsUntilMs }: ReconcileState, nowMs: number): boolean =>
+  nowMs < lateJobsUntilMs;
 
 /** Whether a caller is waiting for workers, or workers are about to join or leave. */
 export function isExpecting(state: ReconcileState): boolean {
@@ -354,35 +354,35 @@ export const isUnsettled = (slot: Slot): boolean =>
 export const isAnyFinishing = (state: ReconcileState): boolean =>
   someSlot(state.slots, isFinishing);
 
-export interface Adapting {
+export interface AdaptiveState {
   readonly rules: AdaptRules;
   /** When to request the scheduler's next target. Infinity while a request is pending. */
-  askAtMs: number;
+  nextRequestMs: number;
   /** The scheduler's recent targets in jobs, oldest first. */
   recentTargets: number[];
   /** The latest target before the bounds were applied. It excludes the tasks of retiring workers. */
-  unbounded: number;
-  grewMs: number;
+  unclampedTarget: number;
+  lastGrowthMs: number;
   /** Set while the target is below the current size: since when, and the highest target in that time. */
   surplus: { sinceMs: number; most: number } | null;
   /** Whether we are waiting for the scheduler to choose workers to retire. */
-  asksWhoGoes: boolean;
+  awaitsRetireChoice: boolean;
 }
 
 /** Jobs that ended in the same way. */
-export interface Ending {
+export interface EndGroup {
   readonly level: "info" | "warn";
   readonly names: string[];
 }
 
-export function registered(state: ReconcileState): number {
+export function countRegistered(state: ReconcileState): number {
   let count = 0;
   for (const slot of state.slots.values()) count += slot.workers.length;
   return count;
 }
 
 /** Sets the target number of jobs, and notifies listeners if it has changed. */
-export function want({ state, out }: Turn, jobs: number, cause: "scale" | "adapt"): void {
+export function setTarget({ state, out }: Turn, jobs: number, cause: "scale" | "adapt"): void {
   const before = state.wantedJobs;
   if (jobs === before) return;
   state.wantedJobs = jobs;

@@ -412,7 +412,7 @@ describe("time limits", () => {
     expect(see(29 * minuteMs).retire).toEqual([]);
     bench.nowMs += minuteMs;
     const [retired] = see(30 * minuteMs).retire;
-    expect(retired).toMatchObject({ withinMs: endMs - bench.nowMs, untaken: "wait" });
+    expect(retired).toMatchObject({ withinMs: endMs - bench.nowMs, orphanResults: "wait" });
     // It takes its place until then, and the queue is not asked more often.
     const later = bench.wait(20 * minuteMs);
     expect([later.cancel, later.submit]).toEqual([[], []]);

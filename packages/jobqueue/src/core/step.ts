@@ -7,21 +7,28 @@
 // - After an unanswered submission, nothing is submitted until the queue has been polled.
 // - Nothing is submitted while the cluster is closing or detaching.
 //
-// For example, `scale` to 2 jobs creates two `submitting` slots and one submission. The event `submitted`
+// For example, `scale` to 2 jobs creates two `submitting` slots and one submission. The event `onSubmitted`
 // makes them `queued` and answers the request. A slot becomes `starting` when `polled` shows its job as
 // running, and `up` when `workers` lists all its workers.
 
 import { assertNever } from "@acme/protocol";
-import { beginAdapting, requestTarget, scaleToTarget, whoGoes } from "./adapt.js";
+import { beginAdapting, drainSurplusJobs, requestTarget, scaleToTarget } from "./adapt.js";
 import { reportDemand } from "./detached.js";
-import { grow, shrink, submitFailed, submitted } from "./grow.js";
-import { awaitExit, cancel, drain, endsByItself, logEndedJobs, tailed } from "./job-ends.js";
+import { grow, onSubmitted, shrink, submitFailed } from "./grow.js";
+import {
+  awaitExit,
+  cancel,
+  drain,
+  endsWithoutCancel,
+  logEndedJobs,
+  onLogTail,
+} from "./job-ends.js";
 import type { AdoptedJob, Phase, ReconcileEvent, ReconcileOutbox, RequestId } from "./outbox.js";
-import { planPoll, polled, pollFailed, take } from "./polls.js";
-import { type ReconcileState, reportOf, type Turn, want } from "./state.js";
+import { adoptJob, onPoll, planPoll, pollFailed } from "./polls.js";
+import { type ReconcileState, reportOf, setTarget, type Turn } from "./state.js";
 import { replaceExpiring } from "./time-limits.js";
 import { answerWaiters, forgetRequest, reportForecast } from "./waiters.js";
-import { retired, sawWorkers, watchSlots } from "./watch.js";
+import { onRetired, updateWorkers, watchSlots } from "./watch.js";
 
 export function step(
   state: ReconcileState,
@@ -68,29 +75,29 @@ function handle(turn: Turn, event: ReconcileEvent): void {
       scaleToTarget(turn, event.workers, event.pythonWorkers);
       return;
     case "who-goes":
-      whoGoes(turn, event.workers);
+      drainSurplusJobs(turn, event.workers);
       return;
     case "submitted":
-      submitted(turn, event.submission, event.refs);
+      onSubmitted(turn, event.submission, event.refs);
       return;
     case "submit-failed":
       submitFailed(turn, event);
       return;
     case "polled":
-      polled(turn, event);
+      onPoll(turn, event);
       return;
     case "poll-failed":
       pollFailed(turn, event.message);
       return;
     case "workers":
       turn.state.nextTaskMs = event.nextTaskMs ?? 0;
-      sawWorkers(turn, event.bySlot, event.isFresh ?? false);
+      updateWorkers(turn, event.bySlot, event.isFresh ?? false);
       return;
     case "retired":
-      retired(turn, event.slot, event.ok, event.isLost);
+      onRetired(turn, event.slot, event.ok, event.isLost);
       return;
     case "log-tail":
-      tailed(turn, event.slot, event.text);
+      onLogTail(turn, event.slot, event.text);
       return;
     case "wait":
       turn.state.waiters.push({
@@ -104,7 +111,7 @@ function handle(turn: Turn, event: ReconcileEvent): void {
       forgetRequest(turn.state, event.requestId);
       return;
     case "other-job":
-      turn.state.others = [...turn.state.others, event.name];
+      turn.state.nonWorkerJobs = [...turn.state.nonWorkerJobs, event.name];
       return;
     case "adopt":
       adopt(turn, event.jobs, event.found);
@@ -131,7 +138,7 @@ function handle(turn: Turn, event: ReconcileEvent): void {
 function scale(turn: Turn, requestId: RequestId, jobs: number): void {
   const { state } = turn;
   state.adapting = null;
-  want(turn, jobs, "scale");
+  setTarget(turn, jobs, "scale");
   state.isBroken = false;
   state.failures = [];
   state.submitAfterMs = 0;
@@ -141,10 +148,10 @@ function scale(turn: Turn, requestId: RequestId, jobs: number): void {
 }
 
 function nextWakeMs(state: ReconcileState, nowMs: number): number | null {
-  let next = state.pollUnderWay ? Number.POSITIVE_INFINITY : state.pollAtMs;
+  let next = state.isPolling ? Number.POSITIVE_INFINITY : state.pollAtMs;
   for (const slot of state.slots.values()) next = Math.min(next, slot.deadlineMs);
   for (const { deadlineMs } of state.waiters) next = Math.min(next, deadlineMs);
-  if (state.adapting !== null) next = Math.min(next, state.adapting.askAtMs);
+  if (state.adapting !== null) next = Math.min(next, state.adapting.nextRequestMs);
   if (state.submitAfterMs > nowMs) next = Math.min(next, state.submitAfterMs);
   if ((state.quotaProbeMs ?? 0) > nowMs) next = Math.min(next, state.quotaProbeMs as number);
   const retryAtMs = state.detached?.obstacle?.retryAtMs ?? 0;
@@ -160,18 +167,18 @@ function closeAll(turn: Turn, { requestId, drain: drains, stopsWorkers }: Close)
   if (!first) out.replies.push({ requestId: state.closing as RequestId, type: "done" });
   state.closing = requestId;
   state.wantedJobs = 0;
-  refuseAll(turn);
+  rejectAllRequests(turn);
   for (const slot of state.slots.values()) {
     if (slot.phase === "cancelling") continue;
     // Include jobs that are already draining, so that they stop waiting for a worker to take their results.
     if (drains && slot.workers.length > 0 && (slot.phase === "up" || slot.phase === "draining"))
       drain(turn, slot, "unwanted");
-    else if (stopsWorkers && endsByItself(state, slot)) awaitExit(turn, slot);
+    else if (stopsWorkers && endsWithoutCancel(state, slot)) awaitExit(turn, slot);
     else cancel(turn, slot, "unwanted");
   }
 }
 
-function refuseAll({ state, out }: Turn): void {
+function rejectAllRequests({ state, out }: Turn): void {
   const message = "the cluster is being closed";
   const requests = [...state.scaling.keys(), ...state.waiters.map(({ requestId }) => requestId)];
   for (const requestId of requests) {
@@ -184,7 +191,7 @@ function refuseAll({ state, out }: Turn): void {
 function endClosing({ state, out }: Turn): void {
   if (state.closing === null || state.slots.size > 0) return;
   // An unanswered submission may have created jobs. Wait for a poll to find them, unless polls are failing.
-  if (state.doubtMs !== null && state.pollFailures === 0) return;
+  if (state.unconfirmedSubmitMs !== null && state.pollFailures === 0) return;
   out.replies.push({ requestId: state.closing, type: "done" });
   out.finished = true;
 }
@@ -193,7 +200,7 @@ function adopt(turn: Turn, jobs: number, found: readonly AdoptedJob[]): void {
   const { state, nowMs } = turn;
   state.wantedJobs = jobs;
   for (const { ref, mark = null, isStandby = false } of found) {
-    Object.assign(take(turn, ref), { mark, isStandby });
+    Object.assign(adoptJob(turn, ref), { mark, isStandby });
   }
   state.nextSubmission += 1;
   // Poll at once, because decisions depend on the state of the adopted jobs.
@@ -210,13 +217,13 @@ function beginDetaching({ state, out }: Turn, requestId: RequestId): void {
   out.replies.push({ requestId, type: "failed", code: "CLOSED", message });
 }
 
-const underWay = new Set<Phase>(["submitting", "draining", "cancelling"]);
+const transitionalPhases = new Set<Phase>(["submitting", "draining", "cancelling"]);
 
 /** Answers the detach request once no job is being submitted, drained or cancelled. */
 function endDetaching({ state, out }: Turn): void {
   const requestId = state.detaching;
   if (requestId === null || state.hasDetached) return;
-  if ([...state.slots.values()].some(({ phase }) => underWay.has(phase))) return;
+  if ([...state.slots.values()].some(({ phase }) => transitionalPhases.has(phase))) return;
   state.hasDetached = true;
   out.replies.push({ requestId, type: "done" });
 }

@@ -1,19 +1,19 @@
 // Answers requests that wait for workers, either when enough have connected or as soon as that becomes
 // impossible. Also sends a forecast to the scheduler for clients that wait there.
 import type { Forecast, RequestId } from "./outbox.js";
-import { type ReconcileState, registered, slotName, type Turn, type Waiter } from "./state.js";
+import { countRegistered, type ReconcileState, slotName, type Turn, type Waiter } from "./state.js";
 
 export function answerWaiters(turn: Turn): void {
   const { state, out } = turn;
   if (state.waiters.length === 0) return;
-  const here = registered(state);
+  const here = countRegistered(state);
   state.waiters = state.waiters.filter((waiter) => {
     const { requestId } = waiter;
     if (here >= waiter.workers) {
       out.replies.push({ requestId, type: "done" });
       return false;
     }
-    const message = verdict(turn, waiter, here);
+    const message = waitFailure(turn, waiter, here);
     if (message === null) return true;
     out.replies.push({ requestId, type: "failed", code: "WORKERS_NOT_STARTED", message });
     return false;
@@ -21,7 +21,7 @@ export function answerWaiters(turn: Turn): void {
 }
 
 /** Returns why a wait has failed, or null if the workers may still arrive. */
-function verdict({ state, nowMs }: Turn, { workers, deadlineMs }: Waiter, here: number) {
+function waitFailure({ state, nowMs }: Turn, { workers, deadlineMs }: Waiter, here: number) {
   const counted = `${here} of ${workers} workers are connected`;
   // Wait for the failed jobs' output, which is quick to read and improves the message.
   if (state.isBroken && state.tails.size > 0 && nowMs < deadlineMs) return null;
@@ -38,7 +38,7 @@ function verdict({ state, nowMs }: Turn, { workers, deadlineMs }: Waiter, here: 
 function obstacleOf(state: ReconcileState): { possible: number; why: string } | null {
   if (state.isBroken) {
     const last = state.failures.at(-1)?.text ?? "jobs fail";
-    return { possible: registered(state), why: `no more jobs are submitted: ${last}` };
+    return { possible: countRegistered(state), why: `no more jobs are submitted: ${last}` };
   }
   const hopeless = [...state.slots.values()].filter(({ status }) => status?.isHopeless);
   const [first] = hopeless;
@@ -61,7 +61,7 @@ export function reportForecast({ state, out }: Turn): void {
 }
 
 function forecastOf(state: ReconcileState): Forecast {
-  const here = registered(state);
+  const here = countRegistered(state);
   const wanted = state.wantedJobs * state.processes;
   const isComplete = here >= wanted && !state.isBroken;
   if (state.closing !== null || isComplete) return { coming: 0, why: "", never: false };

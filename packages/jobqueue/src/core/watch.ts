@@ -3,11 +3,11 @@
 // queue. A slot is our record of one job; see state.ts.
 import { assertNever } from "@acme/protocol";
 import type { BatchOutcome, JobStatus } from "../drivers/driver.js";
-import { hopeless } from "./adapt.js";
-import { isOwn, noteSpent } from "./detached.js";
-import { cancel, drain, fail, nameOf, noteEnd } from "./job-ends.js";
+import { cancelImpossibleJob } from "./adapt.js";
+import { isCoordinatorSlot, recordEndedJob } from "./detached.js";
+import { cancel, drain, fail, nameOf, recordEnd } from "./job-ends.js";
 import { isBlocked, isSuspended } from "./job-states.js";
-import type { JobReport, WorkerSight } from "./outbox.js";
+import type { JobReport, WorkerView } from "./outbox.js";
 import { enter, isFinishing, pastJobs, reportOf, type Slot, slotName, type Turn } from "./state.js";
 
 export function watchSlots(turn: Turn): void {
@@ -45,12 +45,12 @@ function overdue(turn: Turn, slot: Slot): void {
       return;
     case "draining":
       // The workers may hold the only copies of results, so ask them to retire again instead of cancelling.
-      if (slot.leaving === "idle" || mayOverrun(turn, slot))
-        drain(turn, slot, slot.leaving ?? "idle");
-      else cancel(turn, slot, slot.leaving ?? "unwanted");
+      if (slot.leaveReason === "idle" || mayOverrun(turn, slot))
+        drain(turn, slot, slot.leaveReason ?? "idle");
+      else cancel(turn, slot, slot.leaveReason ?? "unwanted");
       return;
     case "cancelling":
-      cancel(turn, slot, slot.leaving ?? "unwanted");
+      cancel(turn, slot, slot.leaveReason ?? "unwanted");
       return;
     case "submitting":
     case "queued":
@@ -68,40 +68,41 @@ function overdue(turn: Turn, slot: Slot): void {
  */
 function mayOverrun({ state }: Turn, slot: Slot): boolean {
   if (state.closing !== null || state.detaching !== null || slot.workers.length === 0) return false;
-  return slot.leaving === "expired" || (state.servesMap && slot.leaving === "unwanted");
+  return slot.leaveReason === "expired" || (state.servesMap && slot.leaveReason === "unwanted");
 }
 
 /** Handles the result of a request to retire a job's workers. */
-export function retired(turn: Turn, id: number, ok: boolean, isLost = false): void {
+export function onRetired(turn: Turn, id: number, ok: boolean, isLost = false): void {
   const { state, nowMs } = turn;
   const slot = state.slots.get(id);
   if (slot?.phase !== "draining") return;
-  if (!ok && slot.leaving === "idle") {
+  if (!ok && slot.leaveReason === "idle") {
     const isLeaving = slot.workers.some(({ status }) => status === "closing_gracefully");
     if (isLeaving) slot.deadlineMs = nowMs + state.limits.exitMs;
-    else stay(turn, slot);
+    else returnToService(turn, slot);
     return;
   }
   if (!ok) {
     if (mayOverrun(turn, slot)) slot.deadlineMs = nowMs + state.limits.exitMs;
-    else cancel(turn, slot, slot.leaving ?? "unwanted");
+    else cancel(turn, slot, slot.leaveReason ?? "unwanted");
     return;
   }
   slot.hasWork &&= isLost;
   // The coordinator's job does not end with its workers.
-  slot.deadlineMs = nowMs + (isOwn(state, slot) ? state.limits.pollSoonMs : state.limits.exitMs);
-  state.pollAtMs = Math.min(state.pollAtMs, nowMs + state.limits.pollSoonMs);
+  slot.deadlineMs =
+    nowMs + (isCoordinatorSlot(state, slot) ? state.limits.pollAfterChangeMs : state.limits.exitMs);
+  state.pollAtMs = Math.min(state.pollAtMs, nowMs + state.limits.pollAfterChangeMs);
 }
 
 /** Returns a job to service, because no other worker can take its results. */
-function stay({ state, nowMs, touched }: Turn, slot: Slot): void {
-  slot.leaving = null;
+function returnToService({ state, nowMs, touched }: Turn, slot: Slot): void {
+  slot.leaveReason = null;
   enter(slot, "up", nowMs);
   slot.deadlineMs = Number.POSITIVE_INFINITY;
   touched.add(slot.id);
   if (state.adapting === null) return;
   state.wantedJobs += 1;
-  state.adapting.grewMs = nowMs;
+  state.adapting.lastGrowthMs = nowMs;
 }
 
 // Updates a slot from the batch system's status of its job. grow.ts decides whether an ended job is
@@ -109,21 +110,21 @@ function stay({ state, nowMs, touched }: Turn, slot: Slot): void {
 
 export function statusChanged(turn: Turn, slot: Slot, reported: JobStatus): void {
   if (reported.state === "ended" && reported.outcome === null) {
-    vanished(turn, slot);
+    onVanished(turn, slot);
     return;
   }
   const before = slot.status;
-  const status = withEnd(withPatience(turn, reported), turn.state.walltimeMs);
+  const status = withEnd(keepPendingIfAcceptedBefore(turn, reported), turn.state.walltimeMs);
   slot.status = status;
-  noteTimes(turn, slot, before, status);
+  recordTimes(turn, slot, before, status);
   if (turn.state.requeues && (status.isPreempted || endsEarlier(before, status))) {
     slot.isPreempted = true;
   }
   if (status.state === "ended") {
-    over(turn, slot, status.outcome);
+    onJobEnded(turn, slot, status.outcome);
     return;
   }
-  if (status.isHopeless) hopeless(turn, slot);
+  if (status.isHopeless) cancelImpossibleJob(turn, slot);
   const hasChanged = before?.word !== status.word || before.reason !== status.reason;
   if (hasChanged) turn.touched.add(slot.id);
   if (status.state === "running") slot.isStandby = false;
@@ -142,17 +143,17 @@ export function statusChanged(turn: Turn, slot: Slot, reported: JobStatus): void
 }
 
 /** Keeps a previously valid request pending when a limit is lowered, just as a job array would stay pending. */
-function withPatience({ state }: Turn, status: JobStatus): JobStatus {
-  if (state.wasPossible && isBlocked(status)) return { ...status, isHopeless: false };
+function keepPendingIfAcceptedBefore({ state }: Turn, status: JobStatus): JobStatus {
+  if (state.wasAccepted && isBlocked(status)) return { ...status, isHopeless: false };
   // The batch system has not yet examined a pending job for which it gives no reason.
   const isExamined = status.state === "pending" ? status.reason !== "" : status.state === "running";
-  state.wasPossible ||= isExamined && !status.isHopeless;
+  state.wasAccepted ||= isExamined && !status.isHopeless;
   return status;
 }
 
-function noteTimes(turn: Turn, slot: Slot, before: JobStatus | null, status: JobStatus): void {
+function recordTimes(turn: Turn, slot: Slot, before: JobStatus | null, status: JobStatus): void {
   const { state, startMs, endMs, limitMs } = status;
-  slot.endingSinceMs = state === "ending" ? (slot.endingSinceMs ?? turn.nowMs) : null;
+  slot.completingSinceMs = state === "ending" ? (slot.completingSinceMs ?? turn.nowMs) : null;
   if (state === "running" && endMs !== null) {
     slot.limit = { ms: limitMs ?? endMs - (startMs ?? endMs), atMs: endMs };
   }
@@ -178,22 +179,30 @@ function endsEarlier(before: JobStatus | null, { startMs, endMs, limitMs }: JobS
 }
 
 /** Handles a job that has disappeared from the queue, or has ended without a reported outcome. */
-export function vanished(turn: Turn, slot: Slot): void {
+export function onVanished(turn: Turn, slot: Slot): void {
   const { status } = slot;
   const wasRunning = status?.state === "running" && !isSuspended(status);
   const isTimeUp = wasRunning && turn.nowMs >= (status.endMs ?? Infinity);
-  over(turn, slot, status === null ? null : (status.outcome ?? (isTimeUp ? "timeout" : "lost")));
+  onJobEnded(
+    turn,
+    slot,
+    status === null ? null : (status.outcome ?? (isTimeUp ? "timeout" : "lost")),
+  );
 }
 
 /** Outcomes that are not the job's fault. */
-const innocent = new Set<BatchOutcome | "lost" | null>(["timeout", "preempted", "node-failed"]);
+const blamelessOutcomes = new Set<BatchOutcome | "lost" | null>([
+  "timeout",
+  "preempted",
+  "node-failed",
+]);
 
 /**
  * Whether a job's end does not count as a failure. A job that was lost or ran out of memory counts as
  * failed only if its workers never connected.
  */
-const isInnocent = ({ phase }: Slot, outcome: BatchOutcome | "lost" | null): boolean =>
-  innocent.has(outcome) ||
+const isBlameless = ({ phase }: Slot, outcome: BatchOutcome | "lost" | null): boolean =>
+  blamelessOutcomes.has(outcome) ||
   ((outcome === "lost" || outcome === "out-of-memory") &&
     phase !== "queued" &&
     phase !== "starting");
@@ -205,16 +214,17 @@ const atTimeLimit =
 /** Whether a job hit its time limit. Also checks the time, since not all batch systems report the cause. */
 function isTimedOut(turn: Turn, slot: Slot, outcome: BatchOutcome | "lost" | null): boolean {
   if (outcome === "timeout") return true;
-  if (slot.leaving !== "expired" || innocent.has(outcome) || slot.limit === null) return false;
+  if (slot.leaveReason !== "expired" || blamelessOutcomes.has(outcome) || slot.limit === null)
+    return false;
   return turn.nowMs >= slot.limit.atMs - turn.state.limits.atLimitMs;
 }
 
-function over(turn: Turn, slot: Slot, outcome: BatchOutcome | "lost" | null): void {
+function onJobEnded(turn: Turn, slot: Slot, outcome: BatchOutcome | "lost" | null): void {
   const { state, out, nowMs } = turn;
   state.slots.delete(slot.id);
   turn.touched.delete(slot.id);
   const isExpired =
-    outcome === "timeout" || (slot.leaving === "expired" && outcome !== "node-failed");
+    outcome === "timeout" || (slot.leaveReason === "expired" && outcome !== "node-failed");
   const expired = isExpired && { isExpired };
   const report: JobReport = {
     ...reportOf(slot),
@@ -231,20 +241,20 @@ function over(turn: Turn, slot: Slot, outcome: BatchOutcome | "lost" | null): vo
   state.past.push(report);
   if (state.past.length > pastJobs) state.past.shift();
   if (state.closing !== null) return;
-  noteSpent(turn, slot, `job ${nameOf(slot)} ended: ${story(slot, outcome)}`);
+  recordEndedJob(turn, slot, `job ${nameOf(slot)} ended: ${story(slot, outcome)}`);
   // Workers also leave on the signal that announces the limit; their job then looks completed.
-  const isCutOff = outcome === "timeout" || (slot.leaving === "expired" && slot.hasWork);
-  if (isCutOff && (slot.leaving ?? "expired") === "expired") {
-    noteEnd(turn, nameOf(slot), atTimeLimit, "warn");
+  const isCutOff = outcome === "timeout" || (slot.leaveReason === "expired" && slot.hasWork);
+  if (isCutOff && (slot.leaveReason ?? "expired") === "expired") {
+    recordEnd(turn, nameOf(slot), atTimeLimit, "warn");
     return;
   }
-  if (slot.leaving !== null) return;
+  if (slot.leaveReason !== null) return;
   const ending = story(slot, outcome);
   // Workers that get the warning signal may exit before they are asked to.
   const mayExit = slot.phase === "up" || (slot.phase === "silent" && slot.isNearLimit);
   const isDone = mayExit && outcome === "completed";
-  noteEnd(turn, nameOf(slot), ending, isDone ? "info" : "warn");
-  if (isDone || isInnocent(slot, outcome)) return;
+  recordEnd(turn, nameOf(slot), ending, isDone ? "info" : "warn");
+  if (isDone || isBlameless(slot, outcome)) return;
   fail(turn, slot, `job ${nameOf(slot)} ended: ${ending}`);
 }
 
@@ -262,9 +272,9 @@ function story({ status, phase }: Slot, outcome: BatchOutcome | "lost" | null): 
 
 // Updates each slot from the scheduler's list of workers.
 
-export function sawWorkers(
+export function updateWorkers(
   turn: Turn,
-  bySlot: ReadonlyMap<string, readonly WorkerSight[]>,
+  bySlot: ReadonlyMap<string, readonly WorkerView[]>,
   isFresh: boolean,
 ): void {
   for (const slot of turn.state.slots.values()) {
@@ -276,17 +286,17 @@ export function sawWorkers(
     const isIdle = isFresh && slot.members.every(({ occupancyS }) => occupancyS === 0);
     if (slot.members.length > 0) slot.hasWork = slot.members.some((one) => one.occupancyS > 0);
     slot.isDone = isFinishing(slot) && (isIdle || slot.isDone);
-    noteWorkers(turn, slot);
+    recordWorkers(turn, slot);
   }
 }
 
 function reportWorkerChanges(
   turn: Turn,
   { id, ref, workers }: Slot,
-  now: readonly WorkerSight[],
+  now: readonly WorkerView[],
 ): void {
   if (now.length !== workers.length) turn.touched.add(id);
-  if (ref === null || isSame(now, workers)) return;
+  if (ref === null || areSameWorkers(now, workers)) return;
   const job = slotName(ref);
   const { notifications } = turn.out;
   const [before, after] = [addressesOf(workers), addressesOf(now)];
@@ -299,13 +309,13 @@ function reportWorkerChanges(
   }
 }
 
-const isSame = (a: readonly WorkerSight[], b: readonly WorkerSight[]): boolean =>
+const areSameWorkers = (a: readonly WorkerView[], b: readonly WorkerView[]): boolean =>
   a.length === b.length && a.every(({ address }, at) => address === b[at]?.address);
 
-const addressesOf = (workers: readonly WorkerSight[]): Set<string> =>
+const addressesOf = (workers: readonly WorkerView[]): Set<string> =>
   new Set(workers.map(({ address }) => address));
 
-function noteWorkers({ state, nowMs }: Turn, slot: Slot): void {
+function recordWorkers({ state, nowMs }: Turn, slot: Slot): void {
   const complete = slot.workers.length >= state.processes;
   switch (slot.phase) {
     case "queued":
@@ -320,7 +330,7 @@ function noteWorkers({ state, nowMs }: Turn, slot: Slot): void {
       enter(slot, "silent", nowMs);
       slot.deadlineMs = nowMs + state.limits.silentMs;
       // Poll soon, since the queue may show why the workers disconnected.
-      state.pollAtMs = Math.min(state.pollAtMs, nowMs + state.limits.pollSoonMs);
+      state.pollAtMs = Math.min(state.pollAtMs, nowMs + state.limits.pollAfterChangeMs);
       return;
     default:
       return;

@@ -7,10 +7,10 @@ import type { JobQueueOptions } from "../cluster-options.js";
 import type { JobQueueCluster } from "../job-queue-cluster.js";
 import { recordedOptions } from "./job-records.js";
 
-export type KeptSystem = keyof typeof clusterClasses;
+export type DetachableSystem = keyof typeof clusterClasses;
 
 export function startRecorded(
-  system: KeptSystem,
+  system: DetachableSystem,
   kept: KeptCluster,
   options: JobQueueOptions,
 ): Promise<JobQueueCluster> {
@@ -23,7 +23,7 @@ export const isRecorded = ({ kept }: ProvideOptions): boolean =>
 
 /** Restarts a cluster for a new coordinator and adopts its jobs. More are submitted once calls have been sent. */
 export async function continueCluster(
-  system: KeptSystem,
+  system: DetachableSystem,
   { kept, isOneOfSeveral, signal }: ProvideOptions,
 ): Promise<JobQueueCluster> {
   const run = kept as KeptCluster;

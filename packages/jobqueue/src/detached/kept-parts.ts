@@ -3,11 +3,11 @@
 // records its jobs, so that the next coordinator (the process that drives the run) can adopt them.
 import type { JobKeeper, KeptCluster } from "@acme/client";
 import { shellQuote } from "@acme/runtime/text";
-import type { KeptParts } from "../cluster-parts.js";
+import type { DetachedParts } from "../cluster-parts.js";
 import { slotName } from "../core/index.js";
 import type { BatchDriver } from "../drivers/driver.js";
 import type { ResolvedJob } from "../options/job-options.js";
-import type { HeldScheduler } from "../scheduler/scheduler-option.js";
+import type { SchedulerHandle } from "../scheduler/scheduler-option.js";
 import type { CommandRunner } from "../shell/commands.js";
 import { shellLimits } from "../shell/limits.js";
 import type { QueuePoll } from "../shell/queue-poll.js";
@@ -17,34 +17,34 @@ import { hasAnyStarted, takeoverOf, workersTag } from "./found-jobs.js";
 import { recordCancelled, recordedJobs, recordJobs } from "./job-records.js";
 import { OutcomeJobs } from "./outcome-jobs.js";
 
-const nothing = () => {};
+const noop = () => {};
 
 /** A watchdog that does nothing, since these jobs must outlive the process that submits them. */
 export const noWatchdog: JobWatch = {
-  submitted: nothing,
-  submitting: nothing,
-  detach: nothing,
-  dismiss: nothing,
-  takeOver: nothing,
+  submitted: noop,
+  submitting: noop,
+  detach: noop,
+  dismiss: noop,
+  takeOver: noop,
 };
 
 /**
  * A stub scheduler for a process that only submits jobs. It writes no contact file, so the workers wait
  * until the first coordinator writes one.
  */
-export const noScheduler = (): HeldScheduler => ({
+export const noScheduler = (): SchedulerHandle => ({
   place: "elsewhere",
   address: "",
   dashboardLink: null,
   ref: null,
-  ended: new Promise(nothing),
-  unref: nothing,
+  ended: new Promise(noop),
+  unref: noop,
   close: async () => {},
   release: async () => {},
 });
 
 /** Makes workers finish their calls if the scheduler is lost, and wait until a dead coordinator is replaced. */
-export const keptJob = (job: ResolvedJob): ResolvedJob => ({
+export const detachedJob = (job: ResolvedJob): ResolvedJob => ({
   ...job,
   workerExtraArgs: [...job.workerExtraArgs, "--finish-tasks"],
   deathTimeoutMs: Math.max(job.deathTimeoutMs, shellLimits.nextCoordinatorMs),
@@ -57,7 +57,7 @@ export const launcherCommand = (
   { slotExpression }: BatchDriver,
 ): string => `${[nodePath, ...launcher].map(shellQuote).join(" ")} "${slotExpression}"`;
 
-interface KeptQueue {
+interface DetachedQueue {
   readonly driver: BatchDriver;
   readonly commands: CommandRunner;
   readonly poll: QueuePoll;
@@ -66,15 +66,15 @@ interface KeptQueue {
 }
 
 /** @param scriptWith - builds the cluster's job script with additional directives */
-export async function keptParts(
+export async function detachedParts(
   { name, folder }: KeptCluster,
   keeper: JobKeeper,
-  { driver, commands, poll, job, startGate }: KeptQueue,
+  { driver, commands, poll, job, startGate }: DetachedQueue,
   scriptWith: (directives: readonly string[]) => string,
-): Promise<KeptParts> {
+): Promise<DetachedParts> {
   const records = recordedJobs(folder);
   const refs = records.map(({ ref }) => ref);
-  const asked = records.length === 0 ? Promise.resolve([]) : poll.ask(refs);
+  const asked = records.length === 0 ? Promise.resolve([]) : poll.query(refs);
   // A coordinator must be able to use the existing jobs even if compute nodes cannot query the queue.
   const statuses = await (keeper.coordinates ? asked.catch(() => undefined) : asked);
   const takeover = takeoverOf(name, keeper, records, statuses);

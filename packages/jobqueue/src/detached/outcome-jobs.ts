@@ -50,7 +50,7 @@ export class OutcomeJobs {
       this.#live = new Set(ofRun.flatMap(({ ref, state }) => (state === "ended" ? [] : ref.jobId)));
       const status = statuses.find(({ ref }) => ref.jobId === job.ref.jobId);
       // An answer without any of our jobs may be about another cluster.
-      if (job.isOwn && (status !== undefined || ofRun.length > 0)) this.#note(status);
+      if (job.isOwn && (status !== undefined || ofRun.length > 0)) this.#recordStatus(status);
       if (status?.state === "pending" || status?.state === "held") await this.#update(job);
     });
   }
@@ -65,7 +65,7 @@ export class OutcomeJobs {
   }
 
   /** @param status - undefined if the queue does not list the job any more */
-  #note(status: JobStatus | undefined): void {
+  #recordStatus(status: JobStatus | undefined): void {
     const { folder } = this.#run;
     const hasStarted = hasOutcomeEvent(folder, "started");
     // A job that has started may have failed, and the queue forgets ended jobs after some minutes.

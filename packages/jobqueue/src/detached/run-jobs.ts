@@ -24,19 +24,19 @@ import {
   recordJobs,
   recordOutcomeJob,
 } from "./job-records.js";
-import { type KeptSystem, startRecorded } from "./kept-cluster.js";
+import { type DetachableSystem, startRecorded } from "./kept-cluster.js";
 import { launcherCommand } from "./kept-parts.js";
 import { OutcomeJobs, outcomeRef } from "./outcome-jobs.js";
 
 export class BatchRunJobs implements RunJobs {
   readonly mayCoordinate: boolean;
-  readonly #system: KeptSystem;
+  readonly #system: DetachableSystem;
   readonly #run: KeptCluster;
   readonly #commands = new Commands();
   /** A cache of the job records, because their files are removed shortly before the run's last job ends. */
-  readonly #known = new Map<string, RecordedJob>();
+  readonly #recordCache = new Map<string, RecordedJob>();
 
-  constructor(system: KeptSystem, run: KeptCluster) {
+  constructor(system: DetachableSystem, run: KeptCluster) {
     this.mayCoordinate = drivers[system].after !== undefined;
     this.#system = system;
     this.#run = run;
@@ -76,20 +76,20 @@ export class BatchRunJobs implements RunJobs {
   }
 
   async list(): Promise<RunJob[]> {
-    return (await this.#ask()).map(({ job }) => job);
+    return (await this.#queryJobs()).map(({ job }) => job);
   }
 
-  async #ask(): Promise<{ readonly job: RunJob; readonly status: JobStatus }[]> {
+  async #queryJobs(): Promise<{ readonly job: RunJob; readonly status: JobStatus }[]> {
     const { name: run, folder } = this.#run;
-    for (const job of recordedJobs(folder)) this.#known.set(slotName(job.ref), job);
-    const refs = [...this.#known.values()].map(({ ref }) => ref);
+    for (const job of recordedJobs(folder)) this.#recordCache.set(slotName(job.ref), job);
+    const refs = [...this.#recordCache.values()].map(({ ref }) => ref);
     const driver = await this.#driver();
     const outcomeJobs = new OutcomeJobs(this.#run, driver, this.#commands);
     const poll = new QueuePoll(driver, this.#commands, (all) => outcomeJobs.listed(all));
-    const statuses = await poll.ask(refs);
+    const statuses = await poll.query(refs);
     const records: RunRecords = {
       run,
-      jobs: this.#known,
+      jobs: this.#recordCache,
       cancelled: new Set(cancelledByRun(folder)),
     };
     return statuses.flatMap((status) => {
@@ -102,7 +102,9 @@ export class BatchRunJobs implements RunJobs {
     const driver = await this.#driver();
     const untilMs = performance.now() + shellLimits.closeMs;
     for (; ; await sleep(shellLimits.commandSpacingMs)) {
-      const left = (await this.#ask()).filter(({ job }) => job.state !== "ended" && which(job));
+      const left = (await this.#queryJobs()).filter(
+        ({ job }) => job.state !== "ended" && which(job),
+      );
       if (left.length === 0) return;
       if (performance.now() > untilMs) {
         const names = left.map(({ job }) => job.name).join(", ");
@@ -132,8 +134,8 @@ export class BatchRunJobs implements RunJobs {
   }
 
   async killedForMemory(name: string): Promise<string | undefined> {
-    const status = (await this.#ask()).find(({ job }) => job.name === name)?.status;
-    const { ref, tag } = this.#known.get(name) ?? {};
+    const status = (await this.#queryJobs()).find(({ job }) => job.name === name)?.status;
+    const { ref, tag } = this.#recordCache.get(name) ?? {};
     const cluster = tag?.split(":")[1] ?? "";
     const options = recordedOptions({ ...this.#run, name: cluster });
     if (ref === undefined || options === undefined) return undefined;

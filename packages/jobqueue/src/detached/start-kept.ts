@@ -4,7 +4,7 @@
 import { setTimeout as sleep } from "node:timers/promises";
 import type { KeptCluster } from "@acme/client";
 import type { JobQueueOptions } from "../cluster-options.js";
-import type { ClusterParts, KeptParts } from "../cluster-parts.js";
+import type { ClusterParts, DetachedParts } from "../cluster-parts.js";
 import { type JobReport, slotName } from "../core/index.js";
 import type { JobStatus } from "../drivers/driver.js";
 import { WorkersNotStartedError } from "../errors.js";
@@ -14,17 +14,17 @@ import { QueuePoll } from "../shell/queue-poll.js";
 import { recordedOptions, recordOptions } from "./job-records.js";
 
 /** @throws SubmitError if the first jobs are rejected; WorkersNotStartedError if they can never run */
-export async function startKept(
+export async function startDetached(
   cluster: JobQueueCluster,
   parts: ClusterParts,
   options: JobQueueOptions,
 ): Promise<void> {
-  const { keeper, returning, running } = parts.kept as KeptParts;
+  const { keeper, returning, running } = parts.kept as DetachedParts;
   const run = (options.scheduler as { readonly kept: KeptCluster }).kept;
   const isNew = recordedOptions(run) === undefined;
   if (isNew || !keeper.coordinates) await cluster.scale(options.nWorkers ?? 0);
   if (isNew) {
-    await refuseHopeless(cluster, parts);
+    await rejectImpossibleJobs(cluster, parts);
     recordOptions(run, options);
   }
   // Wait for returning workers, or their running calls would be started again elsewhere. Also wait for the
@@ -33,20 +33,20 @@ export async function startKept(
     phase !== "over" &&
     workers === 0 &&
     (batchState === "" ? running : returning).includes(name ?? "");
-  const untilMs = performance.now() + (running.length === 0 ? 0 : shellLimits.comeBackMs);
+  const untilMs = performance.now() + (running.length === 0 ? 0 : shellLimits.reconnectGraceMs);
   while (performance.now() < untilMs) {
     await sleep(shellLimits.schedulerFileMs);
     if (!cluster.jobs().some(isAwaited)) return;
   }
 }
 
-async function refuseHopeless(cluster: JobQueueCluster, parts: ClusterParts): Promise<void> {
+async function rejectImpossibleJobs(cluster: JobQueueCluster, parts: ClusterParts): Promise<void> {
   const refs = cluster.jobs().flatMap(({ ref }) => ref ?? []);
   const names = new Set(refs.map(slotName));
   const poll = new QueuePoll(parts.driver, parts.commands);
   // If the poll fails, keep the jobs. The run's status will show why they are pending.
   const ask = async () =>
-    (await poll.ask(refs).catch(() => [])).filter(({ ref }) => names.has(slotName(ref)));
+    (await poll.query(refs).catch(() => [])).filter(({ ref }) => names.has(slotName(ref)));
   // Give SLURM time to examine the new jobs, since this is the only chance to reject an impossible request.
   const untilMs =
     performance.now() + (parts.driver.system === "slurm" ? shellLimits.examinedMs : 0);

@@ -17,12 +17,12 @@ const projectOptions: Readonly<Partial<Record<BatchSystem, string>>> = {
 const accountDirective = /(?:^|\s)(?:-A|-P|--acc|--project|accounting_group)/;
 
 /** Returns advice for an error message about accounts, and undefined for any other message. */
-function accountAdvice(complaint: string, system: BatchSystem): string | undefined {
+function accountAdvice(stderr: string, system: BatchSystem): string | undefined {
   const option = `name one with ${projectOptions[system] ?? "--account (the option account in a program)"}`;
-  if (defaultAccountLimit.test(complaint)) {
+  if (defaultAccountLimit.test(stderr)) {
     return `No account was given. If you have no other jobs, your default account may submit none: ${option}`;
   }
-  return ofAccount.test(complaint)
+  return ofAccount.test(stderr)
     ? `No account was given. If this site needs one, ${option}`
     : undefined;
 }
@@ -35,16 +35,17 @@ export function withAccountAdvice(driver: BatchDriver): BatchDriver {
       const hasAccount =
         (job.account ?? job.project) !== null ||
         job.directives.some((line) => accountDirective.test(line));
-      return hasAccount ? command : advising(command, driver.system);
+      return hasAccount ? command : withAdvice(command, driver.system);
     },
   };
 }
 
-const advising = <C extends Command>(command: C, system: BatchSystem): C => ({
+const withAdvice = <C extends Command>(command: C, system: BatchSystem): C => ({
   ...command,
-  onRefusal(complaint: string) {
-    const after = command.onRefusal?.(complaint) ?? {};
-    if (after.instead !== undefined) return { ...after, instead: advising(after.instead, system) };
-    return { advice: accountAdvice(complaint, system) ?? after.advice };
+  onRefusal(stderr: string) {
+    const after = command.onRefusal?.(stderr) ?? {};
+    if (after.instead !== undefined)
+      return { ...after, instead: withAdvice(after.instead, system) };
+    return { advice: accountAdvice(stderr, system) ?? after.advice };
   },
 });

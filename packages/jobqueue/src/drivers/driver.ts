@@ -42,7 +42,7 @@ export interface Command {
   /** Called just before the command runs. Throwing prevents it from running. */
   readonly onStart?: (() => void) | undefined;
   /** Called with the command's output after a permanent failure, to suggest an alternative or advice. */
-  readonly onRefusal?: ((complaint: string) => AfterRefusal) | undefined;
+  readonly onRefusal?: ((stderr: string) => AfterRefusal) | undefined;
 }
 
 /** The response to a rejected command: an equivalent command to try instead, or advice for the user. */
@@ -96,7 +96,7 @@ export interface JobStatus {
 }
 
 /** Defaults for the fields of a {@link JobStatus} that a batch system does not report. */
-export const unreported = Object.freeze({
+export const statusDefaults = Object.freeze({
   outcome: null,
   reason: "",
   isHopeless: false,
@@ -218,7 +218,7 @@ export interface BatchDriver extends Poll {
 }
 
 /** Our interpretation of one of a batch system's job states. */
-export type Meaning = Pick<JobStatus, "state" | "outcome">;
+export type StateMapping = Pick<JobStatus, "state" | "outcome">;
 
-export const ended = (outcome: BatchOutcome): Meaning => ({ state: "ended", outcome });
-export const now = (state: BatchState): Meaning => ({ state, outcome: null });
+export const ended = (outcome: BatchOutcome): StateMapping => ({ state: "ended", outcome });
+export const now = (state: BatchState): StateMapping => ({ state, outcome: null });

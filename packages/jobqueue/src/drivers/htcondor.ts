@@ -14,7 +14,7 @@ import type {
   ScriptContext,
   SiteArguments,
 } from "./driver.js";
-import { ended, type Meaning, now } from "./driver.js";
+import { ended, now, type StateMapping } from "./driver.js";
 import { arrayRefs } from "./index-ranges.js";
 import { type Fields, numberOf, parseJson, textOf } from "./json.js";
 import { isSkipped, shellLines } from "./script-text.js";
@@ -56,7 +56,7 @@ function htcondorDriver({
 
     prospects: {
       question: (ref): Command => ({ argv: ["condor_q", ...which, "-better-analyze", idOf(ref)] }),
-      whyNever,
+      whyNever: neverRunsReason,
     },
 
     nodeAddresses: { argv: ["condor_status", "-limit", "3", "-autoformat", "Machine"] },
@@ -105,7 +105,12 @@ const idOf = ({ jobId, index }: JobRef): string => `${jobId}.${index ?? 0}`;
 
 /** Returns the description's lines. As in dask-jobqueue, a repeated key keeps its first position and last value. */
 function descriptionOf(job: ResolvedJob, { tag }: ScriptContext): string[] {
-  const lines = [...requestOf(job), ...outputOf(job), ...fateOf(job), `MY.AcmeCluster = "${tag}"`];
+  const lines = [
+    ...requestOf(job),
+    ...outputOf(job),
+    ...removalPolicy(job),
+    `MY.AcmeCluster = "${tag}"`,
+  ];
   const kept = lines.filter((line) => !isSkipped(line, job.skip));
   const byName = new Map([...kept, ...job.directives].map((line) => [nameIn(line), line]));
   return [...byName.values()];
@@ -147,7 +152,7 @@ function outputOf({ logDirectory }: ResolvedJob): string[] {
 }
 
 /** Returns lines that remove a started job once it is held, or once it is evicted unless `requeue` is set. */
-const fateOf = ({ requeue }: ResolvedJob): string[] => [
+const removalPolicy = ({ requeue }: ResolvedJob): string[] => [
   `MY.AcmeRequeue = ${requeue ? "True" : "False"}`,
   "Requirements = MY.AcmeRequeue || NumJobStarts == 0",
   "periodic_remove = NumJobStarts > 0 && (JobStatus == 5 || JobStatus == 1 && !MY.AcmeRequeue)",
@@ -155,21 +160,23 @@ const fateOf = ({ requeue }: ResolvedJob): string[] => [
 ];
 
 /** Fixes the environment: HTCondor sets neither HOME nor PATH, and sets thread limits to the whole job's cores. */
-const surroundings = ["exec 2>&1", "export HOME=~ PATH", `unset ${threadVariables.join(" ")}`];
+const environmentLines = ["exec 2>&1", "export HOME=~ PATH", `unset ${threadVariables.join(" ")}`];
 
 /** Passes each script line to bash as an argument, since arguments cannot contain newlines. Bash rejoins them. */
 function argumentsOf(job: ResolvedJob, context: ScriptContext): string {
   const begin = 'printf -v lines "%s\\n" "$@"; set --; eval "$lines"';
-  const lines = [...surroundings, ...shellLines(job, context)].flatMap((one) => one.split("\n"));
-  return `"-c ${quoted(begin)} $(ClusterId)_$(ProcId) ${lines.map(quoted).join(" ")}"`;
+  const lines = [...environmentLines, ...shellLines(job, context)].flatMap((one) =>
+    one.split("\n"),
+  );
+  return `"-c ${quoteArgument(begin)} $(ClusterId)_$(ProcId) ${lines.map(quoteArgument).join(" ")}"`;
 }
 
 /** Quotes an argument by doubling its quotes, and escapes any `$` that HTCondor would expand as a macro. */
-const quoted = (text: string): string =>
+const quoteArgument = (text: string): string =>
   `'${text.replace(/['"]/g, "$&$&").replace(/\$(?=\$?\w*[([])/g, "$(DOLLAR)")}'`;
 
 /** Parses `condor_q -better-analyze`, which lists how many slots meet each of the job's conditions. */
-function whyNever(stdout: string): string | null {
+function neverRunsReason(stdout: string): string | null {
   // Newer releases count slots instead of machines, and also report busy slots that would match once free.
   const summary =
     /Of (\d+) (?:slots on \d+ )?machines,\s+(\d+) (?:slots )?are rejected by your job's/;
@@ -194,7 +201,16 @@ const condorAttributes = [
   ...["JobCurrentStartDate", "AllowedExecuteDuration"],
 ].join(",");
 
-const words = ["", "IDLE", "RUNNING", "REMOVED", "COMPLETED", "HELD", "TRANSFERRING", "SUSPENDED"];
+const stateNames = [
+  "",
+  "IDLE",
+  "RUNNING",
+  "REMOVED",
+  "COMPLETED",
+  "HELD",
+  "TRANSFERRING",
+  "SUSPENDED",
+];
 const [idle, removed, completed, held] = [1, 3, 4, 5];
 const byUser = 1;
 
@@ -220,7 +236,7 @@ function statusOf(job: Fields): JobStatus {
     ref: { jobId: String(job.ClusterId), index: numberOf(job.ProcId) },
     state,
     outcome,
-    word: words[code] ?? String(code),
+    word: stateNames[code] ?? String(code),
     reason: code === held ? textOf(job.HoldReason) : "",
     isHopeless: state === "held" && holdCode !== byUser,
     isPreempted: false,
@@ -235,7 +251,7 @@ function statusOf(job: Fields): JobStatus {
 }
 
 /** Interprets a status. A job that ran and is now held, or idle without `requeue`, is about to be removed. */
-function meaningOf(job: Fields, code: number, starts: number): Meaning {
+function meaningOf(job: Fields, code: number, starts: number): StateMapping {
   const hasRun = starts > 0;
   if (code === idle)
     return hasRun && job.AcmeRequeue !== true ? ended("preempted") : now("pending");

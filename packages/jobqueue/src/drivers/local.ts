@@ -4,7 +4,7 @@
 import { shellQuote } from "@acme/runtime/text";
 import { BatchOutputError } from "../errors.js";
 import type { BatchDriver, Command, JobRef, JobStatus } from "./driver.js";
-import { unreported } from "./driver.js";
+import { statusDefaults } from "./driver.js";
 import { scriptText } from "./script-text.js";
 
 /**
@@ -80,5 +80,5 @@ function statusesIn(line: string): JobStatus[] {
   if (jobId === undefined || stat === undefined || stat.startsWith("Z")) return [];
   const startMs = Date.parse(started ?? "");
   const ref = { jobId, index: null };
-  return [{ ...unreported, ref, state: "running", word: "RUNNING", startMs }];
+  return [{ ...statusDefaults, ref, state: "running", word: "RUNNING", startMs }];
 }

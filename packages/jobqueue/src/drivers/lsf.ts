@@ -11,7 +11,7 @@ import type {
   JobRef,
   JobStatus,
 } from "./driver.js";
-import { unreported } from "./driver.js";
+import { statusDefaults } from "./driver.js";
 import { arrayRefs, groupRefs, rangeNames } from "./index-ranges.js";
 import { clockText, directiveWord, scriptText } from "./script-text.js";
 
@@ -55,17 +55,17 @@ function lsfDriver(unit: string): BatchDriver {
       return refs.length === 0 ? [] : [{ argv: ["bkill", ...rangeNames(refs)], forgives }];
     },
 
-    poll: (refs) => ask(refs, lsfFields),
+    poll: (refs) => bjobsCommand(refs, lsfFields),
     parsePoll: parseBjobs,
     // Versions before 10.1 have no `pend_reason` field.
-    fallback: { poll: (refs) => ask(refs, lsfFields.slice(0, -1)), parsePoll: parseBjobs },
+    fallback: { poll: (refs) => bjobsCommand(refs, lsfFields.slice(0, -1)), parsePoll: parseBjobs },
 
     logFile: ({ logDirectory }, { jobId, index }) =>
       logDirectory === null ? null : `${logDirectory}/${jobId}_${index ?? 0}.out`,
   };
 }
 
-const ask = (refs: readonly JobRef[], fields: readonly string[]): Command => ({
+const bjobsCommand = (refs: readonly JobRef[], fields: readonly string[]): Command => ({
   argv: [
     ...["bjobs", "-a", "-noheader", "-o", `${fields.join(" ")} delimiter='^'`],
     ...groupRefs(refs).map(({ jobId }) => jobId),
@@ -156,7 +156,7 @@ const parseBjobs = (stdout: string, nowMs?: number): JobStatus[] =>
     .map((line) => statusOf(line, nowMs));
 
 function statusOf(line: string, nowMs: number | undefined): JobStatus {
-  const [id = "", word = "", exit = "", ...rest] = line.split("^").map(known);
+  const [id = "", word = "", exit = "", ...rest] = line.split("^").map(fieldValue);
   const [nodes = "", start = "", end = "", exitReason = "", name = "", ...reason] = rest;
   const jobId = /^\d+/.exec(id)?.[0];
   if (jobId === undefined) throw new BatchOutputError("bjobs", line, "a job has no number");
@@ -165,7 +165,7 @@ function statusOf(line: string, nowMs: number | undefined): JobStatus {
   const state = states[word] ?? "running";
   const code = exit === "" ? null : Number(exit);
   return {
-    ...unreported,
+    ...statusDefaults,
     ref: { jobId, index: index === undefined ? null : Number(index) },
     state,
     outcome: state === "ended" ? outcomeOf(word, exitReason) : null,
@@ -179,7 +179,7 @@ function statusOf(line: string, nowMs: number | undefined): JobStatus {
   };
 }
 
-const known = (field: string): string => (field.trim() === "-" ? "" : field.trim());
+const fieldValue = (field: string): string => (field.trim() === "-" ? "" : field.trim());
 
 function outcomeOf(word: string, reason: string): BatchOutcome {
   if (word === "DONE") return "completed";

@@ -4,7 +4,7 @@
 import type { XmlElement } from "@rgrove/parse-xml";
 import { BatchOutputError } from "../errors.js";
 import type { BatchDriver, BatchState, Command, JobRef, JobStatus } from "./driver.js";
-import { unreported } from "./driver.js";
+import { statusDefaults } from "./driver.js";
 import { arrayRefs } from "./index-ranges.js";
 import { pbsScript } from "./pbs.js";
 import { childrenOf, rootOf } from "./xml.js";
@@ -75,7 +75,7 @@ function statusOf({ attributes, text }: XmlElement): JobStatus {
   const limitMs = Number(ReqAWDuration ?? 0) * 1000;
   const hasStarted = startMs > 0 && state !== "pending" && state !== "held";
   return {
-    ...unreported,
+    ...statusDefaults,
     ref: { jobId, index: index === undefined ? null : Number(index) },
     state,
     word,

@@ -12,7 +12,7 @@ import type {
   JobRef,
   JobStatus,
 } from "./driver.js";
-import { unreported } from "./driver.js";
+import { statusDefaults } from "./driver.js";
 import { type Fields, numberOf, parseJson, textOf } from "./json.js";
 import { clockText, scriptText } from "./script-text.js";
 
@@ -39,7 +39,9 @@ export const oar: BatchDriver = {
     const body = lines.filter((line) => !isOption(line)).join("\n");
     // Call the interpreter explicitly, or the script would run in the user's login shell.
     const command = `exec ${shebang.replace(/^#!\s*/, "")} -c ${shellQuote(body)}`;
-    const options = lines.filter(isOption).flatMap((line) => wordsOf(line.slice(prefix.length)));
+    const options = lines
+      .filter(isOption)
+      .flatMap((line) => splitDirective(line.slice(prefix.length)));
     return { submitsTo: "queue", argv: ["oarsub", ...options, "--array", `${count}`, command] };
   },
 
@@ -98,12 +100,13 @@ function memoryOf(job: ResolvedJob): string[] {
   const memoryBytes = requestedBytes(job);
   if (property === null || property === "not_applicable" || memoryBytes === null) return [];
   const memory = `${property}>=${Math.ceil(memoryBytes / (job.cores * 1024 ** 2))}`;
-  const [, given] = job.directives.map(wordsOf).findLast(([option]) => option === "-p") ?? [];
+  const [, given] =
+    job.directives.map(splitDirective).findLast(([option]) => option === "-p") ?? [];
   return [`-p ${given === undefined ? memory : `(${given}) AND ${memory}`}`];
 }
 
 /** Splits a directive into option and value, as OAR does. Strips the outer quotes that dask-jobqueue users add. */
-function wordsOf(line: string): string[] {
+function splitDirective(line: string): string[] {
   const [, option = "", value = ""] = /^\s*(\S+)\s*(.*?)\s*$/.exec(line) ?? [];
   const [, , quoted] = /^(["'])((?:(?!\1).)*)\1$/.exec(value) ?? [];
   return value === "" ? [option] : [option, quoted ?? value];
@@ -158,12 +161,12 @@ function statusOf(jobId: string, job: Fields): JobStatus {
   const walltimeS = numberOf(job.walltime);
   const nodes = Array.isArray(job.assigned_network_address) ? job.assigned_network_address : [];
   return {
-    ...unreported,
+    ...statusDefaults,
     ref: { jobId, index: null },
     state,
     outcome: state === "ended" ? outcomeOf(exit, events) : null,
     word,
-    reason: state === "ended" ? whyEnded(events) : whyWaiting(textOf(job.message)),
+    reason: state === "ended" ? endReason(events) : pendingReason(textOf(job.message)),
     exitCode: exit === null || signal !== null ? null : exit >> 8,
     signal,
     nodes: nodes.join(","),
@@ -179,11 +182,11 @@ function outcomeOf(exit: number | null, events: readonly Fields[]): BatchOutcome
 }
 
 /** Describes the event that ended a job, ignoring the routine events that every job has. */
-function whyEnded(events: readonly Fields[]): string {
+function endReason(events: readonly Fields[]): string {
   const known = endings.flatMap(([event]) => events.filter(({ type }) => type === event));
   const others = events.filter(({ type }) => !/^(SWITCH_INTO|SCHEDULER)_/.test(textOf(type)));
   return textOf([...known, ...others][0]?.description);
 }
 
 /** Ignores messages such as `R=1,W=0:10:0,J=B (Karma=0.000,quota_ok)`, which only repeat the request. */
-const whyWaiting = (message: string): string => (/^R=\d+,W=/.test(message) ? "" : message);
+const pendingReason = (message: string): string => (/^R=\d+,W=/.test(message) ? "" : message);

@@ -11,7 +11,7 @@ const usuallyMisread = /[^\p{L}\p{N}_./+@=~${}-]/u;
  * Wraps a driver so that the job opens its own log. This is done only if the folder's name requires it,
  * because the batch system's own messages are then missing from the log.
  */
-export function withOwnLogs(driver: BatchDriver, folder: string | null): BatchDriver {
+export function withJobOpenedLogs(driver: BatchDriver, folder: string | null): BatchDriver {
   if (folder === null || !(driver.misreadInPaths ?? usuallyMisread).test(folder)) return driver;
   const redirect = `exec >>${shellQuote(folder)}/"${driver.slotExpression}.out" 2>&1`;
   const unlogged = (job: ResolvedJob) => ({ ...job, logDirectory: null });

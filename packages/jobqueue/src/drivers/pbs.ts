@@ -13,7 +13,7 @@ import type {
   JobStatus,
   ScriptContext,
 } from "./driver.js";
-import { unreported } from "./driver.js";
+import { statusDefaults } from "./driver.js";
 import { arrayRefs, groupRefs, lastJobId, rangeNames } from "./index-ranges.js";
 import { pbsMemory } from "./memory-text.js";
 import { clockText, directiveWord, scriptText } from "./script-text.js";
@@ -32,7 +32,7 @@ function pbsDriver(dialect: PbsDialect): BatchDriver {
   const [first = [], second] = dialect.pollOptions;
   const ask = (refs: readonly JobRef[], options: readonly string[]): Command => ({
     argv: ["qstat", ...options, ...jobNames(refs)],
-    forgives: dialect.gone,
+    forgives: dialect.endedJobPattern,
   });
   const parsePoll = (stdout: string) =>
     parseBlocks(stdout).flatMap((block) => pbsJobs(block, dialect));
@@ -63,12 +63,14 @@ function pbsDriver(dialect: PbsDialect): BatchDriver {
           : [dialect.arrayOption, `0-${count - 1}`]),
         ...dialect.submitArguments(job, count),
       ],
-      [dialect.wantsFile ? "file" : "stdin"]: script,
+      [dialect.needsScriptFile ? "file" : "stdin"]: script,
     }),
     parseSubmit,
 
     cancel: (refs) =>
-      refs.length === 0 ? [] : [{ argv: ["qdel", ...dialect.names(refs)], forgives: dialect.gone }],
+      refs.length === 0
+        ? []
+        : [{ argv: ["qdel", ...dialect.names(refs)], forgives: dialect.endedJobPattern }],
 
     // Without job ids, qstat lists all users' jobs, so leave out the history in that case.
     poll: (refs) => ask(refs, refs.length === 0 ? (second ?? first) : first),
@@ -143,13 +145,13 @@ interface PbsDialect {
   /** Returns the arguments of qsub other than the script and the array option. */
   submitArguments(job: ResolvedJob, count: number): string[];
   /** Whether the script must be passed as a file rather than on standard input. */
-  readonly wantsFile: boolean;
+  readonly needsScriptFile: boolean;
   /** The qstat options that list each array element in full. The second set is used if the first is rejected. */
   readonly pollOptions: readonly (readonly string[])[];
   /** Formats job ids for qdel. */
   names(refs: readonly JobRef[]): string[];
   /** Matches the error messages about jobs that have already ended. */
-  readonly gone: RegExp;
+  readonly endedJobPattern: RegExp;
   /** The fields of `qstat -f` with a running job's start time and latest end time. */
   readonly startField: string;
   readonly endField: string | null;
@@ -169,14 +171,14 @@ const openPbs: PbsDialect = {
   arrayOption: "-J",
   // OpenPBS rejects arrays that are not rerunnable, so override any `-r n` in the script.
   submitArguments: (job, count) => (count === 1 ? rerunnable(job) : ["-r", "y"]),
-  wantsFile: false,
+  needsScriptFile: false,
   // `-x` includes ended jobs, but works only on servers that keep a history.
   pollOptions: [
     ["-x", "-f", "-t"],
     ["-f", "-t"],
   ],
   names: rangeNames,
-  gone: unknown,
+  endedJobPattern: unknown,
   startField: "stime",
   endField: null,
   outcomes: { [-29]: "timeout", [-27]: "out-of-memory" },
@@ -210,11 +212,11 @@ const slurmQsub: PbsDialect = {
     const output = shellQuote(logDirectory === null ? "/dev/null" : `${logDirectory}/%x.o%j`);
     return [...rerunnable(job), "-e", output, "-o", output];
   },
-  wantsFile: true,
+  needsScriptFile: true,
   pollOptions: [["-f"]],
   names: (refs) => refs.map(({ jobId }) => jobId),
   // The wrappers fail without a message if a job has ended.
-  gone: /^$/,
+  endedJobPattern: /^$/,
   startField: "mtime",
   endField: "ctime",
   logName: (jobName, ref) => usualLog(jobName, ref, "."),
@@ -243,7 +245,7 @@ const states: Readonly<Record<string, BatchState>> = {
 };
 
 /** Matches the comment of a job that can never run. Temporary limits on concurrent jobs have other comments. */
-const never = /^can never run/i;
+const neverRunsPattern = /^can never run/i;
 
 /** Matches comments that only say where or when a job or array started, and so are not reasons. */
 const noReason = /^(Job (run|array began) at .*?( and |$)|Subjob .*)/i;
@@ -271,13 +273,13 @@ function pbsJobs({ id, fields }: QstatBlock, dialect: PbsDialect): JobStatus[] {
   const code = exit === undefined ? null : Number(exit);
   return [
     {
-      ...unreported,
+      ...statusDefaults,
       ref: { jobId, index: index === undefined ? null : Number(index) },
       state,
       outcome: isKnown ? outcomeOf(code, comment, dialect) : null,
       word,
       reason: comment.replace(noReason, ""),
-      isHopeless: state === "pending" && never.test(comment),
+      isHopeless: state === "pending" && neverRunsPattern.test(comment),
       exitCode: code !== null && code >= 0 && code < 256 ? code : null,
       signal: code !== null && code > 256 ? code - 256 : null,
       nodes: fields.get("exec_host") ?? "",

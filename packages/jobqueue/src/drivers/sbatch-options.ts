@@ -54,5 +54,5 @@ export function directedGpus(directives: readonly string[]): number | undefined 
 }
 
 /** Whether directives request whole nodes. `--exclusive=user` and `=mcs` do not count: our jobs may share a node. */
-export const asksForWholeNodes = (directives: readonly string[]): boolean =>
+export const requestsWholeNodes = (directives: readonly string[]): boolean =>
   directives.some((line) => /(?:^|\s)--exclusive(?:=topo)?(?:\s|$)/.test(line));

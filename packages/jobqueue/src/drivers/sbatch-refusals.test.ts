@@ -35,11 +35,11 @@ it.each([
   "You cannot submit a job requesting memory parameters (2G/core by default)",
   "--mem options are not allowed on this system",
   "Do not specify memory",
-])("requests no memory, with a warning, after %j", (complaint) => {
-  const last = site().submit().onRefusal?.(complaint).instead?.onRefusal?.(complaint);
+])("requests no memory, with a warning, after %j", (stderr) => {
+  const last = site().submit().onRefusal?.(stderr).instead?.onRefusal?.(stderr);
   expect(last?.warning).toMatch(/refuses memory options/);
   expect(memoryOf(last?.instead)).toEqual([]);
-  expect(last?.instead?.onRefusal?.(complaint).instead).toBeUndefined();
+  expect(last?.instead?.onRefusal?.(stderr).instead).toBeUndefined();
 });
 
 it.each([
@@ -47,15 +47,15 @@ it.each([
   "Batch job submission failed: Memory required by task is not available",
   "jobs with more than 500M of memory are not allowed",
   "you are not a member of this project",
-])("does not give up its memory after %j", (complaint) => {
-  expect(site().submit().onRefusal?.(complaint).instead).toBeUndefined();
+])("does not give up its memory after %j", (stderr) => {
+  expect(site().submit().onRefusal?.(stderr).instead).toBeUndefined();
 });
 
 it("submits plain jobs one at a time if the site rejects all arrays", () => {
   const { driver, submit } = site();
-  const complaint = "Batch job submission failed: Invalid job array specification";
-  expect(submit(2).onRefusal?.(complaint).instead).toBeUndefined();
-  const { argv, stdin } = submit().onRefusal?.(complaint).instead ?? {};
+  const stderr = "Batch job submission failed: Invalid job array specification";
+  expect(submit(2).onRefusal?.(stderr).instead).toBeUndefined();
+  const { argv, stdin } = submit().onRefusal?.(stderr).instead ?? {};
   expect(argv).toEqual(["sbatch", "--parsable"]);
   expect(stdin).toMatch(/-o \/logs\/%j_0\.out\n.*worker \$\{SLURM_JOB_ID\}_0\n/s);
   expect(driver.parseSubmit("12\n", 1)).toEqual([{ jobId: "12", index: null }]);
@@ -64,7 +64,7 @@ it("submits plain jobs one at a time if the site rejects all arrays", () => {
 });
 
 it("names the settings for a refusal that it does not understand, and follows them", () => {
-  const adviceOn = (complaint: string) => site().submit().onRefusal?.(complaint).advice;
+  const adviceOn = (stderr: string) => site().submit().onRefusal?.(stderr).advice;
   expect(adviceOn("Unspecified error")).toMatch(/--mem-per-cpu.*job-directives-skip.*--array/);
   expect(adviceOn("Invalid partition name specified")).toBeUndefined();
   const command = site({ jobDirectivesSkip: ["--mem", "--array"] }).submit();
@@ -75,16 +75,16 @@ it.each([
   "AssocMaxSubmitJobLimit\nJob violates accounting/QOS policy (job submit limit, user's size and/or time limits)",
   "Invalid account or account/partition combination specified",
   "You must specify a project for this job",
-])("names --account after %j, unless an account was given", (complaint) => {
+])("names --account after %j, unless an account was given", (stderr) => {
   const adviceWith = (options: JobOptions) =>
-    site(options).submit().onRefusal?.(complaint).advice ?? "";
+    site(options).submit().onRefusal?.(stderr).advice ?? "";
   expect(adviceWith({})).toContain("--account");
   expect(adviceWith({ account: "lab" })).not.toContain("--account");
   expect(adviceWith({ jobExtraDirectives: ["-A lab"] })).not.toContain("--account");
 });
 
 it("names no account for a limit of the quality of service", () => {
-  const complaint =
+  const stderr =
     "QOSMaxSubmitJobPerUserLimit\nJob violates accounting/QOS policy (job submit limit)";
-  expect(site().submit().onRefusal?.(complaint).advice).toBeUndefined();
+  expect(site().submit().onRefusal?.(stderr).advice).toBeUndefined();
 });

@@ -4,18 +4,18 @@ import { isTooMany } from "../shell/transient.js";
 import { directedMib, lastMemoryOption, lastValue, withoutMemory } from "./sbatch-options.js";
 
 export interface SiteRules {
-  readonly takesArrays: boolean;
+  readonly acceptsArrays: boolean;
   /** How memory may be requested. */
   readonly memory: "as-given" | "per-cpu" | "never";
 }
 
-export const noRules: SiteRules = { takesArrays: true, memory: "as-given" };
+export const noRules: SiteRules = { acceptsArrays: true, memory: "as-given" };
 
 const ofMemory = /(?<![a-z])mem(?:ory)?(?![a-z])/i;
 /** Matches complaints about the amount of memory. Such a job must fail rather than run with too little. */
 const ofAmount =
   /not be satisfied|exceed|too (?:much|large|high|big)|(?:more|less) than|at (?:most|least)|above|maximum|\bmax\b/i;
-const forbidding = [
+const prohibitionPatterns = [
   /(?:not|n't|never) (?:be )?(?:allow|support|permit|accept|submit|request|specif|use|set|available)/i,
   /unsupported|forbid|prohibit|disallow|disabled|remove|reject|refuse|no memory/i,
 ];
@@ -29,22 +29,22 @@ const errorCode = /Memory required by task is not available/;
  */
 export function stricterRules(
   rules: SiteRules,
-  complaint: string,
+  stderr: string,
   submitted: { readonly lines: readonly string[]; readonly count: number },
 ): SiteRules | undefined {
   // Try a smaller array before giving up on arrays.
-  const mayShrink = submitted.count > 1 && isTooMany(complaint);
-  if (rules.takesArrays && /array/i.test(complaint) && !mayShrink) {
-    return { ...rules, takesArrays: false };
+  const mayShrink = submitted.count > 1 && isTooMany(stderr);
+  if (rules.acceptsArrays && /array/i.test(stderr) && !mayShrink) {
+    return { ...rules, acceptsArrays: false };
   }
   const option = lastMemoryOption(directivesIn(submitted.lines));
-  const ofSite = complaint.replace(errorCode, "");
+  const ofSite = stderr.replace(errorCode, "");
   if (option === undefined || !ofMemory.test(ofSite) || isTooMany(ofSite)) return undefined;
   const isAmount = ofAmount.test(ofSite);
   const mayConvert = rules.memory === "as-given" && option.name === "--mem";
   if (mayConvert && (!isAmount || /mem.per.cpu/i.test(ofSite)))
     return { ...rules, memory: "per-cpu" };
-  const forbids = forbidding.some((words) => words.test(ofSite));
+  const forbids = prohibitionPatterns.some((words) => words.test(ofSite));
   return forbids && !isAmount ? { ...rules, memory: "never" } : undefined;
 }
 
@@ -55,8 +55,8 @@ const ofSlurm = [
 ];
 
 /** Returns general advice if a rejection was not recognized, and otherwise undefined. */
-export function adviceOn(complaint: string): string | undefined {
-  if (ofSlurm.some((words) => words.test(complaint)) || isTooMany(complaint)) return undefined;
+export function adviceOn(stderr: string): string | undefined {
+  if (ofSlurm.some((words) => words.test(stderr)) || isTooMany(stderr)) return undefined;
   return (
     "If this site forbids --mem, give the job option --mem-per-cpu=SIZE. If it forbids all memory options or " +
     'job arrays, set jobqueue.slurm.job-directives-skip to ["--mem"] or ["--array"] in the configuration ' +

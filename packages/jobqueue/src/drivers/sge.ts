@@ -5,7 +5,7 @@ import type { XmlElement } from "@rgrove/parse-xml";
 import { BatchOutputError } from "../errors.js";
 import type { ResolvedJob } from "../options/job-options.js";
 import type { BatchDriver, BatchState, Command, JobRef, JobStatus } from "./driver.js";
-import { unreported } from "./driver.js";
+import { statusDefaults } from "./driver.js";
 import { arrayRefs, formatRanges, groupRefs, indicesIn, lastJobId } from "./index-ranges.js";
 import { clockText, directiveWord, scriptText } from "./script-text.js";
 import { childrenOf, rootOf } from "./xml.js";
@@ -100,7 +100,7 @@ function statusesOf(job: XmlElement): JobStatus[] {
   const word = field("state");
   const started = Date.parse(field("JAT_start_time"));
   const status = {
-    ...unreported,
+    ...statusDefaults,
     state: stateOf(word),
     word,
     reason: word.includes("E") ? "the job is in an error state: see qstat -j" : "",

@@ -63,7 +63,7 @@ export const slurm: BatchDriver = {
     ],
   }),
 
-  forSite: ({ skip = [] }) => slurmAt({ ...noRules, takesArrays: !isSkipped("--array", skip) }),
+  forSite: ({ skip = [] }) => slurmAt({ ...noRules, acceptsArrays: !isSkipped("--array", skip) }),
   submit: (script, count) => sbatch(script, [`--array=0-${count - 1}`]),
   parseSubmit: (stdout, count) => submittedRefs(stdout, (jobId) => arrayRefs(jobId, count)),
 
@@ -100,24 +100,24 @@ function slurmAt(known: SiteRules): BatchDriver {
   let rules = known;
   const submit = (script: string, count: number, job: ResolvedJob): SubmitCommand => {
     const used = rules;
-    if (!used.takesArrays && count > 1) throw oneAtATime();
+    if (!used.acceptsArrays && count > 1) throw arrayRejectedError();
     const lines = withMemoryAs(used.memory, script.split("\n"), job.allocatedCpus);
     const { unset, ...command } = slurm.submit(script, count, job);
     const text = lines.join("\n");
-    const onRefusal = (complaint: string): AfterRefusal => {
+    const onRefusal = (stderr: string): AfterRefusal => {
       // Another rejection has changed the rules in the meantime, so retry with those.
       if (rules !== used) return { instead: submit(script, count, job) };
-      const stricter = stricterRules(used, complaint, { lines, count });
-      if (stricter === undefined) return { advice: adviceOn(complaint) };
+      const stricter = stricterRules(used, stderr, { lines, count });
+      if (stricter === undefined) return { advice: adviceOn(stderr) };
       rules = stricter;
       const isDropped = stricter.memory === "never" && used.memory !== "never";
       return { instead: submit(script, count, job), warning: isDropped ? noMemory : undefined };
     };
-    const form = used.takesArrays ? { ...command, stdin: text } : sbatch(asPlainJob(text), []);
+    const form = used.acceptsArrays ? { ...command, stdin: text } : sbatch(asPlainJob(text), []);
     return { ...form, unset, onRefusal };
   };
   const parseSubmit = (stdout: string, count: number): JobRef[] =>
-    rules.takesArrays || count > 1
+    rules.acceptsArrays || count > 1
       ? slurm.parseSubmit(stdout, count)
       : submittedRefs(stdout, (jobId) => [{ jobId, index: null }]);
   return { ...slurm, submit, parseSubmit };
@@ -128,7 +128,7 @@ const noMemory =
   "if calls need more, ask for more cores";
 
 /** Returns an error that reads like a rejected array, so that the caller retries with fewer jobs per submission. */
-function oneAtATime(): CommandError {
+function arrayRejectedError(): CommandError {
   const why = "job arrays are not allowed";
   const failure = { exitCode: null, transient: false, isMissing: false };
   return new CommandError({ argv: ["sbatch"], ...failure, stderr: why, why });
@@ -149,7 +149,7 @@ const sbatch = (script: string, options: readonly string[]): SubmitCommand => ({
   // variables into options, and passes them to its calls itself.
   unset: runsBatchScript(script)
     ? ["SBATCH_*"]
-    : ["SBATCH_WAIT", "SBATCH_ARRAY_INX", ...overriding(script)],
+    : ["SBATCH_WAIT", "SBATCH_ARRAY_INX", ...overridingVariables(script)],
 });
 
 function submittedRefs(stdout: string, refsOf: (jobId: string) => JobRef[]): JobRef[] {
@@ -190,7 +190,7 @@ const overrides: readonly (readonly [directive: string, variable: string])[] = [
 ];
 
 /** Returns the variables that would override this script's directives. The user's other variables still apply. */
-const overriding = (script: string): string[] =>
+const overridingVariables = (script: string): string[] =>
   overrides
     .filter(([directive]) => script.includes(`\n#SBATCH ${directive}`))
     .map(([, variable]) => variable);

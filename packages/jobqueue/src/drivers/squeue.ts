@@ -4,7 +4,7 @@
 
 import { BatchOutputError, CommandError } from "../errors.js";
 import type { BatchState, JobRef, JobStatus } from "./driver.js";
-import { ended, type Meaning, now, unreported } from "./driver.js";
+import { ended, now, type StateMapping, statusDefaults } from "./driver.js";
 import { indicesIn, parseRanges } from "./index-ranges.js";
 import { type Fields, parseJson, textOf } from "./json.js";
 
@@ -35,7 +35,7 @@ function statusesOf(job: Fields): JobStatus[] {
   const reason = textOf(job.state_reason);
   const words = Array.isArray(job.job_state) ? job.job_state.map(String) : [textOf(job.job_state)];
   const base = {
-    ...unreported,
+    ...statusDefaults,
     ...slurmMeaning(words, reason),
     word: words.join("+"),
     nodes: textOf(job.nodes),
@@ -156,7 +156,7 @@ function statusesInLine(line: string): JobStatus[] {
     .trim()
     .replace(/^(RaisedSignal):.*/, "$1");
   const status = {
-    ...unreported,
+    ...statusDefaults,
     ...slurmMeaning([word.trim()], reason),
     word: word.trim(),
     nodes: nodes.trim(),
@@ -185,7 +185,7 @@ function timeInText(text: string | undefined): number | null {
 }
 
 /** SLURM's base states, and the flags that override them. Other flags, such as `UPDATE_DB`, are irrelevant. */
-const meanings: Readonly<Record<string, Meaning>> = {
+const meanings: Readonly<Record<string, StateMapping>> = {
   PENDING: now("pending"),
   REQUEUED: now("pending"),
   REQUEUE_FED: now("pending"),
@@ -236,7 +236,7 @@ function slurmMeaning(words: readonly string[], reason: string) {
   };
 }
 
-function meaningOf(words: readonly string[], reason: string): Meaning {
+function meaningOf(words: readonly string[], reason: string): StateMapping {
   // REVOKED means that another cluster of the federation is running the job.
   if (words.includes("REVOKED")) return now("running");
   const all = words.flatMap((word) => meanings[word.toUpperCase()] ?? []);
@@ -248,7 +248,7 @@ function meaningOf(words: readonly string[], reason: string): Meaning {
 
 // Pending reasons that, according to SLURM's documentation, last until the request or the site's
 // configuration changes. Each has an explanation, since few users understand the reason codes.
-const hopeless: ReadonlyMap<string, string> = new Map([
+const permanentReasons: ReadonlyMap<string, string> = new Map([
   [
     "PartitionConfig",
     "the job exceeds the partition's cores, memory or time limit (see scontrol show partition); ask for less",
@@ -271,7 +271,7 @@ const hopeless: ReadonlyMap<string, string> = new Map([
 
 /** Explains a reason that blocks a job permanently. Returns undefined if the job may still start. */
 function adviceFor(reason: string): string | undefined {
-  const known = hopeless.get(reason);
+  const known = permanentReasons.get(reason);
   if (known !== undefined) return known;
   const [, who, limit, what = "", minutes, each] =
     /^(Assoc|QOS)(Max|Min)([A-Za-z]+?)(Minutes)?(?:Per(Job|Node)(?:Limit)?|NotSatisfied)?$/.exec(

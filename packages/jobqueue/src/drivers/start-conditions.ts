@@ -7,19 +7,21 @@ const value = `(?:"[^"]*"|'[^']*'|\\S+)`;
 /** An option whose value follows after `=` or blanks. */
 const option = (names: string) => new RegExp(`(?<=^|\\s)(?:${names})(?:=|\\s+)${value}`, "g");
 /** An option of one letter, whose value may also follow directly. */
-const letter = (letters: string) => new RegExp(`(?<=^|\\s)-[${letters}]\\s*${value}`, "g");
+const shortOption = (letters: string) => new RegExp(`(?<=^|\\s)-[${letters}]\\s*${value}`, "g");
 
 /** PBS has dependencies in a list of attributes, as in `-W depend=afterok:1,afterany:2,umask=022`. */
 const attributeList = new RegExp(`(?<=^|\\s)(-[Wl])\\s*(${value})`, "g");
 const dependAttribute = /(?:^|,)(?:depend=|x=depend:)[^,]*(?:,[^,=]*(?=,|$))*/gi;
 
 function withoutPbsConditions(line: string): string {
-  return line.replace(letter("a"), "").replace(attributeList, (all, name: string, list: string) => {
-    const [, quote = "", attributes = ""] = /^(["']?)(.*)\1$/.exec(list) ?? [];
-    const rest = attributes.replace(dependAttribute, "").replace(/^,/, "");
-    if (rest === attributes) return all;
-    return rest === "" ? "" : `${name} ${quote}${rest}${quote}`;
-  });
+  return line
+    .replace(shortOption("a"), "")
+    .replace(attributeList, (all, name: string, list: string) => {
+      const [, quote = "", attributes = ""] = /^(["']?)(.*)\1$/.exec(list) ?? [];
+      const rest = attributes.replace(dependAttribute, "").replace(/^,/, "");
+      if (rest === attributes) return all;
+      return rest === "" ? "" : `${name} ${quote}${rest}${quote}`;
+    });
 }
 
 /** Keeps `singleton`, which is not a start condition: it stops jobs with the same name from running at once. */
@@ -31,9 +33,9 @@ const removers: Readonly<Partial<Record<BatchSystem, (line: string) => string>>>
   slurm: (line) =>
     line
       .replace(option("--be(?:g|gi|gin)?"), "")
-      .replace(letter("b"), "")
+      .replace(shortOption("b"), "")
       .replace(option("--dep[a-z]*"), onlySingleton)
-      .replace(letter("d"), onlySingleton),
+      .replace(shortOption("d"), onlySingleton),
   pbs: withoutPbsConditions,
   moab: withoutPbsConditions,
   sge: (line) => line.replace(option("-a|-hold_jid|-hold_jid_ad"), ""),

@@ -18,7 +18,7 @@ export interface OutputChoice {
  * @param name - the option that contains the lines, for error messages
  * @throws JobOptionError
  */
-export function takeOutput(name: string, lines: readonly string[]): OutputChoice {
+export function extractOutput(name: string, lines: readonly string[]): OutputChoice {
   const line = lines.findLast((each) => outputOption.test(each));
   if (line === undefined) return { folder: null, rest: lines };
   const path = /^(?:--output|-o)(?:=|\s+)["']?([^"']+)["']?$/.exec(line)?.[1];

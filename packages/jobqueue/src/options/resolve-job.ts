@@ -3,14 +3,13 @@
 
 import type { Config } from "@acme/config";
 import { unknownOption } from "@acme/runtime/text";
-import { clusterOnly } from "../cluster-options.js";
+import { clusterOptionNames } from "../cluster-options.js";
 import type { BatchSystem } from "../drivers/driver.js";
 import { drivers } from "../drivers/drivers.js";
 import { JobOptionError } from "../errors.js";
 import type { JobOptions, ResolvedJob } from "./job-options.js";
-import { takeOutput } from "./output-directive.js";
+import { extractOutput } from "./output-directive.js";
 import {
-  type Found,
   optionalText,
   readBytes,
   readDirectives,
@@ -19,6 +18,7 @@ import {
   readLines,
   readNumbers,
   readVariables,
+  type Setting,
   wholeNumber,
 } from "./settings.js";
 import { readWalltime } from "./walltime.js";
@@ -86,19 +86,19 @@ export const namesInSetups: ReadonlyMap<string, keyof JobOptions> = new Map([
 ]);
 
 /** All valid option names. The caller has already removed the cluster-level options. */
-const known = [...Object.keys(clusterOnly), ...Object.keys(jobSettings)];
+const optionNames = [...Object.keys(clusterOptionNames), ...Object.keys(jobSettings)];
 
 /**
  * @throws JobOptionError naming the option
  */
 export function resolveJob(options: JobOptions, context: ResolveContext): ResolvedJob {
-  const unknown = unknownOption(options, known);
+  const unknown = unknownOption(options, optionNames);
   if (unknown !== undefined) {
     const meant = namesInSetups.get(unknown.name);
     const why = meant === undefined ? unknown.why : `here it is called ${meant}`;
     throw new JobOptionError(unknown.name, why);
   }
-  const find = (name: keyof JobOptions): Found => lookUp(name, options, context);
+  const find = (name: keyof JobOptions): Setting => lookUp(name, options, context);
   const cores = wholeNumber(find("cores"), 1);
   if (cores === null) {
     throw new JobOptionError(
@@ -116,19 +116,19 @@ export function resolveJob(options: JobOptions, context: ResolveContext): Resolv
     memoryBytes: readBytes(find("memory")),
     coordinatorBytes: options.coordinatorBytes,
     allocatedCpus: options.allocatedCpus,
-    ...requested(find),
-    ...accounting(find, context),
-    ...readWalltime(inItsUnits(find("walltime")), drivers[context.system].timeForm),
-    ...around(find, drivers[context.system].shebang),
+    ...resourceOptions(find),
+    ...accountOptions(find, context),
+    ...readWalltime(inSystemUnits(find("walltime")), drivers[context.system].timeForm),
+    ...scriptOptions(find, drivers[context.system].shebang),
     ...ofWorkers(find, context),
-    ...ofOneSystem(find),
+    ...systemSpecificOptions(find),
     ...(context.system === "slurm" ? ofOutput(find("jobExtraDirectives")) : {}),
   };
 }
 
-type Find = (name: keyof JobOptions) => Found;
+type Find = (name: keyof JobOptions) => Setting;
 
-function requested(find: Find) {
+function resourceOptions(find: Find) {
   return {
     jobName: optionalText(find("jobName")) ?? "acme-worker",
     queue: optionalText(find("queue")),
@@ -143,7 +143,7 @@ function requested(find: Find) {
 const withAccounts: readonly BatchSystem[] = ["slurm", "pbs", "moab"];
 
 /** Resolves account and project. On the systems in `withAccounts`, `project` is an old name for `account`. */
-function accounting(find: Find, { system, env = {} }: ResolveContext) {
+function accountOptions(find: Find, { system, env = {} }: ResolveContext) {
   const account = optionalText(find("account"));
   const project = optionalText(find("project"));
   if (!withAccounts.includes(system)) return { account, project };
@@ -152,10 +152,10 @@ function accounting(find: Find, { system, env = {} }: ResolveContext) {
 }
 
 /** A numeric walltime means seconds in a program, but the batch system's own unit in the configuration. */
-const inItsUnits = ({ name, value }: Found): Found =>
+const inSystemUnits = ({ name, value }: Setting): Setting =>
   typeof value === "number" && name !== "walltime" ? { name, value: `${value}` } : { name, value };
 
-function ofOneSystem(find: Find) {
+function systemSpecificOptions(find: Find) {
   return {
     diskBytes: readBytes(find("disk")),
     submitCommandExtra: readLines(find("submitCommandExtra")),
@@ -166,7 +166,7 @@ function ofOneSystem(find: Find) {
   };
 }
 
-function around(find: Find, shebang = "#!/usr/bin/env bash") {
+function scriptOptions(find: Find, shebang = "#!/usr/bin/env bash") {
   return {
     directives: readDirectives(find("jobExtraDirectives")),
     skip: readLines(find("jobDirectivesSkip")),
@@ -177,15 +177,15 @@ function around(find: Find, shebang = "#!/usr/bin/env bash") {
 }
 
 /** Uses the folder of a user's `--output` directive as the log directory. */
-function ofOutput(directives: Found): Pick<ResolvedJob, "directives"> & Partial<ResolvedJob> {
-  const { folder, rest } = takeOutput(directives.name, readDirectives(directives));
+function ofOutput(directives: Setting): Pick<ResolvedJob, "directives"> & Partial<ResolvedJob> {
+  const { folder, rest } = extractOutput(directives.name, readDirectives(directives));
   if (folder === null) return { directives: rest };
   return { directives: rest, logDirectory: folder === false ? null : folder };
 }
 
 function ofWorkers(find: Find, context: ResolveContext) {
   const logs = find("logDirectory");
-  const path = (found: Found) =>
+  const path = (found: Setting) =>
     optionalText(found)?.replace(/^~(?=\/|$)/, () => context.homeDir) ?? null;
   const deathTimeoutMs = readDurationMs(find("deathTimeout"));
   return {
@@ -202,10 +202,10 @@ function ofWorkers(find: Find, context: ResolveContext) {
   };
 }
 
-function pythonOf({ name, value }: Found): ResolvedJob["python"] {
+function pythonOf({ name, value }: Setting): ResolvedJob["python"] {
   if (value === null) return null;
   const { workers, executable, threadsPerWorker } = Object(value) as Record<string, unknown>;
-  const part = (field: string, given: unknown): Found => ({
+  const part = (field: string, given: unknown): Setting => ({
     name: `${name}.${field}`,
     value: given ?? null,
   });
@@ -220,7 +220,7 @@ function pythonOf({ name, value }: Found): ResolvedJob["python"] {
 
 /** Returns the configured job settings that a map must take into account when it adds its own. */
 export function configuredJob(system: BatchSystem, config: Config) {
-  const find = (name: keyof JobOptions): Found => lookUp(name, {}, { system, config });
+  const find = (name: keyof JobOptions): Setting => lookUp(name, {}, { system, config });
   return {
     prologue: readLines(find("jobScriptPrologue")),
     directives: readDirectives(find("jobExtraDirectives")),
@@ -238,7 +238,7 @@ function lookUp(
   name: keyof JobOptions,
   options: JobOptions,
   context: Pick<ResolveContext, "system" | "config">,
-): Found {
+): Setting {
   const given = options[name];
   if (given !== undefined) return { name, value: given };
   for (const key of jobSettings[name]) {

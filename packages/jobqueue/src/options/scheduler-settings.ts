@@ -3,7 +3,7 @@
 import type { Config } from "@acme/config";
 import type { JobQueueOptions } from "../cluster-options.js";
 import type { BatchSystem } from "../drivers/driver.js";
-import { type Found, optionalText, wholeNumber } from "./settings.js";
+import { optionalText, type Setting, wholeNumber } from "./settings.js";
 
 /** @throws JobOptionError naming the setting */
 export function withSchedulerSettings(
@@ -11,7 +11,7 @@ export function withSchedulerSettings(
   system: BatchSystem,
   config: Config,
 ): JobQueueOptions {
-  const find = (key: string): Found => {
+  const find = (key: string): Setting => {
     const name = `jobqueue.${system}.${key}`;
     return { name, value: config.get<unknown>(name, null) };
   };

@@ -4,44 +4,44 @@ import { parseBytes, parseDurationMs } from "@acme/config";
 import { JobOptionError } from "../errors.js";
 
 /** A value and the name of its option or setting. The value is null if it was not given. */
-export interface Found {
+export interface Setting {
   readonly name: string;
   readonly value: unknown;
 }
 
-export function optionalText({ name, value }: Found): string | null {
+export function optionalText({ name, value }: Setting): string | null {
   if (value === null) return null;
   if (typeof value === "number") return String(value);
-  if (typeof value !== "string" || value === "") throw wrong(name, value, "a text");
+  if (typeof value !== "string" || value === "") throw optionError(name, value, "a text");
   if (/[\n\r\0]/.test(value)) throw new JobOptionError(name, "it must be a single line");
   return value;
 }
 
-export function wholeNumber({ name, value }: Found, least: number): number | null {
+export function wholeNumber({ name, value }: Setting, least: number): number | null {
   if (value === null) return null;
   const number = typeof value === "string" && value !== "" ? Number(value) : value;
   if (typeof number === "number" && Number.isSafeInteger(number) && number >= least) return number;
-  throw wrong(name, value, `a whole number of at least ${least}`);
+  throw optionError(name, value, `a whole number of at least ${least}`);
 }
 
-export function readFlag({ name, value }: Found): boolean | null {
+export function readFlag({ name, value }: Setting): boolean | null {
   if (value === null || typeof value === "boolean") return value;
-  throw wrong(name, value, "true or false");
+  throw optionError(name, value, "true or false");
 }
 
 /** Reads a list of lines. A single string counts as a list with one element. */
-export function readLines({ name, value }: Found): string[] {
+export function readLines({ name, value }: Setting): string[] {
   if (value === null) return [];
   const list = typeof value === "string" ? [value] : value;
-  if (!Array.isArray(list)) throw wrong(name, value, "a list of lines");
+  if (!Array.isArray(list)) throw optionError(name, value, "a list of lines");
   return list.map((line: unknown) => {
-    if (typeof line !== "string") throw wrong(name, line, "a list of lines");
+    if (typeof line !== "string") throw optionError(name, line, "a list of lines");
     return line;
   });
 }
 
 /** Reads directives. A mapping, as sites use for HTCondor, becomes `name = value` lines. */
-export function readDirectives(found: Found): string[] {
+export function readDirectives(found: Setting): string[] {
   const { value } = found;
   if (value === null || typeof value !== "object" || Array.isArray(value)) return readLines(found);
   const read = (each: unknown) =>
@@ -53,7 +53,7 @@ export function readDirectives(found: Found): string[] {
 const leastBytes = 1024 ** 2;
 
 /** Reads a size in bytes. Returns null if it is unset or false. */
-export function readBytes({ name, value }: Found): number | null {
+export function readBytes({ name, value }: Setting): number | null {
   if (value === null || value === false) return null;
   if (typeof value !== "number" || value >= leastBytes || value < 0) {
     return parseOption(name, () => parseBytes(value as string | number));
@@ -62,13 +62,13 @@ export function readBytes({ name, value }: Found): number | null {
   throw new JobOptionError(name, `${value} bytes are too few for a worker; ${advice}`);
 }
 
-export function readDurationMs({ name, value }: Found): number | null {
+export function readDurationMs({ name, value }: Setting): number | null {
   if (value === null) return null;
   return parseOption(name, () => parseDurationMs(value as string | number));
 }
 
 /** Reads environment variables, converting numbers to strings. */
-export function readVariables(found: Found): Record<string, string> {
+export function readVariables(found: Setting): Record<string, string> {
   const read = (value: unknown) =>
     typeof value === "string" || typeof value === "number" ? String(value) : null;
   const variables = entriesOf(found, read, "text");
@@ -77,21 +77,22 @@ export function readVariables(found: Found): Record<string, string> {
   throw new JobOptionError(found.name, `${JSON.stringify(bad)} is not a valid variable name`);
 }
 
-export function readNumbers(found: Found): Record<string, number> {
+export function readNumbers(found: Setting): Record<string, number> {
   const read = (value: unknown) => (typeof value === "number" && value >= 0 ? value : null);
   return entriesOf(found, read, "number");
 }
 
 function entriesOf<T>(
-  { name, value }: Found,
+  { name, value }: Setting,
   read: (value: unknown) => T | null,
   what: string,
 ): Record<string, T> {
   if (value === null) return {};
-  if (typeof value !== "object" || Array.isArray(value)) throw wrong(name, value, `named ${what}s`);
+  if (typeof value !== "object" || Array.isArray(value))
+    throw optionError(name, value, `named ${what}s`);
   const entries = Object.entries(value).map(([key, each]) => {
     const good = read(each);
-    if (good === null) throw wrong(`${name}.${key}`, each, `a ${what}`);
+    if (good === null) throw optionError(`${name}.${key}`, each, `a ${what}`);
     return [key, good] as const;
   });
   return Object.fromEntries(entries);
@@ -106,5 +107,5 @@ export function parseOption<T>(name: string, parse: () => T): T {
   }
 }
 
-export const wrong = (name: string, value: unknown, wanted: string): JobOptionError =>
+export const optionError = (name: string, value: unknown, wanted: string): JobOptionError =>
   new JobOptionError(name, `${JSON.stringify(value)} is not ${wanted}`);

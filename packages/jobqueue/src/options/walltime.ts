@@ -4,7 +4,7 @@
 import { parseDurationMs } from "@acme/config";
 import type { TimeForm } from "../drivers/driver.js";
 import { JobOptionError } from "../errors.js";
-import { type Found, wrong } from "./settings.js";
+import { optionError, type Setting } from "./settings.js";
 
 const [dayMs, hourMs, minuteMs, secondMs] = [86_400_000, 3_600_000, 60_000, 1_000] as const;
 const unlimited = /^(unlimited|infinite|infinity)$/i;
@@ -18,10 +18,10 @@ interface Walltime {
 }
 
 /** @throws JobOptionError */
-export function readWalltime({ name, value }: Found, form: TimeForm): Walltime {
+export function readWalltime({ name, value }: Setting, form: TimeForm): Walltime {
   if (value === null) return { walltime: null, walltimeMs: null };
   if (typeof value === "number" && value > 0) return { walltime: null, walltimeMs: value * 1000 };
-  if (typeof value !== "string") throw wrong(name, value, "a time limit");
+  if (typeof value !== "string") throw optionError(name, value, "a time limit");
   const text = value.trim();
   const walltime = form.accepts.test(text) ? text : null;
   if (unlimited.test(text)) return { walltime, walltimeMs: null };

@@ -8,7 +8,7 @@ import { existsNow } from "@acme/runtime/files";
 import { RunnerTimeoutError } from "../errors.js";
 import { type RunIdentity, runnerDefaults } from "./world.js";
 
-export interface Meeting {
+export interface Rendezvous {
   readonly path: string;
   /** The run that must have written the file. */
   readonly run: RunIdentity;
@@ -16,7 +16,7 @@ export interface Meeting {
 }
 
 /** Waits for the contact file. @throws RunnerTimeoutError with the reason why the last check failed */
-export async function awaitScheduler({ path, run, timeoutMs }: Meeting): Promise<Contact> {
+export async function awaitScheduler({ path, run, timeoutMs }: Rendezvous): Promise<Contact> {
   const endMs = performance.now() + timeoutMs;
   for (;;) {
     const found = tryReadContact(path, run);

@@ -27,12 +27,12 @@ export interface SchedulerRole {
 }
 
 /** @returns the exit code */
-export async function beScheduler(role: SchedulerRole): Promise<number> {
+export async function runScheduler(role: SchedulerRole): Promise<number> {
   const directory = createPassingCluster("scheduler");
   try {
     const scheduler = await start(role, directory);
     try {
-      return await untilOver(scheduler, role, directory.security);
+      return await waitForEnd(scheduler, role, directory.security);
     } finally {
       removeContactFile(role.path, scheduler);
       await scheduler.close("the runner has ended");
@@ -68,7 +68,7 @@ async function start(role: SchedulerRole, directory: PassingCluster): Promise<Sc
   }
 }
 
-async function untilOver(
+async function waitForEnd(
   scheduler: SchedulerServer,
   role: SchedulerRole,
   security: Security,
@@ -81,7 +81,7 @@ async function untilOver(
   const { timeoutMs = runnerDefaults.timeoutMs } = options;
   const watch = new WorldWatch(scheduler, security, { nWorkers: world.nWorkers, timeoutMs });
   try {
-    const ends = [scheduler.ended, asked, ...(hasClient ? [watch.over()] : [])];
+    const ends = [scheduler.ended, asked, ...(hasClient ? [watch.waitForEnd()] : [])];
     const end = await Promise.race(ends);
     if (end === "asked") return hasClient ? 143 : 0;
     if (end === "over") return 0;

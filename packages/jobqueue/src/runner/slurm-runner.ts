@@ -9,7 +9,7 @@ import { standardError } from "@acme/runtime";
 import { unknownOption } from "@acme/runtime/text";
 import { JobOptionError } from "../errors.js";
 import { awaitScheduler } from "./meeting.js";
-import { beWorker } from "./worker-role.js";
+import { runWorker } from "./worker-role.js";
 import {
   fillIn,
   identityOf,
@@ -67,7 +67,7 @@ export class SLURMRunner {
     const path = resolve(fillIn(schedulerFile, world));
     const run = new Run(world, options, path);
     if (world.role === "client") return run.client(main as RunnerMain<T>);
-    process.exit(await run.other(hasClient));
+    process.exit(await run.runServiceRole(hasClient));
   }
 }
 
@@ -83,7 +83,7 @@ class Run {
   }
 
   async client<T>(main: RunnerMain<T>): Promise<T> {
-    await this.#meet();
+    await this.#awaitContact();
     const { address, security } = accessByFile(this.#path);
     const client = await Client.connect(address, { security });
     try {
@@ -99,19 +99,24 @@ class Run {
   }
 
   /** Runs the scheduler or worker role, and returns the process's exit code. */
-  async other(hasClient: boolean): Promise<number> {
+  async runServiceRole(hasClient: boolean): Promise<number> {
     const leave = new AbortController();
     for (const signal of ["SIGINT", "SIGTERM", "SIGUSR2"] as const) {
       process.on(signal, () => leave.abort());
     }
     try {
       if (this.#world.role === "worker") {
-        return await beWorker(await this.#meet(), this.#world, this.#options);
+        return await runWorker(await this.#awaitContact(), this.#world, this.#options);
       }
-      const { beScheduler } = await import("./scheduler-role.js");
+      const { runScheduler } = await import("./scheduler-role.js");
       const { signal } = leave;
       const fixed = { world: this.#world, options: this.#options, path: this.#path };
-      return await beScheduler({ ...fixed, hasClient, signal, print: (text) => this.#print(text) });
+      return await runScheduler({
+        ...fixed,
+        hasClient,
+        signal,
+        print: (text) => this.#print(text),
+      });
     } catch (error) {
       if (!isAcmeError(error)) throw error;
       this.#print(error.message);
@@ -119,7 +124,7 @@ class Run {
     }
   }
 
-  #meet(): Promise<Contact> {
+  #awaitContact(): Promise<Contact> {
     const { timeoutMs = runnerDefaults.timeoutMs } = this.#options;
     return awaitScheduler({ path: this.#path, run: identityOf(this.#world), timeoutMs });
   }

@@ -6,7 +6,7 @@ import type { Contact } from "@acme/credentials";
 import { type RunnerOptions, type RunnerWorld, runnerDefaults, shareOf } from "./world.js";
 
 /** @returns the exit code */
-export function beWorker(
+export function runWorker(
   contact: Contact,
   { rank }: RunnerWorld,
   options: RunnerOptions,

@@ -8,11 +8,11 @@ import { runnerDefaults } from "./world.js";
 /** The scheduler metadata key under which the client reports its progress. */
 const wordKey = "acme-runner";
 
-export type ClientWord = "begun" | "over";
+export type ClientStatus = "begun" | "over";
 
 /** @throws RpcError, ConnectError */
 export async function sendClientStatus(
-  word: ClientWord,
+  word: ClientStatus,
   address: string,
   security: Security | undefined,
 ): Promise<void> {
@@ -25,7 +25,7 @@ export async function sendClientStatus(
   }
 }
 
-interface Sight {
+interface WorldStatus {
   readonly clients: number;
   readonly workers: number;
   readonly word: unknown;
@@ -42,14 +42,14 @@ export class WorldWatch {
   readonly #options: WatchOptions;
   readonly #pool: RpcPool;
   readonly #stopped = new AbortController();
-  readonly #lateMs: number;
+  readonly #timeoutMs: number;
   #mostWorkers = 0;
 
   constructor(scheduler: SchedulerServer, security: Security, options: WatchOptions) {
     this.#scheduler = scheduler;
     this.#options = options;
     this.#pool = new RpcPool({ security });
-    this.#lateMs = performance.now() + options.timeoutMs;
+    this.#timeoutMs = performance.now() + options.timeoutMs;
   }
 
   stop(): void {
@@ -58,10 +58,10 @@ export class WorldWatch {
   }
 
   /** Resolves once the client has ended, and all workers have connected or the timeout has passed. */
-  async over(): Promise<"over" | "client gone"> {
+  async waitForEnd(): Promise<"over" | "client gone"> {
     const end = await this.#clientEnd();
     // A late worker would otherwise keep waiting for the scheduler until its own timeout.
-    while (this.#mostWorkers < this.#options.nWorkers && performance.now() < this.#lateMs) {
+    while (this.#mostWorkers < this.#options.nWorkers && performance.now() < this.#timeoutMs) {
       if (this.#stopped.signal.aborted) break;
       await this.#poll();
     }
@@ -80,7 +80,7 @@ export class WorldWatch {
     return "client gone";
   }
 
-  async #poll(): Promise<Sight> {
+  async #poll(): Promise<WorldStatus> {
     const { signal } = this.#stopped;
     await sleep(runnerDefaults.watchMs, undefined, { signal, ref: false }).catch(() => {});
     if (signal.aborted) return { clients: 0, workers: 0, word: null };

@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { wrongArgument } from "@acme/protocol";
 import { cleanUpSync } from "@acme/runtime/files";
 import type { JobQueueOptions } from "../cluster-options.js";
-import type { Adopted, ClusterParts } from "../cluster-parts.js";
+import type { AdoptedJobs, ClusterParts } from "../cluster-parts.js";
 import type { BatchSystem, JobRef } from "../drivers/driver.js";
 import { DetachError } from "../errors.js";
 import type { ResolvedJob } from "../options/job-options.js";
@@ -61,7 +61,7 @@ const finite = (_name: string, value: unknown): unknown =>
   value === Number.POSITIVE_INFINITY ? Number.MAX_SAFE_INTEGER : value;
 
 /** Writes the state file atomically, and returns its path. */
-export function leaveCluster(saved: SavedCluster): string {
+export function saveCluster(saved: SavedCluster): string {
   const marker = markerOf(saved.contact);
   const fresh = `${marker}.${process.pid}.tmp`;
   writeFileSync(fresh, `${JSON.stringify(saved, finite, 2)}\n`, { mode: 0o600 });
@@ -92,16 +92,16 @@ function namesInCluster(folder: string): string[] {
   }
 }
 
-interface TakenCluster {
+interface ClaimedCluster {
   readonly saved: SavedCluster;
   /** Restores the state file, so that another process can attach. */
-  putBack(): void;
+  restore(): void;
   /** Removes the state file, which completes the takeover. */
-  keep(): void;
+  commit(): void;
 }
 
 /** Claims a state file. @throws DetachError if another process has claimed it, or it does not exist */
-export function takeCluster(marker: string): TakenCluster {
+export function claimCluster(marker: string): ClaimedCluster {
   const mine = `${marker}.${randomUUID()}.taken`;
   try {
     renameSync(marker, mine);
@@ -112,9 +112,9 @@ export function takeCluster(marker: string): TakenCluster {
     );
   }
   const saved = JSON.parse(readFileSync(mine, "utf8")) as SavedCluster;
-  const putBack = () => renameSync(mine, marker);
-  if (saved.format === 1) return { saved, putBack, keep: () => void cleanUpSync(mine) };
-  putBack();
+  const restore = () => renameSync(mine, marker);
+  if (saved.format === 1) return { saved, restore, commit: () => void cleanUpSync(mine) };
+  restore();
   throw new DetachError(`${marker} was written by another version of acme: attach with that one`);
 }
 
@@ -135,7 +135,7 @@ export function contactOf({ scheduler, directory, driver, tag }: ClusterParts): 
 export function savedFrom(
   { job, script, ownLogs, scheduler, security, options }: ClusterParts,
   contact: ClusterContact,
-  jobs: Adopted,
+  jobs: AdoptedJobs,
 ): SavedCluster {
   const { startTimeoutMs, drainTimeoutMs, logLevel } = options;
   const { next } = scheduler;

@@ -4,15 +4,15 @@
 import { randomBytes } from "node:crypto";
 import { existsSync, statSync } from "node:fs";
 import { type Access, accessByAddress, accessByFile, accessByName } from "@acme/credentials";
-import type { ClusterPlace } from "../cluster-parts.js";
+import type { ClusterIdentity } from "../cluster-parts.js";
 import { SchedulerAwayError } from "../errors.js";
-import type { HeldScheduler } from "./scheduler-option.js";
+import type { SchedulerHandle } from "./scheduler-option.js";
 import { SchedulerWatch } from "./scheduler-watch.js";
 
-export type Elsewhere = { readonly address: string } | { readonly contact: string };
+export type ExternalScheduler = { readonly address: string } | { readonly contact: string };
 
 /** @throws NoCredentialsError, ContactFileError; the errors of `openClusterDirectory` */
-export function accessTo(place: Elsewhere): Access {
+export function accessTo(place: ExternalScheduler): Access {
   if ("address" in place) return accessByAddress(place.address);
   const { contact } = place;
   const isFile = existsSync(contact) && statSync(contact).isFile();
@@ -20,7 +20,10 @@ export function accessTo(place: Elsewhere): Access {
 }
 
 /** @throws SchedulerAwayError */
-export async function schedulerElsewhere({ address, security }: Access): Promise<HeldScheduler> {
+export async function connectExternalScheduler({
+  address,
+  security,
+}: Access): Promise<SchedulerHandle> {
   const watch = new SchedulerWatch(address, security);
   if (!(await watch.answers())) {
     await watch.stop();
@@ -37,8 +40,8 @@ export async function schedulerElsewhere({ address, security }: Access): Promise
 
 // Returns the directory and job tag to use with an external scheduler. The tag is made unique, because
 // several clusters may share that scheduler.
-export function foreignCluster({ directory, address }: Access): {
-  directory: ClusterPlace;
+export function externalClusterIdentity({ directory, address }: Access): {
+  directory: ClusterIdentity;
   tag: string;
 } {
   const name = directory?.name ?? address.replace(/^.*:\/\//, "").replaceAll(/[^\w.-]/g, "-");

@@ -16,7 +16,7 @@ import { shellLimits } from "../shell/limits.js";
 import { QueuePoll } from "../shell/queue-poll.js";
 import type { JobWatch } from "../shell/watchdog.js";
 import { type NextScheduler, SchedulerOfJobs } from "./scheduler-of-jobs.js";
-import type { HeldScheduler } from "./scheduler-option.js";
+import type { SchedulerHandle } from "./scheduler-option.js";
 import { SchedulerWatch } from "./scheduler-watch.js";
 
 const defaultStartMs = 120_000;
@@ -37,9 +37,9 @@ export interface SchedulerJobParts {
 }
 
 /** Submits the scheduler's job and waits until the scheduler answers. @throws SubmitError, SchedulerJobError */
-export async function schedulerInJob(parts: SchedulerJobParts): Promise<HeldScheduler> {
+export async function schedulerInJob(parts: SchedulerJobParts): Promise<SchedulerHandle> {
   const ref = await submit(parts);
-  const watch = await untilThere(parts, ref);
+  const watch = await waitForScheduler(parts, ref);
   return new SchedulerOfJobs(parts, { ref, watch }, nextOf(parts));
 }
 
@@ -47,7 +47,7 @@ const nextOf = (parts: SchedulerJobParts): NextScheduler => ({
   script: parts.script,
   job: parts.job,
   submit: () => submit(parts),
-  untilThere: (ref) => untilThere(parts, ref),
+  waitForScheduler: (ref) => waitForScheduler(parts, ref),
 });
 
 /**
@@ -60,8 +60,8 @@ export async function schedulerOfJob(
   parts: Pick<SchedulerJobParts, "driver" | "commands" | "directory" | "security">,
   ref: JobRef,
   next: SchedulerJobParts | null,
-): Promise<HeldScheduler> {
-  const watch = await trusted(parts.directory.contact(), ref, null, parts.security);
+): Promise<SchedulerHandle> {
+  const watch = await verifyContact(parts.directory.contact(), ref, null, parts.security);
   if (watch !== null) return new SchedulerOfJobs(parts, { ref, watch }, next && nextOf(next));
   throw new SchedulerJobError(
     `The scheduler in job ${slotName(ref)} does not answer: has it ended?`,
@@ -90,50 +90,54 @@ async function findByTag({
   commands,
   tag,
 }: SchedulerJobParts): Promise<JobRef | undefined> {
-  const statuses = await new QueuePoll(driver, commands).ask([]).catch(() => []);
+  const statuses = await new QueuePoll(driver, commands).query([]).catch(() => []);
   return statuses.find(({ comment, state }) => comment === tag && state !== "ended")?.ref;
 }
 
-async function untilThere(parts: SchedulerJobParts, ref: JobRef): Promise<SchedulerWatch> {
+async function waitForScheduler(parts: SchedulerJobParts, ref: JobRef): Promise<SchedulerWatch> {
   const { directory, security, startMs = defaultStartMs, onWaiting } = parts;
   const poll = new QueuePoll(parts.driver, parts.commands);
   let status: JobStatus | null = null;
   let runsSinceMs = Number.POSITIVE_INFINITY;
   const unknownMs = performance.now() + shellLimits.schedulerUnknownMs;
   for (let polls = 0; ; polls++) {
-    const watch = await trusted(contactIn(directory), ref, status, security);
+    const watch = await verifyContact(readContactIn(directory), ref, status, security);
     if (watch !== null) return watch;
     if (polls % shellLimits.schedulerChecksPerPoll === shellLimits.schedulerFirstPoll) {
-      const now: JobStatus | "silent" | null = await poll.askOne(ref);
+      const now: JobStatus | "silent" | null = await poll.queryOne(ref);
       // Many systems forget a job as soon as it ends, but may also be slow to list a new one.
       if (now === null && (status !== null || performance.now() >= unknownMs)) {
-        throw await failed(parts, ref, "it is not in the queue any more");
+        throw await startFailure(parts, ref, "it is not in the queue any more");
       }
       if (now !== null && now !== "silent") {
         if (now.reason !== status?.reason) onWaiting(waitingText(now));
         status = now;
-        await refuseHopeless(parts, ref, status);
+        await rejectImpossibleJob(parts, ref, status);
       }
       if (status?.state !== "running") runsSinceMs = Number.POSITIVE_INFINITY;
       else runsSinceMs = Math.min(runsSinceMs, performance.now());
     }
     if (performance.now() - runsSinceMs > startMs) {
-      throw await failed(parts, ref, `it runs, but did not answer within ${startMs / 1000} s`);
+      throw await startFailure(
+        parts,
+        ref,
+        `it runs, but did not answer within ${startMs / 1000} s`,
+      );
     }
     await sleep(shellLimits.schedulerFileMs);
   }
 }
 
-async function refuseHopeless(parts: SchedulerJobParts, ref: JobRef, status: JobStatus) {
+async function rejectImpossibleJob(parts: SchedulerJobParts, ref: JobRef, status: JobStatus) {
   if (status.isHopeless) {
-    throw await failed(parts, ref, `it can never run: the queue says ${status.reason}`);
+    throw await startFailure(parts, ref, `it can never run: the queue says ${status.reason}`);
   }
   if (status.state === "ended") {
-    throw await failed(parts, ref, `it ended: ${status.outcome} ${status.reason}`.trim());
+    throw await startFailure(parts, ref, `it ended: ${status.outcome} ${status.reason}`.trim());
   }
 }
 
-async function failed({ driver, job }: SchedulerJobParts, ref: JobRef, why: string) {
+async function startFailure({ driver, job }: SchedulerJobParts, ref: JobRef, why: string) {
   const tail = await readTail(driver.logFile(job, ref), shellLimits.tailBytes);
   const output = tail === "" ? "" : `\n${tail}`;
   return new SchedulerJobError(
@@ -144,12 +148,12 @@ async function failed({ driver, job }: SchedulerJobParts, ref: JobRef, why: stri
 const waitingText = ({ word, reason }: JobStatus): string =>
   `the scheduler's job is ${word}${reason === "" ? "" : ` (${reason})`}`;
 
-function contactIn(directory: ClusterDirectory): Contact | null {
+function readContactIn(directory: ClusterDirectory): Contact | null {
   // A shared file system may show a file before its contents are complete.
   return orElse(() => directory.contact(), null);
 }
 
-async function trusted(
+async function verifyContact(
   contact: Contact | null,
   ref: JobRef,
   status: JobStatus | null,

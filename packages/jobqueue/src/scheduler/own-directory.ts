@@ -16,34 +16,37 @@ import type { JobQueueOptions } from "../cluster-options.js";
 import type { BatchSystem } from "../drivers/driver.js";
 
 /** A directory that this cluster owns. */
-export interface OwnDirectory extends ClusterDirectory {
+export interface OwnedDirectory extends ClusterDirectory {
   /** Removes the directory. Safe to call twice. */
   remove(): void;
 }
 
 /** Returns the details of the detached run that this cluster belongs to, or undefined for an ordinary cluster. */
-export const keptBy = ({ scheduler }: JobQueueOptions) =>
+export const detachedRunOf = ({ scheduler }: JobQueueOptions) =>
   scheduler !== undefined && "kept" in scheduler ? scheduler.kept : undefined;
 
 /** @throws CredentialsError, ClusterNameError */
-export function ownDirectory(system: BatchSystem, options: JobQueueOptions): OwnDirectory {
+export function createOwnedDirectory(
+  system: BatchSystem,
+  options: JobQueueOptions,
+): OwnedDirectory {
   const { security, scheduler } = options;
   const given = typeof security === "object" ? (security as Security) : undefined;
   const certificates = given as Certificates | undefined;
-  const kept = keptBy(options)?.name;
+  const kept = detachedRunOf(options)?.name;
   if (kept !== undefined) {
     const isThere = listClusters().includes(kept);
-    return owned(isThere ? openClusterDirectory(kept) : createClusterDirectory(kept));
+    return markOwned(isThere ? openClusterDirectory(kept) : createClusterDirectory(kept));
   }
   if (scheduler === undefined || !("in" in scheduler) || scheduler.in === "process") {
     return createPassingCluster("jobqueue", { certificates });
   }
   const name = scheduler.name ?? `${system}-${randomBytes(4).toString("hex")}`;
-  return owned(createClusterDirectory(name, { certificates }));
+  return markOwned(createClusterDirectory(name, { certificates }));
 }
 
 /** Marks an existing directory for removal with its cluster. */
-export function owned(directory: ClusterDirectory): OwnDirectory {
+export function markOwned(directory: ClusterDirectory): OwnedDirectory {
   const { folder } = directory;
   return { ...directory, remove: () => void cleanUpSync(folder) };
 }

@@ -5,15 +5,15 @@ import { refuseUnlessEncrypted, writeContactFile } from "@acme/credentials";
 import { dashboardLink } from "@acme/credentials/dashboard-link";
 import { hostScheduler } from "@acme/scheduler/host";
 import type { JobQueueOptions } from "../cluster-options.js";
-import type { OwnDirectory } from "./own-directory.js";
-import type { HeldScheduler } from "./scheduler-option.js";
+import type { OwnedDirectory } from "./own-directory.js";
+import type { SchedulerHandle } from "./scheduler-option.js";
 
 /** @throws SchedulerStartError, ContactFileError, TlsRequiredError */
 export async function schedulerInProcess(
   host: string,
   { schedulerPort = 0, logLevel = "warn", security: asked }: JobQueueOptions,
-  { security, files, folder, token }: OwnDirectory,
-): Promise<HeldScheduler> {
+  { security, files, folder, token }: OwnedDirectory,
+): Promise<SchedulerHandle> {
   const isPlain = asked === false;
   const listen = [formatAddress(isPlain ? "tcp" : "tls", host, schedulerPort)];
   await refuseUnlessEncrypted(listen);

@@ -6,25 +6,25 @@ import type { BatchDriver } from "../drivers/driver.js";
 import type { JobOptions, ResolvedJob } from "../options/job-options.js";
 import type { SchedulerInJob } from "./scheduler-option.js";
 
-interface SchedulerPlace {
+interface SchedulerLaunch {
   /** Absolute path of the scheduler's entry script. */
   readonly entry: string;
   readonly clusterFolder: string;
   /** A machine that must be able to reach the scheduler. */
-  readonly towards: string;
+  readonly reachableFrom: string;
   readonly driver: BatchDriver;
 }
 
 export function schedulerCommand(
   job: ResolvedJob,
-  place: SchedulerPlace,
+  place: SchedulerLaunch,
   { schedulerInterface, schedulerPort = 0, security, scheduler, logLevel }: JobQueueOptions,
 ): string {
-  const { entry, clusterFolder, towards, driver } = place;
+  const { entry, clusterFolder, reachableFrom, driver } = place;
   const { idleTimeout } = scheduler as SchedulerInJob;
   const where =
     schedulerInterface === undefined
-      ? `--towards ${shellQuote(towards)}`
+      ? `--towards ${shellQuote(reachableFrom)}`
       : `--interface ${shellQuote(schedulerInterface)}`;
   return [
     shellQuote(job.nodePath),

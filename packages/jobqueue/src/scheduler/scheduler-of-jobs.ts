@@ -11,16 +11,16 @@ import type { ResolvedJob } from "../options/job-options.js";
 import type { Commands } from "../shell/commands.js";
 import { shellLimits } from "../shell/limits.js";
 import { QueuePoll } from "../shell/queue-poll.js";
-import type { HeldScheduler } from "./scheduler-option.js";
+import type { SchedulerHandle } from "./scheduler-option.js";
 import type { SchedulerWatch } from "./scheduler-watch.js";
 
-interface Place {
+interface SchedulerContext {
   readonly driver: BatchDriver;
   readonly commands: Commands;
   readonly directory: ClusterDirectory;
 }
 
-interface Life {
+interface SchedulerInstance {
   readonly ref: JobRef;
   readonly watch: SchedulerWatch;
 }
@@ -30,29 +30,29 @@ export interface NextScheduler {
   readonly script: string;
   readonly job: ResolvedJob;
   submit(): Promise<JobRef>;
-  untilThere(ref: JobRef): Promise<SchedulerWatch>;
+  waitForScheduler(ref: JobRef): Promise<SchedulerWatch>;
 }
 
-export class SchedulerOfJobs implements HeldScheduler {
+export class SchedulerOfJobs implements SchedulerHandle {
   readonly place = "job";
   readonly dashboardLink = null;
   readonly #end = deferred<{ readonly reason: string }>();
   readonly ended = this.#end.promise;
   readonly next: NextScheduler | null;
   onSubmitted: (ref: JobRef) => void = () => {};
-  readonly #place: Place;
+  readonly #context: SchedulerContext;
   readonly #poll: QueuePoll;
   readonly #stopped = new AbortController();
-  #life: Life;
+  #instance: SchedulerInstance;
   #address: string;
   /** The replacement that is pending or starting while the current scheduler still runs. */
-  #successor: { readonly ref: JobRef; readonly there: Promise<SchedulerWatch> } | null = null;
+  #successor: { readonly ref: JobRef; readonly ready: Promise<SchedulerWatch> } | null = null;
 
-  constructor(place: Place, life: Life, next: NextScheduler | null) {
-    this.#place = place;
+  constructor(place: SchedulerContext, life: SchedulerInstance, next: NextScheduler | null) {
+    this.#context = place;
     this.#poll = new QueuePoll(place.driver, place.commands);
     this.next = next;
-    this.#life = life;
+    this.#instance = life;
     this.#address = this.#follow(life);
     void this.#succeedInTime();
   }
@@ -62,44 +62,44 @@ export class SchedulerOfJobs implements HeldScheduler {
   }
 
   get ref(): JobRef {
-    return this.#life.ref;
+    return this.#instance.ref;
   }
 
   unref(): void {}
 
   async release(): Promise<void> {
     this.#stopped.abort();
-    await this.#life.watch.stop();
+    await this.#instance.watch.stop();
     // Cancel the replacement, because a process that attaches will look for the current scheduler.
     if (this.#successor !== null) await this.#leaveQueue(this.#successor.ref);
   }
 
   async close(): Promise<void> {
     this.#stopped.abort();
-    const { watch, ref } = this.#life;
+    const { watch, ref } = this.#instance;
     await watch.terminate();
     await watch.stop();
     for (const one of [ref, this.#successor?.ref]) if (one) await this.#leaveQueue(one);
   }
 
   /** Starts monitoring a scheduler, and returns its address. */
-  #follow({ ref, watch }: Life): string {
+  #follow({ ref, watch }: SchedulerInstance): string {
     watch.start(async () => {
       if (this.#successor !== null) return null;
-      const status = await this.#poll.askOne(ref);
+      const status = await this.#poll.queryOne(ref);
       if (status === null) return "its job is not in the queue any more";
       if (status === "silent" || status.state !== "ended") return null;
       return `its job has ended: ${status.outcome} ${status.reason}`.trim();
     });
     void watch.ended.then(async (end) => {
       // The replacement may start only after this scheduler has ended, so wait for it.
-      const isReplaced = await this.#successor?.there.then(
+      const isReplaced = await this.#successor?.ready.then(
         () => true,
         () => false,
       );
       if (isReplaced !== true) this.#end.resolve(end);
     });
-    return (this.#place.directory.contact() as Contact).address;
+    return (this.#context.directory.contact() as Contact).address;
   }
 
   async #succeedInTime(): Promise<void> {
@@ -123,7 +123,7 @@ export class SchedulerOfJobs implements HeldScheduler {
 
   /** Returns the time until a replacement should be submitted, or null if no time limit is known. */
   async #msUntilNext(): Promise<number | null> {
-    const status = await this.#poll.askOne(this.#life.ref);
+    const status = await this.#poll.queryOne(this.#instance.ref);
     if (status === null || status === "silent" || status.startMs === null) return null;
     const limitMs = this.next?.job.walltimeMs ?? null;
     const endMs = status.endMs ?? (limitMs === null ? null : status.startMs + limitMs);
@@ -134,13 +134,13 @@ export class SchedulerOfJobs implements HeldScheduler {
   async #succeed(next: NextScheduler): Promise<void> {
     const ref = await next.submit();
     this.onSubmitted(ref);
-    const there = next.untilThere(ref);
-    this.#successor = { ref, there };
+    const ready = next.waitForScheduler(ref);
+    this.#successor = { ref, ready };
     try {
-      const life = { ref, watch: await there };
+      const life = { ref, watch: await ready };
       if (this.#stopped.signal.aborted) return void life.watch.stop();
-      await this.#life.watch.stop();
-      this.#life = life;
+      await this.#instance.watch.stop();
+      this.#instance = life;
       this.#address = this.#follow(life);
     } finally {
       if (!this.#stopped.signal.aborted) this.#successor = null;
@@ -148,7 +148,7 @@ export class SchedulerOfJobs implements HeldScheduler {
   }
 
   async #leaveQueue(ref: JobRef): Promise<void> {
-    const { driver, commands } = this.#place;
+    const { driver, commands } = this.#context;
     for (const command of driver.cancel([ref])) await commands.run(command);
     const untilMs = performance.now() + shellLimits.closeMs;
     while (performance.now() < untilMs) {

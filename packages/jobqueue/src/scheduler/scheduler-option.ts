@@ -25,7 +25,7 @@ export type SchedulerOption =
   | { readonly address: string }
   | { readonly contact: string };
 
-export interface HeldScheduler {
+export interface SchedulerHandle {
   readonly place: "process" | "job" | "elsewhere";
   readonly address: string;
   /** URL of the dashboard. Null if there is none on this machine. */

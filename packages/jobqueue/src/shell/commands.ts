@@ -30,7 +30,7 @@ export class Commands implements CommandRunner {
 
   /** Runs a command and returns its standard output. @throws CommandError */
   async run(command: Command, timeoutMs: number = shellLimits.commandTimeoutMs): Promise<string> {
-    await this.#turn();
+    await this.#acquireSlot();
     try {
       command.onStart?.();
       const output = await execute(command, timeoutMs);
@@ -47,7 +47,7 @@ export class Commands implements CommandRunner {
     }
   }
 
-  async #turn(): Promise<void> {
+  async #acquireSlot(): Promise<void> {
     while (this.#running >= shellLimits.commandsAtOnce) {
       await new Promise<void>((resolve) => this.#waiting.push(resolve));
     }
@@ -89,7 +89,11 @@ async function executeAs(command: Command, timeout: number): Promise<string> {
   const { stderr, stdout, timedOut, exitCode = null, code } = result;
   // Some commands print their errors to stdout.
   const complaint = stderr.trim() === "" ? stdout : stderr;
-  if (!result.failed || isForgiven(stderr, forgives) || isForgiven(complaint, forgives)) {
+  if (
+    !result.failed ||
+    isIgnorableError(stderr, forgives) ||
+    isIgnorableError(complaint, forgives)
+  ) {
     return command.answersOnStderr ? stderr : stdout;
   }
   const output = stderr.trim() || stdout.trim().slice(0, 1_000);
@@ -117,7 +121,7 @@ async function executeAs(command: Command, timeout: number): Promise<string> {
   });
 }
 
-function isForgiven(stderr: string, forgives: RegExp | undefined): boolean {
+function isIgnorableError(stderr: string, forgives: RegExp | undefined): boolean {
   const lines = stderr.split("\n").filter((line) => line.trim() !== "");
   if (forgives === undefined) return false;
   return lines.length === 0 ? forgives.test("") : lines.every((line) => forgives.test(line));

@@ -22,22 +22,22 @@ export type ClusterEvent = WithTime<
 >;
 
 export class EventQueue implements AsyncIterableIterator<ClusterEvent, undefined> {
-  readonly #onOver: (queue: EventQueue) => void;
+  readonly #onClose: (queue: EventQueue) => void;
   readonly #signal: AbortSignal | undefined;
   #waiting: ClusterEvent[] = [];
   #missed = 0;
-  #isOver = false;
+  #isClosed = false;
   readonly #readers: (() => void)[] = [];
 
   constructor(onOver: (queue: EventQueue) => void, signal: AbortSignal | undefined) {
-    this.#onOver = onOver;
+    this.#onClose = onOver;
     this.#signal = signal;
     signal?.addEventListener("abort", this.#abort, { once: true });
     if (signal?.aborted) this.#abort();
   }
 
   push(event: ClusterEvent): void {
-    if (this.#isOver) return;
+    if (this.#isClosed) return;
     this.#waiting.push(event);
     if (this.#waiting.length > shellLimits.eventsWaiting) {
       this.#waiting.shift();
@@ -48,15 +48,15 @@ export class EventQueue implements AsyncIterableIterator<ClusterEvent, undefined
 
   /** Stops accepting events. Queued events can still be read. */
   end(): void {
-    if (this.#isOver) return;
-    this.#isOver = true;
+    if (this.#isClosed) return;
+    this.#isClosed = true;
     this.#signal?.removeEventListener("abort", this.#abort);
-    this.#onOver(this);
+    this.#onClose(this);
     this.#wake();
   }
 
   async next(): Promise<IteratorResult<ClusterEvent, undefined>> {
-    while (this.#waiting.length === 0 && !this.#isOver) {
+    while (this.#waiting.length === 0 && !this.#isClosed) {
       await new Promise<void>((resolve) => this.#readers.push(resolve));
     }
     const [first] = this.#waiting;

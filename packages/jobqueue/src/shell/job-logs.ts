@@ -14,7 +14,7 @@ import { cleanUpSync, namesIn, namesInSync, statCached } from "@acme/runtime/fil
 export async function readTail(path: string | null, bytes: number): Promise<string> {
   if (path === null) return "";
   try {
-    await using file = await open(await found(path));
+    await using file = await open(await resolveLogPath(path));
     const { size } = await file.stat();
     const length = Math.min(size, bytes);
     const { buffer } = await file.read(Buffer.alloc(length), 0, length, size - length);
@@ -27,7 +27,7 @@ export async function readTail(path: string | null, bytes: number): Promise<stri
   }
 }
 
-async function found(path: string): Promise<string> {
+async function resolveLogPath(path: string): Promise<string> {
   const [start = "", end] = basename(path).split("*");
   if (end === undefined) return path;
   const names = await namesIn(dirname(path));

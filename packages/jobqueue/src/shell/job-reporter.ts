@@ -16,13 +16,13 @@ interface ReportedJobs {
 
 export class JobReporter {
   readonly #feed: Pick<WorkerFeed, "reportJobs">;
-  readonly #about: ReportedJobs;
+  readonly #source: ReportedJobs;
   #timer: NodeJS.Timeout | undefined;
   #lastReport = "";
 
   constructor(feed: Pick<WorkerFeed, "reportJobs">, about: ReportedJobs) {
     this.#feed = feed;
-    this.#about = about;
+    this.#source = about;
   }
 
   /** Schedules a check for changes. */
@@ -40,7 +40,7 @@ export class JobReporter {
   }
 
   #report(): void {
-    const { cluster, jobName, jobs } = this.#about;
+    const { cluster, jobName, jobs } = this.#source;
     const { now, past } = jobs();
     const { jobsPerReport, pastJobsPerReport } = shellLimits;
     const last = past.slice(-pastJobsPerReport).toReversed();

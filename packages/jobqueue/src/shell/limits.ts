@@ -4,11 +4,11 @@
 
 export const shellLimits = Object.freeze({
   /** Interval of the timer whose only purpose is to keep the process alive. */
-  awakeMs: 3_600_000,
+  keepAliveMs: 3_600_000,
   /** Timeout for a batch system command. It exceeds any site's timeout for SLURM's controller. */
   commandTimeoutMs: 150_000,
   /** Delay before a map reports that it is waiting for SLURM to answer. */
-  isThereMs: 3_000,
+  slowAnswerMs: 3_000,
   /** Maximum number of concurrent commands. */
   commandsAtOnce: 2,
   /** Minimum average interval between the starts of commands. */
@@ -18,7 +18,7 @@ export const shellLimits = Object.freeze({
   /** Maximum interval between commands while the batch system is busy. The interval doubles with each failure. */
   busySpacingMaxMs: 16_000,
   /** Interval between checks whether pending jobs can ever run, if the queue listing does not show that. */
-  prospectsMs: 60_000,
+  feasibilityCheckMs: 60_000,
   /** Maximum output of a command. It must fit the whole queue of a large site as JSON. */
   commandOutputBytes: 256 * 1024 * 1024,
   /** Interval between queries for the scheduler's workers while changes are expected. */
@@ -47,15 +47,15 @@ export const shellLimits = Object.freeze({
   /** Poll interval while waiting for a scheduler job to leave the queue. */
   schedulerPollMs: 1_000,
   /** How long the logs of a cluster with failed jobs are kept. */
-  logsKeptMs: 30 * 24 * 3_600_000,
+  logRetentionMs: 30 * 24 * 3_600_000,
   /** How much of a job's output is quoted in an error. */
   tailBytes: 4_096,
   /** If a job is still running this long after its worker was lost, the job's end was not the cause. */
   jobEndMs: 300_000,
   /** Maximum number of workers whose jobs are remembered. */
-  workersKept: 20_000,
+  maxRememberedWorkers: 20_000,
   /** How long a previous coordinator's workers have to reconnect before their calls may be reassigned. */
-  comeBackMs: 45_000,
+  reconnectGraceMs: 45_000,
   /** SLURM usually gives a new job its pending reason within this time (`batch_sched_delay` is 3 s). */
   examinedMs: 4_000,
   /** Idle workers of a detached run wait at least this long for the next coordinator. */
@@ -71,11 +71,11 @@ export const shellLimits = Object.freeze({
   /** How long a detached cluster's scheduler may be unreachable before its jobs are cancelled. */
   watchdogOrphanMs: 120_000,
   /** Replaces `watchdogOrphanMs` if the scheduler has removed its contact file. */
-  watchdogGoneMs: 20_000,
+  watchdogNoContactMs: 20_000,
   /** The watchdog's timeout for connecting to the scheduler. */
   watchdogReachMs: 5_000,
   /** How long the watchdog waits for the jobs of a submission that was in progress when the client died. */
-  watchdogLateMs: 160_000,
+  watchdogLateJobsMs: 160_000,
   /** The watchdog exits after this time, even if the queue never answers. */
   watchdogGiveUpMs: 24 * 3_600_000,
 });

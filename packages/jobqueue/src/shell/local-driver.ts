@@ -2,7 +2,7 @@
 // options.
 import { withAccountAdvice } from "../drivers/account-advice.js";
 import type { BatchDriver, SiteArguments } from "../drivers/driver.js";
-import { withOwnLogs } from "../drivers/own-logs.js";
+import { withJobOpenedLogs } from "../drivers/own-logs.js";
 import { CommandError } from "../errors.js";
 import type { Commands } from "./commands.js";
 
@@ -19,4 +19,4 @@ export async function localDriver(driver: BatchDriver, commands: Commands): Prom
 }
 
 export const siteDriver = (driver: BatchDriver, site: SiteArguments): BatchDriver =>
-  withAccountAdvice(withOwnLogs(driver.forSite?.(site) ?? driver, site.logDirectory ?? null));
+  withAccountAdvice(withJobOpenedLogs(driver.forSite?.(site) ?? driver, site.logDirectory ?? null));

@@ -24,7 +24,7 @@ describe("asking the queue", () => {
     const commands = new Commands();
     const poll = new QueuePoll(driver(first), commands);
     for (let i = 0; i < 2; i++) {
-      const [status] = await poll.ask([{ jobId: "7", index: 1 }]);
+      const [status] = await poll.query([{ jobId: "7", index: 1 }]);
       expect(status).toMatchObject({
         ref: { jobId: "7", index: 1 },
         state: "running",
@@ -50,7 +50,7 @@ describe("asking the queue", () => {
     );
     const refs = [1, 2].map((index) => ({ jobId: "7", index }));
     for (let i = 0; i < 2; i++) {
-      const statuses = await poll.ask(refs);
+      const statuses = await poll.query(refs);
       expect(statuses.map(({ reason, isHopeless }) => [reason, isHopeless])).toEqual([
         ["7 needs gold", true],
         ["7 needs gold", true],
@@ -69,12 +69,12 @@ describe("asking the queue", () => {
     const narrower = { question, isNeeded, poll: () => text, parsePoll: parseSqueueText };
     const json = `console.log('{"jobs": [{"job_id": 8, "job_state": "RUNNING"}]}')`;
     const poll = new QueuePoll({ ...driver(json), narrower }, new Commands());
-    expect(await poll.ask([])).toMatchObject([{ ref: { jobId } }]);
+    expect(await poll.query([])).toMatchObject([{ ref: { jobId } }]);
   });
 
   it("does not take a busy controller for a refusal", async () => {
     const busy = 'console.error("slurm_load_jobs error: Socket timed out"); process.exit(1)';
     const poll = new QueuePoll(driver(busy), new Commands());
-    await expect(poll.ask([])).rejects.toThrow("Socket timed out");
+    await expect(poll.query([])).rejects.toThrow("Socket timed out");
   });
 });

@@ -20,8 +20,8 @@ export class QueuePoll {
   readonly #commands: CommandRunner;
   readonly #onAnswer: AnswerListener | undefined;
   #usesFallback = false;
-  #whyNever: string | null = null;
-  #asksWhyMs = 0;
+  #neverRunsReason: string | null = null;
+  #feasibilityCheckAtMs = 0;
 
   /** @param onAnswer - receives each successful answer before the caller does; it must not throw */
   constructor(driver: BatchDriver, commands: CommandRunner, onAnswer?: AnswerListener) {
@@ -31,58 +31,58 @@ export class QueuePoll {
   }
 
   /** @throws CommandError, BatchOutputError */
-  async ask(refs: readonly JobRef[]): Promise<JobStatus[]> {
-    const statuses = placed(refs, await this.#askStates(refs));
+  async query(refs: readonly JobRef[]): Promise<JobStatus[]> {
+    const statuses = withClusters(refs, await this.#queryStates(refs));
     await this.#onAnswer?.(statuses);
     if (this.#driver.prospects === undefined) return statuses;
     const ours = new Set(refs.map(slotName));
     const waits = ({ ref, state }: JobStatus) => state === "pending" && ours.has(slotName(ref));
     const first = statuses.find(waits);
-    const reason = first === undefined ? null : await this.#whyNeverRuns(first.ref);
+    const reason = first === undefined ? null : await this.#checkFeasibility(first.ref);
     if (reason === null) return statuses;
     return statuses.map((one) => (waits(one) ? { ...one, reason, isHopeless: true } : one));
   }
 
   /** Returns a job's status, null if the queue does not list it, or "silent" if the query failed. */
-  async askOne(ref: JobRef): Promise<JobStatus | "silent" | null> {
-    const statuses = await this.ask([ref]).catch(() => null);
+  async queryOne(ref: JobRef): Promise<JobStatus | "silent" | null> {
+    const statuses = await this.query([ref]).catch(() => null);
     if (statuses === null) return "silent";
     return statuses.find((status) => slotName(status.ref) === slotName(ref)) ?? null;
   }
 
   /** Returns whether a job has ended. Returns false if the query failed. */
   async hasEnded(ref: JobRef): Promise<boolean> {
-    const status = await this.askOne(ref);
+    const status = await this.queryOne(ref);
     return status === null || (status !== "silent" && status.state === "ended");
   }
 
   /** Returns why a job can never run, or null. A cluster's jobs are identical, so checking one is enough. */
-  async #whyNeverRuns(ref: JobRef): Promise<string | null> {
+  async #checkFeasibility(ref: JobRef): Promise<string | null> {
     const { prospects } = this.#driver;
     const nowMs = performance.now();
-    if (prospects === undefined || nowMs < this.#asksWhyMs) return this.#whyNever;
-    this.#asksWhyMs = nowMs + shellLimits.prospectsMs;
+    if (prospects === undefined || nowMs < this.#feasibilityCheckAtMs) return this.#neverRunsReason;
+    this.#feasibilityCheckAtMs = nowMs + shellLimits.feasibilityCheckMs;
     // If the query fails, assume that the job can still run.
     const answer = await this.#commands.run(prospects.question(ref)).catch(() => "");
-    this.#whyNever = prospects.whyNever(answer);
-    return this.#whyNever;
+    this.#neverRunsReason = prospects.whyNever(answer);
+    return this.#neverRunsReason;
   }
 
-  async #askStates(refs: readonly JobRef[]): Promise<JobStatus[]> {
+  async #queryStates(refs: readonly JobRef[]): Promise<JobStatus[]> {
     const { fallback } = this.#driver;
     if (fallback === undefined || !this.#usesFallback) {
       try {
-        return await this.#askBy(await this.#firstWay(), refs);
+        return await this.#queryWith(await this.#initialMethod(), refs);
       } catch (error) {
         if (!isRefusal(error) || fallback === undefined) throw error;
       }
     }
-    const statuses = await this.#askBy(fallback, refs);
+    const statuses = await this.#queryWith(fallback, refs);
     this.#usesFallback = true;
     return statuses;
   }
 
-  async #firstWay(): Promise<Poll> {
+  async #initialMethod(): Promise<Poll> {
     const { narrower } = this.#driver;
     if (narrower === undefined) return this.#driver;
     const ask = () => this.#commands.run(narrower.question).catch(() => "");
@@ -94,7 +94,7 @@ export class QueuePoll {
     return narrower.isNeeded(release) ? narrower : this.#driver;
   }
 
-  async #askBy(way: Poll, refs: readonly JobRef[]): Promise<JobStatus[]> {
+  async #queryWith(way: Poll, refs: readonly JobRef[]): Promise<JobStatus[]> {
     const command = way.poll(refs);
     const answer = await sharedQuery(command.argv, () => this.#commands.run(command));
     return way.parsePoll(answer, Date.now());
@@ -102,7 +102,7 @@ export class QueuePoll {
 }
 
 /** At multi-cluster sites, copies each job's cluster from the request, since the output does not include it. */
-function placed(refs: readonly JobRef[], statuses: JobStatus[]): JobStatus[] {
+function withClusters(refs: readonly JobRef[], statuses: JobStatus[]): JobStatus[] {
   if (refs.every(({ cluster }) => cluster === undefined)) return statuses;
   const places = new Map(refs.map(({ jobId, cluster }) => [jobId, cluster]));
   const [first] = places.values();

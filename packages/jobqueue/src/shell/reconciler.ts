@@ -5,7 +5,7 @@
 import { TurnLoop } from "@acme/comm";
 import { ProgramError } from "@acme/protocol";
 import { type Deferred, deferred } from "@acme/runtime";
-import type { KeptParts } from "../cluster-parts.js";
+import type { DetachedParts } from "../cluster-parts.js";
 import {
   type AdaptRules,
   type AdoptedJob,
@@ -13,6 +13,7 @@ import {
   type Notification,
   newOutbox,
   newState,
+  type OrphanResultPolicy,
   type ReconcileEvent,
   type ReconcileLimits,
   type ReconcileOutbox,
@@ -21,7 +22,6 @@ import {
   type SubmitFailure,
   slotName,
   step,
-  type Untaken,
   view,
 } from "../core/index.js";
 import type { BatchDriver, JobRef } from "../drivers/driver.js";
@@ -51,13 +51,13 @@ export interface ReconcilerOptions {
   /** The tag that identifies our jobs in the queue. */
   readonly tag: string;
   /** Names of jobs that have the tag but are not worker jobs. */
-  readonly others: readonly string[];
+  readonly nonWorkerJobs: readonly string[];
   readonly commands: CommandRunner;
   readonly feed: WorkerFeed;
   /** Whether the scheduler runs in this process. */
   readonly hostsScheduler: boolean;
   readonly watchdog: JobWatch;
-  readonly kept?: KeptParts | undefined;
+  readonly kept?: DetachedParts | undefined;
   readonly limits: Partial<ReconcileLimits>;
   readonly onChanged: (report: JobReport) => void;
   readonly onNotification: (notification: Notification) => void;
@@ -81,7 +81,7 @@ export class Reconciler {
   readonly #options: ReconcilerOptions;
   readonly #state: ReconcileState;
   readonly #loop: TurnLoop<ReconcileEvent, ReconcileOutbox>;
-  readonly #askers = new Map<number, Deferred>();
+  readonly #pendingRequests = new Map<number, Deferred>();
   readonly #poll: QueuePoll;
   readonly #reporter: JobReporter;
   #requests = 0;
@@ -93,10 +93,18 @@ export class Reconciler {
     this.#options = options;
     this.#poll = new QueuePoll(options.driver, options.commands, options.kept?.listed);
     const { processes, requeue: requeues, walltimeMs } = options.job;
-    const { tag, others, limits, kept } = options;
+    const { tag, nonWorkerJobs, limits, kept } = options;
     const shape = { processes, pythonProcesses: expectedPython(options.job)?.workers };
     const detached = kept?.detached;
-    this.#state = newState({ ...shape, requeues, walltimeMs, tag, others, limits, detached });
+    this.#state = newState({
+      ...shape,
+      requeues,
+      walltimeMs,
+      tag,
+      nonWorkerJobs,
+      limits,
+      detached,
+    });
     const { name: cluster, job, feed } = options;
     const jobs = () => view.jobs(this.#state);
     this.#reporter = new JobReporter(feed, { cluster, jobName: job.jobName, jobs });
@@ -122,25 +130,25 @@ export class Reconciler {
   }
 
   /** Posts a request; resolves when the core answers it. */
-  ask(request: WithoutId<Request>, signal?: AbortSignal | undefined): Promise<void> {
+  request(request: WithoutId<Request>, signal?: AbortSignal | undefined): Promise<void> {
     if (this.#stopped) return Promise.reject(new ClusterClosedError("The cluster is closed"));
     if (signal?.aborted) return Promise.reject(signal.reason);
     const requestId = this.#requests;
     this.#requests += 1;
     const gone = () => {
-      this.#askers.get(requestId)?.reject(signal?.reason);
-      this.#askers.delete(requestId);
+      this.#pendingRequests.get(requestId)?.reject(signal?.reason);
+      this.#pendingRequests.delete(requestId);
       this.#loop.post({ type: "request-gone", requestId });
     };
     signal?.addEventListener("abort", gone, { once: true });
     const answered = deferred();
-    this.#askers.set(requestId, answered);
+    this.#pendingRequests.set(requestId, answered);
     this.#loop.post({ ...request, requestId } as ReconcileEvent);
     return answered.promise.finally(() => signal?.removeEventListener("abort", gone));
   }
 
   /** Refreshes the workers' load before scaling down to `jobs`, since it determines which jobs are retired. */
-  async weigh(jobs: number): Promise<void> {
+  async refreshLoad(jobs: number): Promise<void> {
     if (this.#stopped || jobs >= this.#state.slots.size) return;
     const { feed } = this.#options;
     const bySlot = await feed.fetchWorkers(true).catch(() => null);
@@ -179,7 +187,7 @@ export class Reconciler {
   }
 
   /** Marks a job that has our tag as not being a worker job, so that it is not adopted. */
-  leaveAlone(job: JobRef): void {
+  markNonWorker(job: JobRef): void {
     if (!this.#stopped) this.#loop.post({ type: "other-job", name: slotName(job) });
   }
 
@@ -188,10 +196,10 @@ export class Reconciler {
     this.#loop.stop();
     this.#reporter.end();
     clearTimeout(this.#workerPollTimer);
-    for (const { reject } of this.#askers.values()) {
+    for (const { reject } of this.#pendingRequests.values()) {
       reject(new ClusterClosedError("The cluster is closed"));
     }
-    this.#askers.clear();
+    this.#pendingRequests.clear();
   }
 
   #act(out: ReconcileOutbox): void {
@@ -199,14 +207,14 @@ export class Reconciler {
     if (out.demand !== null) kept?.keeper.onDemand(name, out.demand);
     for (const jobs of out.submit) void this.#submit(jobs);
     if (out.cancel.length > 0) void this.#cancel(out.cancel);
-    for (const untaken of new Set(out.retire.map((one) => one.untaken))) {
-      const together = out.retire.filter((one) => one.untaken === untaken);
+    for (const untaken of new Set(out.retire.map((one) => one.orphanResults))) {
+      const together = out.retire.filter((one) => one.orphanResults === untaken);
       void this.#retire(together, untaken);
     }
     for (const { slot, ref } of out.tail) void this.#tail(slot, ref);
-    if (out.poll) void this.#askQueue();
+    if (out.poll) void this.#pollQueue();
     if (out.targetRequestMs !== null) void this.#requestTarget(out.targetRequestMs);
-    if (out.whoGoes !== null) void this.#askWhoGoes(out.whoGoes);
+    if (out.workersToRetire !== null) void this.#requestRetireChoice(out.workersToRetire);
     if (out.forecast !== null)
       void this.#options.feed.reportForecast(this.#options.tag, out.forecast);
     if (out.reportRunning) void this.reportRunning();
@@ -261,16 +269,19 @@ export class Reconciler {
   }
 
   /** Retires all workers in one request, so that none hands its results to another retiring worker. */
-  async #retire(retirements: ReconcileOutbox["retire"], untaken: Untaken): Promise<void> {
+  async #retire(
+    retirements: ReconcileOutbox["retire"],
+    orphanResults: OrphanResultPolicy,
+  ): Promise<void> {
     const { feed, onLog } = this.#options;
     const workers = retirements.flatMap((one) => one.workers);
     const withinMs = Math.max(...retirements.map((one) => one.withinMs));
     let left: Awaited<ReturnType<WorkerFeed["retire"]>> = { staying: workers, lost: [] };
     try {
-      left = await feed.retire(workers, { timeoutMs: withinMs, untaken });
+      left = await feed.retire(workers, { timeoutMs: withinMs, orphanResults });
     } catch (error) {
       // A timeout is normal for a job near its time limit, for example if the limit was extended.
-      const level = untaken === "wait" ? "info" : "warn";
+      const level = orphanResults === "wait" ? "info" : "warn";
       onLog({ level, text: `workers were not retired: ${(error as Error).message}` });
     }
     for (const { slot, workers: members } of retirements) {
@@ -286,10 +297,10 @@ export class Reconciler {
     this.#loop.post({ type: "log-tail", slot, text });
   }
 
-  async #askQueue(): Promise<void> {
+  async #pollQueue(): Promise<void> {
     const askedMs = nowMs();
     try {
-      const statuses = await this.#poll.ask(view.refs(this.#state));
+      const statuses = await this.#poll.query(view.refs(this.#state));
       this.#loop.post({ type: "polled", askedMs, statuses });
     } catch (error) {
       this.#loop.post({ type: "poll-failed", message: (error as Error).message });
@@ -310,16 +321,18 @@ export class Reconciler {
     this.#loop.post({ type: "wished", workers, pythonWorkers });
   }
 
-  async #askWhoGoes(n: number): Promise<void> {
+  async #requestRetireChoice(n: number): Promise<void> {
     const jobs = view.refs(this.#state).map(slotName);
-    const workers = await this.#options.feed.whoGoes(n, { lang: "js", jobs }).catch(() => []);
+    const workers = await this.#options.feed
+      .workersToRetire(n, { lang: "js", jobs })
+      .catch(() => []);
     this.#loop.post({ type: "who-goes", workers });
   }
 
   #reply(replies: ReconcileOutbox["replies"]): void {
     for (const reply of replies) {
-      const asker = this.#askers.get(reply.requestId);
-      this.#askers.delete(reply.requestId);
+      const asker = this.#pendingRequests.get(reply.requestId);
+      this.#pendingRequests.delete(reply.requestId);
       if (reply.type === "done") asker?.resolve();
       else asker?.reject(this.#errorOf(reply));
     }

@@ -1,7 +1,7 @@
 // Classifies the error messages of batch system commands: temporary failures, where the controller is busy
 // or unreachable, and rejections of too many jobs.
 
-const passing = [
+const transientPatterns = [
   /socket timed out/i,
   /resource temporarily unavailable/i,
   /slurm_load_jobs error/i,
@@ -21,10 +21,11 @@ const passing = [
 ];
 
 // Permanent errors that would otherwise match a pattern above.
-const lasting = [/invalid job id/i];
+const permanentPatterns = [/invalid job id/i];
 
 export const isTransient = (stderr: string): boolean =>
-  passing.some((text) => text.test(stderr)) && !lasting.some((text) => text.test(stderr));
+  transientPatterns.some((text) => text.test(stderr)) &&
+  !permanentPatterns.some((text) => text.test(stderr));
 
 const tooMany = [
   // SLURM's limits on jobs per user, account or partition, and on array size.
@@ -44,8 +45,8 @@ const tooMany = [
 
 // Matches a limit on size or time. SLURM's message then also says "job submit limit", but fewer jobs would
 // not help.
-const otherLimit = /\b(?:QOS|Assoc)(?:Max|Min)(?!Submit|Jobs)\w+/;
+const sizeLimitPattern = /\b(?:QOS|Assoc)(?:Max|Min)(?!Submit|Jobs)\w+/;
 
 /** Returns whether the same request might succeed with fewer jobs. */
 export const isTooMany = (stderr: string): boolean =>
-  tooMany.some((text) => text.test(stderr)) && !otherLimit.test(stderr);
+  tooMany.some((text) => text.test(stderr)) && !sizeLimitPattern.test(stderr);

@@ -21,14 +21,14 @@ class Legacy {
   driver: BatchDriver | undefined;
   tag = "";
   readonly refs = new Map<string, JobRef>();
-  underWay = 0;
+  pendingSubmissions = 0;
   /** If nothing was submitted, the queue is not polled, since there may not even be a batch system. */
   hasSubmitted = false;
-  isOver = false;
+  hasEnded = false;
   folder: string | null = null;
   detached: DetachedCluster | null = null;
 
-  hear(line: WatchdogLine): void {
+  handleLine(line: WatchdogLine): void {
     switch (line.type) {
       case "hello":
         this.driver = siteDriver(drivers[line.system], line);
@@ -36,18 +36,18 @@ class Legacy {
         this.folder = line.folder;
         return;
       case "submitting":
-        this.underWay += 1;
+        this.pendingSubmissions += 1;
         this.hasSubmitted = true;
         return;
       case "submitted":
-        this.underWay -= 1;
+        this.pendingSubmissions -= 1;
         for (const ref of line.refs) this.refs.set(slotName(ref), ref);
         return;
       case "detached":
         this.detached = line;
         return;
       case "over":
-        this.isOver = true;
+        this.hasEnded = true;
     }
   }
 }
@@ -63,14 +63,14 @@ async function clearQueue(known: BatchDriver, legacy: Legacy): Promise<void> {
   while (since() < shellLimits.watchdogGiveUpMs) {
     const left = await alive(poll, legacy).catch(() => null);
     if (left !== null && left.length > 0) await cancel(left, driver, commands);
-    const mayCome = legacy.underWay > 0 && since() < shellLimits.watchdogLateMs;
+    const mayCome = legacy.pendingSubmissions > 0 && since() < shellLimits.watchdogLateJobsMs;
     if (left !== null && left.length === 0 && !mayCome) return;
     await sleep(shellLimits.watchdogPollMs);
   }
 }
 
 async function alive(poll: QueuePoll, { tag, refs }: Legacy): Promise<JobRef[]> {
-  const statuses = await poll.ask([...refs.values()]);
+  const statuses = await poll.query([...refs.values()]);
   const ours = statuses.filter(({ ref, comment }) => comment === tag || refs.has(slotName(ref)));
   return ours.filter(({ state }) => state !== "ended").map(({ ref }) => ref);
 }
@@ -83,17 +83,17 @@ async function cancel(refs: JobRef[], driver: BatchDriver, commands: Commands): 
 const legacy = new Legacy();
 // Ignore signals, so that the cleanup always completes. SIGUSR1 would open Node's debugger to all local
 // users.
-const ignored = ["SIGINT", "SIGHUP", "SIGTERM", "SIGUSR1", "SIGUSR2"] as const;
-for (const signal of ignored) process.on(signal, () => {});
+const ignoredSignals = ["SIGINT", "SIGHUP", "SIGTERM", "SIGUSR1", "SIGUSR2"] as const;
+for (const signal of ignoredSignals) process.on(signal, () => {});
 for await (const line of createInterface({ input: process.stdin })) {
   try {
-    legacy.hear(JSON.parse(line) as WatchdogLine);
+    legacy.handleLine(JSON.parse(line) as WatchdogLine);
   } catch {
     // The client died in the middle of a line.
   }
 }
-const { driver, isOver, detached, folder } = legacy;
-if (driver !== undefined && !isOver) {
+const { driver, hasEnded, detached, folder } = legacy;
+if (driver !== undefined && !hasEnded) {
   const isOrphan = detached === null || (await guardDetached(driver, detached)) === "orphaned";
   if (isOrphan) {
     if (legacy.hasSubmitted) await clearQueue(driver, legacy);
@@ -111,9 +111,9 @@ async function guardDetached(
   let reachedMs = performance.now();
   while (existsNow(marker)) {
     const address = addressIn(directory);
-    const { watchdogOrphanMs, watchdogGoneMs } = shellLimits;
+    const { watchdogOrphanMs, watchdogNoContactMs } = shellLimits;
     // A scheduler that shuts down cleanly removes its contact file.
-    const allowedMs = address === null ? watchdogGoneMs : watchdogOrphanMs;
+    const allowedMs = address === null ? watchdogNoContactMs : watchdogOrphanMs;
     if (address !== null && (await isReachable(address))) reachedMs = performance.now();
     else if (performance.now() - reachedMs >= allowedMs) {
       if (scheduler === null || (await poll.hasEnded(scheduler))) return "orphaned";

@@ -4,13 +4,13 @@ import { RpcPool, type RpcRequest, type Security } from "@acme/comm";
 import { jobOfWorker, type OwnWorkers, pythonWorkerPrefix, type WireMap } from "@acme/protocol";
 import type { JobStatus } from "@acme/protocol/dashboard";
 import { addTo } from "@acme/runtime/values";
-import type { Forecast, Untaken, WorkerSight } from "../core/index.js";
+import type { Forecast, OrphanResultPolicy, WorkerView } from "../core/index.js";
 import { shellLimits } from "./limits.js";
 
 interface RetireOptions {
   readonly timeoutMs: number;
   /** What workers do if no other worker can take their results. */
-  readonly untaken: Untaken;
+  readonly orphanResults: OrphanResultPolicy;
 }
 
 export interface StartedTasks {
@@ -22,7 +22,7 @@ export class WorkerFeed {
   readonly #pool: RpcPool;
   readonly #address: () => string;
   #version: string | undefined;
-  #bySlot: ReadonlyMap<string, readonly WorkerSight[]> = new Map();
+  #bySlot: ReadonlyMap<string, readonly WorkerView[]> = new Map();
   /** A lower bound on the duration of the waiting tasks, as of the last `fetchWorkers()`. */
   nextTaskMs = 0;
 
@@ -38,7 +38,7 @@ export class WorkerFeed {
    *
    * @param isFresh - whether to fetch the full list even if its version has not changed
    */
-  async fetchWorkers(isFresh = false): Promise<ReadonlyMap<string, readonly WorkerSight[]>> {
+  async fetchWorkers(isFresh = false): Promise<ReadonlyMap<string, readonly WorkerView[]>> {
     const version = isFresh ? undefined : this.#version;
     const request = { op: "worker_sights", ...(version !== undefined && { version }) };
     const reply = (await this.#call(request)) as WireMap;
@@ -64,7 +64,7 @@ export class WorkerFeed {
   }
 
   /** Returns the addresses of up to `n` workers that the scheduler can best spare, in whole jobs. */
-  async whoGoes(n: number, own: OwnWorkers): Promise<string[]> {
+  async workersToRetire(n: number, own: OwnWorkers): Promise<string[]> {
     const request = { op: "workers_to_close", n, key: "job", attribute: "address", ...own };
     return ((await this.#call(request)) as unknown[]).map(String);
   }
@@ -78,9 +78,15 @@ export class WorkerFeed {
    */
   async retire(
     workers: readonly string[],
-    { timeoutMs, untaken }: RetireOptions,
+    { timeoutMs, orphanResults }: RetireOptions,
   ): Promise<{ readonly staying: readonly string[]; readonly lost: readonly string[] }> {
-    const way = { close_workers: true, remove: true, drain: true, untaken, together: true };
+    const way = {
+      close_workers: true,
+      remove: true,
+      drain: true,
+      untaken: orphanResults,
+      together: true,
+    };
     const request = { op: "retire_workers", workers, ...way };
     const retired = (await this.#call(request, timeoutMs)) as WireMap;
     const rest = workers.filter((address) => !retired.has(address));
@@ -124,8 +130,8 @@ export class WorkerFeed {
 
 type Row = readonly [address: string, name: string, status: string, workS: number, bytes: number];
 
-function bySlotOf(rows: readonly Row[]): Map<string, WorkerSight[]> {
-  const bySlot = new Map<string, WorkerSight[]>();
+function bySlotOf(rows: readonly Row[]): Map<string, WorkerView[]> {
+  const bySlot = new Map<string, WorkerView[]>();
   for (const [address, name, status, occupancyS, storedBytes] of rows) {
     const slot = jobOfWorker(name);
     const isPython = name.startsWith(pythonWorkerPrefix);

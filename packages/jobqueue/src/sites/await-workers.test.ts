@@ -43,7 +43,7 @@ function output(isTTY = false, columns = 200) {
   return { line: new StatusLine("setup", stream), text: () => text };
 }
 
-const options = { atLeast: 1, timeoutMs: 50, answerMs: 10, ask: null };
+const options = { atLeast: 1, timeoutMs: 50, answerMs: 10, prompt: null };
 
 describe("without a prompt", () => {
   it("fails with the state of the jobs if no worker has started", async () => {
@@ -53,10 +53,10 @@ describe("without a prompt", () => {
     );
   });
 
-  it("keeps waiting for the first worker with waitsOn", async () => {
+  it("keeps waiting for the first worker with keepsWaiting", async () => {
     const { line } = output();
     const late = cluster(0, () => sleep(200));
-    expect(await awaitWorkers(late, line, { ...options, waitsOn: true })).toBe(true);
+    expect(await awaitWorkers(late, line, { ...options, keepsWaiting: true })).toBe(true);
   });
 
   it("continues with the workers that have started", async () => {
@@ -91,18 +91,18 @@ describe("with a prompt", () => {
     [0, "a", false],
   ])("with %i workers the answer %s goes on: %j", async (ready, answer, goesOn) => {
     const { line } = output(true);
-    const ask = () => Promise.resolve(answer);
-    expect(await awaitWorkers(cluster(ready, never), line, { ...options, ask })).toBe(goesOn);
+    const prompt = () => Promise.resolve(answer);
+    expect(await awaitWorkers(cluster(ready, never), line, { ...options, prompt })).toBe(goesOn);
   });
 
   it("waits again, and offers to continue only if there are workers", async () => {
     const asked: string[][] = [];
     const { line } = output(true);
-    const ask = ({ answers }: { answers: readonly string[] }) => {
+    const prompt = ({ answers }: { answers: readonly string[] }) => {
       asked.push([...answers]);
       return Promise.resolve(asked.length === 1 ? "k" : "a");
     };
-    expect(await awaitWorkers(cluster(0, never), line, { ...options, ask })).toBe(false);
+    expect(await awaitWorkers(cluster(0, never), line, { ...options, prompt })).toBe(false);
     expect(asked).toEqual([
       ["a", "k"],
       ["a", "k"],
@@ -110,14 +110,14 @@ describe("with a prompt", () => {
   });
 });
 
-it("keeps waiting after an unanswered prompt with waitsOn", async () => {
+it("keeps waiting after an unanswered prompt with keepsWaiting", async () => {
   const asked: string[][] = [];
   const { line } = output(true);
   const ask = ({ answers }: { answers: readonly string[] }) => {
     asked.push([...answers]);
     return Promise.resolve(asked.length === 1 ? (answers[0] as string) : "a");
   };
-  const noHurry = { ...options, ask, waitsOn: true };
+  const noHurry = { ...options, prompt: ask, keepsWaiting: true };
   expect(await awaitWorkers(cluster(0, never), line, noHurry)).toBe(false);
   expect(asked).toEqual([
     ["k", "a"],

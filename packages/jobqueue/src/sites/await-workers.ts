@@ -21,9 +21,9 @@ interface AwaitOptions {
   readonly timeoutMs: number;
   readonly answerMs: number;
   /** Prompts the user. Null if the program is not interactive. */
-  readonly ask: ((question: Question) => Promise<string>) | null;
+  readonly prompt: ((question: Question) => Promise<string>) | null;
   /** Whether to keep waiting by default, instead of giving up, if no worker has started by the timeout. */
-  readonly waitsOn?: boolean | undefined;
+  readonly keepsWaiting?: boolean | undefined;
   readonly signal?: AbortSignal | undefined;
 }
 
@@ -56,7 +56,7 @@ export async function awaitWorkers(
       const pause = sleep(Math.min(tickMs, Math.max(timeoutMs - elapsedMs, 0)), "tick" as const);
       if ((await Promise.race([enough, pause])) !== "tick") break;
       if (performance.now() - startMs < timeoutMs) continue;
-      const decision = await whenLate(cluster, line, options);
+      const decision = await handleLateWorkers(cluster, line, options);
       if (decision !== "keep") return decision === "continue";
       timeoutMs = performance.now() - startMs + options.timeoutMs;
     }
@@ -70,22 +70,22 @@ export async function awaitWorkers(
 
 type Decision = "keep" | "continue" | "stop";
 
-async function whenLate(
+async function handleLateWorkers(
   cluster: StartingCluster,
   line: StatusLine,
-  { timeoutMs, answerMs, ask, waitsOn = false }: AwaitOptions,
+  { timeoutMs, answerMs, prompt, keepsWaiting = false }: AwaitOptions,
 ): Promise<Decision> {
   const { ready, wanted, others } = progressOf(cluster);
-  if (ask === null && ready === 0 && waitsOn) return "keep";
+  if (prompt === null && ready === 0 && keepsWaiting) return "keep";
   line.end();
-  if (ask === null && ready === 0) {
+  if (prompt === null && ready === 0) {
     const why = others === "" ? "" : ` (${others})`;
     const message = `No worker started within ${Math.round(timeoutMs / 1000)} s${why}`;
     throw new WorkersNotStartedError(
       `${message}: wait longer with timeout, or choose another partition`,
     );
   }
-  if (ask === null) {
+  if (prompt === null) {
     line.print(
       `only ${ready} of ${counted(wanted, "worker")} so far: continuing, the others join as they start`,
     );
@@ -96,9 +96,9 @@ async function whenLate(
     ready === 0
       ? `No worker yet. ${keep} or [a]bort?`
       : `${ready} of ${counted(wanted, "worker")}. ${keep}, [a]bort, or [c]ontinue with ${ready}?`;
-  const none = waitsOn ? ["k", "a"] : ["a", "k"];
+  const none = keepsWaiting ? ["k", "a"] : ["a", "k"];
   const answers = ready === 0 ? none : ["c", "k", "a"];
-  const answer = await ask({ text, answers, waitMs: answerMs });
+  const answer = await prompt({ text, answers, waitMs: answerMs });
   return answer === "k" ? "keep" : answer === "c" ? "continue" : "stop";
 }
 

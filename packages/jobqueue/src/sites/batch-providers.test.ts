@@ -2,7 +2,7 @@
 import { afterEach, expect, it, vi } from "vitest";
 import { batchOptionsFor } from "./batch-providers.js";
 import { readSetup } from "./setup-options.js";
-import { plainSite } from "./site.js";
+import { genericSite } from "./site.js";
 import { setupFor } from "./slurm-provider.js";
 
 afterEach(() => vi.unstubAllEnvs());
@@ -39,7 +39,7 @@ it("adds a map's prologue and job options to the configured ones", () => {
   }
   vi.stubEnv("DASK_JOBQUEUE__SLURM__JOB_EXTRA_DIRECTIVES", '["--qos=lab"]');
   vi.stubEnv("DASK_JOBQUEUE__SGE__JOB_EXTRA_DIRECTIVES", '["-pe openmp 4"]');
-  const onSlurm = (wish: object) => readSetup(setupFor(wish), plainSite).cluster;
+  const onSlurm = (wish: object) => readSetup(setupFor(wish), genericSite).cluster;
   const prologue = "module load fsl";
   const jobScriptPrologue = ["module load nodejs", prologue];
   expect(onSlurm({}).jobExtraDirectives).toEqual(["--qos=lab"]);
@@ -54,7 +54,7 @@ it("adds a map's prologue and job options to the configured ones", () => {
 });
 
 it("keeps the directives of a site", () => {
-  const site = { ...plainSite, options: { jobExtraDirectives: ["--qos=site"] } };
+  const site = { ...genericSite, options: { jobExtraDirectives: ["--qos=site"] } };
   const { cluster } = readSetup({ jobExtra: ["--nice"] }, site);
   expect(cluster.jobExtraDirectives).toEqual(["--qos=site", "--nice"]);
 });

@@ -7,7 +7,7 @@ import { definedOnly } from "@acme/runtime/values";
 import * as clusters from "../batch-clusters.js";
 import type { JobQueueOptions } from "../cluster-options.js";
 import type { BatchSystem } from "../drivers/driver.js";
-import { asksForNone, awaitFirstWorker, coordinatorMibOf, jobOptionsFor } from "./map-jobs.js";
+import { awaitFirstWorker, coordinatorMibOf, jobOptionsFor, startsEmpty } from "./map-jobs.js";
 import { coordinatorText, mib, parseMemory } from "./memory-request.js";
 import { StatusLine } from "./status-line.js";
 import { workersFor } from "./worker-count.js";
@@ -35,7 +35,7 @@ export const batchProviders: readonly ClusterProvider[] = systems.map(([name, ti
     const options = batchOptionsFor(name, wish);
     const added = coordinatorText(coordinatorMibOf(wish), (options.coordinatorBytes ?? 0) / mib);
     const each = `${sizeText(options)} each${added}`;
-    if (asksForNone(wish)) return kind.start({ ...options, nWorkers: undefined });
+    if (startsEmpty(wish)) return kind.start({ ...options, nWorkers: undefined });
     line.print(`asking ${title} for ${counted(options.nWorkers, "worker")}: ${each}`);
     return awaitFirstWorker(await kind.start(options), line, wish);
   },

@@ -25,7 +25,7 @@ const sizes = [
 ];
 
 function choose(choice: Partial<PartitionChoice>, all: readonly Partition[] = sizes): string {
-  const fields = { wanted: "auto", needMib: null, excluded: ["PREPO"], cushionMib: 100 };
+  const fields = { wanted: "auto", needMib: null, excluded: ["PREPO"], marginMib: 100 };
   return choosePartition(all, { ...fields, sizeInName: /^(\d+)GB/, ...choice }).name;
 }
 

@@ -13,7 +13,7 @@ export interface PartitionChoice {
   readonly excluded: readonly string[];
   /** Captures the gigabytes in a partition's name. Null if the names do not contain sizes. */
   readonly sizeInName: RegExp | null;
-  readonly cushionMib: number;
+  readonly marginMib: number;
 }
 
 /** @throws JobOptionError if the named partition is not available, or none is suitable */
@@ -28,19 +28,19 @@ export function choosePartition(all: readonly Partition[], choice: PartitionChoi
 
 function smallestSufficient(all: readonly Partition[], choice: PartitionChoice): Partition {
   const up = all.filter(({ isUp }) => isUp);
-  const { needMib, cushionMib } = choice;
+  const { needMib, marginMib } = choice;
   const first = up.find(({ isDefault }) => isDefault) ?? up[0];
   if (first === undefined) throw new JobOptionError("partition", "no partition is up");
   if (needMib === null) return first;
   const sized = up.map((partition) => ({ partition, size: sizeOf(partition, choice) }));
-  const enough = sized.filter(({ size }) => size - cushionMib >= needMib);
+  const enough = sized.filter(({ size }) => size - marginMib >= needMib);
   // Break ties in favour of the default partition, and then by SLURM's order, since the sort is stable.
   enough.sort(
     (a, b) => a.size - b.size || Number(b.partition.isDefault) - Number(a.partition.isDefault),
   );
   const best = enough[0];
   if (best !== undefined) return best.partition;
-  const most = Math.max(...sized.map(({ size }) => size - cushionMib));
+  const most = Math.max(...sized.map(({ size }) => size - marginMib));
   const why = `a worker needs ${needMib} MiB, and no partition has more than ${most} MiB for one`;
   throw new JobOptionError("partition", why);
 }

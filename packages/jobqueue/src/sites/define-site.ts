@@ -5,7 +5,7 @@ import { expectKind } from "@acme/protocol";
 import { JobOptionError } from "../errors.js";
 import { setUpSite } from "./setup.js";
 import type { SetupOptions } from "./setup-options.js";
-import { bicSite, esiSite, plainSite, type Site } from "./site.js";
+import { bicSite, esiSite, genericSite, type Site } from "./site.js";
 
 /** A setup function, which starts SLURM workers at one site and returns a client. */
 export interface ClusterSetup {
@@ -65,7 +65,7 @@ export function defineSite(site: Site): ClusterSetup {
  * const client = await slurmClusterSetup({ nWorkers: 10, partition: "short" });
  * ```
  */
-export const slurmClusterSetup: ClusterSetup = defineSite(plainSite);
+export const slurmClusterSetup: ClusterSetup = defineSite(genericSite);
 
 /**
  * Starts workers at the Ernst Strüngmann Institute.

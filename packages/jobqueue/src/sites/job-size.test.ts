@@ -5,7 +5,7 @@ import { sizeJobs } from "./job-size.js";
 import { parseNodes } from "./nodes.js";
 import { type Partition, parsePartitions } from "./partitions.js";
 import { readSetup } from "./setup-options.js";
-import { plainSite } from "./site.js";
+import { genericSite } from "./site.js";
 import { setupFor } from "./slurm-provider.js";
 
 const node = (cores: number, more = "") =>
@@ -19,7 +19,7 @@ function sized(
   endsJobsOnOom = false,
 ) {
   const [partition] = parsePartitions("PartitionName=p", "p|up|128|256000") as [Partition];
-  const setup = readSetup(setupFor(wish), plainSite);
+  const setup = readSetup(setupFor(wish), genericSite);
   return sizeJobs(
     { ...setup, isForOneCall: wish.needs !== undefined, coordinatorMib, demand: wish },
     {

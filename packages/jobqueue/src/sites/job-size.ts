@@ -13,7 +13,7 @@ import {
   resolveRequest,
   withCoordinator,
 } from "./memory-request.js";
-import { meeting, type SlurmNode } from "./nodes.js";
+import { nodesMatching, type SlurmNode } from "./nodes.js";
 import { requestWarnings } from "./request-warnings.js";
 import { memoryOptions, type Setup } from "./setup-options.js";
 import { type Demand, fillNodes } from "./whole-nodes.js";
@@ -39,7 +39,7 @@ export interface SizingContext extends PartitionLimits {
   readonly isGuess?: boolean | undefined;
 }
 
-export const whereText = ({ partition, isGuess }: SizingContext): string =>
+export const partitionText = ({ partition, isGuess }: SizingContext): string =>
   isGuess ? "" : ` in ${partition.name}`;
 
 /** Returns what a worker's job asks for whatever its partition. A site may choose the partition by that. */
@@ -63,7 +63,7 @@ export function sizeJobs(setup: Setup, context: SizingContext): JobSize {
   const hidesGpus = !cluster.gpus && Boolean(directedGpus(cluster.jobExtraDirectives ?? []));
   const filled = hidesGpus ? undefined : onWholeNodes(setup, demand, request, context);
   if (filled !== undefined) return { ...filled, warnings };
-  const nWorkers = Math.min(setup.nWorkers, demand.workers ?? siteLimits.nodesUnasked);
+  const nWorkers = Math.min(setup.nWorkers, demand.workers ?? siteLimits.defaultMaxNodes);
   const advice = hidesGpus ? ": give the GPUs per call instead of a job option to fill it" : "";
   return {
     ...asDescribed({ ...setup, nWorkers }, request, context),
@@ -94,7 +94,7 @@ function asDescribed(setup: Setup, request: JobRequest, context: SizingContext) 
       processes,
       nWorkers,
     },
-    text: `${counted(nWorkers, "worker")}${whereText(context)}: ${each}`,
+    text: `${counted(nWorkers, "worker")}${partitionText(context)}: ${each}`,
     warnings: requestWarnings(setup, job, context),
   };
 }
@@ -111,15 +111,15 @@ function tasksFor({ ranks = 1, cluster }: Setup, cores: number): JobQueueOptions
 
 /** Fills whole nodes with workers of the usual size. Returns undefined if no known node fits a worker. */
 function onWholeNodes(setup: Setup, demand: Demand, request: JobRequest, context: SizingContext) {
-  const { coordinatorMib = 0, cushionMib } = setup;
+  const { coordinatorMib = 0, marginMib } = setup;
   const { gpus = 0, jobExtraDirectives: directives = [] } = setup.cluster;
   const cores = setup.isForOneCall ? (setup.coresPerWorker ?? 1) : request.cores;
   const requestedMib = setup.memPerWorker === "auto" ? null : request.memoryMib;
   const worker = { cores, gpus, memoryMib: requestedMib ?? siteLimits.leastWorkerMib };
-  const allowed = meeting(context.wholeNodes, lastValue(directives, ["--constraint", "-C"]));
+  const allowed = nodesMatching(context.wholeNodes, lastValue(directives, ["--constraint", "-C"]));
   const nodes = allowed.map((node) => {
     const limit = directedMib(directives, node.cpus) || (limitFor(node.cpus, context) ?? Infinity);
-    const memoryMib = Math.min(node.memoryMib, limit) - cushionMib - coordinatorMib;
+    const memoryMib = Math.min(node.memoryMib, limit) - marginMib - coordinatorMib;
     return { ...node, memoryMib, gpus: Math.min(node.gpus, directedGpus(directives) ?? Infinity) };
   });
   const filling = fillNodes(nodes, worker, demand);
@@ -141,7 +141,7 @@ function onWholeNodes(setup: Setup, demand: Demand, request: JobRequest, context
     processes: workers,
     nWorkers: filling.nodes * workers,
   };
-  const where = `${counted(filling.nodes, "whole node")}${whereText(context)}`;
+  const where = `${counted(filling.nodes, "whole node")}${partitionText(context)}`;
   const each = `${workerText(cores, eachMib, setup)} each`;
   const kept = coordinatorMib === 0 ? "" : `, leaving ${coordinatorMib} MiB for the coordinator`;
   return { options, text: `${where}, with ${counted(workers, "worker")} per node: ${each}${kept}` };

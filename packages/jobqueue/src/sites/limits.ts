@@ -3,13 +3,13 @@
 
 export const siteLimits = Object.freeze({
   /** The default maximum number of workers. It may be exceeded to fill the last node. */
-  workersUnasked: 100,
+  defaultMaxWorkers: 100,
   /** Extra time added to the `--time` of a user's batch script, so that a job can start more than one call. */
   scriptExtraMs: 600_000,
   /** The maximum number of queued jobs for a user's batch script. It matches SLURM's default array size limit. */
   scriptJobs: 1_000,
   /** The default maximum number of whole nodes, however few calls fit on each. */
-  nodesUnasked: 10,
+  defaultMaxNodes: 10,
   /** The minimum memory per worker when a whole node is divided among workers. */
   leastWorkerMib: 250,
   /** Timeout for querying the accounting database. After it, jobs are submitted without knowing the limits. */

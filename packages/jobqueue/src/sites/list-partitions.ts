@@ -2,7 +2,7 @@
 
 import { userInfo } from "node:os";
 import { orElse } from "@acme/runtime/values";
-import { asksForWholeNodes } from "../drivers/sbatch-options.js";
+import { requestsWholeNodes } from "../drivers/sbatch-options.js";
 import { CommandError } from "../errors.js";
 import type { Commands } from "../shell/commands.js";
 import {
@@ -103,7 +103,7 @@ export async function wholeNodesOf(
 ): Promise<SlurmNode[]> {
   const isWhole =
     partition.isExclusive ||
-    asksForWholeNodes(directives) ||
+    requestsWholeNodes(directives) ||
     settings.get("SelectType") === "select/linear";
   if (!isWhole) return [];
   const listed = await show(commands, "--oneliner", "--all", "show", "node");

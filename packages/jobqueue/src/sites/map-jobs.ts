@@ -17,7 +17,7 @@ import { workersFor } from "./worker-count.js";
 const waitMs = 60_000;
 
 /** Whether a cluster starts with only its adopted jobs, and leaves it to the map to request more. */
-export const asksForNone = ({ workers, isOneOfSeveral }: ProvideOptions): boolean =>
+export const startsEmpty = ({ workers, isOneOfSeveral }: ProvideOptions): boolean =>
   workers === 0 && isOneOfSeveral === true;
 
 export const coordinatorMibOf = ({ coordinatorBytes = 0 }: ProvideOptions): number =>
@@ -81,9 +81,9 @@ export async function awaitFirstWorker<C extends JobQueueCluster>(
     // Neither the program nor spark-submit has specified a number of workers.
     if (cluster.nWorkers === 0) await cluster.scale(workersFor({ calls }) ?? 1);
     const timeoutMs = setupTimeout === undefined ? waitMs : setupTimeout * 1_000;
-    const waitsOn = setupTimeout === undefined;
-    const asksNobody = { atLeast: isTrial ? 0 : 1, answerMs: 0, ask: null };
-    await awaitWorkers(cluster, line, { ...asksNobody, timeoutMs, waitsOn, signal });
+    const keepsWaiting = setupTimeout === undefined;
+    const asksNobody = { atLeast: isTrial ? 0 : 1, answerMs: 0, prompt: null };
+    await awaitWorkers(cluster, line, { ...asksNobody, timeoutMs, keepsWaiting, signal });
     return cluster;
   } catch (error) {
     await cluster.close();

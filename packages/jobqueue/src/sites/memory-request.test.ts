@@ -21,7 +21,7 @@ function resolve(
   partition: Partial<Partition>,
   qosMemoryMib: number | null = null,
 ) {
-  const full = { memPerWorker: "auto", coresPerWorker: null, cushionMib: 100, ...options };
+  const full = { memPerWorker: "auto", coresPerWorker: null, marginMib: 100, ...options };
   return resolveRequest(full, { partition: { ...bare, ...partition }, qosMemoryMib });
 }
 
@@ -67,10 +67,10 @@ describe("a worker without a memory request", () => {
 describe("a worker with a memory request", () => {
   it("gets as many cores as SLURM would allot for its memory", () => {
     const partition = { defMemPerCpuMib: 500, maxMemPerCpuMib: 2000, ...node };
-    const request = resolve({ memPerWorker: "5000 MiB", cushionMib: 0 }, partition);
+    const request = resolve({ memPerWorker: "5000 MiB", marginMib: 0 }, partition);
     expect(request).toEqual({ memoryMib: 5000, cores: 5, warnings: [] });
     const sparing = resolve(
-      { memPerWorker: "5000 MiB", cushionMib: 0 },
+      { memPerWorker: "5000 MiB", marginMib: 0 },
       { ...partition, ...{ defMemPerCpuMib: 9000 } },
     );
     expect(sparing.cores).toBe(3);

@@ -33,7 +33,7 @@ export interface MemoryRequestOptions {
   /** Set for a map that specifies its memory per call. */
   readonly call?: CallMemory | undefined;
   /** A safety margin below the memory limit, for processes other than the worker. */
-  readonly cushionMib: number;
+  readonly marginMib: number;
   /** Whether the site intends the memory limit of a partition's QOS as the default job size. */
   readonly memFromQos?: boolean | undefined;
 }
@@ -69,11 +69,11 @@ export function resolveRequest(options: MemoryRequestOptions, limits: PartitionL
   const memoryMib = requested ?? withinAccounting(shareOf(options, limits), limits);
   const forced =
     options.isForOneCall && requested !== null
-      ? forcedCores(requested + options.cushionMib, limits)
+      ? forcedCores(requested + options.marginMib, limits)
       : 1;
   const cores = Math.max(forced, options.coresPerWorker ?? coresFor(memoryMib, limits));
   const limit = limitFor(cores, limits);
-  const most = limit === null ? null : Math.max(1, limit - options.cushionMib);
+  const most = limit === null ? null : Math.max(1, limit - options.marginMib);
   if (memoryMib === null || most === null || memoryMib <= most) {
     return { memoryMib, cores, warnings: [] };
   }
@@ -149,7 +149,7 @@ function shareOf(
   const perCore = partition.maxMemPerCpuMib ?? perCoreMib(partition);
   const ofSite = options.memFromQos ? qosMemoryMib : null;
   const share = ofSite ?? (perCore === null ? null : Math.floor(perCore * cores));
-  return share === null ? null : Math.max(1, share - options.cushionMib);
+  return share === null ? null : Math.max(1, share - options.marginMib);
 }
 
 /** Caps the default memory at the accounting limit, so that a default never gets a job rejected. */

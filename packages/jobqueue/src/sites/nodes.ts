@@ -40,7 +40,7 @@ function gpusIn(gres: string): number {
 }
 
 /** Returns the nodes that meet a `--constraint`. If none does, as with unsupported syntax, returns all nodes. */
-export function meeting(nodes: readonly SlurmNode[], constraint: string | undefined) {
+export function nodesMatching(nodes: readonly SlurmNode[], constraint: string | undefined) {
   const alternatives = constraint?.split("|").map((one) => one.split(/[&,]/)) ?? [];
   const chosen = nodes.filter(({ features }) =>
     alternatives.some((wanted) => wanted.every((feature) => features.includes(feature))),

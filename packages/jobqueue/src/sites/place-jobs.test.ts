@@ -5,7 +5,7 @@ import { CommandError } from "../errors.js";
 import { parsePartitions } from "./partitions.js";
 import { placeJobs } from "./place-jobs.js";
 import { readSetup, type SetupOptions } from "./setup-options.js";
-import { plainSite } from "./site.js";
+import { genericSite } from "./site.js";
 import type { TestAnswer } from "./test-submission.js";
 
 const fixture = (name: string) =>
@@ -48,7 +48,7 @@ it.each<[string, Case, string]>([
 ])("places jobs: %s", async (_, given, expected) => {
   const { answer = {}, options = {}, configured = null, hasDefault = true, excluded = "" } = given;
   const known = all.map((one) => ({ ...one, isDefault: one.isDefault && hasDefault }));
-  const site = { ...plainSite, excludedPartitions: [excluded] };
+  const site = { ...genericSite, excludedPartitions: [excluded] };
   const { partition, queue, isGuess } = await placeJobs(readSetup(options, site), site, {
     partitions: known.filter(({ name }) => name !== "urgent"),
     listAll: async () => known,

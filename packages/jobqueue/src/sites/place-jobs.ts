@@ -6,7 +6,7 @@ import { choosePartition } from "./choose-partition.js";
 import { parseMemory } from "./memory-request.js";
 import type { Partition } from "./partitions.js";
 import type { Setup } from "./setup-options.js";
-import { plainSite, type Site } from "./site.js";
+import { genericSite, type Site } from "./site.js";
 import type { TestAnswer } from "./test-submission.js";
 
 export interface Placement {
@@ -39,14 +39,14 @@ export async function placeJobs(
   context: PlacementContext,
 ): Promise<Placement> {
   const { partitions } = context;
-  const excluded = site.excludedPartitions ?? plainSite.excludedPartitions;
+  const excluded = site.excludedPartitions ?? genericSite.excludedPartitions;
   const choose = (wanted: string) =>
     choosePartition(partitions, {
       wanted,
       needMib: setup.estimateMib ?? parseMemory(setup.memPerWorker),
       excluded,
       sizeInName: site.sizeInName ?? null,
-      cushionMib: setup.cushionMib,
+      marginMib: setup.marginMib,
     });
   const named = (partition: Partition) => ({ partition, queue: partition.name });
   if (setup.partition !== null) return named(choose(setup.partition));

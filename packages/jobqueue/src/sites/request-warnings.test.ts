@@ -6,7 +6,7 @@ import { type SizingContext, sizeJobs } from "./job-size.js";
 import { callMemoryOf } from "./map-jobs.js";
 import { type Partition, parsePartitions } from "./partitions.js";
 import { readSetup } from "./setup-options.js";
-import { plainSite } from "./site.js";
+import { genericSite } from "./site.js";
 import { setupFor } from "./slurm-provider.js";
 
 const call = (mib: number, cpus = 1): ProvideOptions => ({
@@ -17,7 +17,7 @@ const call = (mib: number, cpus = 1): ProvideOptions => ({
 /** As a detached run, whose jobs have room for a coordinator. */
 function sized(wish: ProvideOptions, fields: string, context: Partial<SizingContext> = {}) {
   const [partition] = parsePartitions(`PartitionName=p ${fields}`, "p|up|8|16000") as [Partition];
-  const setup = { ...readSetup(setupFor(wish), plainSite), coordinatorMib: 300 };
+  const setup = { ...readSetup(setupFor(wish), genericSite), coordinatorMib: 300 };
   const { options, warnings } = sizeJobs(
     { ...setup, isForOneCall: wish.needs !== undefined, call: callMemoryOf(wish) },
     { partition, qosMemoryMib: null, wholeNodes: [], skipsMemory: false, ...context },

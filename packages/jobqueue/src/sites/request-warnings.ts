@@ -7,32 +7,36 @@ import { atMostText, memoryPerCoreLimit, type PartitionLimits } from "./memory-r
 import type { Setup } from "./setup-options.js";
 
 /** What one job asks for. */
-interface AskedJob {
+interface RequestedJob {
   readonly cores: number;
   readonly gpus: number;
   /** The worker's memory. Null if no memory is requested. */
   readonly memoryMib: number | null;
 }
 
-export function requestWarnings(setup: Setup, job: AskedJob, limits: PartitionLimits): string[] {
+export function requestWarnings(
+  setup: Setup,
+  job: RequestedJob,
+  limits: PartitionLimits,
+): string[] {
   const { cpus, gpus, memoryMib } = limits.accounting ?? {};
   const perCoreMib = memoryPerCoreLimit(limits) ?? Infinity;
   // SLURM adds cores until the memory per core is within its limit.
   const cores = Math.max(job.cores, Math.ceil((job.memoryMib ?? 0) / perCoreMib));
   // The memory safety margin applies only if acme, rather than SLURM, added the extra cores.
-  const marginMib = job.cores > (setup.coresPerWorker ?? 1) ? setup.cushionMib : 0;
+  const marginMib = job.cores > (setup.coresPerWorker ?? 1) ? setup.marginMib : 0;
   return [
     addedCoreWarning(setup, { ...job, cores }, perCoreMib, marginMib),
     addedMemoryWarning(setup, job, memoryMib) ??
-      neverStarts(job.memoryMib ?? 0, memoryMib, (mib) => `${mib} MiB`),
-    neverStarts(cores, cpus, (count) => counted(count, "core")),
-    neverStarts(job.gpus, gpus, (count) => counted(count, "GPU")),
+      overLimitWarning(job.memoryMib ?? 0, memoryMib, (mib) => `${mib} MiB`),
+    overLimitWarning(cores, cpus, (count) => counted(count, "core")),
+    overLimitWarning(job.gpus, gpus, (count) => counted(count, "GPU")),
   ].filter((text) => text !== undefined);
 }
 
 function addedCoreWarning(
   setup: Setup,
-  job: AskedJob,
+  job: RequestedJob,
   perCoreMib: number,
   marginMib: number,
 ): string | undefined {
@@ -52,7 +56,7 @@ function addedCoreWarning(
 
 function addedMemoryWarning(
   { call }: Setup,
-  { memoryMib }: AskedJob,
+  { memoryMib }: RequestedJob,
   limit: AccountingLimit | undefined,
 ): string | undefined {
   if (call === undefined || memoryMib === null || limit === undefined) return undefined;
@@ -66,7 +70,7 @@ function addedMemoryWarning(
   );
 }
 
-function neverStarts(
+function overLimitWarning(
   asked: number,
   limit: AccountingLimit | undefined,
   textOf: (amount: number) => string,

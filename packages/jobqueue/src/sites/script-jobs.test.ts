@@ -6,7 +6,7 @@ import { parseAccountingLimits } from "./accounting-limits.js";
 import { parsePartitions } from "./partitions.js";
 import { fitScriptJobs } from "./script-jobs.js";
 import { readSetup } from "./setup-options.js";
-import { plainSite } from "./site.js";
+import { genericSite } from "./site.js";
 import type { SubmissionTest } from "./test-submission.js";
 
 const fixture = (name: string) =>
@@ -45,7 +45,7 @@ function sized({ walltime, jobExtra, mem, perCpu, context, test }: Case) {
   const memoryMib = mem ?? perCpu;
   const call = memoryMib === undefined ? undefined : { memoryMib, spell: spellingFor("shell") };
   const jobs = {
-    setup: { ...readSetup({ walltime, jobExtra }, plainSite), call },
+    setup: { ...readSetup({ walltime, jobExtra }, genericSite), call },
     shape: { cpusPerNode: 1, hasMemoryPerCpu: mem === undefined, isJobPerCall: false },
     context: {
       ...{ partitions, partition: partitions[1]!, qosMemoryMib: null, wholeNodes: [] },

@@ -8,7 +8,7 @@ import { exportScriptJob, exportScriptThreads } from "@acme/runtime/values";
 import type { JobQueueOptions } from "../cluster-options.js";
 import { directedGpus, lastMemoryOption, lastValue } from "../drivers/sbatch-options.js";
 import { isSkipped } from "../drivers/script-text.js";
-import { type JobSize, type SizingContext, whereText } from "./job-size.js";
+import { type JobSize, partitionText, type SizingContext } from "./job-size.js";
 import { siteLimits } from "./limits.js";
 import { mib, withCoordinator } from "./memory-request.js";
 import { type Partition, parseTimeLimit } from "./partitions.js";
@@ -121,7 +121,7 @@ function sizeScriptJobs({ setup, shape, context }: ScriptJobs, extras: Extras): 
   ];
   const lacksTime = isLimited && jobLimitMs === callLimitMs && !shape.isJobPerCall;
   const text =
-    `${counted(nWorkers, "job")}${whereText(context)}` +
+    `${counted(nWorkers, "job")}${partitionText(context)}` +
     (sizes.length > 0 ? ` with ${sizes.join(" ")}` : "") +
     (lacksTime ? "; no more time is allowed there, so calls cannot share jobs" : "");
   return { options, text, warnings: [] };

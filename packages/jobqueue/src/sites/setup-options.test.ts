@@ -1,10 +1,10 @@
 // Options of the setup functions, with a site's own beneath them.
 import { expect, it } from "vitest";
 import { memoryOptions, readSetup, type SetupOptions } from "./setup-options.js";
-import { esiSite, plainSite } from "./site.js";
+import { esiSite, genericSite } from "./site.js";
 
 it("falls back to the site's defaults, and then to the generic ones", () => {
-  expect(readSetup({}, plainSite)).toMatchObject({
+  expect(readSetup({}, genericSite)).toMatchObject({
     nWorkers: 1,
     partition: null,
     memPerWorker: "auto",
@@ -12,20 +12,22 @@ it("falls back to the site's defaults, and then to the generic ones", () => {
     atLeast: 1,
     timeoutMs: 60_000,
     answerMs: 10_000,
-    cushionMib: 100,
+    marginMib: 100,
   });
   const esi = readSetup({ timeout: "2 min" }, esiSite);
   expect(esi).toMatchObject({ nWorkers: 2, coresPerWorker: null, answerMs: 120_000 });
-  expect(esi).toMatchObject({ timeoutMs: 120_000, cushionMib: 100 });
+  expect(esi).toMatchObject({ timeoutMs: 120_000, marginMib: 100 });
 });
 
 it("lets cores follow the memory that is asked for", () => {
-  expect(readSetup({ memPerWorker: "8 GB" }, plainSite).coresPerWorker).toBeNull();
-  expect(readSetup({ memPerWorker: "8 GB", coresPerWorker: 2 }, plainSite).coresPerWorker).toBe(2);
+  expect(readSetup({ memPerWorker: "8 GB" }, genericSite).coresPerWorker).toBeNull();
+  expect(readSetup({ memPerWorker: "8 GB", coresPerWorker: 2 }, genericSite).coresPerWorker).toBe(
+    2,
+  );
 });
 
 it("passes on cluster options, with the user's overriding the site's", () => {
-  const site = { ...plainSite, options: { account: "group", walltime: "01:00:00" } };
+  const site = { ...genericSite, options: { account: "group", walltime: "01:00:00" } };
   const { cluster } = readSetup({ walltime: "02:00:00", jobExtra: ["--qos=fast"] }, site);
   expect(cluster).toMatchObject({ account: "group", walltime: "02:00:00" });
   expect(cluster.jobExtraDirectives).toEqual(["--qos=fast"]);
@@ -35,20 +37,22 @@ it.each([
   ["cores", "coresPerWorker"],
   ["queue", "partition"],
 ])("says what %s is called here", (name, right) => {
-  expect(() => readSetup({ [name]: 1 }, plainSite)).toThrow(`${name}: here it is called ${right}`);
+  expect(() => readSetup({ [name]: 1 }, genericSite)).toThrow(
+    `${name}: here it is called ${right}`,
+  );
 });
 
 it.each([
   ["mem_per_worker", "memPerWorker"],
   ["workers", "nWorkers"],
 ])("suggests a name for %s, and lists the setup options first", (name, meant) => {
-  expect(() => readSetup({ [name]: 1 } as SetupOptions, plainSite)).toThrow(
+  expect(() => readSetup({ [name]: 1 } as SetupOptions, genericSite)).toThrow(
     new RegExp(`^${name}: .*, perhaps ${meant}; there are partition, memPerWorker, .*walltime`),
   );
 });
 
 it("never waits for more workers than there will be", () => {
-  expect(readSetup({ nWorkers: 3, nWorkersStartup: 10 }, plainSite).atLeast).toBe(3);
+  expect(readSetup({ nWorkers: 3, nWorkersStartup: 10 }, genericSite).atLeast).toBe(3);
 });
 
 it.each<[keyof SetupOptions, unknown]>([
@@ -63,7 +67,7 @@ it.each<[keyof SetupOptions, unknown]>([
   ["jobExtra", ["--output"]],
   ["jobExtra", ["-o=/no-such-folder/%j.out"]],
 ])("refuses %s = %j by its name", (option, value) => {
-  expect(() => readSetup({ [option]: value }, plainSite)).toThrow(
+  expect(() => readSetup({ [option]: value }, genericSite)).toThrow(
     expect.objectContaining({ code: "JOB_OPTION", option }),
   );
 });
@@ -75,7 +79,7 @@ it("requests the exact number of megabytes from sbatch", () => {
 
 it("uses the folder of --output for logs, and keeps the other directives", () => {
   const jobExtra = ["--output=/tmp/slurm-%j.out", "--output-x", "-A other"];
-  const { cluster } = readSetup({ jobExtra }, plainSite);
+  const { cluster } = readSetup({ jobExtra }, genericSite);
   expect(cluster.logDirectory).toBe("/tmp");
   expect(cluster.jobExtraDirectives).toEqual(["--output-x", "-A other"]);
 });

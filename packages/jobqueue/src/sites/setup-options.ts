@@ -5,13 +5,13 @@ import { existsSync } from "node:fs";
 import type { ProvideOptions } from "@acme/client";
 import { parseDurationMs } from "@acme/config";
 import { unknownOption } from "@acme/runtime/text";
-import { clusterOnly, type JobQueueOptions } from "../cluster-options.js";
+import { clusterOptionNames, type JobQueueOptions } from "../cluster-options.js";
 import { JobOptionError } from "../errors.js";
-import { type OutputChoice, takeOutput } from "../options/output-directive.js";
+import { extractOutput, type OutputChoice } from "../options/output-directive.js";
 import { jobSettings, namesInSetups } from "../options/resolve-job.js";
 import { parseOption } from "../options/settings.js";
 import { type CallMemory, mib, parseMemory } from "./memory-request.js";
-import { plainSite, type Site } from "./site.js";
+import { genericSite, type Site } from "./site.js";
 import type { Demand } from "./whole-nodes.js";
 
 /** Options of the setup functions, in addition to those of a job-queue cluster. */
@@ -57,7 +57,7 @@ export interface Setup {
   /** Memory to request besides the workers', for the coordinator of a detached run. */
   readonly coordinatorMib?: number;
   /** Whether to start the cluster without submitting any jobs yet. */
-  readonly asksForNone?: boolean;
+  readonly startsEmpty?: boolean;
   /** Set for a map, whose jobs may be enlarged to fill whole nodes. The jobs of a setup function never are. */
   readonly demand?: Demand;
   readonly script?: ProvideOptions["script"];
@@ -67,14 +67,14 @@ export interface Setup {
   readonly timeoutMs: number;
   readonly interactive: boolean | null;
   readonly answerMs: number;
-  readonly cushionMib: number;
+  readonly marginMib: number;
   /** The options to pass to the cluster. */
   readonly cluster: JobQueueOptions;
 }
 
 /** @throws JobOptionError naming the option */
 export function readSetup(options: SetupOptions, given: Site): Setup {
-  refuseUnknown(options);
+  rejectUnknownOptions(options);
   const site = filledIn(given);
   const {
     nWorkers = site.nWorkers,
@@ -92,7 +92,7 @@ export function readSetup(options: SetupOptions, given: Site): Setup {
     memCushion = site.memCushion,
     ...cluster
   } = options;
-  const output = takeOutput("jobExtra", directives(jobExtra));
+  const output = extractOutput("jobExtra", directives(jobExtra));
   const { jobExtraDirectives = site.options?.jobExtraDirectives ?? [] } = cluster;
   return {
     nWorkers: count("nWorkers", nWorkers, 1),
@@ -105,7 +105,7 @@ export function readSetup(options: SetupOptions, given: Site): Setup {
     timeoutMs: duration("timeout", timeout),
     interactive: interactive ?? null,
     answerMs: duration("interactiveWait", interactiveWait),
-    cushionMib: memCushion === 0 ? 0 : (parseMemory(memCushion) ?? 0),
+    marginMib: memCushion === 0 ? 0 : (parseMemory(memCushion) ?? 0),
     cluster: {
       ...site.options,
       ...cluster,
@@ -116,14 +116,14 @@ export function readSetup(options: SetupOptions, given: Site): Setup {
 }
 
 const filledIn = (site: Site) => ({
-  nWorkers: site.nWorkers ?? plainSite.nWorkers,
-  memPerWorker: site.memPerWorker ?? plainSite.memPerWorker,
+  nWorkers: site.nWorkers ?? genericSite.nWorkers,
+  memPerWorker: site.memPerWorker ?? genericSite.memPerWorker,
   // Do not use `??` here, because null is a meaningful value.
   coresPerWorker:
-    site.coresPerWorker === undefined ? plainSite.coresPerWorker : site.coresPerWorker,
-  timeoutS: site.timeoutS ?? plainSite.timeoutS,
-  interactiveWaitS: site.interactiveWaitS ?? plainSite.interactiveWaitS,
-  memCushion: site.memCushion ?? plainSite.memCushion,
+    site.coresPerWorker === undefined ? genericSite.coresPerWorker : site.coresPerWorker,
+  timeoutS: site.timeoutS ?? genericSite.timeoutS,
+  interactiveWaitS: site.interactiveWaitS ?? genericSite.interactiveWaitS,
+  memCushion: site.memCushion ?? genericSite.memCushion,
   options: site.options,
 });
 
@@ -155,7 +155,7 @@ export function memoryOptions(memoryMib: number | null, jobMib = memoryMib): Job
 }
 
 /** The options that setup functions have and clusters do not. */
-const setupOnly = [
+const setupOptionNames = [
   "partition",
   "memPerWorker",
   "memoryEstimate",
@@ -169,12 +169,12 @@ const setupOnly = [
   "memCushion",
 ] as const satisfies readonly (keyof SetupOptions)[];
 
-const instead: ReadonlyMap<string, string> = new Map(
+const replacementNames: ReadonlyMap<string, string> = new Map(
   Array.from(namesInSetups, ([here, ofClusters]) => [ofClusters, here]),
 );
 
-const all = [...setupOnly, ...Object.keys(clusterOnly), ...Object.keys(jobSettings)];
-const known = all.filter((name) => !instead.has(name));
+const all = [...setupOptionNames, ...Object.keys(clusterOptionNames), ...Object.keys(jobSettings)];
+const known = all.filter((name) => !replacementNames.has(name));
 
 /**
  * Rejects an unknown option. Suggests the right name if the user wrote the name that Python's ACME or the
@@ -182,10 +182,10 @@ const known = all.filter((name) => !instead.has(name));
  *
  * @throws JobOptionError
  */
-function refuseUnknown(options: object): void {
+function rejectUnknownOptions(options: object): void {
   const unknown = unknownOption(options, known);
   if (unknown === undefined) return;
   const { name, why } = unknown;
-  const meant = instead.get(name);
+  const meant = replacementNames.get(name);
   throw new JobOptionError(name, meant === undefined ? why : `here it is called ${meant}`);
 }

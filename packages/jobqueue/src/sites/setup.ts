@@ -35,7 +35,7 @@ import type { Partition } from "./partitions.js";
 import { placeJobs } from "./place-jobs.js";
 import { fitScriptJobs, scriptRequest } from "./script-jobs.js";
 import { readSetup, type Setup, type SetupOptions } from "./setup-options.js";
-import { optionsOfPlace, type Site } from "./site.js";
+import { localSiteOptions, type Site } from "./site.js";
 import { StatusLine } from "./status-line.js";
 import { type SubmissionTest, testSubmission } from "./test-submission.js";
 
@@ -53,7 +53,7 @@ export async function setUpSite(options: SetupOptions, site: Site): Promise<Clie
   const cluster = await startWorkers({ setup, site, line });
   if (cluster === null) return withoutSlurm(setup, site, line);
   try {
-    return await connected(cluster, line);
+    return await connectClient(cluster, line);
   } catch (error) {
     await cluster.close();
     throw error;
@@ -68,7 +68,7 @@ interface WorkersStart {
   readonly line: StatusLine;
   readonly signal?: AbortSignal | undefined;
   /** Whether to keep waiting after the timeout, unless the user aborts. */
-  readonly waitsOn?: boolean | undefined;
+  readonly keepsWaiting?: boolean | undefined;
 }
 
 /**
@@ -95,8 +95,8 @@ export async function startWorkers(start: WorkersStart): Promise<SLURMCluster | 
       atLeast: setup.atLeast,
       timeoutMs: setup.timeoutMs,
       answerMs: setup.answerMs,
-      ask: (setup.interactive ?? true) && hasTerminal() ? askUser : null,
-      waitsOn: start.waitsOn,
+      prompt: (setup.interactive ?? true) && hasTerminal() ? askUser : null,
+      keepsWaiting: start.keepsWaiting,
       signal,
     });
     if (goesOn) return cluster;
@@ -131,7 +131,7 @@ async function withoutSlurm(setup: Setup, site: Site, line: StatusLine): Promise
     throw new JobClusterError((spell) => `${why}; ${withoutBatchSystem(spell)}`);
   }
   line.print("there is no SLURM on this machine: starting workers here instead");
-  return connected(await LocalCluster.start({}), line);
+  return connectClient(await LocalCluster.start({}), line);
 }
 
 async function startOn(
@@ -160,13 +160,13 @@ async function startOn(
       )
     : sizeJobs(setup, { ...context, memFromQos: site.memFromQos });
   for (const one of [warning ?? [], warnings].flat()) line.print(`warning: ${one}`);
-  if (!setup.asksForNone) line.print(`asking for ${text}`);
+  if (!setup.startsEmpty) line.print(`asking for ${text}`);
   return SLURMCluster.start({
-    ...(await optionsOfPlace(site, new Date())),
+    ...(await localSiteOptions(site, new Date())),
     ...setup.cluster,
     ...options,
     ...place,
-    nWorkers: setup.asksForNone ? undefined : options.nWorkers,
+    nWorkers: setup.startsEmpty ? undefined : options.nWorkers,
     // `startWorkers` prints the log through the status line instead.
     logLevel: "silent",
   });
@@ -201,7 +201,10 @@ async function sizingContext(
 }
 
 /** Connects a client that closes the cluster with it, and makes it the default for maps. */
-async function connected(cluster: SLURMCluster | LocalCluster, line: StatusLine): Promise<Client> {
+async function connectClient(
+  cluster: SLURMCluster | LocalCluster,
+  line: StatusLine,
+): Promise<Client> {
   const client = await Client.connect(cluster, { closesCluster: true });
   setCurrentClient(client.unref());
   const { nWorkers: ready } = await client.schedulerInfo(0);

@@ -4,7 +4,7 @@ import { createServer } from "node:net";
 import { tmpdir, userInfo } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { freePort, optionsOfPlace } from "./site.js";
+import { freePort, localSiteOptions } from "./site.js";
 
 let folder: string;
 beforeEach(() => {
@@ -17,7 +17,7 @@ const now = new Date(2026, 0, 2, 3, 4, 5);
 it("substitutes user and timestamp if the site's folder exists", async () => {
   const site = { name: "x", logDirectory: `${folder}/{user}/{user}_{stamp}` };
   const { username } = userInfo();
-  expect(await optionsOfPlace(site, now)).toEqual({
+  expect(await localSiteOptions(site, now)).toEqual({
     logDirectory: `${folder}/${username}/${username}_20260102-030405`,
   });
 });
@@ -29,12 +29,12 @@ it("does not apply outside the site", async () => {
     schedulerNetwork: "203.0.113.",
     openPorts: [60_001, 63_000] as const,
   };
-  expect(await optionsOfPlace(site, now)).toEqual({});
+  expect(await localSiteOptions(site, now)).toEqual({});
 });
 
 it("takes a port that the firewall lets through, for the scheduler and for workers", async () => {
   const site = { name: "x", schedulerNetwork: "127.", openPorts: [45_001, 45_900] as const };
-  const options = await optionsOfPlace(site, now);
+  const options = await localSiteOptions(site, now);
   expect(options.host).toMatch(/^127\./);
   expect(options.schedulerPort).toBeGreaterThan(45_000);
   const range = ["--worker-port", "45001:45900", "--nanny-port", "45001:45900"];

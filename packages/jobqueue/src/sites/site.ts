@@ -44,7 +44,7 @@ export interface Site {
 }
 
 /** The defaults for a generic SLURM cluster. */
-export const plainSite = {
+export const genericSite = {
   name: "slurmClusterSetup",
   excludedPartitions: [],
   memCushion: "100 MiB",
@@ -95,7 +95,7 @@ export const knownSites: readonly Site[] = [esiSite, bicSite];
 // Returns a site's log folder, scheduler address and ports for this machine and user. Omits those that do
 // not apply, as on a machine outside the site.
 
-export async function optionsOfPlace(site: Site, now: Date): Promise<JobQueueOptions> {
+export async function localSiteOptions(site: Site, now: Date): Promise<JobQueueOptions> {
   return { ...logOptions(site, now), ...(await networkOptions(site)) };
 }
 

@@ -10,10 +10,10 @@ import type { Wording } from "@acme/runtime/text";
 import { CommandError, hasNoSystem, JobClusterError } from "../errors.js";
 import { Commands } from "../shell/commands.js";
 import { shellLimits } from "../shell/limits.js";
-import { asksForNone, callMemoryOf, coordinatorMibOf, jobOptionsFor } from "./map-jobs.js";
+import { callMemoryOf, coordinatorMibOf, jobOptionsFor, startsEmpty } from "./map-jobs.js";
 import { startWorkers } from "./setup.js";
 import { readSetup, type SetupOptions } from "./setup-options.js";
-import { knownSites, plainSite, type Site } from "./site.js";
+import { genericSite, knownSites, type Site } from "./site.js";
 import { StatusLine } from "./status-line.js";
 import { workersFor } from "./worker-count.js";
 
@@ -35,7 +35,10 @@ export const slurmProvider: ClusterProvider = {
     }
     const argv = ["sinfo", "--noheader", "--format=%P"];
     // Wait for a busy controller instead of falling back, since this machine may be a login node.
-    const late = setTimeout(() => line.print("waiting for SLURM to answer"), shellLimits.isThereMs);
+    const late = setTimeout(
+      () => line.print("waiting for SLURM to answer"),
+      shellLimits.slowAnswerMs,
+    );
     try {
       await new Commands().run({ argv });
       return true;
@@ -72,13 +75,13 @@ export const slurmProvider: ClusterProvider = {
       ranks: wish.ranks,
       call: callMemoryOf(wish),
       coordinatorMib: coordinatorMibOf(wish),
-      asksForNone: asksForNone(wish),
+      startsEmpty: startsEmpty(wish),
       demand: { workers: wish.mostWorkers ?? (wish.workers || undefined), calls: wish.calls },
     };
     const line = lineFor(isQuiet);
     // Without a `setupTimeout`, wait in the queue for as long as it takes.
-    const waitsOn = wish.setupTimeout === undefined;
-    const cluster = await startWorkers({ setup, site, line, signal, waitsOn });
+    const keepsWaiting = wish.setupTimeout === undefined;
+    const cluster = await startWorkers({ setup, site, line, signal, keepsWaiting });
     if (cluster !== null) return cluster;
     throw new JobClusterError("SLURM's commands have disappeared from this machine");
   },
@@ -90,7 +93,7 @@ export function setupFor(wish: ProvideOptions): SetupOptions {
   const { options, configured } = jobOptionsFor("slurm", wish);
   const { directives } = configured;
   return {
-    nWorkers: workersFor(asksForNone(wish) ? { calls: wish.calls } : wish),
+    nWorkers: workersFor(startsEmpty(wish) ? { calls: wish.calls } : wish),
     partition,
     timeout,
     interactive,
@@ -105,7 +108,7 @@ export function setupFor(wish: ProvideOptions): SetupOptions {
 
 /** Returns the site that matches a host name, or the generic site. */
 export function siteOf(host: string): Site {
-  return knownSites.find(({ hostNames }) => hostNames?.test(host)) ?? plainSite;
+  return knownSites.find(({ hostNames }) => hostNames?.test(host)) ?? genericSite;
 }
 
 const warnControllerDown = (line: StatusLine, why = "") =>

@@ -17,7 +17,7 @@ export interface Demand {
   readonly calls?: number | undefined;
 }
 
-interface Filling {
+interface NodePacking {
   /** Workers per node. */
   readonly workers: number;
   readonly nodes: number;
@@ -36,11 +36,14 @@ export function fillNodes(
   nodes: readonly SlurmNode[],
   worker: WorkerSize,
   { workers: limit, calls }: Demand,
-): Filling | undefined {
+): NodePacking | undefined {
   const fit = bestFit(nodes.map((node) => fitOn(node, worker)));
   if (fit === 0) return undefined;
   const workers = limit === undefined ? fit : within(limit, fit);
-  const unasked = Math.min(Math.ceil(siteLimits.workersUnasked / fit), siteLimits.nodesUnasked);
+  const unasked = Math.min(
+    Math.ceil(siteLimits.defaultMaxWorkers / fit),
+    siteLimits.defaultMaxNodes,
+  );
   const most = limit === undefined ? unasked : Math.floor(limit / workers);
   const needed = Math.ceil((calls ?? limit ?? 1) / workers);
   const smallest = nodes

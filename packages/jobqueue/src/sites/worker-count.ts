@@ -6,5 +6,5 @@ export function workersFor({ workers, calls, script }: ProvideOptions): number |
   if (calls === undefined) return workers;
   // A user's batch script gets one job per call, as it would in a job array.
   if (script) return Math.max(1, Math.min(calls, workers ?? siteLimits.scriptJobs));
-  return workers ?? Math.max(1, Math.min(calls, siteLimits.workersUnasked));
+  return workers ?? Math.max(1, Math.min(calls, siteLimits.defaultMaxWorkers));
 }

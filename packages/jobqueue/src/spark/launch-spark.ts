@@ -104,13 +104,15 @@ function submitCommand({ sparkHome = process.env.SPARK_HOME ?? "" }: SparkOption
 }
 
 /** Settings that the JVM needs at startup. The rest are sent over the socket, where other users cannot see them. */
-const early =
+const startupSettings =
   /^spark\.(driver|jars|yarn|kubernetes|hadoop|files|archives|master|submit|pyspark|kerberos)\b/;
 /** Settings that must stay off the command line. A keytab setting is only a path, so it is allowed. */
 const secret = /secret|password|token|credential|\.key(?!tab$)/i;
 
 export function submitArguments({ master, conf = {} }: SparkOptions, control: string): string[] {
-  const settings = Object.entries(conf).filter(([name]) => early.test(name) && !secret.test(name));
+  const settings = Object.entries(conf).filter(
+    ([name]) => startupSettings.test(name) && !secret.test(name),
+  );
   return [
     ...(master === undefined ? [] : ["--master", master]),
     ...["--name", "acme"],
@@ -130,7 +132,7 @@ async function firstAnswer(control: string, ended: Promise<string>, log: string)
     await sleep(sparkLimits.connectRetryMs);
   }
   if (end !== "ENOENT") {
-    const output = complaintIn(readFileSync(log, "utf8"));
+    const output = errorLineIn(readFileSync(log, "utf8"));
     throw new SparkStartError(`spark-submit ended with ${end}: ${output}`, log);
   }
   const places = "set SPARK_HOME or the option sparkHome to the folder of Spark";
@@ -141,7 +143,7 @@ async function firstAnswer(control: string, ended: Promise<string>, log: string)
 }
 
 /** Returns the most informative line of Spark's output: the first exception or error, or else the last line. */
-function complaintIn(text: string): string {
+function errorLineIn(text: string): string {
   const lines = text.split("\n").filter((line) => line.trim() !== "" && !/^\s+at /.test(line));
   const found = lines.find((line) => /Exception|Error|error:/.test(line)) ?? lines.at(-1);
   return (found ?? "it printed nothing").trim().slice(0, 1_000);

@@ -78,7 +78,7 @@ export class SparkCluster extends JobQueueCluster {
 
   /** Closes the application, keeping the process alive until it has ended, even after `unref()`. */
   async #endApplication(): Promise<void> {
-    const awake = setInterval(() => {}, shellLimits.awakeMs);
+    const awake = setInterval(() => {}, shellLimits.keepAliveMs);
     try {
       await this.#application.close();
     } finally {

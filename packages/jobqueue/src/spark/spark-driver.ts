@@ -3,7 +3,7 @@
 
 import { commandText } from "@acme/runtime";
 import type { BatchDriver, BatchOutcome, Command, JobRef, JobStatus } from "../drivers/driver.js";
-import { unreported } from "../drivers/driver.js";
+import { statusDefaults } from "../drivers/driver.js";
 import { scriptText } from "../drivers/script-text.js";
 import { BatchOutputError } from "../errors.js";
 
@@ -21,7 +21,7 @@ interface TaskReport {
 }
 
 /** Paths on a worker's machine, in terms of the environment variables that `acme_spark.py` sets. */
-export const sparkPlace = {
+export const sparkPaths = {
   nodePath: "$ACME_SPARK_NODE",
   entry: "$ACME_SPARK_ENTRY",
   clusterFolder: "$ACME_SPARK_FOLDER/cluster",
@@ -61,10 +61,10 @@ const names = (refs: readonly JobRef[]): string[] => refs.map(({ jobId }) => job
 function statusOf(line: string): JobStatus {
   const report = JSON.parse(line) as TaskReport;
   const { id, state, host = "" } = report;
-  const known = { ...unreported, ref: { jobId: id, index: null }, nodes: host };
+  const known = { ...statusDefaults, ref: { jobId: id, index: null }, nodes: host };
   // Treat the job as unable to run anywhere, since all machines of an application are alike.
   if (report.missing !== undefined) {
-    const reason = whatToDo(host, report.missing);
+    const reason = installHint(host, report.missing);
     return { ...known, state: "held", word: "HELD", reason, isHopeless: true };
   }
   if (state !== "ended") {
@@ -83,7 +83,7 @@ function statusOf(line: string): JobStatus {
   return { ...known, state, word: "ENDED", outcome, reason: `on ${host}`, exitCode, signal };
 }
 
-const whatToDo = (host: string, missing: string): string =>
+const installHint = (host: string, missing: string): string =>
   `on ${host} ${missing}. Install it there and name it by the option nodePath, or let Spark bring it: ` +
   `${commandText("acme")} spark pack acme-node.tar.gz, and the option archive: "acme-node.tar.gz"`;
 

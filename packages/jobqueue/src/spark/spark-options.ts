@@ -2,10 +2,10 @@
 import { unknownOption } from "@acme/runtime/text";
 import type { JobQueueOptions } from "../cluster-options.js";
 import { JobOptionError } from "../errors.js";
-import { wrong } from "../options/settings.js";
+import { optionError } from "../options/settings.js";
 
 /** The job-queue options that also apply to Spark. */
-const shared = {
+const sharedOptions = {
   cores: true,
   memory: true,
   processes: true,
@@ -31,7 +31,7 @@ const shared = {
 } as const satisfies { readonly [K in keyof JobQueueOptions]?: true };
 
 /** Options of {@link SparkCluster.start}. Defaults come from `spark-submit` and its configuration. */
-export interface SparkOptions extends Pick<JobQueueOptions, keyof typeof shared> {
+export interface SparkOptions extends Pick<JobQueueOptions, keyof typeof sharedOptions> {
   /** Spark master URL: `"spark://host:7077"`, `"yarn"`, or `"local-cluster[2,1,1024]"` for a local test. */
   master?: string | undefined;
   /** Additional Spark properties, such as `{ "spark.yarn.queue": "long" }`. */
@@ -42,24 +42,24 @@ export interface SparkOptions extends Pick<JobQueueOptions, keyof typeof shared>
   sparkHome?: string | undefined;
 }
 
-const own = ["master", "conf", "archive", "sparkHome"] as const;
+const sparkOptions = ["master", "conf", "archive", "sparkHome"] as const;
 
 /** @throws JobOptionError naming the option */
 export function checkSparkOptions(options: SparkOptions): void {
-  const unknown = unknownOption(options, [...Object.keys(shared), ...own]);
+  const unknown = unknownOption(options, [...Object.keys(sharedOptions), ...sparkOptions]);
   if (unknown !== undefined) throw new JobOptionError(unknown.name, unknown.why);
   for (const name of ["master", "archive", "sparkHome"] as const) {
     const { [name]: value = "-" } = options;
-    if (typeof value !== "string" || value === "") throw wrong(name, value, "a text");
+    if (typeof value !== "string" || value === "") throw optionError(name, value, "a text");
   }
   const { conf = {} } = options;
-  if (typeof conf !== "object" || conf === null) throw wrong("conf", conf, "named settings");
+  if (typeof conf !== "object" || conf === null) throw optionError("conf", conf, "named settings");
   for (const [name, value] of Object.entries(conf)) {
     if (!name.startsWith("spark.")) {
       throw new JobOptionError(`conf.${name}`, "Spark reads only settings that begin with spark.");
     }
     if (!["string", "number", "boolean"].includes(typeof value)) {
-      throw wrong(`conf.${name}`, value, "a text, a number or a boolean");
+      throw optionError(`conf.${name}`, value, "a text, a number or a boolean");
     }
   }
   if (conf["spark.submit.deployMode"] === "cluster") {
@@ -71,7 +71,7 @@ export function checkSparkOptions(options: SparkOptions): void {
 /** Extracts the general job-queue options. */
 export function jobQueueOptionsOf(options: SparkOptions): JobQueueOptions {
   const entries = Object.entries(options).filter(
-    ([name, value]) => name in shared && value !== undefined,
+    ([name, value]) => name in sharedOptions && value !== undefined,
   );
   return Object.fromEntries(entries);
 }

@@ -19,7 +19,7 @@ interface Reply {
   readonly error?: string;
 }
 
-interface Asker {
+interface PendingCommand {
   readonly argv: readonly string[];
   readonly resolve: (stdout: string) => void;
   readonly reject: (error: Error) => void;
@@ -27,12 +27,12 @@ interface Asker {
 
 export class SparkSession implements CommandRunner {
   readonly #socket: Socket;
-  readonly #askers = new Map<number, Asker>();
+  readonly #pendingCommands = new Map<number, PendingCommand>();
   /** The driver's first message. Rejects if the connection closes before it arrives. */
   readonly hello: Promise<Hello>;
   #greet: (hello: Hello) => void = () => {};
   #requests = 0;
-  #isOver = false;
+  #hasEnded = false;
   /** Resolves when either side has closed the connection. */
   readonly ended: Promise<void>;
 
@@ -49,7 +49,7 @@ export class SparkSession implements CommandRunner {
     });
     this.hello.catch(() => {});
     const lines = createInterface({ input: socket });
-    lines.on("line", (line) => this.#hear(JSON.parse(line)));
+    lines.on("line", (line) => this.#onMessage(JSON.parse(line)));
     lines.on("error", () => {});
   }
 
@@ -61,11 +61,11 @@ export class SparkSession implements CommandRunner {
   }
 
   async run({ argv, stdin }: Command): Promise<string> {
-    if (this.#isOver) return afterTheEnd(argv);
+    if (this.#hasEnded) return answerAfterExit(argv);
     const id = this.#requests;
     this.#requests += 1;
     return new Promise((resolve, reject) => {
-      this.#askers.set(id, { argv, resolve, reject });
+      this.#pendingCommands.set(id, { argv, resolve, reject });
       this.#socket.write(`${JSON.stringify({ id, argv, stdin })}\n`);
     });
   }
@@ -79,30 +79,30 @@ export class SparkSession implements CommandRunner {
     this.#socket.unref();
   }
 
-  #hear(message: Hello | Reply): void {
+  #onMessage(message: Hello | Reply): void {
     if ("given" in message) {
       this.#greet(message);
       return;
     }
-    const asker = this.#askers.get(message.id);
-    this.#askers.delete(message.id);
+    const asker = this.#pendingCommands.get(message.id);
+    this.#pendingCommands.delete(message.id);
     const { stdout, error } = message;
     if (stdout !== undefined) asker?.resolve(stdout);
     else asker?.reject(failure(asker.argv, error ?? ""));
   }
 
   #end(): void {
-    this.#isOver = true;
-    for (const { argv, resolve, reject } of this.#askers.values()) {
-      if (argv[0] === "poll" || argv[0] === "cancel") resolve(afterTheEnd(argv));
+    this.#hasEnded = true;
+    for (const { argv, resolve, reject } of this.#pendingCommands.values()) {
+      if (argv[0] === "poll" || argv[0] === "cancel") resolve(answerAfterExit(argv));
       else reject(failure(argv, "its driver has ended"));
     }
-    this.#askers.clear();
+    this.#pendingCommands.clear();
   }
 }
 
 /** Answers a command locally after the driver has exited, since all its tasks have ended with it. */
-function afterTheEnd([what = "", ...ids]: readonly string[]): string {
+function answerAfterExit([what = "", ...ids]: readonly string[]): string {
   if (what === "cancel") return "";
   if (what !== "poll") throw failure([what], "its driver has ended");
   const error = "SparkContext was shut down";

@@ -11,7 +11,7 @@ const MiB = 1024 ** 2;
 /** Heap size of the executor's JVM, which is mostly idle. Spark requires at least 450 MiB. */
 const javaMib = 512;
 /** Extra memory for Python and the JVM's off-heap use, where containers are killed for exceeding their size. */
-const besideMib = 512;
+const overheadMib = 512;
 /** Spark's default memory for an executor. */
 const sparkDefault = "1g";
 
@@ -82,7 +82,7 @@ function memorySettings({ memoryBytes }: ResolvedJob, master: string): SparkSett
   if (!hasContainers(master)) return { "spark.executor.memory": `${mib + javaMib}m` };
   return {
     "spark.executor.memory": `${javaMib}m`,
-    "spark.executor.memoryOverhead": `${mib + besideMib}m`,
+    "spark.executor.memoryOverhead": `${mib + overheadMib}m`,
   };
 }
 

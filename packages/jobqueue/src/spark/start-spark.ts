@@ -12,7 +12,7 @@ import type { ClusterParts } from "../cluster-parts.js";
 import { CommandError } from "../errors.js";
 import type { ResolvedJob } from "../options/job-options.js";
 import { withSchedulerSettings } from "../options/scheduler-settings.js";
-import { type OwnDirectory, ownDirectory } from "../scheduler/own-directory.js";
+import { createOwnedDirectory, type OwnedDirectory } from "../scheduler/own-directory.js";
 import { schedulerInProcess } from "../scheduler/own-scheduler.js";
 import { schedulerHost } from "../scheduler-place.js";
 import type { JobWatch } from "../shell/watchdog.js";
@@ -20,7 +20,7 @@ import { jobOf } from "../start-parts.js";
 import { workerCommand } from "../worker-command.js";
 import { SparkStartError } from "./errors.js";
 import { openSpark, type SparkApplication } from "./launch-spark.js";
-import { spark, sparkPlace } from "./spark-driver.js";
+import { spark, sparkPaths } from "./spark-driver.js";
 import { jobQueueOptionsOf, type SparkOptions } from "./spark-options.js";
 import { nWorkers, sizeFrom, sparkSettings } from "./spark-settings.js";
 
@@ -34,7 +34,7 @@ export interface SparkParts extends ClusterParts {
 /** @throws SparkStartError, JobOptionError, SchedulerStartError, InterfaceError, CredentialsError */
 export async function startSparkParts(asked: SparkOptions): Promise<SparkParts> {
   const options = withSchedulerSettings(jobQueueOptionsOf(asked), "spark", loadConfig());
-  const directory = ownDirectory("spark", options);
+  const directory = createOwnedDirectory("spark", options);
   const logs = join(clustersFolder(), "..", "logs", directory.name);
   makeFolder(logs);
   let application: SparkApplication | undefined;
@@ -51,7 +51,7 @@ export async function startSparkParts(asked: SparkOptions): Promise<SparkParts> 
         settings: sparkSettings(job, asked, given),
         archive: asked.archive ?? null,
         logs: job.logDirectory,
-        ...workerPlace(job, directory),
+        ...workerPaths(job, directory),
         isNodeGiven: asked.nodePath !== undefined,
       });
     } catch (error) {
@@ -87,7 +87,7 @@ export async function startSparkParts(asked: SparkOptions): Promise<SparkParts> 
 }
 
 /** The argument of the Spark driver's `open` command; see texts/acme_spark.py. */
-interface OpenOrder extends ReturnType<typeof workerPlace> {
+interface OpenOrder extends ReturnType<typeof workerPaths> {
   /** The file to which Spark's output should be redirected. Null if it already is. */
   readonly log: string | null;
   readonly settings: Readonly<Record<string, string>>;
@@ -116,7 +116,7 @@ const findEntry = `["@acme/acme", "@acme/jobqueue"].reduce((from, name) => {
 }, require("module").createRequire(process.cwd() + "/")).resolve("@acme/worker/cli")`;
 
 /** Returns the paths and credential files to send to workers, which may share no file system with this machine. */
-function workerPlace({ nodePath: node }: ResolvedJob, { files }: OwnDirectory) {
+function workerPaths({ nodePath: node }: ResolvedJob, { files }: OwnedDirectory) {
   const entries = Object.values(files).map((path) => {
     return [`cluster/${basename(path)}`, readFileSync(path, "utf8")];
   });
@@ -130,7 +130,7 @@ function workerPlace({ nodePath: node }: ResolvedJob, { files }: OwnDirectory) {
 }
 
 function scriptOf(job: ResolvedJob, tag: string): string {
-  const { nodePath, localDirectory, ...place } = sparkPlace;
+  const { nodePath, localDirectory, ...place } = sparkPaths;
   const there = { ...job, nodePath, localDirectory: job.localDirectory ?? localDirectory };
   const { slotExpression } = spark;
   const command = workerCommand(there, { ...place, address: null, slotExpression, isOpen: true });

@@ -13,7 +13,7 @@
 type CallId = number;
 
 /** The MPI operation in which a member was blocked at its last heartbeat. */
-export interface Waiting {
+export interface BlockedOperation {
   readonly operation: string;
   /** When the operation started, by the first member's clock. */
   readonly sinceMs: number;
@@ -32,11 +32,15 @@ export type TeamEvent =
       readonly failed: boolean;
     }
   /** A member's main thread is alive. `waiting` is null unless its function is blocked in MPI. */
-  | { readonly type: "heartbeat"; readonly member: number; readonly waiting: Waiting | null }
+  | {
+      readonly type: "heartbeat";
+      readonly member: number;
+      readonly waiting: BlockedOperation | null;
+    }
   | { readonly type: "lost"; readonly member: number; readonly how: string };
 
 /** How a call ended. */
-export type Settled =
+export type CallOutcome =
   /** The call's outcome is the return value or error of this member. */
   | { readonly type: "returned" | "threw"; readonly member: number }
   /** The call's members are deadlocked. */
@@ -47,7 +51,7 @@ export type Settled =
 export class TeamOutbox {
   readonly start: { readonly call: CallId; readonly members: readonly number[] }[] = [];
   readonly abort: { readonly call: CallId; readonly members: readonly number[] }[] = [];
-  readonly settled: { readonly call: CallId; readonly how: Settled }[] = [];
+  readonly settled: { readonly call: CallId; readonly how: CallOutcome }[] = [];
   /** Why the team must be shut down, or null if it can continue. */
   broken: string | null = null;
   wakeAtMs = Number.POSITIVE_INFINITY;
@@ -59,14 +63,14 @@ interface TeamLimits {
   /** How long the remaining members have to finish after one has failed or the call is cancelled. */
   readonly graceMs: number;
   /** A busy member that sends no heartbeat for this long is considered dead. */
-  readonly silentMs: number;
+  readonly heartbeatTimeoutMs: number;
   /** A call is considered deadlocked once all its unfinished members have been blocked in MPI for this long. */
   readonly stuckMs: number;
 }
 
 interface Member {
   heartbeatMs: number;
-  waiting: Waiting | null;
+  waiting: BlockedOperation | null;
   call: CallId | null;
 }
 
@@ -78,7 +82,7 @@ interface Call {
   /** The first member that threw. */
   failed: number | null;
   /** The deadline for all members to finish. Infinity until the call fails or is cancelled. */
-  dueMs: number;
+  deadlineMs: number;
   isWanted: boolean;
 }
 
@@ -104,15 +108,18 @@ export function step(
   out: TeamOutbox,
 ): void {
   for (const event of events) handle(state, event, nowMs, out);
-  for (const [id, call] of state.calls) judge(state, id, call, nowMs, out);
+  for (const [id, call] of state.calls) checkCall(state, id, call, nowMs, out);
   for (const [at, { call, heartbeatMs }] of state.members.entries()) {
-    if (call === null || nowMs - heartbeatMs < state.limits.silentMs) continue;
-    breakOff(state, `member ${at} has not responded for ${state.limits.silentMs / 1000} s`);
+    if (call === null || nowMs - heartbeatMs < state.limits.heartbeatTimeoutMs) continue;
+    breakTeam(
+      state,
+      `member ${at} has not responded for ${state.limits.heartbeatTimeoutMs / 1000} s`,
+    );
   }
   if (state.broken === null) {
     for (const id of state.calls.keys()) if (!start(state, id, nowMs, out)) break;
   } else {
-    const how: Settled = { type: "lost", reason: state.broken };
+    const how: CallOutcome = { type: "lost", reason: state.broken };
     for (const call of state.calls.keys()) out.settled.push({ call, how });
     state.calls.clear();
     out.broken = state.broken;
@@ -124,7 +131,7 @@ function handle(state: TeamState, event: TeamEvent, nowMs: number, out: TeamOutb
   if (event.type === "asked") {
     const { call, ranks } = event;
     const rest = { ended: new Set<number>(), failed: null, isWanted: true };
-    state.calls.set(call, { ranks, members: [], dueMs: Number.POSITIVE_INFINITY, ...rest });
+    state.calls.set(call, { ranks, members: [], deadlineMs: Number.POSITIVE_INFINITY, ...rest });
     return;
   }
   if (event.type === "unwanted") {
@@ -137,11 +144,11 @@ function handle(state: TeamState, event: TeamEvent, nowMs: number, out: TeamOutb
         call: event.call,
         how: { type: "lost", reason: "the call was cancelled" },
       });
-    } else hurry(state, event.call, call, nowMs, out);
+    } else abortMembers(state, event.call, call, nowMs, out);
     return;
   }
   if (event.type === "lost") {
-    breakOff(state, `member ${event.member} ${event.how}`);
+    breakTeam(state, `member ${event.member} ${event.how}`);
     return;
   }
   const member = state.members[event.member] as Member;
@@ -156,20 +163,26 @@ function handle(state: TeamState, event: TeamEvent, nowMs: number, out: TeamOutb
   member.waiting = null;
   if (!event.failed || call.failed !== null) return;
   call.failed = event.member;
-  hurry(state, event.call, call, nowMs, out);
+  abortMembers(state, event.call, call, nowMs, out);
 }
 
 /** Asks a call's remaining members to abort, and gives them a grace period to finish. */
-function hurry(state: TeamState, id: CallId, call: Call, nowMs: number, out: TeamOutbox): void {
-  call.dueMs = Math.min(call.dueMs, nowMs + state.limits.graceMs);
+function abortMembers(
+  state: TeamState,
+  id: CallId,
+  call: Call,
+  nowMs: number,
+  out: TeamOutbox,
+): void {
+  call.deadlineMs = Math.min(call.deadlineMs, nowMs + state.limits.graceMs);
   const members = call.members.filter((member) => !call.ended.has(member));
   if (members.length > 0) out.abort.push({ call: id, members });
 }
 
-function judge(state: TeamState, id: CallId, call: Call, nowMs: number, out: TeamOutbox): void {
+function checkCall(state: TeamState, id: CallId, call: Call, nowMs: number, out: TeamOutbox): void {
   const { members, ended, failed } = call;
   if (members.length === 0) return;
-  const settle = (how: Settled) => {
+  const settle = (how: CallOutcome) => {
     state.calls.delete(id);
     out.settled.push({ call: id, how });
   };
@@ -181,16 +194,16 @@ function judge(state: TeamState, id: CallId, call: Call, nowMs: number, out: Tea
         ? { type: "returned", member: members[0] as number }
         : { type: "threw", member: failed },
     );
-  } else if (nowMs >= call.dueMs) {
+  } else if (nowMs >= call.deadlineMs) {
     const who = failed === null ? "the call was cancelled" : `member ${failed} has failed`;
     settle(failed === null ? { type: "lost", reason: who } : { type: "threw", member: failed });
-    breakOff(state, `${who}, and member ${open[0]} does not end`);
+    breakTeam(state, `${who}, and member ${open[0]} does not end`);
   } else if (nowMs >= stuckAt(state, open)) {
     const reason = open
       .map((member) => `member ${member} in ${state.members[member]?.waiting?.operation}`)
       .join(", ");
     settle({ type: "stuck", reason });
-    breakOff(state, `its members wait for each other: ${reason}`);
+    breakTeam(state, `its members wait for each other: ${reason}`);
   }
 }
 
@@ -203,7 +216,7 @@ function stuckAt(state: TeamState, open: readonly number[]): number {
   return Math.max(...times) + state.limits.stuckMs;
 }
 
-function breakOff(state: TeamState, reason: string): void {
+function breakTeam(state: TeamState, reason: string): void {
   state.broken ??= reason;
 }
 
@@ -224,11 +237,11 @@ function start(state: TeamState, id: CallId, nowMs: number, out: TeamOutbox): bo
 function nextCheckMs(state: TeamState, nowMs: number): number {
   if (state.broken !== null) return Number.POSITIVE_INFINITY;
   const busy = state.members.filter(({ call }) => call !== null);
-  const times = busy.map(({ heartbeatMs }) => heartbeatMs + state.limits.silentMs);
-  for (const { members, ended, dueMs } of state.calls.values()) {
+  const times = busy.map(({ heartbeatMs }) => heartbeatMs + state.limits.heartbeatTimeoutMs);
+  for (const { members, ended, deadlineMs } of state.calls.values()) {
     if (members.length === 0) continue;
     const open = members.filter((member) => !ended.has(member));
-    times.push(dueMs, stuckAt(state, open));
+    times.push(deadlineMs, stuckAt(state, open));
   }
   return Math.max(nowMs, Math.min(...times));
 }

@@ -6,7 +6,7 @@ import { fileURLToPath } from "node:url";
 import { deferred, standardError } from "@acme/runtime";
 import type { PreparedLaunch } from "../launch-command.js";
 import { mpiLimits } from "../limits.js";
-import { type MemberOptions, type MemberWord, wordMark } from "./member-options.js";
+import { type MemberOptions, type MemberStatus, statusPrefix } from "./member-options.js";
 
 export interface TeamPlan extends MemberOptions {
   readonly ranks: number;
@@ -19,12 +19,12 @@ export class LaunchedTeam {
   readonly ready: Promise<void>;
   readonly #end = deferred<string>();
   /** Resolves to a readable reason once the team can run no more calls. */
-  readonly over = this.#end.promise;
+  readonly unusable = this.#end.promise;
   /** Resolves when the launcher has exited. */
   readonly ended: Promise<void>;
   isReady = false;
   readonly #process: ChildProcess;
-  #isOver = false;
+  #hasEnded = false;
   #isWanted = true;
   #tail = "";
   #killTimer: NodeJS.Timeout | undefined;
@@ -37,9 +37,9 @@ export class LaunchedTeam {
     launcher.stderr?.on("data", (chunk: Buffer) => this.#print(chunk.toString()));
     this.ready = new Promise((resolve) => {
       createInterface({ input: launcher.stdout as NodeJS.ReadableStream }).on("line", (line) => {
-        const at = line.indexOf(wordMark);
+        const at = line.indexOf(statusPrefix);
         if (at < 0) this.#print(`${line}\n`);
-        else this.#hear(JSON.parse(line.slice(at + wordMark.length)), resolve);
+        else this.#onStatus(JSON.parse(line.slice(at + statusPrefix.length)), resolve);
       });
     });
     this.ended = new Promise((resolve) => {
@@ -74,10 +74,10 @@ export class LaunchedTeam {
   }
 
   /** Retires the team after its worker has finished its tasks and handed over its results. */
-  leave(): void {
+  retire(): void {
     this.#isWanted = false;
     this.#process.stdin?.end("leave\n");
-    this.#killAfter(mpiLimits.leaveMs + mpiLimits.launcherEndMs);
+    this.#killAfter(mpiLimits.retireMs + mpiLimits.launcherEndMs);
   }
 
   /** Shuts the team down without waiting for its tasks. */
@@ -101,12 +101,12 @@ export class LaunchedTeam {
     }, ms);
   }
 
-  #hear(word: MemberWord, reportReady: () => void): void {
+  #onStatus(word: MemberStatus, reportReady: () => void): void {
     if ("ready" in word) {
       this.isReady = true;
       reportReady();
     } else {
-      this.#isOver = true;
+      this.#hasEnded = true;
       this.#end.resolve(word.failed);
     }
   }
@@ -114,6 +114,6 @@ export class LaunchedTeam {
   /** Forwards the output of tasks. After a failure, the launcher's messages are dropped, as ours are more precise. */
   #print(text: string): void {
     this.#tail = (this.#tail + text).slice(-mpiLimits.tailCharacters);
-    if (this.isReady && !this.#isOver) standardError.write(text);
+    if (this.isReady && !this.#hasEnded) standardError.write(text);
   }
 }

@@ -21,9 +21,9 @@ import {
 } from "@acme/protocol";
 import type { NannyServer } from "@acme/worker/nanny";
 import {
+  type CallOutcome,
   newTeamOutbox,
   newTeamState,
-  type Settled,
   step,
   type TeamEvent,
   type TeamOutbox,
@@ -43,12 +43,12 @@ interface LeadOptions {
   readonly onBroken: (reason: string, thrown?: Serialized) => void;
 }
 
-type Asked = Extract<ToTeam, { op: "call" }>;
+type CallRequest = Extract<ToTeam, { op: "call" }>;
 
 /** A call that has not been settled yet. */
 interface TeamCall {
-  readonly asker: Connection;
-  readonly asked: Asked;
+  readonly caller: Connection;
+  readonly request: CallRequest;
   /** The return values or errors, by member. */
   readonly values: Map<number, Serialized>;
 }
@@ -60,7 +60,7 @@ class TeamLead {
   readonly #loop: TurnLoop<TeamEvent, TeamOutbox>;
   #listener!: Listener;
   #lastCall = 0;
-  #isOver = false;
+  #hasEnded = false;
 
   private constructor(options: LeadOptions) {
     this.#options = options;
@@ -80,7 +80,7 @@ class TeamLead {
   static async start(options: LeadOptions): Promise<TeamLead> {
     const lead = new TeamLead(options);
     const { security } = options;
-    const onConnection = (connection: Connection) => lead.#hear(connection);
+    const onConnection = (connection: Connection) => lead.#readConnection(connection);
     lead.#listener = await listen(options.listen, { security, onConnection });
     return lead;
   }
@@ -90,14 +90,14 @@ class TeamLead {
   }
 
   /** Tells all members to exit. */
-  leave(): void {
-    this.#isOver = true;
+  shutDown(): void {
+    this.#hasEnded = true;
     this.#loop.stop();
     for (const member of this.#members) send(member, { op: "leave" });
     void this.#listener.close();
   }
 
-  #hear(connection: Connection): void {
+  #readConnection(connection: Connection): void {
     let rank: number | undefined;
     const calls = new Map<number, number>();
     connection.onMessages((messages) => {
@@ -107,9 +107,10 @@ class TeamLead {
         if (message.op === "member") {
           rank = message.rank;
           this.#join(connection, rank);
-        } else if (message.op === "call") calls.set(message.call, this.#ask(connection, message));
+        } else if (message.op === "call")
+          calls.set(message.call, this.#startCall(connection, message));
         else if (message.op === "cancel") this.#cancel(calls.get(message.call));
-        else if (rank !== undefined) this.#hearMember(rank, message);
+        else if (rank !== undefined) this.#onMemberMessage(rank, message);
       }
     });
     void connection.closed.then(() => {
@@ -124,10 +125,10 @@ class TeamLead {
     if (this.#members.every((member) => member !== undefined)) this.#options.onComplete();
   }
 
-  #ask(asker: Connection, asked: Asked): number {
+  #startCall(caller: Connection, request: CallRequest): number {
     this.#lastCall += 1;
-    this.#teamCalls.set(this.#lastCall, { asker, asked, values: new Map() });
-    this.#loop.post({ type: "asked", call: this.#lastCall, ranks: asked.ranks });
+    this.#teamCalls.set(this.#lastCall, { caller, request, values: new Map() });
+    this.#loop.post({ type: "asked", call: this.#lastCall, ranks: request.ranks });
     return this.#lastCall;
   }
 
@@ -136,7 +137,7 @@ class TeamLead {
       this.#loop.post({ type: "unwanted", call });
   }
 
-  #hearMember(member: number, message: ToTeam): void {
+  #onMemberMessage(member: number, message: ToTeam): void {
     if (message.op === "heartbeat") {
       send(this.#members[member], { op: "heartbeat" });
       const reported = message.waiting;
@@ -154,13 +155,17 @@ class TeamLead {
       this.#loop.post({ type: "lost", member, how: message.how });
     } else if (message.op === "printed") {
       const teamCall = this.#teamCalls.get(message.call);
-      send(teamCall?.asker, { op: "wrote", call: teamCall?.asked.call ?? 0, text: message.text });
+      send(teamCall?.caller, {
+        op: "wrote",
+        call: teamCall?.request.call ?? 0,
+        text: message.text,
+      });
     }
   }
 
   #act(out: TeamOutbox): void {
     for (const { call, members } of out.start) {
-      const { context, template, items } = (this.#teamCalls.get(call) as TeamCall).asked;
+      const { context, template, items } = (this.#teamCalls.get(call) as TeamCall).request;
       for (const [at, member] of members.entries()) {
         const order = { op: "run" as const, call, members: [...members], context };
         send(this.#members[member], at === 0 ? { ...order, template, items } : order);
@@ -174,22 +179,22 @@ class TeamLead {
       if (how.type === "threw") thrown = this.#teamCalls.get(call)?.values.get(how.member);
       this.#settle(call, how);
     }
-    if (out.broken !== null && !this.#isOver) {
-      this.#isOver = true;
+    if (out.broken !== null && !this.#hasEnded) {
+      this.#hasEnded = true;
       this.#options.onBroken(out.broken, thrown);
     }
   }
 
-  #settle(id: number, how: Settled): void {
+  #settle(id: number, how: CallOutcome): void {
     const teamCall = this.#teamCalls.get(id);
     if (teamCall === undefined) return;
     this.#teamCalls.delete(id);
-    const { call } = teamCall.asked;
+    const { call } = teamCall.request;
     if (how.type === "stuck" || how.type === "lost") {
-      send(teamCall.asker, { op: how.type, call, reason: how.reason });
+      send(teamCall.caller, { op: how.type, call, reason: how.reason });
     } else {
       const value = teamCall.values.get(how.member) as Serialized;
-      send(teamCall.asker, { op: how.type, call, value });
+      send(teamCall.caller, { op: how.type, call, value });
     }
   }
 }
@@ -234,7 +239,7 @@ export class FirstMember {
       onComplete: async () => {
         const nanny = await first.#startWorker(listen);
         first.#nanny = nanny;
-        void nanny.ended.then(() => first.#lead.leave());
+        void nanny.ended.then(() => first.#lead.shutDown());
         await nanny.ready;
         parts.onReady();
       },
@@ -249,8 +254,8 @@ export class FirstMember {
   }
 
   /** Gives the worker `graceMs` to finish and hand over its results, and then stops all members. */
-  leave(graceMs: number): void {
-    if (this.#nanny === undefined) this.#lead.leave();
+  shutDown(graceMs: number): void {
+    if (this.#nanny === undefined) this.#lead.shutDown();
     else this.#nanny.leave(graceMs);
   }
 
@@ -282,7 +287,7 @@ export class FirstMember {
         localDirectory: options.localDirectory ?? defaultWorkFolder(),
         nanny: null,
         logLevel: options.logLevel,
-        leaveGraceMs: mpiLimits.leaveMs,
+        leaveGraceMs: mpiLimits.retireMs,
       },
     });
   }

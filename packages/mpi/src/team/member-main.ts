@@ -7,10 +7,11 @@ import { prefersOpenMpi, readLauncher } from "../launcher.js";
 import { mpiLimits } from "../limits.js";
 import { FirstMember } from "./lead.js";
 import { die, Member } from "./member.js";
-import { type MemberOptions, type MemberWord, wordMark } from "./member-options.js";
+import { type MemberOptions, type MemberStatus, statusPrefix } from "./member-options.js";
 
 const options = JSON.parse(process.argv[2] as string) as MemberOptions;
-const report = (word: MemberWord) => process.stdout.write(`${wordMark}${JSON.stringify(word)}\n`);
+const report = (word: MemberStatus) =>
+  process.stdout.write(`${statusPrefix}${JSON.stringify(word)}\n`);
 
 async function main(): Promise<void> {
   const launcher = readLauncher(process.env);
@@ -53,27 +54,27 @@ async function startFirst(size: number, { address, security }: Access): Promise<
     },
     onBroken: (reason) => {
       report({ failed: reason });
-      first.leave(mpiLimits.brokenLeaveMs);
-      setTimeout(die, mpiLimits.brokenLeaveMs);
+      first.shutDown(mpiLimits.brokenRetireMs);
+      setTimeout(die, mpiLimits.brokenRetireMs);
     },
   });
-  leaveWithLauncher((graceMs) => first.leave(graceMs));
+  retireWithLauncher((graceMs) => first.shutDown(graceMs));
   return first;
 }
 
 /** Retires the team when the cluster writes a line to the launcher's standard input, or closes it. */
-function leaveWithLauncher(leave: (graceMs: number) => void): void {
+function retireWithLauncher(leave: (graceMs: number) => void): void {
   let isAsked = false;
   createInterface({ input: process.stdin })
     .on("line", () => {
       isAsked = true;
-      leave(mpiLimits.leaveMs);
+      leave(mpiLimits.retireMs);
     })
     .on("close", () => {
       // End of input without a line means that the cluster has closed or died.
       if (!isAsked) leave(mpiLimits.closeMs);
     });
-  process.on("SIGTERM", () => leave(mpiLimits.brokenLeaveMs));
+  process.on("SIGTERM", () => leave(mpiLimits.brokenRetireMs));
 }
 
 main().catch((error: Error) => fail(error.message));

@@ -17,9 +17,9 @@ export interface MemberOptions {
 }
 
 /** Marks an output line as a control message from a member to the cluster. Other lines are ordinary output. */
-export const wordMark = "\u001eacme:";
+export const statusPrefix = "\u001eacme:";
 
-export type MemberWord = { readonly ready: true } | { readonly failed: string };
+export type MemberStatus = { readonly ready: true } | { readonly failed: string };
 
 /** The environment variable by which tasks find their team. */
 export const teamVariable = "ACME_MPI_TEAM";

@@ -19,8 +19,8 @@ import { mpiLimits } from "../limits.js";
 import { MpiCommunicator } from "../mpi-communicator.js";
 import {
   type CallContext,
-  copiedOut,
   type FromThread,
+  prepareCopy,
   type RunOrder,
   type ThreadData,
   type ToThread,
@@ -34,15 +34,15 @@ const data = workerData as ThreadData;
 /** `MPI_THREAD_FUNNELED`: only this thread calls MPI. */
 const funneled = 1;
 
-interface Running {
+interface ActiveCall {
   readonly order: RunOrder;
   readonly abort: AbortController;
   ended: boolean;
 }
 
-let running: Running | undefined;
+let running: ActiveCall | undefined;
 /** The previous call's communicator. It is freed at the next call, when all its members have finished. */
-let former: MpiCommunicator | undefined;
+let previousCommunicator: MpiCommunicator | undefined;
 
 /** Handles multi-byte characters that are split across writes. */
 const decoder = new StringDecoder("utf8");
@@ -75,9 +75,9 @@ async function run(world: MpiCommunicator, order: RunOrder): Promise<void> {
   const current = { order, abort: new AbortController(), ended: false };
   running = current;
   try {
-    former?.free();
-    const comm = world.among(order.members);
-    former = comm;
+    previousCommunicator?.free();
+    const comm = world.subgroup(order.members);
+    previousCommunicator = comm;
     const value = await call(comm, current);
     const { frames } =
       comm.rank === 0 ? await encodeValue(value, { isResult: true }) : { frames: null };
@@ -87,9 +87,9 @@ async function run(world: MpiCommunicator, order: RunOrder): Promise<void> {
   }
 }
 
-async function call(comm: MpiCommunicator, current: Running): Promise<unknown> {
+async function call(comm: MpiCommunicator, current: ActiveCall): Promise<unknown> {
   const { parts, context } = current.order;
-  const [template = [], items = []] = shared(comm, parts);
+  const [template = [], items = []] = broadcastFrames(comm, parts);
   const { fn, args } = await decodeCall(template, items);
   const [given] = args as [never[]];
   return calls.run(contextOf(context, comm, current), async () =>
@@ -98,8 +98,8 @@ async function call(comm: MpiCommunicator, current: Running): Promise<unknown> {
 }
 
 /** Broadcasts a call's frames from its first member: the small ones together, and each large one separately. */
-function shared(comm: MpiCommunicator, parts: RunOrder["parts"]): Uint8Array[][] {
-  const isSmall = ({ byteLength }: Uint8Array) => byteLength <= mpiLimits.togetherBytes;
+function broadcastFrames(comm: MpiCommunicator, parts: RunOrder["parts"]): Uint8Array[][] {
+  const isSmall = ({ byteLength }: Uint8Array) => byteLength <= mpiLimits.combinedFrameBytes;
   const together = parts?.map((frames) => frames.map((frame) => (isSmall(frame) ? frame : null)));
   return comm
     .bcast(together as (Uint8Array | null)[][])
@@ -108,23 +108,23 @@ function shared(comm: MpiCommunicator, parts: RunOrder["parts"]): Uint8Array[][]
     );
 }
 
-function end(current: Running, failed: boolean, frames: readonly Uint8Array[] | null): void {
+function end(current: ActiveCall, failed: boolean, frames: readonly Uint8Array[] | null): void {
   if (current.ended) return;
   current.ended = true;
   if (running === current) running = undefined;
   const { call } = current.order;
   if (frames === null) post({ type: "ended", call, failed, frames });
   else {
-    const [alone, given] = copiedOut(frames);
+    const [alone, given] = prepareCopy(frames);
     post({ type: "ended", call, failed, frames: alone }, given);
   }
 }
 
 /** Provide the context for `getTaskContext()`, and for `Client.connect()` inside a task. */
 const calls = callStorage<object>();
-provideRunningTask(taskAtHand);
+provideRunningTask(currentTask);
 
-function contextOf(context: CallContext, comm: MpiCommunicator, { abort }: Running): object {
+function contextOf(context: CallContext, comm: MpiCommunicator, { abort }: ActiveCall): object {
   return {
     taskId: context.task_id,
     seed: context.seed,
@@ -136,7 +136,7 @@ function contextOf(context: CallContext, comm: MpiCommunicator, { abort }: Runni
   };
 }
 
-function taskAtHand(): RunningTask | undefined {
+function currentTask(): RunningTask | undefined {
   if (running === undefined) return undefined;
   const { order, abort } = running;
   return {
@@ -173,7 +173,7 @@ join().then(
       else if (message.type === "abort") {
         if (running?.order.call === message.call) running.abort.abort();
       } else {
-        former?.free();
+        previousCommunicator?.free();
         world.finalize();
         post({ type: "left" });
       }

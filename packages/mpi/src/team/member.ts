@@ -8,7 +8,7 @@ import { messageFromTeam, Serialized, type ToTeam, type WireMap } from "@acme/pr
 import { mpiLimits } from "../limits.js";
 import {
   type FromThread,
-  givenAway,
+  prepareTransfer,
   type ThreadData,
   type ToThread,
   WaitingCell,
@@ -24,7 +24,7 @@ export function die(): never {
  * Disables the memory hooks of MPI libraries. They patch the machine code of `mmap` and similar functions
  * at startup, while Node's threads may be running it, which occasionally causes crashes or deadlocks.
  */
-const keepSystemCalls = {
+const noMemoryHooks = {
   UCX_MEM_EVENTS: "no",
   UCX_MEM_MMAP_HOOK_MODE: "none",
   OMPI_MCA_memory: "^patcher",
@@ -32,7 +32,7 @@ const keepSystemCalls = {
 
 /** Starts the one thread of this process that calls MPI. */
 export function startMpiThread(workerData: ThreadData): Worker {
-  for (const [name, value] of Object.entries(keepSystemCalls)) process.env[name] ??= value;
+  for (const [name, value] of Object.entries(noMemoryHooks)) process.env[name] ??= value;
   return new Worker(new URL("./member-thread.js", import.meta.url), { workerData });
 }
 
@@ -49,24 +49,24 @@ export class Member {
   readonly #thread: Worker;
   #team: Connection | undefined;
   #heartbeat: NodeJS.Timeout | undefined;
-  #heardMs = 0;
-  #isLeaving = false;
+  #lastMessageMs = 0;
+  #isExiting = false;
 
   constructor(parts: MemberParts) {
     this.#parts = parts;
     this.#thread = startMpiThread({ ...parts.data, waiting: this.#cell.memory });
-    this.#thread.on("message", (message: FromThread) => this.#hearThread(message));
-    this.#thread.on("error", (error) => void this.#leaveBehind(`failed: ${error.message}`));
+    this.#thread.on("message", (message: FromThread) => this.#onThreadMessage(message));
+    this.#thread.on("error", (error) => void this.#reportCrashAndExit(`failed: ${error.message}`));
     this.#thread.on("exit", (code) => {
-      void this.#leaveBehind(`ended with exit code ${code}, by process.exit()`);
+      void this.#reportCrashAndExit(`ended with exit code ${code}, by process.exit()`);
     });
   }
 
   /** Handles the MPI thread's messages. Ignores unknown ones, as `node --watch` and user modules may use the port. */
-  #hearThread(message: FromThread): void {
+  #onThreadMessage(message: FromThread): void {
     if (message.type === "joined") void this.#join(message);
     else if (message.type === "failed") this.#parts.onFailed(message.message);
-    else if (message.type === "left") void this.#leave();
+    else if (message.type === "left") void this.#exit();
     else if (message.type === "printed") {
       this.#send({ op: "printed", call: message.call, text: message.text });
     } else if (message.type === "ended") {
@@ -84,27 +84,27 @@ export class Member {
       die();
     }
     this.#team.onMessages((messages) => {
-      this.#heardMs = performance.now();
-      for (const each of messages) this.#hearTeam(each as WireMap);
+      this.#lastMessageMs = performance.now();
+      for (const each of messages) this.#onTeamMessage(each as WireMap);
     });
     // Losing the first member ends the team, unless it is already shutting down cleanly.
     void this.#team.closed.then(() => {
-      if (!this.#isLeaving) die();
+      if (!this.#isExiting) die();
     });
     this.#send({ op: "member", rank, pid: process.pid, host: hostname() });
   }
 
-  #hearTeam(map: WireMap): void {
+  #onTeamMessage(map: WireMap): void {
     const message = messageFromTeam.read(map);
     if (message.op === "leave") {
-      this.#isLeaving = true;
+      this.#isExiting = true;
       this.#sendToThread({ type: "leave" });
       setTimeout(die, mpiLimits.endMs);
     } else if (message.op === "abort") this.#sendToThread({ type: "abort", call: message.call });
     else if (message.op === "run") {
       const { call, members, context, template, items } = message;
-      const [first, given] = givenAway(template?.frames ?? []);
-      const [second, also] = givenAway(items?.frames ?? []);
+      const [first, given] = prepareTransfer(template?.frames ?? []);
+      const [second, also] = prepareTransfer(items?.frames ?? []);
       const parts = template === undefined ? null : ([first, second] as const);
       this.#sendToThread({ type: "run", call, members, context, parts }, [...given, ...also]);
       clearInterval(this.#heartbeat);
@@ -115,12 +115,12 @@ export class Member {
   /** Sends a heartbeat. Heartbeats are sent only during a call, so that an idle team uses no CPU. */
   #beat(): void {
     // The first member answers every heartbeat, so silence means that it has been stopped.
-    if (performance.now() - this.#heardMs > mpiLimits.silentMs) die();
+    if (performance.now() - this.#lastMessageMs > mpiLimits.heartbeatTimeoutMs) die();
     this.#send({ op: "heartbeat", waiting: this.#cell.read() });
   }
 
   /** Exits cleanly. Terminates the MPI thread first, because the library is torn down when the process exits. */
-  async #leave(): Promise<void> {
+  async #exit(): Promise<void> {
     this.#thread.removeAllListeners("exit");
     await this.#thread.terminate();
     process.exit(0);
@@ -135,9 +135,9 @@ export class Member {
   }
 
   /** Reports that the MPI thread has died, and kills this process. The launcher then ends the other members. */
-  async #leaveBehind(how: string): Promise<void> {
+  async #reportCrashAndExit(how: string): Promise<void> {
     this.#send({ op: "gone", how });
     await this.#team?.drained();
-    setTimeout(die, mpiLimits.brokenLeaveMs);
+    setTimeout(die, mpiLimits.brokenRetireMs);
   }
 }

@@ -46,7 +46,7 @@ export async function runOnTeam(
     template: Serialized.acme(template),
     items: Serialized.acme(items?.frames ?? []),
   };
-  return team.ask(order, context.signal);
+  return team.call(order, context.signal);
 }
 
 function contextOf({ key, workerAddress, signal }: RunningTask) {
@@ -80,7 +80,7 @@ class Team {
     connection.onMessages((messages) => {
       for (const each of messages) {
         const message = read(each as WireMap);
-        if (message.op !== null) void this.#hear(message);
+        if (message.op !== null) void this.#onMessage(message);
       }
     });
     void connection.closed.then(({ reason }) => {
@@ -89,7 +89,7 @@ class Team {
     });
   }
 
-  get isThere(): boolean {
+  get isConnected(): boolean {
     return this.#connection.isOpen;
   }
 
@@ -98,10 +98,10 @@ class Team {
     return this.#lastCall;
   }
 
-  ask(order: Extract<ToTeam, { op: "call" }>, signal: AbortSignal): Promise<unknown> {
+  call(order: Extract<ToTeam, { op: "call" }>, signal: AbortSignal): Promise<unknown> {
     const { call } = order;
     const cancel = () => {
-      if (this.isThere) this.#connection.send({ op: "cancel", call } satisfies ToTeam);
+      if (this.isConnected) this.#connection.send({ op: "cancel", call } satisfies ToTeam);
     };
     signal.addEventListener("abort", cancel, { once: true });
     const answer = new Promise((resolve, reject) => {
@@ -113,7 +113,7 @@ class Team {
     return answer.finally(() => signal.removeEventListener("abort", cancel));
   }
 
-  async #hear(message: FromTeam): Promise<void> {
+  async #onMessage(message: FromTeam): Promise<void> {
     if (!("call" in message)) return;
     const waiter = this.#waiters.get(message.call);
     if (waiter === undefined) return;
@@ -134,13 +134,16 @@ class Team {
 }
 
 /** The connection to the team, shared by all tasks of this thread. */
-let known: { readonly address: string; readonly team: Promise<Team> } | undefined;
+let sharedConnection: { readonly address: string; readonly team: Promise<Team> } | undefined;
 
 async function teamAt(address: string, task: RunningTask): Promise<Team> {
-  if (known?.address !== address || !(await known.team.catch(() => undefined))?.isThere) {
-    known = { address, team: connectTo(address, task) };
+  if (
+    sharedConnection?.address !== address ||
+    !(await sharedConnection.team.catch(() => undefined))?.isConnected
+  ) {
+    sharedConnection = { address, team: connectTo(address, task) };
   }
-  return known.team;
+  return sharedConnection.team;
 }
 
 async function connectTo(address: string, task: RunningTask): Promise<Team> {

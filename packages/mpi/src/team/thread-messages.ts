@@ -98,18 +98,18 @@ export class WaitingCell {
 export const allowedMs = (bytes: number): number => bytes / mpiLimits.slowBytesPerMs;
 
 /** Prepares frames for transfer to another thread, copying those that are views of a larger buffer. */
-export function givenAway(frames: readonly Uint8Array[]): [Uint8Array[], ArrayBuffer[]] {
+export function prepareTransfer(frames: readonly Uint8Array[]): [Uint8Array[], ArrayBuffer[]] {
   const alone = frames.map(ownedBytes);
   const buffers = new Set(alone.map(({ buffer }) => buffer));
   return [alone, [...buffers].filter((buffer) => buffer instanceof ArrayBuffer)];
 }
 
 /**
- * Like `givenAway`, but for a user's own arrays, which must remain usable. Very large frames are copied,
+ * Like `prepareTransfer`, but for a user's own arrays, which must remain usable. Very large frames are copied,
  * and the copies are transferred. Smaller frames are left for `postMessage` to clone: a transfer detaches a
  * buffer, and in Node 20 and 22 the first detached buffer slows down all later loops over typed arrays.
  */
-export function copiedOut(frames: readonly Uint8Array[]): [Uint8Array[], ArrayBuffer[]] {
+export function prepareCopy(frames: readonly Uint8Array[]): [Uint8Array[], ArrayBuffer[]] {
   const isLarge = ({ byteLength }: Uint8Array) => byteLength > mpiLimits.clonedBytes;
   const alone = frames.map((frame) =>
     isLarge(frame) || frame.byteLength < frame.buffer.byteLength ? new Uint8Array(frame) : frame,

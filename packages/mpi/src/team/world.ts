@@ -62,14 +62,14 @@ export async function joinWorld(member: WorldMember): Promise<void> {
 /** A process that takes part in MPI's collective setup and shutdown, but belongs to no team. */
 export class NonMember {
   readonly #thread: Worker;
-  readonly #left: Promise<void>;
+  readonly #finalized: Promise<void>;
 
   /** @param onFailed - called if MPI fails to start in this process */
   constructor(launcher: Launcher, onFailed: (message: string) => void) {
     const waiting = new WaitingCell().memory;
     const nothing = { team: null, address: null, cluster: { address: "" } };
     this.#thread = startMpiThread({ ...dataOf(launcher), ...nothing, waiting });
-    this.#left = new Promise((resolve) => {
+    this.#finalized = new Promise((resolve) => {
       this.#thread.on("message", (message: FromThread) => {
         if (message.type === "failed") onFailed(message.message);
         else if (message.type === "left") void this.#thread.terminate();
@@ -80,13 +80,13 @@ export class NonMember {
   }
 
   /** Finalizes MPI. Resolves once all other processes have done so too, or after a timeout. */
-  async leave(): Promise<void> {
+  async finalize(): Promise<void> {
     this.#thread.postMessage({ type: "leave" } satisfies ToThread);
     let timer: NodeJS.Timeout | undefined;
     const late = new Promise<void>((resolve) => {
       timer = setTimeout(resolve, mpiLimits.endMs);
     });
-    await Promise.race([this.#left, late]);
+    await Promise.race([this.#finalized, late]);
     clearTimeout(timer);
   }
 }

@@ -2,7 +2,7 @@
 // refused. Method: random rows of plain and unusual messages go through the real codec both ways.
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
-import { columnValueBytes, unfoldedMessagesMax } from "../limits.js";
+import { columnValueBytes, expandedMessagesMax } from "../limits.js";
 import { Pickled, Serialized } from "../payloads.js";
 import { decodeMessage, encodeMessage, type WireMap } from "../wire-codec.js";
 import { type Columns, computeTasks, keysInMemory, tasksFinished } from "./columns.js";
@@ -148,7 +148,7 @@ describe.each(directions)("$columns.op", ({ columns, reader, plain, changes }) =
 
   it("expands to a limited number of messages", () => {
     const [map] = sent(columns.fold(row(3)));
-    const many = new Array(unfoldedMessagesMax - 2);
-    expect(() => columns.unfold(map!, many)).toThrow("unfoldedMessagesMax");
+    const many = new Array(expandedMessagesMax - 2);
+    expect(() => columns.unfold(map!, many)).toThrow("expandedMessagesMax");
   });
 });

@@ -3,7 +3,7 @@
 // used only on the wire between acme peers, so handlers still see ordinary Dask messages. Messages that do
 // not fit the columns are sent unchanged.
 import { LimitError, WireFormatError } from "../errors.js";
-import { columnValueBytes, unfoldedMessagesMax } from "../limits.js";
+import { columnValueBytes, expandedMessagesMax } from "../limits.js";
 import { concat, Serialized } from "../payloads.js";
 import type { WireMap } from "../wire-codec.js";
 import type { NativeRunSpec } from "./native-graph.js";
@@ -107,11 +107,11 @@ function columns<Message extends { op: string; key: Table["keys"][0] }, Folded e
       return folded;
     },
     unfold(map, into) {
-      const table = checked(messagesInColumns.read(map) as Folded);
+      const table = checkTable(messagesInColumns.read(map) as Folded);
       const { lengths, values } = table;
       const all = into.length + lengths.length;
-      if (all > unfoldedMessagesMax)
-        throw new LimitError("unfoldedMessagesMax", all, unfoldedMessagesMax);
+      if (all > expandedMessagesMax)
+        throw new LimitError("expandedMessagesMax", all, expandedMessagesMax);
       for (let at = 0, start = 0; at < lengths.length; at++) {
         const end = start + lengths[at]!;
         into.push(layout.row(table, at, lengths.length > 1 ? values.subarray(start, end) : values));
@@ -121,7 +121,7 @@ function columns<Message extends { op: string; key: Table["keys"][0] }, Folded e
   };
 }
 
-function checked<Folded extends Table>(table: Folded): Folded {
+function checkTable<Folded extends Table>(table: Folded): Folded {
   const { op, keys, lengths, values } = table;
   for (const field in table) {
     const column = table[field];
@@ -135,7 +135,7 @@ function checked<Folded extends Table>(table: Folded): Folded {
 const sum = (numbers: readonly number[]): number => numbers.reduce((all, one) => all + one, 0);
 
 // These can be shared, because messages are never mutated.
-const nothing = new Map<never, never>();
+const emptyMap = new Map<never, never>();
 const noBytes = new Uint8Array(0);
 
 const isEmpty = (map: unknown): boolean => map instanceof Map && map.size === 0;
@@ -185,12 +185,12 @@ export const computeTasks: Columns<SchedulerToWorker> = columns<
     run_id: table.run_ids[at]!,
     priority: [table.priority, table.orders[at]!],
     stimulus_id: table.stimulus_id,
-    who_has: nothing,
-    nbytes: nothing,
+    who_has: emptyMap,
+    nbytes: emptyMap,
     run_spec: { template: table.template, items },
     resource_restrictions: null,
     actor: false,
-    annotations: nothing,
+    annotations: emptyMap,
     span_id: null,
   }),
 });
@@ -243,7 +243,7 @@ export const tasksFinished: Columns<WorkerToScheduler> = columns<
     nbytes: value.length,
     type: null,
     typename: table.typename,
-    metadata: nothing,
+    metadata: emptyMap,
     startstops: [
       new Map<string, unknown>()
         .set("action", "compute")

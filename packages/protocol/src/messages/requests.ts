@@ -45,7 +45,7 @@ export function isOldDask(release: string): boolean {
   return year < oldestDask[0] || (year === oldestDask[0] && month < oldestDask[1]);
 }
 
-const who = optional(name);
+const requester = optional(name);
 const workers = optional(list(workerName));
 const timeout = optional(duration);
 const workerGrouping = literal("address", "host", "name", "job");
@@ -61,7 +61,7 @@ const closeOptions = {
 };
 
 /** acme only: restricts a cluster manager's query to workers of one language, in its own jobs. */
-const ownWorkers = { lang: optional(name), jobs: optional(list(name)) };
+const workerFilter = { lang: optional(name), jobs: optional(list(name)) };
 
 /** Requests about workers, clients, data and task states. */
 const schedulerRequests = {
@@ -166,10 +166,10 @@ const schedulerRequests = {
     target_duration: optional(either(amount, name)),
     key: optional(workerGrouping),
     nthreads: optional(count),
-    ...ownWorkers,
+    ...workerFilter,
   },
   /** Returns the `attribute` of each worker that could be retired. */
-  workers_to_close: { ...closeOptions, ...ownWorkers },
+  workers_to_close: { ...closeOptions, ...workerFilter },
   /** acme only: returns {version, workers, next_task}. `workers` is null if unchanged since `version`. */
   worker_sights: { version: optional(name) },
   /** acme only: returns the numbers of a map's calls that are among the longest-running tasks. */
@@ -247,7 +247,7 @@ const schedulerRequests = {
 const worker = {
   identity: {},
   /** Returns {status: "OK", data}, which the caller acknowledges with "OK", or {status: "busy"}. */
-  get_data: { keys: list(key), who, serializers: optional(anything) },
+  get_data: { keys: list(key), who: requester, serializers: optional(anything) },
   /** Returns {status: "OK", nbytes}. */
   update_data: { data: mapOf(key, payload) },
   gather: { who_has: mapOf(key, list(name)) },
@@ -279,7 +279,7 @@ const nanny = {
 
 const stimulus_id = optional(name);
 /** Seconds since the epoch, or a span of time before now such as `"10s"`. */
-const moment = optional(either(number, name));
+const timePoint = optional(either(number, name));
 /** A pickle, which only Python opens. */
 const pickle = either(bytes, payload);
 const plugin = { plugin: bytes, name, idempotent: optional(bool) };
@@ -352,8 +352,8 @@ const operations = {
   events: { topic: optional(name) },
   /** Returns [{key, worker, status, nbytes, thread, type, typename, startstops, …}]. */
   get_task_stream: {
-    start: moment,
-    stop: moment,
+    start: timePoint,
+    stop: timePoint,
     count: optional(count),
     start_index: optional(count),
   },
@@ -477,7 +477,7 @@ export type SchedulerRequest = MessageOf<typeof scheduler>;
  * them.
  */
 export type OwnWorkers = {
-  [K in keyof typeof ownWorkers]?:
+  [K in keyof typeof workerFilter]?:
     | Extract<SchedulerRequest, { op: "adaptive_target" }>[K]
     | undefined;
 };

@@ -24,7 +24,7 @@ export interface Field<T> {
   readonly shape: Shape;
 }
 
-const shaped = <T>(shape: Shape, read: (value: unknown, path: string) => T): Field<T> =>
+const defineField = <T>(shape: Shape, read: (value: unknown, path: string) => T): Field<T> =>
   Object.assign(read, { shape });
 
 /** A field that may be absent. The `optional` flag makes this visible to the type system. */
@@ -54,19 +54,19 @@ export type MessageOf<S extends Schemas> = {
   [Op in keyof S & string]: { op: Op } & Read<S[Op]>;
 }[keyof S & string];
 
-function refuse(path: string, wanted: string, value: unknown): never {
+function throwInvalid(path: string, wanted: string, value: unknown): never {
   const got = value === null ? "nil" : value === undefined ? "nothing" : typeof value;
   throw new WireFormatError(`Expected ${wanted} at ${path}, got ${got}`, { path });
 }
 
 /** Accepts any value. Its depth is limited, because it may be forwarded inside other messages. */
-export const anything: Field<unknown> = shaped({ type: "anything" }, (value, path) => {
+export const anything: Field<unknown> = defineField({ type: "anything" }, (value, path) => {
   if (typeof value !== "object" || value === null) return value ?? null;
   return checkDepth(value, path, 1) ? plainNumbers(value) : value;
 });
 
 /** Like `anything`, but keeps whole floats as floats, for values that are returned to the user. */
-export const asSent: Field<unknown> = shaped({ type: "anything" }, (value, path) => {
+export const asSent: Field<unknown> = defineField({ type: "anything" }, (value, path) => {
   if (typeof value === "object" && value !== null) checkDepth(value, path, 1);
   return value ?? null;
 });
@@ -96,7 +96,7 @@ export interface PlainField<T> extends Field<T> {
 
 function plain<T>(shape: Shape, wanted: string, is: (value: unknown) => boolean): PlainField<T> {
   const read = (value: unknown, path: string): T =>
-    is(value) ? (value as T) : refuse(path, wanted, value);
+    is(value) ? (value as T) : throwInvalid(path, wanted, value);
   return Object.assign(read, { is, shape });
 }
 
@@ -109,7 +109,7 @@ export const text = plain<string>(
 );
 
 /** A user's note, such as a cancel reason. Never rejected: objects become "unknown", other values text. */
-export const remark: Field<string> = shaped(anything.shape, (given) => {
+export const freeText: Field<string> = defineField(anything.shape, (given) => {
   const value = plainNumber(given);
   return typeof value === "object" ? "unknown" : String(value);
 });
@@ -118,7 +118,7 @@ export const remark: Field<string> = shaped(anything.shape, (given) => {
 export const bool: PlainField<boolean> = Object.assign(
   (value: unknown, path: string): boolean => {
     if (typeof value === "boolean") return value;
-    return value === 0 || value === 1 ? value === 1 : refuse(path, "a boolean", value);
+    return value === 0 || value === 1 ? value === 1 : throwInvalid(path, "a boolean", value);
   },
   { is: (value: unknown) => typeof value === "boolean", shape: { type: "boolean" } as const },
 );
@@ -143,7 +143,7 @@ export function integerIn(min: number, max: number): PlainField<number> {
   };
   const read = (value: unknown, path: string): number => {
     if (typeof value === "number" && value % 1 === 0 && min <= value && value <= max) return value;
-    return is(value) ? (plainNumber(value) as number) : refuse(path, wanted, value);
+    return is(value) ? (plainNumber(value) as number) : throwInvalid(path, wanted, value);
   };
   return Object.assign(read, { is, shape: { type: "integer", min, max } as const });
 }
@@ -152,7 +152,7 @@ export const integer = integerIn(-most, most);
 export const count = integerIn(0, most);
 
 /** A maximum count. Huge values are clamped, since users pass `math.inf` or `sys.maxsize` for no limit. */
-export const capacity: Field<number> = shaped(integer.shape, (given, path) => {
+export const capacity: Field<number> = defineField(integer.shape, (given, path) => {
   const value = plainNumber(given);
   const isHuge = (typeof value === "number" || typeof value === "bigint") && value > most;
   return isHuge ? most : integer(given, path);
@@ -176,7 +176,7 @@ function numberIn(min: number, max: number): PlainField<number> {
   const wanted = max === Number.MAX_VALUE ? "a finite number" : `a number from ${min} to ${max}`;
   const read = (value: unknown, path: string): number => {
     if (typeof value === "number" && min <= value && value <= max) return value;
-    return is(value) ? Number(value) : refuse(path, wanted, value);
+    return is(value) ? Number(value) : throwInvalid(path, wanted, value);
   };
   return Object.assign(read, { is, shape: { type: "number", min, max } as const });
 }
@@ -199,7 +199,7 @@ export const serialized = plain<Serialized>(
 );
 
 /** A task key. Invalid keys are rejected here, so that message handlers never see them. */
-export const key: Field<WireKey> = shaped({ type: "key" }, (value, path) => {
+export const key: Field<WireKey> = defineField({ type: "key" }, (value, path) => {
   const { length } = canonicalKey(value, path);
   if (length > fieldLimits.keyLength) {
     throw new LimitError(`keyLength at ${path}`, length, fieldLimits.keyLength, "shorten it");
@@ -208,13 +208,13 @@ export const key: Field<WireKey> = shaped({ type: "key" }, (value, path) => {
 });
 
 /** A key that is only released or looked up. An overlong key is accepted, and simply matches no task. */
-export const anyKey: Field<WireKey> = shaped({ type: "key" }, (value, path) => {
+export const anyKey: Field<WireKey> = defineField({ type: "key" }, (value, path) => {
   canonicalKey(value, path);
   return value as WireKey;
 });
 
 function canonicalKey(value: unknown, path: string): string {
-  if (value === null || value === undefined) refuse(path, "a task key", value);
+  if (value === null || value === undefined) throwInvalid(path, "a task key", value);
   return typeof value === "string" ? value : taskKey(value);
 }
 
@@ -229,9 +229,9 @@ function partOf<T>(field: Field<T>, value: unknown, path: string, part: number |
 
 /** Also accepts a set, because Dask sends sets, tuples and lists for the same field. */
 export function list<T>(item: Field<T>): Field<T[]> {
-  return shaped({ type: "list", of: item.shape }, (value, path) => {
+  return defineField({ type: "list", of: item.shape }, (value, path) => {
     const given = value instanceof Set ? [...value] : value;
-    if (!Array.isArray(given)) return refuse(path, "a list", value);
+    if (!Array.isArray(given)) return throwInvalid(path, "a list", value);
     const items: T[] = [];
     for (let i = 0; i < given.length; i++) items.push(partOf(item, given[i], path, i));
     return items;
@@ -241,8 +241,8 @@ export function list<T>(item: Field<T>): Field<T[]> {
 /** Validates every entry, and returns the original map if no entry needs conversion. */
 export function mapOf<K, V>(keyField: Field<K>, valueField: Field<V>): Field<Map<K, V>> {
   const shape: Shape = { type: "map", key: keyField.shape, of: valueField.shape };
-  return shaped(shape, (value, path) => {
-    if (!(value instanceof Map)) refuse(path, "a map", value);
+  return defineField(shape, (value, path) => {
+    if (!(value instanceof Map)) throwInvalid(path, "a map", value);
     const read = value as Map<K, V>;
     let isSame = true;
     for (const [k, v] of read) {
@@ -257,8 +257,8 @@ export function mapOf<K, V>(keyField: Field<K>, valueField: Field<V>): Field<Map
 
 export function record<F extends Fields>(fields: F): Field<Read<F>> {
   const read = compile(fields);
-  return shaped({ type: "record", fields: shapesOf(fields) }, (value, path) => {
-    if (!(value instanceof Map)) refuse(path, "a map", value);
+  return defineField({ type: "record", fields: shapesOf(fields) }, (value, path) => {
+    if (!(value instanceof Map)) throwInvalid(path, "a map", value);
     return read(value as Map<unknown, unknown>, {}, path) as Read<F>;
   });
 }
@@ -271,7 +271,7 @@ export function literal<const T extends string>(...allowed: readonly T[]): Plain
 
 /** Reads a value with `first` if it passes that field's type test, and with `second` otherwise. */
 export function either<A, B>(first: PlainField<A>, second: Field<B>): Field<A | B> {
-  return shaped<A | B>(
+  return defineField<A | B>(
     { type: "either", first: first.shape, second: second.shape },
     (value, path) => (first.is(value) ? first(value, path) : second(value, path)),
   );
@@ -295,13 +295,13 @@ export function workerNameOf(given: unknown): string {
 const anyWorkerName = either(name, either(integer, list(either(name, count))));
 
 /** A worker as a user names it; see {@link workerNameOf}. */
-export const workerName: Field<string> = shaped(anyWorkerName.shape, (value, path) =>
+export const workerName: Field<string> = defineField(anyWorkerName.shape, (value, path) =>
   name(workerNameOf(anyWorkerName(value, path)), path),
 );
 
 /** The peer may send nil. */
 export function nullable<T>(field: Field<T>): Field<T | null> {
-  return shaped<T | null>({ type: "nullable", of: field.shape }, (value, path) =>
+  return defineField<T | null>({ type: "nullable", of: field.shape }, (value, path) =>
     value === null || value === undefined ? null : field(value, path),
   );
 }
@@ -318,9 +318,13 @@ function shapesOf(fields: Fields): Readonly<Record<string, Shape>> {
   return Object.fromEntries(Object.entries(fields).map(([name, { shape }]) => [name, shape]));
 }
 
-type Compiled = (map: Map<unknown, unknown>, into: Record<string, unknown>, at: string) => object;
+type CompiledReader = (
+  map: Map<unknown, unknown>,
+  into: Record<string, unknown>,
+  at: string,
+) => object;
 
-function compile(fields: Fields): Compiled {
+function compile(fields: Fields): CompiledReader {
   const names = Object.keys(fields);
   const readers = names.map((name) => fields[name] as Field<unknown>);
   return (map, into, at) => {
@@ -352,13 +356,13 @@ export interface UnknownOp {
 }
 
 export function messageReader<S extends Schemas>(schemas: S): MessageReader<MessageOf<S>> {
-  const table = new Map<unknown, Compiled>();
+  const table = new Map<unknown, CompiledReader>();
   for (const [op, fields] of Object.entries(schemas)) table.set(op, compile(fields));
   return {
     ops: Object.keys(schemas),
     shapes: new Map(Object.entries(schemas).map(([op, fields]) => [op, shapesOf(fields)])),
     read(value) {
-      if (!(value instanceof Map)) refuse("message", "a map with an op", value);
+      if (!(value instanceof Map)) throwInvalid("message", "a map with an op", value);
       const map = value as Map<unknown, unknown>;
       const op = map.get("op");
       const compiled = table.get(op);

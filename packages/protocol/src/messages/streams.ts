@@ -11,6 +11,7 @@ import {
   bytes,
   count,
   either,
+  freeText,
   integerIn,
   key,
   list,
@@ -24,7 +25,6 @@ import {
   optional,
   payload,
   record,
-  remark,
   seconds,
   serialized,
   text,
@@ -213,8 +213,8 @@ const clientMessages = {
   "cancel-keys": {
     keys: list(anyKey),
     force: optional(bool),
-    reason: optional(remark),
-    msg: optional(remark),
+    reason: optional(freeText),
+    msg: optional(freeText),
   },
   /** acme only: runs these tasks last, since they are not awaited. `postponed: false` reverts this. */
   "postpone-keys": { keys: list(key), postponed: bool },

@@ -4,7 +4,7 @@ import { encodeMessage, Pickled, Serialized, smallFrameBytes, type WireKey } fro
 import { type PickleNode, PyBuffer, PyObject } from "../pickle/nodes.js";
 import { writePickle } from "../pickle/write-pickle.js";
 import { splitPieces } from "../processes/python-child.js";
-import { programFunction, type RunFields, runRequest, unlogged } from "../python-programs.js";
+import { hideFromLog, programFunction, type RunFields, runRequest } from "../python-programs.js";
 
 /** The fields of a Python client's `update-graph` that determine its tasks. */
 export interface FoldedGraph {
@@ -103,7 +103,7 @@ function ticketOf(request: MaterializeRequest): PickleNode {
   keywords.set("frames", frames);
   // The Python class of the placeholders for large buffers that stay in the scheduler.
   keywords.set("Hollow", programFunction("hollow", "Hollow"));
-  const Ticket = programFunction("aside", "Ticket", unlogged("acme_unfold"));
+  const Ticket = programFunction("aside", "Ticket", hideFromLog("acme_unfold"));
   return new PyObject("call", Ticket, [programFunction("materialize", "reply"), keywords]);
 }
 
@@ -118,13 +118,13 @@ const long = new Map<number, readonly [number, string]>([
 ]);
 /** Operand sizes of the opcodes that can appear outside frames. Python does not frame fewer than 4 bytes. */
 const short = new Map<number, number>([
-  ...[0x28, 0x29, 0x2e, 0x52, 0x5d, 0x61, 0x62, 0x65, 0x73, 0x74, 0x75, 0x7d].map(bare),
-  ...[0x81, 0x85, 0x86, 0x87, 0x88, 0x89, 0x8f, 0x90, 0x91, 0x92, 0x94, 0x97, 0x98].map(bare),
+  ...[0x28, 0x29, 0x2e, 0x52, 0x5d, 0x61, 0x62, 0x65, 0x73, 0x74, 0x75, 0x7d].map(bareOpcode),
+  ...[0x81, 0x85, 0x86, 0x87, 0x88, 0x89, 0x8f, 0x90, 0x91, 0x92, 0x94, 0x97, 0x98].map(bareOpcode),
   ...[0x4b, 0x68].map((opcode): [number, number] => [opcode, 1]),
   [0x4d, 2],
 ]);
 
-function bare(opcode: number): [number, number] {
+function bareOpcode(opcode: number): [number, number] {
   return [opcode, 0];
 }
 
@@ -142,13 +142,13 @@ export function thinGraph(folded: Serialized): Serialized {
   if (folded.header.get("serializer") !== "pickle" || folded.header.has("compression")) {
     return folded;
   }
-  const taken = takeOut(pickle, folded.frames.length);
+  const taken = extractBuffers(pickle, folded.frames.length);
   if (taken === null || taken.long.length === 0) return folded;
   const thin = Buffer.concat(taken.rest);
   return new Serialized(folded.header, [thin, ...buffers, ...taken.long]);
 }
 
-function takeOut(pickle: Uint8Array, firstNumber: number) {
+function extractBuffers(pickle: Uint8Array, firstNumber: number) {
   const bytes = Buffer.from(pickle.buffer, pickle.byteOffset, pickle.byteLength);
   if (bytes[0] !== 0x80) return null;
   const rest: Uint8Array[] = [bytes.subarray(0, headBytes)];

@@ -30,12 +30,12 @@ import type { FoldedGraph } from "./materialize-request.js";
 const head = Uint8Array.of(0x80, 5, 0x95);
 const headBytes = head.byteLength + 8;
 /** `Expr._reconstruct(LLGExpr, {` */
-const opening = Buffer.from(
+const picklePrefix = Buffer.from(
   "\x8c\x0adask._expr\x94\x8c\x11Expr._reconstruct\x94\x93\x94(h\x00\x8c\x07LLGExpr\x94\x93\x94}\x94",
   "latin1",
 );
 /** Matches `}, token, {})`, the fixed-length bytes that follow the task. */
-const closing = /^s\x8c\x20[0-9a-f]{32}\x94\}\x94t\x94R\x94\.$/;
+const pickleSuffix = /^s\x8c\x20[0-9a-f]{32}\x94\}\x94t\x94R\x94\.$/;
 const closingBytes = 43;
 /** A task's fields, in the order of their names: _data_producer, _dependencies, …, key, kwargs. */
 const stateLength = 9;
@@ -55,7 +55,7 @@ export function quickUnfold(graph: FoldedGraph): QuickGraph | null {
   const [pickle, ...buffers] = folded.frames;
   if (pickle === undefined || folded.header.get("serializer") !== "pickle") return null;
   if (folded.header.has("compression") || folded.header.has("split-offsets")) return null;
-  const task = cutOut(pickle);
+  const task = truncateAfterTask(pickle);
   if (task === null) return null;
   try {
     const annotations = annotationsOf(graph.annotations);
@@ -64,9 +64,9 @@ export function quickUnfold(graph: FoldedGraph): QuickGraph | null {
     if (annotations === null || facts === null) return null;
     if (facts.key !== taskKey(keys[0])) return null;
     const { names, mayFail } = importsOf(tree);
-    const read = mayFail ? guarded(facts.keyNode, task, buffers) : task;
+    const read = mayFail ? guardTask(facts.keyNode, task, buffers) : task;
     const spec = new Pickled({ "pickled-obj": read }, buffers);
-    return { graph: unfolded(facts, spec, annotations), names };
+    return { graph: singleTaskGraph(facts, spec, annotations), names };
   } catch (error) {
     if (isAcmeError(error)) return null;
     throw error;
@@ -74,23 +74,23 @@ export function quickUnfold(graph: FoldedGraph): QuickGraph | null {
 }
 
 /** Truncates the pickle after the task. The bytes before the task stay, so memo indexes remain valid. */
-function cutOut(pickle: Uint8Array): Uint8Array | null {
+function truncateAfterTask(pickle: Uint8Array): Uint8Array | null {
   const { byteLength } = pickle;
   if (byteLength > pythonLimits.quickBytes) return null;
   const bytes = Buffer.from(pickle.buffer, pickle.byteOffset, byteLength);
   const end = byteLength - closingBytes;
-  if (end <= headBytes + opening.byteLength || !startsWith(bytes, 0, head)) return null;
+  if (end <= headBytes + picklePrefix.byteLength || !startsWith(bytes, 0, head)) return null;
   // The whole pickle must be one frame.
   if (bytes.readBigUInt64LE(head.byteLength) !== BigInt(byteLength - headBytes)) return null;
-  if (!startsWith(bytes, headBytes, opening)) return null;
-  if (!closing.test(bytes.toString("latin1", end))) return null;
+  if (!startsWith(bytes, headBytes, picklePrefix)) return null;
+  if (!pickleSuffix.test(bytes.toString("latin1", end))) return null;
   // Leave tasks that may call JavaScript to Python, which determines their language.
   if (bytes.includes("__js__")) return null;
   return Buffer.concat([head.subarray(0, 2), bytes.subarray(headBytes, end), Buffer.from(".")]);
 }
 
 /** Wraps a task's pickle so that an unpickling error produces a failing task. */
-function guarded(key: PickleNode, task: Uint8Array, buffers: readonly Uint8Array[]): Uint8Array {
+function guardTask(key: PickleNode, task: Uint8Array, buffers: readonly Uint8Array[]): Uint8Array {
   const args = [key, task, buffers.map((bytes) => new PyBuffer(bytes))];
   const call = new PyObject("call", programFunction("guard", "read"), args);
   return writePickle(call, { outOfBandBytes: 0 }).bytes;
@@ -124,7 +124,7 @@ function taskInfoOf(expression: PickleNode): TaskInfo | null {
   };
 }
 
-function unfolded(
+function singleTaskGraph(
   { key, dependencies, isProducer }: TaskInfo,
   spec: Pickled,
   annotations: ReadonlyMap<string, unknown>,
@@ -152,35 +152,35 @@ function annotationsOf(annotations: unknown): ReadonlyMap<string, unknown> | nul
   if (annotations == null) return new Map();
   if (annotations instanceof Map) return annotations.size === 0 ? annotations : null;
   if (!(annotations instanceof Pickled) || annotations.frames.length > 0) return null;
-  const read = plain(readPickle(annotations.pickle, [], true));
+  const read = toWireValue(readPickle(annotations.pickle, [], true));
   return read instanceof Map ? read : null;
 }
 
 /** Converts a pickle node to a wire value, or returns undefined if that is impossible. */
-function plain(node: PickleNode): unknown {
+function toWireValue(node: PickleNode): unknown {
   if (node === null || typeof node !== "object") return node;
   if (node instanceof PyFloat) return new WholeFloat(node.value);
-  if (node instanceof PyTuple) return plainItems(node.items);
-  if (Array.isArray(node) || node instanceof Set) return plainItems([...node]);
+  if (node instanceof PyTuple) return toWireValues(node.items);
+  if (Array.isArray(node) || node instanceof Set) return toWireValues([...node]);
   if (!(node instanceof Map)) return undefined;
   const found = new Map<unknown, unknown>();
   for (const [name, value] of node) {
-    const read = plain(value);
+    const read = toWireValue(value);
     if (typeof name !== "string" || read === undefined) return undefined;
     found.set(name, read);
   }
   return found;
 }
 
-function plainItems(items: readonly PickleNode[]): unknown[] | undefined {
-  const read = items.map(plain);
+function toWireValues(items: readonly PickleNode[]): unknown[] | undefined {
+  const read = items.map(toWireValue);
   return read.includes(undefined) ? undefined : read;
 }
 
 const cloudpickle = "cloudpickle.cloudpickle";
 
 /** Callables that run no user code, and so cannot fail during unpickling once they are imported. */
-const tame = new Set([
+const safeCallables = new Set([
   "dask._expr:Expr._reconstruct",
   `${cloudpickle}:_make_function`,
   `${cloudpickle}:_make_cell`,
@@ -197,7 +197,8 @@ const tame = new Set([
   "builtins:slice",
   "builtins:complex",
 ]);
-const isTame = (name: string): boolean => tame.has(name) || /^dask\._task_spec:\w+$/.test(name);
+const isSafeCallable = (name: string): boolean =>
+  safeCallables.has(name) || /^dask\._task_spec:\w+$/.test(name);
 
 const nameOf = ({ module, name }: PyGlobal): string => `${module}:${name}`;
 
@@ -207,7 +208,7 @@ const nameOf = ({ module, name }: PyGlobal): string => `${module}:${name}`;
  */
 function callableName({ callable, maker, args }: PyObject): string | null {
   if (maker?.is(cloudpickle, "subimport")) return `${String(args[0])}:`;
-  if (maker !== undefined) return isTame(nameOf(maker)) ? nameOf(maker) : null;
+  if (maker !== undefined) return isSafeCallable(nameOf(maker)) ? nameOf(maker) : null;
   // Include the argument count of a code object, which differs between Python versions.
   const isCode =
     callable instanceof PyObject &&

@@ -10,14 +10,15 @@ import { UnfoldedReader } from "./unfolded-graph.js";
 const joined = (pieces: Uint8Array[]): Uint8Array =>
   Buffer.concat([headOfPieces(pieces), ...pieces]);
 const packed = (value: object): Uint8Array => encodeMessage(value)[0] as Uint8Array;
-const words = (...values: number[]): Uint8Array => new Uint8Array(Uint32Array.from(values).buffer);
+const toUint32Array = (...values: number[]): Uint8Array =>
+  new Uint8Array(Uint32Array.from(values).buffer);
 
 const columns = packed({
   token: 7,
   keys: ["a", ["b", 1], "c"],
   external: ["x"],
-  offsets: words(0, 0, 1, 3),
-  indices: words(0, 1, 3),
+  offsets: toUint32Array(0, 0, 1, 3),
+  indices: toUint32Array(0, 1, 3),
   ranks: null,
   producers: Uint8Array.of(1, 0, 0),
   annotations: [packed({ retries: 2 })],
@@ -27,13 +28,13 @@ const buffer = Buffer.from("large");
 const first = joined([
   columns,
   packed({ done: false, buffers_of: new Map([[1, [0]]]) }),
-  words(0, 2, 5),
+  toUint32Array(0, 2, 5),
   Buffer.from("aabbb"),
   buffer,
 ]);
 const second = joined([
   packed({ done: true, buffers_of: new Map([[0, [0]]]) }),
-  words(0, 1),
+  toUint32Array(0, 1),
   Buffer.from("c"),
 ]);
 
@@ -65,15 +66,15 @@ it("refuses what is cut off or made up", () => {
     expect(() => new UnfoldedReader().take(first.subarray(0, length))).toThrow(PythonError);
   }
   const made = [
-    [columns, packed({ done: true }), words(0, 9), Buffer.from("aa")],
-    [columns, packed({ done: true }), words(0, 2, 1), Buffer.from("aa")],
+    [columns, packed({ done: true }), toUint32Array(0, 9), Buffer.from("aa")],
+    [columns, packed({ done: true }), toUint32Array(0, 2, 1), Buffer.from("aa")],
     [
       columns,
       packed({ done: true, buffers_of: new Map([[0, [5]]]) }),
-      words(0, 1),
+      toUint32Array(0, 1),
       Buffer.from("a"),
     ],
-    [columns, packed({ done: true }), words(0, 1), Buffer.from("a")],
+    [columns, packed({ done: true }), toUint32Array(0, 1), Buffer.from("a")],
     [packed({ gone: true })],
   ];
   for (const pieces of made) {

@@ -25,11 +25,11 @@ export interface UnfoldFailure {
 type Document = ReadonlyMap<string, unknown>;
 
 /** Python needed buffers that were left out. The request must be repeated with all buffers. */
-export interface LacksBuffers {
+export interface MissingBuffers {
   readonly lacks: true;
 }
 
-type Taken = UnfoldedGraph | UnfoldFailure | LacksBuffers | { readonly token: number };
+type ParsedReply = UnfoldedGraph | UnfoldFailure | MissingBuffers | { readonly token: number };
 
 /** Collects the answers about one graph. */
 export class UnfoldedReader {
@@ -51,20 +51,20 @@ export class UnfoldedReader {
    * @returns the complete graph, a failure, a request for the omitted buffers, or a token for fetching more
    * @throws PythonError if the answer is malformed, or Python no longer has the graph
    */
-  take(answer: Uint8Array): Taken {
+  take(answer: Uint8Array): ParsedReply {
     try {
-      return this.#take(splitPieces(answer));
+      return this.#parseReply(splitPieces(answer));
     } catch (cause) {
       if (cause instanceof PythonError || !isAcmeError(cause)) throw cause;
-      throw malformed(cause.message, cause);
+      throw malformedError(cause.message, cause);
     }
   }
 
-  #take(pieces: Uint8Array[]): Taken {
+  #parseReply(pieces: Uint8Array[]): ParsedReply {
     const first = document(pieces[0]);
     if (first.has("lacks")) return { lacks: true };
     if (first.has("error")) return failureOf(first);
-    if (first.has("gone")) throw malformed("it has forgotten the graph");
+    if (first.has("gone")) throw malformedError("it has forgotten the graph");
     if (this.#columns === undefined) {
       this.#columns = columnsOf(first);
       this.#token = Number(first.get("token"));
@@ -74,22 +74,24 @@ export class UnfoldedReader {
     this.#addSlab(about, pieces.slice(1));
     if (about.get("done") !== true) return { token: this.#token };
     const { keys } = this.#columns;
-    if (this.#tasks !== keys.length) throw malformed("it has more keys than run specs");
+    if (this.#tasks !== keys.length) throw malformedError("it has more keys than run specs");
     return { ...this.#columns, slabs: this.#slabs };
   }
 
   #addSlab(about: Document, [offsetBytes, bytes, ...fresh]: Uint8Array[]): void {
-    if (offsetBytes === undefined || bytes === undefined) throw malformed("a slab lacks pieces");
-    const offsets = words(offsetBytes);
+    if (offsetBytes === undefined || bytes === undefined)
+      throw malformedError("a slab lacks pieces");
+    const offsets = toUint32Array(offsetBytes);
     const count = offsets.length - 1;
     for (let i = 0; i < count; i++) {
-      if ((offsets[i + 1] as number) < (offsets[i] as number)) throw malformed("offsets decrease");
+      if ((offsets[i + 1] as number) < (offsets[i] as number))
+        throw malformedError("offsets decrease");
     }
     if (count < 0 || (offsets[count] as number) > bytes.byteLength) {
-      throw malformed("a slab is shorter than its offsets say");
+      throw malformedError("a slab is shorter than its offsets say");
     }
     // Copy the buffers, so that a long-lived task does not keep the whole answer in memory.
-    this.#buffers.push(...fresh.map(owned));
+    this.#buffers.push(...fresh.map(copyBytes));
     const buffers = this.#buffersOf(about.get("buffers_of"));
     this.#slabs.push({ ...patchBytes(offsets, bytes), buffers });
     this.#tasks += count;
@@ -102,7 +104,7 @@ export class UnfoldedReader {
       const buffers = places.map((place) =>
         Array.isArray(place) ? this.#partOf(place) : this.#buffers[place as number],
       );
-      if (buffers.includes(undefined)) throw malformed("a buffer is missing");
+      if (buffers.includes(undefined)) throw malformedError("a buffer is missing");
       found.set(Number(at), buffers as Uint8Array[]);
     }
     return found;
@@ -120,24 +122,24 @@ export class UnfoldedReader {
 function columnsOf(first: Document): Omit<UnfoldedGraph, "slabs"> {
   const keys = (first.get("keys") as WireKey[]).map((key) => taskKey(key));
   const externals = (first.get("external") as WireKey[]).map((key) => taskKey(key));
-  const offsets = column(first, "offsets", (bytes) => words(bytes), keys.length + 1);
-  const indices = column(first, "indices", (bytes) => words(bytes));
+  const offsets = column(first, "offsets", (bytes) => toUint32Array(bytes), keys.length + 1);
+  const indices = column(first, "indices", (bytes) => toUint32Array(bytes));
   if (indices?.some((index) => index >= keys.length + externals.length)) {
-    throw malformed("a task depends on a key that is not named");
+    throw malformedError("a task depends on a key that is not named");
   }
   const annotations = (first.get("annotations") as Uint8Array[]).map(annotationsOf);
   return {
     keys,
     externals,
     rows: offsets === null || indices === null ? null : { offsets, indices },
-    ranks: column(first, "ranks", (bytes) => words(bytes), keys.length),
+    ranks: column(first, "ranks", (bytes) => toUint32Array(bytes), keys.length),
     producers: column(first, "producers", (bytes) => bytes, keys.length),
     javascript: column(first, "javascript", (bytes) => bytes, keys.length),
     annotations,
     annotationOf: column(
       first,
       "annotation_of",
-      (bytes) => new Int32Array(words(bytes).buffer),
+      (bytes) => new Int32Array(toUint32Array(bytes).buffer),
       keys.length,
     ),
   };
@@ -153,17 +155,17 @@ function column<T extends { readonly length: number }>(
   if (!(bytes instanceof Uint8Array)) return null;
   const values = read(bytes);
   if (length !== undefined && values.length !== length) {
-    throw malformed(`${name} has ${values.length} entries for ${length}`);
+    throw malformedError(`${name} has ${values.length} entries for ${length}`);
   }
   return values;
 }
 
 /** Copies bytes. `slice` would return a view if they are a Buffer. */
-const owned = (bytes: Uint8Array): Uint8Array => new Uint8Array(bytes);
+const copyBytes = (bytes: Uint8Array): Uint8Array => new Uint8Array(bytes);
 
 /** Copies bytes into an array of little-endian 32-bit words. */
-function words(bytes: Uint8Array): Uint32Array {
-  return new Uint32Array(owned(bytes.subarray(0, bytes.byteLength & ~3)).buffer);
+function toUint32Array(bytes: Uint8Array): Uint32Array {
+  return new Uint32Array(copyBytes(bytes.subarray(0, bytes.byteLength & ~3)).buffer);
 }
 
 /** Decodes annotations. Values that msgpack cannot represent arrive pickled and stay pickled. */
@@ -182,13 +184,14 @@ function withPickles(value: unknown): unknown {
 function document(bytes: Uint8Array | undefined, keepsFloats = false): Document {
   const value = bytes === undefined ? null : decodeMessage([bytes], keepsFloats);
   if (value instanceof Map) return value as unknown as Document;
-  throw malformed("a piece of it is not a map");
+  throw malformedError("a piece of it is not a map");
 }
 
 function failureOf(from: Document): UnfoldFailure {
   const exception = from.get("exception");
   const traceback = from.get("traceback");
-  if (!(exception instanceof Uint8Array)) throw malformed("an error comes without its exception");
+  if (!(exception instanceof Uint8Array))
+    throw malformedError("an error comes without its exception");
   return {
     error: String(from.get("error")),
     exception,
@@ -197,7 +200,7 @@ function failureOf(from: Document): UnfoldFailure {
   };
 }
 
-function malformed(why: string, cause?: unknown): PythonError {
+function malformedError(why: string, cause?: unknown): PythonError {
   return new PythonError("PYTHON_FAILED", `Python returned an invalid graph: ${why}`, {
     cause,
   });

@@ -359,7 +359,7 @@ class ByteSource {
     const at = this.#advance(length);
     const text = this.#text.toString("utf8", at, at + length);
     // U+FFFD may be genuine, or may stand for a lone surrogate or invalid bytes.
-    return text.includes("\ufffd") ? this.#looseText(at, at + length) : text;
+    return text.includes("\ufffd") ? this.#decodeWithSurrogates(at, at + length) : text;
   }
 
   /** Reads a line and consumes its newline. */
@@ -395,7 +395,7 @@ class ByteSource {
   }
 
   /** Decodes text with lone surrogates, which Python writes as three bytes although UTF-8 forbids them. */
-  #looseText(from: number, to: number): string {
+  #decodeWithSurrogates(from: number, to: number): string {
     const strict = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
     let text = "";
     let start = from;

@@ -115,8 +115,8 @@ export class PickleWriter {
     else if (typeof node === "boolean") this.#sink.u8(node ? op.NEWTRUE : op.NEWFALSE);
     else if (node === null || node === undefined) this.#sink.u8(op.NONE);
     else if (typeof node === "bigint") writeInteger(this.#sink, node);
-    else if (typeof node !== "object") this.#converted(node);
-    else if (!this.#remembered(node)) this.#object(node);
+    else if (typeof node !== "object") this.#writeConverted(node);
+    else if (!this.#writeMemoized(node)) this.#object(node);
   }
 
   #object(node: object): void {
@@ -128,26 +128,26 @@ export class PickleWriter {
     else if (node instanceof PyGlobal) this.#global(node);
     else if (node instanceof PyTuple) this.#tuple(node);
     else if (node instanceof Map) this.#dict(node);
-    else if (node instanceof PyObject) this.#made(node);
+    else if (node instanceof PyObject) this.#writeObject(node);
     else if (node instanceof Set) this.#set(node);
     else if (node instanceof PyBuffer) this.#buffer(node);
     else if (node instanceof PyFloat) this.#float(node);
     else if (node instanceof PyFrozenSet) this.#frozenSet(node);
     else if (isPlainBytes(node, this.#options)) writeBytes(this.#sink, node);
-    else this.#converted(node);
+    else this.#writeConverted(node);
     this.#depth -= 1;
   }
 
   #text(text: string): void {
     const isName = text.length >= rememberedText.min && text.length <= rememberedText.max;
-    if (isName && this.#remembered(text)) return;
+    if (isName && this.#writeMemoized(text)) return;
     writeText(this.#sink, text);
     if (isName) this.#remember(text);
   }
 
   #global(node: PyGlobal): void {
     const name = `\0${node.module}:${node.name}`;
-    if (this.#remembered(name)) return;
+    if (this.#writeMemoized(name)) return;
     this.#text(node.module);
     this.#text(node.name);
     this.#sink.u8(op.STACK_GLOBAL);
@@ -225,7 +225,7 @@ export class PickleWriter {
     this.#remember(set);
   }
 
-  #made(node: PyObject): void {
+  #writeObject(node: PyObject): void {
     if (node.kwargs !== null && node.made === "call") {
       throw new PythonValueError("a pickle calls without keyword arguments: use functools.partial");
     }
@@ -260,7 +260,7 @@ export class PickleWriter {
     this.#sink.f64(node.value);
   }
 
-  #converted(value: unknown): void {
+  #writeConverted(value: unknown): void {
     const { convert } = this.#options;
     if (convert === undefined) {
       throw new PythonValueError(`a ${typeof value} cannot be pickled`);
@@ -274,7 +274,7 @@ export class PickleWriter {
     this.write(node);
   }
 
-  #remembered(what: unknown): boolean {
+  #writeMemoized(what: unknown): boolean {
     const index = this.#memo.get(what);
     if (index === undefined) return false;
     if (index < 256) {
@@ -336,7 +336,7 @@ function writeInteger(sink: ByteSink, value: bigint): void {
 
 /** Writes a string. Lone surrogates are encoded as with Python's `surrogatepass`. */
 function writeText(sink: ByteSink, text: string): void {
-  const loose = /\p{Surrogate}/u.test(text) ? looseBytes(text) : undefined;
+  const loose = /\p{Surrogate}/u.test(text) ? encodeWithSurrogates(text) : undefined;
   const length = loose?.length ?? Buffer.byteLength(text, "utf8");
   if (length < 0x100) {
     sink.u8(op.SHORT_BINUNICODE);
@@ -367,7 +367,7 @@ function writeBytes(sink: ByteSink, bytes: Uint8Array): void {
   sink.bytes(bytes);
 }
 
-function looseBytes(text: string): Uint8Array {
+function encodeWithSurrogates(text: string): Uint8Array {
   const parts: Uint8Array[] = [];
   for (const char of text) {
     const code = char.codePointAt(0)!;
@@ -463,16 +463,16 @@ function hashable(key: unknown, convert: (value: object) => unknown, depth = 0):
   if (Array.isArray(key)) return new PyTuple(Array.from(key, below));
   if (key instanceof PyTuple) return new PyTuple(key.items.map(below));
   if (key instanceof Set) return new PyFrozenSet([...key].map(below));
-  if (key instanceof Map) throw refused("a dictionary");
+  if (key instanceof Map) throw unsupportedError("a dictionary");
   if (key instanceof PyObject) {
-    if (key.isMadeBy("numpy", "ndarray")) throw refused("an array of NumPy");
+    if (key.isMadeBy("numpy", "ndarray")) throw unsupportedError("an array of NumPy");
     return key;
   }
   const note = convert(key);
   return note === key ? key : below(note);
 }
 
-const refused = (what: string): PythonValueError =>
+const unsupportedError = (what: string): PythonValueError =>
   new PythonValueError(
     `${what} cannot be a key of a dict or a member of a set in Python: use text, numbers, or ` +
       "arrays of these, which become tuples",

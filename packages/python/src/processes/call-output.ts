@@ -10,9 +10,9 @@ export class CallOutput {
   readonly #markerBytes = Buffer.from(this.marker);
   readonly #write: (bytes: Buffer) => void;
   /** The output of each later call that has begun. */
-  #later: Buffer[][] = [];
+  #laterOutputs: Buffer[][] = [];
   /** The end of the last chunk, if that may be the beginning of a marker. */
-  #undecided: Buffer | undefined;
+  #partialMarker: Buffer | undefined;
 
   /** @param write - receives the output of the current call */
   constructor(write: (bytes: Buffer) => void) {
@@ -21,40 +21,43 @@ export class CallOutput {
 
   /** Whether the marker after the current call has arrived. */
   get isComplete(): boolean {
-    return this.#later.length > 0;
+    return this.#laterOutputs.length > 0;
   }
 
   push(chunk: Buffer): void {
     const marker = this.#markerBytes;
-    let rest = this.#undecided ? Buffer.concat([this.#undecided, chunk]) : chunk;
+    let rest = this.#partialMarker ? Buffer.concat([this.#partialMarker, chunk]) : chunk;
     for (let at = rest.indexOf(marker); at >= 0; at = rest.indexOf(marker)) {
       this.#add(rest.subarray(0, at));
-      this.#later.push([]);
+      this.#laterOutputs.push([]);
       rest = rest.subarray(at + marker.length);
     }
     const last = rest.lastIndexOf(0);
     const mayBeMarker = last >= 0 && marker.indexOf(rest.subarray(last)) === 0;
-    this.#undecided = mayBeMarker ? rest.subarray(last) : undefined;
+    this.#partialMarker = mayBeMarker ? rest.subarray(last) : undefined;
     this.#add(mayBeMarker ? rest.subarray(0, last) : rest);
   }
 
   /** Advances to the next call, and writes its buffered output. */
   next(): void {
     this.bytes = 0;
-    for (const bytes of this.#later.shift() ?? []) this.#emit(bytes);
+    for (const bytes of this.#laterOutputs.shift() ?? []) this.#emit(bytes);
   }
 
   /** Ends a batch. No further marker will come, so everything belongs to the current call. */
   end(): void {
-    const rest = [...this.#later.flat(), ...(this.#undecided ? [this.#undecided] : [])];
-    this.#later = [];
-    this.#undecided = undefined;
+    const rest = [
+      ...this.#laterOutputs.flat(),
+      ...(this.#partialMarker ? [this.#partialMarker] : []),
+    ];
+    this.#laterOutputs = [];
+    this.#partialMarker = undefined;
     for (const bytes of rest) this.#emit(bytes);
   }
 
   #add(bytes: Buffer): void {
     if (bytes.length === 0) return;
-    const later = this.#later.at(-1);
+    const later = this.#laterOutputs.at(-1);
     if (later === undefined) this.#emit(bytes);
     else later.push(bytes);
   }

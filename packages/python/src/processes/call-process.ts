@@ -110,7 +110,7 @@ interface BatchLimits {
 
 const json = (value: unknown): Buffer => Buffer.from(JSON.stringify(value));
 const decoder = new TextDecoder();
-const parsed = (bytes: Uint8Array | undefined) => JSON.parse(decoder.decode(bytes));
+const parseJson = (bytes: Uint8Array | undefined) => JSON.parse(decoder.decode(bytes));
 
 /**
  * A Python process that executes calls. Unless attached, it has its own process group. It keeps the Node
@@ -200,7 +200,7 @@ export class CallProcess {
    * @throws PythonException, PythonCrashError
    */
   async prepare(like: PythonImport | ServedFile, packages: readonly string[]): Promise<void> {
-    await this.#ask({ ...like, op: "prepare", packages });
+    await this.#request({ ...like, op: "prepare", packages });
   }
 
   /**
@@ -209,7 +209,7 @@ export class CallProcess {
    * @throws PythonException, PythonCrashError
    */
   async suits({ texts: _, ...served }: ServedFunction): Promise<boolean> {
-    return (await this.#ask({ ...served, op: "suits" })) === true;
+    return (await this.#request({ ...served, op: "suits" })) === true;
   }
 
   /**
@@ -221,7 +221,7 @@ export class CallProcess {
   async reset(next: ServedFunction): Promise<string | undefined> {
     this.#sent = [];
     this.#placeholders = [];
-    return ((await this.#ask({ ...next, op: "reset" })) as string | null) ?? undefined;
+    return ((await this.#request({ ...next, op: "reset" })) as string | null) ?? undefined;
   }
 
   /**
@@ -238,7 +238,7 @@ export class CallProcess {
       marker: this.#output.marker,
       records: this.#records,
     };
-    this.takesBatches = (await this.#ask({ ...served, ...rules, op: "load" })) === true;
+    this.takesBatches = (await this.#request({ ...served, ...rules, op: "load" })) === true;
   }
 
   /**
@@ -256,7 +256,7 @@ export class CallProcess {
       // End the batch before a call that cannot be encoded. It fails later, as the first of its own batch.
     }
     const heads = calls.map(({ head }) => head);
-    return this.#ask(
+    return this.#request(
       { op: "call", calls: heads, limits },
       calls.flatMap(({ pieces }) => pieces),
     );
@@ -300,7 +300,7 @@ export class CallProcess {
     this.#child.kill(signal);
   }
 
-  #ask(head: object, pieces: readonly Uint8Array[] = []): Promise<unknown> {
+  #request(head: object, pieces: readonly Uint8Array[] = []): Promise<unknown> {
     this.#child.write([json(head), ...pieces]);
     return this.nextAnswer();
   }
@@ -314,7 +314,7 @@ export class CallProcess {
     this.durationMs = 0;
     this.#output.next();
     const [head, body] = splitPieces(this.#answers.shift() ?? (await this.#next()));
-    const answer = parsed(head);
+    const answer = parseJson(head);
     const { outcome, buffers, usage, randomStates, warned, files, ms, isLast } = answer;
     this.importMs = answer.importMs ?? undefined;
     this.isDueToReuse = answer.isDueToReuse === true;
@@ -330,13 +330,13 @@ export class CallProcess {
       if (heldBytes !== null) held.push(frame);
       frames.push(frame);
     }
-    if (held.length > 0) this.held = new HeldArrays(this.#holding, held);
+    if (held.length > 0) this.held = new HeldArrays(this.#arrayHolder, held);
     // Printed output arrives on a separate pipe. Wait up to two turns of the event loop for it, since the
     // current turn may already have polled that pipe.
     for (let turn = 0; turn < 2 && !this.#output.isComplete; turn++) await nextTurn();
     if (isLast) this.#output.end();
     if (files) this.files = { ...files, wroteNothing: files.writtenBytes === this.#output.bytes };
-    if (outcome === "failed") throw exceptionOf(parsed(body));
+    if (outcome === "failed") throw exceptionOf(parseJson(body));
     return readPython(new Serialized({ serializer: "pickle", writeable: [] }, frames));
   }
 
@@ -348,10 +348,10 @@ export class CallProcess {
     return Buffer.from(this.#placeholders.splice(at, 1)[0] as ArrayBufferLike);
   }
 
-  readonly #holding: HoldingProcess = {
+  readonly #arrayHolder: HoldingProcess = {
     ask: async (request) => {
       this.#child.write([json(request)]);
-      return parsed(splitPieces(await this.#next())[0]);
+      return parseJson(splitPieces(await this.#next())[0]);
     },
     askInto: async (request, memory) => {
       this.#memory = [...memory];
@@ -371,7 +371,7 @@ export class CallProcess {
     this.#child.keepAlive(true);
     while (this.#answers.length === 0 && this.#end === undefined) await this.#woken();
     // The end of a process can be noticed before its last answers and output have been read.
-    if (this.#answers.length === 0) await sleep(pythonLimits.lastWordsMs).then(() => nextTurn());
+    if (this.#answers.length === 0) await sleep(pythonLimits.finalOutputMs).then(() => nextTurn());
     this.#child.keepAlive(false);
     const answer = this.#answers.shift();
     if (answer !== undefined) return answer;

@@ -46,8 +46,8 @@ export class FunctionProcess {
   readonly #child: PythonChild;
   readonly #waiting = new Map<string, Deferred<readonly Uint8Array[]>>();
   readonly #options: FunctionProcessOptions;
-  #asked = 0;
-  #isOver = false;
+  #requestCount = 0;
+  #hasEnded = false;
 
   constructor(options: FunctionProcessOptions) {
     this.#options = options;
@@ -55,12 +55,12 @@ export class FunctionProcess {
     this.#child = new PythonChild({
       executable,
       role: "scheduler-functions",
-      onAnswer: (answer) => this.#take(splitPieces(answer)),
-      onEnd: (why) => this.#over(why),
+      onAnswer: (answer) => this.#onReply(splitPieces(answer)),
+      onEnd: (why) => this.#onEnd(why),
     });
     const timer = setTimeout(() => {
       this.#child.kill();
-      this.#over("did not start in time");
+      this.#onEnd("did not start in time");
     }, pythonLimits.helperStartMs);
     // The greeting has an empty request id.
     this.ready = this.#answerTo("")
@@ -78,9 +78,9 @@ export class FunctionProcess {
    * @throws PythonError if the process ends meanwhile
    */
   async ask(message: object, files: readonly string[] = []): Promise<WireValue> {
-    if (this.#isOver) throw this.#failure("has ended");
+    if (this.#hasEnded) throw this.#failure("has ended");
     const frames = encodeMessage(message);
-    const number = `${++this.#asked}`;
+    const number = `${++this.#requestCount}`;
     const answer = this.#answerTo(number);
     this.#child.write([bytes(number), bytes(files.join("\n")), ...frames]);
     return decodeMessage(await answer);
@@ -89,7 +89,7 @@ export class FunctionProcess {
   /** Stops the process, including anything that functions have started in it. */
   stop(): void {
     this.#child.end();
-    this.#over("was stopped");
+    this.#onEnd("was stopped");
   }
 
   #answerTo(number: string): Promise<readonly Uint8Array[]> {
@@ -103,7 +103,7 @@ export class FunctionProcess {
     return { dask: text.decode(dask), python: text.decode(python) };
   }
 
-  #take([name, ...pieces]: readonly Uint8Array[]): void {
+  #onReply([name, ...pieces]: readonly Uint8Array[]): void {
     const number = text.decode(name);
     const waiting = this.#waiting.get(number);
     this.#waiting.delete(number);
@@ -114,8 +114,8 @@ export class FunctionProcess {
     waiting?.resolve(pieces);
   }
 
-  #over(why: string): void {
-    this.#isOver = true;
+  #onEnd(why: string): void {
+    this.#hasEnded = true;
     this.#end.resolve();
     const error = this.#failure(why);
     for (const one of this.#waiting.values()) one.reject(error);

@@ -108,11 +108,11 @@ export class AnswerReader {
     let at = 0;
     while (at < bytes.byteLength) {
       const rest = bytes.subarray(at);
-      at += this.#answer === undefined ? this.#takeHead(rest) : this.#takeBody(rest, this.#answer);
+      at += this.#answer === undefined ? this.#readHead(rest) : this.#readBody(rest, this.#answer);
     }
   }
 
-  #takeHead(bytes: Uint8Array): number {
+  #readHead(bytes: Uint8Array): number {
     const taken = Math.min(8 - this.#headBytes, bytes.byteLength);
     this.#head.set(bytes.subarray(0, taken), this.#headBytes);
     this.#headBytes += taken;
@@ -129,7 +129,7 @@ export class AnswerReader {
     return taken;
   }
 
-  #takeBody(bytes: Uint8Array, answer: Uint8Array): number {
+  #readBody(bytes: Uint8Array, answer: Uint8Array): number {
     const taken = Math.min(answer.byteLength - this.#filled, bytes.byteLength);
     answer.set(bytes.subarray(0, taken), this.#filled);
     this.#filled += taken;
@@ -153,15 +153,15 @@ const headBytes = (count: number): number => 4 + 8 * count;
  */
 export function splitPieces(bytes: Uint8Array): Uint8Array[] {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-  if (bytes.byteLength < 4) throw malformed("it is too short");
+  if (bytes.byteLength < 4) throw malformedError("it is too short");
   const count = view.getUint32(0, true);
-  if (count > pythonLimits.pieces) throw malformed(`it claims to have ${count} pieces`);
+  if (count > pythonLimits.pieces) throw malformedError(`it claims to have ${count} pieces`);
   let at = headBytes(count);
-  if (bytes.byteLength < at) throw malformed("its head is cut off");
+  if (bytes.byteLength < at) throw malformedError("its head is cut off");
   const pieces: Uint8Array[] = [];
   for (let i = 0; i < count; i++) {
     const end = at + Number(view.getBigUint64(4 + 8 * i, true));
-    if (end > bytes.byteLength) throw malformed("its pieces are cut off");
+    if (end > bytes.byteLength) throw malformedError("its pieces are cut off");
     pieces.push(bytes.subarray(at, end));
     at = end;
   }
@@ -179,6 +179,6 @@ export function headOfPieces(pieces: readonly Uint8Array[]): Uint8Array {
   return head;
 }
 
-function malformed(why: string): PythonError {
+function malformedError(why: string): PythonError {
   return new PythonError("PYTHON_FAILED", `Python's answer cannot be read: ${why}`);
 }

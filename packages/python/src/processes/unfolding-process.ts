@@ -40,7 +40,7 @@ export class PythonHelper {
   /** Outdated processes that still have requests to answer. */
   readonly #retired = new Set<PythonProcess>();
   /** The last startup error, and when to try again. */
-  #refused: { readonly error: PythonError; readonly untilMs: number } | undefined;
+  #startFailure: { readonly error: PythonError; readonly untilMs: number } | undefined;
 
   /**
    * @param executable - a path, or a command on the PATH
@@ -54,7 +54,7 @@ export class PythonHelper {
   /** Makes later requests go to a new process, which imports all modules again. */
   renew(): void {
     const old = this.#process;
-    if (old === undefined || old.isOver) return;
+    if (old === undefined || old.hasEnded) return;
     this.#process = undefined;
     this.#deathsMs.pop();
     this.#retired.add(old);
@@ -69,7 +69,7 @@ export class PythonHelper {
    * @throws PythonError if it cannot be started, or cannot import Dask
    */
   async versions(): Promise<PythonVersions> {
-    return this.#running().ready;
+    return this.#ensureRunning().ready;
   }
 
   /**
@@ -81,24 +81,24 @@ export class PythonHelper {
    */
   async ask(request: HelperRequest, signal?: AbortSignal): Promise<Uint8Array> {
     for (;;) {
-      const helper = this.#running();
+      const helper = this.#ensureRunning();
       await helper.ready;
       if (helper !== this.#process) continue;
-      const answer = await this.#askOne(helper, request, signal);
+      const answer = await this.#requestFrom(helper, request, signal);
       if (splitPieces(answer).length > 0) return answer;
       // The process has imported a file that has changed since.
       if (helper === this.#process) this.renew();
     }
   }
 
-  async #askOne(helper: PythonProcess, request: HelperRequest, signal?: AbortSignal) {
+  async #requestFrom(helper: PythonProcess, request: HelperRequest, signal?: AbortSignal) {
     if (signal?.aborted) throw new PythonError("PYTHON_UNAVAILABLE", "the request was cancelled");
     const leave = () => {
       if (helper.pendingRequests === 1) this.#stop(helper);
     };
     signal?.addEventListener("abort", leave, { once: true });
     try {
-      return await helper.ask(request);
+      return await helper.request(request);
     } finally {
       signal?.removeEventListener("abort", leave);
       this.#stopIfRetired(helper);
@@ -121,11 +121,12 @@ export class PythonHelper {
     if (running === this.#process) this.#deathsMs.pop();
   }
 
-  #running(): PythonProcess {
-    if (this.#process !== undefined && !this.#process.isOver) return this.#process;
+  #ensureRunning(): PythonProcess {
+    if (this.#process !== undefined && !this.#process.hasEnded) return this.#process;
     if (this.#isClosed) throw new PythonError("PYTHON_UNAVAILABLE", "the helper was closed");
     const nowMs = performance.now();
-    if (this.#refused !== undefined && nowMs < this.#refused.untilMs) throw this.#refused.error;
+    if (this.#startFailure !== undefined && nowMs < this.#startFailure.untilMs)
+      throw this.#startFailure.error;
     const since = nowMs - pythonLimits.helperDeathsMs;
     this.#deathsMs = this.#deathsMs.filter((atMs) => atMs > since);
     if (this.#deathsMs.length >= pythonLimits.helperDeaths) {
@@ -136,10 +137,10 @@ export class PythonHelper {
     this.#deathsMs.push(nowMs);
     this.#process.ready.then(
       () => {
-        this.#refused = undefined;
+        this.#startFailure = undefined;
       },
       (error: PythonError) => {
-        this.#refused = { error, untilMs: performance.now() + pythonLimits.helperRetryMs };
+        this.#startFailure = { error, untilMs: performance.now() + pythonLimits.helperRetryMs };
       },
     );
     return this.#process;
@@ -154,7 +155,7 @@ export class PythonProcess {
   readonly #child: PythonChild;
   readonly #waiting: Deferred<Uint8Array>[] = [];
   #stderrTail = "";
-  #isOver = false;
+  #hasEnded = false;
 
   /** @param importFrom - extra folders and archives for Python's import path */
   constructor(executable: string, importFrom: readonly string[] = []) {
@@ -164,17 +165,19 @@ export class PythonProcess {
       role: "dask-graphs",
       env: { ...process.env, PYTHONPATH: pathOf(importFrom) },
       onAnswer: (answer) => this.#waiting.shift()?.resolve(answer),
-      onEnd: (why) => this.#over(why),
+      onEnd: (why) => this.#onEnd(why),
       onStderr: (bytes) => {
-        this.#stderrTail = (this.#stderrTail + bytes.toString()).slice(-pythonLimits.lastWords);
+        this.#stderrTail = (this.#stderrTail + bytes.toString()).slice(
+          -pythonLimits.stderrTailChars,
+        );
       },
     });
     this.ready = this.#next(pythonLimits.helperStartMs).then(versionsOf);
     this.ready.catch(() => this.stop());
   }
 
-  get isOver(): boolean {
-    return this.#isOver;
+  get hasEnded(): boolean {
+    return this.#hasEnded;
   }
 
   /** The number of unanswered requests. */
@@ -183,7 +186,7 @@ export class PythonProcess {
   }
 
   /** Queues a request. @throws PythonError if the process ends before answering */
-  ask(request: HelperRequest): Promise<Uint8Array> {
+  request(request: HelperRequest): Promise<Uint8Array> {
     const { frames, ...about } = { frames: [], ...request };
     const answer = this.#next(pythonLimits.helperAnswerMs);
     this.#child.write([...encodeMessage(about), ...frames]);
@@ -193,13 +196,13 @@ export class PythonProcess {
   /** Kills the process and rejects the pending requests. */
   stop(): void {
     this.#child.kill();
-    this.#over("was stopped");
+    this.#onEnd("was stopped");
   }
 
   #next(timeoutMs: number): Promise<Uint8Array> {
-    if (this.#isOver) return Promise.reject(this.#failure("has ended"));
+    if (this.#hasEnded) return Promise.reject(this.#failure("has ended"));
     const timer = setTimeout(() => {
-      this.#over(`gave no answer within ${timeoutMs / 1000} s`);
+      this.#onEnd(`gave no answer within ${timeoutMs / 1000} s`);
       this.#child.kill();
     }, timeoutMs);
     const answer = deferred<Uint8Array>();
@@ -207,8 +210,8 @@ export class PythonProcess {
     return answer.promise.finally(() => clearTimeout(timer));
   }
 
-  #over(why: string): void {
-    this.#isOver = true;
+  #onEnd(why: string): void {
+    this.#hasEnded = true;
     const error = this.#failure(why);
     for (const one of this.#waiting.splice(0)) one.reject(error);
   }

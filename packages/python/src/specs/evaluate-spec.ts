@@ -7,7 +7,7 @@ import { type PickleNode, PyObject, pyCall, pyGlobal } from "../pickle/nodes.js"
 import { writePickle } from "../pickle/write-pickle.js";
 import { PythonObject, ValueReader } from "../values/read-value.js";
 import { pythonNode } from "../values/write-value.js";
-import type { JsReference, Spec, SpecCall, SpecPlace } from "./run-spec.js";
+import type { JsReference, Spec, SpecCall, SpecPath } from "./run-spec.js";
 
 /** The callbacks needed to evaluate a run spec. */
 export interface SpecSurroundings {
@@ -16,7 +16,7 @@ export interface SpecSurroundings {
   /** Loads a function. */
   load(reference: JsReference): Promise<(...args: unknown[]) => unknown>;
   /** Converts a literal value. @throws if JavaScript cannot represent it */
-  value(node: PickleNode, place: SpecPlace | null): unknown;
+  value(node: PickleNode, place: SpecPath | null): unknown;
 }
 
 /**
@@ -35,21 +35,21 @@ export function evaluateSpec(spec: Spec, surroundings: SpecSurroundings): Promis
 }
 
 class Evaluation {
-  readonly #surroundings: SpecSurroundings;
+  readonly #context: SpecSurroundings;
   /** The inner tasks of a fused task. */
   readonly #inner: ReadonlyMap<TaskKey, Spec>;
-  readonly #begun = new Set<TaskKey>();
-  readonly #made = new Map<TaskKey, unknown>();
+  readonly #started = new Set<TaskKey>();
+  readonly #results = new Map<TaskKey, unknown>();
 
   constructor(surroundings: SpecSurroundings, inner: ReadonlyMap<TaskKey, Spec> = new Map()) {
-    this.#surroundings = surroundings;
+    this.#context = surroundings;
     this.#inner = inner;
   }
 
   async of(spec: Spec): Promise<unknown> {
     switch (spec.type) {
       case "value":
-        return this.#surroundings.value(spec.node, spec.place);
+        return this.#context.value(spec.node, spec.place);
       case "ref":
         return this.#ref(spec.key);
       case "list":
@@ -62,23 +62,23 @@ class Evaluation {
       case "call":
         return this.#call(spec);
       case "fused": {
-        const inside = new Evaluation(this.#surroundings, spec.tasks);
+        const inside = new Evaluation(this.#context, spec.tasks);
         return inside.#ref(spec.output);
       }
     }
   }
 
   async #ref(key: TaskKey): Promise<unknown> {
-    if (this.#made.has(key)) return this.#made.get(key);
+    if (this.#results.has(key)) return this.#results.get(key);
     const spec = this.#inner.get(key);
     if (spec === undefined || (spec.type === "ref" && spec.key === key)) {
-      return this.#surroundings.input(key);
+      return this.#context.input(key);
     }
     // Evaluation is sequential, so reaching an unfinished task again means a cycle.
-    if (this.#begun.has(key)) throw new RunSpecError(`task ${key} needs itself`);
-    this.#begun.add(key);
+    if (this.#started.has(key)) throw new RunSpecError(`task ${key} needs itself`);
+    this.#started.add(key);
     const value = await this.of(spec);
-    this.#made.set(key, value);
+    this.#results.set(key, value);
     return value;
   }
 
@@ -102,7 +102,7 @@ class Evaluation {
       for (const [name, value] of spec.kwargs) options.push([name, await this.of(value)]);
       args.push(Object.fromEntries(options));
     }
-    const call = await this.#surroundings.load(spec.function);
+    const call = await this.#context.load(spec.function);
     return call(...args);
   }
 }
@@ -113,8 +113,8 @@ function dictOf(pairs: readonly (readonly [unknown, unknown])[]): unknown {
   return isRecord ? Object.fromEntries(pairs as [string, unknown][]) : new Map(pairs);
 }
 
-const writing = { convert: pythonNode, outOfBandBytes: pickleLimits.outOfBandBytes };
-const nothing = new Serialized({ serializer: "pickle", writeable: [] });
+const pickleOptions = { convert: pythonNode, outOfBandBytes: pickleLimits.outOfBandBytes };
+const emptyPayload = new Serialized({ serializer: "pickle", writeable: [] });
 
 /**
  * Converts one node of a run spec to a value. Unconvertible parts become handles; when a handle is passed
@@ -123,24 +123,20 @@ const nothing = new Serialized({ serializer: "pickle", writeable: [] });
  * @param place - the node's location in the run spec
  * @param runSpec - the original pickled run spec
  */
-export function readSpecValue(
-  node: PickleNode,
-  place: SpecPlace | null,
-  runSpec: Pickled,
-): unknown {
+export function readSpecValue(node: PickleNode, place: SpecPath | null, runSpec: Pickled): unknown {
   if (typeof node !== "object" || node === null) return node;
-  const reader = new ValueReader(nothing);
+  const reader = new ValueReader(emptyPayload);
   const value = reader.read(node);
   if (!reader.foundHandle) return value;
   // Refer to the original pickle. Re-pickling the node would lose calls made only for their side effects.
   const whole = new PythonObject("dask._task_spec.GraphNode", runSpec, []);
-  const { bytes, buffers } = writePickle(partOf(place, whole as never), writing);
+  const { bytes, buffers } = writePickle(partOf(place, whole as never), pickleOptions);
   const writeable = buffers.map(() => true);
   const payload = new Serialized({ serializer: "pickle", writeable }, [bytes, ...buffers]);
   return new ValueReader(payload).read(node);
 }
 
-function partOf(place: SpecPlace | null, whole: PickleNode): PickleNode {
+function partOf(place: SpecPath | null, whole: PickleNode): PickleNode {
   if (place === null) return whole;
   const { of, attribute, item } = place;
   let part = partOf(of, whole);

@@ -14,9 +14,9 @@ export interface JsReference {
 }
 
 /** A location in a run spec, as a linked path: `of.attribute[item]`. */
-export interface SpecPlace {
+export interface SpecPath {
   /** The parent location, or null for the root. */
-  readonly of: SpecPlace | null;
+  readonly of: SpecPath | null;
   readonly attribute: string;
   readonly item?: PickleNode;
 }
@@ -24,7 +24,7 @@ export interface SpecPlace {
 /** One node of a run spec. */
 export type Spec =
   /** A literal value. */
-  | { readonly type: "value"; readonly node: PickleNode; readonly place: SpecPlace | null }
+  | { readonly type: "value"; readonly node: PickleNode; readonly place: SpecPath | null }
   /** The value of another task. */
   | { readonly type: "ref"; readonly key: TaskKey }
   | { readonly type: "list" | "tuple" | "set"; readonly items: readonly Spec[] }
@@ -83,7 +83,7 @@ class SpecReader {
   callsJs = false;
   callsPython: string | undefined;
 
-  read(node: PickleNode, place: SpecPlace | null, depth: number): Spec {
+  read(node: PickleNode, place: SpecPath | null, depth: number): Spec {
     if (depth > pickleLimits.depth) {
       throw new RunSpecError(`a run spec is nested more than ${pickleLimits.depth} deep`);
     }
@@ -118,23 +118,23 @@ class SpecReader {
   }
 
   /** The `args` of a node. */
-  #items(args: readonly PickleNode[], of: SpecPlace | null, depth: number): Spec[] {
+  #items(args: readonly PickleNode[], of: SpecPath | null, depth: number): Spec[] {
     return args.map((node, item) => this.read(node, { of, attribute: "args", item }, depth));
   }
 
-  #dict(args: readonly PickleNode[], place: SpecPlace | null, depth: number): Spec {
+  #dict(args: readonly PickleNode[], place: SpecPath | null, depth: number): Spec {
     const items = this.#items(args, place, depth);
     const entries: [Spec, Spec][] = [];
     for (let i = 0; i + 1 < items.length; i += 2) entries.push([items[i]!, items[i + 1]!]);
     return { type: "dict", entries };
   }
 
-  #task(node: PyObject, of: SpecPlace | null, depth: number): Spec {
+  #task(node: PyObject, of: SpecPath | null, depth: number): Spec {
     const { args, state } = fieldsOf(node, taskState);
     const func = state[taskState.func] as PickleNode;
     const keywords = state[taskState.kwargs];
     if (func instanceof PyGlobal && func.is(specModule, "_execute_subgraph")) {
-      return this.#fused(args, of, depth);
+      return this.#parseFused(args, of, depth);
     }
     const reference = jsReferenceOf(func);
     if (reference === undefined) {
@@ -151,22 +151,22 @@ class SpecReader {
   }
 
   /** Parses `_execute_subgraph(tasks, output, keys, *values)`, where `values` are the inputs named by `keys`. */
-  #fused(args: readonly PickleNode[], of: SpecPlace | null, depth: number): Spec {
+  #parseFused(args: readonly PickleNode[], of: SpecPath | null, depth: number): Spec {
     const [inner, output, keys, ...values] = args;
     if (!(inner instanceof Map) || output === undefined || !(keys instanceof PyTuple)) {
       throw new RunSpecError("a fused task has no tasks");
     }
     const tasks = new Map<TaskKey, Spec>();
-    const first: SpecPlace = { of, attribute: "args", item: 0 };
+    const first: SpecPath = { of, attribute: "args", item: 0 };
     for (const [key, task] of inner) {
-      const place: SpecPlace = { of: first, attribute: "", item: key };
+      const place: SpecPath = { of: first, attribute: "", item: key };
       tasks.set(keyOfNode(key), this.read(task, place, depth));
     }
     for (const [index, key] of keys.items.entries()) {
       const value = values[index];
       // Skip inputs that refer to other tasks. They have the same key inside and outside the fused task, so
       // they would look like self-references.
-      const place: SpecPlace = { of, attribute: "args", item: index + 3 };
+      const place: SpecPath = { of, attribute: "args", item: index + 3 };
       const spec = value === undefined ? undefined : this.read(value, place, depth);
       if (spec !== undefined && spec.type !== "ref") tasks.set(keyOfNode(key), spec);
     }

@@ -129,7 +129,7 @@ export class CallWriter {
   #callable(target: PickleNode): PickleNode {
     if (typeof target === "string") return this.#reference(target);
     if (!(target instanceof PyGlobal)) return target;
-    return later("pkgutil", "resolve_name", `${target.module}:${target.name}`);
+    return deferredCall("pkgutil", "resolve_name", `${target.module}:${target.name}`);
   }
 
   #reference(key: string): PickleNode {
@@ -194,10 +194,10 @@ const tail = Uint8Array.of(opcodes.TUPLE, opcodes.REDUCE, opcodes.STOP);
  * Defers a call until the task runs. An error during unpickling, such as a failed import, would kill the
  * Dask worker.
  */
-const later = (module: string, name: string, ...args: readonly PickleNode[]): PyObject =>
+const deferredCall = (module: string, name: string, ...args: readonly PickleNode[]): PyObject =>
   new PyObject("call", taskClass, [null, pyGlobal(module, name), ...args]);
 
-const ndarray = later("pkgutil", "resolve_name", "numpy:ndarray");
+const ndarray = deferredCall("pkgutil", "resolve_name", "numpy:ndarray");
 
 /**
  * Builds an array when the task runs, so that a missing NumPy fails the task rather than the worker. Using
@@ -212,8 +212,16 @@ function arrayTask({ args }: PyObject): PyObject {
 
 function handleTask(handle: PythonObject): PyObject {
   const { header, frames, path } = openedHandle(handle);
-  const whole = later("distributed.protocol.serialize", "merge_and_deserialize", header, frames);
-  return path.reduce<PyObject>((part, step) => later("operator", "getitem", part, step), whole);
+  const whole = deferredCall(
+    "distributed.protocol.serialize",
+    "merge_and_deserialize",
+    header,
+    frames,
+  );
+  return path.reduce<PyObject>(
+    (part, step) => deferredCall("operator", "getitem", part, step),
+    whole,
+  );
 }
 
 const isGraphNode = (value: unknown): boolean =>

@@ -38,24 +38,24 @@ interface Kind {
   /** Entries of the typed array per element. */
   readonly entries: 1 | 2;
   /** Whether the typed array's class identifies the dtype by itself. */
-  readonly isAlone: boolean;
+  readonly isIdentifiedByClass: boolean;
 }
 
 const kinds: Readonly<Record<string, Kind>> = {
-  f8: { name: "float64", of: Float64Array, entries: 1, isAlone: true },
-  f4: { name: "float32", of: Float32Array, entries: 1, isAlone: true },
-  f2: { name: "float16", of: Uint16Array, entries: 1, isAlone: false },
-  c16: { name: "complex128", of: Float64Array, entries: 2, isAlone: false },
-  c8: { name: "complex64", of: Float32Array, entries: 2, isAlone: false },
-  i8: { name: "int64", of: BigInt64Array, entries: 1, isAlone: true },
-  i4: { name: "int32", of: Int32Array, entries: 1, isAlone: true },
-  i2: { name: "int16", of: Int16Array, entries: 1, isAlone: true },
-  i1: { name: "int8", of: Int8Array, entries: 1, isAlone: true },
-  u8: { name: "uint64", of: BigUint64Array, entries: 1, isAlone: true },
-  u4: { name: "uint32", of: Uint32Array, entries: 1, isAlone: true },
-  u2: { name: "uint16", of: Uint16Array, entries: 1, isAlone: true },
-  u1: { name: "uint8", of: Uint8Array, entries: 1, isAlone: true },
-  b1: { name: "bool", of: Uint8Array, entries: 1, isAlone: false },
+  f8: { name: "float64", of: Float64Array, entries: 1, isIdentifiedByClass: true },
+  f4: { name: "float32", of: Float32Array, entries: 1, isIdentifiedByClass: true },
+  f2: { name: "float16", of: Uint16Array, entries: 1, isIdentifiedByClass: false },
+  c16: { name: "complex128", of: Float64Array, entries: 2, isIdentifiedByClass: false },
+  c8: { name: "complex64", of: Float32Array, entries: 2, isIdentifiedByClass: false },
+  i8: { name: "int64", of: BigInt64Array, entries: 1, isIdentifiedByClass: true },
+  i4: { name: "int32", of: Int32Array, entries: 1, isIdentifiedByClass: true },
+  i2: { name: "int16", of: Int16Array, entries: 1, isIdentifiedByClass: true },
+  i1: { name: "int8", of: Int8Array, entries: 1, isIdentifiedByClass: true },
+  u8: { name: "uint64", of: BigUint64Array, entries: 1, isIdentifiedByClass: true },
+  u4: { name: "uint32", of: Uint32Array, entries: 1, isIdentifiedByClass: true },
+  u2: { name: "uint16", of: Uint16Array, entries: 1, isIdentifiedByClass: true },
+  u1: { name: "uint8", of: Uint8Array, entries: 1, isIdentifiedByClass: true },
+  b1: { name: "bool", of: Uint8Array, entries: 1, isIdentifiedByClass: false },
 };
 
 /** Memory of an array as Python describes it. */
@@ -82,12 +82,12 @@ function arrayOf(memory: ArrayMemory): ArrayData | PythonArray | undefined {
   const isC = isContiguous(memory, "C");
   const isFortran = !isC && kind !== undefined && isContiguous(memory, "F");
   const bytes = isC || isFortran ? memory.bytes : inCOrder(memory);
-  if (sizeOf(shape) * itemBytesOf(dtype) !== bytes.byteLength) throw misfit(memory);
+  if (sizeOf(shape) * itemBytesOf(dtype) !== bytes.byteLength) throw sizeMismatchError(memory);
   if (kind === undefined) return { data: textsIn({ ...memory, bytes }), shape, dtype: "str" };
   const entryBytes = itemBytesOf(dtype) / kind.entries;
   const own = dtype.startsWith(">") ? swapBytes(bytes, entryBytes) : aligned(bytes, entryBytes);
   const data = new kind.of(own.buffer as ArrayBuffer, own.byteOffset, own.length / entryBytes);
-  if (kind.isAlone && shape.length === 1) return data;
+  if (kind.isIdentifiedByClass && shape.length === 1) return data;
   const array = { data, shape, dtype: kind.name };
   return isFortran ? { ...array, strides: stridesOf(shape, "F") } : array;
 }
@@ -100,7 +100,7 @@ const itemBytesOf = (dtype: string): number =>
 
 const isLength = (value: unknown): boolean => Number.isSafeInteger(value) && (value as number) >= 0;
 
-const misfit = ({ shape, dtype, bytes }: ArrayMemory): WireFormatError =>
+const sizeMismatchError = ({ shape, dtype, bytes }: ArrayMemory): WireFormatError =>
   new WireFormatError(`[${shape}] of ${dtype} does not fit ${bytes.byteLength} bytes`);
 
 /** A copy of an array whose axes are permuted or broadcast. */
@@ -108,7 +108,7 @@ function inCOrder(memory: ArrayMemory): Uint8Array {
   const { shape, strides, bytes } = memory;
   const itemBytes = itemBytesOf(memory.dtype);
   const last = shape.reduce((sum, length, axis) => sum + (length - 1) * strides[axis]!, 0);
-  if (itemBytes === 0 || (last + 1) * itemBytes > bytes.byteLength) throw misfit(memory);
+  if (itemBytes === 0 || (last + 1) * itemBytes > bytes.byteLength) throw sizeMismatchError(memory);
   const byteLength = sizeOf(shape) * itemBytes;
   if (byteLength > Math.max(bytes.byteLength, broadcastBytesMax)) {
     throw new LimitError("broadcastBytesMax", byteLength, broadcastBytesMax);
@@ -127,7 +127,9 @@ export function shortDtype(name: string): string | undefined {
 /** The dtype of the elements of a typed array. */
 export function dtypeOfData(data: ArrayBufferView): string | undefined {
   if (data instanceof Uint8ClampedArray) return "|u1";
-  const found = Object.entries(kinds).find(([, { of, isAlone }]) => isAlone && data instanceof of);
+  const found = Object.entries(kinds).find(
+    ([, { of, isIdentifiedByClass }]) => isIdentifiedByClass && data instanceof of,
+  );
   return found && withOrder(found[0]);
 }
 

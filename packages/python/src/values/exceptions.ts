@@ -97,14 +97,14 @@ function messageOf({ name, args }: ExceptionDetails): string {
     const line = typeof where[3] === "string" ? `: ${where[3].trim()}` : "";
     return `${textOf(what)} (${where[0]}, line ${where[1]})${line}`;
   }
-  if (args.length === 1) return name === "KeyError" ? quoted(args[0]) : textOf(args[0]);
+  if (args.length === 1) return name === "KeyError" ? pythonRepr(args[0]) : textOf(args[0]);
   const [errno, reason, file] = args;
   const isOs = typeof errno === "number" && typeof reason === "string" && args.length <= 5;
   if (isOs && osErrors.has(name)) {
-    const place = file === undefined || file === null ? "" : `: ${quoted(file)}`;
+    const place = file === undefined || file === null ? "" : `: ${pythonRepr(file)}`;
     return `[Errno ${errno}] ${reason}${place}`;
   }
-  return args.length === 0 ? "" : `(${args.map(quoted).join(", ")})`;
+  return args.length === 0 ? "" : `(${args.map(pythonRepr).join(", ")})`;
 }
 
 /** The exceptions that carry a source location. */
@@ -119,15 +119,15 @@ const osErrors = new Set([
 ]);
 
 function textOf(value: unknown): string {
-  return typeof value === "string" ? value : quoted(value);
+  return typeof value === "string" ? value : pythonRepr(value);
 }
 
 /** Approximates Python's `repr()` for plain values. */
-function quoted(value: unknown): string {
+function pythonRepr(value: unknown): string {
   if (value === null || value === undefined) return "None";
   if (typeof value === "string") return value.includes("'") ? JSON.stringify(value) : `'${value}'`;
   if (typeof value === "boolean") return value ? "True" : "False";
-  if (Array.isArray(value)) return `[${value.map(quoted).join(", ")}]`;
+  if (Array.isArray(value)) return `[${value.map(pythonRepr).join(", ")}]`;
   if (value instanceof Error) return `${value.name}(${JSON.stringify(value.message)})`;
   if (typeof value !== "object") return String(value);
   return describe(value);
@@ -137,7 +137,9 @@ function describe(value: object): string {
   const typeName: unknown = Reflect.get(value, "typeName");
   if (typeof typeName === "string") return `<${typeName}>`;
   if (Object.getPrototypeOf(value) !== Object.prototype) return `<${value.constructor?.name}>`;
-  const entries = Object.entries(value).map(([key, each]) => `${quoted(key)}: ${quoted(each)}`);
+  const entries = Object.entries(value).map(
+    ([key, each]) => `${pythonRepr(key)}: ${pythonRepr(each)}`,
+  );
   return `{${entries.join(", ")}}`;
 }
 

@@ -60,12 +60,12 @@ export function readPickledFields(pickle: Uint8Array): Record<string, unknown> |
 export function pythonFields({ payload, path }: PythonObject): Record<string, unknown> | undefined {
   const [pickle] = payload.frames;
   if (path === null || pickle === undefined) return undefined;
-  if (!completed.has(payload)) {
+  if (!fieldsCache.has(payload)) {
     const fields = readPickledFields(pickle);
     const reader = new ValueReader(payload, null);
-    completed.set(payload, fields && complete(fields, readPickle(pickle), reader));
+    fieldsCache.set(payload, fields && complete(fields, readPickle(pickle), reader));
   }
-  let found = completed.get(payload);
+  let found = fieldsCache.get(payload);
   for (const step of path) {
     const name = typeof step === "number" ? `result_${step}` : String(step);
     found = isPlainObject(found) ? found[name] : undefined;
@@ -74,7 +74,7 @@ export function pythonFields({ payload, path }: PythonObject): Record<string, un
 }
 
 /** Caches the fields by payload, since a result may have many handles. */
-const completed = new WeakMap<object, unknown>();
+const fieldsCache = new WeakMap<object, unknown>();
 
 /** Fills in the non-scalar fields from the pickle itself. */
 function complete(fields: unknown, node: PickleNode | undefined, reader: ValueReader): unknown {

@@ -189,13 +189,13 @@ export class ValueReader {
     if (node instanceof Map) return this.#dict(node, node);
     if (node instanceof Set) return this.#set(node, [...node]);
     if (node instanceof PyFrozenSet) return this.#set(node, node.items);
-    if (node instanceof PyObject) return this.#made(node) ?? this.#opaque(node);
+    if (node instanceof PyObject) return this.#readObject(node) ?? this.#opaque(node);
     return this.#opaque(node);
   }
 
-  #made(node: PyObject): unknown {
+  #readObject(node: PyObject): unknown {
     const { maker } = node;
-    if (isException(node)) return readException(node, (each) => this.#elsewhere(each));
+    if (isException(node)) return readException(node, (each) => this.#readUnindexed(each));
     if (maker === undefined) return undefined;
     const { args } = node;
     switch (`${maker.module}:${maker.name}`) {
@@ -245,7 +245,7 @@ export class ValueReader {
     for (const [key, each] of entries as ReadonlyMap<string, PickleNode>) {
       const value = this.#part(key, each);
       if (key !== "__proto__") values[key] = value;
-      else Object.defineProperty(values, key, { value, ...ownField });
+      else Object.defineProperty(values, key, { value, ...dataDescriptor });
     }
     return values;
   }
@@ -253,14 +253,14 @@ export class ValueReader {
   #map(node: object, entries: ReadonlyMap<PickleNode, PickleNode>): Map<unknown, unknown> {
     const values = new Map<unknown, unknown>();
     this.#done.set(node, values);
-    for (const [key, each] of entries) values.set(this.#elsewhere(key), this.#part(key, each));
+    for (const [key, each] of entries) values.set(this.#readUnindexed(key), this.#part(key, each));
     return values;
   }
 
   #set(node: object, items: readonly PickleNode[]): unknown {
     const values = new Set<unknown>();
     this.#done.set(node, values);
-    for (const item of items) values.add(this.#elsewhere(item));
+    for (const item of items) values.add(this.#readUnindexed(item));
     return values;
   }
 
@@ -276,7 +276,7 @@ export class ValueReader {
   }
 
   /** Reads a node that indexing cannot reach: a set member, a dict key or an argument. */
-  #elsewhere(node: PickleNode): unknown {
+  #readUnindexed(node: PickleNode): unknown {
     const before = this.#path;
     this.#path = null;
     const value = this.read(node);
@@ -290,7 +290,7 @@ export class ValueReader {
   }
 }
 
-const ownField = { enumerable: true, configurable: true, writable: true };
+const dataDescriptor = { enumerable: true, configurable: true, writable: true };
 
 /** Represents Python's `bytes` as a Buffer, which distinguishes them from a uint8 array. */
 function asBuffer(bytes: Uint8Array | undefined): Buffer | undefined {

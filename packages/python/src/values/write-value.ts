@@ -47,7 +47,7 @@ export function writePython(value: unknown): Serialized {
     return encodeNumpy(data as NumpyData);
   }
   const described = typeof value === "object" && value !== null ? describedArray(value) : undefined;
-  if (described !== undefined && isOwnKind(described.dtype)) {
+  if (described !== undefined && isIdentifiedByClass(described.dtype)) {
     const { data, shape, order } = described;
     return encodeNumpy(data as NumpyData, shape, order);
   }
@@ -57,7 +57,7 @@ export function writePython(value: unknown): Serialized {
 }
 
 /** Whether a typed array's class is enough to identify this dtype. */
-const isOwnKind = (dtype: string): boolean => !/^.(?:b1|f2|[cU]\d+)$/.test(dtype);
+const isIdentifiedByClass = (dtype: string): boolean => !/^.(?:b1|f2|[cU]\d+)$/.test(dtype);
 
 /**
  * Converts a JavaScript value to a pickle node. Used as a pickle writer's `convert` option.
@@ -65,7 +65,7 @@ const isOwnKind = (dtype: string): boolean => !/^.(?:b1|f2|[cU]\d+)$/.test(dtype
  * @throws PythonValueError if Python cannot represent the value
  */
 export function pythonNode(value: unknown): PickleNode {
-  if (typeof value !== "object" || value === null) throw refused(value);
+  if (typeof value !== "object" || value === null) throw unsupportedError(value);
   if (isWholeFloat(value)) return new PyFloat(value.valueOf());
   if (ArrayBuffer.isView(value)) return viewNode(value);
   if (value instanceof ArrayBuffer || value instanceof SharedArrayBuffer) {
@@ -75,7 +75,7 @@ export function pythonNode(value: unknown): PickleNode {
   if (value instanceof Error) return errorNode(value);
   if (value instanceof PythonObject) return handleNode(value);
   const prototype: unknown = Object.getPrototypeOf(value);
-  if (prototype !== Object.prototype && prototype !== null) throw refused(value);
+  if (prototype !== Object.prototype && prototype !== null) throw unsupportedError(value);
   return arrayNode(value) ?? new Map(Object.entries(value) as [string, PickleNode][]);
 }
 
@@ -117,7 +117,7 @@ function arrayNode(value: object): PickleNode | undefined {
 function viewNode(view: ArrayBufferView): PickleNode {
   if (view instanceof DataView) return Buffer.from(bytesOf(view));
   const dtype = dtypeOfData(view);
-  if (dtype === undefined) throw refused(view);
+  if (dtype === undefined) throw unsupportedError(view);
   return ndarray(view, dtype, [(view as ArrayData).length], "C");
 }
 
@@ -206,7 +206,7 @@ function headerNode(value: unknown): PickleNode {
   return value as PickleNode;
 }
 
-function refused(value: unknown): PythonValueError {
+function unsupportedError(value: unknown): PythonValueError {
   const what = typeof value === "object" ? `a ${value?.constructor?.name}` : `a ${typeof value}`;
   return new PythonValueError(
     `${what} cannot be converted to Python: send numbers, text, bytes, typed arrays, dates, arrays, ` +

@@ -23,7 +23,7 @@ import {
 } from "@acme/hdf5";
 import { isGone, systemCodeOf } from "@acme/runtime/files";
 import { type CallList, taskIdAt } from "../core/match-calls.js";
-import { outputsApart, type WrittenResult } from "../files/result-files.js";
+import { separateOutputs, type WrittenResult } from "../files/result-files.js";
 import type { FileOutputKind, ResultLayout } from "../files/result-values.js";
 import {
   arrayOfSmall,
@@ -70,16 +70,16 @@ export interface ContainerContent {
 }
 
 /** Members of a container, and the calls whose files could not be read. */
-interface HeldMembers {
+interface ContainerMembers {
   readonly members: Map<string, Member>;
   readonly lost: ReadonlySet<number>;
 }
 
 /** Builds the groups `comp_<i>/result_<k>`, and `result_0` if results are stacked. */
-export async function heldMembers(
+export async function buildMembers(
   content: ContainerContent,
   results: WrittenResults,
-): Promise<HeldMembers> {
+): Promise<ContainerMembers> {
   const { paths, layout, early } = content;
   const members = new Map<string, Member>();
   // Results that are already encoded need not be read from their files.
@@ -92,13 +92,13 @@ export async function heldMembers(
   for (let i = 0; i < results.length; i++) {
     const result = found[i];
     if (result === undefined && results[i]?.shapes !== undefined && !early?.groupOf(i)) lost.add(i);
-    const member = early?.groupOf(i) ?? (result && components.make(i, result));
+    const member = early?.groupOf(i) ?? (result && components.buildMember(i, result));
     if (member !== undefined) members.set(`comp_${i}`, await member);
   }
   return { members, lost };
 }
 
-function stackOf(layout: ResultLayout, found: readonly (FoundResult | undefined)[]): Member {
+function stackOf(layout: ResultLayout, found: readonly (DiskResult | undefined)[]): Member {
   const sources = found.map((result) => result?.arrays[0]?.elements);
   const { dtype, blocks } = stackedElements(layout, sources);
   return streamedDataset({ shape: stackedShape(layout, sources), dtype, blocks });
@@ -117,7 +117,7 @@ export class EarlyGroups {
   /** Encodes a small result. Returns false if the result is too large. */
   add(index: number, result: WrittenResult): boolean {
     if (result.small === undefined || result.small.arrays.length > patternMembersMax) return false;
-    const made = this.#components.make(index, smallResult(result)) as FilledGroupNode;
+    const made = this.#components.buildMember(index, smallResult(result)) as FilledGroupNode;
     this.#groups.set(index, this.draft.add(made));
     return true;
   }
@@ -146,11 +146,11 @@ class Components {
   }
 
   /** Returns a call's group, or undefined if the stacked array already holds its whole result. */
-  make(index: number, result: FoundResult): Member | Promise<Member> | undefined {
+  buildMember(index: number, result: DiskResult): Member | Promise<Member> | undefined {
     const from = this.#content.layout === null ? 0 : 1;
     const arrays = from === 0 ? result.arrays : result.arrays.slice(from);
     if (from > 0 && arrays.length === 0 && result.apart === undefined) return undefined;
-    const kept = arrays.map((array) => array.kept);
+    const kept = arrays.map((array) => array.cached);
     if (
       arrays.length > patternMembersMax ||
       kept.includes(undefined) ||
@@ -158,10 +158,10 @@ class Components {
     ) {
       return this.#group(index, { ...result, arrays });
     }
-    return this.#byPattern(index, { ...result, arrays }, kept as readonly KeptElements[]);
+    return this.#byPattern(index, { ...result, arrays }, kept as readonly CachedElements[]);
   }
 
-  #byPattern(index: number, result: FoundResult, arrays: readonly KeptElements[]): Member {
+  #byPattern(index: number, result: DiskResult, arrays: readonly CachedElements[]): Member {
     let key = `${result.host} ${result.codeHash}`;
     for (const { dtype, shape } of arrays) key += ` ${dtype}[${shape}]`;
     let pattern = this.#patterns.get(key);
@@ -182,7 +182,7 @@ class Components {
     return filledGroup(pattern, values);
   }
 
-  async #group(index: number, result: FoundResult): Promise<Member> {
+  async #group(index: number, result: DiskResult): Promise<Member> {
     const members = new Map<string, Member>();
     for (const array of result.arrays) {
       const copied = await array.copy();
@@ -192,7 +192,7 @@ class Components {
   }
 
   /** Returns the attributes of a call's group: those of its result file, plus its arguments. */
-  #attributes(index: number, { host, codeHash, apart }: FoundResult): Attributes {
+  #attributes(index: number, { host, codeHash, apart }: DiskResult): Attributes {
     const { attributes, paths, kind } = this.#content;
     return {
       task_id: asArray(BigInt(taskIdAt(this.#content.calls, index))),
@@ -200,44 +200,44 @@ class Components {
       run_id: String(attributes.run_id),
       code_hash: codeHash ?? String(attributes.code_hash),
       ...inputAttributes(this.#inputs, index),
-      ...outputsApart(apart, kind === "packed" ? "" : `${paths.payloadName}/`),
+      ...separateOutputs(apart, kind === "packed" ? "" : `${paths.payloadName}/`),
     };
   }
 }
 
 /** One array of a result. */
-export interface FoundArray {
+export interface ResultArray {
   readonly name: string;
   /** The type, shape and elements of a small array that is in memory. float64 values may be a plain list. */
-  readonly kept?: KeptElements | undefined;
+  readonly cached?: CachedElements | undefined;
   /** The source of the elements. Undefined if they cannot be stacked. */
   readonly elements: ElementSource | undefined;
   /** Returns a copy of the array to write into another file. */
   copy(): Member | undefined | Promise<Member | undefined>;
 }
 
-export interface KeptElements {
+export interface CachedElements {
   readonly dtype: string;
   readonly shape: readonly number[];
   readonly values: Exclude<FilledValue, string | undefined>;
 }
 
 /** A result as it is on disk. */
-export interface FoundResult {
+export interface DiskResult {
   readonly host: string;
   /** The hash of the code that computed the result, if recorded. */
   readonly codeHash: string | undefined;
   /** Files of outputs that HDF5 cannot hold. */
   readonly apart?: readonly string[] | undefined;
-  readonly arrays: readonly FoundArray[];
+  readonly arrays: readonly ResultArray[];
 }
 
 /** Returns the arrays of each HDF5 result. The entry is undefined for other formats and for lost results. */
 async function arraysOf(
   payload: string,
   results: WrittenResults,
-): Promise<(FoundResult | undefined)[]> {
-  const found = new Array<FoundResult | undefined>(results.length);
+): Promise<(DiskResult | undefined)[]> {
+  const found = new Array<DiskResult | undefined>(results.length);
   let room: number = storageLimits.stackBytes;
   const inFiles: number[] = [];
   for (const [at, result] of results.entries()) {
@@ -275,17 +275,17 @@ function withoutElements({ elements: _, ...summary }: DatasetSummary): DatasetSu
 }
 
 /** Builds a result from the small arrays in a worker's report. */
-function smallResult({ small, shapes, codeHash }: WrittenResult): FoundResult {
+function smallResult({ small, shapes, codeHash }: WrittenResult): DiskResult {
   const { host, arrays } = small as NonNullable<WrittenResult["small"]>;
   const found = arrays.map((one, k) => {
     const shape = shapes?.[k] ?? [];
-    return new KnownArray(`result_${k}`, { shape, ...one }, () => arrayOfSmall(one, shape));
+    return new MemoryArray(`result_${k}`, { shape, ...one }, () => arrayOfSmall(one, shape));
   });
   return { host, codeHash, arrays: found };
 }
 
 /** An array in memory. Conversions are lazy, because there may be a hundred thousand instances. */
-class KnownArray implements FoundArray {
+class MemoryArray implements ResultArray {
   readonly name: string;
   readonly #small: SmallArray & { readonly shape: readonly number[] };
   readonly #array: () => NDArray;
@@ -300,13 +300,13 @@ class KnownArray implements FoundArray {
     this.#array = array;
   }
 
-  get kept(): KeptElements {
+  get cached(): CachedElements {
     const { dtype, shape, values } = this.#small;
     const isPlain = dtype === "float64" || textWidth(dtype) !== undefined;
     return {
       dtype,
       shape,
-      values: (isPlain ? values : this.#array().data) as KeptElements["values"],
+      values: (isPlain ? values : this.#array().data) as CachedElements["values"],
     };
   }
 
@@ -319,12 +319,12 @@ class KnownArray implements FoundArray {
   }
 }
 
-function arrayInFile(path: string, summary: DatasetSummary): FoundArray {
+function arrayInFile(path: string, summary: DatasetSummary): ResultArray {
   const { name, shape, elements, contiguous } = summary;
   const dtype = summary.dtype ?? summary.textType;
   if (elements !== undefined && dtype !== undefined) {
     const array = arrayOfBytes(elements, dtype, shape);
-    return new KnownArray(name, { dtype, shape, values: array.data as never }, () => array);
+    return new MemoryArray(name, { dtype, shape, values: array.data as never }, () => array);
   }
   const copy = () => copyDataset(path, summary);
   if (contiguous === undefined || dtype === undefined) return { name, elements: undefined, copy };

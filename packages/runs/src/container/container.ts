@@ -20,7 +20,7 @@ import {
 import { ArgumentError } from "@acme/protocol";
 import { taskIdAt } from "../core/match-calls.js";
 import { OutputExistsError } from "../errors.js";
-import { outputsApart, payloadFile, type WrittenResult } from "../files/result-files.js";
+import { payloadFile, separateOutputs, type WrittenResult } from "../files/result-files.js";
 import { commonDtype, type ResultLayout } from "../files/result-values.js";
 import { raggedLengths } from "../files/stacked-arrays.js";
 import type { CallInputs } from "../inputs/call-layout.js";
@@ -28,7 +28,7 @@ import { inputsGroup } from "../inputs/given-arguments.js";
 import { storageLimits } from "../limits.js";
 import { version } from "../records/provenance.js";
 import type { RunFile } from "../records/run-file.js";
-import { type ContainerContent, heldMembers, type WrittenResults } from "./container-results.js";
+import { buildMembers, type ContainerContent, type WrittenResults } from "./container-results.js";
 import { collectFields } from "./field-collector.js";
 import { addFieldGroups } from "./field-groups.js";
 
@@ -71,13 +71,13 @@ export const holdResults = (content: ContainerContent): Promise<boolean> =>
 type ContainerForm = "begun" | "linked" | "copied";
 
 async function replaceContainer(content: ContainerContent, form: ContainerForm): Promise<boolean> {
-  const { tree, isWhole } = await containerTree(content, form);
+  const { tree, isComplete } = await containerTree(content, form);
   await publishFile(content.paths.container, tree, {
     replace: true,
     checksums: false,
     guard: content.guard,
   });
-  return isWhole;
+  return isComplete;
 }
 
 export type LinkReason = "asked" | "disk-full" | "too-large";
@@ -95,7 +95,7 @@ export async function endContainer(
   // Always copy packed results. They share files, and HDF5 cannot link to a part of a file.
   if (content.kind === "packed") return { isWhole: await holdResults(content) };
   let linkedBecause: LinkReason = content.isLinked ? "asked" : "too-large";
-  if (holds || (!content.isLinked && hasRoom(content))) {
+  if (holds || (!content.isLinked && shouldCopyResults(content))) {
     try {
       return { isWhole: await holdResults(content) };
     } catch (error) {
@@ -132,7 +132,7 @@ export function isCopied(
 }
 
 /** Whether to copy the results into the container: either they are small enough, or a virtual dataset is unsafe. */
-function hasRoom({ layout, count, results = [] }: ContainerContent): boolean {
+function shouldCopyResults({ layout, count, results = [] }: ContainerContent): boolean {
   const arrays = results.filter((result) => result?.shapes !== undefined) as WrittenResult[];
   let all = 0;
   let small = 0;
@@ -164,12 +164,12 @@ const elementsOf = (shapes: readonly (readonly number[])[]): number =>
 async function containerTree(
   content: ContainerContent,
   form: ContainerForm,
-): Promise<{ readonly tree: GroupNode; readonly isWhole: boolean }> {
+): Promise<{ readonly tree: GroupNode; readonly isComplete: boolean }> {
   const { layout, count, attributes, inputs = [], paths } = content;
   const holds = form === "copied";
   const results = content.results ?? new Array<undefined>(count).fill(undefined);
   const { members, lost } = holds
-    ? await heldMembers(content, results)
+    ? await buildMembers(content, results)
     : { members: linkedMembers(content), lost: new Set<number>() };
   const fields =
     form === "begun"
@@ -199,12 +199,12 @@ async function containerTree(
     ),
     fields_left_out: JSON.stringify(fields.leftOut),
   };
-  const isWhole = !completed.includes(0);
-  const whole = isWhole ? { [wholeAttribute]: 1n } : {};
+  const isComplete = !completed.includes(0);
+  const whole = isComplete ? { [completeAttribute]: 1n } : {};
   const where = holds ? whole : { results_are_in: linksText(content, members.has("result_0")) };
   const draft = holds ? content.early?.draft : undefined;
   const tree = file({ draft, members, attributes: { ...attributes, ...where, ...named } });
-  return { tree, isWhole };
+  return { tree, isComplete };
 }
 
 /** Builds the `usage` group, with NaN for values that were not measured. */
@@ -274,7 +274,7 @@ function linkedCall(content: ContainerContent, i: number): Member | undefined {
   const source = sourceOf(content, i);
   if (layout === null) return externalLink(source, "/");
   if (outputs === undefined || outputs < 2) return undefined;
-  const apart = outputsApart(results?.[i]?.apart);
+  const apart = separateOutputs(results?.[i]?.apart);
   const count = outputs + Object.keys(apart).length;
   const names = Array.from({ length: count - 1 }, (_, k) => `result_${k + 1}`);
   const links = names
@@ -328,7 +328,7 @@ interface ContainerOptions {
   readonly units?: string | undefined;
 }
 
-const reserved = [
+const reservedAttributes = [
   ...["run_id", "user", "host", "command", "code_hash", "inputs_hash", "git_commit", "run_seed"],
   ...["holds_all", "results_are_in", "result_fields", "fields_left_out"],
 ];
@@ -352,7 +352,7 @@ export function ownAttributes(
     ...(resultDims === undefined ? {} : { result_dims: resultDims }),
     ...(units === undefined ? {} : { result_units: units }),
   };
-  const isTaken = (name: string) => Object.hasOwn(own, name) || reserved.includes(name);
+  const isTaken = (name: string) => Object.hasOwn(own, name) || reservedAttributes.includes(name);
   const taken = Object.keys(attributes).filter(isTaken);
   if (taken.length === 0) return { ...own, ...attributes };
   throw new ArgumentError(`attributes: ${taken.join(", ")} is written by acme, use another name`);
@@ -388,4 +388,4 @@ function nameDimensions(
 }
 
 /** The attribute that marks a container which holds the results of all calls. */
-export const wholeAttribute = "holds_all";
+export const completeAttribute = "holds_all";

@@ -4,7 +4,7 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { isStorableText, type NDArray, readDataset } from "@acme/hdf5";
 import { sizeOf } from "@acme/runtime/values";
-import { outputsApart, type WrittenResult } from "../files/result-files.js";
+import { separateOutputs, type WrittenResult } from "../files/result-files.js";
 import { hasStorableTexts } from "../files/result-values.js";
 import {
   copyOf,
@@ -14,7 +14,7 @@ import {
   inFixedWidth,
 } from "../files/stacked-arrays.js";
 import { inspectStored, type StoredFile, storedFile } from "../files/stored-files.js";
-import { isLittle } from "../inputs/arguments-text.js";
+import { isSmallJson } from "../inputs/arguments-text.js";
 import { resultLimits, storageLimits } from "../limits.js";
 import { keyOf, onlyElement, type Scalar, scalarOf } from "./fields.js";
 import {
@@ -158,7 +158,7 @@ interface Output {
 
 /** Lists each dataset under its own name and, for a named tuple, also under the member's name. */
 function outputsOf({ shapes = [], apart, names }: WrittenResult): Output[] {
-  const others = outputsApart(apart);
+  const others = separateOutputs(apart);
   return Array.from({ length: shapes.length + (apart?.length ?? 0) }, (_, k) => `result_${k}`)
     .filter((dataset) => !Object.hasOwn(others, dataset))
     .flatMap((dataset, k) => {
@@ -174,10 +174,10 @@ class FieldCollector {
   calls = 0;
   readonly #copiesLarge: boolean;
   readonly #columns = new Map<string, FieldColumn>();
-  readonly #leftOut = new Set<string>();
+  readonly #omitted = new Set<string>();
   readonly #lost = new Set<number>();
-  #textRoom: number = resultLimits.textBytes;
-  #arrayRoom: number = storageLimits.stackBytes;
+  #textBytesLeft: number = resultLimits.textBytes;
+  #arrayBytesLeft: number = storageLimits.stackBytes;
   /** Caches the array that was re-read last, because it is requested in pieces. */
   #reread: { readonly of: object; readonly elements: ElementSource } | undefined;
 
@@ -188,9 +188,9 @@ class FieldCollector {
   get collected(): CollectedFields {
     // Drop a column whose values are all either null or left out, since it would be empty.
     const columns = [...this.#columns.values()].filter(
-      ({ path, cells }) => !this.#leftOut.has(path.join(".")) || cells.some((c) => c !== undefined),
+      ({ path, cells }) => !this.#omitted.has(path.join(".")) || cells.some((c) => c !== undefined),
     );
-    return { columns, leftOut: [...this.#leftOut], lost: this.#lost };
+    return { columns, leftOut: [...this.#omitted], lost: this.#lost };
   }
 
   add(at: number, files: readonly ObjectFile[]): void {
@@ -207,7 +207,7 @@ class FieldCollector {
         const cell = this.#cellOf(files[k] as ObjectFile, stored, index);
         const column = cell === unstorable ? undefined : this.#columnOf(path);
         if (column !== undefined) column.cells[at] = cell as Cell | undefined;
-        else if (this.#leftOut.size < resultLimits.fields) this.#leftOut.add(path.join("."));
+        else if (this.#omitted.size < resultLimits.fields) this.#omitted.add(path.join("."));
       }
     }
   }
@@ -247,7 +247,7 @@ class FieldCollector {
     if (values === undefined) return void this.#lost.add(at);
     for (const { field, dataset } of outputs) {
       const value = values.get(dataset);
-      const cell = typeof value === "string" ? this.#keepText(value, value.length) : value;
+      const cell = typeof value === "string" ? this.#cacheText(value, value.length) : value;
       // A complex number has no cell. The container stores it only as a dataset.
       if (cell === undefined || cell === unstorable) continue;
       const column = this.#columnOf([field]);
@@ -268,26 +268,26 @@ class FieldCollector {
     const scalar = scalarOf(value);
     if (scalar !== undefined && typeof scalar !== "string") return scalar;
     if (scalar !== undefined && isStorableText(scalar))
-      return this.#keepText(scalar, scalar.length);
+      return this.#cacheText(scalar, scalar.length);
     const array = scalar === undefined ? arrayIn(value) : undefined;
     if (array !== undefined && hasStorableTexts(array)) {
       return this.#arrayCell(inFixedWidth(array), { file, stored, index });
     }
-    if (!isLittle(value, resultLimits.jsonBytes)) return unstorable;
+    if (!isSmallJson(value, resultLimits.jsonBytes)) return unstorable;
     const json = JSON.stringify(value);
-    return this.#keepText({ json }, json.length);
+    return this.#cacheText({ json }, json.length);
   }
 
-  #keepText(cell: Cell, bytes: number): Cell | typeof unstorable {
-    if (bytes > this.#textRoom) return unstorable;
-    this.#textRoom -= bytes;
+  #cacheText(cell: Cell, bytes: number): Cell | typeof unstorable {
+    if (bytes > this.#textBytesLeft) return unstorable;
+    this.#textBytesLeft -= bytes;
     return cell;
   }
 
-  #arrayCell(array: NDArray, place: FieldPlace): Cell | typeof unstorable {
+  #arrayCell(array: NDArray, place: FieldSource): Cell | typeof unstorable {
     const { data, shape, dtype } = array;
     const { file, stored, index } = place;
-    if (dtype === "str") return this.#keepText({ texts: array }, data.join("").length);
+    if (dtype === "str") return this.#cacheText({ texts: array }, data.join("").length);
     const isTyped = ArrayBuffer.isView(data);
     const bytes = isTyped ? data.byteLength : sizeOf(shape) * Number(dtype.slice(1));
     if (bytes > storageLimits.smallBytes && !this.#copiesLarge) return unstorable;
@@ -295,16 +295,18 @@ class FieldCollector {
     if (isTyped && start !== undefined) {
       return { elements: elementsInFile(file.path, start + data.byteOffset, array) };
     }
-    if (bytes <= this.#arrayRoom && !hasUnread(stored.fields[index]?.value, stored)) {
-      this.#arrayRoom -= bytes;
+    if (bytes <= this.#arrayBytesLeft && !hasUnread(stored.fields[index]?.value, stored)) {
+      this.#arrayBytesLeft -= bytes;
       // A view would keep the whole file in memory.
       return { elements: elementsOf({ ...array, data: copyOf(data) }) };
     }
-    return { elements: this.#readAgain({ ...file, content: undefined }, index, { shape, dtype }) };
+    return {
+      elements: this.#rereadSource({ ...file, content: undefined }, index, { shape, dtype }),
+    };
   }
 
   /** Returns a source that re-reads an array which is neither kept in memory nor stored in HDF5's byte layout. */
-  #readAgain(file: ObjectFile, index: number, kind: Omit<ElementSource, "read">): ElementSource {
+  #rereadSource(file: ObjectFile, index: number, kind: Omit<ElementSource, "read">): ElementSource {
     const read = (at: number, into: Uint8Array) => {
       if (this.#reread?.of !== kind) {
         const array = arrayIn(readFields(file, { readsAll: true }).fields[index]?.value);
@@ -327,7 +329,7 @@ async function readSingles(file: StoredFile, outputs: readonly Output[]) {
   return found && values;
 }
 
-interface FieldPlace {
+interface FieldSource {
   readonly file: ObjectFile;
   readonly stored: StoredFields;
   readonly index: number;

@@ -12,7 +12,7 @@ import {
 import { type ElementSource, inFixedWidth, stackedElements } from "../files/stacked-arrays.js";
 import { resultLimits } from "../limits.js";
 import type { Cell, FieldColumn } from "./field-collector.js";
-import { fieldNames, keyOf, takeName } from "./fields.js";
+import { fieldNames, keyOf, reserveName } from "./fields.js";
 
 /** The calls of a container. */
 export interface CallAxis {
@@ -42,7 +42,7 @@ export function addFieldGroups(
     const dimensionsOf = (shape: readonly number[]) => [
       dimension,
       ...shape.map((length, axis) => {
-        const scale = takeName(`${name}_dim_${axis + 1}`, inRoot);
+        const scale = reserveName(`${name}_dim_${axis + 1}`, inRoot);
         const indexes = Int32Array.from({ length }, (_, i) => i);
         root.set(scale, dataset(indexes, { isScale: true }));
         return scale;
@@ -55,8 +55,9 @@ export function addFieldGroups(
     const mask = { data, shape: [data.length], dtype: "bool" };
     present.set(name, dataset(mask, { dimensions: [dimension] }));
   }
-  if (results.size > 0) root.set(takeName("results", inRoot), group({ members: results }));
-  if (present.size > 0) root.set(takeName("results_present", inRoot), group({ members: present }));
+  if (results.size > 0) root.set(reserveName("results", inRoot), group({ members: results }));
+  if (present.size > 0)
+    root.set(reserveName("results_present", inRoot), group({ members: present }));
   return [...results.keys()];
 }
 

@@ -80,11 +80,11 @@ export function fieldNames(
 ): string[] {
   const isOwn = (path: Field["path"]) => path.length === 1 && nameOf(path) === path[0];
   const taken = new Set(paths.filter(isOwn).map(nameOf));
-  return paths.map((path) => (isOwn(path) ? nameOf(path) : takeName(nameOf(path), taken)));
+  return paths.map((path) => (isOwn(path) ? nameOf(path) : reserveName(nameOf(path), taken)));
 }
 
 /** Reserves and returns an unused name: `wanted`, with `_2`, `_3`, … appended if necessary. */
-export function takeName(wanted: string, taken: Set<string>): string {
+export function reserveName(wanted: string, taken: Set<string>): string {
   let name = wanted;
   for (let n = 2; taken.has(name); n++) name = `${wanted}_${n}`;
   taken.add(name);

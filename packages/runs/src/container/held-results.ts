@@ -11,7 +11,7 @@ import {
 } from "@acme/hdf5";
 import { statNow } from "@acme/runtime/files";
 import type { StoredRun } from "../records/run-file.js";
-import { wholeAttribute } from "./container.js";
+import { completeAttribute } from "./container.js";
 import { StackedReader } from "./stacked-reader.js";
 
 /** Whether a container has links or a virtual dataset. Only a virtual `result_0` is not contiguous. */
@@ -24,7 +24,7 @@ interface Readers {
   readonly stacked: StackedReader | undefined;
 }
 
-export class HeldResults {
+export class ContainerResults {
   /** Whether the container holds the result of every call. */
   readonly isWhole: boolean;
   /** The number of calls in the container, finished or not. */
@@ -39,7 +39,7 @@ export class HeldResults {
 
   private constructor(storedRun: StoredRun, summary: FileSummary, completed: NDArray | undefined) {
     const { attributes } = summary;
-    this.isWhole = attributes.get(wholeAttribute) === 1n;
+    this.isWhole = attributes.get(completeAttribute) === 1n;
     this.count = Number(attributes.get("n_inputs") ?? 0);
     this.#storedRun = storedRun;
     this.#completed = completed?.data;
@@ -49,16 +49,16 @@ export class HeldResults {
   }
 
   /** Opens the container. Returns undefined unless it is from this run and revision, since positions could differ. */
-  static async open(storedRun: StoredRun): Promise<HeldResults | undefined> {
+  static async open(storedRun: StoredRun): Promise<ContainerResults | undefined> {
     const { run, paths } = storedRun;
     const summary = await inspectFile(paths.container, ["result_0", "completed"]);
     if (summary?.attributes.get("run_id") !== run.runId) return undefined;
     const revision = summary.attributes.get("inputs_revision") ?? 0n;
     if (revision !== BigInt(run.revision ?? 0)) return undefined;
     const mask = summary.datasets.find(({ name }) => name === "completed");
-    const isWhole = summary.attributes.get(wholeAttribute) === 1n;
+    const isWhole = summary.attributes.get(completeAttribute) === 1n;
     const completed = mask && !isWhole ? await readDataset(paths.container, mask) : undefined;
-    return new HeldResults(storedRun, summary, completed);
+    return new ContainerResults(storedRun, summary, completed);
   }
 
   /** Whether the container marks a call as completed, with either a copy or a link. */

@@ -12,7 +12,7 @@ import {
 import { isPlainObject, orElse } from "@acme/runtime/values";
 import { decodeValue } from "@acme/serialize";
 import { type FileStart, locateFrames, readPart, tupleFrame } from "../files/frame-files.js";
-import { outputsApart, type WrittenResult } from "../files/result-files.js";
+import { separateOutputs, type WrittenResult } from "../files/result-files.js";
 import { checkedStart, type StoredFile, storedFile } from "../files/stored-files.js";
 import { resultLimits } from "../limits.js";
 import { type Field, fieldsOf, isArrayView, onlyElement } from "./fields.js";
@@ -36,7 +36,7 @@ export function objectFiles(
   const { file, apart } = written;
   if (!file.endsWith(".h5"))
     return [{ output: undefined, content, ...storedFile(payload, written) }];
-  const outputs = Object.entries(outputsApart(apart));
+  const outputs = Object.entries(separateOutputs(apart));
   return outputs.map(([output, name]) => ({ ...storedFile(payload, written, name), output }));
 }
 
@@ -62,7 +62,7 @@ export function readFields(
   const pickle = name.endsWith(".pickle") && readPart(start, { at: 0, length: start.size });
   const value = pickle ? pickledValue(pickle) : decodeOutline(start, readsAll ? undefined : unread);
   const fields = fieldsOf(value, output === undefined ? [] : [output])
-    .filter((field) => field.path.length > 0 || !isNothing(field.value))
+    .filter((field) => field.path.length > 0 || !isNullish(field.value))
     .map((field) => ({
       path: field.path.length > 0 ? field.path : ["result_0"],
       value: withoutDimensions(field.value),
@@ -104,7 +104,7 @@ function decodeOutline(start: FileStart, unread: Map<ArrayBufferLike, number> | 
   return Object.fromEntries(value.map((output, k) => [`result_${k}`, output]));
 }
 
-const isNothing = (value: unknown): boolean => value === undefined || value === null;
+const isNullish = (value: unknown): boolean => value === undefined || value === null;
 
 /** Converts a zero-dimensional NumPy array to a scalar. */
 function withoutDimensions(value: unknown): unknown {

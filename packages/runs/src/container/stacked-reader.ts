@@ -87,10 +87,10 @@ export class StackedReader {
         }
       }
     }
-    return new Map(positions.map((at, k) => [at, this.#cropped(results[k] as Buffer, at)]));
+    return new Map(positions.map((at, k) => [at, this.#cropPadding(results[k] as Buffer, at)]));
   }
 
-  #cropped(padded: Buffer, position: number): NDArray {
+  #cropPadding(padded: Buffer, position: number): NDArray {
     const shape = this.shapeAt(position);
     if (this.#growsAt < 0) return arrayOfBytes(padded, this.#dtype, shape);
     const [room = 0, used = 0] = [this.#slot, shape].map(

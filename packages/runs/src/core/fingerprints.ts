@@ -32,12 +32,12 @@ type GroupChange = FileChange & { readonly isOfListing?: boolean };
 
 export class Fingerprints {
   /** Input files of existing results that have since been deleted. */
-  readonly vanished = new Set<string>();
+  readonly deletedInputs = new Set<string>();
   readonly outputs: RunOutputs;
   readonly #files: FileStates;
   readonly #ofGroups = new Map<FileGroup, Map<number, readonly GroupChange[]>>();
   readonly #ofProcesses = new Map<readonly FileRead[], readonly number[]>();
-  readonly #behindCaches = new Map<string, readonly string[]>();
+  readonly #changesViaCaches = new Map<string, readonly string[]>();
   readonly #ofModules = new Map<number, string | undefined>();
 
   constructor(files: FileStates, results: readonly Fingerprint[]) {
@@ -84,8 +84,8 @@ export class Fingerprints {
     );
     const path =
       own?.[0] ??
-      this.#lastingChange(observed, isNative) ??
-      this.#changeBehindCache(observed, isNative);
+      this.#persistentFileChange(observed, isNative) ??
+      this.#changeViaCache(observed, isNative);
     return path === undefined ? undefined : { path, isStrict: false };
   }
 
@@ -115,7 +115,7 @@ export class Fingerprints {
         .filter((read) => !isPlanned(read) && !isAccepted(read))
         .map(([path, version]) => [path, version]),
     );
-    const isOthers = this.#ofOtherCalls(print);
+    const isOthers = this.#belongsToOtherCalls(print);
     let first: FileChange | undefined;
     for (const group of groups) {
       for (const change of this.#changesIn(group, revision)) {
@@ -143,7 +143,7 @@ export class Fingerprints {
    * Returns a test for whether a file that all calls name is the input of other calls only. A file that no
    * call has opened still counts for all, because a script may test its size or its age.
    */
-  #ofOtherCalls(print: Fingerprint): (path: string, group: FileGroup) => boolean {
+  #belongsToOtherCalls(print: Fingerprint): (path: string, group: FileGroup) => boolean {
     const { observations, isFullyObserved } = this.#files;
     let own: ReadonlySet<string> | undefined;
     return (path, { isCommon }) => {
@@ -202,7 +202,7 @@ export class Fingerprints {
   #differs(path: string, before: FileStamp): boolean {
     const now = this.#files.present.get(path);
     if (now !== undefined) return !hasSameContent(this.#files.table.withHash(path, before), now);
-    if (!wasAbsent(before)) this.vanished.add(path);
+    if (!wasAbsent(before)) this.deletedInputs.add(path);
     return false;
   }
 
@@ -238,7 +238,7 @@ export class Fingerprints {
    * Returns a changed file that an earlier call of the same process loaded, unless this call opened or
    * wrote it itself.
    */
-  #lastingChange(
+  #persistentFileChange(
     call: ObservedCall,
     isNative: boolean,
     own: readonly FileRead[] = call.reads,
@@ -262,16 +262,16 @@ export class Fingerprints {
    * Finds an indirect change: a call that reads a cache file also depends on the lasting files of the call
    * that wrote it.
    */
-  #changeBehindCache(call: ObservedCall, isNative: boolean): string | undefined {
+  #changeViaCache(call: ObservedCall, isNative: boolean): string | undefined {
     const { observations, isIgnored } = this.#files;
     for (const read of observations.wrote.size === 0 ? [] : call.reads) {
       const [path] = read;
       if (!observations.wrote.has(path) || isIgnored(path)) continue;
       if (isNativeRead(read) && !isNative) continue;
       const ofWriter = (writer: ObservedCall) =>
-        this.#lastingChange(writer, false, []) ??
-        (isNative && this.#lastingChange(writer, true, []));
-      const changed = getOrInsert(this.#behindCaches, `${isNative} ${path}`, () =>
+        this.#persistentFileChange(writer, false, []) ??
+        (isNative && this.#persistentFileChange(writer, true, []));
+      const changed = getOrInsert(this.#changesViaCaches, `${isNative} ${path}`, () =>
         this.outputs.writersOf(path).flatMap((writer) => ofWriter(writer) || []),
       );
       if (changed.length > 0) return changed[0];
@@ -288,7 +288,7 @@ export class Fingerprints {
     const modules = new Map(since.sort(([a], [b]) => b - a).flatMap(([, ofOne]) => [...ofOne]));
     const changed = [...modules].find(([path, hashes]) => {
       const now = present.get(path);
-      if (now === undefined) this.vanished.add(path);
+      if (now === undefined) this.deletedInputs.add(path);
       return now !== undefined && [...hashes].some((sha256) => sha256 !== now.sha256);
     });
     this.#ofModules.set(revision, changed?.[0]);

@@ -74,7 +74,7 @@ export class Observations {
   /** By revision: the attempts that have recorded their start, less those that have recorded their files. */
   readonly #unfinished = new Map<number, number>();
   readonly #lastWriters = new Map<string, Pick<FilesLine, "i" | "revision">>();
-  readonly #lasting = new Map<string, FileRead[]>();
+  readonly #persistent = new Map<string, FileRead[]>();
   /** The number of attempts that may have written files, by call number and revision. */
   readonly #starts = new Map<number, Map<number, number>>();
 
@@ -103,7 +103,7 @@ export class Observations {
     for (const path of appeared) this.appeared.add(path);
     for (const path of changed) this.#addChange(path, line);
     this.#addCode(line);
-    const ofProcess = process === undefined ? [] : getOrInsert(this.#lasting, process, () => []);
+    const ofProcess = process === undefined ? [] : getOrInsert(this.#persistent, process, () => []);
     for (const read of line.lasting ?? []) ofProcess.push(read);
     const before = this.calls.get(i);
     if (line.state === "failed" || i === anyCall || revision < (before?.revision ?? 0)) return;
@@ -161,7 +161,7 @@ export class Observations {
   /** Each version of a file that was opened for some call. */
   *reads(): Generator<FileRead> {
     for (const { reads } of this.calls.values()) yield* reads;
-    for (const reads of this.#lasting.values()) yield* reads;
+    for (const reads of this.#persistent.values()) yield* reads;
   }
 
   /**

@@ -4,10 +4,10 @@ import type { PythonEnvironment } from "./observed-lines.js";
 import { firstOf, reasonTexts } from "./plan-text.js";
 import type { CallsByReason, DesiredState } from "./plan-types.js";
 
-interface Doubts {
+interface PlanCaveats {
   /** Results that are kept although something has changed. */
-  readonly doubtful: CallsByReason;
-  readonly vanished: ReadonlySet<string>;
+  readonly keptDespiteChange: CallsByReason;
+  readonly deletedInputs: ReadonlySet<string>;
   /** Files that changed while calls ran, and are taken to be their output. */
   readonly guessedOutputs: readonly string[];
   /** The Python environments in which the kept results were computed. */
@@ -16,12 +16,12 @@ interface Doubts {
 
 export function planWarnings(
   { shown, spell, named }: Pick<DesiredState, "shown" | "spell" | "named">,
-  { doubtful, vanished, guessedOutputs, environments }: Doubts,
+  { keptDespiteChange, deletedInputs, guessedOutputs, environments }: PlanCaveats,
 ): string[] {
   const warnings: string[] = [];
   const listed = (paths: Iterable<string>) => firstOf([...paths].map(shown), ", ");
-  if (doubtful.size > 0) {
-    const what = firstOf(reasonTexts(doubtful, named), "; ");
+  if (keptDespiteChange.size > 0) {
+    const what = firstOf(reasonTexts(keptDespiteChange, named), "; ");
     warnings.push(`some results are outdated (${what}): ${spell("update")} computes them again`);
   }
   if (guessedOutputs.length > 0) {
@@ -39,8 +39,10 @@ export function planWarnings(
   if (prefixes.size > 1) {
     warnings.push(`results were computed by different Python interpreters, in ${listed(prefixes)}`);
   }
-  if (vanished.size > 0) {
-    warnings.push(`input files deleted since their results were computed: ${listed(vanished)}`);
+  if (deletedInputs.size > 0) {
+    warnings.push(
+      `input files deleted since their results were computed: ${listed(deletedInputs)}`,
+    );
   }
   return warnings;
 }

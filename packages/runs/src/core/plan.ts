@@ -42,7 +42,7 @@ interface Staleness {
    * The effect if the result is kept anyway. A changed function is `silent`, because the caller of `plan`
    * rejects that change itself.
    */
-  readonly unheeded: "blocks" | "warns" | "silent";
+  readonly effectIfKept: "blocks" | "warns" | "silent";
   /** See {@link FileChange}. */
   readonly onlyWarns?: boolean | undefined;
 }
@@ -58,7 +58,7 @@ class Planner {
   readonly #outdated: CallsByReason = new Map();
   readonly #blocking: CallsByReason = new Map();
   readonly #blockingCode = new Set<string>();
-  readonly #doubtful: CallsByReason = new Map();
+  readonly #keptDespiteChange: CallsByReason = new Map();
   readonly #pending: number[] = [];
   readonly #keptRevisions = new Set<number>();
   /** All file groups, and whether a pending call uses each. */
@@ -88,7 +88,7 @@ class Planner {
   plan(): Plan {
     const { calls, count, code } = this.#desired;
     for (let at = 0; at < count; at++) {
-      const isKept = this.#judge(at);
+      const isKept = this.#keepsResult(at);
       if (!isKept) this.#pending.push(taskIdAt(calls, at));
       for (const group of this.#prints[at]?.groups ?? this.#desired.groupsAt(at)) {
         this.#groups.set(group, !isKept || this.#groups.get(group) === true);
@@ -112,8 +112,8 @@ class Planner {
       blockingCode: [...this.#blockingCode],
       keptRevisions: this.#keptRevisions,
       warnings: planWarnings(this.#desired, {
-        doubtful: this.#doubtful,
-        vanished: this.#files.vanished,
+        keptDespiteChange: this.#keptDespiteChange,
+        deletedInputs: this.#files.deletedInputs,
         guessedOutputs: this.#guessedOutputs(),
         environments: [...this.#keptRevisions].flatMap(
           (revision) => this.#current.files.observations.environments.get(revision) ?? [],
@@ -128,7 +128,7 @@ class Planner {
   }
 
   /** @returns whether the call at this position keeps its result */
-  #judge(at: number): boolean {
+  #keepsResult(at: number): boolean {
     const { calls, redo } = this.#desired;
     const id = taskIdAt(calls, at);
     const print = this.#prints[at];
@@ -148,7 +148,7 @@ class Planner {
     if (becomesInvalid || becomesValid) this.#changesResults = true;
     if (cause === undefined) {
       this.#keptRevisions.add(result.revision);
-      for (const one of causes) this.#noteKept(id, one);
+      for (const one of causes) this.#recordKept(id, one);
       return true;
     }
     const isBack = calls.returned.has(id);
@@ -168,9 +168,10 @@ class Planner {
     return of === "forced" || (update && !(of === "code" && acceptsNewCode));
   }
 
-  #noteKept(id: number, { of, unheeded, reason }: Staleness): void {
-    if (unheeded === "silent" || (of === "code" && this.#desired.acceptsNewCode)) return;
-    if (unheeded === "warns" || this.#desired.isReview) addTo(this.#doubtful, reason, id);
+  #recordKept(id: number, { of, effectIfKept, reason }: Staleness): void {
+    if (effectIfKept === "silent" || (of === "code" && this.#desired.acceptsNewCode)) return;
+    if (effectIfKept === "warns" || this.#desired.isReview)
+      addTo(this.#keptDespiteChange, reason, id);
     else if (of === "code") this.#blockingCode.add(reason);
     else addTo(this.#blocking, reason, id);
   }
@@ -180,14 +181,14 @@ class Planner {
     const { redo, missingProducts, calls, shown } = this.#desired;
     const { id, revision } = print;
     const causes: Staleness[] = [];
-    const force = (reason: string) => causes.push({ of: "forced", unheeded: "warns", reason });
+    const force = (reason: string) => causes.push({ of: "forced", effectIfKept: "warns", reason });
     const file = this.#files.hasSameFiles(print) ? undefined : this.#files.fileChange(print);
     // If the journal overstates the result's revision, later plans could not detect this change, so force
     // the call.
     if (file && revision < result.revision) force(`${shown(file.path)} changed`);
     else if (file) causes.push(this.#changeOf("file", file));
     const missing = missingProducts.get(at);
-    if (missing !== undefined) causes.push({ of: "file", unheeded: "blocks", reason: missing });
+    if (missing !== undefined) causes.push({ of: "file", effectIfKept: "blocks", reason: missing });
     const overwritten = calls.returned.has(id) && this.#overwrittenOutput(at, id, result);
     if (overwritten) force(`${shown(overwritten)} was overwritten`);
     causes.push(...this.#codeCauses(print, result));
@@ -202,7 +203,7 @@ class Planner {
     if (codeHash !== version) {
       const reason = change ?? doubt ?? "made by an earlier version of the code";
       return [
-        { of: "code", unheeded: doubt === undefined ? "silent" : "warns", reason },
+        { of: "code", effectIfKept: doubt === undefined ? "silent" : "warns", reason },
         ...ofFile,
       ];
     }
@@ -214,7 +215,7 @@ class Planner {
     return {
       of,
       onlyWarns,
-      unheeded: isStrict || (this.#desired.isStrict && !onlyWarns) ? "blocks" : "warns",
+      effectIfKept: isStrict || (this.#desired.isStrict && !onlyWarns) ? "blocks" : "warns",
       reason: `${this.#desired.shown(path)} changed`,
     };
   }

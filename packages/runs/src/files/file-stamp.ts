@@ -28,7 +28,7 @@ export function stampOf(path: string): FileStamp | undefined {
 }
 
 /** Whether a name is one under which tools keep their own state, such as `.git`. */
-const isToolsOwn = (name: string): boolean =>
+const isToolState = (name: string): boolean =>
   name.startsWith(".") || name === "__pycache__" || name === "node_modules";
 
 /**
@@ -49,7 +49,7 @@ export function filesInFolder(folder: string): string[] | undefined {
     }
     room -= entries.length;
     if (room < 0) return undefined;
-    for (const entry of entries.filter(({ name }) => !isToolsOwn(name))) {
+    for (const entry of entries.filter(({ name }) => !isToolState(name))) {
       const name = inner + entry.name;
       if (entry.isDirectory()) waiting.push(`${name}/`);
       // Follow links to files, of which data sets often consist, but not links to folders, which may form a

@@ -23,7 +23,7 @@ export class HeldParts {
    * @throws Error if a held array is in none of the files, which may then contain a copy of its empty
    *   placeholder
    */
-  place(parts: readonly Uint8Array[], isLast: boolean): void {
+  recordParts(parts: readonly Uint8Array[], isLast: boolean): void {
     const placed = this.#placedBytes;
     for (const { buffer, length } of parts) placed.set(buffer, (placed.get(buffer) ?? 0) + length);
     // The same array may be written several times, as different outputs.

@@ -8,7 +8,7 @@ import { makeSubfolder, unlessGone } from "@acme/runtime/files";
 import type { ObservedLine } from "../core/observed-lines.js";
 
 /** This thread's file name. The prefix sorts it after the files with merged, earlier observations. */
-const ownName = `2-${randomUUID()}.ndjson`;
+const threadFileName = `2-${randomUUID()}.ndjson`;
 
 /**
  * Appends lines and closes the file, because NFS shows new content to other hosts only after a close.
@@ -24,7 +24,7 @@ export function appendObserved(
   // Start with a newline, in case a full disk has left a partial line.
   const text = `\n${lines.map((line) => JSON.stringify(line)).join("\n")}\n`;
   try {
-    const file = openOwn(folder);
+    const file = openThreadFile(folder);
     try {
       writeFileSync(file, text);
       if (syncs) fdatasyncSync(file);
@@ -32,12 +32,12 @@ export function appendObserved(
       closeSync(file);
     }
   } catch (error) {
-    throw writeError(join(folder, ownName), text.length, error);
+    throw writeError(join(folder, threadFileName), text.length, error);
   }
 }
 
-function openOwn(folder: string): number {
-  const path = join(folder, ownName);
+function openThreadFile(folder: string): number {
+  const path = join(folder, threadFileName);
   try {
     return openSync(path, "a");
   } catch (error) {

@@ -93,7 +93,7 @@ export interface ResultOrigin {
 }
 
 /** A file that is written but not yet published under its final name. */
-interface Unnamed {
+interface UnpublishedFile {
   readonly name: string;
   /** The result's main file, if this file holds an additional output. */
   readonly partOf?: string;
@@ -112,11 +112,11 @@ export interface FileBatch
 export class ResultFiles {
   /** False for packs, because another process can only write into a separate file. */
   readonly takesHeldArrays: boolean;
-  readonly #place: StorePlace;
+  readonly #location: StorePlace;
   readonly #batch: FileBatch;
-  #waiting: Unnamed[] = [];
+  #unpublished: UnpublishedFile[] = [];
   #sinceMs = 0;
-  #hasOwn = false;
+  #hasWritten = false;
   /** The held arrays of the result that is being stored. */
   #held: HeldParts | undefined;
   /** The bytes in this batch that a holder wrote, and that never used this process's memory. */
@@ -125,7 +125,7 @@ export class ResultFiles {
 
   constructor(place: StorePlace, batch?: FileBatch) {
     const { fsync } = place.origin;
-    this.#place = place;
+    this.#location = place;
     this.takesHeldArrays = batch === undefined;
     this.#batch = batch ?? new PublishBatch({ syncs: fsync, syncsFolders: fsync });
   }
@@ -135,11 +135,11 @@ export class ResultFiles {
    * order, so the search stops once this task has had to compute a result.
    */
   find(index: number): Promise<WrittenResult | undefined> | undefined {
-    return this.#hasOwn ? undefined : this.#findResult(index);
+    return this.#hasWritten ? undefined : this.#findResult(index);
   }
 
   async #findResult(index: number): Promise<WrittenResult | undefined> {
-    const { payload, name, origin } = this.#place;
+    const { payload, name, origin } = this.#location;
     for (const extension of ["h5", "msgpack", "pickle"]) {
       const file = payloadFile(name, index, extension);
       // Every task checks this and the file rarely exists, so a synchronous check is cheapest.
@@ -163,7 +163,7 @@ export class ResultFiles {
   }
 
   async #putHeld(index: number, value: unknown, holder: ArrayHolder): Promise<void> {
-    const { layout, dtype, kind } = this.#place;
+    const { layout, dtype, kind } = this.#location;
     const isUnread =
       kind === "serialized" ||
       passesOnUnread(value, { index, layout, dtype }, (data) => holder.holds(data));
@@ -182,8 +182,8 @@ export class ResultFiles {
   }
 
   #put(index: number, value: unknown): Promise<void> {
-    const { layout, dtype, kind, name } = this.#place;
-    this.#hasOwn = true;
+    const { layout, dtype, kind, name } = this.#location;
+    this.#hasWritten = true;
     if (this.#batch.size === 0) this.#sinceMs = performance.now();
     if (value instanceof PickledResult) {
       return this.#addObject(payloadFile(name, index, "pickle"), [value.bytes]);
@@ -194,7 +194,7 @@ export class ResultFiles {
         : storedOutputs(value, { index, layout, dtype, texts: true });
     if (found === undefined) {
       const file = payloadFile(name, index, "msgpack");
-      return serialized(index, value).then((parts) => this.#addObject(file, parts));
+      return serializeValue(index, value).then((parts) => this.#addObject(file, parts));
     }
     const isRows = layout === null && isListOfRows(value);
     const names = pythonTupleNames(value) ?? [];
@@ -202,18 +202,20 @@ export class ResultFiles {
     const putArrays = (apart: string[]) =>
       this.#putArrays(index, found, { isRows, apart, names, types });
     // Publish additional files before the main file, which refers to them and marks the call as done.
-    return found.others.size === 0 ? putArrays([]) : this.#putApart(index, found).then(putArrays);
+    return found.others.size === 0
+      ? putArrays([])
+      : this.#writeSeparateFiles(index, found).then(putArrays);
   }
 
   /** @returns the names of the files */
-  async #putApart(index: number, { others }: StoredOutputs): Promise<string[]> {
-    const { name } = this.#place;
+  async #writeSeparateFiles(index: number, { others }: StoredOutputs): Promise<string[]> {
+    const { name } = this.#location;
     const apart: string[] = [];
     for (const [k, other] of others) {
       const part = outputFile(name, index, k);
       await this.#add(
         { name: part, partOf: payloadFile(name, index) },
-        await serialized(index, other),
+        await serializeValue(index, other),
       );
       apart.push(part);
     }
@@ -225,7 +227,7 @@ export class ResultFiles {
     { arrays: given }: StoredOutputs,
     { isRows, apart, names, types }: OutputInfo & { readonly isRows: boolean },
   ): Promise<void> {
-    const { name } = this.#place;
+    const { name } = this.#location;
     const file = payloadFile(name, index);
     const outputs = given.map((array) => array && inFixedWidth(array));
     const arrays = outputs.filter((array) => array !== undefined);
@@ -238,23 +240,27 @@ export class ResultFiles {
       ...(types && { types }),
       ...(small && apart.length === 0 ? { small: { host: this.#host, arrays: small } } : {}),
     };
-    const parts = resultParts(this.#place, index, outputs, { apart, names, types });
+    const parts = resultParts(this.#location, index, outputs, { apart, names, types });
     return this.#add({ name: file, contents }, parts);
   }
 
   /** A small object is also sent to the client, which then need not open its file for the container. */
   #addObject(name: string, parts: readonly Uint8Array[]): Promise<void> {
     const isSmall = this.#held === undefined && totalBytes(parts) <= storageLimits.contentBytes;
-    if (!isSmall || this.#place.kind === "serialized") return this.#add({ name }, parts);
+    if (!isSmall || this.#location.kind === "serialized") return this.#add({ name }, parts);
     const content = Buffer.concat(parts).toString("base64");
     return this.#add({ name, contents: { content } }, parts);
   }
 
-  #add(file: Unnamed, parts: readonly Uint8Array[]): Promise<void> {
-    this.#held?.place(parts, file.partOf === undefined);
+  #add(file: UnpublishedFile, parts: readonly Uint8Array[]): Promise<void> {
+    this.#held?.recordParts(parts, file.partOf === undefined);
     // If writing fails, the batch does not grow, and the next file overwrites this entry.
-    this.#waiting[this.#batch.size] = file;
-    return this.#batch.addBytes(this.#place.payload + sep + file.name, parts, this.#held?.holder);
+    this.#unpublished[this.#batch.size] = file;
+    return this.#batch.addBytes(
+      this.#location.payload + sep + file.name,
+      parts,
+      this.#held?.holder,
+    );
   }
 
   get isDue(): boolean {
@@ -266,27 +272,27 @@ export class ResultFiles {
   }
 
   discard(): Promise<void> {
-    this.#waiting = [];
+    this.#unpublished = [];
     return this.#batch.discard();
   }
 
   async flush(): Promise<PromiseSettledResult<WrittenResult>[]> {
-    const waiting = this.#waiting;
-    this.#waiting = [];
+    const waiting = this.#unpublished;
+    this.#unpublished = [];
     runningTask()?.dropped?.(this.#batch.bytes - this.#heldBytes);
     this.#heldBytes = 0;
     const outcomes = await this.#batch.publish();
     const failed = new Map<string, unknown>();
     const written: PromiseSettledResult<WrittenResult>[] = [];
     for (const [at, outcome] of outcomes.entries()) {
-      const { name: file, partOf, contents } = waiting[at] as Unnamed;
+      const { name: file, partOf, contents } = waiting[at] as UnpublishedFile;
       if (partOf !== undefined) {
         if (outcome.status === "rejected") failed.set(partOf, outcome.reason);
       } else if (outcome.status === "rejected") written.push(outcome);
       else if (outcome.value.published && !failed.has(file)) {
         const { bytes, crc32 } = outcome.value;
         written.push({ status: "fulfilled", value: { file, bytes, crc32, ...contents } });
-      } else written.push(...(await Promise.allSettled([this.#instead(file, failed)])));
+      } else written.push(...(await Promise.allSettled([this.#useExisting(file, failed)])));
     }
     return written;
   }
@@ -296,8 +302,8 @@ export class ResultFiles {
    *
    * @param failed - the errors from writing additional files, by main file
    */
-  async #instead(file: string, failed: ReadonlyMap<string, unknown>): Promise<WrittenResult> {
-    const { payload, origin } = this.#place;
+  async #useExisting(file: string, failed: ReadonlyMap<string, unknown>): Promise<WrittenResult> {
+    const { payload, origin } = this.#location;
     const found = failed.has(file) ? undefined : await describeResult(payload, file, origin.runId);
     if (found !== undefined) return found;
     const path = join(payload, file);
@@ -326,7 +332,7 @@ type OutputInfo = Required<Pick<WrittenResult, "apart" | "names">> & {
 
 /** Converts output information to HDF5 attributes. */
 export const outputAttributes = ({ apart, names = [], types }: Partial<OutputInfo>) => ({
-  ...outputsApart(apart),
+  ...separateOutputs(apart),
   ...(names.length === 0 ? {} : { [namesAttribute]: JSON.stringify(names) }),
   ...(types && { [typesAttribute]: JSON.stringify(types) }),
 });
@@ -397,14 +403,14 @@ export async function describeResult(
       found.datasets.map(({ shape, dtype, textType }) => ({ shape, dtype: dtype ?? textType })),
     ),
     ...(typeof codeHash === "string" ? { codeHash } : {}),
-    ...apartIn(found),
+    ...separateFilesIn(found),
     ...(typeof names === "string" ? { names: JSON.parse(names) } : {}),
     ...(typeof types === "string" ? { types: JSON.parse(types) } : {}),
   };
 }
 
 /** Reads the names of a result's additional files from its attributes. */
-function apartIn({ attributes }: FileSummary): Pick<WrittenResult, "apart"> {
+function separateFilesIn({ attributes }: FileSummary): Pick<WrittenResult, "apart"> {
   const named = [...attributes].filter(([name]) => /^result_\d+$/.test(name));
   // The file is untrusted, so reject paths, which could lead out of the folder.
   const apart = named.map(([, file]) => file).filter(isFileName);
@@ -453,7 +459,7 @@ const outputFile = (name: string, index: number, output: number): string =>
   `${name}_${index}.result_${output}.msgpack`;
 
 /** Maps output names to their separate files, as in `{ result_1: "f_3.result_1.msgpack" }`. */
-export const outputsApart = (
+export const separateOutputs = (
   files: readonly string[] = [],
   folder = "",
 ): Readonly<Record<string, string>> =>
@@ -466,7 +472,7 @@ export const outputsApart = (
  * @param index - the call's number, for messages
  * @throws ResultValueError if the value cannot be serialized
  */
-async function serialized(index: number, value: unknown): Promise<Uint8Array[]> {
+async function serializeValue(index: number, value: unknown): Promise<Uint8Array[]> {
   try {
     const { frames } = await encodeValue(value, { isResult: true });
     return frameParts(pythonTupleNames(value) ? [...frames, tupleFrame] : frames);
@@ -477,7 +483,7 @@ async function serialized(index: number, value: unknown): Promise<Uint8Array[]> 
 
 /** Returns a test for files that hold only `undefined`, as from a call that writes its own output. */
 export async function holdsNothing(): Promise<(file: FileSum) => boolean> {
-  const nothing = Buffer.concat(await serialized(0, undefined));
+  const nothing = Buffer.concat(await serializeValue(0, undefined));
   const sum = crc32(nothing);
   return (file) => file.crc32 === sum && file.bytes === nothing.byteLength;
 }

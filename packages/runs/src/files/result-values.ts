@@ -121,7 +121,7 @@ export function resultLayout(shape: ResultShape, dtype: string | null): ResultLa
 }
 
 /** Names of datasets and groups that are in every container. */
-const taken = /^(?:completed|inputs|result_\d+(?:_lengths)?|comp_\d+)$/;
+const reservedNames = /^(?:completed|inputs|result_\d+(?:_lengths)?|comp_\d+)$/;
 
 /** @throws ArgumentError unless each dimension has a valid, unique name */
 export function checkDims(names: readonly string[], shape: ResultShape | undefined): void {
@@ -133,7 +133,7 @@ export function checkDims(names: readonly string[], shape: ResultShape | undefin
     throw wrong((spell) => `give a name for each dimension of ${spell("resultShape")}`);
   }
   if (new Set(names).size < names.length) throw wrong("dimension names must be unique");
-  const odd = names.find((name) => !/^[^\0./][^\0/]*$/.test(name) || taken.test(name));
+  const odd = names.find((name) => !/^[^\0./][^\0/]*$/.test(name) || reservedNames.test(name));
   if (odd !== undefined) throw wrong(`${JSON.stringify(odd)} is not a valid dimension name`);
 }
 
@@ -240,7 +240,7 @@ export function storedOutputs(value: unknown, rules: ValueRules): StoredOutputs 
   if (first === undefined) return { arrays, others };
   const isOwn = layout === null || isTyped(outputs[0]) || (rules.texts && first.dtype === "str");
   const dtype = rules.dtype ?? (isOwn ? first.dtype : "float64");
-  return { arrays: [converted(first, dtype, index), ...arrays.slice(1)], others };
+  return { arrays: [convertDtype(first, dtype, index), ...arrays.slice(1)], others };
 }
 
 /**
@@ -377,16 +377,16 @@ function inSlot(first: NDArray | undefined, layout: ResultLayout, index: number)
   throw new ResultShapeError(index, shapeText(layout.slot), got);
 }
 
-function converted(array: NDArray, dtype: string, index: number): NDArray {
+function convertDtype(array: NDArray, dtype: string, index: number): NDArray {
   try {
     return convert(array, dtype);
   } catch (error) {
     if (!(error instanceof Hdf5Error)) throw error;
-    throw new ResultValueError(index, whyNot(error, dtype), error);
+    throw new ResultValueError(index, conversionProblem(error, dtype), error);
   }
 }
 
-function whyNot({ code, message, fields }: Hdf5Error, dtype: string): Wording {
+function conversionProblem({ code, message, fields }: Hdf5Error, dtype: string): Wording {
   if (code !== "lossy-conversion") return message;
   const { value, from, index: at } = fields;
   if (value === undefined) {

@@ -22,7 +22,7 @@ export function runAt({ run, runId }: RunIdentity): "same" | "other" | "none" {
 }
 
 /** @throws RunFolderLostError; errors of the file system */
-export function refuseOtherRun(identity: RunIdentity): void {
+export function assertSameRun(identity: RunIdentity): void {
   const found = runAt(identity);
   if (found === "same") return;
   const why = `it was deleted or moved${found === "other" ? ", and holds another run now" : ""}`;

@@ -111,7 +111,7 @@ export function stackedElements(layout: ResultLayout, sources: ElementSources): 
   const alike = sources.map((source) => source && inType(source, dtype));
   const blocks = (buffer: Uint8Array) => {
     if (length === 0) return [];
-    return outer === 1 ? oneAfterAnother(alike, plan, buffer) : interleaved(alike, plan);
+    return outer === 1 ? sequentialBlocks(alike, plan, buffer) : interleavedBlocks(alike, plan);
   };
   return { dtype, length, blocks };
 }
@@ -167,7 +167,7 @@ interface Plan {
 }
 
 /** Yields blocks when calls are the first dimension. Small results share a block, and large ones span several. */
-function* oneAfterAnother(sources: ElementSources, plan: Plan, buffer: Uint8Array) {
+function* sequentialBlocks(sources: ElementSources, plan: Plan, buffer: Uint8Array) {
   const { rowBytes, fill } = plan;
   const whole = buffer.length - (buffer.length % fill.length);
   const block = whole === 0 ? new Uint8Array(fill.length) : buffer.subarray(0, whole);
@@ -192,7 +192,7 @@ function* oneAfterAnother(sources: ElementSources, plan: Plan, buffer: Uint8Arra
 }
 
 /** Yields blocks when other dimensions precede the call dimension. Each block has some rows of every result. */
-function* interleaved(sources: ElementSources, plan: Plan) {
+function* interleavedBlocks(sources: ElementSources, plan: Plan) {
   const { outer, rowBytes } = plan;
   const count = sources.length;
   const rows = Math.min(

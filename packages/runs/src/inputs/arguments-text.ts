@@ -15,7 +15,7 @@ export function wholeArgumentsText(args: readonly unknown[]): string {
   const { argumentsBytes } = storageLimits;
   const all = { depth: null, maxArrayLength: null, breakLength: Infinity, compact: true };
   const textOf = (value: unknown) =>
-    isLittle(value, argumentsBytes)
+    isSmallJson(value, argumentsBytes)
       ? inspect(withFloatsShown(value), all)
       : valueText(value, 1, argumentsBytes);
   return args.map(textOf).join(", ");
@@ -33,14 +33,14 @@ function withFloatsShown(value: unknown): unknown {
 /** Returns arguments for a JSON file: unchanged if they are small and plain, and otherwise as text. */
 export function argumentsRecord(args: readonly unknown[]): readonly unknown[] | string {
   try {
-    return isLittle(args, storageLimits.argumentsBytes) ? args : wholeArgumentsText(args);
+    return isSmallJson(args, storageLimits.argumentsBytes) ? args : wholeArgumentsText(args);
   } catch {
     return wholeArgumentsText(args);
   }
 }
 
 /** Whether a value fits into about `bytes` of JSON, and survives a JSON round trip. */
-export function isLittle(value: unknown, bytes: number): boolean {
+export function isSmallJson(value: unknown, bytes: number): boolean {
   try {
     return value !== undefined && bytesLeft(value, bytes) > 0;
   } catch {

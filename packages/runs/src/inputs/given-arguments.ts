@@ -18,7 +18,7 @@ import { shortenEnd } from "@acme/runtime/text";
 import { floatText, isPlainObject, isWholeFloat } from "@acme/runtime/values";
 import { inFixedWidth } from "../files/stacked-arrays.js";
 import { storageLimits } from "../limits.js";
-import { argumentsText, isLittle } from "./arguments-text.js";
+import { argumentsText, isSmallJson } from "./arguments-text.js";
 import type { ArgumentSource, CallInputs } from "./call-layout.js";
 import { areLazy, rawNumber, shownArguments } from "./call-layout.js";
 import { jsonText } from "./json-text.js";
@@ -56,7 +56,7 @@ function jsonOf(value: unknown): string {
   const isTyped = ArrayBuffer.isView(value) && !(value instanceof DataView);
   const isShort = isTyped && (value as Uint8Array).length <= storageLimits.argumentEntries;
   const plain = isShort ? Array.from(value as Uint8Array, Number) : value;
-  return isLittle(plain, storageLimits.inputChars)
+  return isSmallJson(plain, storageLimits.inputChars)
     ? jsonText(plain)
     : argumentsText([value]).replaceAll("\0", "\\0");
 }
@@ -75,7 +75,7 @@ export function argumentColumns(inputs: CallInputs): readonly ArgumentColumn[] |
     const given = Array.from({ length: inputs.count }, (_, i) =>
       values === undefined ? fieldsOf(source, inputs, i) : values[i],
     );
-    const fields = isNameless(name) ? commonFields(given) : undefined;
+    const fields = isUnnamed(name) ? commonFields(given) : undefined;
     if (fields === undefined) return boundedColumn(name, given);
     return fields.map((field) => {
       const values = given.map((one) => (one as Record<string, unknown>)[field]);
@@ -102,7 +102,7 @@ function boundedColumn(name: string, values: readonly unknown[]): ArgumentColumn
 }
 
 /** An unnamed argument is destructured by the function, so its fields provide the column names. */
-const isNameless = (name: string): boolean => /^argument_\d+$/.test(name);
+const isUnnamed = (name: string): boolean => /^argument_\d+$/.test(name);
 
 function commonFields(values: readonly unknown[]): readonly string[] | undefined {
   const [first] = values;
@@ -212,12 +212,12 @@ export function plainEntries({ array, isJson }: ArgumentColumn, count: number): 
   const entries = Array.from(array.data as ArrayLike<unknown>, (entry) => {
     if (typeof entry === "bigint")
       return Number.isSafeInteger(Number(entry)) ? Number(entry) : `${entry}`;
-    return isJson ? parsed(entry as string) : entry;
+    return isJson ? parseEntry(entry as string) : entry;
   });
   return array.shape.length === 0 ? new Array(count).fill(entries[0]) : entries;
 }
 
-function parsed(text: string): unknown {
+function parseEntry(text: string): unknown {
   try {
     return JSON.parse(text);
   } catch {
@@ -259,7 +259,7 @@ function entries(given: NDArray, count: number, dimensions: readonly string[]): 
 }
 
 /** Attribute names that are reserved in a call's group. */
-const taken = /^(?:task_id|host|run_id|code_hash|result_\d+)$/;
+const reservedNames = /^(?:task_id|host|run_id|code_hash|result_\d+)$/;
 
 /** The arguments of one call as attributes. */
 export function inputAttributes(columns: readonly ArgumentColumn[], index: number): Attributes {
@@ -267,7 +267,7 @@ export function inputAttributes(columns: readonly ArgumentColumn[], index: numbe
     columns.map(({ name, array }) => {
       const data = entryAt(array, index);
       const one = { data: typeof data === "string" ? [data] : data, shape: [], dtype: array.dtype };
-      return [taken.test(name) ? `input_${name}` : name, one as NDArray];
+      return [reservedNames.test(name) ? `input_${name}` : name, one as NDArray];
     }),
   );
 }

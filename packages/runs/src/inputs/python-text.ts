@@ -4,7 +4,7 @@ import { inspect } from "node:util";
 import { shortenMiddle } from "@acme/runtime/text";
 import { floatText, isPlainObject, isWholeFloat } from "@acme/runtime/values";
 import { storageLimits } from "../limits.js";
-import { argumentsText, isLittle } from "./arguments-text.js";
+import { argumentsText, isSmallJson } from "./arguments-text.js";
 import { rawNumber } from "./call-layout.js";
 
 /** @internal Formats plain data as a Python expression. */
@@ -37,7 +37,7 @@ export function pythonValueText(
   if (value === null || typeof value !== "object" || isWholeFloat(value)) return pythonText(value);
   const digits = rawNumber(value);
   if (digits !== undefined) return digits;
-  const isWhole = isLittle(value, argumentsBytes);
+  const isWhole = isSmallJson(value, argumentsBytes);
   const inner = (one: unknown) => pythonValueText(one, isWhole ? depth : depth - 1);
   const joined = <T>(all: readonly T[], most: number, textOf: (one: T) => string) => {
     const shown = isWhole ? all : all.slice(0, depth > 0 ? most : 0);

@@ -25,12 +25,12 @@ export interface NewRecord extends RecordHead {
 }
 
 /** The location of a record's data. */
-export interface PackPlace {
+export interface PackLocation {
   readonly pack: string;
   readonly at: number;
 }
 
-interface OwnPack {
+interface OpenPack {
   readonly file: string;
   size: number;
   isNameSynced: boolean;
@@ -40,13 +40,13 @@ interface OwnPack {
 let block: Buffer | undefined;
 
 export class PackWriter {
-  readonly #place: PackFolder;
-  #pack: OwnPack | undefined;
+  readonly #location: PackFolder;
+  #pack: OpenPack | undefined;
   #fd: number | undefined;
   #closing: NodeJS.Timeout | undefined;
 
   constructor(place: PackFolder) {
-    this.#place = place;
+    this.#location = place;
   }
 
   /**
@@ -54,10 +54,10 @@ export class PackWriter {
    *
    * @throws Hdf5Error
    */
-  append(records: readonly NewRecord[]): PackPlace[] {
+  append(records: readonly NewRecord[]): PackLocation[] {
     try {
       const fd = this.#open();
-      return this.#write(fd, this.#pack as OwnPack, records);
+      return this.#write(fd, this.#pack as OpenPack, records);
     } catch (error) {
       throw this.#abandon(error, records);
     }
@@ -72,13 +72,13 @@ export class PackWriter {
   async publish(
     records: readonly NewRecord[],
     { syncs }: { readonly syncs: boolean },
-  ): Promise<PackPlace[]> {
+  ): Promise<PackLocation[]> {
     const places = this.append(records);
-    const pack = this.#pack as OwnPack;
+    const pack = this.#pack as OpenPack;
     try {
       if (syncs) fdatasyncSync(this.#fd as number);
       this.#closeFile();
-      if (syncs && !pack.isNameSynced) await syncFolder(this.#place.folder);
+      if (syncs && !pack.isNameSynced) await syncFolder(this.#location.folder);
       pack.isNameSynced ||= syncs;
       return places;
     } catch (error) {
@@ -113,7 +113,7 @@ export class PackWriter {
   /** Reopens the pack. Returns undefined if it has changed or is missing, as after `tidy`. */
   #reopen(): number | undefined {
     if (this.#pack === undefined) return undefined;
-    const path = join(this.#place.folder, this.#pack.file);
+    const path = join(this.#location.folder, this.#pack.file);
     const fd = orElse(() => openSync(path, "r+"), undefined);
     if (fd === undefined || fstatSync(fd).size === this.#pack.size) return fd;
     closeSync(fd);
@@ -121,14 +121,14 @@ export class PackWriter {
   }
 
   #create(): number {
-    const { folder, name } = this.#place;
+    const { folder, name } = this.#location;
     const file = packFile(name, randomBytes(8).toString("hex"));
     this.#pack = { file, size: 0, isNameSynced: false };
     makeSubfolder(folder);
     return openSync(join(folder, file), "wx");
   }
 
-  #write(fd: number, pack: OwnPack, records: readonly NewRecord[]): PackPlace[] {
+  #write(fd: number, pack: OpenPack, records: readonly NewRecord[]): PackLocation[] {
     block ??= Buffer.allocUnsafe(storageLimits.blockBytes);
     const waiting = block;
     let used = 0;
@@ -150,7 +150,7 @@ export class PackWriter {
       used += bytes.length;
     };
     const places = records.map((record) => {
-      add(encodeHead(record, record.notes, this.#place.runId, pack.size + used));
+      add(encodeHead(record, record.notes, this.#location.runId, pack.size + used));
       const at = pack.size + used;
       for (const piece of record.data) add(piece);
       return { pack: pack.file, at };
@@ -161,7 +161,7 @@ export class PackWriter {
 
   /** Stops using the pack, which may now end with a partial record. Returns the error to throw. */
   #abandon(error: unknown, records: readonly NewRecord[]): Error {
-    const path = join(this.#place.folder, this.#pack?.file ?? "");
+    const path = join(this.#location.folder, this.#pack?.file ?? "");
     orElse(() => this.#closeFile(), undefined);
     // Remove an empty pack, or every attempt on a full disk would leave one behind.
     if (this.#pack && orElse(() => statNow(path)?.size, undefined) === 0) cleanUpSync(path);

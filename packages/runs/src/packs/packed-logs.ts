@@ -97,7 +97,7 @@ export class PackedLogs {
   }
 
   /** Merges a call's output since a revision into one record. Returns undefined if there is none. */
-  merged(id: number, sinceRevision: number): NewRecord | undefined {
+  mergeLogs(id: number, sinceRevision: number): NewRecord | undefined {
     const pieces = this.#piecesOf(id).filter(({ revision }) => revision >= sinceRevision);
     const last = pieces.at(-1);
     if (last === undefined) return undefined;

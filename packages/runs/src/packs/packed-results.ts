@@ -12,7 +12,7 @@ import {
 } from "../files/result-files.js";
 import { storageLimits } from "../limits.js";
 import type { ResultNotes } from "./pack-format.js";
-import { type NewRecord, type PackPlace, threadWriter } from "./pack-writer.js";
+import { type NewRecord, type PackLocation, threadWriter } from "./pack-writer.js";
 
 type Pieces = readonly Uint8Array[];
 
@@ -96,13 +96,13 @@ class FilesInMemory implements FileBatch {
  * reading all packs. Such a call runs again, and the journal determines which record is valid.
  */
 export class PackedResults {
-  readonly #place: StorePlace;
+  readonly #location: StorePlace;
   readonly #memory = new FilesInMemory();
   readonly #files: ResultFiles;
   #ids: number[] = [];
 
   constructor(place: StorePlace) {
-    this.#place = place;
+    this.#location = place;
     this.#files = new ResultFiles(place, this.#memory);
   }
 
@@ -122,7 +122,7 @@ export class PackedResults {
   }
 
   async flush(): Promise<PromiseSettledResult<WrittenResult>[]> {
-    const { payload: folder, name, origin, revision = 0 } = this.#place;
+    const { payload: folder, name, origin, revision = 0 } = this.#location;
     const ids = this.#ids;
     this.#ids = [];
     const encoded = (await this.#files.flush()) as PromiseFulfilledResult<WrittenResult>[];
@@ -140,7 +140,7 @@ export class PackedResults {
       const places = await writer.publish(records, { syncs: origin.fsync });
       return encoded.map(({ value }, k) => {
         const apartBytes = records[k]?.apartBytes;
-        const packed = { ...(places[k] as PackPlace), ...(apartBytes && { apartBytes }) };
+        const packed = { ...(places[k] as PackLocation), ...(apartBytes && { apartBytes }) };
         return { status: "fulfilled", value: { packed, ...value } };
       });
     } catch (reason) {

@@ -77,7 +77,7 @@ export class FileRecord {
     this.isFirst = stored === undefined;
     this.watched = stored?.watched && { ...stored.watched, sources: both(stored.watched.sources) };
     this.#cwd = cwd;
-    this.#stored = stored?.cwd === cwd ? this.#besidesTable() : "";
+    this.#stored = stored?.cwd === cwd ? this.#metadataJson() : "";
   }
 
   /** @throws NoRunError if the file is damaged */
@@ -99,14 +99,14 @@ export class FileRecord {
     }
   }
 
-  #besidesTable(): string {
+  #metadataJson(): string {
     return JSON.stringify([[...this.products], this.watched]);
   }
 
   /** Writes the record if it has changed. */
   save(path: string): Promise<void> {
     const write = async () => {
-      const rest = this.#besidesTable();
+      const rest = this.#metadataJson();
       if (!this.table.isChanged && rest === this.#stored) return;
       this.table.isChanged = false;
       this.#stored = "";

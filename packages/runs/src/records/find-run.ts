@@ -38,7 +38,7 @@ export interface WhichRun {
 export async function findRun(dir: string, { name }: WhichRun = {}): Promise<StoredRun> {
   const folder = givenFolder(dir);
   const runs: StoredRun[] = [];
-  for (const guest of guestsOf(folder)) {
+  for (const guest of functionsIn(folder)) {
     const place = guest === undefined ? { name: "" } : { name: guest, isGuest: true };
     const run = await readRunFile(runPaths(folder, place).run);
     if (run !== undefined) runs.push(await knownRun(run, folder, guest !== undefined));
@@ -71,10 +71,10 @@ export async function findRun(dir: string, { name }: WhichRun = {}): Promise<Sto
 }
 
 /** Whether the folder holds several runs, so that a name is needed to select one. */
-export const holdsSeveral = (folder: string): boolean => guestsOf(folder).length > 1;
+export const holdsSeveral = (folder: string): boolean => functionsIn(folder).length > 1;
 
 /** Lists the functions with records in the folder. An undefined entry stands for the folder's first function. */
-function guestsOf(folder: string): (string | undefined)[] {
+function functionsIn(folder: string): (string | undefined)[] {
   try {
     const entries = entriesIn(mainRecords(folder));
     const guests = entries.map((entry) => (entry.isDirectory() ? guestIn(entry.name) : undefined));

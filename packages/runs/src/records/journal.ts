@@ -98,20 +98,20 @@ export class Journal {
   readonly #path: string;
   readonly #handle: FileHandle;
   readonly #owner: JournalOwner | undefined;
-  #waiting: string[] = [];
+  #pendingLines: string[] = [];
   #timer: NodeJS.Timeout | undefined;
 
   /**
    * True if the file may end with a partial line, after a crash or a full disk. The next write then starts
    * a new line.
    */
-  #mayBeTorn: boolean;
+  #mayEndMidLine: boolean;
 
   private constructor(path: string, handle: FileHandle, isEmpty: boolean, owner?: JournalOwner) {
     this.#path = path;
     this.#owner = owner;
     this.#handle = handle;
-    this.#mayBeTorn = !isEmpty;
+    this.#mayEndMidLine = !isEmpty;
   }
 
   /**
@@ -141,7 +141,7 @@ export class Journal {
   }
 
   /** Checks only for a takeover. A moved folder is harmless here, because the journal is already open. */
-  #refuseIfTaken(): void {
+  #assertNotTakenOver(): void {
     if (this.#owner?.check() !== "taken") return;
     throw new RunFolderLostError(dirname(this.#path), "another process has taken the run over");
   }
@@ -149,14 +149,14 @@ export class Journal {
   /** Buffers an entry. If writing it fails, it is retried with the next batch. */
   add(entry: JournalEntry): void {
     this.#count(entry);
-    this.#waiting.push(JSON.stringify(entry));
+    this.#pendingLines.push(JSON.stringify(entry));
     this.#timer ??= setTimeout(() => this.#tryToFlush(), recordLimits.manifestBatchMs);
   }
 
   /** Writes an entry before it returns. @throws errors of the file system */
   addNow(entry: JournalEntry): void {
     this.#count(entry);
-    this.#waiting.push(JSON.stringify(entry));
+    this.#pendingLines.push(JSON.stringify(entry));
     this.#flush();
   }
 
@@ -207,13 +207,15 @@ export class Journal {
   #flush(): void {
     clearTimeout(this.#timer);
     this.#timer = undefined;
-    if (this.#waiting.length === 0) return;
-    this.#refuseIfTaken();
-    const bytes = Buffer.from(`${this.#mayBeTorn ? "\n" : ""}${this.#waiting.join("\n")}\n`);
-    this.#mayBeTorn = true;
+    if (this.#pendingLines.length === 0) return;
+    this.#assertNotTakenOver();
+    const bytes = Buffer.from(
+      `${this.#mayEndMidLine ? "\n" : ""}${this.#pendingLines.join("\n")}\n`,
+    );
+    this.#mayEndMidLine = true;
     for (let at = 0; at < bytes.length; ) at += writeSync(this.#handle.fd, bytes, at);
-    this.#mayBeTorn = false;
-    this.#waiting = [];
+    this.#mayEndMidLine = false;
+    this.#pendingLines = [];
   }
 }
 

@@ -4,7 +4,7 @@ import { basename, resolve } from "node:path";
 import { boundArgument, formerCodeHash } from "@acme/serialize";
 import type { FileEntries, FileStamp, FileVersion } from "../core/file-versions.js";
 import type { StorageRules } from "../files/result-values.js";
-import type { RunPlace } from "./project-move.js";
+import type { RunLocation } from "./project-move.js";
 import { sessionsIn } from "./provenance.js";
 import type { RunFile } from "./run-file.js";
 import type { RunPaths } from "./run-paths.js";
@@ -64,7 +64,10 @@ export function fileEntriesOf(stored: {
 }
 
 /** Reads from the provenance where a run was started, if its `run.json` is too old to record that. */
-export async function firstPlace({ provenance, folder }: RunPaths): Promise<RunPlace | undefined> {
+export async function originalLocation({
+  provenance,
+  folder,
+}: RunPaths): Promise<RunLocation | undefined> {
   const [{ folder: cwd, options } = {}] = await sessionsIn(provenance);
   if (cwd === undefined) return undefined;
   return { cwd, folder: resolve(cwd, options?.outputDir ?? basename(folder)) };

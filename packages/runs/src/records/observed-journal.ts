@@ -14,7 +14,7 @@ import type { RunPaths } from "./run-paths.js";
 import { isCount } from "./run-trust.js";
 
 /** The names sort so that each process's lines are read in call order. */
-const merged = "0-all.ndjson";
+const mergedFileName = "0-all.ndjson";
 const mergingPrefix = "1-";
 
 /**
@@ -30,7 +30,7 @@ export async function readObservations(
   for (const name of (await namesIn(observed)).sort()) {
     for (const text of textOf(join(observed, name)).split("\n")) {
       try {
-        if (text !== "") observations.add(moved(parsed(text), moveFrom));
+        if (text !== "") observations.add(relocateLine(parseLine(text), moveFrom));
       } catch {
         // Skip a partial line from a crash. Its result was never published.
       }
@@ -43,13 +43,16 @@ export async function readObservations(
 /** Empty if the file has just been merged. */
 const textOf = (path: string): string => readTextNow(path) ?? "";
 
-function parsed(text: string): ObservedLine {
+function parseLine(text: string): ObservedLine {
   const line = JSON.parse(text) as ObservedLine;
   if (Number.isSafeInteger(line.i) && isCount(line.revision)) return line;
   throw new SyntaxError("the line has no valid call number or revision");
 }
 
-function moved(line: ObservedLine, moveFrom: (cwd: string) => Move | undefined): ObservedLine {
+function relocateLine(
+  line: ObservedLine,
+  moveFrom: (cwd: string) => Move | undefined,
+): ObservedLine {
   if (!("cwd" in line)) return line;
   const move = moveFrom(line.cwd);
   if (move === undefined) return line;
@@ -78,11 +81,11 @@ export async function mergeObservations(
   { observed }: RunPaths,
   own: readonly ObservedLine[],
 ): Promise<void> {
-  const names = (await namesIn(observed)).filter((name) => name !== merged).sort();
+  const names = (await namesIn(observed)).filter((name) => name !== mergedFileName).sort();
   if (names.length + own.length === 0) return;
   makeSubfolder(observed);
   const taken: string[] = [];
-  const all = await open(join(observed, merged), "a");
+  const all = await open(join(observed, mergedFileName), "a");
   try {
     for (const name of names) {
       // Rename first, so that a running worker starts a new file instead of appending to one that is about

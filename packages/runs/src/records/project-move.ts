@@ -7,20 +7,20 @@ import { fileURLToPath, pathToFileURL } from "node:url";
 import { namesInSync } from "@acme/runtime/files";
 
 /** Where a run was started. */
-export interface RunPlace {
+export interface RunLocation {
   /** The working directory, from which calls read relative paths. */
   readonly cwd: string;
   /** The run's folder. */
   readonly folder: string;
 }
 
-export const placeOf = (cwd: string, folder: string): RunPlace => ({
+export const placeOf = (cwd: string, folder: string): RunLocation => ({
   cwd,
   folder: existsSync(folder) ? realpathSync(folder) : folder,
 });
 
 /** The working directory of a run that is resumed from its folder, which may have moved. */
-export function workingFolder(before: RunPlace | undefined, folder: string): string {
+export function workingFolder(before: RunLocation | undefined, folder: string): string {
   if (before === undefined) return process.cwd();
   const isThere = existsSync(before.cwd);
   const now = placeOf(before.cwd, folder);
@@ -34,7 +34,7 @@ export function workingFolder(before: RunPlace | undefined, folder: string): str
  * Whether a run is being resumed in the same project, possibly moved. False if only the working directory
  * differs.
  */
-export function isSameProject(before: RunPlace | undefined, now: RunPlace): boolean {
+export function isSameProject(before: RunLocation | undefined, now: RunLocation): boolean {
   if (before === undefined || before.cwd === now.cwd) return true;
   return (
     before.folder !== now.folder ||

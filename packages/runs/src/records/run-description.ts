@@ -9,7 +9,7 @@ import { NoRunError } from "../errors.js";
 import { publishRecord, readFrames } from "../files/frame-files.js";
 import { isFileName } from "../files/result-files.js";
 import type { ResultLayout, StorageRules } from "../files/result-values.js";
-import { firstPlace, isReadableSchema } from "./migration.js";
+import { isReadableSchema, originalLocation } from "./migration.js";
 import type { RunFile, StoredRun } from "./run-file.js";
 import { fileNameOf, markedFileNameOf, plainFileNameOf, runPaths } from "./run-paths.js";
 import { isCount } from "./run-trust.js";
@@ -23,7 +23,7 @@ import { isCount } from "./run-trust.js";
 export async function knownRun(run: RunFile, folder: string, isGuest: boolean): Promise<StoredRun> {
   const { name, output: kind, revision } = run;
   const paths = runPaths(folder, { name, kind, isGuest, revision });
-  const place = run.place ?? (await firstPlace(paths));
+  const place = run.place ?? (await originalLocation(paths));
   let calls: CallList = { removed: [] };
   try {
     calls = (await decodeValue(readFrames(paths.calls), { onlyData: true })) as CallList;

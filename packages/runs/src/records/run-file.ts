@@ -1,7 +1,7 @@
 // Types for `run.json` and for the description of a stored run.
 import type { CallList } from "../core/match-calls.js";
 import type { FileOutputKind, StorageRules } from "../files/result-values.js";
-import type { RunPlace } from "./project-move.js";
+import type { RunLocation } from "./project-move.js";
 import type { RunPaths } from "./run-paths.js";
 
 /** The content of `run.json`. `schema` changes whenever an older release would misread the folder. */
@@ -29,7 +29,7 @@ export interface RunFile {
   /** The run's revision, which increases whenever a changed plan is accepted, as in an update. Defaults to 0. */
   readonly revision?: number;
   /** Where the run was last started. Paths in its function and inputs refer to that location. */
-  readonly place?: RunPlace | undefined;
+  readonly place?: RunLocation | undefined;
   /** The file of a Python function whose text is stored. */
   readonly pythonFile?: string | undefined;
   /** Every version of the code that was accepted, the newest last. */

@@ -81,7 +81,7 @@ export class OwnerToken {
     for (let tries = 1; tries <= recordLimits.claims; tries++) {
       const numbers = await numbersIn(folder);
       const newest = numbers.at(-1) ?? 0;
-      const before = newest > 0 ? await refuseLiving(folder, newest, { endedJob }) : "ended";
+      const before = newest > 0 ? await assertOwnerGone(folder, newest, { endedJob }) : "ended";
       const mine = new OwnerToken(folder, newest + 1, token);
       mine.hasDisplaced = before === "silent";
       if (!(await mine.#publish())) continue;
@@ -242,9 +242,9 @@ export const isOwned = async (folder: string, options?: OwnerCheckOptions): Prom
   (await ownerOf(folder, options)) !== undefined;
 
 /** @throws RunInUseError if the run with this records folder has a live owner */
-export async function refuseOwned(folder: string, options?: OwnerCheckOptions): Promise<void> {
+export async function assertUnowned(folder: string, options?: OwnerCheckOptions): Promise<void> {
   const newest = (await numbersIn(folder)).at(-1);
-  if (newest !== undefined) await refuseLiving(folder, newest, options);
+  if (newest !== undefined) await assertOwnerGone(folder, newest, options);
 }
 
 /** Returns the live owner of the run with this records folder, if any. */
@@ -253,7 +253,7 @@ export async function ownerOf(
   options?: OwnerCheckOptions,
 ): Promise<Pick<RunInUseError, "host" | "pid"> | undefined> {
   try {
-    await refuseOwned(folder, options);
+    await assertUnowned(folder, options);
     return undefined;
   } catch (error) {
     if (error instanceof RunInUseError) return { host: error.host, pid: error.pid };
@@ -275,7 +275,7 @@ export async function releaseDead(
     .then(JSON.parse)
     .catch(() => undefined);
   if (token === undefined || token.host !== host || token.pid !== pid) return;
-  if (isLocal(token) && livesHere(token)) return;
+  if (isLocal(token) && isAliveLocally(token)) return;
   // Replace the file instead of writing in place, because it may be a link.
   const released = Buffer.from(JSON.stringify({ ...token, released: true }));
   await publishBytes(path, [released], { replace: true });
@@ -286,7 +286,7 @@ export async function releaseDead(
  *
  * @throws RunInUseError if the owner is alive
  */
-async function refuseLiving(
+async function assertOwnerGone(
   folder: string,
   number: number,
   options?: OwnerCheckOptions,
@@ -304,8 +304,8 @@ async function refuseLiving(
   if (token.released || (token.job !== undefined && token.job === options?.endedJob))
     return "ended";
   const isHere = isLocal(token);
-  if (isHere && !livesHere(token)) return "ended";
-  const lives = (isHere && token.job === undefined) || spokeLately(folder, path, options);
+  if (isHere && !isAliveLocally(token)) return "ended";
+  const lives = (isHere && token.job === undefined) || hasRecentHeartbeat(folder, path, options);
   if (lives) throw new RunInUseError(folder, token);
   return "silent";
 }
@@ -318,14 +318,14 @@ const ownPidNamespace = (): string | undefined =>
 const isLocal = ({ host, pidNamespace }: Token): boolean =>
   host === hostname() && (pidNamespace === undefined || pidNamespace === ownPidNamespace());
 
-function livesHere({ pid, birth }: Token): boolean {
+function isAliveLocally({ pid, birth }: Token): boolean {
   if (!processExists(pid)) return false;
   const now = birthOf(pid);
   return now === "" || birth === "" || now === birth;
 }
 
 /** Whether the heartbeat is recent. Uses the file system's clock, because the hosts' clocks may differ from it. */
-function spokeLately(
+function hasRecentHeartbeat(
   folder: string,
   path: string,
   { mayWrite = true }: OwnerCheckOptions = {},
@@ -357,7 +357,7 @@ export class FolderWatch {
   #payload: string | undefined;
   readonly #controller = new AbortController();
   readonly #timer: NodeJS.Timeout;
-  #soon: NodeJS.Timeout | undefined;
+  #checkTimer: NodeJS.Timeout | undefined;
   #checking: Promise<void> = Promise.resolve();
 
   constructor(owner: Ownership) {
@@ -377,8 +377,8 @@ export class FolderWatch {
 
   /** Schedules a check. Requests that arrive in the meantime share it. */
   lookSoon(): void {
-    this.#soon ??= setTimeout(() => {
-      this.#soon = undefined;
+    this.#checkTimer ??= setTimeout(() => {
+      this.#checkTimer = undefined;
       this.#checkOwnership();
     }, recordLimits.lookMs).unref();
   }
@@ -392,7 +392,7 @@ export class FolderWatch {
   /** Stops watching after a final check. */
   async end(): Promise<void> {
     clearInterval(this.#timer);
-    clearTimeout(this.#soon);
+    clearTimeout(this.#checkTimer);
     await this.lookNow();
   }
 

@@ -55,7 +55,7 @@ export interface RunPaths {
 }
 
 /** The properties of a run, besides its folder, that determine its paths. */
-export interface PlaceInFolder {
+export interface RunPathOptions {
   readonly name: string;
   readonly kind?: FileOutputKind | undefined;
   /** True if another function used the folder first. */
@@ -67,7 +67,7 @@ export interface PlaceInFolder {
   readonly revision?: number | undefined;
 }
 
-export function runPaths(folder: string, place: PlaceInFolder): RunPaths {
+export function runPaths(folder: string, place: RunPathOptions): RunPaths {
   const { name, kind, isGuest, revision = 0 } = place;
   const ofRevision = (title: string) =>
     join(records, `${title}${revision ? `-${revision}` : ""}.msgpack`);
@@ -124,14 +124,14 @@ export function stagedRevisionIn(file: string, name: string): number | undefined
 export const mainRecords = (runFolder: string): string => join(runFolder, ".acme");
 
 /** Reserved subfolders of `.acme`, which are not a function's records. */
-const taken = ["errors", "logs"];
+const reservedFolders = ["errors", "logs"];
 
 /** Returns the name of a guest function's records folder, avoiding the reserved names. */
-const guestFolder = (name: string): string => (taken.includes(name) ? `${name}~` : name);
+const guestFolder = (name: string): string => (reservedFolders.includes(name) ? `${name}~` : name);
 
 /** Returns the function that a subfolder of `.acme` belongs to, if any. */
 export const guestIn = (folder: string): string | undefined =>
-  taken.includes(folder) || folder.startsWith(".") ? undefined : folder.replace("~", "");
+  reservedFolders.includes(folder) || folder.startsWith(".") ? undefined : folder.replace("~", "");
 
 /** Returns the path of a stored function, which is named after the first 16 digits of its hash. */
 export const codePath = ({ records }: RunPaths, hash: string): string =>
@@ -180,7 +180,7 @@ export function markedFileNameOf(fn: { readonly name: string }): string {
  * @throws OutputFolderError if the folder cannot be created or written to
  */
 export const makeRunFolder = (outputDir: string | undefined): Promise<string> =>
-  outputDir === undefined ? makeStamped() : makeGiven(outputDir);
+  outputDir === undefined ? createTimestampedFolder() : createNamedFolder(outputDir);
 
 /** Removes an automatically named run folder if it is empty. */
 export async function removeIfEmpty(folder: string): Promise<void> {
@@ -194,7 +194,7 @@ export const isRunFolderName = (name: string): boolean => /^ACME_\d{8}-\d{6}-\d{
 export const givenFolder = (path: string): string =>
   resolve(path.replace(/^~(?=\/|$)/, homeFolder()));
 
-async function makeGiven(outputDir: string): Promise<string> {
+async function createNamedFolder(outputDir: string): Promise<string> {
   const folder = givenFolder(outputDir);
   try {
     makeFolder(folder, 0o777);
@@ -206,7 +206,7 @@ async function makeGiven(outputDir: string): Promise<string> {
   }
 }
 
-async function makeStamped(): Promise<string> {
+async function createTimestampedFolder(): Promise<string> {
   for (let tries = 1; ; tries++) {
     const path = resolve(
       `ACME_${preciseStamp(new Date(), Math.floor(performance.now() * 1000) % 1000)}`,

@@ -38,7 +38,7 @@ export async function storeSources(paths: RunPaths, sources: readonly Source[]):
 }
 
 /** Removes all stored modules except the given ones. */
-export async function keepSources(
+export async function pruneSources(
   owner: Ownership,
   paths: RunPaths,
   sources: readonly Source[],

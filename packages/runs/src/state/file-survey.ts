@@ -21,7 +21,7 @@ export class FileSurvey {
   readonly #table: FileTable;
   /** Files that the user has named or declared. Other files are not hashed if they are large. */
   readonly #named = new Set<string>();
-  #hashRoom: number = rerunLimits.hashedHereBytes;
+  #hashBytesLeft: number = rerunLimits.hashedHereBytes;
 
   constructor(table: FileTable) {
     this.#table = table;
@@ -45,7 +45,7 @@ export class FileSurvey {
 
   /** Hashes a file, such as a script, immediately. Returns undefined if it is unreadable or too large. */
   hashOf(path: string): string | undefined {
-    if (this.lookAtNamed(path)) this.#hashHere(path);
+    if (this.lookAtNamed(path)) this.#hashLocally(path);
     return this.present.get(path)?.sha256;
   }
 
@@ -84,7 +84,7 @@ export class FileSurvey {
     for (const [at, path] of paths.entries()) {
       // Reading is synchronous, so yield regularly to let Ctrl-C through.
       if (at % rerunLimits.filesPerTurn === 0) await nextTurn();
-      if (!this.#hashHere(path) && this.#named.has(path)) large.push(path);
+      if (!this.#hashLocally(path) && this.#named.has(path)) large.push(path);
     }
     return large;
   }
@@ -94,26 +94,26 @@ export class FileSurvey {
     for (const [at, path] of paths.entries()) {
       const now = this.present.get(path);
       const there = stamps[at];
-      if (now && there && isUntouched(there, now)) this.#learn(path, there.sha256);
+      if (now && there && isUntouched(there, now)) this.#recordHash(path, there.sha256);
     }
   }
 
   /** Hashes one file locally. Returns false if it is too large. */
-  #hashHere(path: string): boolean {
+  #hashLocally(path: string): boolean {
     const now = this.present.get(path);
     if (now === undefined || now.sha256 !== undefined) return true;
-    if (now.bytes > Math.min(rerunLimits.hashedFileBytes, this.#hashRoom)) return false;
-    this.#hashRoom -= now.bytes;
+    if (now.bytes > Math.min(rerunLimits.hashedFileBytes, this.#hashBytesLeft)) return false;
+    this.#hashBytesLeft -= now.bytes;
     try {
       const sha256 = hash("sha256", readFileSync(path));
-      if (isUntouched(now, stampOf(path))) this.#learn(path, sha256);
+      if (isUntouched(now, stampOf(path))) this.#recordHash(path, sha256);
     } catch {
       // A program may be executable but not readable. It is then compared by its stamp alone.
     }
     return true;
   }
 
-  #learn(path: string, sha256: string | undefined): void {
+  #recordHash(path: string, sha256: string | undefined): void {
     const hashed = { ...(this.present.get(path) as FileStamp), sha256 };
     this.present.set(path, hashed);
     this.#table.learn(path, hashed);

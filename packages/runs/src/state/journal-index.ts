@@ -102,7 +102,7 @@ export class JournalIndex {
         for (let at = 0, end = 0; at < lines.length; at = end + 1) {
           end = lines.indexOf(newline, at);
           const entry = entryIn(lines.toString("utf8", at, end));
-          if (entry !== undefined) index.#take(entry, start + at);
+          if (entry !== undefined) index.#add(entry, start + at);
         }
         start += lines.length;
       }
@@ -111,17 +111,17 @@ export class JournalIndex {
     }
   }
 
-  #take(entry: JournalEntry, start: number): void {
+  #add(entry: JournalEntry, start: number): void {
     if (entry.state === "began") {
       this.sessions = Math.max(this.sessions, entry.session);
       this.isOpen = true;
     } else if (entry.state === "ended") {
       if (this.isOpen && entry.outcome !== "detached") this.lastEndMs = entry.t;
       this.isOpen = false;
-    } else if (entry.i < this.#numbers) this.#takeCall(entry, start);
+    } else if (entry.i < this.#numbers) this.#addCall(entry, start);
   }
 
-  #takeCall(entry: Extract<JournalEntry, { i: number }>, start: number): void {
+  #addCall(entry: Extract<JournalEntry, { i: number }>, start: number): void {
     const { i } = entry;
     this.end = Math.max(this.end, i + 1);
     if (entry.state === "outdated") {

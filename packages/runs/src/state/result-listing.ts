@@ -41,11 +41,11 @@ export class ResultListing {
    */
   static async read(folder: string, name: string, numbers: number): Promise<ResultListing> {
     const listing = new ResultListing(folder, name, numbers);
-    for (const file of await namesIn(folder)) listing.#take(file);
+    for (const file of await namesIn(folder)) listing.#add(file);
     return listing;
   }
 
-  #take(file: string): void {
+  #add(file: string): void {
     const rest = file.startsWith(`${this.#name}_`) ? file.slice(this.#name.length + 1) : "";
     const [, digits, part, form] =
       /^(0|[1-9]\d*)(\.result_\d+)?\.(h5|msgpack|pickle)$/.exec(rest) ?? [];

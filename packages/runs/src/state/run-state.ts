@@ -10,7 +10,7 @@ import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { crc32 } from "node:zlib";
 import { statCached, statNow, unlessGone } from "@acme/runtime/files";
-import { HeldResults } from "../container/held-results.js";
+import { ContainerResults } from "../container/held-results.js";
 import { taskIdAt } from "../core/match-calls.js";
 import { countsUnder } from "../core/plan.js";
 import type { ResultInfo } from "../core/plan-types.js";
@@ -82,7 +82,7 @@ export interface FileChecks {
   readonly blocking?: boolean;
 }
 
-type Found = { readonly result?: StoredResult; readonly broken?: BrokenFile };
+type ResultLookup = { readonly result?: StoredResult; readonly broken?: BrokenFile };
 
 export class RunState {
   readonly storedRun: StoredRun;
@@ -95,7 +95,7 @@ export class RunState {
   /** The number of calls. For lazy inputs, it is inferred from the results and failures so far. */
   readonly count: number;
   readonly #accepted: { readonly revision: number; readonly pending: ReadonlySet<number> };
-  #held: Promise<HeldResults | undefined> | undefined;
+  #containerResults: Promise<ContainerResults | undefined> | undefined;
 
   private constructor(
     storedRun: StoredRun,
@@ -140,9 +140,9 @@ export class RunState {
   }
 
   /** Returns a reader for the results in the container, which is opened on first use. */
-  held(): Promise<HeldResults | undefined> {
-    this.#held ??= HeldResults.open(this.storedRun);
-    return this.#held;
+  held(): Promise<ContainerResults | undefined> {
+    this.#containerResults ??= ContainerResults.open(this.storedRun);
+    return this.#containerResults;
   }
 
   /** When acme last wrote the container or journal. A result file modified later was changed by something else. */
@@ -196,7 +196,7 @@ export class RunState {
       found[k] = await this.#find(call, checks);
     });
     return ids.map((id, k): CallState => {
-      const { result: newest, broken } = found[k] as Found;
+      const { result: newest, broken } = found[k] as ResultLookup;
       const { done: entry, failed } = entries[k] as CallEntries;
       const counts = newest !== undefined && countsUnder(this.#accepted, id, newest.revision);
       const [result, failure] = counts ? [newest, undefined] : [undefined, failed];
@@ -205,7 +205,7 @@ export class RunState {
   }
 
   /** A synchronous fast path for the usual case, in which the result file matches its journal entry. */
-  #usualResult(id: number, { done }: CallEntries, checks: FileChecks): Found | undefined {
+  #usualResult(id: number, { done }: CallEntries, checks: FileChecks): ResultLookup | undefined {
     if (this.#isPacked) return done && this.#usualRecord(done, checks);
     if (done === undefined || this.payload.fileOf(id, done.file) !== done.file) return undefined;
     if (this.staging.some(([, listing]) => listing.fileOf(id) !== undefined)) return undefined;
@@ -219,7 +219,7 @@ export class RunState {
     return this.storedRun.run.output === "packed";
   }
 
-  #usualRecord(done: DoneEntry, checks: FileChecks): Found | undefined {
+  #usualRecord(done: DoneEntry, checks: FileChecks): ResultLookup | undefined {
     const [record] = this.packs.recordsOf(done.i);
     if (record === undefined || done.apart !== undefined) return undefined;
     if (this.#needsChecksum(this.packs.modifiedMs(record), checks)) return undefined;
@@ -231,17 +231,17 @@ export class RunState {
     return checksSinceMs !== undefined && (!this.storedRun.run.fsync || mtimeMs > checksSinceMs);
   }
 
-  async #find(call: Call, checks: FileChecks): Promise<Found> {
+  async #find(call: Call, checks: FileChecks): Promise<ResultLookup> {
     const inFile = this.#isPacked
       ? ((await this.#inPacks(call, checks).catch(unlessGone)) ?? {})
       : await this.#inPayload(call, checks);
     const inPlace = inFile.result ?? (await this.#inContainer(call));
     // A staged result of the same revision comes from a second attempt, and the first result wins.
-    const result = (await this.#staged(call, inPlace?.revision ?? -1, checks)) ?? inPlace;
+    const result = (await this.#findStaged(call, inPlace?.revision ?? -1, checks)) ?? inPlace;
     return { ...inFile, ...(result && { result }) };
   }
 
-  async #inPayload(call: Call, checks: FileChecks): Promise<Found> {
+  async #inPayload(call: Call, checks: FileChecks): Promise<ResultLookup> {
     const { id, done, isVoid } = call;
     const { folder } = this.payload;
     const file = isVoid ? undefined : this.payload.fileOf(id, done?.file);
@@ -268,7 +268,7 @@ export class RunState {
    * Finds a call's result in the packs, which also contain superseded records. Accepts only the record that
    * the journal describes, or one from a later revision whose worker outlived the run's owner.
    */
-  async #inPacks({ id, done }: Call, checks: FileChecks): Promise<Found> {
+  async #inPacks({ id, done }: Call, checks: FileChecks): Promise<ResultLookup> {
     const { folder } = this.payload;
     let broken: BrokenFile | undefined;
     for (const record of this.packs.recordsOf(id)) {
@@ -323,7 +323,7 @@ export class RunState {
     return isPending && (await this.held())?.shows(at) ? this.#accepted.revision : 0;
   }
 
-  async #staged(
+  async #findStaged(
     { id, done }: Call,
     newerThan: number,
     checks: FileChecks,

@@ -1,6 +1,6 @@
 // Names the columns of a run's table after their fields, adding a prefix only where names would collide.
 
-import { takeName } from "../container/fields.js";
+import { reserveName } from "../container/fields.js";
 import { callColumn, statusColumns } from "./results-table.js";
 
 type Paths = readonly (readonly string[])[];
@@ -27,7 +27,7 @@ export function columnNames(inputs: Paths, made: readonly string[]): string[] {
   return wanted.map(({ name, prefix }) => {
     // The first column with a name keeps it unchanged.
     if (plain.delete(name)) return name;
-    return takeName(needsPrefix(name) ? prefix + name : name, taken);
+    return reserveName(needsPrefix(name) ? prefix + name : name, taken);
   });
 }
 
@@ -49,7 +49,7 @@ export function namesWithExtras(
   return [...inputs.map((path) => path.join(".")), ...made].map((name, k) => {
     if (!isExtra[k]) return regular.shift() as string;
     const prefix = k < inputs.length ? "input_" : "result_";
-    return takeName(name === "" || taken.has(name) ? prefix + name : name, taken);
+    return reserveName(name === "" || taken.has(name) ? prefix + name : name, taken);
   });
 }
 

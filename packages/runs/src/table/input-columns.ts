@@ -4,7 +4,7 @@
 import { shortenEnd } from "@acme/runtime/text";
 import { isWholeFloat } from "@acme/runtime/values";
 import { fieldsOf, scalarOf } from "../container/fields.js";
-import { argumentsText, isLittle } from "../inputs/arguments-text.js";
+import { argumentsText, isSmallJson } from "../inputs/arguments-text.js";
 import {
   argumentsAt,
   type CallInputs,
@@ -47,7 +47,7 @@ function fieldsOfInputs(inputs: CallInputs): InputFields {
   const shared = shownArguments(layout, layout.arguments).map((source, k) => {
     if (source.from !== "shared") return undefined;
     return fieldsOf(inputs.shared[source.at], [names[k] as string]).map(({ path, value }) => {
-      const cell = cellOf(layout.isLabelled ? wholeLabel(value) : value);
+      const cell = cellOf(layout.isLabelled ? fullLabel(value) : value);
       const isText = typeof cell === "string";
       return { path, value: isText ? shortenEnd(cell, storageLimits.inputChars) : cell };
     });
@@ -58,7 +58,7 @@ function fieldsOfInputs(inputs: CallInputs): InputFields {
     if (!layout.isLabelled) return fields;
     return fields.map(({ path, value }) => ({
       path,
-      value: wholeLabel(value),
+      value: fullLabel(value),
       isExtra: k >= passed,
     }));
   };
@@ -78,8 +78,8 @@ function fieldsOfInputs(inputs: CallInputs): InputFields {
  * Formats a list label in full. {@link cellOf} shortens long lists and those with NaN, so distinct ones
  * could look equal.
  */
-const wholeLabel = (label: unknown): unknown =>
-  Array.isArray(label) && !isLittle(label, resultLimits.cellBytes) ? pythonText(label) : label;
+const fullLabel = (label: unknown): unknown =>
+  Array.isArray(label) && !isSmallJson(label, resultLimits.cellBytes) ? pythonText(label) : label;
 
 /**
  * Converts a value to a table cell. Scalars and short plain data are kept, and anything else is described
@@ -92,5 +92,5 @@ export function cellOf(value: unknown): unknown {
   if (scalar !== undefined) return scalar;
   const isShort = ArrayBuffer.isView(value) && value.byteLength <= resultLimits.cellBytes;
   const plain = isShort && "length" in value ? Array.from(value as Uint8Array) : value;
-  return isLittle(plain, resultLimits.cellBytes) ? plain : argumentsText([value]);
+  return isSmallJson(plain, resultLimits.cellBytes) ? plain : argumentsText([value]);
 }

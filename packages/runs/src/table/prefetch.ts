@@ -26,16 +26,14 @@ export async function prefetch(
   });
   const packed = results.filter(({ place, written }) => place !== "container" && written.packed);
   for (const together of groupBy(packed, ({ written }) => written.packed?.pack).values()) {
-    for (const [result, content] of orElse(() => readTogether(together), []))
+    for (const [result, content] of orElse(() => readBatch(together), []))
       contents.set(result, content);
   }
   return contents;
 }
 
 /** Reads results from one pack with a single read, if they are small and close together. */
-function readTogether(
-  results: readonly [StoredResult, ...StoredResult[]],
-): [StoredResult, Buffer][] {
+function readBatch(results: readonly [StoredResult, ...StoredResult[]]): [StoredResult, Buffer][] {
   const startOf = ({ written }: StoredResult) => written.packed?.at ?? 0;
   const endOf = (result: StoredResult) => startOf(result) + result.written.bytes;
   const start = Math.min(...results.map(startOf));

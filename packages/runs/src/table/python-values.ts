@@ -46,7 +46,7 @@ export class PythonValues {
         return readPart(start, { at: 0, length: start.size });
       }
       if (types === undefined)
-        return this.#converted(call.id, (shapes?.length ?? 1) + apart.length);
+        return this.#pickleConverted(call.id, (shapes?.length ?? 1) + apart.length);
       const names = [...arrayShapes(written).keys()];
       const arrays = await arraysOf(this.#state, call, names);
       const datasets = names.map((name) => arrays.get(name));
@@ -60,7 +60,7 @@ export class PythonValues {
   }
 
   /** Pickles the value that `readResults` returns, for results of programs, JavaScript and Python files. */
-  async #converted(id: number, outputs: number): Promise<Uint8Array> {
+  async #pickleConverted(id: number, outputs: number): Promise<Uint8Array> {
     const { folder, name } = this.#state.storedRun.paths;
     this.#results ??= readResults(folder, { name });
     const value = await (await this.#results).value(id);

@@ -38,11 +38,11 @@ export async function readObject({ name, path, part }: StoredFile): Promise<unkn
     const { buffer, byteOffset, length } = readPart(start, { at: 0, length: start.size });
     return readPythonPickle(Buffer.from(buffer, byteOffset, length));
   } catch (error) {
-    throw new SerializedFileError(path, whyNot(path, error), error);
+    throw new SerializedFileError(path, readProblem(path, error), error);
   }
 }
 
-function whyNot(path: string, error: unknown): string {
+function readProblem(path: string, error: unknown): string {
   if (isGone(error)) return "there is no such file; see the paths that compute() gives";
   if (path.endsWith(".h5")) return "it is HDF5: read it with readResults(folder), h5wasm or h5py";
   if (path.endsWith(".pack"))

@@ -78,7 +78,7 @@ type ResultColumns<Result> = [Result] extends [Scalar]
 
 type Scalar = number | bigint | boolean | string;
 
-type Nothing = null | undefined;
+type Nullish = null | undefined;
 
 /** `Depth` has an entry for each level of nesting, which ends the descent into recursive types. */
 type FieldColumns<
@@ -90,7 +90,7 @@ type FieldColumns<
   : IsRecord<NonNullable<Value>> extends true
     ? {
         [Name in FieldName<Value>]: ValueColumns<
-          NonNullable<Value>[Name] | Extract<Value, Nothing>,
+          NonNullable<Value>[Name] | Extract<Value, Nullish>,
           `${Prefix}${Name}`,
           [...Depth, unknown]
         >;
@@ -104,7 +104,7 @@ type FieldName<Value> = string extends keyof NonNullable<Value>
 
 type ValueColumns<Value, Name extends string, Depth extends unknown[]> = unknown extends Value
   ? never
-  : [Value] extends [Scalar | Date | Nothing]
+  : [Value] extends [Scalar | Date | Nullish]
     ? Column<Name, CellOf<Value>>
     : FieldColumns<Value, `${Name}.`, Depth>;
 
@@ -121,7 +121,7 @@ type KnownValues<Value> = {
 }[keyof Value & string];
 
 /** Literal types are widened, since the folder may hold the results of other values. */
-type CellOf<Value> = Value extends Nothing
+type CellOf<Value> = Value extends Nullish
   ? null
   : Value extends string | Date
     ? string

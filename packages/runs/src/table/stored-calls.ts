@@ -3,7 +3,7 @@
 import { type NDArray, readDataset } from "@acme/hdf5";
 import { callName } from "@acme/runtime/text";
 import { NoResultError } from "../errors.js";
-import { outputsApart, type WrittenResult } from "../files/result-files.js";
+import { separateOutputs, type WrittenResult } from "../files/result-files.js";
 import { inspectStored, storedFile } from "../files/stored-files.js";
 import type { CallState, RunState, StoredResult } from "../state/run-state.js";
 
@@ -28,7 +28,7 @@ export async function finishedCall(
 /** Returns the shapes of a result's array outputs, by name. */
 export function arrayShapes({ shapes = [], apart }: WrittenResult): Map<string, readonly number[]> {
   if (shapes.length === 0) return new Map();
-  const others = outputsApart(apart);
+  const others = separateOutputs(apart);
   const all = Array.from({ length: shapes.length + (apart?.length ?? 0) }, (_, k) => `result_${k}`);
   const names = all.filter((name) => !Object.hasOwn(others, name));
   return new Map(names.map((name, k) => [name, shapes[k] as readonly number[]]));

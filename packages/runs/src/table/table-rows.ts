@@ -25,7 +25,7 @@ import { callColumn, statusColumns } from "./results-table.js";
 import { arrayShapes, arraysOf } from "./stored-calls.js";
 
 /** The kinds of values that one field has had in any call. */
-interface Seen {
+interface FieldKinds {
   readonly path: readonly string[];
   scalar: boolean;
   /** A list or another non-scalar value. */
@@ -43,10 +43,10 @@ interface Seen {
 
 /** Collects the fields of all calls, by key. */
 class Survey {
-  readonly seen = new Map<string, Seen>();
+  readonly seen = new Map<string, FieldKinds>();
   hasTooMany = false;
 
-  note(path: readonly string[], ...fields: Exclude<keyof Seen, "path">[]): void {
+  record(path: readonly string[], ...fields: Exclude<keyof FieldKinds, "path">[]): void {
     const key = keyOf(path);
     if (!this.seen.has(key) && this.seen.size >= resultLimits.fields) {
       this.hasTooMany = true;
@@ -70,7 +70,7 @@ class Survey {
 const seconds = (ms: number | undefined): number | null =>
   ms === undefined ? null : Math.round(ms * 1e3) / 1e6;
 
-type KeptField = TableField | { readonly path: Field["path"]; readonly isLeftOut: true };
+type CachedField = TableField | { readonly path: Field["path"]; readonly isOmitted: true };
 
 const isSmall = (value: unknown): boolean =>
   typeof value === "string"
@@ -79,7 +79,7 @@ const isSmall = (value: unknown): boolean =>
 
 const isObject = ({ written }: StoredResult): boolean => written.shapes === undefined;
 
-type Places = ReadonlyMap<string, number>;
+type ColumnIndexes = ReadonlyMap<string, number>;
 
 /** The field of the arguments or of the result that a column shows. */
 export interface ColumnSource {
@@ -106,13 +106,13 @@ export class TableRows {
   readonly #state: RunState;
   readonly #inputsAt: InputFields;
   /** The position of each field's column, by its key. */
-  #inputs: Places = new Map();
-  #results: Places = new Map();
+  #inputs: ColumnIndexes = new Map();
+  #results: ColumnIndexes = new Map();
 
   readonly #calls: readonly CallState[] | undefined;
   /** The fields cached from the first pass, by position. Only small scalar values are kept. */
-  readonly #kept = new Map<number, readonly KeptField[]>();
-  #keptFields = 0;
+  readonly #cached = new Map<number, readonly CachedField[]>();
+  #cachedFieldCount = 0;
 
   private constructor(state: RunState, inputsAt: InputFields, calls?: readonly CallState[]) {
     this.#calls = calls;
@@ -139,9 +139,9 @@ export class TableRows {
       );
       for (const { at, result } of batch) {
         for (const { path, isExtra } of inputsAt(at as number))
-          inputs.note(path, isExtra ? "extra" : "regular");
+          inputs.record(path, isExtra ? "extra" : "regular");
         if (result !== undefined)
-          table.#noteResult(at as number, result, results, contents.get(result));
+          table.#surveyResult(at as number, result, results, contents.get(result));
       }
     }
     const given = [...inputs.seen.values()].map(({ path }) => path);
@@ -172,43 +172,44 @@ export class TableRows {
     return table;
   }
 
-  #noteResult(at: number, result: StoredResult, survey: Survey, content?: Buffer): void {
+  #surveyResult(at: number, result: StoredResult, survey: Survey, content?: Buffer): void {
     const shapes = arrayShapes(result.written);
     const size = sizeOf(shapes.get("result_0") ?? [0]);
     this.largestFirstOutput = Math.max(this.largestFirstOutput, size);
     for (const [name, output, element] of outputColumns(result.written)) {
       const isSingle = element !== undefined || sizeOf(shapes.get(output) ?? []) === 1;
-      survey.note([name], isSingle ? "scalar" : "array", "regular");
+      survey.record([name], isSingle ? "scalar" : "array", "regular");
     }
     try {
       const fields = this.#objectFields(result, content);
-      if (this.#calls !== undefined) this.#keep(at, fields);
+      if (this.#calls !== undefined) this.#cache(at, fields);
       for (const field of fields) {
         const { path, value, isExtra, isUnshown } = field;
-        if (hasNoCell(field)) survey.note(path, "blank");
-        if (isExtra) survey.note(path, "extra");
-        if (isUnshown) survey.note(path, "other", "unshown");
-        else if (value === undefined || value === null) survey.note(path);
-        else if (scalarOf(value) === undefined) survey.note(path, "other");
-        else survey.note(path, "scalar", isExtra ? "extra" : "regular");
+        if (hasNoCell(field)) survey.record(path, "blank");
+        if (isExtra) survey.record(path, "extra");
+        if (isUnshown) survey.record(path, "other", "unshown");
+        else if (value === undefined || value === null) survey.record(path);
+        else if (scalarOf(value) === undefined) survey.record(path, "other");
+        else survey.record(path, "scalar", isExtra ? "extra" : "regular");
       }
     } catch {
       // The call's row reports the unreadable file later.
     }
   }
 
-  #keep(at: number, fields: readonly TableField[]): void {
+  #cache(at: number, fields: readonly TableField[]): void {
     const kept = fields.map((field) =>
-      isSmall(field.value) ? field : { path: field.path, isLeftOut: true as const },
+      isSmall(field.value) ? field : { path: field.path, isOmitted: true as const },
     );
-    this.#keptFields += kept.length;
-    if (kept.length > 0 && this.#keptFields <= resultLimits.fieldsKept) this.#kept.set(at, kept);
+    this.#cachedFieldCount += kept.length;
+    if (kept.length > 0 && this.#cachedFieldCount <= resultLimits.fieldsKept)
+      this.#cached.set(at, kept);
   }
 
   /** Returns a call's cached fields, or undefined if its file has to be read again. */
-  #keptFieldsAt(at: number): TableField[] | undefined {
-    const kept = this.#kept.get(at);
-    const isNeeded = (one: KeptField) => "isLeftOut" in one && this.#results.has(keyOf(one.path));
+  #cachedFieldsAt(at: number): TableField[] | undefined {
+    const kept = this.#cached.get(at);
+    const isNeeded = (one: CachedField) => "isOmitted" in one && this.#results.has(keyOf(one.path));
     return kept?.some(isNeeded) ? undefined : kept?.filter((one) => "value" in one);
   }
 
@@ -269,7 +270,7 @@ export class TableRows {
 
   /** Returns a call's result if its row is likely to need the file. */
   #resultToRead({ at, result }: CallState): StoredResult | undefined {
-    return this.#results.size > 0 && !this.#kept.has(at as number) ? result : undefined;
+    return this.#results.size > 0 && !this.#cached.has(at as number) ? result : undefined;
   }
 
   async #rowOf(call: CallState, isExact: boolean, content?: Buffer): Promise<unknown[]> {
@@ -277,7 +278,7 @@ export class TableRows {
     const cells = new Array<unknown>(this.columns.length - statusColumns.length).fill(
       isExact ? undefined : null,
     );
-    const put = (fields: readonly TableField[], places: Places) => {
+    const put = (fields: readonly TableField[], places: ColumnIndexes) => {
       for (const field of fields) {
         const place = places.get(keyOf(field.path));
         if (place !== undefined) cells[place] = cellOf(isExact ? exactValue(field) : field.value);
@@ -307,7 +308,7 @@ export class TableRows {
     }
     try {
       const ofArrays = await this.#arrayFields(call, result.written, content);
-      const ofObjects = this.#keptFieldsAt(at as number) ?? this.#objectFields(result, content);
+      const ofObjects = this.#cachedFieldsAt(at as number) ?? this.#objectFields(result, content);
       const fields = [...ofArrays, ...ofObjects];
       const shown = fields.filter((field) => !hasNoCell(field));
       // A call that has returned None has no fields.

@@ -12,7 +12,7 @@ import type { StoredRun } from "../records/run-file.js";
 import type { Ownership } from "../records/run-owner.js";
 import { codePath } from "../records/run-paths.js";
 import type { EncodedInputs } from "../records/stored-inputs.js";
-import { keepSources, type Source, storeSources } from "../records/stored-sources.js";
+import { pruneSources, type Source, storeSources } from "../records/stored-sources.js";
 
 /** Everything that belongs to a plan. */
 export interface PlanRecords {
@@ -54,5 +54,5 @@ export async function acceptPlan(owner: Ownership, records: PlanRecords): Promis
   for (const old of isRevised ? [before.paths.inputs, before.paths.calls] : []) {
     await owner.delete(old);
   }
-  await keepSources(owner, paths, sources);
+  await pruneSources(owner, paths, sources);
 }

@@ -33,7 +33,7 @@ export async function dropCopied(
   const results = { ...place, folder: storedRun.paths.payload };
   await writePack(results, calls, (call) => neededRecord(state, call));
   for (const pack of state.payload.packs) await owner.delete(join(results.folder, pack));
-  await writePack(place, calls, ({ id, newest }) => logs.merged(id, newest?.revision ?? 0));
+  await writePack(place, calls, ({ id, newest }) => logs.mergeLogs(id, newest?.revision ?? 0));
   for (const pack of packs) await owner.delete(join(place.folder, pack));
   return state.payload.packs.length + packs.length;
 }

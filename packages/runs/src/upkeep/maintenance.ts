@@ -101,7 +101,7 @@ const idsWithOutdatedFiles = ({ payload }: RunState, calls: readonly CallState[]
  * @returns whether the container was rewritten
  */
 export async function refreshContainer(storedRun: StoredRun, claim: Claim): Promise<boolean> {
-  if (!isOwn(storedRun) || !(await isBehind(storedRun))) return false;
+  if (!isOwnedByUser(storedRun) || !(await isContainerStale(storedRun))) return false;
   try {
     return await asOwner(storedRun, claim, async (state, owner) => {
       let calls = await state.calls({ checksSinceMs: Number.POSITIVE_INFINITY });
@@ -123,7 +123,7 @@ export async function refreshContainer(storedRun: StoredRun, claim: Claim): Prom
 }
 
 /** Whether the container is out of date. A session that ends cleanly, even by Ctrl-C, writes the container last. */
-async function isBehind(storedRun: StoredRun): Promise<boolean> {
+async function isContainerStale(storedRun: StoredRun): Promise<boolean> {
   const { run, rules, paths } = storedRun;
   if (rules.kind === "serialized" || isInContainer(run) || (await isOwned(paths.records))) {
     return false;
@@ -148,7 +148,7 @@ async function isBehind(storedRun: StoredRun): Promise<boolean> {
 }
 
 /** Whether the run belongs to the current user. Reading another user's run must not modify it. */
-function isOwn({ paths }: StoredRun): boolean {
+function isOwnedByUser({ paths }: StoredRun): boolean {
   const uid = statCached(paths.records)?.uid;
   return uid !== undefined && uid === (process.getuid?.() ?? uid);
 }
@@ -171,7 +171,7 @@ export async function consolidateRun(storedRun: StoredRun, claim: Claim): Promis
   await asOwner(storedRun, claim, async (state, owner) => {
     if ((await state.held())?.isWhole) await addFields(state, owner);
     else if (!isInContainer(state.storedRun.run))
-      await holdResults(await securedContent(state, await checked(state), owner));
+      await holdResults(await securedContent(state, await verifiedCalls(state), owner));
   });
 }
 
@@ -180,7 +180,7 @@ export async function consolidateRun(storedRun: StoredRun, claim: Claim): Promis
  *
  * @throws ArgumentError if replacing the container would lose a result
  */
-async function checked(state: RunState): Promise<CallState[]> {
+async function verifiedCalls(state: RunState): Promise<CallState[]> {
   const calls = await state.calls({ checksSinceMs: -1 });
   const advice = "resume the run, which computes them again";
   const damaged = damagedFiles(calls.filter(({ result }) => result === undefined));
@@ -225,16 +225,16 @@ export async function tidyRun(state: RunState, owner: Ownership): Promise<number
       `${paths.folder} has no container that could hold its serialized results`,
     );
   }
-  await ((await state.held())?.isWhole ? addFields(state, owner) : putInside(state, owner));
+  await ((await state.held())?.isWhole ? addFields(state, owner) : copyIntoContainer(state, owner));
   const how = { replace: true, guard: owner.refuseUnlessHeld };
   if (!isInContainer(run)) await writeRunFile(paths.run, { ...run, tidied: true }, how);
   await removeStaging(owner, state);
   return dropCopied(owner, state.storedRun, { withRemoved: true });
 }
 
-async function putInside(state: RunState, owner: Ownership): Promise<void> {
+async function copyIntoContainer(state: RunState, owner: Ownership): Promise<void> {
   const { run, paths } = state.storedRun;
-  const calls = await checked(state);
+  const calls = await verifiedCalls(state);
   const missing = calls.filter(({ result }) => result === undefined).length;
   if (missing > 0) {
     throw new ArgumentError(

@@ -11,7 +11,7 @@ import type { CallState, RunState, StoredResult } from "../state/run-state.js";
 import { promote } from "./staged-results.js";
 import { unpackContainer } from "./unpack-container.js";
 
-interface Securing {
+interface SecureOptions {
   readonly owner: Ownership;
   /** Whether to write back the results that only the container holds, because it is about to be replaced. */
   readonly restores: boolean;
@@ -30,7 +30,7 @@ export async function secureResults(
   state: RunState,
   calls: readonly CallState[],
   journal: Journal,
-  { owner, restores, removes }: Securing,
+  { owner, restores, removes }: SecureOptions,
 ): Promise<Map<number, StoredResult>> {
   const { paths } = state.storedRun;
   const results = new Map<number, StoredResult>();
@@ -55,7 +55,7 @@ export async function secureResults(
   }
   if (isChanged) await Promise.all([journal.sync(), syncFolder(paths.payload)]);
   if (removes !== "nothing") removeBroken(owner, calls, results);
-  if (removes === "left-over") await removeLeftOver(owner, state, results);
+  if (removes === "left-over") await removeLeftovers(owner, state, results);
   return results;
 }
 
@@ -90,7 +90,7 @@ function removeBroken(
   }
 }
 
-async function removeLeftOver(
+async function removeLeftovers(
   owner: Ownership,
   state: RunState,
   results: ReadonlyMap<number, unknown>,

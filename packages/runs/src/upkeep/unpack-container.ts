@@ -14,9 +14,9 @@ import {
   readDataset,
 } from "@acme/hdf5";
 import { totalBytes } from "@acme/runtime/values";
-import type { HeldResults } from "../container/held-results.js";
+import type { ContainerResults } from "../container/held-results.js";
 import { outputAttributes, type WrittenResult } from "../files/result-files.js";
-import { type PackPlace, PackWriter } from "../packs/pack-writer.js";
+import { type PackLocation, PackWriter } from "../packs/pack-writer.js";
 import { checksumOf, resultRecord } from "../packs/packed-results.js";
 import { forEachFile } from "../records/run-paths.js";
 import type { CallState, RunState, StoredResult } from "../state/run-state.js";
@@ -30,7 +30,9 @@ export async function unpackContainer(
   calls: readonly CallState[],
 ): Promise<Map<number, WrittenResult>> {
   const { run, paths } = state.storedRun;
-  const { groups: inspectGroups, stacked } = await ((await state.held()) as HeldResults).readers();
+  const { groups: inspectGroups, stacked } = await (
+    (await state.held()) as ContainerResults
+  ).readers();
   const byPosition = new Map(calls.map((call) => [call.at as number, call]));
   const groups = await inspectGroups?.([...byPosition.keys()].map((at) => `comp_${at}`));
   const written = new Map<number, WrittenResult>();
@@ -74,7 +76,7 @@ function appendResult(
   const pieces = encodeFile(tree);
   const result = { ...written, bytes: totalBytes(pieces), crc32: checksumOf(pieces) };
   const [packed] = pack.append([resultRecord({ id, revision }, result, [pieces])]);
-  return { ...result, packed: packed as PackPlace };
+  return { ...result, packed: packed as PackLocation };
 }
 
 /** Groups positions that are close enough to be read together. */

@@ -21,7 +21,7 @@ export function callName(
 }
 
 /** The most ranges that a message lists. */
-const rangesShown = 5;
+const maxListedRanges = 5;
 
 /** Names the indices of a batch script as `--array` does: `index 3`, or `indices 1-4,7`. */
 export function indicesName(indices: readonly number[]): string {
@@ -31,7 +31,7 @@ export function indicesName(indices: readonly number[]): string {
     if (last?.[1] === index - 1) last[1] = index;
     else ranges.push([index, index]);
   }
-  const shown = ranges.slice(0, rangesShown).map(([a, b]) => (a === b ? a : `${a}-${b}`));
-  const more = ranges.slice(rangesShown).reduce((sum, [a, b]) => sum + b - a + 1, 0);
+  const shown = ranges.slice(0, maxListedRanges).map(([a, b]) => (a === b ? a : `${a}-${b}`));
+  const more = ranges.slice(maxListedRanges).reduce((sum, [a, b]) => sum + b - a + 1, 0);
   return `${indices.length === 1 ? "index" : "indices"} ${shown.join()}${more > 0 ? ` and ${more} more` : ""}`;
 }

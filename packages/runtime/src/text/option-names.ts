@@ -48,15 +48,15 @@ function kindOf(value: unknown): string {
 
 /** Returns the closest known name, if at most a third of the letters differ. */
 function nearest(name: string, known: readonly string[]): string | undefined {
-  const wanted = plain(name);
+  const wanted = normalizeName(name);
   const found = known
-    .map((each) => ({ each, distance: distanceOf(wanted, plain(each)) }))
+    .map((each) => ({ each, distance: distanceOf(wanted, normalizeName(each)) }))
     .sort((a, b) => a.distance - b.distance)[0];
   return found !== undefined && found.distance <= wanted.length / 3 ? found.each : undefined;
 }
 
 /** Normalises a name, so that `mem_per_worker` equals `memPerWorker`. */
-const plain = (name: string): string => name.replaceAll(/[_-]/g, "").toLowerCase();
+const normalizeName = (name: string): string => name.replaceAll(/[_-]/g, "").toLowerCase();
 
 /** Returns the Levenshtein distance between two words. */
 function distanceOf(a: string, b: string): number {

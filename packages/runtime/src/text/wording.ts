@@ -8,7 +8,8 @@ import { mapOptions } from "./map-option-table.js";
 export type Frontend = "program" | "shell" | "sbatch" | "python" | undefined;
 
 /** Whether the reader types commands: `acme map`, or `acme sbatch`. */
-export const isInShell = (reader: Frontend): boolean => reader === "shell" || reader === "sbatch";
+export const isInShell = (frontend: Frontend): boolean =>
+  frontend === "shell" || frontend === "sbatch";
 
 /** Spells an option for one reader. Pass `flag` and `python` for options missing from the tables below. */
 export type Spelling = (option: string, flag?: string, python?: string) => string;
@@ -65,11 +66,12 @@ const sbatchFlags: Readonly<Record<string, string>> = {
 };
 
 export const spellingFor =
-  (reader: Frontend): Spelling =>
+  (frontend: Frontend): Spelling =>
   (option, flag = flags[option] ?? option, python = undefined) => {
-    if (reader === "python") return python ?? inPython(flag);
-    if (reader === "sbatch") return flag.replaceAll(/--[a-z-]+/g, (one) => sbatchFlags[one] ?? one);
-    return reader === "shell" ? flag : option;
+    if (frontend === "python") return python ?? inPython(flag);
+    if (frontend === "sbatch")
+      return flag.replaceAll(/--[a-z-]+/g, (one) => sbatchFlags[one] ?? one);
+    return frontend === "shell" ? flag : option;
   };
 
 export const worded = (wording: Wording, spell: Spelling): string =>

@@ -62,7 +62,7 @@ it("evicts the oldest topics and events, and still forwards oversized events", (
   expect(topics.events.size).toBeLessThanOrEqual(coreLimits.topics);
   for (let i = 0; i < 2 * coreLimits.events; i++) logEvent(turn, `topic-${i % 50}`, i);
   const kept = [...topics.events.values()].reduce((sum, events) => sum + events.length, 0);
-  expect(kept).toBe(topics.kept);
+  expect(kept).toBe(topics.eventCount);
   expect(kept).toBeLessThanOrEqual(coreLimits.events);
 
   for (let i = 0; i < 2_000; i++) logEvent(turn, `topic-${i % 7}`, Array(500).fill(i));

@@ -76,7 +76,12 @@ export type FeatureEvent =
   | { type: "watched"; watchId: number; request: WatchRequest }
   | { type: "unwatched"; watchId: number }
   /** Replies from Python: a materialized graph or a shuffle layout, or the error that it raised. */
-  | { type: "materialized"; pythonRequestId: number; graph: Unfolded; behind?: readonly Unfolded[] }
+  | {
+      type: "materialized";
+      pythonRequestId: number;
+      graph: Materialized;
+      behind?: readonly Materialized[];
+    }
   | { type: "shuffle-planned"; pythonRequestId: number; layout: PlacedShuffle | { error: string } }
   /** The chosen Python process could not answer. Another may be tried. */
   | { type: "question-failed"; pythonRequestId: number; message: string }
@@ -130,19 +135,19 @@ type StateRequest = Extract<
 
 export type UpdateGraph = Extract<ClientToScheduler, { op: "update-graph" }> & {
   /** The materialized Dask graph, if it was decoded on arrival or batched with an earlier graph. */
-  unfolded?: Unfolded | undefined;
+  unfolded?: Materialized | undefined;
   /** True if the graph was in a batch that failed, and may have been the cause. */
   isSuspicious?: boolean;
   /** The error to report for the graph's keys, if the message is malformed or exceeds a limit. */
   refused?: string;
 };
 
-export type Unfolded = UnfoldedGraph | UnfoldFailure;
+export type Materialized = UnfoldedGraph | MaterializeFailure;
 
 export type Annotations = ReadonlyMap<string, unknown>;
 
 /** Why a Dask graph could not be materialized. A Python exception reaches the client unchanged. */
-export interface UnfoldFailure {
+export interface MaterializeFailure {
   error: string;
   exception?: Uint8Array | undefined;
   traceback?: Uint8Array | null | undefined;

@@ -9,9 +9,9 @@ const MiB = 2 ** 20;
 
 export const coreLimits = Object.freeze({
   /** The time without a heartbeat after which a worker's machine is probed. */
-  silentMs: 6_000,
-  /** The missed heartbeats before a probe, if they take longer than `silentMs`. */
-  silentHeartbeats: 4,
+  probeAfterMs: 6_000,
+  /** The missed heartbeats before a probe, if they take longer than `probeAfterMs`. */
+  probeAfterHeartbeats: 4,
   /** Probes per batch. Each needs a socket. */
   probesAtOnce: 500,
   /** The delay between batches of probes. */
@@ -41,11 +41,11 @@ export const coreLimits = Object.freeze({
   /** After one worker of a batch job reconnects, the others have this long to report the tasks they still run. */
   reservedTasksMs: 10_000,
   /** How long after startup the results recovered from an earlier scheduler are kept. */
-  heldValuesMs: 60_000,
+  recoveredValuesMs: 60_000,
   /** How long clients wait for an earlier scheduler's workers, after its first peer reconnects. */
   settleMs: 3_000,
   /** The replicas of each input that are listed in `compute-task`. */
-  fetchPlaces: 4,
+  listedReplicas: 4,
   /** Templates cached per worker. */
   templatesPerWorker: 256,
   /** A client link with more unsent bytes than this gets no inline results. */
@@ -53,15 +53,15 @@ export const coreLimits = Object.freeze({
   /** Transitions remembered. */
   storyLength: 20_000,
   /** The delay before warning a client that no worker runs its task's language. */
-  unservedMs: 5_000,
+  noWorkerWarningMs: 5_000,
   /** Tasks examined to find the clients that get that warning. */
-  unservedTasks: 1_000,
+  noWorkerWarningTasks: 1_000,
   /** Cluster managers whose `expect_workers` reports are kept. */
   expectingClusters: 1_000,
   /** Events remembered per topic. */
   eventsPerTopic: 1_000,
   /** Log lines kept in memory, and log lines included in a status. */
-  noticesKept: 1_000,
+  maxNotices: 1_000,
   notices: 50,
   /** Functions and workers that one status lists. */
   statusFunctions: 50,
@@ -111,7 +111,7 @@ export const coreLimits = Object.freeze({
   /** The size up to which a graph counts as small, and is unlikely to crash a worker. */
   smallGraphBytes: MiB,
   /** Queued messages that are searched for graphs to materialize in the same batch. */
-  messagesBehind: 128,
+  batchLookahead: 128,
   /** Memory needed to materialize a graph, per pickle byte. Covers copies and many small objects. */
   materializeMemoryFactor: 16,
   /** Share of its memory limit above which a worker is given no graph. */
@@ -213,7 +213,7 @@ export const coreLimits = Object.freeze({
   /** If a run's reported end is older than this, the worker's clock is assumed to be wrong. */
   clockErrorMs: 5_000,
   /** Task failures kept for the dashboard. */
-  failuresKept: 500,
+  maxFailures: 500,
   /** Characters kept of a failure's key, error and arguments. */
   failureText: 1_000,
   /** Characters kept of a failure's traceback. */
@@ -226,8 +226,8 @@ export const coreLimits = Object.freeze({
   activityJobs: 1_000,
   /** Failed calls shown per map. */
   activityFailures: 10,
-  /** Failed calls kept across all maps. A map's first `failuresKept` include stack and output. */
-  failedCallsKept: 10_000,
+  /** Failed calls kept across all maps. A map's first `maxFailures` include stack and output. */
+  maxFailedCalls: 10_000,
   /** The length of the list of long-running tasks, and the minimum running time to appear in it. */
   longRuns: 10,
   longRunMs: 1_000,
@@ -261,7 +261,7 @@ export const coreLimits = Object.freeze({
   /** From this size on, `key-in-memory` includes a result's location and, for acme clients, its size. */
   locatedBytes: 64 * KiB,
   /** How long a Dask client's release may be in flight. It takes up to 10 ms, or longer under load. */
-  releaseOnItsWayMs: 25,
+  releaseInFlightMs: 25,
   /** Recently released scattered keys that are remembered per Dask client. */
   releasedData: 10_000,
   /** The first and the longest delay for resending a retried task's outcome to a Dask client. */

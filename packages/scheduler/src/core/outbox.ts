@@ -98,7 +98,7 @@ export interface PythonRequestOrder {
   readonly at: WorkerAddress | null;
   readonly task: PythonWork;
   /** True to send the graph's large buffers too. */
-  readonly isWhole: boolean;
+  readonly withBuffers: boolean;
 }
 
 /** The work to do: materialize ("unfold") a client's graph, or plan a shuffle's layout. */
@@ -108,7 +108,7 @@ export type PythonWork =
       readonly client: ClientId;
       readonly message: UpdateGraph;
       /** Small graphs queued after `message`, which may be materialized in the same request. */
-      readonly behind: readonly UpdateGraph[];
+      readonly batched: readonly UpdateGraph[];
       /** The client's Dask version, or null if unknown. */
       readonly dask: string | null;
     }

@@ -11,11 +11,11 @@ import {
 } from "@acme/protocol";
 import type { Failures } from "@acme/protocol/dashboard";
 import { addTo } from "@acme/runtime/values";
-import { each } from "./engine/collections.js";
+import { itemsOf } from "./engine/collections.js";
 import { codeOf, type Task, type TaskStateName, type WorkerState } from "./engine/model.js";
 import { Slab } from "./engine/run-specs.js";
 import { latestMs, type Notice, storyOf } from "./engine/state.js";
-import { isRunning, named } from "./engine/valid-workers.js";
+import { isRunning, resolveWorkers } from "./engine/valid-workers.js";
 import { addressesOf } from "./features/observe/explain.js";
 import { isUsersTask } from "./features/observe/outcomes.js";
 import { runsIn, type StreamQuery } from "./features/observe/run-records.js";
@@ -82,7 +82,7 @@ export function ncoresRunning(
   return found;
 }
 
-export { named } from "./engine/valid-workers.js";
+export { resolveWorkers } from "./engine/valid-workers.js";
 export { sharedPackages as pythonPackages } from "./engine/versions.js";
 
 function perWorker<T>(
@@ -91,7 +91,9 @@ function perWorker<T>(
   read: (worker: WorkerState) => T,
 ): Map<string, T> {
   const found = new Map<string, T>();
-  for (const worker of wanted === undefined ? state.workers.values() : named(state, wanted)) {
+  for (const worker of wanted === undefined
+    ? state.workers.values()
+    : resolveWorkers(state, wanted)) {
     found.set(worker.address, read(worker));
   }
   return found;
@@ -155,7 +157,7 @@ export function allEvents(state: SchedulerState): Map<string, LongValue> {
 /** The latest lines of the log, oldest first. */
 export function notices(
   state: SchedulerState,
-  count: number = coreLimits.noticesKept,
+  count: number = coreLimits.maxNotices,
 ): readonly Notice[] {
   // 0 means all, as in dask.
   return state.notices.slice(-count);
@@ -181,7 +183,7 @@ export function taskPrefixStates(state: SchedulerState): Map<string, Record<stri
 /** Tasks that failed, latest first. */
 export function failures(state: SchedulerState, withCalls = false): Failures {
   const { count, latest } = state.failures;
-  const own = latest.filter(({ key }) => isUsersTask(key)).slice(-coreLimits.failuresKept);
+  const own = latest.filter(({ key }) => isUsersTask(key)).slice(-coreLimits.maxFailures);
   const tasks = { count, failures: own.reverse(), callCount: state.outcomes.failedCalls };
   if (!withCalls) return tasks;
   const calls = Array.from(state.activities.maps, ([map, known]) => {
@@ -210,7 +212,7 @@ export function runningOf(state: SchedulerState, keys: readonly WireKey[]): Map<
   for (let task = stack.pop(); task !== undefined; task = stack.pop()) {
     if (seen.has(task)) continue;
     seen.add(task);
-    if (task.state === "waiting") for (const input of each(task.dependencies)) stack.push(input);
+    if (task.state === "waiting") for (const input of itemsOf(task.dependencies)) stack.push(input);
     if (task.processing === null) continue;
     const { address } = task.processing.worker;
     addTo(running, address, task.wire);
@@ -228,12 +230,12 @@ export function runSpec(state: SchedulerState, key: TaskKey): Pickled | null {
 export function errorCause(state: SchedulerState, keys: readonly WireKey[]): WireKey | null {
   for (const key of keys) {
     const task = state.tasks.get(taskKey(key));
-    if (task?.state === "erred") return (task.rare?.blame ?? task).wire;
+    if (task?.state === "erred") return (task.extras?.blame ?? task).wire;
   }
   return null;
 }
 
-export { holdsClientsBack } from "./engine/recovery.js";
+export { isHoldingClients } from "./engine/recovery.js";
 export { getMetadata } from "./features/coordination/metadata.js";
 export { keyNamed, taskDetails, workerDetails } from "./features/observe/details.js";
 export { dump, explain } from "./features/observe/explain.js";
@@ -243,12 +245,12 @@ export { longestCalls, runningTasks } from "./features/observe/running.js";
 export {
   allWorkers,
   identity,
+  type SchedulerAddress,
   type Status,
   status,
-  type Whereabouts,
-  type WorkerSights,
+  type WorkerSummaries,
   workerIdentity,
-  workerSights,
+  workerSummaries,
 } from "./features/observe/status.js";
 export {
   type BarQuery,

@@ -23,16 +23,16 @@ import {
 import { cleanUpSync } from "@acme/runtime/files";
 import type { PlanShuffle } from "../core/index.js";
 import type {
+  MaterializeOrder,
   PythonSide,
   PythonSideParts,
-  UnfoldOrder,
   WorkerTimes,
 } from "../shell/python-side.js";
-import { unfoldLimits } from "./limits.js";
+import { materializeLimits } from "./limits.js";
 import { bytesOfRun, SchedulerFunctions } from "./scheduler-functions.js";
 
 type Outcome = UnfoldedGraph | UnfoldFailure;
-type Ask = (request: MaterializeRequest) => Promise<Uint8Array>;
+type SendRequest = (request: MaterializeRequest) => Promise<Uint8Array>;
 type Message = Parameters<PythonSide["quick"]>[0];
 
 const defaultPython = "python3";
@@ -40,7 +40,7 @@ const defaultPython = "python3";
 export class PythonGraphs implements PythonSide {
   readonly #parts: PythonSideParts;
   readonly #helper: PythonHelper;
-  #known = new KnownNames();
+  #importedNames = new ImportedNames();
   /** When the oldest Python worker and the newest one connected, as of the previous graph. */
   #workersBefore: WorkerTimes | null = null;
   /** For each graph sent to Python to be checked, the functions and classes that its pickle imports. */
@@ -80,16 +80,21 @@ export class PythonGraphs implements PythonSide {
     if (folded instanceof Serialized) message.expr_ser = thinGraph(folded);
     const quick = quickUnfold(message);
     if (quick === null) return null;
-    if (this.#known.knows(quick.names)) return quick.graph;
+    if (this.#importedNames.hasAll(quick.names)) return quick.graph;
     this.#unknown.set(message, quick.names);
     return null;
   }
 
-  async unfold({ messages, at, isWhole }: UnfoldOrder, signal: AbortSignal): Promise<Outcome[]> {
+  async unfold(
+    { messages, at, isWhole }: MaterializeOrder,
+    signal: AbortSignal,
+  ): Promise<Outcome[]> {
     this.#noticeNewWorkers();
-    const known = this.#known;
-    const ask: Ask = (request) =>
-      at === null ? this.#askHelper(request, signal) : this.#askWorker(at, request, signal);
+    const known = this.#importedNames;
+    const ask: SendRequest = (request) =>
+      at === null
+        ? this.#requestFromHelper(request, signal)
+        : this.#requestFromWorker(at, request, signal);
     const answers = await firstAnswers(messages, isWhole, ask);
     const outcomes: Outcome[] = [];
     for (const message of messages) {
@@ -100,7 +105,7 @@ export class PythonGraphs implements PythonSide {
       // Such a graph is sent again as the first of its batch, so that another process can try it.
       if ("error" in outcome && outcome.lacksCode && outcomes.length > 0) break;
       const names = this.#unknown.get(message);
-      if (names !== undefined && "keys" in outcome) known.learn(names);
+      if (names !== undefined && "keys" in outcome) known.addAll(names);
       outcomes.push(outcome);
     }
     return outcomes;
@@ -109,7 +114,7 @@ export class PythonGraphs implements PythonSide {
   /** Asks the Python worker at the given address to plan a P2P shuffle. */
   async layOut(plan: PlanShuffle, at: string, signal: AbortSignal) {
     const request = { ...layoutFields(plan) };
-    const options = { timeoutMs: unfoldLimits.layoutMs, signal };
+    const options = { timeoutMs: materializeLimits.layoutMs, signal };
     return readLayout(bytesOfRun(await this.#parts.pool.call(at, request, options)));
   }
 
@@ -132,28 +137,28 @@ export class PythonGraphs implements PythonSide {
 
   #forgetCode(): void {
     this.#helper.renew();
-    this.#known = new KnownNames();
+    this.#importedNames = new ImportedNames();
   }
 
-  #askHelper(request: MaterializeRequest, signal: AbortSignal): Promise<Uint8Array> {
+  #requestFromHelper(request: MaterializeRequest, signal: AbortSignal): Promise<Uint8Array> {
     const times = this.#parts.workerTimes();
     const workersSince = times && times.oldestMs / 1000;
     const uploads = this.#files.folder ?? null;
     return this.#helper.ask({ ...request, workersSince, uploads }, signal);
   }
 
-  async #askWorker(
+  async #requestFromWorker(
     worker: string,
     pythonRequest: MaterializeRequest,
     signal: AbortSignal,
   ): Promise<Uint8Array> {
     const request = { ...unfoldRequest(pythonRequest) };
-    const timeoutMs = unfoldLimits.answerMs;
+    const timeoutMs = materializeLimits.answerMs;
     return bytesOfRun(await this.#parts.pool.call(worker, request, { timeoutMs, signal }));
   }
 }
 
-async function readOn(message: Message, firstAnswer: Uint8Array, ask: Ask) {
+async function readOn(message: Message, firstAnswer: Uint8Array, ask: SendRequest) {
   const reader = new UnfoldedReader(message.expr_ser?.frames);
   let taken = reader.take(firstAnswer);
   while ("token" in taken) taken = reader.take(await ask(taken));
@@ -163,17 +168,17 @@ async function readOn(message: Message, firstAnswer: Uint8Array, ask: Ask) {
 // The functions and classes that Python has imported successfully. A worker drops its connection if it
 // cannot unpickle a task, so graphs are normally checked in Python first. A graph that uses only these
 // names can skip that check.
-export class KnownNames {
+export class ImportedNames {
   readonly #names = new Set<string>();
 
-  knows(names: ReadonlySet<string>): boolean {
+  hasAll(names: ReadonlySet<string>): boolean {
     for (const name of names) if (!this.#names.has(name)) return false;
     return true;
   }
 
   /** Records the names in a graph that Python has materialized. */
-  learn(names: ReadonlySet<string>): void {
-    if (this.#names.size + names.size > unfoldLimits.knownNames) this.#names.clear();
+  addAll(names: ReadonlySet<string>): void {
+    if (this.#names.size + names.size > materializeLimits.knownNames) this.#names.clear();
     for (const name of names) this.#names.add(name);
   }
 }

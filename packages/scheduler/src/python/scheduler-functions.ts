@@ -14,7 +14,7 @@ import {
   writePickle,
 } from "@acme/python";
 import type { PythonFunctions, PythonSideParts } from "../shell/python-side.js";
-import { unfoldLimits } from "./limits.js";
+import { materializeLimits } from "./limits.js";
 
 /** Thrown when the scheduler was started with Python disabled. */
 class NoPythonError extends AcmeError {
@@ -36,7 +36,7 @@ interface Candidate {
 }
 
 const fallback = "python3";
-const describesItself =
+const versionProbe =
   "lambda: '\\n'.join([__import__('sys').executable, __import__('dask').__version__, " +
   "'%d.%d' % __import__('sys').version_info[:2]]).encode()";
 
@@ -68,7 +68,7 @@ export class SchedulerFunctions implements PythonFunctions {
 
   async ask(message: object): Promise<RpcReply> {
     if (this.#python === null) throw new NoPythonError();
-    return (await this.#running()).ask(message, this.#files());
+    return (await this.#ensureRunning()).ask(message, this.#files());
   }
 
   async close(): Promise<void> {
@@ -80,7 +80,7 @@ export class SchedulerFunctions implements PythonFunctions {
     );
   }
 
-  #running(): Promise<FunctionProcess> {
+  #ensureRunning(): Promise<FunctionProcess> {
     if (this.#isClosed) throw new PythonError("PYTHON_UNAVAILABLE", "the scheduler has ended");
     if (this.#process === undefined) {
       const forget = () => {
@@ -96,7 +96,7 @@ export class SchedulerFunctions implements PythonFunctions {
     const problems: string[] = [];
     const found = await this.#startOne(await this.#candidates(), problems);
     if (found !== undefined) return found;
-    if (this.#python === undefined && (await this.#workersCame())) {
+    if (this.#python === undefined && (await this.#waitForWorker())) {
       const later = await this.#startOne(await this.#candidates(), problems);
       if (later !== undefined) return later;
     }
@@ -109,12 +109,12 @@ export class SchedulerFunctions implements PythonFunctions {
   }
 
   /** Waits for the first Python worker, since a client may connect before its workers do. */
-  async #workersCame(): Promise<boolean> {
+  async #waitForWorker(): Promise<boolean> {
     const { pythonWorkers } = this.#parts;
     if (pythonWorkers().length > 0) return false;
-    const deadline = performance.now() + unfoldLimits.pythonWaitMs;
+    const deadline = performance.now() + materializeLimits.pythonWaitMs;
     while (!this.#isClosed && pythonWorkers().length === 0 && performance.now() < deadline) {
-      await setTimeout(unfoldLimits.pythonPollMs, undefined, { ref: false });
+      await setTimeout(materializeLimits.pythonPollMs, undefined, { ref: false });
     }
     return pythonWorkers().length > 0;
   }
@@ -148,7 +148,9 @@ export class SchedulerFunctions implements PythonFunctions {
     const { host } = new URL(this.#parts.about().address.replace(/^\w+:/, "http:"));
     const isNear = (address: string) => Number(address.includes(`//${host.split(":")[0]}:`));
     const workers = [...this.#parts.pythonWorkers()].sort((a, b) => isNear(b) - isNear(a));
-    const asked = workers.slice(0, unfoldLimits.pythonsAsked).map((one) => this.#pythonOf(one));
+    const asked = workers
+      .slice(0, materializeLimits.probedWorkers)
+      .map((one) => this.#pythonOf(one));
     const found = new Map<string, Candidate>();
     for (const one of await Promise.all(asked)) if (one !== null) found.set(one.executable, one);
     return [...found.values(), { executable: fallback }];
@@ -156,10 +158,10 @@ export class SchedulerFunctions implements PythonFunctions {
 
   /** The interpreter of a worker, if there is one at the same path here. */
   async #pythonOf(worker: string): Promise<Candidate | null> {
-    const call = writePickle(pyCall("builtins", "eval", describesItself)).bytes;
+    const call = writePickle(pyCall("builtins", "eval", versionProbe)).bytes;
     const request = { op: "run", function: call, wait: true };
     try {
-      const timeoutMs = unfoldLimits.pythonAskedMs;
+      const timeoutMs = materializeLimits.probeTimeoutMs;
       const reply = await this.#parts.pool.call(worker, request, { timeoutMs });
       const output = new TextDecoder().decode(bytesOfRun(reply)).split("\n");
       const [executable = "", dask = "", python = ""] = output;

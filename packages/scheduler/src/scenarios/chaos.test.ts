@@ -2,7 +2,7 @@
 // trouble is over all that is wanted gets done, and when nobody wants anything nothing is left.
 // Method: seeded random histories through the real core with full validation after every step.
 import { describe, expect, it } from "vitest";
-import { each } from "../core/engine/collections.js";
+import { itemsOf } from "../core/engine/collections.js";
 import type { Task } from "../core/engine/model.js";
 import { Chaos } from "./chaos.js";
 
@@ -28,11 +28,11 @@ function run(seed: number): Chaos {
 
 function act(chaos: Chaos): void {
   const dice = chaos.below(20);
-  if (dice < 2 && chaos.workers.size < 6) chaos.hire();
+  if (dice < 2 && chaos.workers.size < 6) chaos.addWorker();
   else if (dice === 2 && chaos.clients.size < 3) chaos.greet();
   else if (dice < 6) chaos.submit();
   else if (dice < 8) chaos.request();
-  else if (dice < 10) chaos.trouble();
+  else if (dice < 10) chaos.injectFault();
   else chaos.work(false);
 }
 
@@ -72,18 +72,20 @@ function leave(chaos: Chaos): void {
   expect(state.groups.size).toBe(0);
   expect(state.constraints.size).toBe(0);
   expect(state.templates.size).toBe(0);
-  expect(state.queued.size + state.localQueues.size + state.alone.size + state.parked.size).toBe(0);
+  expect(
+    state.queued.size + state.localQueues.size + state.isolationQueue.size + state.parked.size,
+  ).toBe(0);
   for (const worker of state.workers.values()) {
     expect(worker.hasWhat.size + worker.processing.size + worker.load.threads.timeUs).toBe(0);
-    expect(worker.stealsComing).toBe(0);
+    expect(worker.incomingSteals).toBe(0);
     expect(worker.reservedFor).toBeNull();
   }
 }
 
 const leftovers = (tasks: Iterable<Task>): string[] =>
   Array.from(tasks, (task) => {
-    const wanters = Array.from(each(task.whoWants), (client) => client.id).join(" ");
-    const dependents = Array.from(each(task.dependents), (one) => one.key).join(" ");
+    const wanters = Array.from(itemsOf(task.whoWants), (client) => client.id).join(" ");
+    const dependents = Array.from(itemsOf(task.dependents), (one) => one.key).join(" ");
     return `${task.key} ${task.state} for ${wanters}; then ${dependents}; ${task.waiters}`;
   });
 

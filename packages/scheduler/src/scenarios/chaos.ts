@@ -7,7 +7,7 @@ import { parseCommand } from "./script.js";
 import { World } from "./world.js";
 
 /** A simulated worker's assigned tasks, pending steal requests and results. */
-interface Staff {
+interface SimulatedWorker {
   running: Set<string>;
   stealing: Set<string>;
   held: Set<string>;
@@ -16,7 +16,7 @@ interface Staff {
 export class Chaos {
   readonly world: World;
   readonly history: string[] = [];
-  readonly workers = new Map<string, Staff>();
+  readonly workers = new Map<string, SimulatedWorker>();
   readonly clients = new Set<string>();
   readonly keys: string[] = [];
   #seed: number;
@@ -54,10 +54,10 @@ export class Chaos {
       }
     };
     this.world.settle();
-    for (const [name, message] of seen) this.#hear(name, message);
+    for (const [name, message] of seen) this.#receive(name, message);
   }
 
-  #hear(name: string, message: OutMessage): void {
+  #receive(name: string, message: OutMessage): void {
     const staff = this.workers.get(name);
     if (staff === undefined) return;
     switch (message.op) {
@@ -85,7 +85,7 @@ export class Chaos {
     }
   }
 
-  hire(): void {
+  addWorker(): void {
     this.#names += 1;
     const name = `w${this.#names}`;
     const kind = this.below(4) === 0 ? " python" : "";
@@ -161,12 +161,12 @@ export class Chaos {
 
   /** Checks whether a task was sent ahead, so that its inputs are still being computed. */
   #lacksInputs(key: string): boolean {
-    const { tasks, ahead } = this.world.state;
+    const { tasks, sentAhead } = this.world.state;
     const task = tasks.get(taskKey(key));
-    return task !== undefined && ahead.has(task);
+    return task !== undefined && sentAhead.has(task);
   }
 
-  answer(name: string, staff: Staff, key: string): void {
+  answer(name: string, staff: SimulatedWorker, key: string): void {
     staff.stealing.delete(key);
     const isThere = staff.running.has(key);
     const state = isThere ? (this.below(2) === 0 ? "ready" : "executing") : "nil";
@@ -175,13 +175,13 @@ export class Chaos {
   }
 
   /** Injects a random fault or disruption. */
-  trouble(): void {
+  injectFault(): void {
     const worker = this.pick(this.workers.keys());
     const client = this.pick(this.clients);
     const key = this.pick(this.keys) ?? "k";
     const kind = this.below(16);
     if (kind < 8) {
-      if (worker !== undefined) this.#troubleOf(worker, kind);
+      if (worker !== undefined) this.#injectWorkerFault(worker, kind);
       return;
     }
     switch (kind) {
@@ -216,7 +216,7 @@ export class Chaos {
     }
   }
 
-  #troubleOf(worker: string, kind: number): void {
+  #injectWorkerFault(worker: string, kind: number): void {
     if (kind < 2) this.lose(worker);
     else if (kind === 2) {
       if (this.workers.size > 1) this.send(`retire ${worker} close=yes`);

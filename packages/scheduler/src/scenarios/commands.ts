@@ -11,10 +11,10 @@ import {
 import { view } from "../core/index.js";
 import {
   actorsOf,
-  foreignGraph,
   isPython,
   nativeGraph,
   pairs,
+  pythonGraph,
   wantedKeys,
 } from "./graph-command.js";
 import { operationCommands } from "./operation-commands.js";
@@ -45,7 +45,7 @@ function postpone(world: World, command: Command, postponed: boolean): void {
   world.fromClient(word(command, 0), { op: "postpone-keys", keys, postponed });
 }
 
-const connecting: Record<string, Handler> = {
+const connectionCommands: Record<string, Handler> = {
   worker(world, command) {
     const name = word(command, 0);
     const { options, words } = command;
@@ -209,12 +209,12 @@ const fromClients: Record<string, Handler> = {
     // Predict the id of the scheduler's request to Python, which is only assigned during this step.
     const others = world.events.filter(({ type }) => type === "materialized").length;
     const pythonRequestId = world.state.pythonRequests.next + others + 1;
-    world.events.push({ type: "materialized", pythonRequestId, graph: foreignGraph(command) });
+    world.events.push({ type: "materialized", pythonRequestId, graph: pythonGraph(command) });
   },
   unfold(world, command) {
     const pythonRequestId = Number(word(command, 0));
     const error = command.options.get("error");
-    const graph = error === undefined ? foreignGraph(command) : { error };
+    const graph = error === undefined ? pythonGraph(command) : { error };
     world.events.push({ type: "materialized", pythonRequestId, graph });
   },
   "cannot-do"(world, command) {
@@ -308,7 +308,7 @@ const queries: Record<string, Handler> = {
 };
 
 const handlers: Record<string, Handler> = {
-  ...connecting,
+  ...connectionCommands,
   ...fromWorkers,
   ...fromClients,
   ...requestCommands,

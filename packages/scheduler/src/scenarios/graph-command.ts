@@ -116,7 +116,7 @@ function slab(count: number, itemBytes: number): Uint8Array[] {
   return [words(offsets), new Uint8Array(count * itemBytes)];
 }
 
-export function foreignGraph(command: Command): UnfoldedGraph {
+export function pythonGraph(command: Command): UnfoldedGraph {
   const { keys, external, dependencies, buffers: arrays } = nativeGraph(command);
   const [offsets, indices] = (dependencies?.frames ?? []).map((one) => new Uint32Array(one.buffer));
   const { workers, resources, allow_other_workers } = constraintOf(command);

@@ -6,7 +6,7 @@ import type { Handler, World } from "./world.js";
 
 const addressOf = (name: string): WorkerAddress => `tcp://${name}:1` as WorkerAddress;
 
-function ask(world: World, request: CoreRequest): void {
+function sendRequest(world: World, request: CoreRequest): void {
   world.events.push({ type: "request", requestId: world.request(), link: 0, request });
 }
 
@@ -15,7 +15,7 @@ const listOf = (text: string | undefined) => text?.split(",").map(addressOf);
 export const operationCommands: Record<string, Handler> = {
   replicate(world, { words: keys, options }) {
     const n = options.get("n");
-    ask(world, {
+    sendRequest(world, {
       op: "replicate",
       keys,
       ...(n === undefined ? {} : { n: Number(n) }),
@@ -24,14 +24,14 @@ export const operationCommands: Record<string, Handler> = {
     });
   },
   rebalance(world, { words: keys, options }) {
-    ask(world, {
+    sendRequest(world, {
       op: "rebalance",
       ...(keys.length === 0 ? {} : { keys }),
       ...(options.has("workers") ? { workers: listOf(options.get("workers")) ?? [] } : {}),
     });
   },
   amm(world, { words: [method] }) {
-    ask(world, { op: "amm_handler", method: method as "start" });
+    sendRequest(world, { op: "amm_handler", method: method as "start" });
   },
   /** `copied 3` answers call 3 with success. `copied 3 x y` reports that x and y failed. */
   copied(world, { words: [callId, ...failed] }) {
@@ -41,15 +41,15 @@ export const operationCommands: Record<string, Handler> = {
   /** `memory w1 500` sends a heartbeat that reports 500 bytes of process memory. */
   memory(world, { words: [worker = "", bytes] }) {
     const metrics = new Map<string, unknown>([["memory", Number(bytes)]]);
-    ask(world, { op: "heartbeat_worker", address: addressOf(worker), now: 0, metrics });
+    sendRequest(world, { op: "heartbeat_worker", address: addressOf(worker), now: 0, metrics });
   },
   plugin(world, { words: [kind, name = ""], options }) {
     const op = kind === "nanny" ? "register_nanny_plugin" : "register_worker_plugin";
     const idempotent = options.get("idempotent") === "yes";
-    ask(world, { op, name, plugin: new Uint8Array(3), idempotent });
+    sendRequest(world, { op, name, plugin: new Uint8Array(3), idempotent });
   },
   "drop-plugin"(world, { words: [kind, name = ""] }) {
-    ask(world, {
+    sendRequest(world, {
       op: kind === "nanny" ? "unregister_nanny_plugin" : "unregister_worker_plugin",
       name,
     });

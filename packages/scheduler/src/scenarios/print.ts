@@ -4,7 +4,7 @@ import { Pickled, Serialized } from "@acme/protocol";
 import type { Outbox } from "../core/index.js";
 
 /** Fields that are omitted from the output. */
-const silent = new Set(["stimulus_id", "annotations", "span_id", "traceback", "time"]);
+const omittedFields = new Set(["stimulus_id", "annotations", "span_id", "traceback", "time"]);
 
 export function printOutbox(out: Outbox, names: ReadonlyMap<number, string>): string[] {
   const lines: string[] = [];
@@ -47,7 +47,7 @@ function printMessage(message: object): string {
   const { op, ...fields } = message as { op: string; [field: string]: unknown };
   const parts = [op];
   for (const [name, value] of Object.entries(fields)) {
-    if (silent.has(name) || isEmpty(value)) continue;
+    if (omittedFields.has(name) || isEmpty(value)) continue;
     if (name === "key" || name === "keys") parts.push(show(value));
     else parts.push(`${name}=${show(value)}`);
   }
@@ -71,7 +71,7 @@ function show(value: unknown): string {
   const entries = value instanceof Map ? [...value] : null;
   if (entries !== null) return `{${entries.map(([k, v]) => `${show(k)}: ${show(v)}`).join(", ")}}`;
   if (typeof value !== "object" || value === null) return String(value);
-  const fields = Object.entries(value).filter(([name]) => !silent.has(name));
+  const fields = Object.entries(value).filter(([name]) => !omittedFields.has(name));
   return `{${fields.map(([k, v]) => `${k}: ${show(v)}`).join(", ")}}`;
 }
 

@@ -7,7 +7,7 @@ import type { Handler, World } from "./world.js";
 
 const addressOf = (name: string): WorkerAddress => `tcp://${name}:1` as WorkerAddress;
 
-function ask(world: World, request: CoreRequest): void {
+function sendRequest(world: World, request: CoreRequest): void {
   world.events.push({ type: "request", requestId: world.request(), link: 0, request });
 }
 
@@ -15,7 +15,7 @@ export const requestCommands: Record<string, Handler> = {
   heartbeat(world, { words, options }) {
     const executing = pairs(options.get("executing"));
     const server = options.get("server");
-    ask(world, {
+    sendRequest(world, {
       op: "heartbeat_worker",
       address: addressOf(words[0] ?? ""),
       now: 0,
@@ -25,7 +25,7 @@ export const requestCommands: Record<string, Handler> = {
     });
   },
   retire(world, { words, options }) {
-    ask(world, {
+    sendRequest(world, {
       op: "retire_workers",
       workers: words.map(addressOf),
       close_workers: options.get("close") === "yes",
@@ -36,50 +36,54 @@ export const requestCommands: Record<string, Handler> = {
     });
   },
   "retire-some"(world, { words }) {
-    ask(world, { op: "retire_workers", n: Number(words[0]) });
+    sendRequest(world, { op: "retire_workers", n: Number(words[0]) });
   },
   restart(world, { options }) {
-    ask(world, { op: "restart", timeout: Number(options.get("timeout") ?? 10) });
+    sendRequest(world, { op: "restart", timeout: Number(options.get("timeout") ?? 10) });
   },
   "restart-workers"(world, { words }) {
-    ask(world, { op: "restart_workers", workers: words.map(addressOf), timeout: 10 });
+    sendRequest(world, { op: "restart_workers", workers: words.map(addressOf), timeout: 10 });
   },
   retry(world, { words, options }) {
     const client = options.get("client");
-    ask(world, { op: "retry", keys: words, ...(client === undefined ? {} : { client }) });
+    sendRequest(world, { op: "retry", keys: words, ...(client === undefined ? {} : { client }) });
   },
   unregister(world, { words }) {
-    ask(world, { op: "unregister", address: addressOf(words[0] ?? "") });
+    sendRequest(world, { op: "unregister", address: addressOf(words[0] ?? "") });
   },
   restrict(world, { words: [key = "", ...workers] }) {
     const wanted = workers[0] === "nobody" ? null : workers;
-    ask(world, { op: "set_restrictions", worker: new Map([[key, wanted]]) });
+    sendRequest(world, { op: "set_restrictions", worker: new Map([[key, wanted]]) });
   },
   "set-resources"(world, { words: [worker = "", amounts] }) {
     const resources = pairs(amounts) ?? new Map();
-    ask(world, { op: "set_resources", worker: addressOf(worker), resources });
+    sendRequest(world, { op: "set_resources", worker: addressOf(worker), resources });
   },
   "expect-workers"(world, { words: [cluster = "", coming], options }) {
     const why = options.get("why")?.replaceAll("_", " ") ?? "";
     const never = options.get("never") === "yes";
-    ask(world, { op: "expect_workers", cluster, coming: Number(coming), why, never });
+    sendRequest(world, { op: "expect_workers", cluster, coming: Number(coming), why, never });
   },
   "running-jobs"(world, { words: jobs, options }) {
     const job = options.get("job");
     const started = options.get("started")?.split(",") ?? [];
-    ask(world, { op: "running_jobs", jobs, ...(job === undefined ? {} : { job, started }) });
+    sendRequest(world, {
+      op: "running_jobs",
+      jobs,
+      ...(job === undefined ? {} : { job, started }),
+    });
   },
   "set-metadata"(world, { words: [value, ...keys] }) {
-    ask(world, { op: "set_metadata", keys, value });
+    sendRequest(world, { op: "set_metadata", keys, value });
   },
   "update-data"(world, { words: [client = "", key = "", ...workers] }) {
     const who_has = new Map([[key, workers.map(addressOf)]]);
-    ask(world, { op: "update_data", who_has, nbytes: new Map([[key, 100]]), client });
+    sendRequest(world, { op: "update_data", who_has, nbytes: new Map([[key, 100]]), client });
   },
   "place-data"(world, { words: [client = "", ...keys], options }) {
     const to = options.get("to")?.split(",");
     const broadcast = options.get("broadcast");
-    ask(world, {
+    sendRequest(world, {
       op: "place_data",
       client,
       nbytes: new Map(keys.map((key) => [key, 100])),

@@ -3,7 +3,7 @@ import { isQuery, perform } from "./commands.js";
 import { parseCommand, parseScript, printScript, type Script } from "./script.js";
 import { World } from "./world.js";
 
-export interface Played {
+export interface ScenarioResult {
   text: string;
   world: World;
 }
@@ -12,7 +12,7 @@ export interface Played {
  * @param text - a scenario file; a first command `options name=value …` sets the scheduler up
  * @param between - called after each block
  */
-export function play(text: string, between: (world: World) => void = () => {}): Played {
+export function play(text: string, between: (world: World) => void = () => {}): ScenarioResult {
   const script = parseScript(text);
   let world = new World();
   const blocks = script.blocks.map((block): Script["blocks"][number] => {

@@ -6,24 +6,30 @@ import type { Handler, World } from "./world.js";
 
 const addressOf = (name: string): WorkerAddress => `tcp://${name}:1` as WorkerAddress;
 
-function ask(world: World, request: CoreRequest): void {
+function sendRequest(world: World, request: CoreRequest): void {
   world.events.push({ type: "request", requestId: world.request(), link: 0, request });
 }
 
 export const shuffleCommands: Record<string, Handler> = {
   "shuffle-get"(world, { words: [id = "", worker = ""] }) {
-    ask(world, { op: "shuffle_get", id, worker: addressOf(worker) });
+    sendRequest(world, { op: "shuffle_get", id, worker: addressOf(worker) });
   },
   "shuffle-create"(world, { words: [shuffle_id = "", key = "", worker = ""] }) {
-    ask(world, { op: "shuffle_get_or_create", shuffle_id, key, worker: addressOf(worker) });
+    sendRequest(world, { op: "shuffle_get_or_create", shuffle_id, key, worker: addressOf(worker) });
   },
   "shuffle-restrict"(world, { words: [id = "", run = "0", key = "", worker = ""] }) {
     const address = addressOf(worker);
-    ask(world, { op: "shuffle_restrict_task", id, run_id: Number(run), key, worker: address });
+    sendRequest(world, {
+      op: "shuffle_restrict_task",
+      id,
+      run_id: Number(run),
+      key,
+      worker: address,
+    });
   },
   "shuffle-barrier"(world, { words: [id = "", run = "0", consistent] }) {
     const request = { op: "shuffle_barrier" as const, id, run_id: Number(run) };
-    ask(world, { ...request, consistent: consistent !== "inconsistent" });
+    sendRequest(world, { ...request, consistent: consistent !== "inconsistent" });
   },
   /** `plan 1 w1 w2` answers question 1 with these participants. `plan 1 error=why` fails it. */
   plan(world, { words: [pythonRequestId = "0", ...workers], options }) {

@@ -20,7 +20,7 @@ const plots: Readonly<Record<string, string>> = {
 
 export function daskPages(state: SchedulerState): [path: string, page: Page][] {
   const routes = Object.entries(plots).map(([name, path]) => {
-    return { path: `/individual-${name}`, page: framed(path) };
+    return { path: `/individual-${name}`, page: embeddedPage(path) };
   });
   const names = Object.fromEntries(routes.map(({ path }) => [titleOf(path), path]));
   return [
@@ -50,7 +50,7 @@ const json = (make: () => object): Page => ({
  * Serves one view without navigation. Browsers block cookies in cross-site frames, so the token is added to
  * every URL that the page loads.
  */
-function framed(path: string): Page {
+function embeddedPage(path: string): Page {
   const page = dashboardFile("index.html").replace("<html", `<html data-view="${path}"`);
   return {
     contentType: "text/html; charset=utf-8",

@@ -73,7 +73,7 @@ export async function* dumpLines(dump: object, pause: Pause): AsyncGenerator<str
 function* pieces(value: unknown, depth: number): Iterable<string> {
   const entries = depth < levels ? entriesOf(value) : undefined;
   if (entries === undefined) {
-    yield JSON.stringify(value, plain);
+    yield JSON.stringify(value, jsonReplacer);
     return;
   }
   const isList = Array.isArray(value) || (value instanceof LongValue && value.type === "list");
@@ -88,21 +88,21 @@ function* pieces(value: unknown, depth: number): Iterable<string> {
 }
 
 function entriesOf(value: unknown): Iterable<readonly unknown[]> | undefined {
-  if (value instanceof LongValue) return made(value);
+  if (value instanceof LongValue) return chunksOf(value);
   if (value instanceof Map || Array.isArray(value)) return value.entries();
   const isPlain = value !== null && Object.getPrototypeOf(value) === Object.prototype;
   return isPlain ? Object.entries(value as object) : undefined;
 }
 
-function* made(value: LongValue): Iterable<readonly unknown[]> {
+function* chunksOf(value: LongValue): Iterable<readonly unknown[]> {
   for (let next = value.next(); next !== undefined; next = value.next()) {
     yield value.type === "list" ? [null, ...next] : next;
   }
 }
 
-function plain(_: string, value: unknown): unknown {
+function jsonReplacer(_: string, value: unknown): unknown {
   if (value instanceof LongValue) {
-    const entries = [...made(value)];
+    const entries = [...chunksOf(value)];
     return value.type === "list" ? entries.map(([, item]) => item) : asObject(entries);
   }
   if (value instanceof Map) return asObject(value);
@@ -134,7 +134,7 @@ export async function clusterState(
     }),
   ]);
   return () => ({
-    scheduler: view.dump(shell.state, shell.whereabouts(), exclude),
+    scheduler: view.dump(shell.state, shell.addressInfo(), exclude),
     workers,
     versions: {
       scheduler: schedulerVersions(view.pythonPackages(shell.state)),

@@ -14,7 +14,7 @@ import { shellLimits } from "./limits.js";
 import { messageOf, pythonName } from "./python-replies.js";
 import type { ShellContext } from "./shell-context.js";
 
-interface Wanted {
+interface WorkerSelection {
   /** Addresses or names. If both this and `hosts` are absent, all workers are selected. */
   workers?: readonly string[] | undefined;
   hosts?: readonly string[] | undefined;
@@ -30,7 +30,7 @@ type Recipients = ReadonlyMap<string, string | null>;
 export function workersThatAnswer(
   { state }: Pick<ShellContext, "state">,
   op: string,
-  { workers, hosts, nanny = false }: Wanted,
+  { workers, hosts, nanny = false }: WorkerSelection,
 ): Recipients {
   const recipients = new Map<string, string | null>();
   const asked = new Set<string>();
@@ -41,7 +41,7 @@ export function workersThatAnswer(
     recipients.set(name, address);
   };
   for (const name of workers ?? []) {
-    const found = view.named(state, [name]);
+    const found = view.resolveWorkers(state, [name]);
     if (found.length === 0) recipients.set(name, null);
     // Keep the caller's spelling of the address, because it looks up the reply by that.
     for (const one of found) add(one.address.endsWith(`://${name}`) ? name : one.address, one);
@@ -49,7 +49,7 @@ export function workersThatAnswer(
   const others =
     workers === undefined && hosts === undefined
       ? [...state.workers.values()].filter(({ acme }) => acme === 0 || ourOps.has(op))
-      : view.named(state, hosts ?? []);
+      : view.resolveWorkers(state, hosts ?? []);
   for (const one of others) add(one.address, one);
   return recipients;
 }

@@ -36,14 +36,14 @@ interface GatherOptions {
   limits?: Partial<GatherLimits> | undefined;
 }
 
-interface Gathered {
+interface GatherResult {
   values: Map<TaskKey, Serialized | Pickled>;
   missing: TaskKey[];
 }
 
 /** Fetches each key, trying its holders in turn. Peers are asked concurrently, one batch at a time. */
-export function gather(keys: readonly TaskKey[], options: GatherOptions): Promise<Gathered> {
-  return new Gathering(options).run(keys);
+export function gather(keys: readonly TaskKey[], options: GatherOptions): Promise<GatherResult> {
+  return new GatherOperation(options).run(keys);
 }
 
 interface Batch {
@@ -54,10 +54,10 @@ interface Batch {
 
 type Answer = "answered" | "busy" | "failed";
 
-class Gathering {
+class GatherOperation {
   readonly #options: GatherOptions;
   readonly #limits: GatherLimits;
-  readonly #values: Gathered["values"] = new Map();
+  readonly #values: GatherResult["values"] = new Map();
   /** The holders that turned out to lack each key. Busy holders are not included. */
   readonly #without = new Map<TaskKey, Set<WorkerAddress>>();
 
@@ -66,7 +66,7 @@ class Gathering {
     this.#limits = { ...shellLimits, ...options.limits };
   }
 
-  async run(keys: readonly TaskKey[]): Promise<Gathered> {
+  async run(keys: readonly TaskKey[]): Promise<GatherResult> {
     const missing: TaskKey[] = [];
     let busy = new Set<WorkerAddress>();
     let busySinceMs = performance.now();
@@ -79,7 +79,7 @@ class Gathering {
       const byPeer = [...groupBy(batches, ({ peer }) => peer).values()];
       await inBounds(byPeer, this.#limits.gatherPeers, async (ofPeer) => {
         for (const batch of ofPeer) {
-          const answer = await this.#ask(batch);
+          const answer = await this.#fetchBatch(batch);
           if (answer !== "busy") answered = true;
           else {
             round.add(batch.peer);
@@ -138,7 +138,7 @@ class Gathering {
     return without === undefined ? holders : holders.filter((one) => !without.has(one));
   }
 
-  async #ask(batch: Batch): Promise<Answer> {
+  async #fetchBatch(batch: Batch): Promise<Answer> {
     const answer = await this.#getData(batch);
     if (answer === "busy" || this.#options.signal?.aborted) return answer;
     const absent = batch.keys.filter((key) => !this.#values.has(key));
@@ -188,7 +188,7 @@ async function inBounds<T>(
   await Promise.all(runners);
 }
 
-export class Scattered {
+export class ScatterBuffer {
   readonly #values = new Map<RequestId, Map<TaskKey, Serialized | Pickled>>();
   readonly #pool: RpcPool;
   readonly #post: (event: SchedulerEvent) => void;
@@ -207,7 +207,7 @@ export class Scattered {
     this.#values.delete(requestId);
   }
 
-  async carryOut({ transferId, worker, keys, requestId }: Transfer): Promise<void> {
+  async execute({ transferId, worker, keys, requestId }: Transfer): Promise<void> {
     const values = this.#values.get(requestId);
     const ok = values !== undefined && (await this.#send(worker, keys, values));
     this.#post({ type: "transferred", transferId, worker, ok });

@@ -6,13 +6,13 @@ import { isIP } from "node:net";
 import { assert } from "@acme/protocol";
 
 /** The result of authenticating a request. */
-type Verdict =
+type AccessDecision =
   | { type: "allowed" }
   /** The token was in the URL. A browser gets a cookie, and is redirected to the URL without it. */
   | { type: "entered"; cookie: string; search: string }
   | { type: "refused"; text: string };
 
-const remedy =
+const tokenHint =
   "Run `acme status NAME` (in an npm project: `npx @acme/acme status NAME`) where the cluster was started: " +
   "it prints the link with the token.\nPrograms send the token as `Authorization: Bearer TOKEN`.\n";
 
@@ -50,19 +50,19 @@ export class HttpAccess {
     return name !== undefined && (isIP(name) !== 0 || this.#names.has(name.toLowerCase()));
   }
 
-  judge(headers: IncomingHttpHeaders, query: URLSearchParams): Verdict {
+  authorize(headers: IncomingHttpHeaders, query: URLSearchParams): AccessDecision {
     const bearer = /^bearer +(\S+) *$/i.exec(headers.authorization ?? "")?.[1];
-    if (bearer !== undefined) return this.#isToken(bearer) ? { type: "allowed" } : wrong;
+    if (bearer !== undefined) return this.#isToken(bearer) ? { type: "allowed" } : wrongToken;
     const given = query.get("token");
-    if (given !== null) return this.#isToken(given) ? this.#enter(query) : wrong;
+    if (given !== null) return this.#isToken(given) ? this.#enter(query) : wrongToken;
     const cookie = cookieNamed(this.#cookieName, headers.cookie ?? "");
-    if (cookie !== undefined && same(digest(cookie), this.#cookieDigest)) {
+    if (cookie !== undefined && isEqualToken(digest(cookie), this.#cookieDigest)) {
       return { type: "allowed" };
     }
-    return { type: "refused", text: `This page needs the cluster's token.\n${remedy}` };
+    return { type: "refused", text: `This page needs the cluster's token.\n${tokenHint}` };
   }
 
-  #enter(query: URLSearchParams): Verdict {
+  #enter(query: URLSearchParams): AccessDecision {
     const rest = new URLSearchParams(query);
     rest.delete("token");
     const cookie = `${this.#cookieName}=${this.#cookie}; Path=/; HttpOnly; SameSite=Strict`;
@@ -70,15 +70,18 @@ export class HttpAccess {
   }
 
   #isToken(text: string): boolean {
-    return same(digest(text), this.#token);
+    return isEqualToken(digest(text), this.#token);
   }
 }
 
-const wrong: Verdict = { type: "refused", text: `This is not the cluster's token.\n${remedy}` };
+const wrongToken: AccessDecision = {
+  type: "refused",
+  text: `This is not the cluster's token.\n${tokenHint}`,
+};
 
 /** Digests have a fixed length, so comparing them does not even leak the token's length. */
 const digest = (text: string): Buffer => createHash("sha256").update(text).digest();
-const same = (a: Buffer, b: Buffer): boolean => timingSafeEqual(a, b);
+const isEqualToken = (a: Buffer, b: Buffer): boolean => timingSafeEqual(a, b);
 
 function cookieNamed(name: string, header: string): string | undefined {
   for (const one of header.split(";")) {

@@ -24,25 +24,25 @@ class HttpListenError extends AcmeError {
 }
 
 /** The lazily loaded HTTP server, which takes over the listening socket. */
-export interface Answering {
+export interface HttpHandler {
   /** Takes over a listener. Once this resolves, new connections go directly to this server. */
   listen(where: Server): Promise<void>;
   /** Accepts a connection that arrived before the takeover. */
-  welcome(socket: Socket): void;
+  accept(socket: Socket): void;
   close(isFinal?: boolean): Promise<void>;
 }
 
-export interface DoorOptions {
+export interface HttpListenerOptions {
   /** `host:port`, `:port` or a port; port 0 takes a free one. */
   address: string;
   /** Loads the server. Called once, on the first connection. */
-  answering: (host: string) => Promise<Answering>;
+  loadHandler: (host: string) => Promise<HttpHandler>;
   /** Receives warnings, for example when the port is in use and a free one is taken, as in Dask. */
   onWarning: (message: string) => void;
 }
 
 /** @throws HttpAddressError, HttpListenError */
-export async function listenForHttp(options: DoorOptions): Promise<HttpServer> {
+export async function listenForHttp(options: HttpListenerOptions): Promise<HttpServer> {
   const place = parseHttpAddress(options.address);
   if (!isLoopback(place.host)) {
     options.onWarning(
@@ -59,18 +59,18 @@ export async function listenForHttp(options: DoorOptions): Promise<HttpServer> {
   }
 }
 
-function listenAt(place: HttpAddress, options: DoorOptions): Promise<HttpServer> {
+function listenAt(place: HttpAddress, options: HttpListenerOptions): Promise<HttpServer> {
   const door = createServer({ allowHalfOpen: true, noDelay: true, pauseOnConnect: true });
-  let answering: Promise<Answering> | undefined;
+  let answering: Promise<HttpHandler> | undefined;
   const takeOver = async () => {
-    const made = await options.answering(place.host);
+    const made = await options.loadHandler(place.host);
     await made.listen(door);
     return made;
   };
   door.on("connection", (socket) => {
     answering ??= takeOver();
     answering.then(
-      (made) => made.welcome(socket),
+      (made) => made.accept(socket),
       (error) => {
         socket.destroy();
         options.onWarning(`The HTTP server could not be loaded: ${String(error)}`);

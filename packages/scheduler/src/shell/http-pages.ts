@@ -57,7 +57,7 @@ function statusOf({ state, counters: { busyMs, longestStepMs } }: ShellContext):
 }
 
 /** Returns the final data, which an open dashboard keeps showing after the scheduler has exited. */
-export function endingOf(shell: ShellContext): Ending {
+export function finalStateOf(shell: ShellContext): Ending {
   const { state } = shell;
   const most = shellLimits.endTimelineParts;
   const timeline = view.timelineOf(state, { most });

@@ -7,7 +7,7 @@ import { gzip } from "node:zlib";
 import { type Page, QueryError } from "./detail-pages.js";
 import { HttpAccess } from "./http-access.js";
 import { boundConnections } from "./http-connections.js";
-import type { Answering } from "./http-door.js";
+import type { HttpHandler } from "./http-door.js";
 import { EndRequests } from "./http-end.js";
 import { shellLimits } from "./limits.js";
 
@@ -22,7 +22,7 @@ export interface HttpOptions {
 }
 
 /** An HTTP server that has yet to listen. */
-export function answerHttp({ host, token, pages, ending }: HttpOptions): Answering {
+export function answerHttp({ host, token, pages, ending }: HttpOptions): HttpHandler {
   const access = new HttpAccess(token, [hostname(), host]);
   const endRequests = new EndRequests();
   const server = boundedServer((request, response) => {
@@ -34,7 +34,7 @@ export function answerHttp({ host, token, pages, ending }: HttpOptions): Answeri
         server.once("error", reject);
         server.listen(where, resolve);
       }),
-    welcome: (socket) => void server.emit("connection", socket.resume()),
+    accept: (socket) => void server.emit("connection", socket.resume()),
     async close(isFinal) {
       if (isFinal) await endRequests.answer(ending);
       await close(server);
@@ -78,7 +78,7 @@ function respond(request: IncomingMessage, answer: Answer, site: Site): void {
   } else if (path === "/health") answer.text(200, "ok\n");
   else {
     const query = new URLSearchParams(search);
-    const verdict = access.judge(request.headers, query);
+    const verdict = access.authorize(request.headers, query);
     if (verdict.type === "refused") {
       answer.text(401, verdict.text, { "www-authenticate": "Bearer" });
     } else if (verdict.type === "entered" && isBrowser(request) && !pages.get(path)?.isFramed) {

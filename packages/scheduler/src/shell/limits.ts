@@ -42,7 +42,7 @@ export const shellLimits = Object.freeze({
   /** Performance reports being recorded at once. */
   recordings: 100,
   /** The interval at which workers are asked to keep profiling during a recording. */
-  askForSamplesMs: 5_000,
+  profileRenewMs: 5_000,
   /** Lines of a worker's log on its page. */
   pageLogLines: 200,
   /** Share of all samples below which a call is not shown. */

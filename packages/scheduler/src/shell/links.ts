@@ -73,7 +73,7 @@ export class Links {
   open(link: Link, peer: Peer, connection: Connection): void {
     const stream = new Stream(connection, {
       onBatch: (batch) => this.#receive(link, peer.kind, batch),
-      onClose: ({ reason }) => this.#closed(link, peer, reason),
+      onClose: ({ reason }) => this.#onClosed(link, peer, reason),
       onLog: this.#options.onLog,
     });
     if (peer.kind === "worker") {
@@ -125,7 +125,7 @@ export class Links {
    * Python clients are not told, because they would treat it as their own close, and neither cancel their
    * futures nor reconnect.
    */
-  dismissAll(reason: string, mayReturn: boolean): void {
+  disconnectAll(reason: string, mayReturn: boolean): void {
     for (const { peer, stream } of this.#open.values()) {
       if (peer.kind === "client" && (peer.isPython || mayReturn)) continue;
       if (peer.kind === "client") stream.push({ op: "stream-closed", reason });
@@ -134,7 +134,7 @@ export class Links {
     }
   }
 
-  #closed(link: Link, peer: Peer, reason: string): void {
+  #onClosed(link: Link, peer: Peer, reason: string): void {
     if (!this.#open.delete(link)) return;
     if (peer.kind === "client") this.#options.post({ type: "client-gone", link, reason });
     else {
@@ -247,7 +247,7 @@ const conclusiveErrors = new Set([
 ]);
 
 /** Returns why an address is unreachable, or null if it was reached or the probe was inconclusive. */
-export function whyUnreachable(address: string): Promise<string | null> {
+export function unreachableReason(address: string): Promise<string | null> {
   const { scheme, host, port } = parseAddress(address);
   if (scheme === "inproc") return Promise.resolve(null);
   const timeoutMs = shellLimits.reachMs;

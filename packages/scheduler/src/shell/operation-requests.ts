@@ -67,7 +67,7 @@ export function operationHandlers(shell: ShellContext) {
     check_idle: () => view.idleSince(state),
     echo: (r) => (r.data ?? null) as RpcReply,
     dump_state: (r, c) =>
-      inTurns(() => view.dump(state, shell.whereabouts(), r.exclude ?? []), c.signal),
+      inTurns(() => view.dump(state, shell.addressInfo(), r.exclude ?? []), c.signal),
   } satisfies { [O in Op]?: Handler<O> };
 }
 

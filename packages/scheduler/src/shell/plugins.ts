@@ -7,13 +7,13 @@ import { broadcast, workersThatAnswer } from "./forward.js";
 import { NeedsPythonError, PythonNamedError } from "./python-replies.js";
 import { park, type Request, type ShellContext } from "./shell-context.js";
 
-type Adding = Request<"register_worker_plugin" | "register_nanny_plugin">;
-type Dropping = Request<"unregister_worker_plugin" | "unregister_nanny_plugin">;
+type RegisterRequest = Request<"register_worker_plugin" | "register_nanny_plugin">;
+type UnregisterRequest = Request<"unregister_worker_plugin" | "unregister_nanny_plugin">;
 
 /** Registers a plugin and returns {worker: reply}, which is empty for an idempotent repeat. */
 export async function addPlugin(
   shell: ShellContext,
-  request: Adding,
+  request: RegisterRequest,
   context: RpcContext,
 ): Promise<RpcReply> {
   const change = await park(shell, request, context);
@@ -29,7 +29,7 @@ export async function addPlugin(
 
 export async function dropPlugin(
   shell: ShellContext,
-  request: Dropping,
+  request: UnregisterRequest,
   context: RpcContext,
 ): Promise<RpcReply> {
   await park(shell, request, context);
@@ -73,7 +73,7 @@ export async function addSchedulerPlugin(
     );
   }
   const moved = { ...request, plugin: spread.plugin };
-  const adding: Adding =
+  const adding: RegisterRequest =
     spread.to === "workers"
       ? { ...moved, op: "register_worker_plugin" }
       : { ...moved, op: "register_nanny_plugin" };
@@ -99,7 +99,7 @@ export async function dropSchedulerPlugin(
   const { workerPlugins, nannyPlugins } = shell.state;
   const isOfWorkers = workerPlugins.has(name);
   if (isOfWorkers || nannyPlugins.has(name)) {
-    const dropping: Dropping = isOfWorkers
+    const dropping: UnregisterRequest = isOfWorkers
       ? { op: "unregister_worker_plugin", name }
       : { op: "unregister_nanny_plugin", name };
     await dropPlugin(shell, dropping, context);

@@ -27,10 +27,10 @@ export const noProfile = (): Tree =>
 /** Merges profiles into one tree, ignoring invalid values. */
 export function mergeProfiles(profiles: readonly WireValue[]): Tree {
   const trees = profiles.filter((one) => one instanceof Map) as Tree[];
-  return trees.length === 0 ? noProfile() : merged(trees, 0);
+  return trees.length === 0 ? noProfile() : mergeTrees(trees, 0);
 }
 
-function merged(trees: readonly Tree[], depth: number): Tree {
+function mergeTrees(trees: readonly Tree[], depth: number): Tree {
   const [first] = trees as readonly [Tree];
   let count = 0;
   const children = new Map<unknown, Tree[]>();
@@ -43,7 +43,7 @@ function merged(trees: readonly Tree[], depth: number): Tree {
       addTo(children, name, child);
     }
   }
-  const below = new Map([...children].map(([name, same]) => [name, merged(same, depth + 1)]));
+  const below = new Map([...children].map(([name, same]) => [name, mergeTrees(same, depth + 1)]));
   return new Map<unknown, unknown>([
     ["description", first.get("description")],
     ["children", below],

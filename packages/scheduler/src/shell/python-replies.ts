@@ -42,12 +42,14 @@ export function errorEncoder(
     if (peer.isAcmePeer || pickles === undefined) {
       return encodePlainError(error, { raises: pythonName(error) });
     }
-    return raisedElsewhere(error) ?? pickles.exceptionPayload(pythonName(error), messageOf(error));
+    return (
+      forwardedException(error) ?? pickles.exceptionPayload(pythonName(error), messageOf(error))
+    );
   };
 }
 
 /** Returns the exception that a Python worker raised for a forwarded request, to pass on unchanged. */
-function raisedElsewhere(error: unknown): Serialized | Pickled | undefined {
+function forwardedException(error: unknown): Serialized | Pickled | undefined {
   const { cause } = error as { cause?: unknown };
   if (!isAcmeError(cause, "RPC_FAILED")) return undefined;
   const { exception } = cause as { exception?: unknown };

@@ -14,7 +14,7 @@ export class PythonRequests {
     this.#post = post;
   }
 
-  async carryOut(order: PythonRequestOrder): Promise<void> {
+  async execute(order: PythonRequestOrder): Promise<void> {
     const controller = new AbortController();
     const { pythonRequestId } = order;
     this.#open.set(pythonRequestId, controller);
@@ -30,7 +30,7 @@ export class PythonRequests {
     this.#open.delete(pythonRequestId);
   }
 
-  async askHelper(): Promise<void> {
+  async queryHelperVersion(): Promise<void> {
     const answer = { type: "helper-answered" as const, dask: null, problem: null };
     try {
       this.#post({ ...answer, dask: (await this.#python?.helperDask()) ?? null });
@@ -45,14 +45,17 @@ export class PythonRequests {
   }
 
   async #answer(order: PythonRequestOrder, signal: AbortSignal): Promise<SchedulerEvent> {
-    const { pythonRequestId, at, task, isWhole } = order;
+    const { pythonRequestId, at, task, withBuffers } = order;
     const python = this.#python;
     if (python === undefined)
       return failed(pythonRequestId, "this scheduler was started without Python");
     try {
       if (task.type === "unfold") {
-        const messages = [task.message, ...task.behind];
-        const [graph, ...behind] = await python.unfold({ messages, at, isWhole }, signal);
+        const messages = [task.message, ...task.batched];
+        const [graph, ...behind] = await python.unfold(
+          { messages, at, isWhole: withBuffers },
+          signal,
+        );
         if (graph === undefined) return { type: "question-lacks", pythonRequestId };
         return { type: "materialized", pythonRequestId, graph, behind };
       }

@@ -13,7 +13,7 @@ import type {
   WorkerAddress,
 } from "@acme/protocol";
 import type { UpdateGraph } from "../core/events.js";
-import type { PlanShuffle, PythonSettings, UnfoldFailure } from "../core/index.js";
+import type { MaterializeFailure, PlanShuffle, PythonSettings } from "../core/index.js";
 import type { Uploads } from "./newcomers.js";
 
 export interface PythonPickles {
@@ -59,11 +59,11 @@ export interface PythonFunctions {
 }
 
 /** The worker that materializes a graph, or null for the helper process. */
-type Unfolder = WorkerAddress | null;
+type Materializer = WorkerAddress | null;
 
-export interface UnfoldOrder {
+export interface MaterializeOrder {
   readonly messages: readonly UpdateGraph[];
-  readonly at: Unfolder;
+  readonly at: Materializer;
   /** True to send the graphs' large buffers. Otherwise Python only receives their sizes. */
   readonly isWhole: boolean;
 }
@@ -77,7 +77,10 @@ export interface PythonSide {
    */
   quick(message: UpdateGraph): UnfoldedGraph | null;
   /** Returns results for as many graphs as Python completed. Empty if the first needs its large buffers. */
-  unfold(order: UnfoldOrder, signal: AbortSignal): Promise<(UnfoldedGraph | UnfoldFailure)[]>;
+  unfold(
+    order: MaterializeOrder,
+    signal: AbortSignal,
+  ): Promise<(UnfoldedGraph | MaterializeFailure)[]>;
   layOut(
     plan: PlanShuffle,
     at: WorkerAddress,

@@ -5,7 +5,7 @@ import { shellLimits } from "./limits.js";
 import { PythonNamedError } from "./python-replies.js";
 
 export class Recordings {
-  readonly #ask: () => Promise<unknown>;
+  readonly #requestSamples: () => Promise<unknown>;
   /** The start of each recording, in milliseconds since the epoch. */
   readonly #startMs = new Map<number, number>();
   #last = 0;
@@ -13,7 +13,7 @@ export class Recordings {
 
   /** @param ask - makes the workers profile for a while */
   constructor(ask: () => Promise<unknown>) {
-    this.#ask = ask;
+    this.#requestSamples = ask;
   }
 
   /** Starts a recording, and returns its id once profiling is on. It ends if the connection closes. */
@@ -25,10 +25,13 @@ export class Recordings {
     this.#last += 1;
     const recording = this.#last;
     this.#startMs.set(recording, Date.now());
-    this.#timer ??= setInterval(() => void this.#ask(), shellLimits.askForSamplesMs).unref();
+    this.#timer ??= setInterval(
+      () => void this.#requestSamples(),
+      shellLimits.profileRenewMs,
+    ).unref();
     if (signal.aborted) this.end(recording);
     else signal.addEventListener("abort", () => this.end(recording), { once: true });
-    await this.#ask();
+    await this.#requestSamples();
     return recording;
   }
 

@@ -26,8 +26,8 @@ import { inTurns } from "./long-replies.js";
 import { operationHandlers } from "./operation-requests.js";
 import { forPython, messageOf, PythonNamedError, pythonName } from "./python-replies.js";
 import {
+  cancelOnDisconnect,
   durationMs,
-  giveUpWith,
   type Handler,
   type Op,
   park,
@@ -45,7 +45,7 @@ export function requestHandlers(shell: ShellContext): Map<string, RpcHandler> {
   const table: { [O in Op]: Handler<O> } = {
     ...operationHandlers(shell),
     identity: (r, c) => {
-      const where = whereaboutsFor(shell, c);
+      const where = addressInfoFor(shell, c);
       const { acme, ...identity } = view.identity(state, where, r.n_workers);
       return c.connection.isAcmePeer ? { ...identity, acme } : identity;
     },
@@ -54,9 +54,9 @@ export function requestHandlers(shell: ShellContext): Map<string, RpcHandler> {
     register_nanny: (_, c) => shell.nannies.register(c, state.nannyPlugins),
     gather: (r, c) => gatherReply(shell, r, c),
     scatter: (r, c) => scatter(shell, r, c),
-    who_has: (r, c) => aboutKeys(r.keys, () => view.whoHas(state, r.keys), c),
+    who_has: (r, c) => answerKeyQuery(r.keys, () => view.whoHas(state, r.keys), c),
     has_what: (r, c) => inTurns(() => view.hasWhat(state, r.workers), c.signal),
-    nbytes: (r, c) => aboutKeys(r.keys, () => view.nbytes(state, r.keys, r.summary), c),
+    nbytes: (r, c) => answerKeyQuery(r.keys, () => view.nbytes(state, r.keys, r.summary), c),
     processing: (r, c) => inTurns(() => view.processing(state, r.workers), c.signal),
     ncores: (r) => view.ncores(state, r.workers),
     ncores_running: (r) => view.ncoresRunning(state, r.workers, r.lang),
@@ -64,7 +64,7 @@ export function requestHandlers(shell: ShellContext): Map<string, RpcHandler> {
     get_story: (r) => view.getStory(state, r.keys_or_stimuli) as object,
     explain: (r) => view.explain(state, taskKey(r.key)),
     adaptive_target: (r, c) => adaptiveTarget(shell, r, c),
-    worker_sights: (r) => view.workerSights(state, r.version),
+    worker_sights: (r) => view.workerSummaries(state, r.version),
     longest_calls: (r) => view.longestCalls(state, r.map),
     running_tasks: () => view.runningTasks(state),
     workers_to_close: (r) => workersToClose(shell, r),
@@ -104,14 +104,14 @@ export function requestHandlers(shell: ShellContext): Map<string, RpcHandler> {
       return inTurns(() => reply, c.signal);
     },
   };
-  return withBrought(
+  return withPythonHandlers(
     shell,
     new Map(Object.entries(table).map(([op, handle]) => [op, typed(handle as Handler<Op>)])),
   );
 }
 
 /** Disables blocked ops, and adds handlers that Python functions register. Built-in ops take precedence. */
-function withBrought(
+function withPythonHandlers(
   { functions, blockedOps }: ShellContext,
   handlers: Map<string, RpcHandler>,
 ): Map<string, RpcHandler> {
@@ -136,7 +136,7 @@ function extensions<H>(core: H): { [O in ExtensionRequest["op"]]: H } {
 }
 
 /** Answers a query about few keys at once, so that data transfers do not queue behind long replies. */
-function aboutKeys(
+function answerKeyQuery(
   keys: readonly WireKey[] | undefined,
   make: () => RpcReply,
   { signal }: RpcContext,
@@ -146,8 +146,8 @@ function aboutKeys(
 }
 
 /** Reports port 0 to Dask clients if there is no dashboard, because their repr fails without one. */
-function whereaboutsFor(shell: ShellContext, { connection }: RpcContext): view.Whereabouts {
-  const where = shell.whereabouts();
+function addressInfoFor(shell: ShellContext, { connection }: RpcContext): view.SchedulerAddress {
+  const where = shell.addressInfo();
   if (connection.isAcmePeer || where.services?.dashboard !== undefined) return where;
   return { ...where, services: { ...where.services, dashboard: 0 } };
 }
@@ -208,7 +208,7 @@ async function scatter(
     broadcast: request.broadcast,
     timeoutMs,
   });
-  giveUpWith(shell, requestId, context, () => shell.scattered.drop(requestId));
+  cancelOnDisconnect(shell, requestId, context, () => shell.scattered.drop(requestId));
   return (await answer) as RpcReply;
 }
 
@@ -232,7 +232,7 @@ async function adaptiveTarget(
   const targetDurationMs = durationMs(target_duration);
   // After a restart the scheduler looks idle until it has read its clients' graphs. An answer before that
   // would make a cluster give up jobs that it needs.
-  while (view.holdsClientsBack(shell.state)) {
+  while (view.isHoldingClients(shell.state)) {
     await sleep(shellLimits.settlingPollMs, undefined, { signal });
   }
   return view.adaptiveTarget(shell.state, { targetDurationMs, key, nthreads, lang, jobs });
@@ -266,7 +266,7 @@ function broadcastTo(
 /** Resolves only registered workers and nannies, so that `proxy` cannot reach arbitrary hosts. */
 function knownAddress(shell: ShellContext, name: string): string {
   const { workers } = shell.state;
-  const [worker] = view.named(shell.state, [name]);
+  const [worker] = view.resolveWorkers(shell.state, [name]);
   if (worker !== undefined) return worker.address;
   for (const { nanny } of workers.values()) if (nanny === name) return nanny;
   throw new WireFormatError(`no worker or nanny is registered as ${JSON.stringify(name)}`);
@@ -288,7 +288,7 @@ function registerWorker(
   context: RpcContext,
 ): RpcReply {
   const link = shell.links.next();
-  const requestId = openWhenAnswered(shell, link, context, {
+  const requestId = openAfterReply(shell, link, context, {
     kind: "worker",
     address: registration.address,
     memoryBytes: registration.memory_limit || shellLimits.unlimitedWorkerQueueBytes,
@@ -304,7 +304,7 @@ function registerClient(
   context: RpcContext,
 ): RpcReply {
   const link = shell.links.next();
-  const requestId = openWhenAnswered(shell, link, context, {
+  const requestId = openAfterReply(shell, link, context, {
     kind: "client",
     readsColumns: columns,
     isPython: (acme ?? 0) === 0,
@@ -320,7 +320,7 @@ function registerClient(
   return null;
 }
 
-function openWhenAnswered(
+function openAfterReply(
   shell: ShellContext,
   link: number,
   context: RpcContext,

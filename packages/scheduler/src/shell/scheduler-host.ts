@@ -70,7 +70,7 @@ export async function hostScheduler(
     const logger = makeLogger(options.logLevel ?? "info", onLog);
     for (const text of useless) logger.warn(text);
   }
-  const life = new Life(first, restarts ? start : null);
+  const life = new RestartingScheduler(first, restarts ? start : null);
   const { id, address, addresses, httpPort, httpHost, httpToken, place } = first.listening;
   return {
     // Keep the token out of the output if this object is logged.
@@ -89,7 +89,7 @@ export async function hostScheduler(
   };
 }
 
-type StartAgain = (place: SchedulerServerOptions) => Promise<RunningThread>;
+type Restart = (place: SchedulerServerOptions) => Promise<RunningThread>;
 
 interface RunningThread {
   readonly thread: Worker;
@@ -144,18 +144,18 @@ function endOf({
 }
 
 /** Presents a sequence of restarted threads as a single scheduler. */
-class Life {
+class RestartingScheduler {
   readonly ended: Promise<SchedulerEnd>;
-  readonly #again: StartAgain | null;
+  readonly #restart: Restart | null;
   readonly #restarts = new Restarts();
   /** The current thread, or null during a restart. */
   #now: RunningThread | null;
   #closing: ToSchedulerThread | undefined;
   #keepsAlive = true;
 
-  constructor(first: RunningThread, again: StartAgain | null) {
+  constructor(first: RunningThread, again: Restart | null) {
     this.#now = first;
-    this.#again = again;
+    this.#restart = again;
     this.ended = this.#live(first);
   }
 
@@ -174,7 +174,7 @@ class Life {
   async #live({ ended, listening }: RunningThread): Promise<SchedulerEnd> {
     const { place, httpToken } = listening;
     let end = await ended;
-    while (end.error !== undefined && this.#again !== null && this.#closing === undefined) {
+    while (end.error !== undefined && this.#restart !== null && this.#closing === undefined) {
       this.#now = null;
       const waitMs = this.#restarts.next(performance.now());
       if (waitMs === null) return { ...end, reason: `${end.reason}; ${tooOften}` };
@@ -183,7 +183,7 @@ class Life {
         "AcmeWarning",
       );
       await sleep(waitMs, undefined, { ref: this.#keepsAlive });
-      end = await this.#next(this.#again({ ...place, httpToken }));
+      end = await this.#next(this.#restart({ ...place, httpToken }));
     }
     return end;
   }

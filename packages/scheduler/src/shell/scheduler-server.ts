@@ -32,11 +32,11 @@ import {
 } from "../core/index.js";
 import { profileOf } from "./detail-pages.js";
 import { pythonWorkers } from "./forward.js";
-import { Scattered } from "./gather.js";
+import { ScatterBuffer } from "./gather.js";
 import { type HttpServer, listenForHttp } from "./http-door.js";
 import { watchIdleness } from "./idle-watch.js";
 import { shellLimits } from "./limits.js";
-import { Links, whyUnreachable } from "./links.js";
+import { Links, unreachableReason } from "./links.js";
 import { type LogLevel, logCore, makeLogger } from "./log.js";
 import { StartingNannies, Uploads } from "./newcomers.js";
 import { errorEncoder, messageOf } from "./python-replies.js";
@@ -89,7 +89,7 @@ interface SchedulerParts {
 }
 
 /** The addresses that a scheduler listens on, with the actual port numbers. */
-export type SchedulerPlace = Pick<
+export type SchedulerEndpoints = Pick<
   SchedulerServerOptions,
   "listen" | "httpAddress" | "movesIfTaken"
 >;
@@ -116,7 +116,7 @@ export interface SchedulerServer {
   /** The secret token for the HTTP pages. */
   readonly httpToken: string;
   /** The options with which a replacement listens at the same addresses. */
-  readonly place: SchedulerPlace;
+  readonly place: SchedulerEndpoints;
   /** Resolves when the scheduler has ended, for any reason. */
   readonly ended: Promise<SchedulerEnd>;
   /** Shuts down. With `mayReturn`, clients keep trying to reconnect, as they do after a crash. */
@@ -151,7 +151,7 @@ export async function startScheduler(
   return server;
 }
 
-const anywhere = "tcp://127.0.0.1:0";
+const anyLocalPort = "tcp://127.0.0.1:0";
 
 class RunningScheduler implements SchedulerServer {
   readonly id = `Scheduler-${randomUUID()}`;
@@ -166,8 +166,8 @@ class RunningScheduler implements SchedulerServer {
   readonly #links: Links;
   readonly #pool: RpcPool;
   readonly #replies = new ParkedReplies();
-  readonly #scattered: Scattered;
-  readonly #foreign: PythonSide | undefined;
+  readonly #scattered: ScatterBuffer;
+  readonly #python: PythonSide | undefined;
   readonly #listeners: Listener[] = [];
   readonly #connections = new Set<Connection>();
   readonly #onLog = limitRate<CommLogEntry>({
@@ -200,18 +200,18 @@ class RunningScheduler implements SchedulerServer {
     const startedMs = performance.timeOrigin + performance.now();
     const versions = ownVersions();
     this.#pool = new RpcPool({ security: options.security });
-    this.#foreign = pythonSide?.({
+    this.#python = pythonSide?.({
       pool: this.#pool,
       uploads: this.#uploads,
       pythonWorkers: () => pythonWorkers({ state: this.#state }),
       workerTimes: () => this.#state.pythonRequests.workerTimes,
       about: () => ({ id: this.id, address: this.address }),
     });
-    const workerPlugins = this.#foreign?.workerPlugins ?? new Map();
-    const python = this.#foreign?.settings ?? null;
+    const workerPlugins = this.#python?.workerPlugins ?? new Map();
+    const python = this.#python?.settings ?? null;
     const own = { id: this.id, startedMs, versions, workerPlugins, python };
     this.#state = newState({ ...own, ...options.core });
-    this.#workerWatch = new WorkerWatch(this.#state, () => this.#whereabouts());
+    this.#workerWatch = new WorkerWatch(this.#state, () => this.#addressInfo());
     this.#loop = new TurnLoop({
       step: (events, nowMs) => this.#step(events, nowMs),
       act: (out) => this.#send(out),
@@ -222,14 +222,14 @@ class RunningScheduler implements SchedulerServer {
       post,
       onLog: this.#onLog,
       onGraph: (message) => {
-        const unfolded = message.graph === undefined ? this.#foreign?.quick(message) : null;
+        const unfolded = message.graph === undefined ? this.#python?.quick(message) : null;
         if (unfolded != null) message.unfolded = unfolded;
       },
-      exceptionOf: (fields) => this.#foreign?.exception(fields),
+      exceptionOf: (fields) => this.#python?.exception(fields),
       onPeerGone: (address) => this.#pool.forget(address),
     });
-    this.#scattered = new Scattered(this.#pool, post);
-    this.#pythonRequests = new PythonRequests(this.#foreign, post);
+    this.#scattered = new ScatterBuffer(this.#pool, post);
+    this.#pythonRequests = new PythonRequests(this.#python, post);
     this.#feeds = new Feeds(post);
   }
 
@@ -254,9 +254,9 @@ class RunningScheduler implements SchedulerServer {
     return this.#http?.host ?? null;
   }
 
-  get place(): SchedulerPlace {
+  get place(): SchedulerEndpoints {
     const given = this.#listeners.map(({ address }) => address.replace(/^.*:/, ":"));
-    const { listen: asked = [anywhere] } = this.#options;
+    const { listen: asked = [anyLocalPort] } = this.#options;
     const listen = asked.map((address, at) => address.replace(/:\d+\/?$/, given[at] as string));
     const httpAddress = this.#http ? `${urlHost(this.#http.host)}:${this.#http.port}` : null;
     return { listen, httpAddress, movesIfTaken: false };
@@ -273,7 +273,7 @@ class RunningScheduler implements SchedulerServer {
       void serve(connection, handlers, { onLog, encodeError });
     };
     const { security, movesIfTaken = false } = this.#options;
-    for (const address of this.#options.listen ?? [anywhere]) {
+    for (const address of this.#options.listen ?? [anyLocalPort]) {
       const choices = movesIfTaken ? [address, address.replace(/\d+$/, "0")] : address;
       const options = { security, onLog, onConnection, keepsFloats: true };
       this.#listeners.push(await listenSomewhere(choices, options));
@@ -299,7 +299,7 @@ class RunningScheduler implements SchedulerServer {
       }),
       uploads: this.#uploads,
       pickles: this.#pickles,
-      functions: this.#foreign?.functions,
+      functions: this.#python?.functions,
       blockedOps: this.#options.blockedOps ?? [],
       state: this.#state,
       counters: this.#loop.counters,
@@ -308,15 +308,15 @@ class RunningScheduler implements SchedulerServer {
       scattered: this.#scattered,
       pool: this.#pool,
       post: (event) => this.#loop.post(event),
-      whereabouts: () => this.#whereabouts(),
+      addressInfo: () => this.#addressInfo(),
       stop: (reason, hasSuccessor) => {
         this.#closing ??= this.#shutDown({ reason }, hasSuccessor ? "everybody" : "nobody");
       },
-      exceptionOf: (fields) => this.#foreign?.exception(fields),
+      exceptionOf: (fields) => this.#python?.exception(fields),
     };
   }
 
-  #whereabouts(): view.Whereabouts {
+  #addressInfo(): view.SchedulerAddress {
     const services = this.#http === undefined ? {} : { dashboard: this.#http.port };
     return { address: this.address, services };
   }
@@ -326,12 +326,12 @@ class RunningScheduler implements SchedulerServer {
     if (address === null) return;
     this.#http = await listenForHttp({
       address,
-      answering: async (host) => {
-        const [{ answerHttp }, { endingOf, httpPages }] = await Promise.all([
+      loadHandler: async (host) => {
+        const [{ answerHttp }, { finalStateOf, httpPages }] = await Promise.all([
           import("./http.js"),
           import("./http-pages.js"),
         ]);
-        const ending = () => endingOf(shell);
+        const ending = () => finalStateOf(shell);
         return answerHttp({ host, token: this.httpToken, pages: httpPages(shell), ending });
       },
       onWarning: (message) => this.#logger.warn(message),
@@ -340,13 +340,13 @@ class RunningScheduler implements SchedulerServer {
 
   #step(events: readonly SchedulerEvent[], nowMs: number): Outbox {
     const out = newOutbox();
-    step(this.#state, this.#measured(events, nowMs), nowMs, out);
+    step(this.#state, this.#withBusyTime(events, nowMs), nowMs, out);
     if (this.#options.validate) validate(this.#state);
     return out;
   }
 
   /** Periodically adds an event with the core's busy time, which the core cannot measure itself. */
-  #measured(events: readonly SchedulerEvent[], nowMs: number): readonly SchedulerEvent[] {
+  #withBusyTime(events: readonly SchedulerEvent[], nowMs: number): readonly SchedulerEvent[] {
     if (nowMs - this.#measuredMs < shellLimits.measureMs) return events;
     this.#measuredMs = nowMs;
     return [{ type: "measured", busyMs: this.#loop.counters.busyMs }, ...events];
@@ -358,13 +358,13 @@ class RunningScheduler implements SchedulerServer {
     this.#links.sendAll(out.links);
     this.#workerWatch.sendProgress();
     for (const { link, reason } of out.close) this.#links.close(link, reason);
-    for (const transfer of out.transfers) void this.#scattered.carryOut(transfer);
+    for (const transfer of out.transfers) void this.#scattered.execute(transfer);
     for (const call of out.calls) void this.#call(call);
     for (const probe of out.probes) void this.#probe(probe);
     for (const pythonRequestId of out.abandoned) this.#pythonRequests.abandon(pythonRequestId);
-    for (const request of out.pythonRequests) void this.#pythonRequests.carryOut(request);
+    for (const request of out.pythonRequests) void this.#pythonRequests.execute(request);
     this.#feeds.sendProgress(out.progress);
-    if (out.asksHelper) void this.#pythonRequests.askHelper();
+    if (out.asksHelper) void this.#pythonRequests.queryHelperVersion();
     for (const entry of out.log) {
       if (entry.level === "warn") this.#warn(entry);
       else logCore(this.#logger, entry);
@@ -382,7 +382,7 @@ class RunningScheduler implements SchedulerServer {
   }
 
   async #probe({ link, address }: Outbox["probes"][number]): Promise<void> {
-    const reason = await whyUnreachable(address);
+    const reason = await unreachableReason(address);
     if (reason !== null) this.#loop.post({ type: "worker-unreachable", link, reason });
   }
 
@@ -411,12 +411,12 @@ class RunningScheduler implements SchedulerServer {
     const locksAreHeld = whoWaits !== "nobody" && view.locksAreHeld(this.#state);
     this.#replies.rejectAll(end.reason);
     await Promise.all(this.#listeners.map((listener) => listener.close()));
-    if (whoWaits !== "everybody") this.#links.dismissAll(end.reason, whoWaits === "clients");
+    if (whoWaits !== "everybody") this.#links.disconnectAll(end.reason, whoWaits === "clients");
     const { reason } = end;
     await Promise.all([...this.#connections].map((connection) => connection.close({ reason })));
     await this.#pool.close();
     await this.#http?.close(whoWaits === "nobody");
-    await this.#foreign?.close();
+    await this.#python?.close();
     this.#logger.info({ reason }, "scheduler ended");
     this.#end.resolve({ ...end, locksAreHeld });
   }

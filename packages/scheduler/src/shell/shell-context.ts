@@ -6,7 +6,7 @@ import type { ParkedReplies, RpcContext, RpcPool, RpcReply, TurnLoop } from "@ac
 import { parseDurationMs } from "@acme/config/units";
 import { type PayloadHeader, type SchedulerRequest, withdrawableOps } from "@acme/protocol";
 import type { CoreRequest, SchedulerEvent, SchedulerState, view } from "../core/index.js";
-import type { Scattered } from "./gather.js";
+import type { ScatterBuffer } from "./gather.js";
 import type { Links } from "./links.js";
 import type { StartingNannies, Uploads } from "./newcomers.js";
 import type { PythonFunctions, PythonPickles } from "./python-side.js";
@@ -20,10 +20,10 @@ export interface ShellContext {
   readonly counters: TurnLoop<never, never>["counters"];
   readonly links: Links;
   readonly replies: ParkedReplies;
-  readonly scattered: Scattered;
+  readonly scattered: ScatterBuffer;
   readonly pool: RpcPool;
   readonly post: (event: SchedulerEvent) => void;
-  readonly whereabouts: () => view.Whereabouts;
+  readonly addressInfo: () => view.SchedulerAddress;
   readonly nannies: StartingNannies;
   readonly workerWatch: WorkerWatch;
   readonly feeds: Feeds;
@@ -83,7 +83,7 @@ export async function park(
   const requestId = shell.replies.next();
   const answer = shell.replies.wait(requestId);
   shell.post({ type: "request", requestId, link: 0, request });
-  giveUpWith(shell, requestId, context);
+  cancelOnDisconnect(shell, requestId, context);
   if (withdrawableOps.has(request.op)) {
     void context
       .withdrawn()
@@ -93,7 +93,7 @@ export async function park(
 }
 
 /** Cancels a request if its caller disconnects. `over` is called on cancellation or on the reply. */
-export function giveUpWith(
+export function cancelOnDisconnect(
   shell: ShellContext,
   requestId: number,
   { signal }: RpcContext,

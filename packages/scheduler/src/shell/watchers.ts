@@ -38,19 +38,19 @@ export class Feeds {
   }
 }
 
-type News = ["add", { workers: Map<string, unknown> }] | ["remove", string];
+type WorkerChange = ["add", { workers: Map<string, unknown> }] | ["remove", string];
 
 export class WorkerWatch {
   readonly #state: SchedulerState;
-  readonly #whereabouts: () => view.Whereabouts;
+  readonly #addressInfo: () => view.SchedulerAddress;
   readonly #watchers = new Set<Connection>();
   /** The workers as last reported to the watchers. */
   #reportedWorkers: ReturnType<WorkerWatch["present"]> = new Map();
   #version = -1;
 
-  constructor(state: SchedulerState, whereabouts: () => view.Whereabouts) {
+  constructor(state: SchedulerState, whereabouts: () => view.SchedulerAddress) {
     this.#state = state;
-    this.#whereabouts = whereabouts;
+    this.#addressInfo = whereabouts;
   }
 
   subscribe(connection: Connection): RpcReply {
@@ -63,7 +63,7 @@ export class WorkerWatch {
     this.#version = this.#state.workersVersion;
     this.#watchers.add(connection);
     void connection.closed.then(() => this.#watchers.delete(connection));
-    const identity = view.identity(this.#state, this.#whereabouts());
+    const identity = view.identity(this.#state, this.#addressInfo());
     for (const worker of identity.workers.values()) forgetNumbers(worker);
     return identity;
   }
@@ -73,7 +73,7 @@ export class WorkerWatch {
     if (this.#watchers.size === 0 || this.#version === this.#state.workersVersion) return;
     this.#version = this.#state.workersVersion;
     const present = this.present();
-    const news: News[] = [];
+    const news: WorkerChange[] = [];
     for (const [address, worker] of this.#reportedWorkers) {
       if (present.get(address) !== worker) news.push(["remove", address]);
     }

@@ -2,10 +2,10 @@
 // row of items (the task's own values). The function is cached between tasks, but shared arguments are
 // decoded for each task, because tasks may modify their inputs.
 import { serializeLimits } from "../limits.js";
-import { decodeValue, keptBytes, loadFunction, withFutures } from "../load/decode-value.js";
+import { cachedBytes, decodeValue, loadFunction, withFutures } from "../load/decode-value.js";
 import type { LoadedFunction } from "../load/modules.js";
 import { areStoredModules, useStoredModules } from "../load/stored-modules.js";
-import { noteTsxSender } from "../load/typescript.js";
+import { recordTsxSender } from "../load/typescript.js";
 import { LruMap } from "../lru-map.js";
 import { isPromise, type MaybePromise, whenReady } from "../maybe-promise.js";
 import { areVersions, checkVersions } from "../modules/versions.js";
@@ -30,7 +30,7 @@ export interface DecodedCall {
 interface Layout {
   readonly hash: string;
   /** The cache key. It covers the registered classes, so that a change to them reloads the function. */
-  readonly kept: string;
+  readonly cacheKey: string;
   readonly functionFrames: readonly Uint8Array[];
   readonly argumentFrames: readonly Uint8Array[];
   /** The classes that the sender registered. */
@@ -71,7 +71,7 @@ export function decodeCall(
   const layout = layoutOf(templateFrames);
   // Decode the arguments first, so that an error in them leaves no unobserved promise for the function.
   const args = decodeArguments(layout, itemFrames, options);
-  const fn = functions.get(layout.kept) ?? layout.fn ?? loadAndKeep(layout, options);
+  const fn = functions.get(layout.cacheKey) ?? layout.fn ?? loadAndCache(layout, options);
   if (!isPromise(fn) && !isPromise(args)) return { fn, args };
   return Promise.all([fn, args]).then(([loaded, decoded]) => ({ fn: loaded, args: decoded }));
 }
@@ -92,12 +92,12 @@ function layoutOf(frames: readonly Uint8Array[]): Layout {
     if (areStoredModules(stored)) useStoredModules({ folder: stored[0], modules: stored[1] });
     // Checked once per template. A rejected template is not cached, so it is checked again next time.
     checkVersions(versions);
-    if (Array.isArray(loaders) && loaders.includes("tsx")) noteTsxSender();
+    if (Array.isArray(loaders) && loaders.includes("tsx")) recordTsxSender();
     const split = 1 + parts[1];
     const argumentFrames = frames.slice(split);
     layout = {
       hash: parts[0],
-      kept: classes.length === 0 ? parts[0] : `${parts[0]} ${hashFrames(classes.flat())}`,
+      cacheKey: classes.length === 0 ? parts[0] : `${parts[0]} ${hashFrames(classes.flat())}`,
       functionFrames: frames.slice(1, split),
       argumentFrames,
       classes,
@@ -126,12 +126,12 @@ function recipeOf(frames: readonly Uint8Array[]): Ingredient[] | undefined {
   return recipe;
 }
 
-async function loadAndKeep(layout: Layout, options: DecodeOptions): Promise<LoadedFunction> {
-  const { hash, kept, functionFrames, classes } = layout;
+async function loadAndCache(layout: Layout, options: DecodeOptions): Promise<LoadedFunction> {
+  const { hash, cacheKey, functionFrames, classes } = layout;
   const fn = await loadFunction(functionFrames, { resolveRef: options.resolveRef, hash });
   if (classes.length > 0) await openClasses(classes);
-  functions.set(kept, fn);
-  functions.weigh(kept, keptBytes(fn, functionFrames));
+  functions.set(cacheKey, fn);
+  functions.setSize(cacheKey, cachedBytes(fn, functionFrames));
   if (!withFutures.has(fn)) layout.fn = fn;
   return fn;
 }

@@ -54,20 +54,20 @@ export async function encodeTemplate(
   template: CallTemplate,
   options: EncodeOptions = {},
 ): Promise<EncodedTemplate> {
-  const items = itemsOnly(template.args);
+  const items = placeholderKey(template.args);
   // Start both before any `await`, so that they see the current values.
   const packing = packFunction(template.fn, options);
   const registering = encodeClasses();
   const { stored } = template;
   if (items === undefined || stored !== undefined) {
     const sharing = encodeShared(template.args, options);
-    return joined(...(await Promise.all([packing, sharing, registering])), stored);
+    return joinParts(...(await Promise.all([packing, sharing, registering])), stored);
   }
   const [packed, classes] = await Promise.all([packing, registering]);
   const ofPacked = ofItems.get(packed) ?? new Map<string, EncodedTemplate>();
   const key = classes.length === 0 ? items : `${items}${hashFrames(classes.flat())}`;
   const made =
-    ofPacked.get(key) ?? joined(packed, await encodeShared(template.args, options), classes);
+    ofPacked.get(key) ?? joinParts(packed, await encodeShared(template.args, options), classes);
   ofItems.set(packed, ofPacked.set(key, made));
   return made;
 }
@@ -76,7 +76,7 @@ export async function encodeTemplate(
 const ofItems = new WeakMap<PackedFunction, Map<string, EncodedTemplate>>();
 
 /** Returns a cache key if all arguments are item placeholders, and otherwise undefined. */
-function itemsOnly(args: readonly unknown[]): string | undefined {
+function placeholderKey(args: readonly unknown[]): string | undefined {
   let text = "";
   for (const arg of args) {
     if (!(arg instanceof Item)) return undefined;
@@ -100,7 +100,7 @@ async function encodeShared(args: readonly unknown[], options: EncodeOptions): P
   return { ...encoder.finish(warnings, root), count: args.length, sources };
 }
 
-function joined(
+function joinParts(
   packed: PackedFunction,
   shared: SharedPart,
   classes: SentClasses,

@@ -14,7 +14,7 @@ import { errorBaseName } from "../values/object-kinds.js";
 import { PlainCheck } from "../values/plain.js";
 
 /** The hidden fields in which acme's errors spell options for other readers. */
-const wordedMessages = ["shellMessage", "sbatchMessage", "pythonMessage"];
+const frontendMessageFields = ["shellMessage", "sbatchMessage", "pythonMessage"];
 
 /** A serialized error. Everything except the property values is plain data. */
 interface ErrorRecord {
@@ -85,7 +85,7 @@ function partOf(thrown: unknown, depth: number): ErrorPart {
     if (key === "cause" || key === "errors" || key === "__proto__") continue;
     properties[key] = shippable(read(thrown, key));
   }
-  for (const key of ["code", ...wordedMessages]) {
+  for (const key of ["code", ...frontendMessageFields]) {
     const value = read(thrown, key);
     if (value !== undefined && !(key in properties)) properties[key] = shippable(value);
   }
@@ -157,7 +157,7 @@ function errorOf(record: ErrorRecord): Error {
   if (error.name !== name) hide(error, "name", name);
   hide(error, "stack", stack === "" ? `${name}: ${message}` : stack);
   for (const [key, value] of Object.entries(record.properties)) {
-    defineField(error, key, value, !wordedMessages.includes(key));
+    defineField(error, key, value, !frontendMessageFields.includes(key));
   }
   if (record.cause !== undefined) hide(error, "cause", decodedPart(record.cause));
   if (record.errors !== undefined) hide(error, "errors", record.errors.map(decodedPart));

@@ -26,7 +26,7 @@ import { hasNamedProperties } from "../values/plain.js";
 const handleKey = Symbol.for("acme.handle");
 
 /** Tracks how much of a buffer has been copied for its views. */
-interface SeenMemory {
+interface BufferUsage {
   /** The total bytes of the views copied so far. */
   copied: number;
   whole: ArrayBufferLike | undefined;
@@ -47,45 +47,45 @@ interface SeenMemory {
  * ```
  */
 export class Snapshot {
-  readonly #stays: (value: object) => boolean;
+  readonly #isKeptByReference: (value: object) => boolean;
   #descriptions = new WeakMap<object, MaybePromise<Description | undefined>>();
   /** Functions that have been found but not yet described. */
   #functions: object[] = [];
-  #functionsMet = 0;
+  #functionCount = 0;
   /** The encoded forms of instances whose class has a custom `encode`. */
   readonly #forms = new WeakMap<object, unknown>();
   readonly #ownMemory = new WeakSet<ArrayBufferLike>();
   readonly #copies = new Map<object, object>();
-  readonly #memory = new Map<ArrayBufferLike, SeenMemory>();
+  readonly #memory = new Map<ArrayBufferLike, BufferUsage>();
   /** Pending work to fill in copies. Using a list avoids stack overflows on deep values. */
-  readonly #unfilled: (() => void)[] = [];
+  readonly #pendingFills: (() => void)[] = [];
   #isTaking = false;
 
   /** @param stays - identifies immutable references to remote values, which are not copied */
   constructor(stays: (value: object) => boolean = () => false) {
-    this.#stays = stays;
+    this.#isKeptByReference = stays;
   }
 
   /** Returns a deep copy that preserves shared references within the value. */
   take<T>(value: T): T {
-    let taken = this.#takeAll(value);
+    let taken = this.#copyAll(value);
     if (taken !== undefined) return taken.copy as T;
     // Too many functions were reached, probably through a library instance. Retry without copying such
     // instances.
     void findingLarge(async () => {
-      taken = this.#takeAll(value);
+      taken = this.#copyAll(value);
     });
     return (taken ?? { copy: value }).copy as T;
   }
 
   /** Returns undefined if the value contains too many functions. */
-  #takeAll(value: unknown): { readonly copy: unknown } | undefined {
+  #copyAll(value: unknown): { readonly copy: unknown } | undefined {
     this.#isTaking = true;
-    this.#functionsMet = 0;
+    this.#functionCount = 0;
     try {
       const copy = this.#copy(value);
-      while (this.#functionsMet <= serializeLimits.snapshotFunctions) {
-        const fill = this.#unfilled.pop();
+      while (this.#functionCount <= serializeLimits.snapshotFunctions) {
+        const fill = this.#pendingFills.pop();
         const target = fill === undefined ? this.#functions.pop() : undefined;
         if (fill !== undefined) fill();
         else if (target !== undefined) this.#describe(target);
@@ -96,7 +96,7 @@ export class Snapshot {
     } finally {
       this.#functions = [];
       this.#isTaking = false;
-      this.#unfilled.length = 0;
+      this.#pendingFills.length = 0;
       this.#copies.clear();
       this.#memory.clear();
     }
@@ -133,7 +133,7 @@ export class Snapshot {
   }
 
   /** Copies captured values, as part of the current `take` if one is in progress. */
-  readonly #keep = (values: readonly unknown[]): readonly unknown[] =>
+  readonly #copyCaptured = (values: readonly unknown[]): readonly unknown[] =>
     this.#isTaking ? values.map(this.#copy) : this.take(values);
 
   #hold(target: object): void {
@@ -141,12 +141,12 @@ export class Snapshot {
     // Mark the function as seen first, because functions may capture each other.
     this.#descriptions.set(target, undefined);
     this.#functions.push(target);
-    this.#functionsMet += 1;
+    this.#functionCount += 1;
   }
 
   #describe(target: object): void {
     try {
-      const description = describeFunction(target, [], this.#keep);
+      const description = describeFunction(target, [], this.#copyCaptured);
       const held = isPromise(description) ? description.catch(() => undefined) : description;
       this.#descriptions.set(target, held);
     } catch {
@@ -155,7 +155,7 @@ export class Snapshot {
   }
 
   #begin(value: object): object {
-    if (types.isProxy(value) || this.#stays(value)) return value;
+    if (types.isProxy(value) || this.#isKeptByReference(value)) return value;
     const prototype: unknown = Object.getPrototypeOf(value);
     if (prototype === Array.prototype && Array.isArray(value)) return this.#array(value);
     if (prototype === Object.prototype) return this.#plainObject(value as Record<string, unknown>);
@@ -165,7 +165,7 @@ export class Snapshot {
   #array(value: readonly unknown[]): object {
     const copy = value.slice();
     if (copy.some(isReference)) {
-      this.#unfilled.push(() => {
+      this.#pendingFills.push(() => {
         for (let at = 0; at < copy.length; at++) {
           if (isReference(copy[at])) copy[at] = this.#copy(copy[at]);
         }
@@ -189,7 +189,7 @@ export class Snapshot {
     if (isFlat) return copy;
     const holdsFunctions = names.some((name) => typeof copy[name] === "function");
     if (holdsFunctions && builtinReference(value) !== undefined) return value;
-    this.#unfilled.push(() => {
+    this.#pendingFills.push(() => {
       for (const name of names) copy[name] = this.#copy(copy[name]);
     });
     return copy;
@@ -223,13 +223,13 @@ export class Snapshot {
   /** Copies a built-in object. Types that are effectively immutable are returned as they are. */
   #native(value: object): object {
     if (ArrayBuffer.isView(value)) return this.#view(value);
-    if (types.isAnyArrayBuffer(value)) return this.#wholeMemory(value);
+    if (types.isAnyArrayBuffer(value)) return this.#copyBuffer(value);
     if (types.isDate(value)) return new Date(value.getTime());
     if (value instanceof URL) return new URL(value.href);
     if (value instanceof URLSearchParams) return new URLSearchParams(value);
     if (Array.isArray(value)) {
       const copy = new Array<unknown>(value.length);
-      this.#unfilled.push(() => {
+      this.#pendingFills.push(() => {
         Array.prototype.forEach.call(value, (entry, at) => {
           copy[at] = this.#copy(entry);
         });
@@ -238,7 +238,7 @@ export class Snapshot {
     }
     if (types.isMap(value)) {
       const copy = new Map<unknown, unknown>();
-      this.#unfilled.push(() => {
+      this.#pendingFills.push(() => {
         for (const [key, entry] of value) {
           Map.prototype.set.call(copy, this.#copy(key), this.#copy(entry));
         }
@@ -247,7 +247,7 @@ export class Snapshot {
     }
     if (types.isSet(value)) {
       const copy = new Set<unknown>();
-      this.#unfilled.push(() => {
+      this.#pendingFills.push(() => {
         for (const entry of value) Set.prototype.add.call(copy, this.#copy(entry));
       });
       return copy;
@@ -257,7 +257,7 @@ export class Snapshot {
 
   #define(copy: object, entries: readonly OwnEntry[]): object {
     if (entries.length === 0) return copy;
-    this.#unfilled.push(() => {
+    this.#pendingFills.push(() => {
       for (const { key, value, enumerable } of entries) {
         defineField(copy, key, this.#copy(value), enumerable);
       }
@@ -277,14 +277,14 @@ export class Snapshot {
     seen.copied += byteLength;
     const isAlone = byteLength < buffer.byteLength && seen.copied <= buffer.byteLength;
     if (!isAlone || seen.whole !== undefined) {
-      return viewOf(view, this.#wholeMemory(buffer), byteOffset);
+      return viewOf(view, this.#copyBuffer(buffer), byteOffset);
     }
     const memory = buffer.slice(byteOffset, byteOffset + byteLength);
     this.#ownMemory.add(memory);
     return viewOf(view, memory, 0);
   }
 
-  #wholeMemory(memory: ArrayBufferLike): ArrayBufferLike {
+  #copyBuffer(memory: ArrayBufferLike): ArrayBufferLike {
     const seen = this.#memory.get(memory) ?? { copied: 0, whole: undefined };
     this.#memory.set(memory, seen);
     if (seen.whole === undefined) {

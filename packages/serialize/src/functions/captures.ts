@@ -4,7 +4,11 @@
 import { getOrInsert } from "@acme/runtime/values";
 import { globalNames, moduleNames } from "../inspect/builtins.js";
 import { type FunctionScope, valueIn } from "../inspect/inspector.js";
-import { cannotBeSent, isPlatformCode, type Reached } from "../inspect/located-function.js";
+import {
+  isPlatformCode,
+  type ReachedFunction,
+  unsendableError,
+} from "../inspect/located-function.js";
 import {
   type AnyNode,
   assignedBy,
@@ -18,7 +22,7 @@ import type { FunctionShipError } from "../ship-error.js";
 import { type ImportRecord, shippedNames } from "../values/document.js";
 import type { FreeVariables } from "./free-variables.js";
 import { importRecord } from "./imports.js";
-import { isTooLarge, recreatedFrom, refuseChanged } from "./recreated-constants.js";
+import { assertUnmodified, isTooLarge, recreatedFrom } from "./recreated-constants.js";
 
 /** A captured variable and its current value. */
 export interface CapturedValue {
@@ -45,13 +49,13 @@ const viteNames: ReadonlySet<string> = new Set([
   "__vite_ssr_dynamic_import__",
 ]);
 
-interface CaptureQuery extends Reached {
+interface CaptureQuery extends ReachedFunction {
   readonly free: FreeVariables;
   readonly captures: Captures;
 }
 
 /** Resolves every free name. */
-export function resolveCaptures(reached: Reached, free: FreeVariables): Captures {
+export function resolveCaptures(reached: ReachedFunction, free: FreeVariables): Captures {
   const captures: Captures = { imports: [], values: [], recreated: [], provided: [] };
   for (const name of free.names) resolveName(name, { ...reached, free, captures });
   return captures;
@@ -107,8 +111,8 @@ function resolveUnheld(name: string, query: CaptureQuery): void {
     query.captures.provided.push(name);
     return;
   }
-  if (isOwnGlobal(name)) {
-    throw cannotBeSent(
+  if (isProgramGlobal(name)) {
+    throw unsendableError(
       query,
       "USER_GLOBAL",
       `it uses the global variable '${name}', which this program defined on globalThis`,
@@ -116,7 +120,7 @@ function resolveUnheld(name: string, query: CaptureQuery): void {
     );
   }
   if (name in globalThis || query.free.typeofOnly.has(name)) return;
-  throw cannotBeSent(
+  throw unsendableError(
     query,
     "UNRESOLVED",
     `it uses the variable '${name}', which has no value here: undeclared or optimised away`,
@@ -125,7 +129,7 @@ function resolveUnheld(name: string, query: CaptureQuery): void {
 }
 
 /** Whether this program defined the global, in which case other processes lack it. */
-export const isOwnGlobal = (name: string): boolean =>
+export const isProgramGlobal = (name: string): boolean =>
   name in globalThis && !globalNames.has(name) && !isNewerGlobal(name);
 
 // A newer Node version may have built-in classes and functions that are missing from our list.
@@ -146,14 +150,14 @@ function captureValue(
   try {
     value = variables[name];
   } catch {
-    throw notInitialised(name, query);
+    throw uninitializedError(name, query);
   }
   if (value === undefined && mustHaveValue(binding, isConstant)) {
-    throw notInitialised(name, query);
+    throw uninitializedError(name, query);
   }
   const initialiser = isConstant ? recreatedFrom(value, binding) : undefined;
   if (initialiser !== undefined) {
-    if (isTooLarge(value)) refuseChanged(name, initialiser, query);
+    if (isTooLarge(value)) assertUnmodified(name, initialiser, query);
     captures.recreated.push({ name, initialiser });
     return;
   }
@@ -186,8 +190,8 @@ function mustHaveValue(binding: Declaration | undefined, isConstant: boolean): b
   return /^(Arrow)?Function|^(Class|Object|Array|New|Template)|^Literal$/.test(init.type);
 }
 
-function notInitialised(name: string, query: CaptureQuery): FunctionShipError {
-  return cannotBeSent(
+function uninitializedError(name: string, query: CaptureQuery): FunctionShipError {
+  return unsendableError(
     query,
     "NOT_INITIALISED",
     `it uses '${name}', which is not initialised yet at this point of the program`,
@@ -222,7 +226,7 @@ function sharedVariable(
   name: string,
   value: unknown,
   binding: Declaration | undefined,
-  { variables, located }: Pick<FunctionScope, "variables"> & Pick<Reached, "located">,
+  { variables, located }: Pick<FunctionScope, "variables"> & Pick<ReachedFunction, "located">,
 ): SharedVariable | undefined {
   const { script, around, scopes, start: user, url } = located;
   if (binding === undefined) {
@@ -293,10 +297,10 @@ interface AssignedNames {
   readonly byFunctions: Set<string>;
 }
 
-const assigned = new WeakMap<AnyNode, AssignedNames>();
+const assignedNames = new WeakMap<AnyNode, AssignedNames>();
 
 function assignedIn(program: AnyNode): AssignedNames {
-  return getOrInsert(assigned, program, () => {
+  return getOrInsert(assignedNames, program, () => {
     const names = { anywhere: new Set<string>(), byFunctions: new Set<string>() };
     collectAssigned(program, [], names);
     return names;

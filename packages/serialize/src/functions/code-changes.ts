@@ -47,7 +47,7 @@ export function formerCodeHash(frames: readonly Uint8Array[]): string {
   return hashOf(frames, tag.modules);
 }
 
-/** @param leftOut - the tag of entries to ignore, which must be at the end of the table */
+/** @param omitted - the tag of entries to ignore, which must be at the end of the table */
 function hashOf(frames: readonly Uint8Array[], leftOut?: number): string {
   const document = unpackDocument(frames[0]);
   if (document.plain) return hashFrames(frames);
@@ -55,12 +55,12 @@ function hashOf(frames: readonly Uint8Array[], leftOut?: number): string {
   const functions = document.functions.filter((at) => (document.table[at] as Node)[1] !== leftOut);
   const left = document.functions.length - functions.length;
   const table = document.table.slice(0, document.table.length - left);
-  for (const index of functions) table[index] = withoutPlace(table[index]);
+  for (const index of functions) table[index] = withoutLocation(table[index]);
   return hashFrames([packGraph({ root, table, functions, segments }), ...frames.slice(1)]);
 }
 
 /** Clears the location in a function node's source record. Other nodes are returned unchanged. */
-function withoutPlace(node: unknown): unknown {
+function withoutLocation(node: unknown): unknown {
   if (!Array.isArray(node)) return node;
   const record: unknown = node[2];
   if (typeof record !== "object" || record === null || !("text" in record)) return node;
@@ -100,7 +100,7 @@ export function codeChanges(
   if (text !== newText) return ["its source was edited", ...files];
   const values = new Map(capturedBy(was));
   const isOther = ([name, node]: readonly [string, unknown]) =>
-    !values.has(name) || plainText(old, values.get(name)) !== plainText(young, node);
+    !values.has(name) || canonicalText(old, values.get(name)) !== canonicalText(young, node);
   const others = capturedBy(is).filter(isOther);
   return [
     ...others.map(([name]) => `the captured variable '${name}' has a different value`),
@@ -161,7 +161,7 @@ function filesOf({ functions, table }: GraphDocument): (readonly [string, string
 }
 
 /** Returns canonical text for a value and everything that it references, for comparison. */
-function plainText({ table, segments, frames }: Side, node: unknown): string {
+function canonicalText({ table, segments, frames }: Side, node: unknown): string {
   const met = new Map<unknown, number>();
   const bytesOf = (segment: unknown) => {
     const bytes = segments[segment as number];
@@ -174,7 +174,7 @@ function plainText({ table, segments, frames }: Side, node: unknown): string {
     if (!isNode(value)) return value;
     if (value[1] === tag.view) return ["view", value[2], bytesOf(value[3]), ...value.slice(4)];
     if (value[1] === tag.arrayBuffer) return ["buffer", bytesOf(value[2]), ...value.slice(3)];
-    if (value[1] !== tag.ref) return withoutPlace(value);
+    if (value[1] !== tag.ref) return withoutLocation(value);
     const seen = met.get(value[2]);
     if (seen !== undefined) return ["again", seen];
     met.set(value[2], met.size);

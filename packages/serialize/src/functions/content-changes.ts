@@ -18,9 +18,11 @@ interface Scope {
 }
 
 /** The mutating methods of arrays, Maps and Sets. */
-const changing = new Set("add clear delete fill pop push set shift splice unshift".split(" "));
+const mutatingMethods = new Set(
+  "add clear delete fill pop push set shift splice unshift".split(" "),
+);
 /** These methods also return the array, so they count as mutations only if the result is discarded. */
-const rearranging = new Set("copyWithin reverse sort".split(" "));
+const reorderingMethods = new Set("copyWithin reverse sort".split(" "));
 
 /** Collects the mutations in a function. Pass its nodes to `see`, parents before children. */
 export class ContentChanges {
@@ -80,7 +82,7 @@ export class ContentChanges {
     const { object } = callee as Member;
     const reads = (method === "get" || method === "has") && !this.#targets.has(callee);
     if (reads && object.type === "Identifier") this.#readBack.add(object.name);
-    if (changing.has(method)) this.#changeOf(object, scope, method);
+    if (mutatingMethods.has(method)) this.#changeOf(object, scope, method);
     const [key, value] = node.arguments;
     if (method === "set" && value) this.#counted([object, key], value, scope);
   }
@@ -88,7 +90,7 @@ export class ContentChanges {
   #statement(expression: AnyNode, scope: Scope): void {
     const call = expression.type === "ChainExpression" ? expression.expression : expression;
     const method = call.type === "CallExpression" ? methodOf(call.callee) : undefined;
-    if (method === undefined || !rearranging.has(method)) return;
+    if (method === undefined || !reorderingMethods.has(method)) return;
     const name = this.#changeOf(((call as Call).callee as Member).object, scope, method);
     if (name !== undefined) this.#prepared.add(name);
   }

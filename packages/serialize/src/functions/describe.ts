@@ -5,7 +5,7 @@ import { types } from "node:util";
 import { orElse } from "@acme/runtime/values";
 import { builtinReference } from "../inspect/builtins.js";
 import { functionName, inspectFunction } from "../inspect/inspector.js";
-import { locateFunction, type Reached } from "../inspect/located-function.js";
+import { locateFunction, type ReachedFunction } from "../inspect/located-function.js";
 import { isPromise, type MaybePromise, whenReady } from "../maybe-promise.js";
 import { firstSeenHash } from "../modules/versions.js";
 import { FunctionShipError } from "../ship-error.js";
@@ -23,13 +23,13 @@ import { findReference, staticExport } from "./imports.js";
 import { sourceCode } from "./source-code.js";
 
 /** Replaces a function's captured values in its description, for example with snapshot copies. */
-type Keep = (values: readonly unknown[]) => readonly unknown[];
+type CaptureMapper = (values: readonly unknown[]) => readonly unknown[];
 
 /** Describes a function or class reached by `path`. */
 export function describeFunction(
   target: object,
   path: readonly string[],
-  keep: Keep = (values) => values,
+  keep: CaptureMapper = (values) => values,
 ): MaybePromise<Description> {
   if (types.isProxy(target)) {
     throw new FunctionShipError("PROXY", {
@@ -52,19 +52,21 @@ export function describeFunction(
     return { kind: "perWorker", factory, key: null };
   }
   const binding = knownBinding(target);
-  if (binding !== undefined) return keeping({ kind: "bound", self: null, ...binding }, keep);
+  if (binding !== undefined) return mapCaptures({ kind: "bound", self: null, ...binding }, keep);
   const reference = builtinReference(target);
   if (reference !== undefined) return { kind: "builtin", reference };
   const sendings = sendingsOf(target);
   const describe = (): MaybePromise<Description> => {
-    const known = sendings.known();
-    return known === undefined ? examine(target, path, { keep, sendings }) : keeping(known, keep);
+    const known = sendings.cachedDescription();
+    return known === undefined
+      ? examine(target, path, { keep, sendings })
+      : mapCaptures(known, keep);
   };
   return sendings.search()?.then(describe, describe) ?? describe();
 }
 
 /** Applies `keep` to the values in a description. */
-function keeping(description: Description, keep: Keep): Description {
+function mapCaptures(description: Description, keep: CaptureMapper): Description {
   if (description.kind === "bound") {
     const [target, self, ...args] = keep([
       description.target,
@@ -80,8 +82,8 @@ function keeping(description: Description, keep: Keep): Description {
   return { ...description, captures: { ...captures, values } };
 }
 
-interface Examining {
-  readonly keep: Keep;
+interface ExamineContext {
+  readonly keep: CaptureMapper;
   readonly sendings: Sendings;
 }
 
@@ -89,13 +91,13 @@ interface Examining {
 function examine(
   target: object,
   path: readonly string[],
-  how: Examining,
+  how: ExamineContext,
 ): MaybePromise<Description> {
   const inspected = inspectFunction(target);
   if (inspected.bound !== undefined) {
     const description = { kind: "bound", ...inspected.bound } as const;
-    how.sendings.note(description);
-    return keeping(description, how.keep);
+    how.sendings.record(description);
+    return mapCaptures(description, how.keep);
   }
   const located = locateFunction(target, inspected);
   if (located !== undefined && !located.url.startsWith("node:")) {
@@ -111,8 +113,8 @@ function examine(
 /** Describes a function whose source is in a script. */
 function describeScripted(
   target: object,
-  reached: Reached,
-  { keep, sendings }: Examining,
+  reached: ReachedFunction,
+  { keep, sendings }: ExamineContext,
 ): MaybePromise<Description> {
   const { located } = reached;
   const choice = taskChoice(target);
@@ -120,29 +122,29 @@ function describeScripted(
   const searched = goesByValue ? undefined : findReference(target, located);
   // Capture the variables now, because they may change during the asynchronous module search.
   const early = isPromise(searched) ? describeEarly(target, reached) : undefined;
-  const keptEarly = early && keeping(early, keep);
+  const keptEarly = early && mapCaptures(early, keep);
   const version = optionsVersion();
   const described = whenReady(searched, (record): Description => {
     const description: Description =
       record === undefined
         ? (early ?? describeSource(target, reached))
         : { kind: "reference", record, warnings: moduleWarnings(located, true) };
-    if (version === optionsVersion()) sendings.note(description);
-    return record === undefined ? (keptEarly ?? keeping(description, keep)) : description;
+    if (version === optionsVersion()) sendings.record(description);
+    return record === undefined ? (keptEarly ?? mapCaptures(description, keep)) : description;
   });
-  if (isPromise(described) && early === undefined) sendings.noteSearch(described);
+  if (isPromise(described) && early === undefined) sendings.recordSearch(described);
   return described;
 }
 
 /** Describes a function by value in advance, if its module is unlikely to export it. */
-function describeEarly(target: object, reached: Reached): Description | undefined {
+function describeEarly(target: object, reached: ReachedFunction): Description | undefined {
   const { located } = reached;
   if (located.around.length === 0 || staticExport(located) !== undefined) return undefined;
   // Ignore errors, which do not matter if the function turns out to be exported.
   return orElse(() => describeSource(target, reached), undefined);
 }
 
-function describeSource(target: object, { located, path }: Reached): Description {
+function describeSource(target: object, { located, path }: ReachedFunction): Description {
   const { location } = located;
   if (taskChoice(target) === "reference") {
     throw new FunctionShipError("NOT_IMPORTABLE", {

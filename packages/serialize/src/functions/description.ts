@@ -49,7 +49,7 @@ export function sendingsOf(target: object): Sendings {
 export class Sendings {
   count = 0;
   readonly #target: object;
-  #kept: { description: Description; name: string; version: number; atMs: number } | undefined;
+  #cached: { description: Description; name: string; version: number; atMs: number } | undefined;
   #search: Promise<unknown> | undefined;
 
   constructor(target: object) {
@@ -61,9 +61,9 @@ export class Sendings {
   }
 
   /** Returns the cached description if it is still valid. */
-  known(): Description | undefined {
-    if (this.#kept === undefined) return undefined;
-    const { description, name, version, atMs } = this.#kept;
+  cachedDescription(): Description | undefined {
+    if (this.#cached === undefined) return undefined;
+    const { description, name, version, atMs } = this.#cached;
     if (version !== optionsVersion() || name !== functionName(this.#target)) return undefined;
     if (performance.now() - atMs > serializeLimits.examinedMs) return undefined;
     const values = description.kind === "source" ? description.captures.values : [];
@@ -71,10 +71,10 @@ export class Sendings {
   }
 
   /** Records the result of an examination. */
-  note(examined: Description): void {
-    const description = this.#isOften ? lasting(examined) : undefined;
+  record(examined: Description): void {
+    const description = this.#isOften ? cacheable(examined) : undefined;
     const name = functionName(this.#target);
-    this.#kept = description && {
+    this.#cached = description && {
       description,
       name,
       version: optionsVersion(),
@@ -88,7 +88,7 @@ export class Sendings {
   }
 
   /** Records a module search in progress. The function's captures are read only after it finishes. */
-  noteSearch(search: Promise<unknown>): void {
+  recordSearch(search: Promise<unknown>): void {
     this.#search = search;
     const end = () => {
       if (this.#search === search) this.#search = undefined;
@@ -98,27 +98,27 @@ export class Sendings {
 }
 
 /** Returns a cacheable form of the description, or undefined if it could change. */
-function lasting(description: Description): Description | undefined {
+function cacheable(description: Description): Description | undefined {
   if (description.kind !== "source") return description;
   const { captures, located } = description;
   if (captures.recreated.length > 0) return undefined;
-  if (!captures.values.every((one) => isSteady(one, located))) return undefined;
+  if (!captures.values.every((one) => isConstant(one, located))) return undefined;
   // Drop the scopes, which would keep the values of unrelated variables alive.
   return { ...description, located: { ...located, scopes: [] } };
 }
 
 /** Excludes `Script` and `Global` scopes, which other scripts can change, and `with` objects. */
-const ownScope = /^(Module|Closure|Block)/;
+const localScopePattern = /^(Module|Closure|Block)/;
 
 /** Whether a captured variable will always hold this same value. */
-function isSteady({ name, value }: CapturedValue, located: LocatedFunction): boolean {
+function isConstant({ name, value }: CapturedValue, located: LocatedFunction): boolean {
   const { around, scopes, script } = located;
   const [program] = around;
   const kind = findBinding(around, name)?.kind;
   const holder = scopes.find(({ variables }) => Object.hasOwn(variables, name));
   // An undefined value may mean that the declaration has not run yet.
   if (value === undefined || program === undefined || kind === undefined) return false;
-  if (holder === undefined || !ownScope.test(holder.kind)) return false;
+  if (holder === undefined || !localScopePattern.test(holder.kind)) return false;
   if (kind === "const") return true;
   // Outside ES modules, `arguments[0] = 1` can assign a parameter.
   if (kind === "parameter" && !script.isModule) return false;
@@ -135,10 +135,10 @@ interface Declarations {
   readonly declared: Map<string, number>;
 }
 
-const known = new WeakMap<AnyNode, Declarations>();
+const cachedDescription = new WeakMap<AnyNode, Declarations>();
 
 function declarationsIn(program: AnyNode): Declarations {
-  return getOrInsert(known, program, () => {
+  return getOrInsert(cachedDescription, program, () => {
     const found = { callsEval: false, declared: new Map() };
     collect(program, false, found);
     return found;

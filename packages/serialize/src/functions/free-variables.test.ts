@@ -127,7 +127,11 @@ test("detects other uses of the surrounding code", () => {
     ...analyze("() => class { #x; m() { return this.#x + this.#y; } }").privateNames,
   ]).toEqual(["#y"]);
   expect(analyze("() => arguments").usesOuterArguments).toBe(true);
-  expect([...analyze("() => { a = 1; b++; [c] = d; }").assigned].sort()).toEqual(["a", "b", "c"]);
+  expect([...analyze("() => { a = 1; b++; [c] = d; }").assignedNames].sort()).toEqual([
+    "a",
+    "b",
+    "c",
+  ]);
   expect([...analyze("() => typeof a + typeof b + b").typeofOnly]).toEqual(["a"]);
   const { members } = analyze("() => { a.x = a.y(); b.z(b); c[d.e]; { let f = 1; f.g; } }");
   expect([...members].map(([name, keys]) => [name, ...keys])).toEqual([

@@ -94,7 +94,7 @@ export class FreeVariables {
   /** The occurrences of each free name. */
   readonly uses = new Map<string, NameUse[]>();
   /** Free names that are assigned. */
-  readonly assigned = new Set<string>();
+  readonly assignedNames = new Set<string>();
   /** The free names that a class needs while its definition is evaluated. */
   readonly eager = new Set<string>();
   /** Private names of a class around the function. */
@@ -367,7 +367,7 @@ export class FreeVariables {
   /** Walks an assignment target, recording its names as used and assigned. */
   #target(pattern: AnyNode, context: Context): void {
     this.#pattern(pattern, context, (target) => {
-      if (!context.scope.declares(target.name)) this.assigned.add(target.name);
+      if (!context.scope.declares(target.name)) this.assignedNames.add(target.name);
       this.#use(target, context);
     });
   }

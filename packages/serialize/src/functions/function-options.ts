@@ -11,8 +11,8 @@ export type TaskOptions = {
   readonly by: "reference" | "value";
 };
 
-const marked = new WeakMap<object, TaskOptions["by"]>();
-const named = new WeakMap<object, { readonly url: string; readonly name: string }>();
+const sendModes = new WeakMap<object, TaskOptions["by"]>();
+const namedImports = new WeakMap<object, { readonly url: string; readonly name: string }>();
 const factories = new WeakMap<object, () => unknown>();
 const byValue: string[] = [];
 let version = 0;
@@ -41,14 +41,14 @@ export function task<F extends (...args: never[]) => unknown>(fn: F, options: Ta
       `"value" or "reference", as in ${right}`,
     );
   }
-  marked.set(fn, options.by);
+  sendModes.set(fn, options.by);
   version++;
   return fn;
 }
 
 /** Returns the mode that `task()` set for a function. */
 export function taskChoice(target: object): TaskOptions["by"] | undefined {
-  return marked.get(target);
+  return sendModes.get(target);
 }
 
 /**
@@ -103,7 +103,7 @@ export function importFunction(
     return (namespace[name] as (...args: unknown[]) => unknown)(...args);
   };
   Object.defineProperty(remote, "name", { value: name });
-  named.set(remote, { url: target, name });
+  namedImports.set(remote, { url: target, name });
   return remote;
 }
 
@@ -114,7 +114,7 @@ export function importFunction(
  * @param url - the module's `import.meta.url`
  */
 export function exportsOf(url: string, functions: Readonly<Record<string, object>>): void {
-  for (const [name, fn] of Object.entries(functions)) named.set(fn, { url, name });
+  for (const [name, fn] of Object.entries(functions)) namedImports.set(fn, { url, name });
 }
 
 const bindings = new WeakMap<
@@ -139,7 +139,7 @@ export const knownBinding = (fn: object) => bindings.get(fn);
 export function importedName(
   target: object,
 ): { readonly url: string; readonly name: string } | undefined {
-  return named.get(target);
+  return namedImports.get(target);
 }
 
 /**

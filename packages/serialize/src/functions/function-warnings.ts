@@ -21,14 +21,14 @@ import {
 import { filePath } from "../modules/specifiers.js";
 import type { FunctionWarning } from "../ship-error.js";
 import type { ImportRecord } from "../values/document.js";
-import { assignedByFunctions, isOwnGlobal } from "./captures.js";
+import { assignedByFunctions, isProgramGlobal } from "./captures.js";
 import type { ContentChange } from "./content-changes.js";
 import { freeVariables } from "./free-variables.js";
 import { importRecord } from "./imports.js";
 import type { SourceCode } from "./source-code.js";
 
 /** Creates a warning that includes the function's location. */
-export const remark = (
+export const createWarning = (
   code: FunctionWarning["code"],
   { location }: LocatedFunction,
   text: string,
@@ -39,14 +39,14 @@ export function sourceWarnings(located: LocatedFunction, code: SourceCode): Func
   const { free, captures } = code;
   const warnings = moduleWarnings(located, false);
   const add = (kind: FunctionWarning["code"], text: string) =>
-    warnings.push(remark(kind, located, text));
-  for (const name of free.assigned) {
+    warnings.push(createWarning(kind, located, text));
+  for (const name of free.assignedNames) {
     const what = `assigns the captured variable '${name}': every worker changes its own copy`;
     add("ASSIGNS_CAPTURE", what);
   }
   const { changed } = free;
   for (const { name, value } of captures.values) {
-    const changes = free.assigned.has(name) ? undefined : changed.get(name);
+    const changes = free.assignedNames.has(name) ? undefined : changed.get(name);
     const kind = changes && changedKind(value, changes);
     if (kind === undefined) continue;
     const what = `changes the captured ${kind} '${name}', of which every worker has its own copy`;
@@ -86,7 +86,7 @@ function missingGlobals({ free: { members }, record }: SourceCode): string[] {
   const read = ["globalThis", "global"].flatMap((name) => [...(members.get(name) ?? [])]);
   return read.filter((name) => {
     const assigned = new RegExp(`\\.${name.replaceAll("$", "\\$")}\\s*(\\?\\?|\\|\\||&&)?=(?!=)`);
-    return isOwnGlobal(name) && !assigned.test(record.text);
+    return isProgramGlobal(name) && !assigned.test(record.text);
   });
 }
 
@@ -108,15 +108,16 @@ export function moduleWarnings(located: LocatedFunction, isImported: boolean): F
     const what = `uses '${name}', which this program has changed since its module was loaded`;
     const then =
       "workers import the module afresh and see its initial value; pass it as an argument";
-    return remark("CHANGED_MODULE", located, `${what}: ${then}`);
+    return createWarning("CHANGED_MODULE", located, `${what}: ${then}`);
   });
 }
 
-const ownPackages = new URL("../../../", import.meta.url).href;
+const acmePackagesUrl = new URL("../../../", import.meta.url).href;
 
 /** Installed packages manage their own state and are skipped. This includes acme, whose functions every map sends. */
 const isInstalled = (url: string): boolean =>
-  url.includes("/node_modules/") || (url.startsWith(ownPackages) && url.includes("/dist/bundle/"));
+  url.includes("/node_modules/") ||
+  (url.startsWith(acmePackagesUrl) && url.includes("/dist/bundle/"));
 
 /** A module's syntax tree and run-time scopes. */
 interface ModuleView {
@@ -146,14 +147,14 @@ class ChangeSearch {
   reach(module: ModuleView, node: Reachable): void {
     if (this.#reached.has(node)) return;
     this.#reached.add(node);
-    const { names, assigned, changed, members } = freeVariables(node, true);
+    const { names, assignedNames, changed, members } = freeVariables(node, true);
     for (const name of names) {
       const binding = findBinding([module.program], name);
       if (binding === undefined) continue;
       const record = importRecord(name, binding, module.url);
       const holder = module.scopes.find(({ variables }) => Object.hasOwn(variables, name));
       const value = holder && valueIn(holder, name);
-      const home = record === undefined ? { ...module, name } : homeOf(record);
+      const home = record === undefined ? { ...module, name } : declaringModule(record);
       if (home === undefined) continue;
       const inner = functionOf(findBinding([home.program], home.name));
       if (inner !== undefined) {
@@ -162,7 +163,7 @@ class ChangeSearch {
         this.reach({ ...home, scopes }, inner);
       } else if (home.isImported) {
         const key = `${home.url} ${home.name}`;
-        if (assigned.has(name) || changed.has(name)) this.#written.add(key);
+        if (assignedNames.has(name) || changed.has(name)) this.#written.add(key);
         this.#use(key, { ...home, value, fields: members.get(name) });
       }
     }
@@ -184,7 +185,7 @@ class ChangeSearch {
 }
 
 /** Returns the module that declares an imported name, if it is one of the user's files. */
-function homeOf({ specifier, path: [name, ...below] }: ImportRecord) {
+function declaringModule({ specifier, path: [name, ...below] }: ImportRecord) {
   const path = filePath(specifier);
   if (path === undefined || name === undefined || below.length > 0) return undefined;
   if (isInstalled(specifier)) return undefined;

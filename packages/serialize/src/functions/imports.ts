@@ -268,7 +268,7 @@ async function searchImported(
   located: LocatedFunction,
 ): Promise<string[] | undefined> {
   const { url } = located;
-  const imported = importing.get(url) ?? importAgain(url);
+  const imported = importing.get(url) ?? reimport(url);
   importing.set(url, imported);
   const namespace = await imported;
   if (namespace === undefined) return undefined;
@@ -278,7 +278,7 @@ async function searchImported(
 /** Imports in progress. They are shared, because thousands of closures from one module may be packed at once. */
 const importing = new Map<string, Promise<object | typeof evaluating | undefined>>();
 
-async function importAgain(url: string): Promise<object | typeof evaluating | undefined> {
+async function reimport(url: string): Promise<object | typeof evaluating | undefined> {
   let timer: NodeJS.Timeout | undefined;
   const waited = new Promise<typeof evaluating>((resolve) => {
     timer = setTimeout(() => resolve(evaluating), serializeLimits.namespaceWaitMs);
@@ -361,16 +361,16 @@ function viteExport(
   const [first, second, third] = call.arguments;
   const name = isNew ? first : second;
   if (name?.type !== "Literal" || typeof name.value !== "string") return;
-  if (isNew) add(name.value, returned(second));
+  if (isNew) add(name.value, returnedExpression(second));
   else if (first?.type === "Identifier" && first.name === "__vite_ssr_exports__") {
     for (const property of third?.type === "ObjectExpression" ? third.properties : []) {
-      if (property.type === "Property") add(name.value, returned(property.value));
+      if (property.type === "Property") add(name.value, returnedExpression(property.value));
     }
   }
 }
 
 /** What a getter function returns: `() => x`, or `() => { try { return x } catch {} }`. */
-function returned(getter: AnyNode | undefined): AnyNode | undefined {
+function returnedExpression(getter: AnyNode | undefined): AnyNode | undefined {
   if (getter === undefined || !isFunction(getter)) return undefined;
   if (getter.body.type !== "BlockStatement") return getter.body;
   const queue: AnyNode[] = [getter.body];

@@ -2,7 +2,7 @@
 // that identifies it. write-functions.ts writes the entries for the functions.
 import { isAcmeError } from "@acme/protocol";
 import { totalBytes } from "@acme/runtime/values";
-import { codePlace, functionName } from "../inspect/inspector.js";
+import { codeLocationKey, functionName } from "../inspect/inspector.js";
 import { serializeLimits } from "../limits.js";
 import { LruMap } from "../lru-map.js";
 import { isPromise, type MaybePromise, whenReady } from "../maybe-promise.js";
@@ -10,7 +10,7 @@ import { FunctionShipError, type FunctionWarning } from "../ship-error.js";
 import { hashFrames } from "../values/document.js";
 import { GraphEncoder } from "../values/encode.js";
 import { optionsVersion, taskChoice } from "./function-options.js";
-import { remark } from "./function-warnings.js";
+import { createWarning } from "./function-warnings.js";
 import { largestCapture } from "./largest-capture.js";
 import { findingLarge } from "./recreated-constants.js";
 import {
@@ -74,7 +74,7 @@ export async function packFunction(
  * possible: captured values could change during an await, and the next call in a loop would miss the cache.
  */
 async function packParts(fn: unknown, options: PackOptions): Promise<PackedParts> {
-  refuseUncallable(fn);
+  assertCallable(fn);
   const name = functionName(fn);
   let written: WrittenTask;
   try {
@@ -90,7 +90,9 @@ async function packParts(fn: unknown, options: PackOptions): Promise<PackedParts
     first?.kind === "builtin" || first?.kind === "reference" ? first.kind : "value";
   // Warn only about the task function. Methods that it calls receive `this` normally.
   if (first?.kind === "source" && first.record.usesThis) {
-    warnings.push(remark("USES_THIS", first.located, "uses 'this', which is undefined in a task"));
+    warnings.push(
+      createWarning("USES_THIS", first.located, "uses 'this', which is undefined in a task"),
+    );
   }
   const large = sizeWarning(name, totalBytes(frames), functions);
   if (large !== undefined) warnings.push(large);
@@ -114,7 +116,7 @@ function writeTask(fn: object, options: PackOptions): MaybePromise<WrittenTask> 
   });
 }
 
-function refuseUncallable(fn: unknown): asserts fn is (...args: unknown[]) => unknown {
+function assertCallable(fn: unknown): asserts fn is (...args: unknown[]) => unknown {
   const isClass =
     typeof fn === "function" && /^class[\s{]/.test(Function.prototype.toString.call(fn));
   if (typeof fn === "function" && !isClass) return;
@@ -165,7 +167,7 @@ const ofCode = new LruMap<string, Earlier>(serializeLimits.packedCode);
 /** Returns the cached packing if it is still valid. The same object is returned each time. */
 export function packedBefore(fn: unknown): PackedFunction | undefined {
   if (typeof fn !== "function") return undefined;
-  const known = ofFunctions.get(fn) ?? ofSameCode(fn);
+  const known = ofFunctions.get(fn) ?? earlierWithSameCode(fn);
   if (known?.version !== optionsVersion()) return undefined;
   return known.packed.kind === "value" && hasOwnState(fn) ? undefined : known.packed;
 }
@@ -180,7 +182,7 @@ function rememberPacked(fn: object, { packed, functions }: PackedParts): void {
   if (code !== undefined) ofCode.set(code, earlier);
 }
 
-function ofSameCode(fn: object): Earlier | undefined {
+function earlierWithSameCode(fn: object): Earlier | undefined {
   if (ofCode.size === 0) return undefined;
   const code = codeOf(fn);
   return code === undefined ? undefined : ofCode.get(code);
@@ -189,7 +191,7 @@ function ofSameCode(fn: object): Earlier | undefined {
 /** Returns the key for `ofCode`: the function's location and name. Undefined for a closure marked by `task()`. */
 function codeOf(fn: object): string | undefined {
   if (taskChoice(fn) !== undefined) return undefined;
-  const place = codePlace(fn);
+  const place = codeLocationKey(fn);
   return place === undefined ? undefined : `${place} ${functionName(fn)}`;
 }
 

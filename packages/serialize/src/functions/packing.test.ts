@@ -16,7 +16,7 @@ import {
   registerClass,
   task,
 } from "../index.js";
-import { codePlace } from "../inspect/inspector.js";
+import { codeLocationKey } from "../inspect/inspector.js";
 import { resolveSpecifier } from "../modules/specifiers.js";
 import { Importable } from "./fixtures/importable.mjs";
 import { freeVariables } from "./free-variables.js";
@@ -107,17 +107,17 @@ test("closures of one place that captured nothing are packed once", async () => 
 
 test("locates only functions with a script, also after V8 has dropped bytecode", () => {
   const make = () => () => 0;
-  const place = codePlace(make());
+  const place = codeLocationKey(make());
   expect(place).toMatch(/^\d+:\d+$/);
-  expect(codePlace(() => 0)).not.toBe(place);
+  expect(codeLocationKey(() => 0)).not.toBe(place);
   const nowhere = [Math.max, make().bind(null), new Proxy(make(), {}), new Proxy(class {}, {})];
-  expect(nowhere.map(codePlace)).toEqual(nowhere.map(() => undefined));
+  expect(nowhere.map(codeLocationKey)).toEqual(nowhere.map(() => undefined));
   setFlagsFromString("--stress-flush-code");
   setFlagsFromString("--expose-gc");
   const collect = runInNewContext("gc") as () => void;
   for (let i = 0; i < 5; i++) collect();
   setFlagsFromString("--no-stress-flush-code");
-  expect(codePlace(make())).toBe(place);
+  expect(codeLocationKey(make())).toBe(place);
 });
 
 test("functions and classes that a test runner loaded into a context of its own", async () => {

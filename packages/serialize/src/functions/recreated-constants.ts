@@ -1,7 +1,11 @@
 // Identifies constants that cannot be copied, and that the receiver recreates from their initialisers:
 // functions created by Node itself, and library instances, which may hold tens of thousands of functions.
 import { builtinReference } from "../inspect/builtins.js";
-import { cannotBeSent, isPlatformCode, type Reached } from "../inspect/located-function.js";
+import {
+  isPlatformCode,
+  type ReachedFunction,
+  unsendableError,
+} from "../inspect/located-function.js";
 import { type AnyNode, childrenOf, type Declaration } from "../inspect/syntax.js";
 import { serializeLimits } from "../limits.js";
 import { importedName, perWorkerFactory } from "./function-options.js";
@@ -29,11 +33,11 @@ export function recreatedFrom(
   const { id, init } = binding.node;
   const isCall = init?.type === "CallExpression" || init?.type === "NewExpression";
   if (id.type !== "Identifier" || !isCall) return undefined;
-  return isMadeByPlatform(value) || isTooLarge(value) ? init : undefined;
+  return isCreatedByNode(value) || isTooLarge(value) ? init : undefined;
 }
 
 /** Whether Node itself created the function, as `promisify` does. */
-function isMadeByPlatform(value: unknown): boolean {
+function isCreatedByNode(value: unknown): boolean {
   if (typeof value !== "function" || builtinReference(value) !== undefined) return false;
   if (importedName(value) !== undefined || perWorkerFactory(value) !== undefined) return false;
   return isPlatformCode(value);
@@ -42,7 +46,7 @@ function isMadeByPlatform(value: unknown): boolean {
 /** Whether a value holds too many functions to copy. */
 export function isTooLarge(value: unknown): boolean {
   if (!isHolder(value)) return false;
-  if (searches > 0 && !tooLarge.has(value) && holdsTooMany(value)) tooLarge.add(value);
+  if (searches > 0 && !tooLarge.has(value) && hasTooManyObjects(value)) tooLarge.add(value);
   return tooLarge.has(value);
 }
 
@@ -50,7 +54,7 @@ const isHolder = (value: unknown): value is object =>
   (typeof value === "object" && value !== null && !ArrayBuffer.isView(value)) ||
   typeof value === "function";
 
-function holdsTooMany(root: object): boolean {
+function hasTooManyObjects(root: object): boolean {
   const seen = new Set<object>([root]);
   let functions = 0;
   // The iteration also visits entries added during the loop.
@@ -70,11 +74,15 @@ function holdsTooMany(root: object): boolean {
 }
 
 /** Throws if the program may have modified a library instance, because recreating it would lose the changes. */
-export function refuseChanged(name: string, { start, end }: AnyNode, reached: Reached): void {
+export function assertUnmodified(
+  name: string,
+  { start, end }: AnyNode,
+  reached: ReachedFunction,
+): void {
   const { around, script } = reached.located;
   if (around[0] !== undefined && !isChanged(around[0], name)) return;
   const made = script.source.slice(start, end).replace(/\s+/g, " ");
-  throw cannotBeSent(
+  throw unsendableError(
     reached,
     "CAPTURE_SIZE",
     `it uses '${name}', which holds more than ${serializeLimits.capturedFunctions} functions, and ` +

@@ -3,11 +3,11 @@
 // stay correct.
 import { lexicalThis } from "../inspect/inspector.js";
 import {
-  cannotBeSent,
   type LocatedFunction,
-  originalPlace,
-  type Place,
-  type Reached,
+  originalPosition,
+  type Position,
+  type ReachedFunction,
+  unsendableError,
 } from "../inspect/located-function.js";
 import {
   type AnyNode,
@@ -37,17 +37,17 @@ export interface SourceCode {
  * @param name - the function's name
  * @param fn - the function object, if one exists for this source
  */
-export function sourceCode(reached: Reached, name: string, fn?: object): SourceCode {
+export function sourceCode(reached: ReachedFunction, name: string, fn?: object): SourceCode {
   const { located } = reached;
   const parsed = parseFunctionText(located.text);
   if (parsed === undefined) {
-    throw cannotBeSent(reached, "SYNTAX", "its source cannot be parsed", "write it differently");
+    throw unsendableError(reached, "SYNTAX", "its source cannot be parsed", "write it differently");
   }
   const { node } = parsed;
   const isOfClass = isClass(node);
   const strict = located.strict || isOfClass || parsed.place === "member";
   const free = freeVariables(node, strict);
-  refuseSurroundings(reached, parsed, free);
+  rejectContextUse(reached, parsed, free);
   const self = free.outerThis.length === 0 ? undefined : capturedThis(reached, node, fn);
   const captures = resolveCaptures(reached, free);
   if (self !== undefined) captures.values.push(self);
@@ -63,12 +63,15 @@ export function sourceCode(reached: Reached, name: string, fn?: object): SourceC
     ...sharedUses(captures, free),
   ];
   const whole = parent === undefined ? [] : [replacement(parent, shippedNames.parent)];
-  const text = replaced(located.text, parsed.offset, [...outsideOf(parent, within), ...whole]);
-  const original = originalPlace(located.script, located.place);
+  const text = applyReplacements(located.text, parsed.offset, [
+    ...outsideOf(parent, within),
+    ...whole,
+  ]);
+  const original = originalPosition(located.script, located.place);
   const { line, column } = original ?? located.place;
   const record: SourceRecord = {
     name,
-    ...wrapped(parsed, text),
+    ...wrapAsExpression(parsed, text),
     url: located.url,
     line,
     column,
@@ -86,9 +89,13 @@ export function sourceCode(reached: Reached, name: string, fn?: object): SourceC
   return { record, free, captures };
 }
 
-function refuseSurroundings(reached: Reached, parsed: ParsedFunction, free: FreeVariables): void {
+function rejectContextUse(
+  reached: ReachedFunction,
+  parsed: ParsedFunction,
+  free: FreeVariables,
+): void {
   const no = (code: ShipErrorCode, what: string, hint: string) => {
-    throw cannotBeSent(reached, code, what, hint);
+    throw unsendableError(reached, code, what, hint);
   };
   if (parsed.place === "getter" || parsed.place === "setter") {
     no("ACCESSOR", `it is a property ${parsed.place}`, "wrap it: (object) => object.property");
@@ -120,7 +127,11 @@ function refuseSurroundings(reached: Reached, parsed: ParsedFunction, free: Free
 }
 
 /** Captures an arrow function's lexical `this` like a variable. */
-function capturedThis(reached: Reached, node: AnyNode, fn: object | undefined): CapturedValue {
+function capturedThis(
+  reached: ReachedFunction,
+  node: AnyNode,
+  fn: object | undefined,
+): CapturedValue {
   const found = fn !== undefined && isFunction(node) ? lexicalThis(fn, node) : undefined;
   if (found !== undefined && found.self !== globalThis) {
     return { name: unusedName(reached.located.text), value: found.self, label: "this" };
@@ -130,7 +141,7 @@ function capturedThis(reached: Reached, node: AnyNode, fn: object | undefined): 
       ? "the arrow function uses 'this' of the code around it, which cannot be found"
       : "the arrow function uses 'this', which is the global object here";
   const hint = "assign what it needs of 'this' to a const first, and use that";
-  throw cannotBeSent(reached, "LEXICAL_THIS", what, hint);
+  throw unsendableError(reached, "LEXICAL_THIS", what, hint);
 }
 
 /** Returns an unused name of the same length as `this`, to preserve columns in stack traces. */
@@ -187,7 +198,11 @@ function outsideOf(
 
 // Applies replacements from the end of the text backwards, so that the remaining offsets stay valid. If a
 // replacement and an insertion start at the same offset, the replacement is applied first.
-function replaced(text: string, offset: number, replacements: readonly Replacement[]): string {
+function applyReplacements(
+  text: string,
+  offset: number,
+  replacements: readonly Replacement[],
+): string {
   let result = text;
   const ordered = [...replacements].sort((a, b) => b.start - a.start || b.end - a.end);
   for (const { start, end, text: other } of ordered) {
@@ -198,7 +213,7 @@ function replaced(text: string, offset: number, replacements: readonly Replaceme
 }
 
 /** Wraps the source to form an expression. A method needs an enclosing object or class. */
-function wrapped(
+function wrapAsExpression(
   parsed: ParsedFunction,
   text: string,
 ): Pick<SourceRecord, "before" | "text" | "after"> {
@@ -230,18 +245,18 @@ const maxPadding = 200;
  */
 function originalLines(located: LocatedFunction, parsed: ParsedFunction): Replacement[] {
   const { script, text, place } = located;
-  const start = originalPlace(script, place);
+  const start = originalPosition(script, place);
   if (start === undefined) return [];
   const spaces: Replacement[] = [];
   const here = { ...place };
   const at = { ...start };
   let copied = 0;
-  for (const [position, mayBreak] of placesForSpace(parsed)) {
+  for (const [position, mayBreak] of whitespacePositions(parsed)) {
     const passed = text.slice(copied, position);
     advance(here, passed);
     advance(at, passed);
     copied = position;
-    const wanted = originalPlace(script, here);
+    const wanted = originalPosition(script, here);
     const space = wanted === undefined ? "" : spaceTo(at, wanted, mayBreak);
     if (space === "") continue;
     const offset = position + parsed.offset;
@@ -252,7 +267,7 @@ function originalLines(located: LocatedFunction, parsed: ParsedFunction): Replac
 }
 
 /** Offsets into the function's text, and whether a line break is harmless there. */
-function placesForSpace(parsed: ParsedFunction): (readonly [position: number, boolean])[] {
+function whitespacePositions(parsed: ParsedFunction): (readonly [position: number, boolean])[] {
   const found = new Map<number, boolean>();
   const visit = (node: AnyNode) => {
     for (const { start } of breakable(node)) found.set(start - parsed.offset, true);
@@ -298,7 +313,7 @@ function advance(at: { line: number; column: number }, passed: string): void {
   }
 }
 
-function spaceTo(at: Place, wanted: Place, mayBreak: boolean): string {
+function spaceTo(at: Position, wanted: Position, mayBreak: boolean): string {
   if (wanted.line > at.line && mayBreak) {
     const column = Math.min(wanted.column, maxPadding);
     return "\n".repeat(wanted.line - at.line) + " ".repeat(column);

@@ -1,6 +1,6 @@
 // Edits stored packed values without loading their code, for projects that have moved and modules that have
 // been edited.
-import { ourModuleDefining, urlHere } from "../modules/installed-here.js";
+import { localUrl, ourModuleDefining } from "../modules/installed-here.js";
 import { firstSeenHash, withoutOurVersion } from "../modules/versions.js";
 import {
   mark,
@@ -62,7 +62,7 @@ export function withCurrentModules(frames: Frames): Frames {
   const table = document.table.slice(0, document.table.length - left);
   for (const at of functions.filter((one) => nodeAt(one)[1] === tag.moduleRef)) {
     const record = nodeAt(at)[2] as ReferenceRecord;
-    const url = urlHere(record.url);
+    const url = localUrl(record.url);
     table[at] = nodeAt(at).with(2, { ...record, url, sha256: firstSeenHash(url) ?? null });
   }
   const { sources, packages } = modulesIn({

@@ -14,7 +14,7 @@ import {
   specifiersIn,
 } from "../modules/versions.js";
 import { describePath, FunctionShipError, type FunctionWarning, type Step } from "../ship-error.js";
-import { ownIdentity, receivedIdentity } from "../values/classes.js";
+import { localIdentity, receivedIdentity } from "../values/classes.js";
 import {
   type Container,
   hashFrames,
@@ -35,11 +35,11 @@ import { sourceCode } from "./source-code.js";
 /** Options for encoding a value. */
 export interface EncodeOptions extends WalkOptions {
   /** If given, functions are sent with the captured values recorded in this snapshot. */
-  readonly snapshot?: TakenFunctions | undefined;
+  readonly snapshot?: SnapshotFunctions | undefined;
 }
 
 /** The parts of a snapshot that the encoder uses. */
-interface TakenFunctions extends NonNullable<WalkOptions["snapshot"]> {
+interface SnapshotFunctions extends NonNullable<WalkOptions["snapshot"]> {
   /** Returns undefined if the function is not in the snapshot or could not be described. */
   descriptionOf(target: object): MaybePromise<Description | undefined>;
 }
@@ -124,7 +124,7 @@ export function hasOwnState(fn: object): boolean {
 
 const identities = new WeakMap<object, string | null>();
 
-interface Identifying extends Pick<EncodeOptions, "snapshot"> {
+interface IdentityOptions extends Pick<EncodeOptions, "snapshot"> {
   /** The path by which the encoder reached the function. */
   readonly path: readonly Step[];
   readonly isFactory?: boolean;
@@ -137,7 +137,7 @@ interface Identifying extends Pick<EncodeOptions, "snapshot"> {
 function withIdentity(
   target: object,
   description: Description,
-  walk: Identifying,
+  walk: IdentityOptions,
 ): MaybePromise<Description> {
   if (description.kind === "perWorker") {
     const identity = identityOf(description.factory, { ...walk, isFactory: true });
@@ -153,13 +153,13 @@ function withIdentity(
   if (received !== undefined) return identified(received);
   const place = `${record.url}:${record.line}:${record.column}`;
   return whenReady(identityOf(target, walk), (version) =>
-    identified(version === null ? null : ownIdentity(target, place, version)),
+    identified(version === null ? null : localIdentity(target, place, version)),
   );
 }
 
 function identityOf(
   target: object,
-  { snapshot, path, isFactory = false }: Identifying,
+  { snapshot, path, isFactory = false }: IdentityOptions,
 ): MaybePromise<string | null> {
   const known = identities.get(target);
   if (known !== undefined) return known;

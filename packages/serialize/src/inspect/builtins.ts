@@ -53,7 +53,7 @@ function realmReference(value: object): BuiltinReference | undefined {
 }
 
 /** Resolves a reference to a global in the current realm. */
-export function ownBuiltin(reference: BuiltinReference): unknown {
+export function resolveBuiltin(reference: BuiltinReference): unknown {
   if (reference.kind === "module") return undefined;
   return reference.path.reduce<unknown>((at, key) => Reflect.get(at as object, key), globalThis);
 }

@@ -24,7 +24,7 @@ import {
 } from "./syntax.js";
 
 /** A zero-based position in a file. */
-export interface Place {
+export interface Position {
   readonly line: number;
   readonly column: number;
 }
@@ -37,7 +37,7 @@ export interface LocatedFunction {
   readonly url: string;
   /** The offset of the function in its script. `place` is the same position as line and column. */
   readonly start: number;
-  readonly place: Place;
+  readonly place: Position;
   /** `file:line:column` for messages, counted from one. */
   readonly location: string;
   readonly scopes: readonly FunctionScope[];
@@ -57,7 +57,7 @@ export function locateFunction(
   const firstLine = firstLineOf(script.source);
   const offset = offsetOf(script.source, { ...position, line: position.line - firstLine });
   const start = textStart(script.source, text, offset);
-  const { line, column } = placeOf(script.source, start);
+  const { line, column } = positionOf(script.source, start);
   const program = parseScript(script);
   const around = program === undefined ? [] : outside(enclosingNodes(program, offset), start, text);
   return {
@@ -85,7 +85,7 @@ function outside(nodes: readonly AnyNode[], start: number, text: string): AnyNod
   return nodes.filter((node) => !(node.start >= start && node.end <= end));
 }
 
-function offsetOf(source: string, { line, column }: Place): number {
+function offsetOf(source: string, { line, column }: Position): number {
   let start = 0;
   for (let seen = 0; seen < line; seen++) {
     const next = source.indexOf("\n", start);
@@ -95,7 +95,7 @@ function offsetOf(source: string, { line, column }: Place): number {
   return start + column;
 }
 
-function placeOf(source: string, offset: number): Place {
+function positionOf(source: string, offset: number): Position {
   let line = 0;
   let start = 0;
   for (;;) {
@@ -109,7 +109,7 @@ function placeOf(source: string, offset: number): Place {
 const maps = new WeakMap<LoadedScript, SourceMap | undefined>();
 
 /** Maps a position to the original source, if the script has an inline source map. */
-export function originalPlace(script: LoadedScript, place: Place): Place | undefined {
+export function originalPosition(script: LoadedScript, place: Position): Position | undefined {
   if (!maps.has(script)) maps.set(script, inlineMap(script.sourceMapUrl));
   const entry: unknown = maps.get(script)?.findEntry(place.line, place.column);
   const { originalLine: line, originalColumn: column } = (entry ?? {}) as {
@@ -131,21 +131,21 @@ function inlineMap(url: string): SourceMap | undefined {
   }
 }
 
-function locationText(script: LoadedScript, place: Place): string {
-  const shown = originalPlace(script, place) ?? place;
+function locationText(script: LoadedScript, place: Position): string {
+  const shown = originalPosition(script, place) ?? place;
   const file = filePath(scriptUrl(script.url)) ?? (script.url || "<eval>");
   return `${file}:${shown.line + 1}:${shown.column + 1}`;
 }
 
 /** A function being serialized, with the path that led to it for error messages. */
-export interface Reached {
+export interface ReachedFunction {
   readonly located: LocatedFunction;
   readonly path: readonly string[];
 }
 
 /** Returns the error for a function that cannot be serialized. */
-export function cannotBeSent(
-  { located: { location }, path }: Reached,
+export function unsendableError(
+  { located: { location }, path }: ReachedFunction,
   code: ShipErrorCode,
   what: string,
   hint: string,
@@ -170,18 +170,18 @@ interface ClassInfo {
   readonly privateMember: string | undefined;
 }
 
-const known = new WeakMap<object, ClassInfo>();
+const classInfoCache = new WeakMap<object, ClassInfo>();
 
 /** Facts about a class or constructor function, kept per class. */
 export function classInfoOf(kind: object): ClassInfo {
-  return getOrInsert(known, kind, () => {
+  return getOrInsert(classInfoCache, kind, () => {
     const text = Function.prototype.toString.call(kind);
-    const builtin = isNativeText(text) || isInsideNode(kind);
+    const builtin = isNativeText(text) || isNodeInternal(kind);
     return { builtin, privateMember: builtin ? undefined : privateMember(text) };
   });
 }
 
-function isInsideNode(kind: object): boolean {
+function isNodeInternal(kind: object): boolean {
   try {
     return isPlatformCode(kind);
   } catch (error) {

@@ -27,12 +27,12 @@ export interface ParsedFunction {
 }
 
 const require = createRequire(import.meta.url);
-let loaded: typeof import("acorn") | undefined;
+let acornModule: typeof import("acorn") | undefined;
 
 /** Loads the parser lazily, because executors that only receive functions never need it. */
 function acorn(): typeof import("acorn") {
-  loaded ??= require("acorn") as typeof import("acorn");
-  return loaded;
+  acornModule ??= require("acorn") as typeof import("acorn");
+  return acornModule;
 }
 
 const lenient: Options = {

@@ -5,14 +5,14 @@ import { totalBytes } from "@acme/runtime/values";
 import { serializeLimits } from "../limits.js";
 import { LruMap } from "../lru-map.js";
 import { isPromise, type MaybePromise, whenReady } from "../maybe-promise.js";
-import { areSame, areVersions, checkVersions } from "../modules/versions.js";
+import { areVersions, checkVersions, matchesLocalFiles } from "../modules/versions.js";
 import { FunctionShipError } from "../ship-error.js";
 import {
   type DecodeOptions,
   GraphDecoder,
-  holdsCode,
   type ReadOptions,
   Skipped,
+  unexpectedCodeError,
 } from "../values/decode.js";
 import {
   asBadDocument,
@@ -38,7 +38,7 @@ import {
   followSenders,
   hasTypeScript,
   isTypeScript,
-  lagsBehindSenders,
+  needsTsxForSenders,
 } from "./typescript.js";
 
 /**
@@ -73,7 +73,7 @@ function decode(frames: readonly Uint8Array[], options: ReadOptions): MaybePromi
   const document = unpackDocument(frames[0]);
   if (document.plain) return document.value;
   if (options.skipsCode) return new GraphDecoder(document, frames, options, () => Skipped).run();
-  if (options.onlyData && document.functions.length > 0) throw holdsCode();
+  if (options.onlyData && document.functions.length > 0) throw unexpectedCodeError();
   const run = () => new GraphDecoder(document, frames, options, makeFunction).run();
   if (document.functions.length === 0) return run();
   return whenReady(prepareFunctions(document), run);
@@ -85,7 +85,7 @@ export interface LoadOptions extends Pick<DecodeOptions, "resolveRef"> {
   readonly hash?: string | undefined;
 }
 
-const loaded = new LruMap<string, Promise<LoadedFunction>>(
+const functionCache = new LruMap<string, Promise<LoadedFunction>>(
   serializeLimits.loadedFunctions,
   serializeLimits.loadedBytes,
 );
@@ -94,7 +94,7 @@ const loaded = new LruMap<string, Promise<LoadedFunction>>(
 export const withFutures = new WeakSet<LoadedFunction>();
 
 /** Estimates the memory cost of caching a loaded function. */
-export function keptBytes(fn: LoadedFunction, frames: readonly Uint8Array[]): number {
+export function cachedBytes(fn: LoadedFunction, frames: readonly Uint8Array[]): number {
   const ofFutures = withFutures.has(fn) ? serializeLimits.capturedFuturesBytes : 0;
   return totalBytes(frames) + ofFutures;
 }
@@ -116,9 +116,9 @@ export function loadFunction(
   options: LoadOptions = {},
 ): Promise<LoadedFunction> {
   const hash = options.hash ?? hashFrames(frames);
-  return loadOnce(loaded, hash, async () => {
+  return loadOnce(functionCache, hash, async () => {
     const fn = await load(frames, options);
-    loaded.weigh(hash, keptBytes(fn, frames));
+    functionCache.setSize(hash, cachedBytes(fn, frames));
     return fn;
   });
 }
@@ -155,10 +155,10 @@ function prepareFunctions(document: GraphDocument): MaybePromise<void> {
       const sent = node[2];
       if (!areVersions(sent)) throw badDocument("its list of modules is invalid");
       // Check the versions before loading any module.
-      if (!areSame(sent)) loads.unshift(async () => checkVersions(sent));
+      if (!matchesLocalFiles(sent)) loads.unshift(async () => checkVersions(sent));
     } else if (node[1] === tag.source) {
       const { imports, url, importsLater, text } = node[2] as SourceRecord;
-      if (importsLater && lagsBehindSenders()) loads.push(() => followSenders(url));
+      if (importsLater && needsTsxForSenders()) loads.push(() => followSenders(url));
       if (importsLater && mayImportTypeScript(url, text)) loads.push(() => ensureTypeScript(url));
       for (const record of imports) {
         if (importedModule(record, url) === undefined) loads.push(() => loadModule(record, url));

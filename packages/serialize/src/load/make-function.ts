@@ -26,7 +26,7 @@ type Callable = (...args: unknown[]) => unknown;
 export function makeFunction(decoder: GraphDecoder, index: number, node: unknown[]): unknown {
   switch (node[1]) {
     case tag.moduleRef:
-      return exported(node[2] as ReferenceRecord);
+      return resolveExport(node[2] as ReferenceRecord);
     case tag.source:
       return makeSource(decoder, index, node);
     case tag.bound: {
@@ -48,7 +48,7 @@ export function makeFunction(decoder: GraphDecoder, index: number, node: unknown
 
 // Returns the function that a reference names. An imported CommonJS module may have it only under
 // `default`.
-function exported(record: ReferenceRecord): unknown {
+function resolveExport(record: ReferenceRecord): unknown {
   const module = definingModule(record);
   const value = follow(module, record.path) ?? follow(module, ["default", ...record.path]);
   if (typeof value === "function") return value;
@@ -78,8 +78,8 @@ function makeSource(decoder: GraphDecoder, index: number, node: unknown[]): unkn
     });
   };
   if (!record.isClass) {
-    const made = named(instance.make(), record.name);
-    decoder.later(() => {
+    const made = withName(instance.make(), record.name);
+    decoder.deferFill(() => {
       setAll(() => true);
       complete(decoder, made as object, node);
     });
@@ -89,10 +89,10 @@ function makeSource(decoder: GraphDecoder, index: number, node: unknown[]): unkn
   return decoder.evaluate(index, () => {
     setAll((name) => eager.has(name));
     decoder.drain();
-    const made = named(instance.make(), record.name);
+    const made = withName(instance.make(), record.name);
     if (record.classId !== null)
       rememberReceived(made as object, record.classId, totalBytes(decoder.frames));
-    decoder.later(() => {
+    decoder.deferFill(() => {
       setAll((name) => !eager.has(name));
       complete(decoder, made as object, node);
     });
@@ -100,7 +100,7 @@ function makeSource(decoder: GraphDecoder, index: number, node: unknown[]): unkn
   });
 }
 
-function named(made: unknown, name: string): unknown {
+function withName(made: unknown, name: string): unknown {
   if ((made as { name: unknown }).name !== name) {
     Object.defineProperty(made, "name", { value: name, configurable: true });
   }

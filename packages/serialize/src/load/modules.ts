@@ -4,11 +4,11 @@ import { createRequire } from "node:module";
 import { hostname } from "node:os";
 import { isAbsolute } from "node:path";
 import { fileURLToPath } from "node:url";
-import { urlHere } from "../modules/installed-here.js";
+import { localUrl } from "../modules/installed-here.js";
 import { importFrom, importUrl, namespaceOf, stripQuery } from "../modules/native-import.js";
 import { filePath, resolveSpecifier } from "../modules/specifiers.js";
 import { isLoadable } from "../modules/stored-texts.js";
-import { checkVersion, firstSeenHash, noteVersions } from "../modules/versions.js";
+import { checkVersion, firstSeenHash, recordVersions } from "../modules/versions.js";
 import { FunctionShipError } from "../ship-error.js";
 import type { ImportRecord, Interop, ReferenceRecord } from "../values/document.js";
 import {
@@ -50,15 +50,15 @@ export const definingModule = (record: ReferenceRecord): unknown =>
 /** Whether a reference's module is loaded and matches the sender's version. */
 export function isReady(record: ReferenceRecord): boolean {
   if (definingModule(record) === undefined) return false;
-  return record.sha256 === null || firstSeenHash(urlHere(record.url)) === record.sha256;
+  return record.sha256 === null || firstSeenHash(localUrl(record.url)) === record.sha256;
 }
 
 /** Loads a reference's module after checking that it matches the sender's version. */
 export async function loadReference(record: ReferenceRecord): Promise<void> {
   const { url, sha256, name } = record;
-  const here = urlHere(url);
+  const here = localUrl(url);
   const path = filePath(here);
-  if (path !== undefined && !isLoadable(path)) throw notFound(url, url, undefined);
+  if (path !== undefined && !isLoadable(path)) throw notFoundError(url, url, undefined);
   if (path !== undefined && sha256 !== null) {
     checkVersion(here, sha256, `function '${name}' cannot be loaded`);
   }
@@ -68,8 +68,8 @@ export async function loadReference(record: ReferenceRecord): Promise<void> {
 /** Loads a module that functions refer to. */
 export async function loadModule(use: ModuleUse, parentUrl: string): Promise<void> {
   const { kind, interop } = use;
-  const specifier = urlHere(use.specifier);
-  const parent = placeToImportFrom(parentUrl);
+  const specifier = localUrl(use.specifier);
+  const parent = importBaseUrl(parentUrl);
   const load = () =>
     kind === "import" ? importFrom(parent, specifier) : requireFrom(parent, specifier);
   const module = await withTypeScript(specifier, parentUrl, load);
@@ -80,8 +80,8 @@ export async function loadModule(use: ModuleUse, parentUrl: string): Promise<voi
  * Returns the URL from which to resolve imports. If the program's file is missing on this host, as when a
  * worker runs from an archive, acme's own location is used.
  */
-function placeToImportFrom(parentUrl: string): string {
-  const here = urlHere(parentUrl);
+function importBaseUrl(parentUrl: string): string {
+  const here = localUrl(parentUrl);
   const path = filePath(here);
   return path === undefined || isLoadable(path) ? here : import.meta.url;
 }
@@ -91,9 +91,9 @@ async function withTypeScript(
   parentUrl: string,
   load: () => unknown,
 ): Promise<Namespace> {
-  noteVersions(specifier, parentUrl);
+  recordVersions(specifier, parentUrl);
   try {
-    if (isOwnFile(specifier)) await followSenders(specifier);
+    if (isProjectFile(specifier)) await followSenders(specifier);
     if (isTypeScript(specifier)) await ensureTypeScript(parentUrl);
     return (await load()) as Namespace;
   } catch (error) {
@@ -112,7 +112,7 @@ async function withTypeScript(
   }
 }
 
-const isOwnFile = (specifier: string): boolean =>
+const isProjectFile = (specifier: string): boolean =>
   specifier.startsWith("file:") && !specifier.includes("/node_modules/");
 
 function requireFrom(parentUrl: string, specifier: string): unknown {
@@ -124,9 +124,11 @@ function moduleError(specifier: string, parentUrl: string, cause: unknown): Func
   if (cause instanceof FunctionShipError) return cause;
   const { code } = (cause ?? {}) as { code?: unknown };
   if (code === "ERR_MODULE_NOT_FOUND" || code === "MODULE_NOT_FOUND") {
-    const path = filePath(urlHere(specifier));
+    const path = filePath(localUrl(specifier));
     const isThere = path !== undefined && isLoadable(path);
-    return isThere ? lacksImport(specifier, cause as Error) : notFound(specifier, parentUrl, cause);
+    return isThere
+      ? missingImportError(specifier, cause as Error)
+      : notFoundError(specifier, parentUrl, cause);
   }
   const reason = cause instanceof Error ? cause.message : String(cause);
   // Node's type stripping treats every import as a value import unless it is marked `type`.
@@ -141,7 +143,7 @@ function moduleError(specifier: string, parentUrl: string, cause: unknown): Func
   });
 }
 
-function notFound(specifier: string, parentUrl: string, cause: unknown): FunctionShipError {
+function notFoundError(specifier: string, parentUrl: string, cause: unknown): FunctionShipError {
   const from = parentUrl === specifier ? "" : ` (needed by ${parentUrl})`;
   return new FunctionShipError("MODULE_NOT_FOUND", {
     what: `the module ${specifier}${from} does not exist on host ${hostname()}`,
@@ -153,7 +155,7 @@ function notFound(specifier: string, parentUrl: string, cause: unknown): Functio
   });
 }
 
-function lacksImport(specifier: string, cause: Error): FunctionShipError {
+function missingImportError(specifier: string, cause: Error): FunctionShipError {
   const [reason] = cause.message.split("\n");
   return new FunctionShipError("MODULE_NOT_FOUND", {
     what: `the module ${specifier} imports one that is not found on host ${hostname()}: ${reason}`,
@@ -198,7 +200,7 @@ export interface ExportReference {
   readonly export: string;
 }
 
-const found = new Map<string, Promise<LoadedFunction>>();
+const referenceCache = new Map<string, Promise<LoadedFunction>>();
 
 /**
  * Loads a function that a module exports; the same names give the same function again.
@@ -213,7 +215,7 @@ const found = new Map<string, Promise<LoadedFunction>>();
  */
 export function loadExport(reference: ExportReference, baseUrl: string): Promise<LoadedFunction> {
   const name = JSON.stringify([reference.module, reference.export, baseUrl]);
-  return loadOnce(found, name, () => findExport(reference, baseUrl));
+  return loadOnce(referenceCache, name, () => findExport(reference, baseUrl));
 }
 
 /** Caches the result of `load` under a name. Failures are not cached, because a missing file may appear later. */

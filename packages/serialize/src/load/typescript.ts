@@ -19,19 +19,19 @@ const wasStartedWithTsx = tsxIn([...process.execArgv, ...nodeOptions]) !== "abse
 export const usesTsx = (): boolean => wasStartedWithTsx || available;
 
 /** Records that a call has arrived from a thread that uses tsx. */
-export function noteTsxSender(): void {
+export function recordTsxSender(): void {
   sendersUseTsx = true;
 }
 
 /** Whether a sender uses tsx, but this thread has yet to register it. */
-export const lagsBehindSenders = (): boolean => sendersUseTsx && !available;
+export const needsTsxForSenders = (): boolean => sendersUseTsx && !available;
 
 /**
  * Registers tsx if senders use it. Trying without tsx first would not work, because Node caches failed
  * modules, such as a module that imports a type without `import type`.
  */
 export async function followSenders(userUrl: string): Promise<void> {
-  if (!lagsBehindSenders()) return;
+  if (!needsTsxForSenders()) return;
   if (wasStartedWithTsx && (await guessesExtensions())) available = true;
   else await registerTsx(userUrl);
 }

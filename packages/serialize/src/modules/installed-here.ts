@@ -9,18 +9,18 @@ import { filePath } from "./specifiers.js";
 import { isLoadable } from "./stored-texts.js";
 
 const require = createRequire(import.meta.url);
-const found = new Map<string, string>();
+const localUrls = new Map<string, string>();
 
 /** Returns the URL of the module's local copy. The URL is unchanged if its file exists or no copy is found. */
-export function urlHere(url: string): string {
-  const known = found.get(url);
+export function localUrl(url: string): string {
+  const known = localUrls.get(url);
   if (known !== undefined) return known;
   const path = filePath(url);
   if (path === undefined || isLoadable(path)) return url;
-  const place = placesOf(path).find((each) => existsSync(each));
+  const place = candidatePaths(path).find((each) => existsSync(each));
   if (place === undefined) return url;
   const here = pathToFileURL(place).href;
-  found.set(url, here);
+  localUrls.set(url, here);
   return here;
 }
 
@@ -53,7 +53,7 @@ function bundleFiles(manifest: string): string[] {
   return orElse(() => readdirSync(folder), []).map((file) => join(folder, file));
 }
 
-function placesOf(path: string): string[] {
+function candidatePaths(path: string): string[] {
   const folders = require.resolve.paths("any") ?? [];
   const inFolder = /.*\/node_modules\/(.+)$/.exec(path)?.[1];
   if (inFolder !== undefined) {

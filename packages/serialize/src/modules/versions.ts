@@ -11,20 +11,20 @@ import { getOrInsert, orElse } from "@acme/runtime/values";
 import { serializeLimits } from "../limits.js";
 import { LruMap } from "../lru-map.js";
 import { FunctionShipError } from "../ship-error.js";
-import { urlHere } from "./installed-here.js";
+import { localUrl } from "./installed-here.js";
 import { filePath, resolveSpecifier } from "./specifiers.js";
 import { storedText } from "./stored-texts.js";
 
-const seen = new Map<string, string>();
+const firstHashes = new Map<string, string>();
 
 /** Hash of the file behind a URL as this process first saw it; undefined when there is none. */
 export function firstSeenHash(url: string): string | undefined {
   const path = filePath(url);
   if (path === undefined) return undefined;
-  let hash = seen.get(path);
+  let hash = firstHashes.get(path);
   if (hash === undefined) {
     hash = currentHash(path);
-    if (hash !== undefined) seen.set(path, hash);
+    if (hash !== undefined) firstHashes.set(path, hash);
   }
   return hash;
 }
@@ -35,13 +35,13 @@ export function firstSeenHash(url: string): string | undefined {
  */
 export function loadedHash(url: string, source: string): string | undefined {
   const path = filePath(url);
-  if (path === undefined || seen.has(path)) return firstSeenHash(url);
+  if (path === undefined || firstHashes.has(path)) return firstSeenHash(url);
   if (!/\.[cm]?js$/.test(path)) return firstSeenHash(url);
   try {
     const text = readFileSync(path, "utf8");
     const edited = statSync(path).mtimeMs > performance.timeOrigin;
     if (text !== source && edited && !source.includes("sourceMappingURL=data:")) {
-      seen.set(path, digest("sha256", source));
+      firstHashes.set(path, digest("sha256", source));
     }
   } catch {
     // The file no longer exists, which the receiver will report.
@@ -56,7 +56,7 @@ export function loadedHash(url: string, source: string): string | undefined {
  * @throws FunctionShipError if this process has already seen another version
  */
 export function expectVersion(path: string, sha256: string): void {
-  if (getOrInsert(seen, path, () => sha256) === sha256) return;
+  if (getOrInsert(firstHashes, path, () => sha256) === sha256) return;
   throw new FunctionShipError("MODULE_OUTDATED", {
     what: `this process has loaded another version of ${path} than the one that was submitted`,
     hint: "start this process again, so that it loads the submitted one",
@@ -82,13 +82,13 @@ export interface NeededModules {
   readonly packages: readonly string[];
 }
 
-const quoted = "([\"'`])([^\"'`\\s$]+)\\1";
+const quotedPattern = "([\"'`])([^\"'`\\s$]+)\\1";
 const specifiers = new RegExp(
-  `(?:\\bfrom\\s*|\\bimport\\s*\\(?\\s*|\\brequire\\s*\\(\\s*)${quoted}`,
+  `(?:\\bfrom\\s*|\\bimport\\s*\\(?\\s*|\\brequire\\s*\\(\\s*)${quotedPattern}`,
   "g",
 );
 const typeImports = new RegExp(
-  `\\b(?:import|export)\\s+type\\s+(?:\\{[^}]*\\}|\\*\\s*as\\s+[\\w$]+|[\\w$]+)\\s*from\\s*${quoted}`,
+  `\\b(?:import|export)\\s+type\\s+(?:\\{[^}]*\\}|\\*\\s*as\\s+[\\w$]+|[\\w$]+)\\s*from\\s*${quotedPattern}`,
   "g",
 );
 
@@ -105,26 +105,26 @@ export function namedModules(names: readonly string[], parentUrl: string): Modul
   for (const name of names) {
     const url = resolveSpecifier(name, parentUrl).replace(/[?#].*$/, "");
     const isFile = url.startsWith("file:");
-    const found = isFile ? packageAround(url) : packageNamed(name, parentUrl);
+    const found = isFile ? packageOf(url) : packageNamed(name, parentUrl);
     if (found !== undefined) packages.push(found);
     else if (isFile) urls.push(url);
   }
   return { urls, packages };
 }
 
-const imported = new Map<string, ModuleNames>();
+const importsCache = new Map<string, ModuleNames>();
 
 /** Returns a file's imports, cached from the first read. */
 export function importsOf(url: string): ModuleNames {
-  return getOrInsert(imported, url, () => namedModules(specifiersIn(textOf(url)), url));
+  return getOrInsert(importsCache, url, () => namedModules(specifiersIn(textOf(url)), url));
 }
 
-const gathered = new LruMap<string, NeededModules>(serializeLimits.packedCode);
+const neededModulesCache = new LruMap<string, NeededModules>(serializeLimits.packedCode);
 
 /** Returns these modules and their transitive imports. */
 export function neededModules({ urls, packages }: ModuleNames): NeededModules {
   const key = [...urls, "", ...packages].join("\n");
-  const known = gathered.get(key);
+  const known = neededModulesCache.get(key);
   if (known !== undefined) return known;
   const files = new Set(urls);
   const versions = new Set(packages);
@@ -138,7 +138,7 @@ export function neededModules({ urls, packages }: ModuleNames): NeededModules {
     return sha256 === undefined ? [] : [[url, sha256] as const];
   });
   const needed = { sources, packages: [...versions].sort() };
-  gathered.set(key, needed);
+  neededModulesCache.set(key, needed);
   return needed;
 }
 
@@ -149,11 +149,11 @@ function textOf(url: string): string {
   return storedText(path) ?? orElse(() => readFileSync(path, "utf8"), "");
 }
 
-const installed = /^(.*\/node_modules\/(?:@[^/]+\/)?[^/]+)\//;
+const packagePathPattern = /^(.*\/node_modules\/(?:@[^/]+\/)?[^/]+)\//;
 
 /** Name and version of the installed package that a file belongs to. */
-function packageAround(url: string): string | undefined {
-  const folder = installed.exec(url)?.[1];
+function packageOf(url: string): string | undefined {
+  const folder = packagePathPattern.exec(url)?.[1];
   return folder === undefined ? undefined : versionIn(fileURLToPath(folder));
 }
 
@@ -195,7 +195,7 @@ function readVersion(path: string): string | undefined {
 export type SentVersions = readonly (readonly [url: string, sha256: string])[];
 
 /** Records the hashes of a module and its imports just before it is imported, so that later edits are detected. */
-export function noteVersions(specifier: string, parentUrl: string): void {
+export function recordVersions(specifier: string, parentUrl: string): void {
   neededModules(namedModules([specifier], parentUrl));
 }
 
@@ -207,14 +207,14 @@ export const areVersions = (sent: unknown): sent is SentVersions =>
   );
 
 /** Whether the local files match the sender's. Missing files pass, and fail later on import. */
-export function areSame(sent: SentVersions): boolean {
-  return sent.every(([url, sha256]) => (firstSeenHash(urlHere(url)) ?? sha256) === sha256);
+export function matchesLocalFiles(sent: SentVersions): boolean {
+  return sent.every(([url, sha256]) => (firstSeenHash(localUrl(url)) ?? sha256) === sha256);
 }
 
 /** @throws FunctionShipError that names the first file that differs */
 export function checkVersions(sent: SentVersions): void {
   for (const [sentUrl, sha256] of sent) {
-    const url = urlHere(sentUrl);
+    const url = localUrl(sentUrl);
     const path = filePath(url);
     if (path === undefined || !existsSync(path)) continue;
     checkVersion(url, sha256, `the function needs the module ${path}`);

@@ -18,12 +18,12 @@ const alignment = 8;
 
 /** Gathers ranges while a value is walked, then writes segments and frames. */
 export class BufferCollector {
-  readonly #own: (bytes: Uint8Array) => Uint8Array;
+  readonly #copyBytes: (bytes: Uint8Array) => Uint8Array;
   readonly #ranges = new Map<ArrayBufferLike, Range[]>();
 
   /** @param own - may replace a large segment of the user's memory with a copy */
   constructor(own: (bytes: Uint8Array) => Uint8Array = (bytes) => bytes) {
-    this.#own = own;
+    this.#copyBytes = own;
   }
 
   /** Records that a node refers to a range of `buffer`. `layOut` fills in the node's segment and offset. */
@@ -35,7 +35,7 @@ export class BufferCollector {
   layOut(frames: Uint8Array[]): (Uint8Array | number)[] {
     const segments: (Uint8Array | number)[] = [];
     for (const [buffer, ranges] of this.#ranges) {
-      for (const group of overlapping(ranges)) {
+      for (const group of groupOverlapping(ranges)) {
         const bytes = new Uint8Array(buffer, group.start, group.end - group.start);
         for (const { node, slot, start } of group.ranges) {
           node[slot] = segments.length;
@@ -43,7 +43,7 @@ export class BufferCollector {
         }
         if (bytes.byteLength >= serializeLimits.outOfBandBytes) {
           segments.push(frames.length);
-          frames.push(this.#own(bytes));
+          frames.push(this.#copyBytes(bytes));
         } else segments.push(bytes);
       }
     }
@@ -57,7 +57,7 @@ interface Group {
   ranges: Range[];
 }
 
-function overlapping(ranges: Range[]): Group[] {
+function groupOverlapping(ranges: Range[]): Group[] {
   const groups: Group[] = [];
   let current: Group | undefined;
   for (const range of [...ranges].sort((a, b) => a.start - b.start || b.end - a.end)) {

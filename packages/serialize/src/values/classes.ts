@@ -52,13 +52,13 @@ export function registerClass<T extends object>(
   kind: abstract new (...args: never[]) => T,
   encoding: ClassEncoding<T>,
 ): void {
-  refuseWrong(kind, encoding);
+  validateRegistration(kind, encoding);
   const { encode, decode } = encoding;
   registry().set(kind.prototype, { kind, encode: encode as StoredEncoding["encode"], decode });
 }
 
 /** @throws ArgumentError */
-function refuseWrong(
+function validateRegistration(
   kind: unknown,
   encoding: { encode?: unknown; decode?: unknown } | undefined,
 ): void {
@@ -90,30 +90,38 @@ export function customEncoding(value: object): StoredEncoding | undefined {
   return encodings.size === 0 ? undefined : encodings.get(Object.getPrototypeOf(value));
 }
 
-const received = new WeakMap<object, string>();
-const made = new LruMap<string, object>(serializeLimits.loadedClasses, serializeLimits.loadedBytes);
-/** Weak references, so that a class evicted from `made` keeps its identity while it is still in use. */
-const stillUsed = new LruMap<string, WeakRef<object>>(serializeLimits.loadedClasses);
-const own = new LruMap<string, WeakRef<object>>(serializeLimits.loadedClasses);
+const receivedIdentities = new WeakMap<object, string>();
+const rebuiltClasses = new LruMap<string, object>(
+  serializeLimits.loadedClasses,
+  serializeLimits.loadedBytes,
+);
+/** Weak references, so that a class evicted from `rebuiltClasses` keeps its identity while it is still in use. */
+const liveClasses = new LruMap<string, WeakRef<object>>(serializeLimits.loadedClasses);
+const localClasses = new LruMap<string, WeakRef<object>>(serializeLimits.loadedClasses);
 const firstVersions = new LruMap<string, WeakRef<object>>(serializeLimits.loadedClasses);
 
 /** Returns the identity of a received class, which it keeps when forwarded. */
 export function receivedIdentity(target: object): string | undefined {
-  return received.get(target);
+  return receivedIdentities.get(target);
 }
 
 /** Looks up a class by identity. In the process that defined it, this returns the original class. */
 export function knownClass(identity: string): object | undefined {
-  return own.get(identity)?.deref() ?? made.get(identity) ?? stillUsed.get(identity)?.deref();
+  return (
+    localClasses.get(identity)?.deref() ??
+    rebuiltClasses.get(identity) ??
+    liveClasses.get(identity)?.deref()
+  );
 }
 
 /**
  * Returns and records the identity of a class defined in this process. It consists of a stable origin and
  * `version`, a hash of the class and its current state.
  */
-export function ownIdentity(target: object, place: string, version: string): string {
+export function localIdentity(target: object, place: string, version: string): string {
   const identity = `${originOf(target, place)} ${version}`;
-  if (own.get(identity)?.deref() !== target) own.set(identity, new WeakRef(target));
+  if (localClasses.get(identity)?.deref() !== target)
+    localClasses.set(identity, new WeakRef(target));
   return identity;
 }
 
@@ -123,10 +131,10 @@ export function ownIdentity(target: object, place: string, version: string): str
  * @param bytes - the size of the value that contained the class, all of which it may retain
  */
 export function rememberReceived(target: object, identity: string, bytes: number): void {
-  made.set(identity, target);
-  made.weigh(identity, bytes);
-  stillUsed.set(identity, new WeakRef(target));
-  received.set(target, identity);
+  rebuiltClasses.set(identity, target);
+  rebuiltClasses.setSize(identity, bytes);
+  liveClasses.set(identity, new WeakRef(target));
+  receivedIdentities.set(target, identity);
   const origin = originIn(identity);
   const first = firstVersions.get(origin);
   if (first === undefined) firstVersions.set(origin, new WeakRef(target));
@@ -135,17 +143,17 @@ export function rememberReceived(target: object, identity: string, bytes: number
 
 const originIn = (identity: string): string => identity.slice(0, identity.lastIndexOf(" "));
 
-const places = new WeakMap<object, string>();
+const origins = new WeakMap<object, string>();
 const classesAt = new Map<string, number>();
 
 function originOf(target: object, place: string): string {
-  let origin = places.get(target);
+  let origin = origins.get(target);
   if (origin === undefined) {
     // A class expression inside a function, such as a mixin, creates many classes at one location.
     const count = classesAt.get(place) ?? 0;
     classesAt.set(place, count + 1);
     origin = `${place}#${count}`;
-    places.set(target, origin);
+    origins.set(target, origin);
   }
   return origin;
 }
@@ -161,11 +169,11 @@ function recogniseVersions(target: object): void {
 
 function isOfAnyVersion(this: object, value: unknown): boolean {
   if (Reflect.apply(ordinary, this, [value])) return true;
-  const identity = received.get(this);
+  const identity = receivedIdentities.get(this);
   if (identity === undefined || typeof value !== "object") return false;
   for (let at = value; at !== null; at = Object.getPrototypeOf(at) as object | null) {
     const kind: unknown = Object.getOwnPropertyDescriptor(at, "constructor")?.value;
-    const other = typeof kind === "function" ? received.get(kind) : undefined;
+    const other = typeof kind === "function" ? receivedIdentities.get(kind) : undefined;
     if (other !== undefined && originIn(other) === originIn(identity)) return true;
   }
   return false;

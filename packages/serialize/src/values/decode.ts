@@ -40,12 +40,12 @@ export type ReadOptions = DecodeOptions & { readonly items?: readonly unknown[] 
 type FunctionMaker = (decoder: GraphDecoder, index: number, node: unknown[]) => unknown;
 
 /** A newly created value, and a function that fills it in once it can be referenced. */
-interface Opened {
+interface PartialValue {
   readonly value: unknown;
   readonly fill?: (() => void) | undefined;
 }
 
-const unmade = Symbol("unmade");
+const notDecoded = Symbol("unmade");
 
 /** Reads one document. */
 export class GraphDecoder {
@@ -71,7 +71,7 @@ export class GraphDecoder {
     this.segments = new SegmentReader(document.segments, frames, options.copyBuffers ?? true);
     this.#makeFunction = makeFunction;
     this.#functions = new Set(document.functions);
-    this.#values = new Array(document.table.length).fill(unmade);
+    this.#values = new Array(document.table.length).fill(notDecoded);
   }
 
   /** Reads the whole value. */
@@ -101,14 +101,14 @@ export class GraphDecoder {
   }
 
   /** The function or class a node refers to, if it has already been made. */
-  made(node: DocumentNode): unknown {
+  existing(node: DocumentNode): unknown {
     if (!Array.isArray(node) || node[0] !== mark || node[1] !== tag.ref) return undefined;
     const value = this.#values[node[2]];
-    return value === unmade ? undefined : value;
+    return value === notDecoded ? undefined : value;
   }
 
   /** Defers filling in a value until `drain` is called. */
-  later(fill: () => void): void {
+  deferFill(fill: () => void): void {
     this.#queue.push(fill);
   }
 
@@ -136,7 +136,7 @@ export class GraphDecoder {
 
   #shared(index: number): unknown {
     const known = this.#values[index];
-    if (known !== unmade) {
+    if (known !== notDecoded) {
       if (index in this.#values) return known;
       throw badDocument(`it has no table entry ${index}`);
     }
@@ -147,11 +147,11 @@ export class GraphDecoder {
     if (Array.isArray(node) && node[0] === mark) {
       const opened = openSpecial(this, node);
       this.#values[index] = opened.value;
-      if (opened.fill !== undefined) this.later(opened.fill);
+      if (opened.fill !== undefined) this.deferFill(opened.fill);
       return opened.value;
     }
     this.#values[index] = node;
-    this.later(() => this.#complete(node as Container));
+    this.deferFill(() => this.#complete(node as Container));
     return node;
   }
 
@@ -189,23 +189,23 @@ function cyclicClass(): FunctionShipError {
 /** A placeholder for code that was not loaded. */
 export class Skipped {}
 
-export const holdsCode = (): FunctionShipError =>
+export const unexpectedCodeError = (): FunctionShipError =>
   badDocument("it holds functions where only data may be");
 
 type Node = readonly unknown[];
 
 /** Creates the value of any special node other than a table reference. */
-export function openSpecial(decoder: GraphDecoder, node: Node): Opened {
+export function openSpecial(decoder: GraphDecoder, node: Node): PartialValue {
   const scalar = openScalar(decoder, node);
   return scalar ?? openContainer(decoder, node);
 }
 
-function openScalar(decoder: GraphDecoder, node: Node): Opened | undefined {
+function openScalar(decoder: GraphDecoder, node: Node): PartialValue | undefined {
   const [, kind, first, second, third, fourth] = node;
   if (kind === tag.constructed || kind === tag.custom || kind === tag.remote) {
     if (decoder.options.skipsCode) return { value: new Skipped() };
     // These nodes call a function named by the document, which could be any built-in.
-    if (decoder.options.onlyData && kind !== tag.remote) throw holdsCode();
+    if (decoder.options.onlyData && kind !== tag.remote) throw unexpectedCodeError();
   }
   switch (kind) {
     case tag.negativeZero:
@@ -241,7 +241,10 @@ function openScalar(decoder: GraphDecoder, node: Node): Opened | undefined {
   }
 }
 
-function openReference(decoder: GraphDecoder, [, kind, first, second]: Node): Opened | undefined {
+function openReference(
+  decoder: GraphDecoder,
+  [, kind, first, second]: Node,
+): PartialValue | undefined {
   switch (kind) {
     case tag.boxed:
       return { value: Object(decoder.decode(first)) };
@@ -282,7 +285,7 @@ export function follow(start: unknown, path: readonly string[]): unknown {
   return at;
 }
 
-function openCustom(decoder: GraphDecoder, decode: DocumentNode, data: DocumentNode): Opened {
+function openCustom(decoder: GraphDecoder, decode: DocumentNode, data: DocumentNode): PartialValue {
   const make = decoder.decode(decode) as (data: unknown) => unknown;
   const taken = decoder.decode(data);
   decoder.drain();
@@ -305,7 +308,7 @@ function parseBigInt(hexadecimal: string): bigint {
     : BigInt(`0x${hexadecimal}`);
 }
 
-function openContainer(decoder: GraphDecoder, node: Node): Opened {
+function openContainer(decoder: GraphDecoder, node: Node): PartialValue {
   const [, kind, first, second, third] = node;
   const put = (list: unknown[], at: number, item: DocumentNode) =>
     decoder.assign(item, (value) => {
@@ -368,8 +371,12 @@ function openContainer(decoder: GraphDecoder, node: Node): Opened {
 }
 
 // If the class already exists, as it usually does, this avoids the slow `Object.setPrototypeOf`.
-function openInstance(decoder: GraphDecoder, prototype: DocumentNode, bag: DocumentNode): Opened {
-  const made = decoder.made(prototype);
+function openInstance(
+  decoder: GraphDecoder,
+  prototype: DocumentNode,
+  bag: DocumentNode,
+): PartialValue {
+  const made = decoder.existing(prototype);
   if (typeof made === "function") {
     const value = Object.create(made.prototype as object);
     return { value, fill: () => fillBag(decoder, value, bag) };

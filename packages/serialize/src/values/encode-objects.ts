@@ -8,7 +8,7 @@ import {
   builtinReference,
   isNativeText,
   isObjectPrototype,
-  ownBuiltin,
+  resolveBuiltin,
 } from "../inspect/builtins.js";
 import { classInfoOf } from "../inspect/located-function.js";
 import type { FunctionShipError, ShipErrorCode, Step } from "../ship-error.js";
@@ -17,6 +17,7 @@ import { customEncoding } from "./classes.js";
 import { type Container, type DocumentNode, mark, tag } from "./document.js";
 import {
   type Advice,
+  classAdvice,
   errorBaseName,
   errorConstructors,
   handle,
@@ -25,7 +26,6 @@ import {
   type NativeBase,
   nativeBase,
   type OwnEntry,
-  ownAdvice,
   ownEntries,
   settingsOf,
 } from "./object-kinds.js";
@@ -44,7 +44,7 @@ export interface ValueWalk {
   /** Warns that the current value is on shared memory, which is copied. */
   warnOfSharedMemory(): void;
   /** Returns an error that includes the current path. */
-  refuse(code: ShipErrorCode, what: string, advice: Advice): FunctionShipError;
+  unsupportedError(code: ShipErrorCode, what: string, advice: Advice): FunctionShipError;
 }
 
 /** An object to encode, and the slot for its node. */
@@ -87,7 +87,7 @@ export function encodeExotic(encoder: ValueWalk, visit: Visit): void {
     return;
   }
   const live = liveKind(value);
-  if (live !== undefined) throw refuseLive(encoder, live);
+  if (live !== undefined) throw liveObjectError(encoder, live);
   const base = nativeBase(value);
   if (base === undefined) encodeObject(encoder, visit);
   else encodeNative(encoder, visit, base);
@@ -214,7 +214,7 @@ function checkMemory(encoder: ValueWalk, buffer: ArrayBufferLike): void {
   try {
     new Uint8Array(buffer);
   } catch {
-    throw encoder.refuse(
+    throw encoder.unsupportedError(
       "LIVE_OBJECT",
       "value is a detached ArrayBuffer, whose memory was transferred elsewhere",
       "send it before transferring it, or transfer a copy",
@@ -267,21 +267,21 @@ function writePrototype(encoder: ValueWalk, visit: Visit): void {
     ? (prototype as { constructor?: unknown }).constructor
     : undefined;
   if (typeof kind !== "function" || kind.prototype !== prototype) {
-    refuseBuiltinAncestors(encoder, visit.value);
+    rejectBuiltinAncestors(encoder, visit.value);
     const step = { phrase: "its prototype" };
     encoder.child(visit.parent, visit.key, step, prototype, visit.depth);
     return;
   }
-  if (ownAdvice(visit.value) !== undefined) throw refuseLive(encoder, handle(visit.value));
-  refuseUnreadable(encoder, visit.value);
+  if (classAdvice(visit.value) !== undefined) throw liveObjectError(encoder, handle(visit.value));
+  rejectUnreadable(encoder, visit.value);
   visit.parent[visit.key] = encoder.functionNode(kind);
 }
 
-function refuseUnreadable(encoder: ValueWalk, value: object): void {
+function rejectUnreadable(encoder: ValueWalk, value: object): void {
   const found = unreadable(value);
   if (found === undefined) return;
-  if (found.privateMember === undefined) throw refuseLive(encoder, handle(value));
-  throw encoder.refuse(
+  if (found.privateMember === undefined) throw liveObjectError(encoder, handle(value));
+  throw encoder.unsupportedError(
     "PRIVATE_STATE",
     `value is an instance of ${found.kind.name || "an anonymous class"} with private state ` +
       `(${found.privateMember}), which no code outside its class can read`,
@@ -308,15 +308,16 @@ export function unreadable(
   return undefined;
 }
 
-function refuseBuiltinAncestors(encoder: ValueWalk, value: object): void {
+function rejectBuiltinAncestors(encoder: ValueWalk, value: object): void {
   for (const kind of constructorsOf(value)) {
     const builtin = builtinReference(kind);
-    if (builtin !== undefined && !isDataBase(builtin)) throw refuseLive(encoder, handle(value));
+    if (builtin !== undefined && !isDataBase(builtin))
+      throw liveObjectError(encoder, handle(value));
   }
 }
 
-function refuseLive(encoder: ValueWalk, { what, hint }: LiveKind): FunctionShipError {
-  return encoder.refuse("LIVE_OBJECT", `value is ${what}`, hint);
+function liveObjectError(encoder: ValueWalk, { what, hint }: LiveKind): FunctionShipError {
+  return encoder.unsupportedError("LIVE_OBJECT", `value is ${what}`, hint);
 }
 
 /** Built-in classes whose instances hold nothing but data. */
@@ -329,7 +330,7 @@ const dataBases: ReadonlySet<unknown> = new Set([
 ]);
 
 function isDataBase(kind: BuiltinReference): boolean {
-  return dataBases.has(ownBuiltin(kind)) || kind.path[0] === "Temporal";
+  return dataBases.has(resolveBuiltin(kind)) || kind.path[0] === "Temporal";
 }
 
 function* constructorsOf(value: object): Generator<{ readonly name: string }> {

@@ -56,7 +56,7 @@ export interface EncodedValue {
 const none: readonly never[] = [];
 
 /** The number of path steps shown in a CAPTURE_SIZE error. */
-const shownSteps = 3;
+const maxPathSteps = 3;
 
 /** Builds one document. */
 export class GraphEncoder implements ValueWalk {
@@ -181,7 +181,7 @@ export class GraphEncoder implements ValueWalk {
   }
 
   /** Returns an error that includes the current path. */
-  refuse(code: ShipErrorCode, what: string, advice: Advice): FunctionShipError {
+  unsupportedError(code: ShipErrorCode, what: string, advice: Advice): FunctionShipError {
     const { isResult = false } = this.#options;
     const adviceTexts = typeof advice === "string" ? { given: advice, returned: advice } : advice;
     const hint = isResult ? adviceTexts.returned : adviceTexts.given;
@@ -200,8 +200,8 @@ export class GraphEncoder implements ValueWalk {
 
   #tooManyFunctions(): FunctionShipError {
     // Truncate the path, since the steps inside a library are not helpful.
-    this.#path.length = Math.min(this.#path.length, shownSteps);
-    return this.refuse(
+    this.#path.length = Math.min(this.#path.length, maxPathSteps);
+    return this.unsupportedError(
       "CAPTURE_SIZE",
       `more than ${serializeLimits.capturedFunctions} functions would be sent with it, probably a whole library`,
       "import it inside of the function, or make it once per worker: perWorker(() => create(...))",
@@ -216,7 +216,7 @@ export class GraphEncoder implements ValueWalk {
     if (wellKnown !== undefined && Reflect.get(Symbol, wellKnown) === value) {
       return [mark, tag.global, ["Symbol", wellKnown]];
     }
-    throw this.refuse(
+    throw this.unsupportedError(
       "UNIQUE_SYMBOL",
       `value is the unique symbol Symbol(${name}), which exists only in this process`,
       `use a registered symbol, Symbol.for(${JSON.stringify(name)})`,
@@ -280,10 +280,14 @@ export class GraphEncoder implements ValueWalk {
 
   #container(parent: Container, key: string | number, value: object, depth: number): void {
     if (types.isProxy(value)) {
-      throw this.refuse("PROXY", "value is a Proxy, whose handler exists only in this process", {
-        given: "pass the plain data behind it",
-        returned: "return the plain data behind it",
-      });
+      throw this.unsupportedError(
+        "PROXY",
+        "value is a Proxy, whose handler exists only in this process",
+        {
+          given: "pass the plain data behind it",
+          returned: "return the plain data behind it",
+        },
+      );
     }
     const prototype: unknown = Object.getPrototypeOf(value);
     if (prototype === Array.prototype && Array.isArray(value)) {

@@ -115,7 +115,7 @@ export interface LiveKind {
   readonly hint: Advice;
 }
 
-const awaitIt: LiveKind = {
+const promiseKind: LiveKind = {
   what: "a Promise, which can only settle in this process",
   hint: {
     given: "await it first and pass the result",
@@ -129,7 +129,7 @@ const weak: LiveKind = {
     returned: "return a Map, a Set or the object itself",
   },
 };
-const running: LiveKind = {
+const iteratorKind: LiveKind = {
   what: "a running generator or iterator, whose position cannot be copied",
   hint: {
     given: "pass the generator function, or collect its values into an array first",
@@ -146,12 +146,12 @@ const iteratorTags: ReadonlySet<string> = new Set([
 
 /** Recognises objects that are tied to this process by their type. Returns undefined for others. */
 export function liveKind(value: object): LiveKind | undefined {
-  if (types.isPromise(value)) return awaitIt;
+  if (types.isPromise(value)) return promiseKind;
   if (types.isWeakMap(value) || types.isWeakSet(value) || isWeakRef(value)) return weak;
   if (types.isGeneratorObject(value) || types.isMapIterator(value) || types.isSetIterator(value)) {
-    return running;
+    return iteratorKind;
   }
-  if (iteratorTags.has(Object.prototype.toString.call(value))) return running;
+  if (iteratorTags.has(Object.prototype.toString.call(value))) return iteratorKind;
   if (value instanceof EventEmitter || value instanceof EventTarget || types.isExternal(value)) {
     return handle(value);
   }
@@ -165,7 +165,7 @@ function isWeakRef(value: object): boolean {
 const adviceKey = Symbol.for("acme.advice");
 
 /** Returns the advice that an unserializable class defines for itself, if any. */
-export const ownAdvice = (value: object): Advice | undefined =>
+export const classAdvice = (value: object): Advice | undefined =>
   (value as { [adviceKey]?: Advice })[adviceKey];
 
 const readFirst = (how: string): Advice => ({
@@ -190,7 +190,7 @@ const contents: Readonly<Record<string, Advice>> = {
   },
 };
 
-const openThere: Advice = {
+const openOnWorkerAdvice: Advice = {
   given: "open it inside the function, or once per worker with perWorker(() => ...)",
   returned: "return the data that it holds or gives, not the object itself",
 };
@@ -201,7 +201,7 @@ export function handle(value: object): LiveKind {
   const label = typeof name === "string" && name !== "" ? name : "native";
   const held = Object.hasOwn(contents, label) ? contents[label] : undefined;
   const isRead = value instanceof Readable && !(value instanceof Duplex);
-  const hint = ownAdvice(value) ?? held ?? (isRead ? stream : openThere);
+  const hint = classAdvice(value) ?? held ?? (isRead ? stream : openOnWorkerAdvice);
   return { what: `a live ${label} object, which belongs to this process`, hint };
 }
 

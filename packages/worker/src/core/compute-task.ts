@@ -4,23 +4,23 @@ import { type SchedulerToWorker, taskKey, type WireKey } from "@acme/protocol";
 import { addHolders, replaceHolders } from "./fetching.js";
 import { sendFinished, sendSeceded } from "./finish.js";
 import { answerSteals } from "./slots.js";
-import { type Core, findTask, isUnstarted, obtainTask, send, takesNoWork } from "./state.js";
+import { type Core, findTask, isRefusingWork, isUnstarted, obtainTask, send } from "./state.js";
 import { type Computation, comparePriority, type Task } from "./task.js";
 import {
+  abandonTask,
   dropComputation,
   dropUnwanted,
   dropValue,
   freeTask,
-  giveUp,
   move,
   reconsider,
+  requireInput,
   useTemplate,
-  wantInput,
 } from "./task-machine.js";
 
 export function computeTask(core: Core, message: ComputeTask): void {
   const task = obtainTask(core, message.key);
-  if (takesNoWork(core) && task.state !== "memory" && task.execution === null) {
+  if (isRefusingWork(core) && task.state !== "memory" && task.execution === null) {
     send(core, { op: "reschedule", key: message.key, stimulus_id: core.stimulusId });
     reconsider(core, task);
     return;
@@ -87,7 +87,7 @@ export function freeKeys(core: Core, keys: readonly WireKey[]): void {
 export function cancelCompute(core: Core, wire: WireKey, abort: boolean): void {
   const task = findTask(core, wire);
   if (task === undefined) return;
-  if (isUnstarted(task)) giveUp(core, task);
+  if (isUnstarted(task)) abandonTask(core, task);
   const { state, execution } = task;
   if (!abort || execution === null) return;
   if (state !== "cancelled") freeTask(core, task);
@@ -105,12 +105,12 @@ function setComputation(core: Core, task: Task, message: ComputeTask): void {
   const native = "template" in runSpec ? runSpec : null;
   const template = native === null ? null : useTemplate(core, native.template);
   const resources = message.resource_restrictions;
-  const wide = annotated(message.annotations, "slots");
+  const wide = annotationOf(message.annotations, "slots");
   const isWide = typeof wide === "number" && wide > 1;
   const slots = isWide ? Math.min(Math.ceil(wide), core.state.options.nthreads) : 1;
   const constraint = constraintText(resources, slots);
   const isolate = native?.isolate === true;
-  const asked = annotated(message.annotations, "executor");
+  const asked = annotationOf(message.annotations, "executor");
   task.computation = {
     runSpec,
     template,
@@ -143,13 +143,13 @@ function linkInputs(core: Core, task: Task, message: ComputeTask): void {
   }
   for (const [wire, nbytes] of message.nbytes) {
     const input = core.state.tasks.get(taskKey(wire));
-    if (input !== undefined && input.place === null) input.nbytes = nbytes;
+    if (input !== undefined && input.location === null) input.nbytes = nbytes;
   }
   task.dependencies = inputs;
-  for (const input of inputs) wantInput(core, input);
+  for (const input of inputs) requireInput(core, input);
 }
 
-function annotated(annotations: unknown, name: string): unknown {
+function annotationOf(annotations: unknown, name: string): unknown {
   return annotations instanceof Map ? annotations.get(name) : undefined;
 }
 
@@ -190,11 +190,11 @@ export function acquireReplicas(
       task.sequence = core.state.nextSequence++;
     }
     addHolders(core, task, holders);
-    wantInput(core, task);
+    requireInput(core, task);
   }
   for (const [wire] of nbytes) {
     const task = findTask(core, wire);
-    if (task?.state === "released") wantInput(core, task);
+    if (task?.state === "released") requireInput(core, task);
   }
 }
 

@@ -3,17 +3,17 @@
 import { schedulerCloseReason, type WorkerStatus } from "@acme/protocol";
 import { exitCodes } from "../limits.js";
 import type { Link, WorkerEvent } from "./events.js";
-import type { Left } from "./outbox.js";
+import type { Shutdown } from "./outbox.js";
 import { log } from "./outbox.js";
 import { isHead, releaseReadAhead, retract } from "./slots.js";
 import { type Core, type CoreStatus, isUnstarted, send } from "./state.js";
-import { dropUnwanted, freeTask, giveUp } from "./task-machine.js";
+import { abandonTask, dropUnwanted, freeTask } from "./task-machine.js";
 import { heartbeat } from "./view.js";
 
-export function connected(core: Core, event: Extract<WorkerEvent, { type: "connected" }>): void {
+export function onConnected(core: Core, event: Extract<WorkerEvent, { type: "connected" }>): void {
   const { state } = core;
   if (event.link <= state.lastLink) return;
-  if (state.link !== null) giveUpUnstarted(core);
+  if (state.link !== null) dropUnstarted(core);
   const again = state.lastLink >= 0;
   if (state.unloggedLoss !== null) {
     log(core, "warn", "Reconnected after losing the scheduler", { reason: state.unloggedLoss });
@@ -25,29 +25,29 @@ export function connected(core: Core, event: Extract<WorkerEvent, { type: "conne
   state.lastLink = event.link;
   state.acme = event.acme;
   state.disconnectedAtMs = null;
-  state.steppedAsideUntilMs = null;
+  state.fakePauseUntilMs = null;
   state.status = "init";
   state.pausedFor.delete("scheduler");
   if (state.leaveAtMs === null) state.closing = false;
   state.heartbeatIntervalMs = event.heartbeatIntervalMs;
   state.heartbeatAtMs = core.nowMs + event.heartbeatIntervalMs;
   state.heartbeatSentAtMs = null;
-  state.workersThere = event.workers ?? 0;
+  state.clusterWorkers = event.workers ?? 0;
   // Dask's scheduler does not adopt the tasks of a reconnecting worker, so free them all.
   if (again && !event.acme) for (const task of [...state.tasks.values()]) freeTask(core, task);
-  announceUnheard(core);
+  announceUnreported(core);
 }
 
 // Reports values that arrived while disconnected, since they may have missed the registration message.
-function announceUnheard(core: Core): void {
-  const { unheard } = core.state;
-  if (unheard.size === 0) return;
-  const keys = Array.from(unheard, (task) => task.wire);
-  unheard.clear();
+function announceUnreported(core: Core): void {
+  const { unreported } = core.state;
+  if (unreported.size === 0) return;
+  const keys = Array.from(unreported, (task) => task.wire);
+  unreported.clear();
   send(core, { op: "add-keys", keys, stimulus_id: core.stimulusId });
 }
 
-export function disconnected(core: Core, link: Link, reason: string): void {
+export function onDisconnected(core: Core, link: Link, reason: string): void {
   if (link === core.state.link) dropLink(core, reason);
 }
 
@@ -58,11 +58,11 @@ function dropLink(core: Core, reason: string): void {
   state.heartbeatAtMs = Number.POSITIVE_INFINITY;
   state.heartbeatSentAtMs = null;
   if (!state.acme) {
-    leaveLost(core, "unreachable", `The scheduler is gone: ${reason}`);
+    shutDownLost(core, "unreachable", `The scheduler is gone: ${reason}`);
     return;
   }
   state.unloggedLoss = reason;
-  giveUpUnstarted(core);
+  dropUnstarted(core);
 }
 
 /**
@@ -81,13 +81,13 @@ export function logSchedulerLoss(core: Core): void {
 
 // Keeps only values and running tasks, which the next registration reports. Everything else is dropped,
 // including tasks that were to restart after an aborted run.
-function giveUpUnstarted(core: Core): void {
+function dropUnstarted(core: Core): void {
   for (const execution of core.state.executions.values()) execution.steals = null;
   for (const task of [...core.state.tasks.values()]) {
     const runs = task.execution !== null && task.next !== "waiting";
     if (task.state !== "memory" && !runs) freeTask(core, task);
   }
-  for (const task of [...core.state.tasks.values()]) if (isUnstarted(task)) giveUp(core, task);
+  for (const task of [...core.state.tasks.values()]) if (isUnstarted(task)) abandonTask(core, task);
 }
 
 export function heartbeatAnswered(
@@ -100,10 +100,10 @@ export function heartbeatAnswered(
   if (event.heartbeatIntervalMs !== undefined) {
     state.heartbeatIntervalMs = event.heartbeatIntervalMs;
   }
-  if (event.workers !== undefined) state.workersThere = event.workers;
+  if (event.workers !== undefined) state.clusterWorkers = event.workers;
   if (event.status !== "missing") return;
   if (!state.acme) {
-    leaveLost(core, "missing", "The scheduler does not know this worker any more");
+    shutDownLost(core, "missing", "The scheduler does not know this worker any more");
     return;
   }
   dropLink(core, "the scheduler does not know this worker any more");
@@ -127,7 +127,7 @@ export function checkDeadline(core: Core): void {
   if (state.disconnectedAtMs === null || state.link !== null || state.status === "closed") return;
   if (core.nowMs < state.disconnectedAtMs + state.limits.reconnectMs) return;
   if (state.options.finishesTasks && state.executions.size > 0) state.disconnectedAtMs = core.nowMs;
-  else leaveLost(core, "unreachable", `No scheduler for ${state.limits.reconnectMs / 1_000} s`);
+  else shutDownLost(core, "unreachable", `No scheduler for ${state.limits.reconnectMs / 1_000} s`);
 }
 
 /** Notifies the scheduler if the status or the reason for a pause has changed. */
@@ -153,7 +153,7 @@ function pauseReason({ state }: Core): string | null {
 }
 
 /** Pauses while file descriptors are exhausted, since new tasks would fail. If this persists, requests a restart. */
-export function outOfFiles(core: Core): void {
+export function onOutOfFiles(core: Core): void {
   const { state, nowMs } = core;
   const { outOfFilesMs } = state.limits;
   if (!state.pausedFor.has("files")) state.outOfFilesAtMs = nowMs;
@@ -169,12 +169,12 @@ export function outOfFiles(core: Core): void {
 // its own, it returns unstarted tasks and gives running tasks a grace period.
 
 /** Starts leaving after SIGTERM or, with an infinite grace period, after a time limit warning. */
-export function leaveRequested(core: Core, graceMs: number, reason: string): void {
+export function onLeaveRequested(core: Core, graceMs: number, reason: string): void {
   const { state } = core;
   const deadline = core.nowMs + graceMs;
   state.leaveAtMs = Math.min(state.leaveAtMs ?? deadline, deadline);
   log(core, "info", "Leaving", { reason, graceMs, executions: state.executions.size });
-  handBack(core);
+  stopAcceptingWork(core);
 }
 
 /** Applies a status requested by the scheduler, for example when it retires the worker. */
@@ -182,7 +182,7 @@ export function statusRequested(core: Core, status: WorkerStatus, drain = false)
   const { state } = core;
   if (status === "closing_gracefully") {
     if (drain) state.leaveAtMs ??= Number.POSITIVE_INFINITY;
-    handBack(core);
+    stopAcceptingWork(core);
   } else if (status === "paused") {
     state.pausedFor.add("scheduler");
   } else if (status === "running") {
@@ -197,22 +197,22 @@ export function statusRequested(core: Core, status: WorkerStatus, drain = false)
 }
 
 // Stops accepting work, and returns unstarted tasks to the scheduler.
-function handBack(core: Core): void {
+function stopAcceptingWork(core: Core): void {
   const { state } = core;
   if (state.closing) return;
   state.closing = true;
   for (const task of state.tasks.values()) task.replica = false;
-  handBackUnstarted(core);
+  rescheduleUnstarted(core);
   for (const task of [...state.tasks.values()]) dropUnwanted(core, task);
 }
 
 /** Asks the scheduler to reschedule unstarted tasks. Tasks queued in executors follow once they are retracted. */
-export function handBackUnstarted(core: Core): void {
+export function rescheduleUnstarted(core: Core): void {
   const { state } = core;
   for (const task of [...state.tasks.values()]) {
     if (!isUnstarted(task)) continue;
     send(core, { op: "reschedule", key: task.wire, stimulus_id: core.stimulusId });
-    giveUp(core, task);
+    abandonTask(core, task);
   }
   for (const execution of state.executions.values())
     if (!isHead(core, execution)) retract(core, execution);
@@ -222,12 +222,12 @@ export function handBackUnstarted(core: Core): void {
 export function checkLeaving(core: Core): void {
   const { state } = core;
   if (state.leaveAtMs === null || state.status === "closed") return;
-  if (state.executions.size === 0 && (state.mayGo || !awaitsScheduler(core))) {
-    leaveNow(core, "Retired: all results were handed over");
+  if (state.executions.size === 0 && (state.isReleased || !awaitsScheduler(core))) {
+    shutDownNow(core, "Retired: all results were handed over");
     return;
   }
   if (core.nowMs < state.leaveAtMs) return;
-  leaveNow(core, `Retired: timed out with ${state.executions.size} executions running`);
+  shutDownNow(core, `Retired: timed out with ${state.executions.size} executions running`);
 }
 
 /** Whether to wait for the scheduler to retire this worker. Without a deadline, this may span a reconnection. */
@@ -244,8 +244,8 @@ function hasValues(core: Core): boolean {
 }
 
 /** Shuts down immediately on request. */
-export function leaveNow(core: Core, message: string): void {
-  leaveWith(core, { reason: "asked", exitCode: exitCodes.asked, message });
+export function shutDownNow(core: Core, message: string): void {
+  shutDownWith(core, { reason: "asked", exitCode: exitCodes.asked, message });
 }
 
 /** Handles the scheduler's `close`, which is for either this worker or the whole cluster. */
@@ -254,28 +254,34 @@ export function closeRequested(core: Core, reason: string): void {
   // The scheduler confirms our leaving even if tasks are still running. Stay briefly to report their
   // outcomes.
   if (reason === "left" && state.leaveAtMs !== null && state.executions.size > 0) {
-    state.mayGo = true;
+    state.isReleased = true;
     state.leaveAtMs = Math.min(state.leaveAtMs, core.nowMs + state.limits.lastTasksMs);
     return;
   }
   const [word, ...details] = reason.split(": ");
-  if (word !== schedulerCloseReason) leaveNow(core, `The scheduler closed this worker: ${reason}`);
+  if (word !== schedulerCloseReason)
+    shutDownNow(core, `The scheduler closed this worker: ${reason}`);
   else {
     const message = ["The scheduler has ended", ...details].join(": ");
-    leaveWith(core, { reason: "asked", exitCode: exitCodes.asked, message, schedulerEnded: true });
+    shutDownWith(core, {
+      reason: "asked",
+      exitCode: exitCodes.asked,
+      message,
+      schedulerEnded: true,
+    });
   }
 }
 
-function leaveLost(core: Core, reason: Left["reason"], message: string): void {
-  leaveWith(core, { reason, exitCode: exitCodes.schedulerLost, message });
+function shutDownLost(core: Core, reason: Shutdown["reason"], message: string): void {
+  shutDownWith(core, { reason, exitCode: exitCodes.schedulerLost, message });
 }
 
-function leaveWith(core: Core, left: Left): void {
+function shutDownWith(core: Core, left: Shutdown): void {
   const { state } = core;
   if (state.status === "closed") return;
   send(core, { op: "close-stream" });
   state.status = "closed";
   state.closing = true;
-  core.out.left = left;
+  core.out.shutdown = left;
   log(core, left.exitCode === exitCodes.asked ? "info" : "error", left.message);
 }

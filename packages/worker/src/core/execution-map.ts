@@ -19,7 +19,7 @@ export class ExecutionMap<Value extends object> {
   }
 
   get(id: ExecutionId): Value | undefined {
-    const at = this.#placeOf(id);
+    const at = this.#indexOf(id);
     return at < 0 ? undefined : this.#values[at];
   }
 
@@ -39,7 +39,7 @@ export class ExecutionMap<Value extends object> {
   }
 
   delete(id: ExecutionId): void {
-    const at = this.#placeOf(id);
+    const at = this.#indexOf(id);
     if (at < 0 || this.#values[at] === undefined) return;
     this.#values[at] = undefined;
     this.#size -= 1;
@@ -56,7 +56,7 @@ export class ExecutionMap<Value extends object> {
     return this.#values.slice(this.#first, this.#end).filter((value) => value !== undefined);
   }
 
-  #placeOf(id: ExecutionId): number {
+  #indexOf(id: ExecutionId): number {
     const ids = this.#ids;
     let low = this.#first;
     let high = this.#end;

@@ -2,34 +2,34 @@
 // priority order, with at most one per peer and with limits on connections and bytes.
 import type { WireKey, WorkerAddress } from "@acme/protocol";
 import type { FetchId, RequestId, WorkerEvent } from "./events.js";
-import { noteMove, sendFinished } from "./finish.js";
+import { recordTransfer, sendFinished } from "./finish.js";
 import { type Core, obtainTask, type Peer, send } from "./state.js";
 import { comparePriority, type Fetch, type Gather, type Task } from "./task.js";
 import {
+  abandonTask,
   answerGathers,
   answerIfDone,
   dropIdlePeer,
   dropUnwanted,
   enterFetch,
-  giveUp,
-  keepValue,
   leaveFetch,
   listAt,
   move,
   release,
   removeHolder,
-  wantInput,
+  requireInput,
+  storeValue,
 } from "./task-machine.js";
 import { unknownBytes } from "./values.js";
 
-type Fetched = Extract<WorkerEvent, { type: "fetched" }>;
+type FetchedEvent = Extract<WorkerEvent, { type: "fetched" }>;
 
 const bytesOf = (task: Task): number => (task.nbytes < 0 ? unknownBytes : task.nbytes);
 
 /** Sends as many fetches as the limits allow. */
 export function planFetches(core: Core): void {
   const { state } = core;
-  endRests(core);
+  endBackOffs(core);
   if (state.fetchable.size === 0 || state.status !== "running" || state.closing) return;
   while (state.fetches.size < state.limits.incomingConnections) {
     const peer = pickPeer(core);
@@ -56,7 +56,7 @@ function fetchFrom(core: Core, peer: Peer): boolean {
   const { state } = core;
   const tasks: Task[] = [];
   let nbytes = 0;
-  const room = incomingRoom(core);
+  const room = incomingCapacity(core);
   for (const task of [...peer.tasks].sort(comparePriority)) {
     const more = bytesOf(task);
     if (tasks.length > 0 && nbytes + more > state.limits.fetchBytes) break;
@@ -78,14 +78,14 @@ function fetchFrom(core: Core, peer: Peer): boolean {
   return true;
 }
 
-function incomingRoom(core: Core): number {
+function incomingCapacity(core: Core): number {
   const limit = core.state.options.memoryLimitBytes;
   if (limit === null) return Number.POSITIVE_INFINITY;
   return limit * core.state.limits.incomingFraction - core.state.incomingBytes;
 }
 
 /** Handles the end of a fetch, whether the peer answered, was busy or was unreachable. */
-export function fetchEnded(core: Core, event: Fetched): void {
+export function fetchEnded(core: Core, event: FetchedEvent): void {
   const { state } = core;
   const fetch = state.fetches.get(event.fetchId);
   if (fetch === undefined) return;
@@ -94,7 +94,7 @@ export function fetchEnded(core: Core, event: Fetched): void {
   const peer = state.peers.get(fetch.peer);
   if (peer !== undefined) {
     peer.fetchId = null;
-    if (event.outcome === "busy") letRest(core, peer);
+    if (event.outcome === "busy") backOff(core, peer);
   }
   const arrived: Task[] = [];
   for (const task of fetch.tasks) {
@@ -110,7 +110,7 @@ export function fetchEnded(core: Core, event: Fetched): void {
   state.transfers.incoming += 1;
   const waiting = arrived.flatMap(({ dependents }) => [...(dependents ?? [])]).find(isToRun);
   const move = { action: "transfer", source: fetch.peer } as const;
-  if (waiting !== undefined) noteMove(core, waiting, move, event.during);
+  if (waiting !== undefined) recordTransfer(core, waiting, move, event.during);
   const keys = arrived.map((task) => task.wire);
   send(core, { op: "add-keys", keys, stimulus_id: core.stimulusId });
 }
@@ -121,7 +121,7 @@ const isToRun = ({ computation, state }: Task): boolean =>
 // Updates one task after its fetch. Returns true if it is a new replica to report to the scheduler.
 function arrives(core: Core, task: Task, fetchId: FetchId, nbytes: number | undefined): boolean {
   if (task.state === "cancelled") {
-    giveUp(core, task);
+    abandonTask(core, task);
     return false;
   }
   if (nbytes === undefined) {
@@ -130,7 +130,7 @@ function arrives(core: Core, task: Task, fetchId: FetchId, nbytes: number | unde
   }
   const computed = task.state === "resumed";
   core.state.transfers.incomingBytes += nbytes;
-  keepValue(core, task, { source: "fetch", id: fetchId, nbytes });
+  storeValue(core, task, { source: "fetch", id: fetchId, nbytes });
   if (computed) sendFinished(core, task, undefined);
   return !computed;
 }
@@ -172,7 +172,7 @@ export function replaceHolders(core: Core, task: Task, holders: readonly string[
 }
 
 function denyReplica(core: Core, task: Task): void {
-  if (task.place !== null) return;
+  if (task.location !== null) return;
   send(core, { op: "release-worker-data", key: task.wire, stimulus_id: core.stimulusId });
 }
 
@@ -192,25 +192,25 @@ export function refreshMissing(core: Core): void {
   const { state } = core;
   if (state.missing.size === 0 || state.link === null) return;
   const due = core.nowMs >= state.refreshAtMs;
-  const asked = due ? state.missing : state.unasked;
+  const asked = due ? state.missing : state.unqueried;
   if (asked.size === 0) return;
   const keys = [...asked].map((task) => task.wire);
   send(core, { op: "request-refresh-who-has", keys, stimulus_id: core.stimulusId });
-  state.unasked.clear();
+  state.unqueried.clear();
   if (due) state.refreshAtMs = core.nowMs + state.limits.refreshWhoHasMs;
 }
 
 /** Backs off from a peer that answered "busy". */
-function letRest(core: Core, peer: Peer): void {
+function backOff(core: Core, peer: Peer): void {
   peer.busyUntilMs = core.nowMs + core.state.limits.busyRetryMs;
-  core.state.resting.add(peer);
+  core.state.backingOff.add(peer);
 }
 
 /** Ends the back-off periods that have expired. */
-function endRests(core: Core): void {
-  for (const peer of core.state.resting) {
+function endBackOffs(core: Core): void {
+  for (const peer of core.state.backingOff) {
     if (peer.busyUntilMs > core.nowMs) continue;
-    core.state.resting.delete(peer);
+    core.state.backingOff.delete(peer);
     dropIdlePeer(core, peer);
   }
 }
@@ -233,14 +233,14 @@ export function gatherRequested(
     wanted.push(task);
   }
   for (const task of wanted) {
-    wantInput(core, task);
+    requireInput(core, task);
     if (task.state === "missing") answerGathers(core, task, false);
   }
   answerIfDone(core, gather);
 }
 
 /** Cancels a gather whose requester has disconnected. */
-export function gatherGone(core: Core, requestId: RequestId): void {
+export function cancelGather(core: Core, requestId: RequestId): void {
   const gather = core.state.gathers.get(requestId);
   if (gather === undefined) return;
   core.state.gathers.delete(requestId);

@@ -2,11 +2,11 @@
 // wanted. Reports carry the run id from the scheduler's latest request for the task.
 import { assertNever, type Serialized, type WorkerToScheduler } from "@acme/protocol";
 import type { FailedOutcome, OkOutcome, Outcome, Span } from "./events.js";
-import { holdForOthers } from "./only-python.js";
-import { answerSteals, takeFromSlot, useResources } from "./slots.js";
-import { type Core, send, takesNoWork } from "./state.js";
+import { holdForPythonWorker } from "./only-python.js";
+import { answerSteals, removeFromSlot, useResources } from "./slots.js";
+import { type Core, isRefusingWork, send } from "./state.js";
 import type { Execution, Task } from "./task.js";
-import { giveUp, keepValue, makeReady, move, release } from "./task-machine.js";
+import { abandonTask, makeReady, move, release, storeValue } from "./task-machine.js";
 
 const noMetadata: ReadonlyMap<string, unknown> = new Map();
 /** Weight of the newest duration in the moving average, as in dask. */
@@ -19,17 +19,18 @@ export function executionEnded(core: Core, executionId: number, outcome: Outcome
   const { task } = execution;
   const stolen = answerAtEnd(core, execution, outcome);
   core.state.executions.delete(executionId);
-  takeFromSlot(core, execution);
+  removeFromSlot(core, execution);
   useResources(core, execution, -1);
   task.execution = null;
-  if (outcome.type === "ok") learn(execution, outcome.stopMs - outcome.startMs, outcome.nbytes);
+  if (outcome.type === "ok")
+    updateEstimates(execution, outcome.stopMs - outcome.startMs, outcome.nbytes);
   switch (task.state) {
     case "executing":
     case "long-running":
-      stolen ? giveUp(core, task) : endExecution(core, task, execution, outcome);
+      stolen ? abandonTask(core, task) : endExecution(core, task, execution, outcome);
       return;
     case "cancelled":
-      giveUp(core, task);
+      abandonTask(core, task);
       return;
     case "resumed":
       endResumed(core, task, execution, outcome);
@@ -55,11 +56,11 @@ function answerAtEnd(core: Core, execution: Execution, outcome: Outcome): boolea
 function endExecution(core: Core, task: Task, execution: Execution, outcome: Outcome): void {
   switch (outcome.type) {
     case "ok":
-      keepResult(core, task, execution, outcome);
+      storeResult(core, task, execution, outcome);
       sendFinished(core, task, outcome.inline);
       return;
     case "only-python":
-      if (core.state.link === null || holdForOthers(core, task)) runAgain(core, task);
+      if (core.state.link === null || holdForPythonWorker(core, task)) requeue(core, task);
       else failExecution(core, task, execution, outcome);
       return;
     case "error":
@@ -72,7 +73,7 @@ function endExecution(core: Core, task: Task, execution: Execution, outcome: Out
       return;
     case "returned":
     case "aborted":
-      runAgain(core, task);
+      requeue(core, task);
       return;
     default:
       assertNever(outcome);
@@ -87,12 +88,12 @@ function failExecution(core: Core, task: Task, execution: Execution, outcome: Fa
 // Requeues a task whose execution produced no result. It goes back to the scheduler if it had seceded or
 // the worker accepts no work. Without a scheduler it is dropped, because only running tasks are reported on
 // reconnection.
-function runAgain(core: Core, task: Task): void {
+function requeue(core: Core, task: Task): void {
   if (core.state.link === null) {
-    giveUp(core, task);
+    abandonTask(core, task);
     return;
   }
-  if (takesNoWork(core) || task.state === "long-running") {
+  if (isRefusingWork(core) || task.state === "long-running") {
     move(core, task, "rescheduled");
     release(core, task);
     return;
@@ -108,17 +109,21 @@ function endResumed(core: Core, task: Task, execution: Execution, outcome: Outco
     return;
   }
   if (outcome.type === "ok" && !execution.aborted) {
-    keepResult(core, task, execution, outcome);
+    storeResult(core, task, execution, outcome);
     send(core, { op: "add-keys", keys: [task.wire], stimulus_id: core.stimulusId });
     return;
   }
-  giveUp(core, task);
+  abandonTask(core, task);
 }
 
-function keepResult(core: Core, task: Task, execution: Execution, outcome: OkOutcome): void {
+function storeResult(core: Core, task: Task, execution: Execution, outcome: OkOutcome): void {
   const { typename, startMs, stopMs } = outcome;
   task.finished = { typename, startMs, stopMs };
-  keepValue(core, task, { source: "execution", id: execution.executionId, nbytes: outcome.nbytes });
+  storeValue(core, task, {
+    source: "execution",
+    id: execution.executionId,
+    nbytes: outcome.nbytes,
+  });
 }
 
 /** Sends `task-finished` with the task's latest run id. */
@@ -155,10 +160,10 @@ function sendErred(core: Core, task: Task, execution: Execution, outcome: Failed
   };
   // Dask's scheduler rejects unknown fields.
   if (!core.state.acme) send(core, message);
-  else send(core, { ...message, ...onlyOurs(outcome) });
+  else send(core, { ...message, ...acmeOnlyFields(outcome) });
 }
 
-function onlyOurs({ type, death, argumentsText }: FailedOutcome) {
+function acmeOnlyFields({ type, death, argumentsText }: FailedOutcome) {
   return {
     ...(type === "died" ? { died: true } : {}),
     ...(type === "died" && death !== undefined ? { death } : {}),
@@ -170,9 +175,9 @@ function onlyOurs({ type, death, argumentsText }: FailedOutcome) {
 function startstops(core: Core, task: Task, run: Span): Map<string, unknown>[] {
   const { state } = core;
   const compute = startStop("compute", run);
-  if (task.waits === null && state.writes.length === 0) return [compute];
-  const all = [...(task.waits ?? []), ...state.writes, compute];
-  task.waits = null;
+  if (task.waitTimings === null && state.writes.length === 0) return [compute];
+  const all = [...(task.waitTimings ?? []), ...state.writes, compute];
+  task.waitTimings = null;
   state.writes = [];
   return all;
 }
@@ -192,22 +197,22 @@ type Move = { readonly action: "transfer" | "disk-read" | "disk-write"; readonly
  * reported with the next task to finish. As in Dask, it is attributed to one task even if several waited
  * for it.
  */
-export function noteMove(
+export function recordTransfer(
   core: Core,
   task: Task | null,
   { action, source }: Move,
   during: Span | undefined,
 ): void {
   if (during === undefined) return;
-  if (task !== null) task.waits ??= [];
-  const moves = task?.waits ?? core.state.writes;
+  if (task !== null) task.waitTimings ??= [];
+  const moves = task?.waitTimings ?? core.state.writes;
   if (moves.length >= core.state.limits.maxReportedTimings) return;
   const entry = startStop(action, during);
   if (source !== undefined) entry.set("source", source);
   moves.push(entry);
 }
 
-function learn(execution: Execution, durationMs: number, resultBytes: number): void {
+function updateEstimates(execution: Execution, durationMs: number, resultBytes: number): void {
   const { template } = execution.computation;
   if (template === null || !(durationMs >= 0)) return;
   template.resultBytes = resultBytes;
@@ -221,7 +226,7 @@ export function executionSeceded(core: Core, executionId: number): void {
   if (execution === undefined || execution.seceded) return;
   const { task } = execution;
   const slot = core.state.slots[execution.slot];
-  takeFromSlot(core, execution);
+  removeFromSlot(core, execution);
   execution.seceded = true;
   execution.retraction = "claimed";
   if (slot !== undefined) slot.ready = false;

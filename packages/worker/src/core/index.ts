@@ -3,7 +3,7 @@
 
 export { exitCodes, type WorkerLimits, workerLimits } from "../limits.js";
 export type { WorkerEvent } from "./events.js";
-export { type Left, newOutbox, type Outbox } from "./outbox.js";
+export { newOutbox, type Outbox, type Shutdown } from "./outbox.js";
 export { newState, type WorkerCoreOptions, type WorkerState } from "./state.js";
 export { step } from "./step.js";
 export { transitionTable } from "./task-machine.js";

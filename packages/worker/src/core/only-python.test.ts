@@ -83,7 +83,7 @@ describe("on dask's own scheduler", () => {
       ]);
       pauses.push(nowMs - sinceMs);
       // Until the others of its kind have given it back too.
-      nowMs += workerLimits.pythonAsideMs;
+      nowMs += workerLimits.pythonPauseMs;
       expect(take().toScheduler).toMatchObject([{ op: change, status: "running" }]);
     }
     expect(pauses).toEqual([100, 400, 1_600, 6_400, 25_600]);

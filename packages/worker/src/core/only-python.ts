@@ -3,7 +3,7 @@
 // scheduler never sends one by mistake.
 import { type Core, send } from "./state.js";
 import type { Task } from "./task.js";
-import { giveUp } from "./task-machine.js";
+import { abandonTask } from "./task-machine.js";
 
 /** A task that requests this resource is meant for a JavaScript worker. */
 const ourResource = "LANG-js";
@@ -16,7 +16,7 @@ const pythonConstraint = JSON.stringify([1, ...pythonResources]);
  *
  * @returns false if holding would not help, and the task should fail
  */
-export function holdForOthers(core: Core, task: Task): boolean {
+export function holdForPythonWorker(core: Core, task: Task): boolean {
   const { state, nowMs } = core;
   const { limits, pythonRounds, options } = state;
   const { computation } = task;
@@ -30,7 +30,7 @@ export function holdForOthers(core: Core, task: Task): boolean {
   pythonRounds.delete(task.key);
   pythonRounds.set(task.key, rounds + 1);
   const [oldest] = pythonRounds.keys();
-  if (pythonRounds.size > limits.pythonKeysKept) pythonRounds.delete(oldest!);
+  if (pythonRounds.size > limits.maxPythonKeys) pythonRounds.delete(oldest!);
   computation.resources = pythonResources;
   computation.constraint = pythonConstraint;
   computation.heldUntilMs = nowMs + limits.pythonHoldMs * limits.pythonHoldGrowth ** rounds;
@@ -42,28 +42,28 @@ export function holdForOthers(core: Core, task: Task): boolean {
  * probably this one again, so this worker reports itself as paused. The task may go to another JavaScript
  * worker next, so the pause lasts long enough for that worker to return it too.
  */
-export function giveBackForPython(core: Core): void {
+export function rescheduleForPython(core: Core): void {
   const { state, nowMs, stimulusId: stimulus_id } = core;
   const due = [...heldTasks(core)].filter((task) => heldUntilMs(task) <= nowMs);
   if (due.length > 0) {
     if (state.status === "running") {
       send(core, { op: "worker-status-change", status: "paused", stimulus_id });
-      state.steppedAsideUntilMs = nowMs + state.limits.pythonAsideMs;
+      state.fakePauseUntilMs = nowMs + state.limits.pythonPauseMs;
     }
     for (const task of due) {
       send(core, { op: "reschedule", key: task.wire, stimulus_id });
-      giveUp(core, task);
+      abandonTask(core, task);
     }
-  } else if (state.steppedAsideUntilMs !== null && nowMs >= state.steppedAsideUntilMs) {
-    state.steppedAsideUntilMs = null;
+  } else if (state.fakePauseUntilMs !== null && nowMs >= state.fakePauseUntilMs) {
+    state.fakePauseUntilMs = null;
     if (state.status !== "running") return;
     send(core, { op: "worker-status-change", status: "running", stimulus_id });
   }
 }
 
-/** Returns when {@link giveBackForPython} is next due, or Infinity. */
+/** Returns when {@link rescheduleForPython} is next due, or Infinity. */
 export function pythonDueMs(core: Core): number {
-  let dueMs = core.state.steppedAsideUntilMs ?? Number.POSITIVE_INFINITY;
+  let dueMs = core.state.fakePauseUntilMs ?? Number.POSITIVE_INFINITY;
   for (const task of heldTasks(core)) dueMs = Math.min(dueMs, heldUntilMs(task));
   return dueMs;
 }

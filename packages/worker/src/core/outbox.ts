@@ -89,7 +89,7 @@ export function log(
 }
 
 /** Why the worker has shut down. */
-export interface Left {
+export interface Shutdown {
   /** `asked` means a request by the scheduler, an RPC or a signal. The other reasons mean a lost scheduler. */
   reason: "asked" | "unreachable" | "missing";
   /** 0 for a requested shutdown, which tells the nanny that the exit was deliberate. */
@@ -123,7 +123,7 @@ export class Outbox {
   /** The time by which `step` must be called again, or null if no timer is needed. */
   wakeAtMs: number | null = null;
   /** Once set, send what is in `toScheduler` and end the process. */
-  left: Left | null = null;
+  shutdown: Shutdown | null = null;
 }
 
 export const newOutbox = (): Outbox => new Outbox();

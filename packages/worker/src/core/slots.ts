@@ -12,24 +12,24 @@ import {
   type Task,
   type TaskState,
 } from "./task.js";
-import { constrainedHeap, giveUp, move } from "./task-machine.js";
+import { abandonTask, constrainedHeap, move } from "./task-machine.js";
 import { awaitValue, pinInputs, unpinInputs } from "./values.js";
 
 /** Gives the slots as many tasks as they can run or prefetch. */
 export function fillSlots(core: Core): void {
   const { state } = core;
-  takeBack(core);
+  retractQueued(core);
   if (state.status !== "running" || state.closing) return;
   const readAhead = state.slots.length + state.limits.readAheadTasks;
   for (let task = bestTask(core); task !== null; task = bestTask(core)) {
-    if (inputsAway(task)) {
+    if (hasSpilledInputs(task)) {
       if (state.loading.size >= readAhead) return;
       readInputs(core, task);
       continue;
     }
     const slot = chooseSlot(core, task);
     if (slot === null) return;
-    give(core, task, slot);
+    assignToSlot(core, task, slot);
   }
 }
 
@@ -54,8 +54,8 @@ function resourcesSuffice(core: Core, task: Task): boolean {
   return true;
 }
 
-function inputsAway(task: Task): boolean {
-  for (const input of task.dependencies) if (input.place !== "memory") return true;
+function hasSpilledInputs(task: Task): boolean {
+  for (const input of task.dependencies) if (input.location !== "memory") return true;
   return false;
 }
 
@@ -87,13 +87,13 @@ export function releaseReadAhead(core: Core): void {
   }
 }
 
-function give(core: Core, task: Task, slot: SlotState): void {
+function assignToSlot(core: Core, task: Task, slot: SlotState): void {
   const computation = task.computation!;
   const execution: Execution = {
     executionId: core.state.nextExecutionId++,
     task,
     slot: slot.slot,
-    alsoSlots: computation.slots > 1 ? furtherSlots(core, slot, computation.slots - 1) : noSlots,
+    extraSlots: computation.slots > 1 ? furtherSlots(core, slot, computation.slots - 1) : noSlots,
     computation,
     expectedMs: expectedMsOf(computation),
     startedMs: core.nowMs,
@@ -107,8 +107,8 @@ function give(core: Core, task: Task, slot: SlotState): void {
   core.state.executions.set(execution.executionId, execution);
   slot.executions.push(execution);
   slot.plannedMs += execution.expectedMs ?? 0;
-  for (const other of execution.alsoSlots)
-    (core.state.slots[other] as SlotState).lentTo = execution;
+  for (const other of execution.extraSlots)
+    (core.state.slots[other] as SlotState).reservedBy = execution;
   useResources(core, execution, 1);
   core.out.exec.push({
     type: "execute",
@@ -175,7 +175,7 @@ const freeAtMs = (slot: SlotState): number => (slot.executions[0]?.startedMs ?? 
 function canPrefetch(core: Core, slot: SlotState, task: Task, expectedMs: number): boolean {
   const { limits } = core.state;
   const head = slot.executions[0];
-  if (!slot.ready || slot.lentTo !== null || head === undefined) return false;
+  if (!slot.ready || slot.reservedBy !== null || head === undefined) return false;
   if (head.expectedMs === null) return false;
   if (core.nowMs > head.startedMs + head.expectedMs + limits.overdueMs) return false;
   if (slot.executions.length === 1 && slot.plannedMs <= limits.prefetchNextMs) return true;
@@ -190,14 +190,14 @@ function canPrefetch(core: Core, slot: SlotState, task: Task, expectedMs: number
 
 /** Whether a slot is ready and completely unoccupied. */
 const isIdle = (slot: SlotState): boolean =>
-  slot.ready && slot.executions.length === 0 && slot.lentTo === null;
+  slot.ready && slot.executions.length === 0 && slot.reservedBy === null;
 
 /** Whether an execution is running, as opposed to being queued in its slot. */
 export const isHead = (core: Pick<Core, "state">, execution: Execution): boolean =>
   execution.seceded || core.state.slots[execution.slot]?.executions[0] === execution;
 
 /** Removes a finished or seceded execution from its slot, and starts the clock for the next. */
-export function takeFromSlot(core: Core, execution: Execution): void {
+export function removeFromSlot(core: Core, execution: Execution): void {
   if (execution.seceded) return;
   const slot = core.state.slots[execution.slot] as SlotState;
   if (slot.executions[0] === execution) {
@@ -209,7 +209,8 @@ export function takeFromSlot(core: Core, execution: Execution): void {
   }
   // Reset to zero when empty, so that rounding errors do not accumulate.
   slot.plannedMs = slot.executions.length === 0 ? 0 : slot.plannedMs - (execution.expectedMs ?? 0);
-  for (const other of execution.alsoSlots) (core.state.slots[other] as SlotState).lentTo = null;
+  for (const other of execution.extraSlots)
+    (core.state.slots[other] as SlotState).reservedBy = null;
 }
 
 /** Returns when a slot's running execution becomes overdue, or null if nothing is queued behind it. */
@@ -225,15 +226,15 @@ export function setReady(core: Core, slot: SlotNumber, ready: boolean): void {
   if (state !== undefined) state.ready = ready;
 }
 
-function takeBack(core: Core): void {
+function retractQueued(core: Core): void {
   const { slots, status, closing } = core.state;
   const isPaused = status === "paused";
   for (const slot of slots) {
     const dueMs = overdueAtMs(core, slot) ?? Number.POSITIVE_INFINITY;
-    if (core.nowMs <= dueMs && !(isPaused && waitsLong(core, slot))) continue;
+    if (core.nowMs <= dueMs && !(isPaused && hasLongQueue(core, slot))) continue;
     for (const execution of slot.executions.slice(1)) retract(core, execution);
   }
-  if (slots.length > 1 && status === "running" && !closing) takeForIdle(core);
+  if (slots.length > 1 && status === "running" && !closing) retractForIdleSlots(core);
 }
 
 /** Asks an executor to give an execution back unless it started. */
@@ -244,17 +245,17 @@ export function retract(core: Core, execution: Execution): void {
 }
 
 /** Whether a slot's queue is worth retracting from. Short tasks would start before the retraction arrived. */
-const waitsLong = (core: Core, { executions, plannedMs }: SlotState): boolean =>
+const hasLongQueue = (core: Core, { executions, plannedMs }: SlotState): boolean =>
   executions.length > 1 && plannedMs > core.state.limits.prefetchMs;
 
-function takeForIdle(core: Core): void {
+function retractForIdleSlots(core: Core): void {
   const { slots, ready, constrained } = core.state;
   let idle = -ready.size;
   for (const slot of slots) if (isIdle(slot)) idle += 1;
   if (idle <= 0 || constrained.size > 0) return;
   for (const slot of slots) {
     if (idle <= 0) return;
-    if (!waitsLong(core, slot)) continue;
+    if (!hasLongQueue(core, slot)) continue;
     retract(core, slot.executions.at(-1) as Execution);
     idle -= 1;
   }
@@ -274,7 +275,7 @@ export function stealRequested(core: Core, wire: WireKey, stimulusId: string): v
     return;
   }
   answer(core, wire, task?.state ?? null, stimulusId);
-  if (task !== undefined && isUnstarted(task)) giveUp(core, task);
+  if (task !== undefined && isUnstarted(task)) abandonTask(core, task);
 }
 
 /** Handles a retraction that failed because the execution has started. */

@@ -1,14 +1,14 @@
 // Manages memory pressure: spills the least recently used values, pauses the worker, and handles a full
 // disk. The thresholds are the same as Dask's.
-import { handBackUnstarted, reportStatus } from "./connection.js";
+import { reportStatus, rescheduleUnstarted } from "./connection.js";
 import type { WorkerEvent } from "./events.js";
-import { noteMove } from "./finish.js";
+import { recordTransfer } from "./finish.js";
 import { log } from "./outbox.js";
 import { inputLoaded, releaseReadAhead } from "./slots.js";
 import { type Core, send } from "./state.js";
 import type { Task } from "./task.js";
 import { release } from "./task-machine.js";
-import { dropIdle, endSpilling, placeInMemory, serveWith, startLoading } from "./values.js";
+import { dropIdle, endSpilling, markInMemory, serveWith, startLoading } from "./values.js";
 
 /** Applies a measurement of process memory, pausing or resuming the worker as needed. */
 export function memoryMeasured(core: Core, processBytes: number): void {
@@ -40,10 +40,10 @@ export function memoryMeasured(core: Core, processBytes: number): void {
  * could produce results faster than the disk takes them. Dask achieves this by spilling synchronously.
  */
 export function spillsLag(core: Core): boolean {
-  return core.state.spilling > 0 && isOver(core);
+  return core.state.spilling > 0 && isOverTarget(core);
 }
 
-function isOver(core: Core): boolean {
+function isOverTarget(core: Core): boolean {
   const { spillingBytes, processBytes, limits, options } = core.state;
   if (options.memoryLimitBytes === null) return false;
   if (managedExcess(core) + spillingBytes > 0) return true;
@@ -59,7 +59,7 @@ const managedExcess = (core: Core): number => {
 };
 
 /** Whether there are values to spill as soon as the disk allows it. */
-export const wantsSpill = (core: Core): boolean => core.state.idle.size > 0 && isTooMuch(core);
+export const needsSpill = (core: Core): boolean => core.state.idle.size > 0 && isTooMuch(core);
 
 /** Starts spills up to the concurrency limit. Later steps start more as these finish. */
 export function planSpills(core: Core): void {
@@ -83,7 +83,7 @@ export function planSpills(core: Core): void {
 // even during a retry, which may fail too: the remaining memory is needed to read spilled results back. It
 // is false if no values are in memory, because no successful write could then end the pause.
 const isStuck = (core: Core): boolean =>
-  core.state.spillBlockedUntilMs > 0 && core.state.memoryBytes > 0 && isOver(core);
+  core.state.spillBlockedUntilMs > 0 && core.state.memoryBytes > 0 && isOverTarget(core);
 
 const isTooMuch = (core: Core): boolean =>
   managedExcess(core) > 0 || core.state.processExcessBytes > 0;
@@ -91,7 +91,7 @@ const isTooMuch = (core: Core): boolean =>
 function spill(core: Core, task: Task): void {
   const { state } = core;
   dropIdle(core, task);
-  task.place = "spilling";
+  task.location = "spilling";
   state.spilling += 1;
   state.spillingBytes += task.nbytes;
   state.processExcessBytes = Math.max(0, state.processExcessBytes - task.nbytes);
@@ -101,13 +101,13 @@ function spill(core: Core, task: Task): void {
 function unload(core: Core, task: Task): void {
   const { state } = core;
   dropIdle(core, task);
-  placeOnDisk(core, task);
+  markOnDisk(core, task);
   state.processExcessBytes = Math.max(0, state.processExcessBytes - task.nbytes);
   core.out.store.push({ type: "unload", key: task.key });
 }
 
-function placeOnDisk(core: Core, task: Task): void {
-  task.place = "disk";
+function markOnDisk(core: Core, task: Task): void {
+  task.location = "disk";
   core.state.memoryBytes -= task.nbytes;
   core.state.spilledBytes += task.nbytes;
 }
@@ -115,31 +115,31 @@ function placeOnDisk(core: Core, task: Task): void {
 export function spillEnded(core: Core, event: Extract<WorkerEvent, { type: "spilled" }>): void {
   const { state } = core;
   const task = state.tasks.get(event.key);
-  if (task?.place !== "spilling") return;
+  if (task?.location !== "spilling") return;
   endSpilling(core, task);
   if (event.ok) {
     task.inFile = true;
     task.diskBytes = event.bytes;
     state.diskBytes += event.bytes;
-    placeOnDisk(core, task);
-    noteMove(core, null, { action: "disk-write" }, event.during);
+    markOnDisk(core, task);
+    recordTransfer(core, null, { action: "disk-write" }, event.during);
     // The disk works, so lift any block on spilling.
     state.spillBlockedUntilMs = 0;
     if (task.waiters !== null) startLoading(core, task);
     return;
   }
-  placeInMemory(core, task);
+  markInMemory(core, task);
   diskFailed(core, event.problem);
   wakeWaiters(core, task);
 }
 
 export function loadEnded(core: Core, event: Extract<WorkerEvent, { type: "loaded" }>): void {
   const task = core.state.tasks.get(event.key);
-  if (task?.place !== "loading") return;
+  if (task?.location !== "loading") return;
   if (event.ok) {
-    placeInMemory(core, task);
+    markInMemory(core, task);
     const reader = [...(task.waiters ?? [])].find((waiter) => "execution" in waiter);
-    if (reader !== undefined) noteMove(core, reader, { action: "disk-read" }, event.during);
+    if (reader !== undefined) recordTransfer(core, reader, { action: "disk-read" }, event.during);
     wakeWaiters(core, task);
     return;
   }
@@ -192,7 +192,7 @@ function pauseForDisk(core: Core): void {
   });
   // Report the pause first, or the scheduler would assign the returned tasks here again.
   reportStatus(core);
-  if (!state.closing) handBackUnstarted(core);
+  if (!state.closing) rescheduleUnstarted(core);
 }
 
 function endDiskPause(core: Core): void {

@@ -52,7 +52,7 @@ export interface SlotState {
   /** Sum of the expected durations of `executions`. */
   plannedMs: number;
   /** The execution that has reserved this slot because it needs several. It runs in another slot. */
-  lentTo: Execution | null;
+  reservedBy: Execution | null;
 }
 
 export interface Peer {
@@ -85,7 +85,7 @@ export class WorkerState {
   /** The deadline for leaving. */
   leaveAtMs: number | null = null;
   /** Whether the scheduler no longer needs this worker's values, so that only running tasks delay the exit. */
-  mayGo = false;
+  isReleased = false;
 
   readonly tasks = new Map<TaskKey, Task>();
   readonly templates = new Map<string, Template>();
@@ -99,7 +99,7 @@ export class WorkerState {
   readonly available: Map<string, number>;
   readonly erred = new Set<Task>();
   /** The end of a pretended pause (see only-python.ts), or null if there is none. */
-  steppedAsideUntilMs: number | null = null;
+  fakePauseUntilMs: number | null = null;
   /** How many times each Python-only task has been assigned here. */
   readonly pythonRounds = new Map<TaskKey, number>();
 
@@ -109,10 +109,10 @@ export class WorkerState {
   readonly fetches = new Map<FetchId, Fetch>();
   incomingBytes = 0;
   /** Peers that recently answered "busy". */
-  readonly resting = new Set<Peer>();
+  readonly backingOff = new Set<Peer>();
   readonly missing = new Set<Task>();
   /** The missing tasks that the scheduler has not been asked about yet. */
-  readonly unasked = new Set<Task>();
+  readonly unqueried = new Set<Task>();
   refreshAtMs = 0;
   readonly servings = new Map<RequestId, Serving>();
   outgoingBytes = 0;
@@ -124,7 +124,7 @@ export class WorkerState {
   readonly receipts = new Map<RequestId, object>();
 
   /** Values that arrived while disconnected, which a registration in flight may not list. */
-  readonly unheard = new Set<Task>();
+  readonly unreported = new Set<Task>();
   /** Unpinned values in memory, least recently used first. */
   readonly idle = new Set<Task>();
   /** The idle values that are also on disk, and so can be evicted without a write. */
@@ -154,7 +154,7 @@ export class WorkerState {
   heartbeatAtMs = Number.POSITIVE_INFINITY;
   heartbeatSentAtMs: number | null = null;
   /** The scheduler's last reported number of workers, including this one. */
-  workersThere = 0;
+  clusterWorkers = 0;
   nextExecutionId: ExecutionId = 1;
   nextFetchId: FetchId = 1;
   nextSequence = 1;
@@ -178,7 +178,7 @@ export class WorkerState {
       ready: false,
       executions: [],
       plannedMs: 0,
-      lentTo: null,
+      reservedBy: null,
     }));
     this.available = new Map(resources);
     this.story = newStory(this.limits.storyEntries);
@@ -225,7 +225,7 @@ export function recordTransition(
   story: Story,
   task: Pick<Task, "key" | "state">,
   to: TaskState,
-  why: Why,
+  why: Stimulus,
 ) {
   const old = story.entries[story.written % story.size];
   story.written += 1;
@@ -241,7 +241,7 @@ export function recordTransition(
   old.cause = why.cause;
 }
 
-type Why = { readonly nowMs: number; readonly cause: string };
+type Stimulus = { readonly nowMs: number; readonly cause: string };
 
 /** Entries about these keys, or all; oldest first. */
 export function storyOf(story: Story, keys?: ReadonlySet<TaskKey>): StoryEntry[] {
@@ -282,7 +282,7 @@ export function obtainTask(core: Core, wire: WireKey): Task {
 }
 
 /** Whether the worker is returning unstarted tasks and refusing new tasks. */
-export const takesNoWork = ({ state }: Core): boolean =>
+export const isRefusingWork = ({ state }: Core): boolean =>
   state.closing || state.pausedFor.has("disk");
 
 /** Whether a task is to be computed here, but has not been passed to an executor. */

@@ -242,7 +242,7 @@ describe("reporting", () => {
   });
 
   it("remembers a bounded number of failed tasks", () => {
-    const bench = new Bench(1, { limits: { erredTasksKept: 2 } });
+    const bench = new Bench(1, { limits: { maxErredTasks: 2 } });
     for (let i = 1; i <= 4; i++) {
       bench.step(fromScheduler(0, computeTask(`k${i}`)));
       const times = { startMs: 0, stopMs: 1 };

@@ -14,12 +14,18 @@ import * as connection from "./connection.js";
 import type { OpaqueBytes, RequestId, WorkerEvent } from "./events.js";
 import * as fetching from "./fetching.js";
 import { executionEnded, executionSeceded } from "./finish.js";
-import { giveBackForPython, pythonDueMs } from "./only-python.js";
+import { pythonDueMs, rescheduleForPython } from "./only-python.js";
 import type { Outbox } from "./outbox.js";
 import * as slots from "./slots.js";
 import * as spill from "./spill.js";
 import { type Core, obtainTask, send, type WorkerState } from "./state.js";
-import { dropComputation, forgetTemplate, keepValue, learnTemplate, move } from "./task-machine.js";
+import {
+  dropComputation,
+  forgetTemplate,
+  move,
+  registerTemplate,
+  storeValue,
+} from "./task-machine.js";
 import { dataRequested, servingEnded } from "./values.js";
 
 /**
@@ -53,7 +59,7 @@ function decide(core: Core): void {
   connection.checkLeaving(core);
   core.out.wakeAtMs = null;
   if (state.status === "closed") return;
-  giveBackForPython(core);
+  rescheduleForPython(core);
   spill.planSpills(core);
   connection.reportStatus(core);
   if (!spill.spillsLag(core)) slots.fillSlots(core);
@@ -87,7 +93,7 @@ const onEvent: Required<Handlers<WorkerEvent, "type">> = {
   "request-gone": (core, { requestId }) => {
     servingEnded(core, requestId);
     core.state.receipts.delete(requestId);
-    fetching.gatherGone(core, requestId);
+    fetching.cancelGather(core, requestId);
   },
   served: (core, { requestId }) => servingEnded(core, requestId),
   loaded: spill.loadEnded,
@@ -98,15 +104,15 @@ const onEvent: Required<Handlers<WorkerEvent, "type">> = {
     core.state.pausedFor.delete("files");
     spill.memoryMeasured(core, processBytes);
   },
-  "out-of-files": connection.outOfFiles,
+  "out-of-files": connection.onOutOfFiles,
   claimed: (core, { executionId }) => slots.executionClaimed(core, executionId),
   seceded: (core, { executionId }) => executionSeceded(core, executionId),
   "executor-ready": (core, { slot }) => slots.setReady(core, slot, true),
   "executor-lost": (core, { slot }) => slots.setReady(core, slot, false),
-  connected: connection.connected,
-  disconnected: (core, { link, reason }) => connection.disconnected(core, link, reason),
+  connected: connection.onConnected,
+  disconnected: (core, { link, reason }) => connection.onDisconnected(core, link, reason),
   "heartbeat-answered": connection.heartbeatAnswered,
-  leave: (core, { graceMs, reason }) => connection.leaveRequested(core, graceMs, reason),
+  leave: (core, { graceMs, reason }) => connection.onLeaveRequested(core, graceMs, reason),
 };
 
 function schedulerMessage(core: Core, message: SchedulerToWorker): void {
@@ -130,7 +136,7 @@ const onMessage: Handlers<SchedulerToWorker, "op"> = {
   "remove-worker": (core, { worker }) => fetching.forgetPeer(core, workerAddress(worker)),
   "worker-status-change": (core, { status, drain }) =>
     connection.statusRequested(core, status, drain),
-  "task-template": (core, { id, name, body }) => learnTemplate(core, id, name, body),
+  "task-template": (core, { id, name, body }) => registerTemplate(core, id, name, body),
   "forget-template": (core, { id }) => forgetTemplate(core, id),
   close: (core, { reason = "no reason" }) => connection.closeRequested(core, reason),
 };
@@ -138,7 +144,7 @@ const onMessage: Handlers<SchedulerToWorker, "op"> = {
 /** Handlers for the RPCs that change state. The shell answers all others. */
 const onRequest: Handlers<WorkerRequest, "op", [RequestId]> = {
   get_data: (core, { keys }, requestId) => dataRequested(core, requestId, keys),
-  update_data: (core, { data }, requestId) => dataGiven(core, requestId, data),
+  update_data: (core, { data }, requestId) => onDataReceived(core, requestId, data),
   gather: (core, { who_has }, requestId) => fetching.gatherRequested(core, requestId, who_has),
   free_keys: (core, { keys }, requestId) => {
     tasks.freeKeys(core, keys);
@@ -146,7 +152,7 @@ const onRequest: Handlers<WorkerRequest, "op", [RequestId]> = {
   },
   terminate: (core, { reason = "no reason given" }, requestId) => {
     reply(core, requestId, { status: "OK" });
-    connection.leaveNow(core, `Asked to shut down: ${reason}`);
+    connection.shutDownNow(core, `Asked to shut down: ${reason}`);
   },
 };
 
@@ -163,7 +169,7 @@ function reply(core: Core, requestId: RequestId, value: unknown): void {
   core.out.replies.push({ requestId, reply: value });
 }
 
-function dataGiven(
+function onDataReceived(
   core: Core,
   requestId: RequestId,
   data: ReadonlyMap<WireKey, Exclude<OpaqueBytes, Uint8Array>>,
@@ -171,7 +177,7 @@ function dataGiven(
   const nbytes = new Map<WireKey, number>();
   for (const [wire, payload] of data) {
     nbytes.set(wire, payload.nbytes);
-    giveValue(core, requestId, wire, payload.nbytes);
+    storeScattered(core, requestId, wire, payload.nbytes);
   }
   core.state.receipts.set(requestId, { status: "OK", nbytes });
   // Also notify the scheduler directly. If the reply were lost, the values would never be freed.
@@ -186,13 +192,13 @@ function sendReceipts(core: Core): void {
 
 // Stores a scattered value, unless the task is already in memory or running. This supersedes a pending
 // fetch.
-function giveValue(core: Core, requestId: RequestId, wire: WireKey, nbytes: number): void {
+function storeScattered(core: Core, requestId: RequestId, wire: WireKey, nbytes: number): void {
   const task = obtainTask(core, wire);
   if (task.state === "memory" || task.execution !== null) return;
   task.fetch = null;
   if (task.state !== "released" && task.state !== "flight") move(core, task, "released");
   dropComputation(core, task);
-  keepValue(core, task, { source: "request", id: requestId, nbytes });
+  storeValue(core, task, { source: "request", id: requestId, nbytes });
 }
 
 /** Returns the time of the next timer, or null if there is none. */
@@ -211,7 +217,7 @@ function nextWakeMs(core: Core): number | null {
   }
   if (state.leaveAtMs !== null) due(state.leaveAtMs);
   due(pythonDueMs(core));
-  if (state.spillBlockedUntilMs > nowMs && spill.wantsSpill(core)) due(state.spillBlockedUntilMs);
+  if (state.spillBlockedUntilMs > nowMs && spill.needsSpill(core)) due(state.spillBlockedUntilMs);
   for (const peer of state.fetchable) if (peer.busyUntilMs > nowMs) due(peer.busyUntilMs);
   for (const slot of state.slots) {
     const dueMs = slot.executions.length > 1 ? slots.overdueAtMs(core, slot) : null;

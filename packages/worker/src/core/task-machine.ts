@@ -134,7 +134,7 @@ const onLeave: { readonly [State in TaskState]?: Reaction } = {
 /** The setup on entering each state. The last argument is the old state. */
 const onEnter: { readonly [State in TaskState]?: Reaction } = {
   released: (core, task, from) => {
-    if (from === "memory") waitAgain(core, task);
+    if (from === "memory") resetDependents(core, task);
   },
   waiting: enterWaiting,
   ready: (core, task) => core.state.ready.push(task),
@@ -159,7 +159,7 @@ function enterWaiting(core: Core, task: Task): void {
   for (const input of task.dependencies) {
     if (input.state === "memory") continue;
     missing += 1;
-    wantInput(core, input);
+    requireInput(core, input);
   }
   task.waitingOn = missing;
   if (missing === 0) makeReady(core, task);
@@ -198,7 +198,7 @@ function enterMemoryAndReport(core: Core, task: Task): void {
 }
 
 // Makes unstarted dependents wait again for a value that has been dropped.
-function waitAgain(core: Core, task: Task): void {
+function resetDependents(core: Core, task: Task): void {
   if (task.dependents === null) return;
   for (const dependent of [...task.dependents]) {
     if (dependent.state === "waiting") {
@@ -215,7 +215,7 @@ function enterError(core: Core, task: Task): void {
   dropComputation(core, task);
   if (task.gathers !== null) answerGathers(core, task, false);
   erred.add(task);
-  if (erred.size <= limits.erredTasksKept) return;
+  if (erred.size <= limits.maxErredTasks) return;
   const [oldest] = erred;
   if (oldest !== undefined) release(core, oldest);
 }
@@ -239,14 +239,14 @@ export function answerIfDone(core: Core, gather: Gather): void {
 }
 
 /** Stores a value, and moves its task to `memory`. */
-export function keepValue(
+export function storeValue(
   core: Core,
   task: Task,
   from: { source: ValueSource; id: number; nbytes: number },
 ): void {
   task.nbytes = from.nbytes < 0 ? unknownBytes : from.nbytes;
   core.out.store.push({ type: "keep", key: task.key, source: from.source, id: from.id });
-  if (core.state.link === null) core.state.unheard.add(task);
+  if (core.state.link === null) core.state.unreported.add(task);
   move(core, task, "memory");
 }
 
@@ -282,7 +282,7 @@ export function dropUnwanted(core: Core, task: Task): void {
 }
 
 /** Ensures that a needed value will be obtained, reviving a cancelled fetch or run if there is one. */
-export function wantInput(core: Core, task: Task): void {
+export function requireInput(core: Core, task: Task): void {
   if (task.state === "released") reconsider(core, task);
   else if (task.state === "error") release(core, task);
   else if (task.state !== "cancelled") return;
@@ -294,7 +294,7 @@ export function wantInput(core: Core, task: Task): void {
 }
 
 /** Registers a template (a function that many tasks share) from the scheduler, or cancels its pending removal. */
-export function learnTemplate(core: Core, id: string, name: string, body: Serialized): void {
+export function registerTemplate(core: Core, id: string, name: string, body: Serialized): void {
   const known = core.state.templates.get(id);
   if (known !== undefined) {
     known.forgotten = false;
@@ -354,7 +354,7 @@ export function freeTask(core: Core, task: Task): void {
     case "constrained":
     case "ready":
     case "error":
-      giveUp(core, task);
+      abandonTask(core, task);
       return;
     default:
     // The task is already released or cancelled.
@@ -362,7 +362,7 @@ export function freeTask(core: Core, task: Task): void {
 }
 
 /** Abandons the computation of a task that is not running. */
-export function giveUp(core: Core, task: Task): void {
+export function abandonTask(core: Core, task: Task): void {
   move(core, task, "released");
   dropComputation(core, task);
   reconsider(core, task);
@@ -403,12 +403,12 @@ function enterMissing(core: Core, task: Task): void {
   const { state } = core;
   if (state.missing.size === 0) state.refreshAtMs = core.nowMs + state.limits.refreshWhoHasMs;
   state.missing.add(task);
-  state.unasked.add(task);
+  state.unqueried.add(task);
 }
 
 function leaveMissing(core: Core, task: Task): void {
   core.state.missing.delete(task);
-  core.state.unasked.delete(task);
+  core.state.unqueried.delete(task);
 }
 
 export function listAt(core: Core, address: WorkerAddress, task: Task): void {
@@ -437,7 +437,7 @@ function obtainPeer(core: Core, address: WorkerAddress): Peer {
 export function dropIdlePeer(core: Core, peer: Peer): void {
   if (peer.tasks.size > 0) return;
   core.state.fetchable.delete(peer);
-  if (peer.fetchId === null && !core.state.resting.has(peer)) {
+  if (peer.fetchId === null && !core.state.backingOff.has(peer)) {
     core.state.peers.delete(peer.address);
   }
 }

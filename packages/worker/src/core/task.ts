@@ -24,7 +24,7 @@ export type TaskState =
   | "forgotten";
 
 /** Where the value of a task in `memory` is. */
-type ValuePlace = "memory" | "spilling" | "disk" | "loading";
+type ValueLocation = "memory" | "spilling" | "disk" | "loading";
 
 /** A function that many tasks share, and how long its tasks took so far. */
 export interface Template {
@@ -46,7 +46,7 @@ export interface Execution {
   readonly task: Task;
   readonly slot: SlotNumber;
   /** Further slots that the task occupies. */
-  readonly alsoSlots: readonly SlotNumber[];
+  readonly extraSlots: readonly SlotNumber[];
   /** Kept to release the resources and update the template's duration when the execution ends. */
   readonly computation: Computation;
   /** Null if unknown, in which case nothing is queued behind this execution. */
@@ -141,7 +141,7 @@ export class Task {
   /** The value's size, or -1 if unknown. */
   nbytes = -1;
   /** Where the value is, while in `memory`. */
-  place: ValuePlace | null = null;
+  location: ValueLocation | null = null;
   /** The number of runs and requests that are using the value. A pinned value is not spilled. */
   pins = 0;
   /** Whether a spill file exists. It stays valid after loading, because values are immutable. */
@@ -150,7 +150,7 @@ export class Task {
   /** The tasks and requests waiting for the value to be back in memory. */
   waiters: Set<Task | Serving> | null = null;
   /** Timings of the transfers and disk reads that the task waited for, reported when it ends. */
-  waits: Map<string, unknown>[] | null = null;
+  waitTimings: Map<string, unknown>[] | null = null;
   /** The details for `task-finished`, kept in case the task is requested again. */
   finished: Omit<OkOutcome, "type" | "nbytes" | "inline"> | null = null;
 
@@ -187,7 +187,7 @@ export class TaskHeap {
   push(task: Task): void {
     assert(task.heapIndex === -1, "a task is in one heap at most");
     this.#items.push(task);
-    this.#up(this.#items.length - 1, task);
+    this.#siftUp(this.#items.length - 1, task);
   }
 
   remove(task: Task): void {
@@ -197,8 +197,8 @@ export class TaskHeap {
     const last = this.#items.pop() as Task;
     if (last === task) return;
     const parent = this.#items[(at - 1) >> 1];
-    if (at > 0 && comparePriority(last, parent as Task) < 0) this.#up(at, last);
-    else this.#down(at, last);
+    if (at > 0 && comparePriority(last, parent as Task) < 0) this.#siftUp(at, last);
+    else this.#siftDown(at, last);
   }
 
   /** Iterates in no particular order. */
@@ -206,7 +206,7 @@ export class TaskHeap {
     return this.#items.values();
   }
 
-  #up(from: number, task: Task): void {
+  #siftUp(from: number, task: Task): void {
     let at = from;
     while (at > 0) {
       const above = (at - 1) >> 1;
@@ -218,7 +218,7 @@ export class TaskHeap {
     this.#put(at, task);
   }
 
-  #down(from: number, task: Task): void {
+  #siftDown(from: number, task: Task): void {
     const size = this.#items.length;
     let at = from;
     for (let child = 2 * at + 1; child < size; child = 2 * at + 1) {

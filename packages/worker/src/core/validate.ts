@@ -10,7 +10,7 @@ import {
   type TaskState,
 } from "./task.js";
 
-const computed: ReadonlySet<TaskState> = new Set([
+const computeStates: ReadonlySet<TaskState> = new Set([
   "waiting",
   "ready",
   "constrained",
@@ -47,7 +47,7 @@ function validateState(state: WorkerState, task: Task): void {
   const at = `${task.key} (${task.state})`;
   const transient: TaskState[] = ["released", "rescheduled", "forgotten"];
   assert(!transient.includes(task.state), `no task rests in this state: ${at}`);
-  const wantsComputation = computed.has(task.state) || task.next === "waiting";
+  const wantsComputation = computeStates.has(task.state) || task.next === "waiting";
   const mayHave = task.state === "cancelled" || task.next === "fetch";
   assert(!wantsComputation || task.computation !== null, `it knows how to be computed: ${at}`);
   assert(wantsComputation || mayHave || task.computation === null, `it forgot how: ${at}`);
@@ -61,7 +61,7 @@ function validateState(state: WorkerState, task: Task): void {
   assert(!unstarted || state.link !== null, `without a scheduler nothing is to start: ${at}`);
   const flies = task.state === "flight" || task.previous === "flight";
   assert(flies === (task.fetch !== null), `what flies has a fetch: ${at}`);
-  assert((task.state === "memory") === (task.place !== null), `only memory has values: ${at}`);
+  assert((task.state === "memory") === (task.location !== null), `only memory has values: ${at}`);
   assert(state.missing.has(task) === (task.state === "missing"), `missing is listed: ${at}`);
   assert(state.erred.has(task) === (task.state === "error"), `errors are listed: ${at}`);
   const wanted = task.replica || task.dependents !== null || task.gathers !== null;
@@ -146,8 +146,8 @@ function validateSlots(state: WorkerState): void {
       slot.executions.includes(execution) !== execution.seceded,
       "a slot lists its executions",
     );
-    for (const other of execution.alsoSlots) {
-      const lent = state.slots[other]?.lentTo === execution;
+    for (const other of execution.extraSlots) {
+      const lent = state.slots[other]?.reservedBy === execution;
       assert(lent !== execution.seceded, "a wide execution has all its slots until it secedes");
     }
     addResources(taken, execution);
@@ -192,12 +192,12 @@ function validatePeers(state: WorkerState): void {
   }
   assert(state.incomingBytes === incoming, "incoming bytes are summed");
   assert(state.fetches.size <= state.limits.incomingConnections, "incoming is bounded");
-  for (const task of state.unasked) assert(state.missing.has(task), "unasked is missing");
-  for (const peer of state.resting) {
+  for (const task of state.unqueried) assert(state.missing.has(task), "unasked is missing");
+  for (const peer of state.backingOff) {
     assert(state.peers.get(peer.address) === peer, "resting peers are known");
   }
   for (const peer of state.peers.values()) {
-    const needed = peer.tasks.size > 0 || peer.fetchId !== null || state.resting.has(peer);
+    const needed = peer.tasks.size > 0 || peer.fetchId !== null || state.backingOff.has(peer);
     assert(needed, "peers are remembered while they matter");
     assert(state.peers.get(peer.address) === peer, "a peer is found under its address");
     assert(state.fetchable.has(peer) === peer.tasks.size > 0, "peers with work are listed");
@@ -229,18 +229,19 @@ function validateValues(state: WorkerState): void {
   for (const serving of state.servings.values()) serving.tasks.forEach(addPin);
   for (const task of state.tasks.values()) {
     assert(task.pins === (pins.get(task) ?? 0), `the pins of ${task.key} are counted`);
-    const idle = task.pins === 0 && task.place === "memory";
+    const idle = task.pins === 0 && task.location === "memory";
     assert(state.idle.has(task) === idle, `${task.key} is idle when nobody needs it`);
     const inFile = idle && task.inFile;
     assert(state.idleInFile.has(task) === inFile, `${task.key} is known to need no writing`);
-    const away = task.place === "disk" || task.place === "loading";
+    const away = task.location === "disk" || task.location === "loading";
     assert(!away || task.inFile, `${task.key} is away only into a file`);
-    assert(!task.inFile || task.place !== "spilling", `${task.key} is written once`);
-    const comes = task.place === "loading" || task.place === "spilling";
+    assert(!task.inFile || task.location !== "spilling", `${task.key} is written once`);
+    const comes = task.location === "loading" || task.location === "spilling";
     assert(task.waiters === null || task.waiters.size === 0 || comes, "only coming is awaited");
   }
-  for (const task of state.unheard) assert(task.place !== null, `${task.key} is here, unheard of`);
-  assert(state.link === null || state.unheard.size === 0, "what came unheard was announced");
+  for (const task of state.unreported)
+    assert(task.location !== null, `${task.key} is here, unheard of`);
+  assert(state.link === null || state.unreported.size === 0, "what came unheard was announced");
   validateSums(state);
   validateServings(state);
 }
@@ -252,9 +253,9 @@ function validateLoading(task: Task): void {
 }
 
 function validateSums(state: WorkerState): void {
-  const held = [...state.tasks.values()].filter(({ place }) => place !== null);
-  const away = held.filter(({ place }) => place === "disk");
-  const spilling = held.filter(({ place }) => place === "spilling");
+  const held = [...state.tasks.values()].filter(({ location }) => location !== null);
+  const away = held.filter(({ location }) => location === "disk");
+  const spilling = held.filter(({ location }) => location === "spilling");
   const bytes = (tasks: readonly Task[]) => tasks.reduce((sum, { nbytes }) => sum + nbytes, 0);
   const disk = held.reduce((sum, { inFile, diskBytes }) => sum + (inFile ? diskBytes : 0), 0);
   assert(state.memoryBytes === bytes(held) - bytes(away), "bytes in memory are summed");

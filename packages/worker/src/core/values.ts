@@ -9,19 +9,19 @@ import type { Serving, Task } from "./task.js";
 export const unknownBytes = 1_024;
 
 export function enterMemory(core: Core, task: Task): void {
-  task.place = "memory";
+  task.location = "memory";
   core.state.memoryBytes += task.nbytes;
   markIdle(core, task);
 }
 
 export function leaveMemory(core: Core, task: Task): void {
   const { state } = core;
-  if (task.place === "disk") state.spilledBytes -= task.nbytes;
+  if (task.location === "disk") state.spilledBytes -= task.nbytes;
   else state.memoryBytes -= task.nbytes;
-  if (task.place === "spilling") endSpilling(core, task);
+  if (task.location === "spilling") endSpilling(core, task);
   dropIdle(core, task);
-  state.unheard.delete(task);
-  task.place = null;
+  state.unreported.delete(task);
+  task.location = null;
   dropFile(core, task);
   task.finished = null;
   core.out.store.push({ type: "drop", key: task.key });
@@ -62,7 +62,7 @@ function unpin(core: Core, task: Task): void {
 
 // Adds an unpinned value to the idle set, as the most recently used.
 function markIdle(core: Core, task: Task): void {
-  if (task.pins > 0 || task.place !== "memory") return;
+  if (task.pins > 0 || task.location !== "memory") return;
   core.state.idle.add(task);
   if (task.inFile) core.state.idleInFile.add(task);
 }
@@ -73,8 +73,8 @@ export function dropIdle(core: Core, task: Task): void {
 }
 
 /** Marks a value as in memory after a load or a failed spill. */
-export function placeInMemory(core: Core, task: Task): void {
-  task.place = "memory";
+export function markInMemory(core: Core, task: Task): void {
+  task.location = "memory";
   markIdle(core, task);
 }
 
@@ -93,16 +93,16 @@ export function unpinInputs(core: Core, task: Task): void {
 
 /** Registers a waiter for a value that is not in memory, and starts loading it. Returns false if it is available. */
 export function awaitValue(core: Core, task: Task, waiter: Task | Serving): boolean {
-  if (task.place === "memory") return false;
+  if (task.location === "memory") return false;
   task.waiters ??= new Set();
   task.waiters.add(waiter);
-  if (task.place === "disk") startLoading(core, task);
+  if (task.location === "disk") startLoading(core, task);
   return true;
 }
 
 /** Starts reading a spilled value. Its size counts at once, so that other values are spilled to make room. */
 export function startLoading(core: Core, task: Task): void {
-  task.place = "loading";
+  task.location = "loading";
   core.state.spilledBytes -= task.nbytes;
   core.state.memoryBytes += task.nbytes;
   core.out.store.push({ type: "load", key: task.key });
@@ -157,7 +157,7 @@ function serveWithout(core: Core, serving: Serving, task: Task): void {
 function serveIfLoaded(core: Core, serving: Serving): void {
   if (serving.waiting > 0) return;
   const keys: TaskKey[] = [];
-  for (const task of serving.tasks) if (task.place !== null) keys.push(task.key);
+  for (const task of serving.tasks) if (task.location !== null) keys.push(task.key);
   core.out.store.push({ type: "serve", requestId: serving.requestId, keys });
   core.state.transfers.outgoing += 1;
 }

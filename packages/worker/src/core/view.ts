@@ -28,7 +28,7 @@ export function registration(state: WorkerState): RegistrationView {
       running.set(task.wire, task.runId);
     }
   }
-  return { held, running, resumes: true, workers: state.workersThere };
+  return { held, running, resumes: true, workers: state.clusterWorkers };
 }
 
 /** Keys held, in memory or on disk. */

@@ -36,11 +36,11 @@ export const fail = finding("fail");
 
 /** `ok    node           v22.1.0`, with advice on a line of its own. */
 export function findingText({ about, verdict, text, advice }: Finding): string {
-  const line = `${verdict.padEnd(5)} ${about.padEnd(aboutWidth)} ${text}\n`;
-  return advice === "" ? line : `${line}${" ".repeat(6 + aboutWidth + 1)}-> ${advice}\n`;
+  const line = `${verdict.padEnd(5)} ${about.padEnd(topicWidth)} ${text}\n`;
+  return advice === "" ? line : `${line}${" ".repeat(6 + topicWidth + 1)}-> ${advice}\n`;
 }
 
-const aboutWidth = 14;
+const topicWidth = 14;
 
 /** Summarises the findings in one line. */
 export function summaryText(findings: readonly Finding[]): string {
@@ -134,7 +134,8 @@ async function spaceFinding(folder: string): Promise<Finding> {
     const gib = (bavail * bsize) / 2 ** 30;
     const text = `${gib.toFixed(1)} GiB free in ${folder} (${kindOf(type)})`;
     if (gib < doctorLimits.spaceGib) return warn(about, text, `${advice}, or make room`);
-    if (shared.has(type)) return warn(about, text, `${advice}: workers are slow on a shared one`);
+    if (sharedFileSystems.has(type))
+      return warn(about, text, `${advice}: workers are slow on a shared one`);
     if (type === tmpfs) return warn(about, text, `${advice}: this one is in RAM (tmpfs)`);
     return ok(about, text);
   } catch (error) {
@@ -146,7 +147,7 @@ async function spaceFinding(folder: string): Promise<Finding> {
 
 const tmpfs = 0x01021994;
 /** Shared file systems by their magic number. */
-const shared = new Map([
+const sharedFileSystems = new Map([
   [0x6969, "NFS"],
   [0x0bd00bd0, "Lustre"],
   [0x47504653, "GPFS"],
@@ -165,7 +166,7 @@ const local = new Map([
 ]);
 
 const kindOf = (type: number): string =>
-  shared.get(type) ?? local.get(type) ?? `file system 0x${type.toString(16)}`;
+  sharedFileSystems.get(type) ?? local.get(type) ?? `file system 0x${type.toString(16)}`;
 
 /** Identifies the current batch job. Returns null outside a job. */
 export function batchFinding(env: Readonly<Record<string, string | undefined>>): Finding | null {
@@ -177,10 +178,10 @@ export function batchFinding(env: Readonly<Record<string, string | undefined>>):
 }
 
 /** Checks each step of connecting to the scheduler, skipping checks that depend on a failed step. */
-export async function checkWay({ address, security }: FoundScheduler): Promise<Finding[]> {
+export async function checkConnection({ address, security }: FoundScheduler): Promise<Finding[]> {
   const { host } = parseAddress(address);
   const name = await nameFinding("scheduler", host);
-  const own = await ownNameFinding();
+  const own = await checkHostName();
   if (name.verdict === "fail") return [name, own];
   const findings = [name, own, await addressFinding(host)];
   const certificate = certificateFinding(security?.cert, Date.now());
@@ -202,7 +203,7 @@ async function nameFinding(about: string, host: string): Promise<Finding> {
   }
 }
 
-async function ownNameFinding(): Promise<Finding> {
+async function checkHostName(): Promise<Finding> {
   const name = hostname();
   try {
     return ok("own name", `${name} is ${(await lookup(name)).address}`);
@@ -335,6 +336,6 @@ export function clockFinding(skewMs: number): Finding {
 export async function folderFinding(folder: string): Promise<Finding> {
   const { type } = await statfs(folder);
   const text = `${folder} is visible here (${kindOf(type)})`;
-  if (shared.has(type)) return ok("shared folder", text);
+  if (sharedFileSystems.has(type)) return ok("shared folder", text);
   return ok("shared folder", `${text}; other machines see it if it is shared in another way`);
 }

@@ -10,8 +10,8 @@ import { doctorLimits } from "../limits.js";
 import { defaultWorkFolder } from "../shell/machine.js";
 import {
   batchFinding,
+  checkConnection,
   checkMachine,
-  checkWay,
   type Finding,
   fail,
   findingText,
@@ -82,7 +82,7 @@ async function checkScheduler(
       signal: new AbortController().signal,
       print: () => {},
     });
-    return [...folders, ...(await checkWay(found))];
+    return [...folders, ...(await checkConnection(found))];
   } catch (error) {
     if (!isAcmeError(error)) throw error;
     const advice = "check the name, that the scheduler runs, and that ACME_HOME is the same here";

@@ -18,7 +18,7 @@ export interface ThreadData {
 }
 
 /** The message that signals finished results in the cells. */
-export const bell = 0;
+export const wakeMessage = 0;
 /** Asks the thread to collect garbage. The thread sends it back when done. */
 export const collect = 1;
 
@@ -73,12 +73,12 @@ export class Cells {
     this.#bytes = new Uint8Array(memory);
   }
 
-  static make(count: number, cellBytes: number): Cells {
+  static create(count: number, cellBytes: number): Cells {
     return new Cells(new SharedArrayBuffer(headBytes + count * cellBytes), cellBytes);
   }
 
   /** Called by the executor to flag new results. Returns true if the control thread must be notified. */
-  ring(): boolean {
+  flagResults(): boolean {
     return Atomics.exchange(this.#words, 0, 1) === 0;
   }
 

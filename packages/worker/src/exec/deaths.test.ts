@@ -15,7 +15,7 @@ import { join } from "node:path";
 import { item } from "@acme/serialize";
 import { afterAll, afterEach, expect, it } from "vitest";
 import { Room } from "./fixtures/room.js";
-import { endsForMemory } from "./process-executor.js";
+import { recordMemoryKill } from "./process-executor.js";
 
 let room: Room;
 afterEach(() => room.close());
@@ -168,7 +168,7 @@ it("reports that a process was killed for its memory use", async () => {
   const executionId = await room.run(template, [marker], { executor: "process", isolate: true });
   while (!existsSync(marker) || readFileSync(marker, "utf8") === "") await sleep(5);
   const pid = Number(readFileSync(marker, "utf8"));
-  endsForMemory(pid);
+  recordMemoryKill(pid);
   process.kill(pid, "SIGKILL");
   const failure = await room.failure(executionId);
   expect([failure.type, failure.death]).toEqual(["died", "memory"]);

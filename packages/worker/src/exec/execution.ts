@@ -7,7 +7,7 @@ import type { StoredValue } from "../store/spill-files.js";
 import { type ErrorReport, payloadOf, type Result, type TemplateNumber } from "./messages.js";
 
 /** A function that tasks of this worker call. */
-export interface KnownTemplate {
+export interface RegisteredTemplate {
   readonly number: TemplateNumber;
   readonly name: string;
   /** Large frames are in shared memory. */
@@ -20,7 +20,7 @@ export interface Execution {
   /** The GPUs reserved for this execution, if it requested any. */
   readonly gpus?: readonly string[] | undefined;
   /** Null for a Python client's task, whose function is described in `frames`. */
-  readonly template: KnownTemplate | null;
+  readonly template: RegisteredTemplate | null;
   /** The call's encoded arguments, then their large buffers. For a Python client's task, its serialized run spec. */
   readonly frames: readonly Uint8Array[];
   /** The input values, read when the instruction arrived, so that the store can drop or spill them afterwards. */
@@ -33,30 +33,30 @@ export interface Execution {
 /** How an executor ended. */
 export interface ExecutorExit {
   /** The executor's name in messages, such as `the thread` or `the process 4711`. */
-  readonly who: string;
+  readonly executorName: string;
   /** What happened, such as `was killed by SIGSEGV`. */
-  readonly what: string;
+  readonly description: string;
   /** What the user can do about it. */
   readonly advice: string;
   readonly death: Death;
 }
 
-type Exit = Omit<ExecutorExit, "who">;
+type Exit = Omit<ExecutorExit, "executorName">;
 
 export const failedWith = ({ message }: Error): Exit => ({
-  what: `failed: ${message}`,
+  description: `failed: ${message}`,
   advice: "see the log of the worker",
   death: "failed",
 });
 
 export const endedWith = (code: number | string): Exit => ({
-  what: `ended with exit code ${code}`,
+  description: `ended with exit code ${code}`,
   advice: "return or throw instead of calling process.exit()",
   death: "ended",
 });
 
 export const outOfHeap = (which: string, limitBytes: number | undefined): Exit => ({
-  what: `ran out of heap memory${which}`,
+  description: `ran out of heap memory${which}`,
   advice: memoryAdvice(limitBytes),
   death: "memory",
 });
@@ -76,11 +76,14 @@ export class ExecutorDiedError extends AcmeError {
   readonly slot: SlotNumber;
   readonly death: Death;
 
-  constructor({ instruction, template }: Execution, { who, what, advice, death }: ExecutorExit) {
+  constructor(
+    { instruction, template }: Execution,
+    { executorName, description, advice, death }: ExecutorExit,
+  ) {
     const { key, slot } = instruction;
     super(
-      `task ${key} (${template?.name ?? keySplit(key)}) died: ${who} that ran it in slot ${slot} ` +
-        `${what}\n  what to do: ${advice}`,
+      `task ${key} (${template?.name ?? keySplit(key)}) died: ${executorName} that ran it in slot ${slot} ` +
+        `${description}\n  what to do: ${advice}`,
     );
     this.key = key;
     this.slot = slot;

@@ -28,7 +28,6 @@ import {
   type Batch,
   BatchWriter,
   type ClusterContact,
-  formed,
   type JobSignal,
   noTemplate,
   payloadOf,
@@ -37,8 +36,9 @@ import {
   readBatch,
   type Share,
   type TemplateNumber,
+  toFrames,
 } from "./messages.js";
-import type { Inspected, ThreadInspector } from "./profile/inspection.js";
+import type { InspectorConnection, ThreadInspector } from "./profile/inspection.js";
 import type { EndedTask } from "./profile/samples.js";
 
 /** The events of the worker core that come from executors. */
@@ -79,11 +79,11 @@ export interface ExecutorOwner {
   onEnded(executor: Executor): void;
   onSeceded(executor: Executor, execution: Execution): void;
   /** The executor is idle but unusable, and must be replaced. */
-  onSpoilt(executor: Executor): void;
+  onUnusable(executor: Executor): void;
   /** The executor is exiting or has exited. The outcomes of its executions follow. */
-  onDoomed(executor: Executor): void;
+  onExiting(executor: Executor): void;
   /** The executor has exited, and all its executions have been reported. */
-  onGone(executor: Executor, exit: ExecutorExit): void;
+  onExited(executor: Executor, exit: ExecutorExit): void;
 }
 
 export abstract class Executor {
@@ -99,7 +99,7 @@ export abstract class Executor {
   readonly #cells: Cells | null;
   #hasStarted = false;
   #isKilled = false;
-  readonly #learned = new Set<TemplateNumber>();
+  readonly #sentTemplates = new Set<TemplateNumber>();
   readonly #freeCells: number[] = [];
   /** The cells of retracted executions that the executor has not freed yet. */
   #passedCells: number[] = [];
@@ -109,7 +109,7 @@ export abstract class Executor {
   #killTimer: NodeJS.Timeout | undefined;
   #pollTimer: NodeJS.Timeout | undefined;
   /** How long the executor's kept processes need to exit, or null if it has none. */
-  #keptMs: number | null = null;
+  #processExitMs: number | null = null;
   /** Callbacks waiting for the kept processes to exit. */
   readonly #awaitingProcesses: (() => void)[] = [];
   #isEndingProcesses = false;
@@ -123,14 +123,14 @@ export abstract class Executor {
   }
 
   protected abstract post(batch: Batch): void;
-  /** Kills the executor immediately. `exited` is called afterwards. */
+  /** Kills the executor immediately. `onExit` is called afterwards. */
   protected abstract terminate(): void;
   /** Lets the executor exit normally and run its exit handlers. It is killed if that takes too long. */
   protected abstract finish(): void;
   /** Asks the executor to collect garbage at its next opportunity. */
   abstract collectGarbage(): void;
   /** Returns an inspector connection to the executor, or undefined if none is available now. */
-  abstract inspected(threads: ThreadInspector): Inspected | undefined;
+  abstract inspector(threads: ThreadInspector): InspectorConnection | undefined;
 
   /** Whether the executor has ever become ready. */
   get hasStarted(): boolean {
@@ -142,12 +142,12 @@ export abstract class Executor {
   }
 
   /** How long `close` may wait for kept processes, or null if there are none. */
-  get keptMs(): number | null {
-    return this.#keptMs;
+  get processExitMs(): number | null {
+    return this.#processExitMs;
   }
 
   /** Whether the executor can accept another execution. */
-  get hasRoom(): boolean {
+  get hasCapacity(): boolean {
     if (this.#isKilled) return false;
     if (this.#cells === null) return this.executions.size === 0;
     if (this.#freeCells.length === 0) this.#reclaimCells(this.#cells);
@@ -155,16 +155,16 @@ export abstract class Executor {
   }
 
   /** Queues an execution, which the next `flush` sends. */
-  give(execution: Execution): void {
+  enqueue(execution: Execution): void {
     execution.cell = this.#cells === null ? -1 : this.#newCell(this.#cells);
     const { cell, template, frames } = execution;
     const { executionId, key, dependencies } = execution.instruction;
-    if (template !== null && !this.#learned.has(template.number)) {
-      this.#learned.add(template.number);
+    if (template !== null && !this.#sentTemplates.has(template.number)) {
+      this.#sentTemplates.add(template.number);
       this.#writer.add({ type: "learn", template: template.number, frames: template.frames });
     }
     const inputs = execution.inputs.map((value, at) => {
-      return this.#giveInput(dependencies[at] as string, value);
+      return this.#sendInput(dependencies[at] as string, value);
     });
     const number = template?.number ?? noTemplate;
     const run = { type: "run", executionId, cell, key, template: number, inputs, frames } as const;
@@ -180,7 +180,7 @@ export abstract class Executor {
   }
 
   forget(template: TemplateNumber): void {
-    if (!this.#learned.delete(template) || this.#isKilled) return;
+    if (!this.#sentTemplates.delete(template) || this.#isKilled) return;
     this.#writer.add({ type: "forget", template });
   }
 
@@ -220,7 +220,7 @@ export abstract class Executor {
       this.#killTimer = undefined;
       if (!this.executions.has(execution.instruction.executionId)) return;
       this.kill();
-      this.owner?.onDoomed(this);
+      this.owner?.onExiting(this);
     }, cleanUpMs + this.context.limits.cancelGraceMs);
   }
 
@@ -238,11 +238,11 @@ export abstract class Executor {
     assert(this.executions.size === 0, "an executor with executions was closed");
     if (this.#isKilled) return;
     this.#isKilled = true;
-    if (this.#keptMs === null) {
+    if (this.#processExitMs === null) {
       this.finish();
       return;
     }
-    const waitMs = this.#keptMs + this.context.limits.cancelGraceMs;
+    const waitMs = this.#processExitMs + this.context.limits.cancelGraceMs;
     this.#isEndingProcesses = true;
     this.context.cleansUp(waitMs);
     this.#writer.add({ type: "end-processes" });
@@ -252,7 +252,7 @@ export abstract class Executor {
 
   /** Ends the processes that the executor keeps between tasks, but not the executor. */
   async endKeptProcesses(): Promise<void> {
-    if (this.#keptMs === null) return;
+    if (this.#processExitMs === null) return;
     this.#writer.add({ type: "end-processes" });
     this.flush();
     await new Promise<void>((resolve) => this.#awaitingProcesses.push(resolve));
@@ -266,7 +266,7 @@ export abstract class Executor {
     this.finish();
   }
 
-  protected received(batch: Batch): void {
+  protected onBatch(batch: Batch): void {
     for (const report of readBatch<Report>(batch)) this.#onReport(report);
   }
 
@@ -302,15 +302,15 @@ export abstract class Executor {
   }
 
   /** Called when the executor has exited and no more reports can arrive. */
-  protected exited(exit: ExecutorExit): void {
-    this.owner?.onDoomed(this);
+  protected onExit(exit: ExecutorExit): void {
+    this.owner?.onExiting(this);
     this.#isKilled = true;
     clearTimeout(this.#killTimer);
     clearTimeout(this.#pollTimer);
     const executions = this.executions.values();
     for (const { instruction } of executions) this.executions.delete(instruction.executionId);
     for (const execution of executions) this.#endLost(execution, exit);
-    this.owner?.onGone(this, exit);
+    this.owner?.onExited(this, exit);
   }
 
   protected output(chunk: Uint8Array): void {
@@ -345,7 +345,7 @@ export abstract class Executor {
         });
         return;
       case "keeps-processes":
-        this.#keptMs = report.ms;
+        this.#processExitMs = report.ms;
         if (report.ms === null) this.#processesEnded();
         return;
       case "stray":
@@ -355,7 +355,7 @@ export abstract class Executor {
         );
         return;
       case "spoilt":
-        this.owner?.onSpoilt(this);
+        this.owner?.onUnusable(this);
         return;
       default: {
         const execution = this.executions.get(report.executionId);
@@ -382,13 +382,13 @@ export abstract class Executor {
     }
     if (report.type === "ok") this.#endOk(execution, report);
     else if ("frames" in report) {
-      this.#noteEnd(execution, report.stopMs);
+      this.#recordEnd(execution, report.stopMs);
       this.context.end(execution, errorOutcome(report));
     } else this.context.end(execution, { type: report.type as "rescheduled" | "aborted" });
     this.owner?.onEnded(this);
   }
 
-  #noteEnd({ instruction }: Execution, stopMs: number): void {
+  #recordEnd({ instruction }: Execution, stopMs: number): void {
     const tasks = this.endedTasks;
     if (tasks === undefined) return;
     const functionName = keySplit(instruction.key);
@@ -398,7 +398,7 @@ export abstract class Executor {
   }
 
   #endOk(execution: Execution, result: Result): void {
-    this.#noteEnd(execution, result.stopMs);
+    this.#recordEnd(execution, result.stopMs);
     const value = payloadOf(result);
     this.context.end(execution, okOutcome(result, value, this.context.limits.inlineBytes), value);
   }
@@ -452,12 +452,12 @@ export abstract class Executor {
     this.#freeCells.push(...free);
   }
 
-  #giveInput(key: string, value: StoredValue): number {
+  #sendInput(key: string, value: StoredValue): number {
     const known = this.#inputs.get(key);
     if (known?.value === value) return known.number;
     const number = this.#inputCount++;
     this.#inputs.set(key, { number, value });
-    this.#writer.add({ type: "input", key, own: this.kind === "process", ...formed(value) });
+    this.#writer.add({ type: "input", key, own: this.kind === "process", ...toFrames(value) });
     return number;
   }
 }

@@ -24,7 +24,7 @@ import {
   type Execution,
   failedForPython,
   failedOutcome,
-  type KnownTemplate,
+  type RegisteredTemplate,
   TaskRefusedError,
 } from "./execution.js";
 import type { ExecContext, ExecEvent } from "./executor.js";
@@ -77,7 +77,7 @@ export class Executors {
   readonly #spares: SpareProcess;
   readonly #slots: readonly Slot[];
   readonly #executions = new ExecutionMap<Execution>();
-  readonly #templates = new Map<string, KnownTemplate>();
+  readonly #templates = new Map<string, RegisteredTemplate>();
   readonly #results = new Map<ExecutionId, StoredValue>();
   readonly #touched = new Set<Slot>();
   readonly #sampler: Sampler;
@@ -147,7 +147,7 @@ export class Executors {
   #apply(instruction: ExecInstruction): void {
     switch (instruction.type) {
       case "learn":
-        this.#learn(instruction.template, instruction.name, instruction.body);
+        this.#registerTemplate(instruction.template, instruction.name, instruction.body);
         return;
       case "forget":
         this.#forget(instruction.template);
@@ -167,7 +167,7 @@ export class Executors {
     }
   }
 
-  #learn(id: string, name: string, body: Serialized): void {
+  #registerTemplate(id: string, name: string, body: Serialized): void {
     const { sharedFrameBytes } = this.#context.limits;
     const frames = body.frames.map((frame) =>
       frame.byteLength >= sharedFrameBytes ? shareFrame(frame) : frame,
@@ -199,7 +199,7 @@ export class Executors {
 
   #prepare(instruction: ExecuteInstruction): Execution | TaskRefusedError {
     const { key, runSpec } = instruction;
-    let template: KnownTemplate | null = null;
+    let template: RegisteredTemplate | null = null;
     let frames: readonly Uint8Array[];
     if ("template" in runSpec) {
       const known = this.#templates.get(runSpec.template);

@@ -20,7 +20,7 @@ it.each([
   // Larger than what the allocator of any libc keeps for itself.
   dropShared(8, 40 * MiB);
   expect(process.memoryUsage.rss()).toBeGreaterThan(beforeBytes + 200 * MiB);
-  expect(watch.moved(320 * MiB)).toBe(true);
+  expect(watch.recordTraffic(320 * MiB)).toBe(true);
   // What was shared is unmapped by V8's own threads, when they get to it.
   const gone = () => expect(process.memoryUsage.rss()).toBeLessThan(beforeBytes + 100 * MiB);
   return vi.waitFor(gone, { timeout: 15_000, interval: 50 });
@@ -29,13 +29,13 @@ it.each([
 it("collects after a large result was written, and not after a small one", () => {
   const watch = new GarbageWatch(undefined);
   const collect = vi.spyOn(watch, "collect");
-  for (const bytes of [4 * MiB, 50 * MiB]) watch.dropped(bytes);
+  for (const bytes of [4 * MiB, 50 * MiB]) watch.onResultDropped(bytes);
   expect(collect).toHaveBeenCalledOnce();
 });
 
 it("checks process memory only after enough bytes have moved", () => {
   const watch = new GarbageWatch(undefined);
-  expect([MiB, 32 * MiB, 32 * MiB, MiB].map((bytes) => watch.moved(bytes))).toEqual([
+  expect([MiB, 32 * MiB, 32 * MiB, MiB].map((bytes) => watch.recordTraffic(bytes))).toEqual([
     false,
     true,
     true,
@@ -52,7 +52,7 @@ it.each([
   const keptAlive = new Uint8Array(process.memoryUsage.rss()).fill(1);
   const watch = new GarbageWatch(limitBytes);
   const collect = vi.spyOn(watch, "collect");
-  for (let i = 0; i < 5; i++) watch.moved(limitBytes / 10);
+  for (let i = 0; i < 5; i++) watch.recordTraffic(limitBytes / 10);
   expect(collect.mock.results.filter(({ value }) => value === true)).toHaveLength(collections);
   expect(keptAlive[0]).toBe(1);
 });
@@ -61,11 +61,11 @@ it("collects a quarter of the time at most", async () => {
   const watch = new GarbageWatch(undefined);
   const keptAlive = Array.from({ length: 300_000 }, (_, i) => ({ i }));
   // V8's own word: a pause of this thread on a busy machine is no collection.
-  const tookMs: number[] = [];
+  const durationMs: number[] = [];
   const note = (entries: readonly PerformanceEntry[]) => {
     for (const entry of entries) {
       const { kind } = (entry as unknown as { detail: { kind: number } }).detail;
-      if (kind === constants.NODE_PERFORMANCE_GC_MAJOR) tookMs.push(entry.duration);
+      if (kind === constants.NODE_PERFORMANCE_GC_MAJOR) durationMs.push(entry.duration);
     }
   };
   const observer = new PerformanceObserver((list) => note(list.getEntries()));
@@ -73,10 +73,10 @@ it("collects a quarter of the time at most", async () => {
   const startedMs = performance.now();
   while (performance.now() - startedMs < 500) watch.collect();
   const elapsedMs = performance.now() - startedMs;
-  await vi.waitFor(() => expect(tookMs.length).toBeGreaterThan(0), { timeout: 5_000 });
+  await vi.waitFor(() => expect(durationMs.length).toBeGreaterThan(0), { timeout: 5_000 });
   note(observer.takeRecords());
   observer.disconnect();
   expect(keptAlive.length).toBe(300_000);
-  const collectingMs = tookMs.reduce((sum, one) => sum + one, 0);
-  expect(collectingMs).toBeLessThan(elapsedMs * 0.25 + 2 * Math.max(...tookMs));
+  const collectingMs = durationMs.reduce((sum, one) => sum + one, 0);
+  expect(collectingMs).toBeLessThan(elapsedMs * 0.25 + 2 * Math.max(...durationMs));
 });

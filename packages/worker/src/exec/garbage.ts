@@ -34,7 +34,7 @@ export class GarbageWatch {
   #lowBytes = residentBytes() ?? Number.POSITIVE_INFINITY;
   /** When the last collection began, and how long it took. */
   #collectedAtMs = 0;
-  #collectTookMs = 0;
+  #lastCollectMs = 0;
 
   /** @param limitBytes - the process's memory limit; defaults to the machine's memory */
   constructor(limitBytes: number | undefined) {
@@ -48,7 +48,7 @@ export class GarbageWatch {
    *
    * @returns whether a memory check was due
    */
-  moved(bytes: number): boolean {
+  recordTraffic(bytes: number): boolean {
     this.#movedBytes += bytes;
     if (this.#movedBytes < Math.min(this.#limits.checkEveryBytes, this.#growthMaxBytes))
       return false;
@@ -61,14 +61,14 @@ export class GarbageWatch {
     const hasGrown = bytesNow - this.#lowBytes >= Math.min(growthBytes, this.#growthMaxBytes);
     // Near the limit, ignore throttling: being killed by the nanny costs more than any collection.
     const isUrgent = bytesNow > this.#urgentBytes && this.#uncollectedBytes >= this.#growthMaxBytes;
-    if (isUrgent) this.#collectTookMs = 0;
+    if (isUrgent) this.#lastCollectMs = 0;
     // Measure the new baseline later, because V8 frees shared buffers in background threads.
     if ((hasGrown || isUrgent) && this.collect()) this.#lowBytes = Number.POSITIVE_INFINITY;
     return true;
   }
 
   /** Collects after a large result is dropped. V8 would otherwise keep several such arrays alive. */
-  dropped(bytes: number): void {
+  onResultDropped(bytes: number): void {
     if (bytes >= this.#limits.checkEveryBytes) this.collect(this.#limits.resultCollectShare);
   }
 
@@ -79,11 +79,11 @@ export class GarbageWatch {
    */
   collect(share: number = this.#limits.collectShare): boolean {
     const startedMs = performance.now();
-    if (startedMs < this.#collectedAtMs + this.#collectTookMs / share) return false;
+    if (startedMs < this.#collectedAtMs + this.#lastCollectMs / share) return false;
     garbageCollector()();
     this.#uncollectedBytes = 0;
     this.#collectedAtMs = startedMs;
-    this.#collectTookMs = performance.now() - startedMs;
+    this.#lastCollectMs = performance.now() - startedMs;
     return true;
   }
 }

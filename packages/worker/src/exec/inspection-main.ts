@@ -9,13 +9,13 @@ let session: Promise<Session> | undefined;
 
 onLines(pipe, async (line) => {
   const { id, method, params } = JSON.parse(line);
-  session ??= connected();
+  session ??= connect();
   (await session).post(method, params, (error, result) => {
     pipe.write(`${JSON.stringify(error === null ? { id, result } : { id, error })}\n`);
   });
 });
 
-async function connected(): Promise<Session> {
+async function connect(): Promise<Session> {
   const { Session } = await import("node:inspector");
   const opened = new Session();
   opened.connectToMainThread();

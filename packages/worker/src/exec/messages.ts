@@ -30,7 +30,7 @@ export interface FormedValue {
 }
 
 /** Converts a payload to frames. */
-export function formed(payload: Serialized | Pickled): FormedValue {
+export function toFrames(payload: Serialized | Pickled): FormedValue {
   if (payload instanceof Serialized && payload.isAcme) {
     return { form: valueForms.acme, frames: payload.frames };
   }
@@ -200,11 +200,11 @@ export class BatchWriter {
   }
 
   add(message: Command | Report): void {
-    const frames = "frames" in message && message.frames.map((frame) => this.#place(frame));
+    const frames = "frames" in message && message.frames.map((frame) => this.#addFrame(frame));
     this.#messages.push(frames ? { ...message, frames } : message);
   }
 
-  #place(frame: Uint8Array): number {
+  #addFrame(frame: Uint8Array): number {
     if (frame.byteLength >= this.#largeBytes) {
       this.#large.push(this.#share(frame));
       return isLarge;

@@ -6,7 +6,7 @@ import { fileURLToPath } from "node:url";
 import { type ExecutorExit, endedWith, failedWith, memoryAdvice, outOfHeap } from "./execution.js";
 import { type ExecContext, Executor } from "./executor.js";
 import { type Batch, batchParser, passFrame, writeBatch } from "./messages.js";
-import { type Inspected, inspectedChild } from "./profile/inspection.js";
+import { type InspectorConnection, inspectedChild } from "./profile/inspection.js";
 import { entryFiles, heapMiB, inheritedExecArgv, type SlotEnvironment } from "./start.js";
 
 const heapIsFull = /heap limit|out of memory/i;
@@ -15,7 +15,7 @@ export class ProcessExecutor extends Executor {
   readonly kind = "process";
   readonly #child: ChildProcess;
   readonly #pipe: Socket;
-  readonly #inspected: Inspected;
+  readonly #inspector: InspectorConnection;
   #hasExited = false;
   #stderrTail = Buffer.alloc(0);
   #failure: Error | undefined;
@@ -36,7 +36,7 @@ export class ProcessExecutor extends Executor {
       stdio: ["ignore", "pipe", "pipe", "pipe", "pipe"],
     });
     this.#pipe = this.#child.stdio[3] as Socket;
-    this.#inspected = inspectedChild(this.#child.stdio[4] as Socket);
+    this.#inspector = inspectedChild(this.#child.stdio[4] as Socket);
     this.#listen();
   }
 
@@ -47,8 +47,8 @@ export class ProcessExecutor extends Executor {
   /** Does nothing: a child process has no shared buffers, so its own collector suffices. */
   collectGarbage(): void {}
 
-  inspected(): Inspected {
-    return this.#inspected;
+  inspector(): InspectorConnection {
+    return this.#inspector;
   }
 
   protected post(batch: Batch): void {
@@ -67,7 +67,7 @@ export class ProcessExecutor extends Executor {
   #listen(): void {
     const child = this.#child;
     const parser = batchParser(
-      (batch) => this.received(batch),
+      (batch) => this.onBatch(batch),
       (byteLength) => new Uint8Array(new SharedArrayBuffer(byteLength)),
     );
     this.#pipe.on("data", (chunk: Uint8Array) => {
@@ -105,11 +105,11 @@ export class ProcessExecutor extends Executor {
     this.#hasExited = true;
     clearTimeout(this.#killTimer);
     this.#pipe.destroy();
-    const who = `the process ${this.#child.pid ?? "that was to run it"}`;
-    this.exited({ who, ...this.#exit(code, signal) });
+    const executorName = `the process ${this.#child.pid ?? "that was to run it"}`;
+    this.onExit({ executorName, ...this.#exit(code, signal) });
   }
 
-  #exit(code: number | null, signal: string | null): Omit<ExecutorExit, "who"> {
+  #exit(code: number | null, signal: string | null): Omit<ExecutorExit, "executorName"> {
     if (this.#failure !== undefined) return failedWith(this.#failure);
     const tail = this.#stderrTail.toString("utf8");
     const limit = this.context.memoryLimitBytes;
@@ -118,16 +118,16 @@ export class ProcessExecutor extends Executor {
     if (signal === null) return endedWith(code ?? "unknown");
     const output = tail.trim() === "" ? "" : `; last output: ${tail.trim().slice(-500)}`;
     if (endedForMemory.delete(this.#child.pid as number)) {
-      const what = `exceeded its worker's memory limit and was killed${output}`;
-      return { what, advice: memoryAdvice(limit), death: "memory" };
+      const description = `exceeded its worker's memory limit and was killed${output}`;
+      return { description, advice: memoryAdvice(limit), death: "memory" };
     }
     const what = `was killed by ${signal}${output}`;
     if (signal !== "SIGKILL") {
       const advice = "a native module of the task crashed: run it alone with the same input";
-      return { what, advice, death: "crashed" };
+      return { description: what, advice, death: "crashed" };
     }
     const advice = "the machine was probably out of memory: see dmesg, ask for more memory";
-    return { what, advice, death: "killed" };
+    return { description: what, advice, death: "killed" };
   }
 }
 
@@ -135,6 +135,6 @@ export class ProcessExecutor extends Executor {
 const endedForMemory = new Set<number>();
 
 /** Records that the nanny is killing a child process for its memory use, so that the error can say so. */
-export function endsForMemory(pid: number): void {
+export function recordMemoryKill(pid: number): void {
   endedForMemory.add(pid);
 }

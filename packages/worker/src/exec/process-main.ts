@@ -22,7 +22,7 @@ const runner = new TaskRunner({
   claim: () => true,
   isCancelled: () => false,
   ended: (report) => sendReports(report),
-  ring() {},
+  notify() {},
   sendReports,
   sendEnd: (_cell, ...reports) => sendReports(...reports),
 });
@@ -30,7 +30,7 @@ process.on("uncaughtException", (error) => runner.uncaught(error));
 process.on("unhandledRejection", (reason) => runner.uncaught(reason));
 // Terminals and batch systems signal the whole group. Only record the signal, and let the worker shut down.
 const groupSignals = ["SIGINT", "SIGTERM", "SIGHUP", "SIGUSR1", "SIGUSR2"] as const;
-for (const signal of groupSignals) process.on(signal, () => runner.signals.received(signal));
+for (const signal of groupSignals) process.on(signal, () => runner.signals.onSignal(signal));
 
 const parser = batchParser((batch) => runner.receive(batch));
 pipe.on("data", (chunk: Uint8Array) => parser.push(chunk));

@@ -17,7 +17,7 @@ export class Slot implements ExecutorOwner {
   /** All live executors, including those that are exiting or running a seceded task. */
   readonly #executors = new Set<Executor>();
   /** Spare threads whose seceded task has finished, newest last, each with its idle timer. */
-  readonly #resting = new Map<Executor, NodeJS.Timeout>();
+  readonly #idleThreads = new Map<Executor, NodeJS.Timeout>();
   #thread: Executor | undefined;
   #child: Executor | undefined;
   #childIsForSuspects = false;
@@ -56,12 +56,12 @@ export class Slot implements ExecutorOwner {
 
   /** Returns an execution to the core, unless it has started. */
   retract(execution: Execution): void {
-    if (this.#takeBack(execution)) this.#context.end(execution, { type: "returned" });
+    if (this.#retract(execution)) this.#context.end(execution, { type: "returned" });
     else this.#context.emit({ type: "claimed", executionId: execution.instruction.executionId });
   }
 
   cancel(execution: Execution): void {
-    if (this.#takeBack(execution)) this.#context.end(execution, { type: "aborted" });
+    if (this.#retract(execution)) this.#context.end(execution, { type: "aborted" });
     else this.#executorOf(execution)?.cancel(execution);
   }
 
@@ -75,14 +75,14 @@ export class Slot implements ExecutorOwner {
       const executor = this.#executorFor(execution);
       if (executor === undefined) break;
       this.#queue.shift();
-      executor.give(execution);
+      executor.enqueue(execution);
     }
     this.#thread?.flush();
     this.#child?.flush();
   }
 
   collectGarbage(): void {
-    for (const thread of this.#resting.keys()) this.#dismiss(thread);
+    for (const thread of this.#idleThreads.keys()) this.#closeThread(thread);
     for (const executor of this.#executors) executor.collectGarbage();
   }
 
@@ -99,12 +99,15 @@ export class Slot implements ExecutorOwner {
     await this.#until(() =>
       this.executors.every((one) => one.executions.size === 0 || !one.isReady),
     );
-    const keptMs = Math.max(0, ...this.executors.map((one) => one.keptMs ?? 0));
+    const processExitMs = Math.max(0, ...this.executors.map((one) => one.processExitMs ?? 0));
     for (const executor of this.#executors) {
-      if (executor.keptMs !== null && executor.isReady) executor.close();
+      if (executor.processExitMs !== null && executor.isReady) executor.close();
       else executor.kill();
     }
-    await this.#until(() => this.#executors.size === 0, keptMs + this.#context.limits.stuckMs);
+    await this.#until(
+      () => this.#executors.size === 0,
+      processExitMs + this.#context.limits.stuckMs,
+    );
   }
 
   onReady(executor: Executor): void {
@@ -131,24 +134,24 @@ export class Slot implements ExecutorOwner {
     }
   }
 
-  onSpoilt(executor: Executor): void {
+  onUnusable(executor: Executor): void {
     if (executor === this.#thread) {
       this.#lose();
       this.#startThread();
     } else if (executor === this.#child) this.#child = undefined;
-    this.#endRest(executor);
+    this.#removeIdle(executor);
     executor.kill();
     this.flush();
   }
 
-  onDoomed(executor: Executor): void {
+  onExiting(executor: Executor): void {
     if (executor === this.#thread) this.#lose();
     this.#onChange?.();
   }
 
-  onGone(executor: Executor, exit: ExecutorExit): void {
+  onExited(executor: Executor, exit: ExecutorExit): void {
     this.#executors.delete(executor);
-    this.#endRest(executor);
+    this.#removeIdle(executor);
     if (executor === this.#thread) {
       this.#thread = undefined;
       this.#restartThread(executor, exit);
@@ -163,11 +166,11 @@ export class Slot implements ExecutorOwner {
     const thread = this.#thread;
     if (execution.instruction.executor === "thread") {
       if (this.#child !== undefined && this.#child.executions.size > 0) return undefined;
-      return thread?.isReady && thread.hasRoom ? thread : undefined;
+      return thread?.isReady && thread.hasCapacity ? thread : undefined;
     }
     if (thread !== undefined && thread.executions.size > 0) return undefined;
     const child = this.#childFor(execution);
-    return child.hasRoom ? child : undefined;
+    return child.hasCapacity ? child : undefined;
   }
 
   #childFor(execution: Execution): Executor {
@@ -180,11 +183,11 @@ export class Slot implements ExecutorOwner {
       known.close();
     }
     this.#childIsForSuspects = execution.instruction.isolate;
-    this.#child = this.#own(this.#spares.take(this.#environment));
+    this.#child = this.#adopt(this.#spares.acquire(this.#environment));
     return this.#child;
   }
 
-  #own(executor: Executor): Executor {
+  #adopt(executor: Executor): Executor {
     executor.owner = this;
     this.#executors.add(executor);
     return executor;
@@ -197,7 +200,7 @@ export class Slot implements ExecutorOwner {
   }
 
   /** Removes an execution from the queue or its executor. Returns false if it has started. */
-  #takeBack(execution: Execution): boolean {
+  #retract(execution: Execution): boolean {
     const at = this.#queue.indexOf(execution);
     if (at < 0) return this.#executorOf(execution)?.retract(execution) === true;
     this.#queue.splice(at, 1);
@@ -207,8 +210,11 @@ export class Slot implements ExecutorOwner {
   #onIdle(executor: Executor): void {
     if (executor === this.#thread) return;
     if (executor.kind === "thread" && executor.isReady) {
-      const timer = setTimeout(() => this.#dismiss(executor), this.#context.limits.restingThreadMs);
-      this.#resting.set(executor, timer.unref());
+      const timer = setTimeout(
+        () => this.#closeThread(executor),
+        this.#context.limits.restingThreadMs,
+      );
+      this.#idleThreads.set(executor, timer.unref());
       return;
     }
     if (executor !== this.#child) {
@@ -228,25 +234,25 @@ export class Slot implements ExecutorOwner {
    * tasks, and reloads all modules.
    */
   #followThread(): void {
-    const rested = [...this.#resting.keys()].at(-1);
+    const rested = [...this.#idleThreads.keys()].at(-1);
     if (rested === undefined) {
       this.#startThread();
       return;
     }
-    this.#endRest(rested);
+    this.#removeIdle(rested);
     rested.rejoin();
     this.#thread = rested;
     this.#open();
   }
 
-  #dismiss(thread: Executor): void {
-    this.#endRest(thread);
+  #closeThread(thread: Executor): void {
+    this.#removeIdle(thread);
     thread.close();
   }
 
-  #endRest(executor: Executor): void {
-    clearTimeout(this.#resting.get(executor));
-    this.#resting.delete(executor);
+  #removeIdle(executor: Executor): void {
+    clearTimeout(this.#idleThreads.get(executor));
+    this.#idleThreads.delete(executor);
   }
 
   #open(): void {
@@ -272,12 +278,12 @@ export class Slot implements ExecutorOwner {
   #startThread(): void {
     if (this.#isClosing) return;
     const name = `executor-${this.number}`;
-    this.#thread = this.#own(new ThreadExecutor(this.#context, name, this.#environment));
+    this.#thread = this.#adopt(new ThreadExecutor(this.#context, name, this.#environment));
   }
 
-  #restartThread(gone: Executor, { who, what }: ExecutorExit): void {
+  #restartThread(gone: Executor, { executorName, description }: ExecutorExit): void {
     if (this.#isClosing) return;
-    const fields = { slot: this.number, who, what };
+    const fields = { slot: this.number, who: executorName, what: description };
     if (gone.hasStarted) {
       this.#context.logger?.warn(fields, "An executor exited and is being replaced");
       this.#startThread();
@@ -318,7 +324,7 @@ export class SpareProcess {
   }
 
   /** Returns an unused process. */
-  take(environment: SlotEnvironment): ProcessExecutor {
+  acquire(environment: SlotEnvironment): ProcessExecutor {
     // The spare cannot be used, because its environment is already fixed.
     if (environment !== undefined) return new ProcessExecutor(this.#context, environment);
     const spare = this.#spare;

@@ -5,12 +5,12 @@ import { tsxIn } from "@acme/runtime/text";
 
 /** The compiled programs of executors. */
 export const entryFiles = Object.freeze({
-  thread: compiled(new URL("./thread-main.js", import.meta.url)),
-  process: compiled(new URL("./process-main.js", import.meta.url)),
-  translator: compiled(new URL("./translator-main.js", import.meta.url)),
+  thread: compiledUrl(new URL("./thread-main.js", import.meta.url)),
+  process: compiledUrl(new URL("./process-main.js", import.meta.url)),
+  translator: compiledUrl(new URL("./translator-main.js", import.meta.url)),
 });
 
-function compiled(file: URL): URL {
+function compiledUrl(file: URL): URL {
   file.pathname = file.pathname.replace(/\/src\/exec\/([^/]+)$/, "/dist/bundle/$1");
   return file;
 }
@@ -63,13 +63,13 @@ export function startThread(
   });
 }
 
-/** Splits devices evenly into `hands` consecutive groups. If there are too few, they are shared round-robin. */
-export function dealDevices(devices: readonly string[], hands: number): string[][] {
+/** Splits devices evenly into `groupCount` consecutive groups. If there are too few, they are shared round-robin. */
+export function assignDevices(devices: readonly string[], groupCount: number): string[][] {
   const count = devices.length;
-  return Array.from({ length: hands }, (_, hand) => {
-    if (count <= hands) return devices.slice(hand % Math.max(1, count)).slice(0, 1);
-    const first = Math.ceil((hand * count) / hands);
-    return devices.slice(first, Math.ceil(((hand + 1) * count) / hands));
+  return Array.from({ length: groupCount }, (_, hand) => {
+    if (count <= groupCount) return devices.slice(hand % Math.max(1, count)).slice(0, 1);
+    const first = Math.ceil((hand * count) / groupCount);
+    return devices.slice(first, Math.ceil(((hand + 1) * count) / groupCount));
   });
 }
 
@@ -87,7 +87,7 @@ export function slotEnvironments(
   slots: number,
 ): SlotEnvironment[] {
   if (devices === undefined || slots === 1) return new Array<SlotEnvironment>(slots);
-  return dealDevices(devices, slots).map((own) => ({
+  return assignDevices(devices, slots).map((own) => ({
     CUDA_VISIBLE_DEVICES: own.join(","),
     ACME_WORKER_GPUS: devices.join(","),
   }));

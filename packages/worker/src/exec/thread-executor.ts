@@ -2,11 +2,11 @@
 // ("cells", see cells.ts), relays batches of messages, and explains why the thread exited. Unlike a thread
 // in Dask's pool, this thread can be killed.
 import type { Worker } from "node:worker_threads";
-import { bell, Cells, collect, type ThreadData } from "./cells.js";
+import { Cells, collect, type ThreadData, wakeMessage } from "./cells.js";
 import { type ExecutorExit, endedWith, failedWith, outOfHeap } from "./execution.js";
 import { type ExecContext, Executor } from "./executor.js";
 import { type Batch, isBatch, shareFrame } from "./messages.js";
-import type { Inspected, ThreadInspector } from "./profile/inspection.js";
+import type { InspectorConnection, ThreadInspector } from "./profile/inspection.js";
 import { entryFiles, type SlotEnvironment, startThread } from "./start.js";
 
 export class ThreadExecutor extends Executor {
@@ -19,7 +19,7 @@ export class ThreadExecutor extends Executor {
 
   constructor(context: ExecContext, name: string, environment: SlotEnvironment) {
     const { limits, memoryLimitBytes, slotBytes, workerAddress } = context;
-    const cells = Cells.make(limits.cells, limits.cellBytes);
+    const cells = Cells.create(limits.cells, limits.cellBytes);
     super(context, shareFrame, cells);
     const data: ThreadData = {
       cells: cells.memory,
@@ -44,7 +44,7 @@ export class ThreadExecutor extends Executor {
     this.#worker.postMessage(collect);
   }
 
-  inspected(threads: ThreadInspector): Inspected | undefined {
+  inspector(threads: ThreadInspector): InspectorConnection | undefined {
     return threads.thread(this.#worker.threadId);
   }
 
@@ -76,7 +76,7 @@ export class ThreadExecutor extends Executor {
     worker.on("exit", (code) => {
       clearTimeout(this.#stuckTimer);
       this.pollCells();
-      this.exited(this.#exit(code));
+      this.onExit(this.#exit(code));
     });
     worker.stdout.on("data", (chunk: Uint8Array) => this.output(chunk));
     worker.stderr.on("data", (chunk: Uint8Array) => this.output(chunk));
@@ -84,23 +84,23 @@ export class ThreadExecutor extends Executor {
 
   #onMessage(message: unknown): void {
     if (message === collect) this.#isCollecting = false;
-    if (message !== bell && !isBatch(message)) return;
+    if (message !== wakeMessage && !isBatch(message)) return;
     this.pollCells();
-    if (message === bell) return;
-    this.received(message as Batch);
+    if (message === wakeMessage) return;
+    this.onBatch(message as Batch);
     // Check again: cells are read in order, so earlier results may have been blocked behind these reports.
     this.pollCells();
   }
 
   #exit(code: number): ExecutorExit {
-    const who = "the thread";
+    const executorName = "the thread";
     const { memoryLimitBytes: limit } = this.context;
     const { code: errorCode } = (this.#error ?? {}) as { code?: unknown };
     if (errorCode === "ERR_WORKER_OUT_OF_MEMORY") {
       const size = limit === undefined ? "" : ` of ${Math.floor(limit / 2 ** 20)} MiB`;
-      return { who, ...outOfHeap(size, limit) };
+      return { executorName, ...outOfHeap(size, limit) };
     }
-    if (this.#error !== undefined) return { who, ...failedWith(this.#error as Error) };
-    return { who, ...endedWith(code) };
+    if (this.#error !== undefined) return { executorName, ...failedWith(this.#error as Error) };
+    return { executorName, ...endedWith(code) };
   }
 }

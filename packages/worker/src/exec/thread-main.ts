@@ -3,7 +3,7 @@
 import { parentPort, workerData } from "node:worker_threads";
 import { assert } from "@acme/protocol";
 import { totalBytes } from "@acme/runtime/values";
-import { bell, Cells, cellState, collect, type ThreadData } from "./cells.js";
+import { Cells, cellState, collect, type ThreadData, wakeMessage } from "./cells.js";
 import { GarbageWatch } from "./garbage.js";
 import { TaskRunner } from "./inside/task-runner.js";
 import { type Batch, BatchWriter, isBatch, type Report, shareCopy } from "./messages.js";
@@ -18,7 +18,7 @@ const garbage = new GarbageWatch(data.memoryLimitBytes);
 const writer = new BatchWriter(shareCopy, limits.sharedFrameBytes);
 
 /** Whether a cell has a result that the control thread has not been notified of. */
-let unrung = false;
+let hasUnsignalledResult = false;
 
 function sendReports(...reports: Report[]): void {
   for (const report of reports) writer.add(report);
@@ -26,7 +26,7 @@ function sendReports(...reports: Report[]): void {
   // Never transfer buffers. After one transfer, V8 checks every typed array access in the thread for
   // detachment, which slows user loops by 50 % on Node 20 and 22.
   port?.postMessage(batch);
-  garbage.moved(largeBytes(batch));
+  garbage.recordTraffic(largeBytes(batch));
 }
 
 function sendEnd(cell: number, ...reports: Report[]): void {
@@ -49,17 +49,17 @@ const runner = new TaskRunner({
   },
   isCancelled: (cell) => cells.state(cell) === cellState.cancelled,
   beginCall: (cell, index) => cells.setCall(cell, index),
-  dropped: (bytes) => garbage.dropped(bytes),
+  dropped: (bytes) => garbage.onResultDropped(bytes),
   ended(report, cell) {
     if (report.type === "ok" && cells.put(cell, report)) {
       cells.setState(cell, cellState.endedHere);
-      unrung = true;
+      hasUnsignalledResult = true;
     } else sendEnd(cell, report);
   },
-  ring() {
-    if (!unrung) return;
-    unrung = false;
-    if (cells.ring()) port.postMessage(bell);
+  notify() {
+    if (!hasUnsignalledResult) return;
+    hasUnsignalledResult = false;
+    if (cells.flagResults()) port.postMessage(wakeMessage);
   },
   sendReports,
   sendEnd,
@@ -69,7 +69,7 @@ process.on("unhandledRejection", (reason) => runner.uncaught(reason));
 port.on("message", (message: unknown) => {
   if (isBatch(message)) {
     runner.receive(message);
-    garbage.moved(largeBytes(message));
+    garbage.recordTraffic(largeBytes(message));
   } else if (message === collect) {
     garbage.collect();
     port.postMessage(collect);

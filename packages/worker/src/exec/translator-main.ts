@@ -4,7 +4,7 @@ import { parentPort } from "node:worker_threads";
 import { assert } from "@acme/protocol";
 import { writePython } from "@acme/python";
 import { decodeValue } from "@acme/serialize";
-import { formed } from "./messages.js";
+import { toFrames } from "./messages.js";
 import type { Translated, TranslationReply, TranslationRequest } from "./translator.js";
 
 const port = parentPort;
@@ -22,7 +22,7 @@ async function translate({
   frames,
 }: TranslationRequest["values"][number]): Promise<Translated> {
   try {
-    return formed(writePython(await decodeValue(frames, { copyBuffers: false })));
+    return toFrames(writePython(await decodeValue(frames, { copyBuffers: false })));
   } catch (error) {
     const why = error instanceof Error ? error.message : String(error);
     return { problem: `the value of task ${key} cannot be sent to Python: ${why}` };

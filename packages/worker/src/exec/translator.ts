@@ -45,7 +45,7 @@ export class Translator {
   ): Promise<ReadonlyMap<TaskKey, StoredValue>> {
     const ours = [...values].filter(([, value]) => value instanceof Serialized && value.isAcme);
     if (ours.length === 0) return values;
-    const replies = await this.#ask(
+    const replies = await this.#request(
       ours.map(([key, { frames }]) => ({
         key,
         frames: frames.map((frame) => (frame.byteLength < sharedBytes ? frame : shareFrame(frame))),
@@ -63,7 +63,7 @@ export class Translator {
     await this.#worker?.terminate();
   }
 
-  #ask(values: TranslationRequest["values"]): Promise<readonly Translated[] | Error> {
+  #request(values: TranslationRequest["values"]): Promise<readonly Translated[] | Error> {
     this.#worker ??= this.#start();
     this.#lastId += 1;
     const request: TranslationRequest = { id: this.#lastId, values };
@@ -79,13 +79,13 @@ export class Translator {
       this.#waiting.get(id)?.(values);
       this.#waiting.delete(id);
     });
-    worker.on("error", (error) => this.#failed(worker, error));
-    worker.on("exit", () => this.#failed(worker, new Error("its thread has ended")));
+    worker.on("error", (error) => this.#onFailed(worker, error));
+    worker.on("exit", () => this.#onFailed(worker, new Error("its thread has ended")));
     worker.unref();
     return worker;
   }
 
-  #failed(worker: Worker, error: Error): void {
+  #onFailed(worker: Worker, error: Error): void {
     if (this.#worker !== worker) return;
     this.#worker = undefined;
     if (this.#waiting.size > 0) this.#logger?.error({ err: error }, "The translator failed");

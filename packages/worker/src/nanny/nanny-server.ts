@@ -107,7 +107,7 @@ class Nanny implements NannyServer {
   readonly #replies = new ParkedReplies();
   /** Resolved when the standby ends. */
   #standby: ReturnType<typeof deferred<void>> | undefined;
-  readonly #over = new AbortController();
+  readonly #stopped = new AbortController();
   readonly #connections = new Set<Connection>();
   #listener!: Listener;
   #child!: Child;
@@ -189,7 +189,7 @@ class Nanny implements NannyServer {
         tellsLog: this.#options.onLog !== undefined,
       },
       onEvent: (event) => this.#loop.post(event),
-      onMessage: (message) => this.#hear(message),
+      onMessage: (message) => this.#onMessage(message),
     });
     void this.#register();
     if (worker.memoryLimitBytes !== null) void this.#watchMemory(worker.memoryLimitBytes);
@@ -207,7 +207,7 @@ class Nanny implements NannyServer {
     return (await this.#replies.wait(requestId)) as RpcReply;
   }
 
-  #hear(message: FromWorkerProcess): void {
+  #onMessage(message: FromWorkerProcess): void {
     if (message.type === "ready") this.#ready.resolve();
     else if (message.type === "cleans-up") this.#loop.post(message);
     else if (message.type === "registered") {
@@ -228,13 +228,13 @@ class Nanny implements NannyServer {
     for (const signal of out.signals) this.#child.signal(signal);
     for (const pid of out.killDescendants) this.#child.endForMemory(pid);
     for (const reply of out.replies) this.#replies.answer(reply);
-    if (out.exit !== null) void this.#leaveFor(out.exit.code);
+    if (out.exit !== null) void this.#shutDownWith(out.exit.code);
   }
 
-  async #leaveFor(code: number): Promise<void> {
+  async #shutDownWith(code: number): Promise<void> {
     this.#ready.resolve();
     this.#loop.stop();
-    this.#over.abort();
+    this.#stopped.abort();
     this.#replies.rejectAll("the nanny ends");
     await this.#listener.close();
     const reason = "the nanny ends";
@@ -246,7 +246,7 @@ class Nanny implements NannyServer {
     const mostBytes = limitBytes * nannyLimits.terminateFraction;
     const { memoryProbeMs = defaultProbeMs } = this.#options;
     let watched: { pid: number; tree: ProcessTree } | undefined;
-    while (!this.#over.signal.aborted) {
+    while (!this.#stopped.signal.aborted) {
       const { pid } = this.#child;
       if (pid !== undefined) {
         if (watched?.pid !== pid) watched = { pid, tree: new ProcessTree(pid) };
@@ -262,12 +262,12 @@ class Nanny implements NannyServer {
   /** Registers the nanny with the scheduler, as Dask does. */
   async #register(): Promise<void> {
     await sleep(helloDelayMs, undefined, { ref: false });
-    while (!this.#over.signal.aborted) {
+    while (!this.#stopped.signal.aborted) {
       let connection: Connection | undefined;
       try {
         const scheduler = await this.#options.worker.scheduler;
         const { security } = this.#options;
-        const { signal } = this.#over;
+        const { signal } = this.#stopped;
         connection = await connect(scheduler, { security, signal, timeoutMs: helloTimeoutMs });
         const hello = connection;
         const stop = setTimeout(() => hello.abort("no answer"), helloTimeoutMs).unref();

@@ -8,7 +8,7 @@ import {
   workerAddress,
 } from "@acme/protocol";
 import type { Outcome, WorkerEvent } from "../core/events.js";
-import { computeTask, failed, fromScheduler, okOutcome, template } from "./messages.js";
+import { computeTask, failedOutcome, fromScheduler, okOutcome, template } from "./messages.js";
 
 /** A command line, split: `ok 1 bytes=8` has words `["1"]` and options `{bytes: "8"}`. */
 export interface Command {
@@ -101,13 +101,13 @@ const messages: Readonly<Record<string, ToMessage>> = {
   close: () => ({ op: "close", reason: "scenario" }),
 };
 
-const executed = (command: Command, outcome: Outcome): WorkerEvent => ({
+const executedEvent = (command: Command, outcome: Outcome): WorkerEvent => ({
   type: "executed",
   executionId: id(command),
   outcome,
 });
 
-function fetched(command: Command, outcome: "ok" | "busy" | "failed"): WorkerEvent {
+function fetchedEvent(command: Command, outcome: "ok" | "busy" | "failed"): WorkerEvent {
   const arrived = new Map<TaskKey, number>();
   for (const [key, bytes] of command.options) arrived.set(taskKey(key), Number(bytes));
   return { type: "fetched", fetchId: id(command), outcome, arrived };
@@ -120,7 +120,7 @@ const request = (
 
 const ok = (command: Command): WorkerEvent => {
   const inline = command.words.includes("inline") ? Serialized.acme([]) : undefined;
-  return executed(
+  return executedEvent(
     command,
     okOutcome(number(command, "bytes", 8), number(command, "ms", 1), inline),
   );
@@ -128,18 +128,18 @@ const ok = (command: Command): WorkerEvent => {
 
 const events: Readonly<Record<string, (command: Command) => WorkerEvent>> = {
   ok,
-  error: (command) => executed(command, failed("error")),
-  died: (command) => executed(command, failed("died")),
-  returned: (command) => executed(command, { type: "returned" }),
-  rescheduled: (command) => executed(command, { type: "rescheduled" }),
-  aborted: (command) => executed(command, { type: "aborted" }),
+  error: (command) => executedEvent(command, failedOutcome("error")),
+  died: (command) => executedEvent(command, failedOutcome("died")),
+  returned: (command) => executedEvent(command, { type: "returned" }),
+  rescheduled: (command) => executedEvent(command, { type: "rescheduled" }),
+  aborted: (command) => executedEvent(command, { type: "aborted" }),
   claimed: (command) => ({ type: "claimed", executionId: id(command) }),
   seceded: (command) => ({ type: "seceded", executionId: id(command) }),
   "executor-ready": (command) => ({ type: "executor-ready", slot: id(command) }),
   "executor-lost": (command) => ({ type: "executor-lost", slot: id(command) }),
-  fetched: (command) => fetched(command, "ok"),
-  busy: (command) => fetched(command, "busy"),
-  failed: (command) => fetched(command, "failed"),
+  fetched: (command) => fetchedEvent(command, "ok"),
+  busy: (command) => fetchedEvent(command, "busy"),
+  failed: (command) => fetchedEvent(command, "failed"),
   loaded: (command) => ({ type: "loaded", key: taskKey(word(command)), ok: true }),
   "load-failed": (command) => ({ type: "loaded", key: taskKey(word(command)), ok: false }),
   spilled: (command) => ({ type: "spilled", key: taskKey(word(command)), bytes: 8, ok: true }),

@@ -9,7 +9,7 @@ import type {
   Outbox,
   StoreInstruction,
 } from "../core/outbox.js";
-import { failed, okOutcome } from "./messages.js";
+import { failedOutcome, okOutcome } from "./messages.js";
 
 /** A seeded random number generator, for reproducible runs. */
 export class Random {
@@ -51,7 +51,7 @@ export class FakeShell {
   readonly running = new Map<ExecutionId, Running>();
   readonly store = new Map<TaskKey, "memory" | "spilling" | "disk" | "loading">();
   /** The keys that have a spill file, whether or not they are also in memory. */
-  readonly filed = new Set<TaskKey>();
+  readonly spilled = new Set<TaskKey>();
   readonly fetches: FetchInstruction[] = [];
   readonly serving: number[] = [];
   readonly templates = new Set<string>();
@@ -91,7 +91,7 @@ export class FakeShell {
         return;
       case "drop":
         assert(this.store.delete(instruction.key), "only kept values are dropped");
-        this.filed.delete(instruction.key);
+        this.spilled.delete(instruction.key);
         return;
       case "spill":
         this.#move(instruction.key, "memory", "spilling");
@@ -100,7 +100,7 @@ export class FakeShell {
         this.#move(instruction.key, "disk", "loading");
         return;
       case "unload":
-        assert(this.filed.has(instruction.key), "only what is in a file leaves memory");
+        assert(this.spilled.has(instruction.key), "only what is in a file leaves memory");
         this.#move(instruction.key, "memory", "disk");
         return;
       case "serve":
@@ -150,13 +150,13 @@ export class FakeShell {
   }
 
   /** Returns a random event for work in progress, or null if the chosen kind has none. */
-  happen(): WorkerEvent | null {
+  randomEvent(): WorkerEvent | null {
     const kinds = [
       () => this.#end(),
       () => this.#end(),
-      () => this.#fetched(),
-      () => this.#stored(),
-      () => this.#served(),
+      () => this.#fetchedEvent(),
+      () => this.#storedEvent(),
+      () => this.#servedEvent(),
       () => this.#slotChange(),
     ];
     return this.#random.pick(kinds)();
@@ -173,9 +173,9 @@ export class FakeShell {
       this.running.delete(executionId!);
       yield { type: "executed", executionId: executionId!, outcome: okOutcome() };
     }
-    while (this.fetches.length > 0) yield this.#fetched()!;
-    for (let event = this.#stored(); event !== null; event = this.#stored()) yield event;
-    while (this.serving.length > 0) yield this.#served()!;
+    while (this.fetches.length > 0) yield this.#fetchedEvent()!;
+    for (let event = this.#storedEvent(); event !== null; event = this.#storedEvent()) yield event;
+    while (this.serving.length > 0) yield this.#servedEvent()!;
   }
 
   #end(): WorkerEvent | null {
@@ -201,13 +201,13 @@ export class FakeShell {
     if (running.cancelled && this.#random.chance(0.7)) return { type: "aborted" };
     const chance = this.#random.next();
     if (chance < 0.7) return okOutcome(this.#random.below(200), this.#random.next() * 0.5);
-    if (chance < 0.8) return failed();
-    if (chance < 0.85) return failed("died");
+    if (chance < 0.8) return failedOutcome();
+    if (chance < 0.85) return failedOutcome("died");
     if (chance < 0.9) return { type: "rescheduled" };
     return { type: "returned" };
   }
 
-  #fetched(): WorkerEvent | null {
+  #fetchedEvent(): WorkerEvent | null {
     if (this.fetches.length === 0) return null;
     const [fetch] = this.fetches.splice(this.#random.below(this.fetches.length), 1);
     const { fetchId, keys } = fetch!;
@@ -220,13 +220,13 @@ export class FakeShell {
     return { type: "fetched", fetchId, outcome, arrived };
   }
 
-  #stored(): WorkerEvent | null {
+  #storedEvent(): WorkerEvent | null {
     for (const [key, place] of this.store) {
       // Keep spill failures rare, because they pause the worker and would leave little else tested.
       const ok = this.#random.chance(place === "spilling" ? 0.97 : 0.8);
       if (place === "spilling") {
         this.store.set(key, ok ? "disk" : "memory");
-        if (ok) this.filed.add(key);
+        if (ok) this.spilled.add(key);
         return { type: "spilled", key, bytes: 10, ok };
       }
       if (place === "loading") {
@@ -237,7 +237,7 @@ export class FakeShell {
     return null;
   }
 
-  #served(): WorkerEvent | null {
+  #servedEvent(): WorkerEvent | null {
     const requestId = this.serving.pop();
     return requestId === undefined ? null : { type: "served", requestId };
   }

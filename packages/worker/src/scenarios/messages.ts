@@ -58,7 +58,7 @@ export function okOutcome(nbytes = 8, durationMs = 1, inline?: Serialized): Outc
   return { type: "ok", nbytes, typename: "number", ...times, inline };
 }
 
-export function failed(type: "error" | "died" = "error"): Outcome {
+export function failedOutcome(type: "error" | "died" = "error"): Outcome {
   return {
     type,
     exception: new Uint8Array([1]),

@@ -16,7 +16,9 @@ export function outboxLines(out: Outbox): string[] {
     ...(out.stuck === null ? [] : [`stuck: ${out.stuck}`]),
     ...(out.collectGarbage ? ["collect garbage"] : []),
     ...out.log.map(({ level, message }) => `log ${level}: ${message}`),
-    ...(out.left === null ? [] : [`left: ${out.left.reason}, exit code ${out.left.exitCode}`]),
+    ...(out.shutdown === null
+      ? []
+      : [`left: ${out.shutdown.reason}, exit code ${out.shutdown.exitCode}`]),
   ];
 }
 

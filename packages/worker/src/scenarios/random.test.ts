@@ -22,7 +22,7 @@ class RandomRun {
   readonly state = worker(3, {
     memoryLimitBytes: 2_000,
     resources: new Map([["GPU", 2]]),
-    limits: { erredTasksKept: 4, prefetchCount: 4, outgoingConnections: 4, fetchBytes: 300 },
+    limits: { maxErredTasks: 4, prefetchCount: 4, outgoingConnections: 4, fetchBytes: 300 },
   });
   nowMs = 1_000_000;
   link = 0;
@@ -162,7 +162,7 @@ class RandomRun {
     const choice = random.next();
     if (choice < 0.1) return this.rare();
     if (choice < 0.35) {
-      const happened = this.shell.happen();
+      const happened = this.shell.randomEvent();
       return happened === null ? [] : [happened];
     }
     return Array.from({ length: 1 + random.below(2) }, () =>
@@ -244,14 +244,14 @@ describe("a worker core under random events", () => {
     }
     let out = run.step([{ type: "leave", graceMs: 5_000, reason: "test" }]);
     const deadlineMs = run.nowMs + 5_000;
-    while (out.left === null && run.nowMs < deadlineMs) {
-      const happened = run.shell.happen();
+    while (out.shutdown === null && run.nowMs < deadlineMs) {
+      const happened = run.shell.randomEvent();
       run.nowMs = Math.min(run.nowMs + run.random.below(100), deadlineMs);
       out = run.step(happened === null ? [] : [happened]);
       expect(out.exec.filter((execution) => execution.type === "execute")).toEqual([]);
       expect(out.fetch).toEqual([]);
     }
-    expect(out.left).toMatchObject({ reason: "asked", exitCode: 0 });
+    expect(out.shutdown).toMatchObject({ reason: "asked", exitCode: 0 });
     expect(run.step(run.batch()).toScheduler).toEqual([]);
   });
 

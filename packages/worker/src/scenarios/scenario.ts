@@ -71,7 +71,7 @@ function start(run: Run, command: Command): string[] {
 function taskLines(state: WorkerState): string[] {
   const tasks = [...state.tasks.values()];
   const lines = tasks.map((task) => {
-    const place = task.place === null || task.place === "memory" ? "" : ` (${task.place})`;
+    const place = task.location === null || task.location === "memory" ? "" : ` (${task.location})`;
     return `${task.key} ${task.state}${place}`;
   });
   return lines.length > 0 ? lines.sort() : ["none"];

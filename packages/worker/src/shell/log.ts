@@ -22,7 +22,7 @@ export class LatestLines {
   of(logger: Logger): Logger {
     const log = (level: Exclude<keyof Logger, "debug">) => {
       return (...line: readonly unknown[]) => {
-        this.#keep(level === "warn" ? "WARNING" : level.toUpperCase(), String(line.at(-1)));
+        this.#store(level === "warn" ? "WARNING" : level.toUpperCase(), String(line.at(-1)));
         (logger[level] as (...line: readonly unknown[]) => void)(...line);
       };
     };
@@ -36,7 +36,7 @@ export class LatestLines {
     };
   }
 
-  #keep(level: string, text: string): void {
+  #store(level: string, text: string): void {
     const time = new Date().toISOString().replace("T", " ").replace(".", ",").slice(0, 23);
     this.#lines.push([level, `${time} - acme.worker - ${level} - ${text}`]);
     const { logLines } = shellLimits;

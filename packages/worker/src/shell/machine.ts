@@ -37,7 +37,7 @@ export function claimWorkFolder(base: string, kind: "worker" | "cluster"): strin
   } catch (cause) {
     throw new WorkFolderError(base, (cause as Error).message, cause);
   }
-  const isTaken = base === defaultWorkFolder() && !isOwn(base);
+  const isTaken = base === defaultWorkFolder() && !isOwnedByUser(base);
   const folder = isTaken ? tmpdir() : base;
   const prefix = isTaken ? "acme-" : "";
   void removeLeftovers(folder, [`${prefix}worker`, `${prefix}cluster`]);
@@ -45,7 +45,7 @@ export function claimWorkFolder(base: string, kind: "worker" | "cluster"): strin
 }
 
 /** Checks ownership, because any user can create the folder first in a shared temporary directory. */
-function isOwn(folder: string): boolean {
+function isOwnedByUser(folder: string): boolean {
   const found = lstatSync(folder);
   return found.isDirectory() && found.uid === (process.getuid?.() ?? found.uid);
 }

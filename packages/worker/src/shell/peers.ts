@@ -41,7 +41,7 @@ interface PeerServerOptions {
 export class PeerServer {
   readonly #options: PeerServerOptions;
   /** Pending `get_data` requests. The peer acknowledges a reply with values, but not a "busy" reply. */
-  readonly #asked = new Map<number, { context: RpcContext; isPython: boolean }>();
+  readonly #pendingRequests = new Map<number, { context: RpcContext; isPython: boolean }>();
 
   constructor(options: PeerServerOptions) {
     this.#options = options;
@@ -78,12 +78,12 @@ export class PeerServer {
 
   /** Answers a pending `get_data`. Resolves when the peer acknowledges it or disconnects. */
   async serve(requestId: number, values: ReadonlyMap<TaskKey, StoredValue>): Promise<void> {
-    const isPython = this.#asked.get(requestId)?.isPython === true;
+    const isPython = this.#pendingRequests.get(requestId)?.isPython === true;
     const readable = isPython ? await this.#options.forPython(values) : values;
     const data = new Map<unknown, StoredValue>();
     for (const [key, value] of readable) data.set(wireKey(key), value);
-    const confirmed = this.#asked.get(requestId)?.context.expectAck();
-    this.#asked.delete(requestId);
+    const confirmed = this.#pendingRequests.get(requestId)?.context.expectAck();
+    this.#pendingRequests.delete(requestId);
     this.#options.replies.answer({ requestId, reply: { status: "OK", data } });
     await confirmed;
   }
@@ -94,13 +94,13 @@ export class PeerServer {
     const { signal } = context;
     const requestId = replies.next();
     if (request.op === "get_data") {
-      this.#asked.set(requestId, { context, isPython: isForPython(request, context) });
+      this.#pendingRequests.set(requestId, { context, isPython: isForPython(request, context) });
     } else if (request.op === "update_data") {
       offer(requestId, new Map([...request.data].map(([wire, value]) => [taskKey(wire), value])));
     }
     const answer = replies.wait(requestId);
     const onGone = () => {
-      this.#asked.delete(requestId);
+      this.#pendingRequests.delete(requestId);
       if (replies.forget(requestId)) onEvent({ type: "request-gone", requestId });
     };
     onEvent({ type: "request", requestId, request });
@@ -110,7 +110,7 @@ export class PeerServer {
     try {
       return (await answer) as RpcReply;
     } finally {
-      this.#asked.delete(requestId);
+      this.#pendingRequests.delete(requestId);
       signal.removeEventListener("abort", onGone);
     }
   }
@@ -128,7 +128,7 @@ function isForPython(
 interface FetchOptions {
   pool: RpcPool;
   /** Our own address, which the peer may log. */
-  who: string;
+  localAddress: string;
   offer: (fetchId: number, values: ReadonlyMap<TaskKey, StoredValue>) => void;
   onEvent: (event: WorkerEvent) => void;
 }
@@ -142,7 +142,7 @@ export async function fetchValues(
   let outcome: "ok" | "busy" | "failed" = "failed";
   const startMs = Date.now();
   try {
-    const request = { op: "get_data", keys: keys.map(wireKey), who: options.who };
+    const request = { op: "get_data", keys: keys.map(wireKey), who: options.localAddress };
     const reply = await options.pool.call(peer, request, {
       stallMs: shellLimits.transferStallMs,
       acknowledge: true,

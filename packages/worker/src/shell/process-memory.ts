@@ -23,7 +23,7 @@ const hugePages = "glibc.malloc.hugetlb=1";
 /** Returns the malloc variables to add to a worker's environment. Empty if the user has tuned malloc. */
 export function mallocVariables(own: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   if (own.MALLOC_TRIM_THRESHOLD_ !== undefined) return {};
-  const threshold = { MALLOC_TRIM_THRESHOLD_: `${mallocLimits.leastKeptBytes}` };
+  const threshold = { MALLOC_TRIM_THRESHOLD_: `${mallocLimits.minTrimThresholdBytes}` };
   if (own.GLIBC_TUNABLES !== undefined) return { ...threshold, [ourMark]: "threshold" };
   return { ...threshold, GLIBC_TUNABLES: hugePages, [ourMark]: "both" };
 }
@@ -31,13 +31,13 @@ export function mallocVariables(own: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
 /** The control thread's {@link GarbageWatch}, which also looks after malloc for the whole process. */
 export class ProcessMemory extends GarbageWatch {
   readonly #limitBytes: number;
-  readonly #keptBytes: number;
+  readonly #trimThresholdBytes: number;
   /** Whether malloc's thresholds may be changed, because the user has not set them. */
   readonly #mayTune: boolean;
   /** Undefined until first needed, and null if unavailable. */
   #malloc: Malloc | null | undefined;
   #trimmedAtMs = Number.NEGATIVE_INFINITY;
-  #trimTookMs = 0;
+  #lastTrimMs = 0;
 
   /**
    * Must be called before any executor starts. It removes acme's malloc variables, which malloc has already
@@ -49,8 +49,8 @@ export class ProcessMemory extends GarbageWatch {
     super(limitBytes ?? undefined);
     const { env } = process;
     this.#limitBytes = limitBytes ?? totalmem();
-    const shareBytes = (this.#limitBytes * mallocLimits.keptFraction) / (nthreads + 1);
-    this.#keptBytes = Math.min(mallocLimits.keptBytes, shareBytes);
+    const shareBytes = (this.#limitBytes * mallocLimits.trimThresholdFraction) / (nthreads + 1);
+    this.#trimThresholdBytes = Math.min(mallocLimits.trimThresholdBytes, shareBytes);
     this.#mayTune =
       env[ourMark] !== undefined &&
       env.MALLOC_MMAP_THRESHOLD_ === undefined &&
@@ -73,20 +73,23 @@ export class ProcessMemory extends GarbageWatch {
     const malloc = this.#malloc;
     const nowMs = performance.now();
     const pauseMs = isShort
-      ? this.#trimTookMs / mallocLimits.shortTrimShare
-      : Math.max(mallocLimits.trimMs, this.#trimTookMs / mallocLimits.trimShare);
+      ? this.#lastTrimMs / mallocLimits.shortTrimShare
+      : Math.max(mallocLimits.trimMs, this.#lastTrimMs / mallocLimits.trimShare);
     if (malloc === null || nowMs < this.#trimmedAtMs + pauseMs) return bytes;
-    if (this.#mayTune) malloc.letKeep(isShort ? mallocLimits.leastKeptBytes : this.#keptBytes);
+    if (this.#mayTune)
+      malloc.setTrimThreshold(
+        isShort ? mallocLimits.minTrimThresholdBytes : this.#trimThresholdBytes,
+      );
     malloc.trim();
     this.#trimmedAtMs = nowMs;
-    this.#trimTookMs = performance.now() - nowMs;
+    this.#lastTrimMs = performance.now() - nowMs;
     return residentBytes();
   }
 }
 
 interface Malloc {
   /** Sets the trim threshold of each thread's heap to `bytes`, and the mmap threshold to half of that. */
-  letKeep(bytes: number): void;
+  setTrimThreshold(bytes: number): void;
   /** Returns free pages to the system, except those at the top of each thread's heap. */
   trim(): void;
 }
@@ -103,7 +106,7 @@ function loadMalloc(): Malloc | null {
     const mallopt = library.func("int mallopt(int name, int value)");
     const trim = library.func("int malloc_trim(size_t pad)");
     return {
-      letKeep(bytes) {
+      setTrimThreshold(bytes) {
         mallopt(M_TRIM_THRESHOLD, Math.floor(bytes));
         mallopt(M_MMAP_THRESHOLD, Math.max(Math.floor(bytes / 2), mallocLimits.leastMappedBytes));
       },

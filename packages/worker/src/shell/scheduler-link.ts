@@ -133,7 +133,7 @@ export class SchedulerLink {
           throw new SchedulerLostError(`${lost}: ${error.message}`, { cause: error });
         }
         if (performance.now() >= warnAtMs) {
-          warnAtMs = performance.now() + shellLimits.stillWaitingMs;
+          warnAtMs = performance.now() + shellLimits.waitingMessageMs;
           this.#log("no-scheduler", `waiting for the scheduler: ${error.message}`);
         }
       }
@@ -163,10 +163,7 @@ export class SchedulerLink {
       await this.#locate();
       if (this.#address !== address) moved.abort();
     };
-    const addressTimer = setInterval(
-      () => void checkAddress(),
-      shellLimits.silentSchedulerMs,
-    ).unref();
+    const addressTimer = setInterval(() => void checkAddress(), shellLimits.addressCheckMs).unref();
     try {
       await this.#register(withinMs, AbortSignal.any([this.#closed.signal, moved.signal]));
     } catch (error) {
@@ -189,7 +186,7 @@ export class SchedulerLink {
       const kind = await kindOf(connection, timeoutMs);
       connection.send(this.#options.registration(kind));
       const reply = await answerWithin(connection, timeoutMs);
-      this.#open(connection, accepted(reply, address));
+      this.#open(connection, checkRegistration(reply, address));
     } catch (error) {
       connection.abort("the registration failed");
       throw error;
@@ -211,7 +208,7 @@ export class SchedulerLink {
       onBatch: (batch) => this.#receive(link, batch),
       onClose: ({ reason }) => {
         this.#options.onEvent({ type: "disconnected", link, reason });
-        if (!this.#closed.signal.aborted) void this.#comeBack();
+        if (!this.#closed.signal.aborted) void this.#reconnect();
       },
       onLog: this.#options.onLog,
     });
@@ -226,12 +223,12 @@ export class SchedulerLink {
   }
 
   /** Reconnects indefinitely. The core enforces the timeout by closing this link. */
-  async #comeBack(): Promise<void> {
+  async #reconnect(): Promise<void> {
     try {
       await sleep(shellLimits.reconnectMinMs, undefined, { signal: this.#closed.signal });
       await this.#locate();
       // Delay the first "waiting" message, because the core already logs the loss.
-      await this.#untilRegistered(Number.POSITIVE_INFINITY, shellLimits.stillWaitingMs);
+      await this.#untilRegistered(Number.POSITIVE_INFINITY, shellLimits.waitingMessageMs);
     } catch (error) {
       if (this.#closed.signal.aborted) return;
       if (!isAcmeError(error)) throw error;
@@ -300,7 +297,7 @@ async function answerWithin(connection: Connection, timeoutMs: number): Promise<
   }
 }
 
-function accepted(reply: WireValue, address: string): WireMap {
+function checkRegistration(reply: WireValue, address: string): WireMap {
   if (reply instanceof Map && reply.get("status") === "OK") return reply;
   const message = reply instanceof Map ? reply.get("message") : undefined;
   const why = typeof message === "string" ? message : "it gave no reason";

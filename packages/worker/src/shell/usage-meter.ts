@@ -11,7 +11,7 @@ export class UsageMeter {
   readonly #tree = new ProcessTree(process.pid);
   #treeBytes = 0;
   #atMs = performance.now();
-  #cpuMs = ownCpuMs();
+  #cpuMs = processCpuMs();
   #isMeasuring = false;
 
   /** Updates the figures in the background if they are stale. */
@@ -24,7 +24,7 @@ export class UsageMeter {
   }
 
   async #measure(): Promise<void> {
-    const cpuMs = ownCpuMs() + (await this.#tree.descendantsCpuMs());
+    const cpuMs = processCpuMs() + (await this.#tree.descendantsCpuMs());
     const passedMs = performance.now() - this.#atMs;
     // The total can decrease, because the CPU time of a process that outlives its parent is lost.
     this.cpuPercent = Math.max(0, Math.round((100 * (cpuMs - this.#cpuMs)) / passedMs));
@@ -40,7 +40,7 @@ export class UsageMeter {
 }
 
 /** Returns this process's CPU time. On Linux, this includes children that have exited. */
-function ownCpuMs(): number {
+function processCpuMs(): number {
   const { user, system } = process.cpuUsage();
   return processStat(process.pid)?.cpuMs ?? (user + system) / 1_000;
 }

@@ -2,7 +2,7 @@
 // registration, and exits with the worker's exit code.
 import { deferred, type LogRecord, leaveLostFolder } from "@acme/runtime";
 import { timeLimitWarning } from "@acme/runtime/values";
-import { endsForMemory } from "../exec/process-executor.js";
+import { recordMemoryKill } from "../exec/process-executor.js";
 import { exitCodes, shellLimits } from "../limits.js";
 import { exitCodeOf } from "./scheduler-link.js";
 import type { FromWorkerProcess, ToWorkerProcess, WorkerServerOptions } from "./worker-options.js";
@@ -17,7 +17,7 @@ const sendToNanny = (message: FromWorkerProcess, then = () => {}): void => {
 
 // Until the worker has started there is nothing to hand over, so leaving just exits.
 let leave: (graceMs: number, reason: string) => void = () => process.exit(exitCodes.asked);
-let signalled: (name: string) => void = () => {};
+let onSignal: (name: string) => void = () => {};
 let isOnStandby = false;
 let applyStandby = (): void => {};
 let leaveGraceMs: number = shellLimits.leaveGraceMs;
@@ -43,7 +43,7 @@ async function run(options: Omit<WorkerServerOptions, "scheduler">): Promise<num
     };
     const worker = await startWorker({ ...options, scheduler: scheduler.promise }, hooks);
     leave = (graceMs, reason) => worker.leave(graceMs, reason);
-    signalled = (name) => worker.signalled(name);
+    onSignal = (name) => worker.signalled(name);
     applyStandby = () => worker.setStandby(isOnStandby);
     applyStandby();
     const { exitCode, schedulerEnded } = await worker.ended;
@@ -65,7 +65,7 @@ process.execArgv.push(...process.argv.splice(2));
 process.stderr.on("error", () => {});
 for (const signal of ["SIGTERM", "SIGINT", "SIGHUP", "SIGUSR1", "SIGUSR2"] as const) {
   process.on(signal, () => {
-    signalled(signal);
+    onSignal(signal);
     // Batch systems send the other signals to the whole job, so the nanny receives and handles them.
     if (signal === "SIGTERM" || signal === "SIGINT") leave(leaveGraceMs, signal);
   });
@@ -76,7 +76,7 @@ process.once("disconnect", () => {
   leave(orphanGraceMs, "its nanny is gone");
 });
 process.on("message", (message: ToWorkerProcess) => {
-  if (message.type === "ends-for-memory") endsForMemory(message.pid);
+  if (message.type === "ends-for-memory") recordMemoryKill(message.pid);
   else if (message.type === "leave") leave(leaveGraceMs, "SIGTERM");
   else if (message.type === "finish") leave(Number.POSITIVE_INFINITY, timeLimitWarning);
   else if (message.type === "scheduler") scheduler.resolve(message.address);

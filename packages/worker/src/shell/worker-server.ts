@@ -32,7 +32,7 @@ import { UsageMeter } from "./usage-meter.js";
 import type { WorkerServerOptions } from "./worker-options.js";
 
 /** Why a worker shut down. Exit code 0 means that the shutdown was requested. */
-export type WorkerEnd = Pick<core.Left, "exitCode" | "message" | "schedulerEnded">;
+export type WorkerEnd = Pick<core.Shutdown, "exitCode" | "message" | "schedulerEnded">;
 
 /** A worker that is registered with its scheduler. */
 export interface WorkerServer {
@@ -83,7 +83,7 @@ export async function startWorker(
   try {
     await worker.start();
   } catch (error) {
-    await worker.giveUp(error);
+    await worker.abortStart(error);
     throw error;
   }
   return worker;
@@ -166,7 +166,7 @@ class RunningWorker implements WorkerServer {
   }
 
   /** Releases resources after a failed start. */
-  giveUp(error: unknown): Promise<void> {
+  abortStart(error: unknown): Promise<void> {
     return this.#shutDown({ exitCode: exitCodes.mistake, message: String(error) });
   }
 
@@ -174,7 +174,7 @@ class RunningWorker implements WorkerServer {
 
   /** Allocates a receive buffer and counts it for garbage collection, because task arguments bypass the store. */
   readonly #allocate = (bytes: number): Uint8Array => {
-    this.#memory.moved(bytes);
+    this.#memory.recordTraffic(bytes);
     return allocateShared(bytes);
   };
 
@@ -272,7 +272,7 @@ class RunningWorker implements WorkerServer {
       onEvent: this.#post,
       serve: (requestId, values) => this.#peers.serve(requestId, values),
       onMoved: (bytes) => {
-        if (this.#memory.moved(bytes)) this.#measureMemory();
+        if (this.#memory.recordTraffic(bytes)) this.#measureMemory();
       },
       onProblem: (error) => this.#logger.error({ err: error }, error.message),
     });
@@ -289,7 +289,7 @@ class RunningWorker implements WorkerServer {
         this.#comparedPackages = scheduler.packages;
         return identity.registrationOf(this.#self, this.#state, scheduler);
       },
-      onEvent: (event) => this.#hear(event),
+      onEvent: (event) => this.#onSchedulerEvent(event),
       onRegistered: () => this.#hooks.onRegistered?.(),
       onLog: (entry) => logComm(this.#logger, entry),
       onRefused: ({ message }) => {
@@ -300,7 +300,7 @@ class RunningWorker implements WorkerServer {
   }
 
   /** Posts a scheduler event. Connections to a removed worker are closed, so that fetches fail without a timeout. */
-  #hear(event: core.WorkerEvent): void {
+  #onSchedulerEvent(event: core.WorkerEvent): void {
     if (event.type === "scheduler-messages") {
       for (const message of event.messages) {
         if (message.op === "remove-worker") this.#pool.forget(message.worker);
@@ -325,14 +325,14 @@ class RunningWorker implements WorkerServer {
     for (const reply of out.replies) this.#replies.answer(reply);
     for (const instruction of out.fetch) void this.#fetch(instruction);
     for (const call of out.calls) void this.#heartbeat(call);
-    this.#forgetUnkept(events);
+    this.#discardStaged(events);
     if (out.collectGarbage) {
       this.#memory.collect();
       this.#executors.collectGarbage();
     }
     if (out.stuck !== null) this.#endStuck(out.stuck);
     if (out.reconnect) this.#link.reconnect();
-    if (out.left !== null) void this.#shutDown(out.left);
+    if (out.shutdown !== null) void this.#shutDown(out.shutdown);
   }
 
   #endStuck(message: string): void {
@@ -343,18 +343,18 @@ class RunningWorker implements WorkerServer {
     }
   }
 
-  #forgetUnkept(events: readonly core.WorkerEvent[]): void {
+  #discardStaged(events: readonly core.WorkerEvent[]): void {
     for (const event of events) {
       if (event.type === "executed") this.#executors.takeResult(event.executionId);
-      else if (event.type === "fetched") this.#store.forgetUnkept("fetch", event.fetchId);
-      else if (event.type === "request") this.#store.forgetUnkept("request", event.requestId);
+      else if (event.type === "fetched") this.#store.discardStaged("fetch", event.fetchId);
+      else if (event.type === "request") this.#store.discardStaged("request", event.requestId);
     }
   }
 
   #fetch(instruction: core.Outbox["fetch"][number]): Promise<void> {
     return fetchValues(instruction, {
       pool: this.#pool,
-      who: this.address,
+      localAddress: this.address,
       offer: (fetchId, values) => this.#store.offer("fetch", fetchId, values),
       onEvent: this.#post,
     });
@@ -362,7 +362,7 @@ class RunningWorker implements WorkerServer {
 
   async #heartbeat(call: core.Outbox["calls"][number]): Promise<void> {
     const follow = () => void this.#link.followIfMoved();
-    const whileSilent = setInterval(follow, shellLimits.silentSchedulerMs).unref();
+    const whileSilent = setInterval(follow, shellLimits.addressCheckMs).unref();
     try {
       const options = { timeoutMs: shellLimits.heartbeatTimeoutMs };
       const calls = this.#executors.calls();

@@ -36,14 +36,14 @@ class SpillError extends AcmeError {
 
   constructor(action: "write" | "read", path: string, cause: unknown) {
     const why = cause instanceof Error ? cause.message : String(cause);
-    super(`Cannot ${action} a spilled value at ${path}: ${why}. ${remedy(action, cause)}`, {
+    super(`Cannot ${action} a spilled value at ${path}: ${why}. ${adviceFor(action, cause)}`, {
       cause,
     });
     this.path = path;
   }
 }
 
-function remedy(action: "write" | "read", cause: unknown): string {
+function adviceFor(action: "write" | "read", cause: unknown): string {
   if (action === "read") return "It is lost to this worker; check the disk.";
   return isOutOfSpace(cause)
     ? "Free space there, start the worker with a --local-directory on a larger disk, or add workers."
@@ -83,7 +83,7 @@ export class SpillFiles {
   /** @throws SpillError */
   async read({ path, bytes }: SpillFile): Promise<StoredValue> {
     try {
-      const descriptor = await openWhenFree(path, "r");
+      const descriptor = await openWithRetry(path, "r");
       return await readValue(descriptor, bytes).finally(() => close(descriptor));
     } catch (cause) {
       throw new SpillError("read", path, cause);
@@ -101,11 +101,11 @@ export class SpillFiles {
   /** Creates a file. The folder is created on first use, and again if a cleanup job has deleted it. */
   async #create(path: string): Promise<number> {
     try {
-      return await openWhenFree(path, "wx");
+      return await openWithRetry(path, "wx");
     } catch (error) {
       throwUnlessMissing(error);
       await mkdir(this.folder, { recursive: true, mode: 0o700 });
-      return openWhenFree(path, "wx");
+      return openWithRetry(path, "wx");
     }
   }
 }
@@ -118,7 +118,7 @@ function throwUnlessMissing(error: unknown): void {
  * Opens a file, retrying while descriptors are exhausted. A brief shortage must not lose a value or block
  * spilling.
  */
-async function openWhenFree(path: string, flags: "r" | "wx"): Promise<number> {
+async function openWithRetry(path: string, flags: "r" | "wx"): Promise<number> {
   const untilMs = performance.now() + storeLimits.openMs;
   for (;;) {
     try {

@@ -54,7 +54,7 @@ it("keeps values from executions, fetches and requests", () => {
 
 it("discards a staged value once its event has been handled", () => {
   store.offer("fetch", 7, new Map([[a, value("late")]]));
-  store.forgetUnkept("fetch", 7);
+  store.discardStaged("fetch", 7);
   expect(() => store.apply([{ type: "keep", key: a, source: "fetch", id: 7 }])).toThrow(/no value/);
 });
 

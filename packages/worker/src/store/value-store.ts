@@ -1,6 +1,6 @@
 // Holds a worker's serialized values in memory and on disk, following the instructions of the worker's
 // state machine in order. New values are staged under the id of the fetch or request that brought them,
-// until a `keep` instruction stores them.
+// until a `store` instruction stores them.
 import { assert, type TaskKey } from "@acme/protocol";
 import type { WorkerEvent } from "../core/events.js";
 import type { StoreInstruction, ValueSource } from "../core/outbox.js";
@@ -30,7 +30,7 @@ interface ValueStoreOptions {
 export class ValueStore {
   readonly #options: ValueStoreOptions;
   readonly #entries = new Map<TaskKey, Entry>();
-  readonly #arrived = new Map<string, ReadonlyMap<TaskKey, StoredValue>>();
+  readonly #staged = new Map<string, ReadonlyMap<TaskKey, StoredValue>>();
   readonly #files: SpillFiles;
   readonly #spills = new DiskQueue((entry: Entry) => this.#spill(entry));
   readonly #loads = new DiskQueue((entry: Entry) => this.#load(entry));
@@ -49,20 +49,20 @@ export class ValueStore {
     return this.#entries.get(key)?.value ?? undefined;
   }
 
-  /** Stages values for a later `keep` instruction. */
+  /** Stages values for a later `store` instruction. */
   offer(source: ValueSource, id: number, values: ReadonlyMap<TaskKey, StoredValue>): void {
-    this.#arrived.set(`${source}:${id}`, values);
+    this.#staged.set(`${source}:${id}`, values);
   }
 
   /** Discards a source's staged values. Called after the step that handled their event. */
-  forgetUnkept(source: ValueSource, id: number): void {
-    this.#arrived.delete(`${source}:${id}`);
+  discardStaged(source: ValueSource, id: number): void {
+    this.#staged.delete(`${source}:${id}`);
   }
 
   apply(instructions: readonly StoreInstruction[]): void {
     for (const instruction of instructions) {
       if (instruction.type === "keep")
-        this.#keep(instruction.key, instruction.source, instruction.id);
+        this.#store(instruction.key, instruction.source, instruction.id);
       else if (instruction.type === "drop") this.#drop(instruction.key);
       else if (instruction.type === "serve") this.#serve(instruction.requestId, instruction.keys);
       else if (instruction.type === "spill") this.#enqueue(this.#spills, instruction.key);
@@ -76,7 +76,7 @@ export class ValueStore {
     // Delete through the queue, because a recursive `rm` would start on all files at once.
     for (const { file } of this.#entries.values()) if (file !== null) this.#removals.add(file);
     this.#entries.clear();
-    this.#arrived.clear();
+    this.#staged.clear();
     // A file that is still being written would keep its folder from being removed.
     for (const queue of [this.#spills, this.#loads, this.#removals]) await queue.done();
     await this.#files.removeFolder().catch(this.#options.onProblem);
@@ -92,11 +92,11 @@ export class ValueStore {
     return this.#entries.get(entry.key) !== entry;
   }
 
-  #keep(key: TaskKey, source: ValueSource, id: number): void {
+  #store(key: TaskKey, source: ValueSource, id: number): void {
     const value =
       source === "execution"
         ? this.#options.takeResult(id)
-        : this.#arrived.get(`${source}:${id}`)?.get(key);
+        : this.#staged.get(`${source}:${id}`)?.get(key);
     if (value === undefined) throw new Error(`no value of ${key} waits under ${source} ${id}`);
     this.#drop(key);
     this.#entries.set(key, { key, value, file: null });

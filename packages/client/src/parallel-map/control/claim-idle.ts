@@ -1,7 +1,7 @@
 // Takes ownership of a run that nobody is using. The absence of an owner does not show that, because a
 // detached run has none while it is queued or moves from one job to the next.
 
-import { type Ownership, OwnerToken, type RunPaths, refuseOwned } from "@acme/runs";
+import { assertUnowned, type Ownership, OwnerToken, type RunPaths } from "@acme/runs";
 import { RunDetachedError } from "../errors/map-errors.js";
 import { read } from "../status/records.js";
 import { hasEnded, statusOf } from "../status/status.js";
@@ -15,7 +15,7 @@ import { submissionIn } from "../status/submission.js";
  */
 export async function claimIdle(
   paths: RunPaths,
-  refuseLive: (paths: RunPaths) => Promise<void> = refuseDetached,
+  refuseLive: (paths: RunPaths) => Promise<void> = assertNotDetached,
 ): Promise<Ownership> {
   const checkedId = read(paths, "")?.id;
   await refuseLive(paths);
@@ -27,11 +27,11 @@ export async function claimIdle(
 }
 
 /** @throws RunDetachedError if a detached run is in progress and has no owner */
-async function refuseDetached(paths: RunPaths): Promise<void> {
+async function assertNotDetached(paths: RunPaths): Promise<void> {
   const submission = submissionIn(paths);
   const status = submission && (await statusOf(submission));
   if (status === undefined || hasEnded(status)) return;
   // If a coordinator owns the run, name that process.
-  await refuseOwned(paths.records);
+  await assertUnowned(paths.records);
   throw new RunDetachedError(paths.folder, status.state);
 }

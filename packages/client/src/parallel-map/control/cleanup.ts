@@ -45,7 +45,7 @@ export interface CleanupReport {
 const dayMs = 86_400_000;
 
 /** Ends the name of a run folder while it is being deleted. */
-const deleting = ".deleting";
+const deletingSuffix = ".deleting";
 
 /**
  * Deletes old run folders with default names (`ACME_YYYYMMDD-hhmmss-ffffff`), and no others. Folders of runs in
@@ -68,9 +68,9 @@ export async function cleanup({
   const removed: string[] = [];
   const kept: string[] = [];
   for (const entry of entriesIn(resolve(folder))) {
-    if (!entry.isDirectory() || !isRunFolderName(basename(entry.name, deleting))) continue;
+    if (!entry.isDirectory() || !isRunFolderName(basename(entry.name, deletingSuffix))) continue;
     const path = join(resolve(folder), entry.name);
-    if (entry.name.endsWith(deleting)) {
+    if (entry.name.endsWith(deletingSuffix)) {
       // An earlier cleanup was interrupted.
       await cleanUp(path);
       continue;
@@ -92,16 +92,16 @@ export async function cleanup({
  *
  * @returns messages for the user
  */
-export async function tidyRunFolders(
+export async function removeOldRunFolders(
   olderThanDays: number | undefined,
-  reader: Frontend,
+  frontend: Frontend,
 ): Promise<string[]> {
   if (olderThanDays === undefined) {
     const count = (await namesIn(resolve("."))).filter(isRunFolderName).length;
     if (count <= storageLimits.runFoldersTold) return [];
     const others = { shell: "rm -r", sbatch: "rm -r", python: "cleanup_threshold_days" };
     const how =
-      reader && reader !== "program" ? others[reader] : "cleanupThresholdDays, or cleanup(),";
+      frontend && frontend !== "program" ? others[frontend] : "cleanupThresholdDays, or cleanup(),";
     return [`${count} run folders ACME_… are here: ${how} removes them`];
   }
   const { removed, kept } = await cleanup({ olderThanDays });
@@ -136,15 +136,15 @@ async function removeIfIdle(folder: string, mtimeMs: number): Promise<boolean> {
     const runs = runsIn(folder);
     for (const paths of runs) {
       refuseLinks(paths);
-      const owner = await claimIdle(paths).catch(unlessDiskFull);
+      const owner = await claimIdle(paths).catch(ignoreDiskFull);
       if (owner !== undefined) owners.push(owner);
     }
     if (statNow(folder)?.mtimeMs !== mtimeMs || runsIn(folder).length !== runs.length) return false;
     for (const owner of owners) owner.refuseUnlessHeld();
     // The tokens are deleted with the folder. Once it is renamed, no new run can begin in what is left.
-    renameSync(folder, folder + deleting);
-    if (await cleanUp(folder + deleting)) return true;
-    renameSync(folder + deleting, folder);
+    renameSync(folder, folder + deletingSuffix);
+    if (await cleanUp(folder + deletingSuffix)) return true;
+    renameSync(folder + deletingSuffix, folder);
     return false;
   } catch {
     return false;
@@ -157,6 +157,6 @@ async function removeIfIdle(folder: string, mtimeMs: number): Promise<boolean> {
  * A claim fails for lack of space only after the run was found idle, and then nobody else can claim it
  * either. Cleaning up must work on a full disk.
  */
-function unlessDiskFull(error: unknown): undefined {
+function ignoreDiskFull(error: unknown): undefined {
   if (systemCodeOf(error) !== "disk-full" && !isOutOfSpace(error)) throw error;
 }

@@ -46,7 +46,7 @@ import {
 } from "../status/records.js";
 import { otherAuthorOf } from "../status/run-author.js";
 import { type DetachedStatus, hasEnded, jobsOf, movedEnd, statusOf } from "../status/status.js";
-import { type FoundSubmission, submissionIn } from "../status/submission.js";
+import { submissionIn, type VerifiedSubmission } from "../status/submission.js";
 import { removeAllWaiting, waitingFor } from "../status/waiting-submissions.js";
 import type { FolderHandle } from "./folder-handle.js";
 import { startWaiting } from "./start-waiting.js";
@@ -64,7 +64,7 @@ interface Ender {
  * Returns the outcome to record if the run was moved or cancelled, or if a coordinator had already begun to
  * end it. Returns undefined if the run should continue.
  */
-export function dueEnd(run: Submission): RunEnd | undefined {
+export function pendingOutcome(run: Submission): RunEnd | undefined {
   if (read(run, "")?.id !== run.id) return movedEnd(run.folder);
   const { ending } = read(run, "-state") ?? {};
   if (ending !== undefined) return ending;
@@ -87,8 +87,8 @@ export async function endRun(given: Submission, end: RunEnd, ender: Ender = {}):
   // supervisor cancels the rest.
   await (job === undefined ? cancelled : cancelled?.catch((error: Error) => warn(given, error)));
   await release?.().catch(() => {});
-  const run = isInItsFolder(given) ? given : handle?.moved();
-  const place = run ?? handle?.place;
+  const run = isFolderIntact(given) ? given : handle?.relocatedRun();
+  const place = run ?? handle?.recordsLocation;
   // A node may be unable to follow a renamed folder, as on FUSE. The submitting machine may still find it.
   if (job !== undefined && run === undefined && (await isOwned(given.kept.folder))) return;
   // A full disk or a command that cannot start must not keep the run from ending.
@@ -117,7 +117,7 @@ function warn({ folder }: Submission, { message }: Error): void {
 }
 
 /** False if the folder was moved, deleted or given to another run, or its records are now elsewhere. */
-const isInItsFolder = (run: Submission): boolean =>
+const isFolderIntact = (run: Submission): boolean =>
   ![mainRecords(run.folder), run.records].some(isLink) && read(run, "")?.id === run.id;
 
 /**
@@ -285,7 +285,7 @@ export async function waitForRun(dir: RunTarget, which: WhichRun = {}): Promise<
 export const endOf = ({ state, cause }: DetachedStatus) => ({ state, cause }) as RunEnd;
 
 /** Polls until the run has ended. If the run has died without recording an outcome, records it. */
-async function watchUntilEnd(run: FoundSubmission): Promise<void> {
+async function watchUntilEnd(run: VerifiedSubmission): Promise<void> {
   const { pollMs, queueMs } = detachLimits;
   const startMs = performance.now();
   for (let askAtMs = 0; !read(run, "-end"); await sleep(pollMs)) {

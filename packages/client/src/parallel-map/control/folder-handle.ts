@@ -22,7 +22,7 @@ export class FolderHandle {
    * Returns the run with its new paths, or undefined if they are unknown, as after a rename on another NFS
    * client.
    */
-  moved(): Submission | undefined {
+  relocatedRun(): Submission | undefined {
     const run = this.#run;
     try {
       const records = readlinkSync(this.#link ?? "");
@@ -34,7 +34,7 @@ export class FolderHandle {
   }
 
   /** A location at which the outcome can be recorded even if the folder's new path is unknown. */
-  get place(): Pick<Submission, "records"> | undefined {
+  get recordsLocation(): Pick<Submission, "records"> | undefined {
     return this.#link === undefined ? undefined : { records: this.#link };
   }
 }

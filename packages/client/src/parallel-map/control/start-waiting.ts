@@ -5,9 +5,9 @@ import { appendFile } from "node:fs/promises";
 import { give } from "@acme/calls";
 import { isMissing, logOf, read, type Submission } from "../status/records.js";
 import {
+  claimOldestWaiting,
   removeAllWaiting,
   removeWaiting,
-  takeWaiting,
   type WaitingSubmission,
 } from "../status/waiting-submissions.js";
 
@@ -15,7 +15,7 @@ import {
 export async function startWaiting(run: Pick<Submission, "records">): Promise<void> {
   if (isMissing(run.records)) await removeAllWaiting(run);
   while (read(run, "") === undefined || read(run, "-end") !== undefined) {
-    const next = await takeWaiting(run);
+    const next = await claimOldestWaiting(run);
     if (next === undefined) return;
     const output = await outputOf(next).catch((error: Error) => `${error.message}\n`);
     await appendFile(logOf(run), `acme: submitting ${next.text}\n${output}`).catch(() => {});

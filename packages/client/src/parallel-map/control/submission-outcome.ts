@@ -6,18 +6,18 @@ import { earlierEndPath, type RunEnd, read, readJson } from "../status/records.j
 import { hasEnded, jobsOf, statusOf } from "../status/status.js";
 import { submissionIn } from "../status/submission.js";
 import { addWaiting, type WaitingSubmission, waitingFor } from "../status/waiting-submissions.js";
-import { cancelRun, dueEnd, endOf, endRun } from "./end-run.js";
+import { cancelRun, endOf, endRun, pendingOutcome } from "./end-run.js";
 import { startWaiting } from "./start-waiting.js";
 
 const pathsIn = async (folder: string): Promise<RunPaths> => (await findRun(folder, {})).paths;
 
 /** @internal Whether this user's detached run has not ended, and a submission can wait for it. */
-export async function takesWaiting(folder: string): Promise<boolean> {
+export async function acceptsWaitingSubmissions(folder: string): Promise<boolean> {
   const run = submissionIn(await pathsIn(folder));
   if (!run?.startsWaiting || run.otherOwner !== undefined) return false;
   if (hasEnded(await statusOf(run))) return false;
   // That query may be the first to show that the user has just cancelled the run's outcome job.
-  if (dueEnd(run)?.state !== "cancelled" || waitingFor(run).length > 0) return true;
+  if (pendingOutcome(run)?.state !== "cancelled" || waitingFor(run).length > 0) return true;
   await cancelRun(folder);
   return false;
 }

@@ -10,12 +10,12 @@ export const detachLimits = Object.freeze({
   pollMs: 500,
   launcherPollMs: 1_000,
   /** The minimum and maximum interval between queries to the batch system. */
-  soonMs: 2_000,
+  minQueryMs: 2_000,
   queueMs: 60_000,
   /** After this long without a heartbeat, the batch system is asked whether the coordinator's job has ended. */
   overdueMs: 5_000,
   /** After this long without a heartbeat, the run is shown as waiting for its next coordinator. */
-  silentMs: 30_000,
+  heartbeatGapMs: 30_000,
   /**
    * Jobs add a random delay of up to this value times the number of jobs, so that few query the batch
    * system at once.

@@ -34,7 +34,7 @@ export const mapCoreLimits = Object.freeze({
    * is slow.
    */
   pilotEnds: 6,
-  pilotEndsPerSlot: 1.5,
+  pilotCallsPerSlot: 1.5,
   /**
    * The number of tasks of short calls in flight, per slot and as a minimum. Their timings determine the
    * size of later tasks.

@@ -63,7 +63,7 @@ export interface OpenTask {
   readonly copiedBytes: number;
 }
 
-export interface KnownEnd {
+export interface StoredOutcome {
   readonly index: number;
   readonly payload: unknown;
   /** Default: `done`. */
@@ -81,7 +81,7 @@ export type MapEvent =
       grown?: readonly { index: number; attempts: number; size: JobSize }[];
     }
   /** Some of the requested calls already finished in an earlier session. */
-  | { type: "known"; ends: readonly KnownEnd[]; pulled: number }
+  | { type: "known"; ends: readonly StoredOutcome[]; pulled: number }
   /** The input source is exhausted. */
   | { type: "source-ended" }
   /** The latest known number of slots in the cluster. */
@@ -146,7 +146,7 @@ export interface RemainingTasks {
   readonly slots: number;
 }
 
-export const noneHeldBack: RemainingTasks = Object.freeze({ tasks: 0, slots: 0 });
+export const noRemainingTasks: RemainingTasks = Object.freeze({ tasks: 0, slots: 0 });
 
 /** The actions that the shell must carry out after a step, in the order of the fields. */
 export class MapOutbox {
@@ -174,7 +174,7 @@ export interface MapRules {
   readonly parallelism: number | null;
   readonly retries: RetryRules;
   /** If true, even short calls are not batched. */
-  readonly alone?: boolean;
+  readonly neverBatch?: boolean;
   /** The worker memory that a first attempt requires, or null if there is no requirement. */
   readonly memoryBytes: number | null;
 }
@@ -200,7 +200,7 @@ export const mayEndOtherwise = (code: string | null): boolean =>
  * Whether the process may have run out of memory. A nanny or executor reports this explicitly, but the
  * operating system and the batch system may kill a process without giving a reason.
  */
-export const mayLackMemory = (death: Death | null): boolean =>
+export const mayBeOutOfMemory = (death: Death | null): boolean =>
   death === "memory" || death === "killed" || death === "gone";
 
 /** Returns the delay before retrying the given failed attempt. Attempts are numbered from 1. */
@@ -246,7 +246,7 @@ export class Queue<T> {
 }
 
 /** The retry state of a call that needs more than one attempt. */
-export interface Tried {
+export interface RetryState {
   /** Attempts that failed. */
   attempts: number;
   /** The memory to request, or null to use `MapRules.memoryBytes`. */
@@ -261,7 +261,12 @@ export interface Tried {
   grown: number;
 }
 
-export const newTried = (): Tried => ({ attempts: 0, memoryBytes: null, forgotten: 0, grown: 0 });
+export const newTried = (): RetryState => ({
+  attempts: 0,
+  memoryBytes: null,
+  forgotten: 0,
+  grown: 0,
+});
 
 export class MapState {
   readonly rules: MapRules;
@@ -275,12 +280,12 @@ export class MapState {
   /** Calls that can be sent, in order. */
   readonly waiting = new Queue<number>();
   /** Calls that each need their own task. They are sent before the calls in `waiting`. */
-  readonly alone = new Queue<number>();
+  readonly neverBatch = new Queue<number>();
   /** Calls that tasks returned without starting them. They are spread over all slots, ahead of `waiting`. */
-  readonly handedBack = new Queue<number>();
+  readonly returned = new Queue<number>();
   /** Calls that are waiting for a retry, soonest first. */
   delayed: { readonly index: number; readonly atMs: number }[] = [];
-  readonly tried = new Map<number, Tried>();
+  readonly retries = new Map<number, RetryState>();
   /** The sizes of open calls with large arguments. `heldBytes` is the sum of their `newBytes`. */
   readonly sizes = new Map<number, CallSize>();
   heldBytes = 0;
@@ -291,13 +296,13 @@ export class MapState {
   /** The number of calls in `tasks`. */
   sent = 0;
   /** Outcomes that the user has not taken yet. */
-  untaken = 0;
+  unconsumed = 0;
   slots: number = mapCoreLimits.slots;
   bytesPerCall = 0;
   /** The last few durations, in no order. */
   readonly durations: number[] = [];
   /** The number of attempts that workers have reported as finished. */
-  ends = 0;
+  finishedAttempts = 0;
   /** When the pilot phase times out, or null if it has not started. */
   pilotUntilMs: number | null = null;
   /** When to next report the remaining work to the scheduler, or null if no report is scheduled. */
@@ -311,8 +316,8 @@ export class MapState {
 }
 
 /** Counts the calls that have been read from the source and have no outcome yet. */
-export const openCalls = ({ waiting, alone, handedBack, delayed, sent }: MapState): number =>
-  waiting.length + alone.length + handedBack.length + delayed.length + sent;
+export const openCalls = ({ waiting, neverBatch, returned, delayed, sent }: MapState): number =>
+  waiting.length + neverBatch.length + returned.length + delayed.length + sent;
 
 export interface Turn {
   readonly state: MapState;
@@ -330,9 +335,9 @@ export function validate(state: MapState): void {
   const open = openCalls(state);
   const seen = new Set([...sent, ...state.delayed.map(({ index }) => index)]);
   check(seen.size === sent.length + state.delayed.length, "a call is in two places");
-  check(Math.max(state.tried.size, state.sizes.size) <= open, "an ended call is remembered");
+  check(Math.max(state.retries.size, state.sizes.size) <= open, "an ended call is remembered");
   check(state.pulled >= 0, "more calls came than were pulled");
-  check(state.untaken >= 0, "more outcomes were taken than there are");
+  check(state.unconsumed >= 0, "more outcomes were taken than there are");
   const isSorted = state.delayed.every(({ atMs }, i) => (state.delayed[i - 1]?.atMs ?? 0) <= atMs);
   check(isSorted, "the delayed calls are out of order");
   if (state.end !== null) check(open === 0, `it ended with ${open} calls open`);

@@ -95,7 +95,7 @@ test("stays within maxInFlight, counting unconsumed results", () => {
   const { send } = at(0, arrived(range(0, 4)));
   expect(send).toHaveLength(4);
   expect(at(100, ended(1, ok(0)), ended(2, ok(1))).pull).toBe(0);
-  expect(state.untaken).toBe(2);
+  expect(state.unconsumed).toBe(2);
   expect(at(100, { type: "taken", count: 2 }).pull).toBe(2);
 });
 
@@ -398,7 +398,7 @@ test("nothing is kept of calls that have ended", () => {
 
 const sizes = (state: MapState) => [
   state.tasks.size,
-  state.tried.size,
+  state.retries.size,
   state.waiting.length,
   state.delayed.length,
 ];

@@ -1,7 +1,7 @@
 // The map core: decides which calls to send, how to batch them into tasks, and when to retry them.
 //
 // Invariants:
-// - An unfinished call is in exactly one of `waiting`, `alone`, `handedBack`, `delayed` and `tasks`.
+// - An unfinished call is in exactly one of `waiting`, `neverBatch`, `returned`, `delayed` and `tasks`.
 // - A call gets exactly one outcome, unless the map stops early. A failed call is retried in its own task.
 // - Inputs are read only while unfinished calls and unconsumed outcomes are below the in-flight limit.
 // - Once the map has ended, no call is open and all events are ignored.
@@ -16,22 +16,22 @@ import {
   type CallBatch,
   type CallEnd,
   type Fault,
-  type KnownEnd,
   type LargeValue,
   type MapEnd,
   type MapEvent,
   type MapOutbox,
   type MapState,
+  mayBeOutOfMemory,
   mayEndOtherwise,
-  mayLackMemory,
   newTried,
-  noneHeldBack,
+  noRemainingTasks,
   type OpenTask,
   openCalls,
   type Queue,
   type RemainingTasks,
+  type RetryState,
+  type StoredOutcome,
   type TaskId,
-  type Tried,
   type Turn,
 } from "./state.js";
 
@@ -67,8 +67,8 @@ function apply(turn: Turn, event: MapEvent): void {
       state.waiting.push(event.indexes);
       for (const { index, attempts, size } of event.grown ?? []) {
         state.arrived += 1;
-        state.tried.set(index, { ...newTried(), attempts, grown: attempts, size });
-        state.alone.push([index]);
+        state.retries.set(index, { ...newTried(), attempts, grown: attempts, size });
+        state.neverBatch.push([index]);
       }
       for (const [index, size] of event.sizes ?? []) {
         state.sizes.set(index, size);
@@ -76,7 +76,7 @@ function apply(turn: Turn, event: MapEvent): void {
       }
       return;
     case "known":
-      known(turn, event.ends, event.pulled);
+      onStoredOutcomes(turn, event.ends, event.pulled);
       return;
     case "source-ended":
       state.sourceEnded = true;
@@ -98,10 +98,10 @@ function apply(turn: Turn, event: MapEvent): void {
       taskForgotten(turn, event.taskId, event.fault);
       return;
     case "killed":
-      killed(turn, event);
+      onKilled(turn, event);
       return;
     case "taken":
-      state.untaken -= event.count;
+      state.unconsumed -= event.count;
       return;
     case "cancel":
       stop(turn, "cancelled");
@@ -111,9 +111,13 @@ function apply(turn: Turn, event: MapEvent): void {
   }
 }
 
-function known({ state, out }: Turn, ends: readonly KnownEnd[], pulled: number): void {
+function onStoredOutcomes(
+  { state, out }: Turn,
+  ends: readonly StoredOutcome[],
+  pulled: number,
+): void {
   state.pulled -= pulled;
-  state.untaken += ends.length;
+  state.unconsumed += ends.length;
   for (const { index, payload, status = "done" as const } of ends) {
     out.outcomes.push({ index, status, attempts: 0, payload });
   }
@@ -123,12 +127,12 @@ function known({ state, out }: Turn, ends: readonly KnownEnd[], pulled: number):
 function taskEnded(turn: Turn, taskId: TaskId, ends: readonly CallEnd[]): void {
   const indexes = turn.state.tasks.get(taskId)?.indexes ?? [];
   if (!forgetTask(turn.state, taskId)) return;
-  turn.state.handedBack.push(indexes.slice(ends.length));
+  turn.state.returned.push(indexes.slice(ends.length));
   for (const end of ends) {
     if (turn.state.end !== null) return;
     remember(turn.state, end.durationMs);
     if (end.ok) done(turn, end.index, end.payload);
-    else failed(turn, end.index, end.fault);
+    else onFailed(turn, end.index, end.fault);
   }
 }
 
@@ -136,8 +140,8 @@ function taskEnded(turn: Turn, taskId: TaskId, ends: readonly CallEnd[]): void {
 function taskFailed(turn: Turn, taskId: TaskId, fault: Fault): void {
   const indexes = turn.state.tasks.get(taskId)?.indexes ?? [];
   if (!forgetTask(turn.state, taskId)) return;
-  if (indexes.length > 1) turn.state.alone.push(indexes);
-  else for (const index of indexes) failed(turn, index, fault);
+  if (indexes.length > 1) turn.state.neverBatch.push(indexes);
+  else for (const index of indexes) onFailed(turn, index, fault);
 }
 
 /**
@@ -150,12 +154,14 @@ function taskForgotten(turn: Turn, taskId: TaskId, fault: Fault): void {
   if (!forgetTask(state, taskId)) return;
   for (const index of indexes) {
     if (state.end !== null) return;
-    const tried = state.tried.get(index) ?? newTried();
+    const tried = state.retries.get(index) ?? newTried();
     tried.forgotten += 1;
-    state.tried.set(index, tried);
-    if (tried.forgotten > mapCoreLimits.forgottenTimes) failed(turn, index, fault);
+    state.retries.set(index, tried);
+    if (tried.forgotten > mapCoreLimits.forgottenTimes) onFailed(turn, index, fault);
     else
-      (tried.attempts === 0 && tried.forgotten === 1 ? state.waiting : state.alone).push([index]);
+      (tried.attempts === 0 && tried.forgotten === 1 ? state.waiting : state.neverBatch).push([
+        index,
+      ]);
   }
 }
 
@@ -163,10 +169,10 @@ function taskForgotten(turn: Turn, taskId: TaskId, fault: Fault): void {
  * Cancels and fails the task of a killed call, which would be killed again in a job of the same size. Does
  * nothing if the call has already moved to a larger job.
  */
-function killed(turn: Turn, { index, size, fault }: Extract<MapEvent, { type: "killed" }>): void {
+function onKilled(turn: Turn, { index, size, fault }: Extract<MapEvent, { type: "killed" }>): void {
   const { state, out } = turn;
   const [taskId] = [...state.tasks].find(([, { indexes }]) => indexes[0] === index) ?? [];
-  if (taskId === undefined || state.tried.get(index)?.size !== size) return;
+  if (taskId === undefined || state.retries.get(index)?.size !== size) return;
   out.cancel.push(taskId);
   taskFailed(turn, taskId, fault);
 }
@@ -181,39 +187,39 @@ function forgetTask(state: MapState, taskId: TaskId): boolean {
 }
 
 function remember(state: MapState, durationMs: number): void {
-  state.durations[state.ends % mapCoreLimits.durations] = durationMs;
-  state.ends += 1;
+  state.durations[state.finishedAttempts % mapCoreLimits.durations] = durationMs;
+  state.finishedAttempts += 1;
 }
 
 function callEnded(state: MapState, index: number): void {
-  state.tried.delete(index);
+  state.retries.delete(index);
   state.heldBytes -= state.sizes.get(index)?.newBytes ?? 0;
   state.sizes.delete(index);
-  state.untaken += 1;
+  state.unconsumed += 1;
 }
 
 function done({ state, out }: Turn, index: number, payload: unknown): void {
-  const attempts = (state.tried.get(index)?.attempts ?? 0) + 1;
+  const attempts = (state.retries.get(index)?.attempts ?? 0) + 1;
   callEnded(state, index);
   out.outcomes.push({ index, status: "done", attempts, payload });
 }
 
-function failed(turn: Turn, index: number, fault: Fault): void {
+function onFailed(turn: Turn, index: number, fault: Fault): void {
   const { state, out, nowMs } = turn;
   const { retries, onError } = state.rules;
-  const tried = state.tried.get(index) ?? newTried();
+  const tried = state.retries.get(index) ?? newTried();
   tried.attempts += 1;
   const { payload, larger } = fault;
   if (larger !== undefined) {
-    state.tried.set(index, { ...tried, size: larger, grown: tried.grown + 1, forgotten: 0 });
-    state.alone.push([index]);
+    state.retries.set(index, { ...tried, size: larger, grown: tried.grown + 1, forgotten: 0 });
+    state.neverBatch.push([index]);
     out.retries.push({ index, attempt: tried.attempts, afterMs: 0, payload, larger });
     return;
   }
   if (mayEndOtherwise(fault.code) && tried.attempts - tried.grown <= retries.max) {
     const afterMs = backoffAfter(tried.attempts - tried.grown, retries);
     raiseMemory(state, tried, fault);
-    state.tried.set(index, tried);
+    state.retries.set(index, tried);
     delay(state, index, nowMs + afterMs);
     out.retries.push({ index, attempt: tried.attempts, afterMs, payload });
     return;
@@ -224,8 +230,8 @@ function failed(turn: Turn, index: number, fault: Fault): void {
 }
 
 /** Raises a call's memory request, but not above the largest worker, or the call would wait forever. */
-function raiseMemory({ rules }: MapState, tried: Tried, { death, memory }: Fault): void {
-  if (memory === null || !mayLackMemory(death)) return;
+function raiseMemory({ rules }: MapState, tried: RetryState, { death, memory }: Fault): void {
+  if (memory === null || !mayBeOutOfMemory(death)) return;
   const { workerBytes, largestBytes } = memory;
   const hadBytes = Math.max(tried.memoryBytes ?? rules.memoryBytes ?? 0, workerBytes);
   const wantedBytes = Math.ceil(hadBytes * rules.retries.memoryFactor);
@@ -249,10 +255,10 @@ function stop({ state, out }: Turn, end: MapEnd): void {
   state.sizes.clear();
   state.heldBytes = 0;
   state.waiting.clear();
-  state.alone.clear();
-  state.handedBack.clear();
+  state.neverBatch.clear();
+  state.returned.clear();
   state.delayed = [];
-  state.tried.clear();
+  state.retries.clear();
   // Drop the tasks queued earlier in this step, since their results are no longer needed.
   out.send = [];
   state.end = end;
@@ -263,8 +269,8 @@ function stop({ state, out }: Turn, end: MapEnd): void {
 function sendAndPull(turn: Turn): void {
   const { state, out, nowMs } = turn;
   wakeDelayed(turn);
-  while (state.alone.length > 0 && hasRoom(state)) send(turn, state.alone, 1);
-  if (state.handedBack.length > 0) sendHandedBack(turn);
+  while (state.neverBatch.length > 0 && canSendTask(state)) send(turn, state.neverBatch, 1);
+  if (state.returned.length > 0) resendReturned(turn);
   if (state.waiting.length > 0) {
     state.pilotUntilMs ??= nowMs + mapCoreLimits.pilotMs;
     sendWaiting(turn);
@@ -287,15 +293,15 @@ function sendAndPull(turn: Turn): void {
  */
 function reportRemaining(turn: Turn): number | null {
   const { state, out, nowMs } = turn;
-  const waiting = state.waiting.length + state.alone.length + state.handedBack.length;
+  const waiting = state.waiting.length + state.neverBatch.length + state.returned.length;
   if (waiting + unread(state) === 0) {
-    if (state.reportAtMs !== null) out.remaining = noneHeldBack;
+    if (state.reportAtMs !== null) out.remaining = noRemainingTasks;
     state.reportAtMs = null;
     return null;
   }
   // More workers are of no use to a map that waits for its inputs, or for the loop that takes its results.
   const waitsForProgram =
-    (waiting === 0 && state.pulled > 0) || state.untaken > inFlight(state) / 2;
+    (waiting === 0 && state.pulled > 0) || state.unconsumed > inFlight(state) / 2;
   if (waitsForProgram || state.sent === 0) return null;
   if (isPilot(turn)) return state.pilotUntilMs;
   state.reportAtMs ??= nowMs + mapCoreLimits.remainingMs;
@@ -332,15 +338,15 @@ function wakeDelayed({ state, nowMs }: Turn): void {
   const { delayed } = state;
   let due = 0;
   while (due < delayed.length && (delayed[due] as { atMs: number }).atMs <= nowMs) due += 1;
-  if (due > 0) state.alone.push(delayed.splice(0, due).map(({ index }) => index));
+  if (due > 0) state.neverBatch.push(delayed.splice(0, due).map(({ index }) => index));
 }
 
 /** Resends returned calls in batches, since perhaps only one call was slow and each task loads the shared values. */
-function sendHandedBack(turn: Turn): void {
+function resendReturned(turn: Turn): void {
   const { state } = turn;
-  const { handedBack } = state;
-  const perTask = Math.min(callsPerTask(state), Math.ceil(handedBack.length / 2 / slotsFor(state)));
-  while (handedBack.length > 0 && hasRoom(state)) send(turn, handedBack, perTask);
+  const { returned } = state;
+  const perTask = Math.min(callsPerTask(state), Math.ceil(returned.length / 2 / slotsFor(state)));
+  while (returned.length > 0 && canSendTask(state)) send(turn, returned, perTask);
 }
 
 function sendWaiting(turn: Turn): void {
@@ -348,7 +354,7 @@ function sendWaiting(turn: Turn): void {
   const perTask = callsPerTask(state);
   for (
     let tasks = sendable(turn);
-    tasks > 0 && state.waiting.length > 0 && hasRoom(state);
+    tasks > 0 && state.waiting.length > 0 && canSendTask(state);
     tasks--
   ) {
     send(turn, state.waiting, perTask);
@@ -380,7 +386,7 @@ function send({ state, out }: Turn, queue: Queue<number>, most: number): void {
   state.tasks.set(taskId, task);
   state.copiedBytes += task.copiedBytes;
   state.sent += indexes.length;
-  const tried = state.tried.get(indexes[0] as number);
+  const tried = state.retries.get(indexes[0] as number);
   const batch: CallBatch = {
     taskId,
     indexes,
@@ -394,8 +400,8 @@ function send({ state, out }: Turn, queue: Queue<number>, most: number): void {
 /** Whether the map is still in its pilot phase, which holds most calls back until durations are known. */
 function isPilot({ state, nowMs }: Turn): boolean {
   if (nowMs >= (state.pilotUntilMs ?? Number.POSITIVE_INFINITY)) return false;
-  const { pilotEnds, pilotEndsPerSlot } = mapCoreLimits;
-  return state.ends < Math.max(pilotEnds, pilotEndsPerSlot * slotsFor(state));
+  const { pilotEnds, pilotCallsPerSlot } = mapCoreLimits;
+  return state.finishedAttempts < Math.max(pilotEnds, pilotCallsPerSlot * slotsFor(state));
 }
 
 /** Returns the number of slots that this map may use at once. */
@@ -403,14 +409,14 @@ const slotsFor = ({ slots, rules }: MapState): number =>
   Math.min(slots, rules.parallelism ?? slots);
 
 /** Whether `parallelism` and the memory limit allow another task. */
-function hasRoom(state: MapState): boolean {
+function canSendTask(state: MapState): boolean {
   const { tasks, rules, copiedBytes } = state;
   if (tasks.size >= (rules.parallelism ?? Number.POSITIVE_INFINITY)) return false;
-  return !areEnough(state, tasks.size, copiedBytes);
+  return !isSaturated(state, tasks.size, copiedBytes);
 }
 
 /** Whether `count` calls or tasks have reached the memory limit and are enough to keep every slot busy. */
-const areEnough = (state: MapState, count: number, bytes: number): boolean =>
+const isSaturated = (state: MapState, count: number, bytes: number): boolean =>
   state.rules.maxInFlight === null &&
   bytes >= mapCoreLimits.inFlightBytes &&
   count >= mapCoreLimits.largePerSlot * slotsFor(state);
@@ -420,17 +426,17 @@ function sendable(turn: Turn): number {
   const { state } = turn;
   const { pilotCalls, tasksPerSlot, tasksAtLeast } = mapCoreLimits;
   if (isPilot(turn)) {
-    return Math.max(pilotCalls - state.ends, 2 * slotsFor(state)) - state.tasks.size;
+    return Math.max(pilotCalls - state.finishedAttempts, 2 * slotsFor(state)) - state.tasks.size;
   }
   const typicalMs = typicalDuration(state);
-  if (!state.rules.alone && typicalMs === null) {
+  if (!state.rules.neverBatch && typicalMs === null) {
     // No call has finished, perhaps because workers are still queued or importing a large library. Limit
     // the tasks, since calls cannot be batched until their duration is known.
     return (
       Math.max(mapCoreLimits.unmeasuredTasks, tasksPerSlot * slotsFor(state)) - state.tasks.size
     );
   }
-  if (state.rules.alone || !isSmall(typicalMs)) return state.waiting.length;
+  if (state.rules.neverBatch || !isSmall(typicalMs)) return state.waiting.length;
   // Send only a few tasks: the first calls are slow, so batches sized by their timings are too small.
   return Math.max(tasksAtLeast, tasksPerSlot * slotsFor(state)) - state.tasks.size;
 }
@@ -440,11 +446,11 @@ function callsPerTask(state: MapState): number {
   const { taskMs, taskCalls, taskBytes, minBatchShare, minBatchMs, minBatchShareMax } =
     mapCoreLimits;
   const typicalMs = typicalDuration(state);
-  if (state.rules.alone || !isSmall(typicalMs)) return 1;
+  if (state.rules.neverBatch || !isSmall(typicalMs)) return 1;
   const callsIn = (ms: number) => ms / Math.max(typicalMs, Number.MIN_VALUE);
   const slots = slotsFor(state);
   const left = state.waiting.length;
-  const begun = state.ends + state.sent;
+  const begun = state.finishedAttempts + state.sent;
   const worthwhile = Math.min(callsIn(minBatchMs), ((begun + left) * minBatchShareMax) / slots);
   const minBatch = Math.max(worthwhile, (begun * minBatchShare) / slots);
   const bounds = [
@@ -474,8 +480,8 @@ const inFlight = ({ rules, slots }: MapState): number =>
 
 /** Returns how many calls to read now. They are read in large chunks, since each chunk costs a message. */
 function pullable(state: MapState): number {
-  if (state.sourceEnded || areEnough(state, openCalls(state), state.heldBytes)) return 0;
+  if (state.sourceEnded || isSaturated(state, openCalls(state), state.heldBytes)) return 0;
   const allowed = inFlight(state);
-  const free = allowed - openCalls(state) - state.pulled - state.untaken;
+  const free = allowed - openCalls(state) - state.pulled - state.unconsumed;
   return free >= Math.max(1, Math.floor(allowed * mapCoreLimits.refillShare)) ? free : 0;
 }

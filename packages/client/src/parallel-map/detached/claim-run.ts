@@ -6,14 +6,14 @@ import { heartbeatOf } from "@acme/runs/heartbeat";
 import { systemCodeOf } from "@acme/runtime/files";
 import type { RunJob } from "../../kept-cluster.js";
 import { freeReserve, type Request } from "../status/records.js";
-import { hasStopped, staysSuspended } from "./core/handover.js";
-import type { JobPlace } from "./job-place.js";
+import { hasStopped, isSuspendedTooLong } from "./core/handover.js";
+import type { CoordinatorOrigin } from "./job-place.js";
 
 /**
  * Claims the run folder. If the disk is full, frees the run's reserved space and retries, since only a
  * coordinator can stop the run and report that cause.
  */
-async function claimWithRoom(
+async function claimUsingReserve(
   run: Request,
   job: Parameters<typeof OwnerToken.claim>[1],
 ): Promise<OwnerToken> {
@@ -29,11 +29,11 @@ async function claimWithRoom(
 /** Tries to become the owner of the run. Returns undefined if the current owner may still be alive. */
 export async function claimRun(
   run: Request,
-  { job, cause }: JobPlace,
+  { job, cause }: CoordinatorOrigin,
   listJobs: () => Promise<readonly RunJob[]>,
 ): Promise<OwnerToken | undefined> {
   const claim = (endedJob?: string) =>
-    claimWithRoom(run, { job: job?.name, endedJob }).catch((error: unknown) => {
+    claimUsingReserve(run, { job: job?.name, endedJob }).catch((error: unknown) => {
       if (isAcmeError(error, "RUN_IN_USE")) return undefined;
       throw error;
     });
@@ -46,7 +46,7 @@ export async function claimRun(
   const isSame = (await heartbeatOf(run.records)).beat === silent.beat;
   if (!isSame) return undefined;
   if (hasStopped(silent.job, job.name, jobs)) return claim(silent.job);
-  if (!staysSuspended(silent.job, jobs, Date.now() - (silent.atMs ?? 0))) return undefined;
+  if (!isSuspendedTooLong(silent.job, jobs, Date.now() - (silent.atMs ?? 0))) return undefined;
   const successor = await claim(silent.job);
   // The suspended coordinator will wake up, and may finish a write that it had begun.
   if (successor !== undefined) successor.hasDisplaced = true;

@@ -2,7 +2,7 @@
 // arguments are the run's private folder and the role to play. The client package is loaded from outside
 // this bundle, since workers import its functions by path. A launcher does not load the package.
 import { type Request, readJson, requestPath } from "../status/records.js";
-import { exitCodes, type JobPlace } from "./job-place.js";
+import { type CoordinatorOrigin, exitCodes } from "./job-place.js";
 import { launch } from "./launcher.js";
 
 const [home = "", role = "", ...words] = process.argv.slice(2);
@@ -24,7 +24,7 @@ async function load(): Promise<typeof import("../index.js")> {
 
 if (role === "supervisor") await (await load()).supervise(run);
 else {
-  const place: JobPlace = JSON.parse(words[0] ?? "{}");
+  const place: CoordinatorOrigin = JSON.parse(words[0] ?? "{}");
   // Claim the run before loading the package, since most claims fail.
   const { claimRun } = await import("./claim-run.js");
   const listJobs = async () => (await load()).listRunJobs(run);

@@ -9,11 +9,11 @@ import { isOwned, type Ownership, recordLimits } from "@acme/runs";
 import { setTypedFolder } from "@acme/runtime";
 import { timeLimitWarning } from "@acme/runtime/values";
 import type { JobDemand, JobKeeper, RunJob } from "../../kept-cluster.js";
-import { dueEnd, endRun } from "../control/end-run.js";
+import { endRun, pendingOutcome } from "../control/end-run.js";
 import { FolderHandle } from "../control/folder-handle.js";
 import { startWaiting } from "../control/start-waiting.js";
 import { detachLimits } from "../core/detach-limits.js";
-import { takeInputs } from "../inputs/inputs.js";
+import { snapshotInputs } from "../inputs/inputs.js";
 import type { Coordinator, MemoryKill } from "../options/coordinator-info.js";
 import { restoreSubmitted } from "../rerun/restore-run.js";
 import { MapRun } from "../run/map-run.js";
@@ -28,9 +28,9 @@ import {
   write,
   writeJson,
 } from "../status/records.js";
-import { jobsOf, lastWords } from "../status/status.js";
-import { causeOfGivingUp, hasSuccessor, shouldLeave } from "./core/handover.js";
-import { exitCodes, type JobPlace } from "./job-place.js";
+import { jobsOf, lastErrorOutput } from "../status/status.js";
+import { abandonReason, hasSuccessor, shouldExit } from "./core/handover.js";
+import { type CoordinatorOrigin, exitCodes } from "./job-place.js";
 import { commonJobSettings, print } from "./keepers.js";
 import { ProgressRecord } from "./progress-record.js";
 
@@ -39,13 +39,16 @@ export const listRunJobs = async (run: Request): Promise<readonly RunJob[]> =>
   (await jobsOf(run)?.list()) ?? [];
 
 /** @internal Coordinates a run until it has ended. Exits the process if the run is handed over instead. */
-export const coordinate = (run: Request, owner: Ownership, place: JobPlace): Promise<void> =>
-  new RunCoordinator(run, owner, place).coordinate();
+export const coordinate = (
+  run: Request,
+  owner: Ownership,
+  place: CoordinatorOrigin,
+): Promise<void> => new RunCoordinator(run, owner, place).coordinate();
 
 class RunCoordinator {
   readonly #run: Request;
   readonly #owner: Ownership;
-  readonly #place: JobPlace;
+  readonly #origin: CoordinatorOrigin;
   readonly #handle: FolderHandle;
   readonly #progress: ProgressRecord;
   /** The state that the previous coordinator recorded. Empty if there was none. */
@@ -53,16 +56,16 @@ class RunCoordinator {
   #state: CoordinatorState;
   /** Aborted to stop the run, with a `RunEnd` as the reason. */
   readonly #stop = new AbortController();
-  #isLeaving = false;
+  #isHandingOver = false;
   #hasEnded = false;
   /** Whether the worker in this coordinator's job is running. */
   #hasWorker = true;
   #isSupervised = false;
 
-  constructor(run: Request, owner: Ownership, place: JobPlace) {
+  constructor(run: Request, owner: Ownership, place: CoordinatorOrigin) {
     this.#run = run;
     this.#owner = owner;
-    this.#place = place;
+    this.#origin = place;
     this.#handle = new FolderHandle(run);
     this.#progress = new ProgressRecord(run, () => this.#exitIfDisplaced());
     this.#before = read(run, "-state") ?? {};
@@ -71,13 +74,13 @@ class RunCoordinator {
 
   async coordinate(): Promise<void> {
     const run = this.#run;
-    const { job } = this.#place;
+    const { job } = this.#origin;
     setTypedFolder(undefined);
     this.#watch();
     // The answer shows whether the run was cancelled through that job while it was queued.
     if (run.outcomeJob !== undefined) await listRunJobs(run).catch(() => {});
-    const end = dueEnd(run) ?? (await this.#begin()) ?? (await this.#computeToEnd());
-    if (this.#isLeaving) await new Promise(() => {});
+    const end = pendingOutcome(run) ?? (await this.#begin()) ?? (await this.#computeToEnd());
+    if (this.#isHandingOver) await new Promise(() => {});
     this.#hasEnded = true;
     await freeReserve(run).catch(() => {});
     // Record the outcome first, so that another process can finish ending the run if this job is killed.
@@ -92,7 +95,7 @@ class RunCoordinator {
 
   /** Records the start of this coordinator. If coordinators keep crashing, returns the outcome `died` instead. */
   async #begin(): Promise<RunEnd | undefined> {
-    const { job, cause } = this.#place;
+    const { job, cause } = this.#origin;
     const { done, failed } = progressOf(this.#run);
     const ended = done + failed;
     const { crashes: before = 0, ended: endedBefore } = this.#before;
@@ -100,7 +103,7 @@ class RunCoordinator {
     const crashes = endedBefore === ended ? before + Number(cause === "crashed") : 0;
     if (crashes >= detachLimits.crashes) {
       const text = `its coordinator crashed ${crashes} times without a finished call`;
-      return { state: "died", cause: text + (await lastWords(this.#run, this.#before)) };
+      return { state: "died", cause: text + (await lastErrorOutput(this.#run, this.#before)) };
     }
     print(`coordinator started on ${hostname()}${job === undefined ? "" : ` in job ${job.name}`}`);
     this.#state = {};
@@ -132,21 +135,21 @@ class RunCoordinator {
     for (const signal of ["SIGTERM", "SIGINT", "SIGUSR2", "SIGXCPU"] as const) {
       // Ignore the signal while finishing, since the batch system may leave enough time to complete the
       // container.
-      process.on(signal, () => this.#isFinishing || this.#leave(signal));
+      process.on(signal, () => this.#isFinishing || this.#exitAndHandOver(signal));
     }
-    process.once(timeLimitWarning, () => void this.#leaveToLongerJob());
+    process.once(timeLimitWarning, () => void this.#handOverToLongerJob());
     const poll = async () => {
       this.#exitIfDisplaced();
-      const due = dueEnd(this.#run);
+      const due = pendingOutcome(this.#run);
       if (due !== undefined) this.#stop.abort(due);
     };
     // Ignore errors, so that a brief file server outage does not end the run.
     setInterval(() => poll().catch(() => {}), detachLimits.pollMs);
-    const { job } = this.#place;
+    const { job } = this.#origin;
     if (job === undefined) return;
     const onIdle = () => {
       this.#hasWorker = false;
-      void this.#leaveWhenIdle(job);
+      void this.#exitWhenIdle(job);
     };
     if (job.hasWorker) process.stdin.on("close", onIdle).resume();
     else onIdle();
@@ -156,28 +159,28 @@ class RunCoordinator {
       );
     };
     void checkSupervisor();
-    setInterval(checkSupervisor, detachLimits.silentMs);
+    setInterval(checkSupervisor, detachLimits.heartbeatGapMs);
   }
 
   /** Hands the run over to a job with more time left. If there is none, keeps coordinating until this job ends. */
-  async #leaveToLongerJob(): Promise<void> {
-    const { job } = this.#place;
+  async #handOverToLongerJob(): Promise<void> {
+    const { job } = this.#origin;
     for (; job !== undefined && !this.#isFinishing; await sleep(detachLimits.overdueMs)) {
       const jobs = await listRunJobs(this.#run).catch(() => []);
       if (this.#isFinishing || !hasSuccessor(job.name, jobs, Date.now())) continue;
       await this.#record({ hasWorker: this.#hasWorker }).catch(() => {});
-      return this.#leave("this job is near its time limit");
+      return this.#exitAndHandOver("this job is near its time limit");
     }
   }
 
-  async #leaveWhenIdle({ name, hasWorker }: NonNullable<JobPlace["job"]>): Promise<void> {
-    for (let sinceMs = performance.now(); ; await sleep(detachLimits.soonMs)) {
+  async #exitWhenIdle({ name, hasWorker }: NonNullable<CoordinatorOrigin["job"]>): Promise<void> {
+    for (let sinceMs = performance.now(); ; await sleep(detachLimits.minQueryMs)) {
       if (!hasWorker && this.#progress.hasWorkers) sinceMs = performance.now();
       const asks = hasWorker && !this.#isFinishing;
       const jobs = asks ? await listRunJobs(this.#run).catch(() => undefined) : undefined;
       const idleMs = performance.now() - sinceMs;
       if (
-        shouldLeave({
+        shouldExit({
           job: name,
           hadWorker: hasWorker,
           idleMs,
@@ -186,7 +189,9 @@ class RunCoordinator {
           jobs,
         })
       ) {
-        return this.#leave(hasWorker ? "the worker of this job has ended" : "no worker is running");
+        return this.#exitAndHandOver(
+          hasWorker ? "the worker of this job has ended" : "no worker is running",
+        );
       }
     }
   }
@@ -195,9 +200,9 @@ class RunCoordinator {
    * Exits without ending the run. Workers continue their calls, and the next coordinator adopts them as
    * after a crash.
    */
-  async #leave(why: string): Promise<void> {
-    if (this.#isLeaving) return;
-    this.#isLeaving = true;
+  async #exitAndHandOver(why: string): Promise<void> {
+    if (this.#isHandingOver) return;
+    this.#isHandingOver = true;
     print(`${why}: leaving the run to the next coordinator`);
     const journalWritten = sleep(2 * recordLimits.manifestBatchMs);
     await Promise.allSettled([this.#progress.flush(), journalWritten]);
@@ -209,7 +214,7 @@ class RunCoordinator {
       return await this.#compute();
     } catch (error) {
       this.#exitIfDisplaced();
-      const stopped = this.#stop.signal.reason ?? dueEnd(this.#run);
+      const stopped = this.#stop.signal.reason ?? pendingOutcome(this.#run);
       if (stopped !== undefined) return stopped;
       const { message, stack = message } = error as Error;
       print(isAcmeError(error) ? message : stack);
@@ -232,7 +237,7 @@ class RunCoordinator {
     const map = new MapRun({
       fn,
       cwd,
-      inputs: takeInputs(fn, inputs),
+      inputs: snapshotInputs(fn, inputs),
       only: run.only,
       coordinator: this.#describeCoordinator(await memoryKill),
       options: {
@@ -250,7 +255,7 @@ class RunCoordinator {
 
   async #memoryKill(): Promise<MemoryKill | undefined> {
     const { job } = this.#before;
-    if (job === undefined || job === this.#place.job?.name) return undefined;
+    if (job === undefined || job === this.#origin.job?.name) return undefined;
     const taskIds = begunCalls(begunCallsFolder(this.#run.kept.folder, job));
     const cluster =
       taskIds.length === 0 ? undefined : await jobsOf(this.#run)?.killedForMemory(job);
@@ -289,18 +294,18 @@ class RunCoordinator {
     return {
       ...commonJobSettings(this.#run),
       coordinates: true,
-      ownJob: this.#place.job,
+      ownJob: this.#origin.job,
       predecessor: pid === undefined ? undefined : { job, hasWorker },
       isSupervised: () => this.#isSupervised,
       endedCalls: () => this.#progress.ended,
       exitIfDisplaced: () => this.#exitIfDisplaced(),
-      maySubmit: () => !this.#isLeaving && dueEnd(this.#run) === undefined,
-      onDemand: (cluster, demand) => this.#noteDemand(cluster, demand),
+      maySubmit: () => !this.#isHandingOver && pendingOutcome(this.#run) === undefined,
+      onDemand: (cluster, demand) => this.#recordDemand(cluster, demand),
     };
   }
 
-  #noteDemand(cluster: string, demand: JobDemand): void {
-    const cause = causeOfGivingUp(this.#progress.noteDemand(cluster, demand));
+  #recordDemand(cluster: string, demand: JobDemand): void {
+    const cause = abandonReason(this.#progress.recordDemand(cluster, demand));
     if (cause !== undefined) this.#stop.abort({ state: "died", cause } satisfies RunEnd);
   }
 }

@@ -9,7 +9,7 @@ import { readJson, writeJson } from "../status/records.js";
 import { otherOwnerOf } from "../status/run-author.js";
 
 /** The options of {@link ParallelMap.detach} that `compute()` does not have. */
-export interface OwnDetachOptions {
+export interface DetachOnlyOptions {
   /**
    * Shell command to run once when the run ends, whatever the outcome. It receives a summary on stdin and the variables
    * `ACME_RUN_STATE`, `ACME_RUN_FOLDER`, `ACME_CONTAINER`, `ACME_CALLS`, `ACME_DONE` and `ACME_FAILED`.
@@ -29,7 +29,7 @@ interface ScriptSubmission {
   readonly only?: readonly number[] | undefined;
 }
 
-const keptNames = Object.entries(mapOptions)
+const storedOptionNames = Object.entries(mapOptions)
   .filter(([, { target, kept }]) => target === "detach" && kept)
   .map(([name]) => name as MapOptionWith<{ target: "detach" }>);
 
@@ -37,20 +37,22 @@ const pathOf = ({ records }: RunPaths): string => join(records, "detach-options.
 
 export const storeDetachOptions = (
   paths: RunPaths,
-  { script: _, ...options }: OwnDetachOptions,
+  { script: _, ...options }: DetachOnlyOptions,
 ): Promise<unknown> => writeJson(pathOf(paths), options);
 
 /** Fills in missing options from the last submission. Also returns a note on which were reused or could not be. */
 export async function withEarlierOptions(
   paths: RunPaths,
-  given: OwnDetachOptions,
-  reader: Frontend,
-): Promise<{ readonly options: OwnDetachOptions; readonly note: string | undefined }> {
-  const earlier = readJson<OwnDetachOptions>(pathOf(paths));
+  given: DetachOnlyOptions,
+  frontend: Frontend,
+): Promise<{ readonly options: DetachOnlyOptions; readonly note: string | undefined }> {
+  const earlier = readJson<DetachOnlyOptions>(pathOf(paths));
   if (earlier === undefined) return { options: given, note: await notStoredText(paths, given) };
-  const names = keptNames.filter((name) => given[name] === undefined && Boolean(earlier[name]));
+  const names = storedOptionNames.filter(
+    (name) => given[name] === undefined && Boolean(earlier[name]),
+  );
   if (names.length === 0) return { options: given, note: undefined };
-  const spell = spellingFor(reader);
+  const spell = spellingFor(frontend);
   const text = names.map((name) => `${spell(name)} ${inspect(earlier[name])}`).join(", ");
   // Do not reuse another user's options: their `thenCommand` would run under the current user's account.
   const owner = otherOwnerOf([pathOf(paths)]);
@@ -65,10 +67,10 @@ export async function withEarlierOptions(
  */
 async function notStoredText(
   paths: RunPaths,
-  given: OwnDetachOptions,
+  given: DetachOnlyOptions,
 ): Promise<string | undefined> {
   const words = (await sessionsIn(paths.provenance)).flatMap(({ command }) => command ?? []);
-  const lost = keptNames.flatMap((name) => {
+  const lost = storedOptionNames.flatMap((name) => {
     const flag = spellingFor("shell")(name);
     const wasGiven = words.some((word) => String(word).split("=")[0] === flag);
     return wasGiven && given[name] === undefined ? flag : [];

@@ -2,7 +2,7 @@
 import type { StartCause } from "./core/launcher.js";
 
 /** Tells a coordinator where it is running and why it was started. */
-export interface JobPlace {
+export interface CoordinatorOrigin {
   /** The coordinator's job, or undefined on the submitting machine. */
   readonly job?: { readonly name: string; readonly hasWorker: boolean } | undefined;
   readonly cause?: StartCause | undefined;

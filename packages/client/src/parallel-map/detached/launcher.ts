@@ -26,7 +26,7 @@ import {
   type StartCause,
   stepLauncher,
 } from "./core/launcher.js";
-import { exitCodes, type JobPlace } from "./job-place.js";
+import { type CoordinatorOrigin, exitCodes } from "./job-place.js";
 
 /** The signals that batch systems send before they end or suspend a job. */
 const signals = ["SIGTERM", "SIGINT", "SIGHUP", "SIGUSR1", "SIGUSR2", "SIGXCPU"] as const;
@@ -124,7 +124,7 @@ class Launcher {
   #beatOfReleased(owner: number): string | null {
     if (this.#state.isEnding || this.#state.isWarned) return null;
     if (this.#release?.owner !== owner) {
-      const isFirst = isMade(join(this.#run.kept.folder, `after-owner-${owner}`));
+      const isFirst = tryCreateFolder(join(this.#run.kept.folder, `after-owner-${owner}`));
       this.#release = { owner, beat: isFirst ? null : `${owner}` };
     }
     return this.#release.beat;
@@ -146,7 +146,10 @@ class Launcher {
   }
 
   #startCoordinator(cause: StartCause): void {
-    const place: JobPlace = { job: { name: this.#job, hasWorker: this.#state.hasWorker }, cause };
+    const place: CoordinatorOrigin = {
+      job: { name: this.#job, hasWorker: this.#state.hasWorker },
+      cause,
+    };
     const argv = [coordinatorProgram(), this.#run.kept.folder, "process", JSON.stringify(place)];
     const log = openLog(logOf(this.#run));
     // The coordinator learns that the worker or this launcher has exited when its stdin closes.
@@ -176,7 +179,7 @@ function exitOf(code: number): CoordinatorExit {
 }
 
 /** Creates a folder. Returns false if it already exists or cannot be created. */
-function isMade(folder: string): boolean {
+function tryCreateFolder(folder: string): boolean {
   try {
     mkdirSync(folder);
     return true;

@@ -51,7 +51,7 @@ export class ProgressRecord {
   }
 
   /** @returns the demands of all clusters that this process has started */
-  noteDemand(cluster: string, demand: JobDemand): JobDemand[] {
+  recordDemand(cluster: string, demand: JobDemand): JobDemand[] {
     const hadWorkers = this.hasWorkers;
     this.#demands.set(cluster, demand);
     if (this.hasWorkers && !hadWorkers) this.startPace();
@@ -62,7 +62,7 @@ export class ProgressRecord {
 
   #change(change: Partial<RunProgress>): void {
     this.#progress = { ...this.#progress, ...change };
-    this.#timer ??= setTimeout(() => void this.flush(), detachLimits.soonMs).unref();
+    this.#timer ??= setTimeout(() => void this.flush(), detachLimits.minQueryMs).unref();
   }
 
   /** Writes the progress file. Errors such as a full disk are ignored, since slightly stale counts are acceptable. */

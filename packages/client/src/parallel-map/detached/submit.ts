@@ -10,7 +10,7 @@ import { OwnerToken } from "@acme/runs";
 import { standardError } from "@acme/runtime";
 import { counted } from "@acme/runtime/text";
 import { providerFor, startLocalCluster } from "../../cluster-provider.js";
-import { commandNotes } from "../../command/command.js";
+import { commandWarnings } from "../../command/command.js";
 import { ArgumentError, NoClusterError } from "../../errors.js";
 import type { RunJob } from "../../kept-cluster.js";
 import { removePrivateFiles } from "../control/end-run.js";
@@ -20,11 +20,11 @@ import { RunDetachedError } from "../errors/map-errors.js";
 import { clusterNotes } from "../options/cluster-options.js";
 import {
   type ComputeMapOptions,
-  leavesFiles,
   type MapDefinition,
   storageRules,
+  writesFiles,
 } from "../options/compute-options.js";
-import { howToFollow, inputsText, keptText, storedFunctionText } from "../report/advice.js";
+import { followHint, inputsText, keptText, storedFunctionText } from "../report/advice.js";
 import { runsAsStored } from "../rerun/stored-code.js";
 import { RunSession } from "../session/run-session.js";
 import {
@@ -34,21 +34,25 @@ import {
   type Request,
   type RunProgress,
   requestPath,
-  reserveRoom,
+  reserveDiskSpace,
   type Submission,
   write,
   writeJson,
 } from "../status/records.js";
 import { jobsOf } from "../status/status.js";
-import { keptOf } from "../status/submission.js";
+import { privateFolderOf } from "../status/submission.js";
 import { waitingFor } from "../status/waiting-submissions.js";
-import { type OwnDetachOptions, storeDetachOptions, withEarlierOptions } from "./detach-options.js";
+import {
+  type DetachOnlyOptions,
+  storeDetachOptions,
+  withEarlierOptions,
+} from "./detach-options.js";
 import { coordinatorBytes, submitFirstJobs } from "./submit-jobs.js";
 
 /** Options of {@link ParallelMap.detach}: those of `compute()` that do not depend on this process. */
 export interface DetachOptions
   extends Omit<ComputeMapOptions, "client" | "signal" | "onProgress" | "stopClient">,
-    OwnDetachOptions {}
+    DetachOnlyOptions {}
 
 /** A run that continues independently of the process that submitted it. */
 export interface DetachedRun {
@@ -70,10 +74,10 @@ type Print = (text: string) => unknown;
  */
 export async function detachRun(
   given: MapDefinition,
-  asked: OwnDetachOptions,
+  asked: DetachOnlyOptions,
   isResumed: boolean,
 ): Promise<DetachedRun> {
-  refuseUndetachable(given, asked);
+  assertDetachable(given, asked);
   const withPython = { ...given.options, python: given.options.python ?? true };
   const options = {
     ...given.options,
@@ -86,9 +90,9 @@ export async function detachRun(
   const folder = await RunSession.open(definition);
   // As in an attached run, `--quiet` does not hide these warnings.
   if (options.progress !== false || (options.advice ?? "program") !== "program") {
-    for (const text of folder.habits) standardError.write(`acme: WARNING: ${text}\n`);
+    for (const text of folder.idiomWarnings) standardError.write(`acme: WARNING: ${text}\n`);
   }
-  let submitted: Submitted;
+  let submitted: SubmittedRun;
   try {
     const { options: own, note } = isResumed
       ? await withEarlierOptions(folder.paths, asked, options.advice)
@@ -104,14 +108,14 @@ export async function detachRun(
   // Jobs that have already started are waiting to claim the folder. The supervisor starts before its release,
   // since a run with neither would look dead to a process that waits for it.
   await folder.handOver(() => startSupervisor(request));
-  const calls = `${counted(given.inputs.count - folder.found, "call")} of ${request.name}`;
-  print(`submitted ${calls}${placeText(submitted, folder.found)}`);
-  for (const text of howToFollow(request.folder, options.advice, folder.nameInFolder)) print(text);
+  const calls = `${counted(given.inputs.count - folder.keptCount, "call")} of ${request.name}`;
+  print(`submitted ${calls}${locationText(submitted, folder.keptCount)}`);
+  for (const text of followHint(request.folder, options.advice, folder.nameInFolder)) print(text);
   const job = request.inJob ? jobs[0]?.name : undefined;
   return { folder: request.folder, resultsContainer: folder.container.path, job };
 }
 
-function placeText({ request: { inJob, host }, jobs }: Submitted, kept: number): string {
+function locationText({ request: { inJob, host }, jobs }: SubmittedRun, kept: number): string {
   const [first, second] = jobs;
   const names =
     second === undefined ? `job ${first?.name}` : `${jobs.length} jobs (${first?.name}, …)`;
@@ -126,10 +130,10 @@ function startLines({ fn, inputs, options, note }: MapDefinition, folder: RunSes
   const notes = [
     ...storageRules(options).notes,
     ...folder.notes,
-    ...commandNotes(fn, inputs.count),
+    ...commandWarnings(fn, inputs.count),
   ];
   return [
-    ...folder.takeWarnings().map((text) => `WARNING: ${text}`),
+    ...folder.drainWarnings().map((text) => `WARNING: ${text}`),
     ...(folder.planLines?.shown ?? []),
     ...(runsAsStored(fn) ? [storedFunctionText(fn, options.advice)] : []),
     ...(note ? [note] : []),
@@ -138,13 +142,13 @@ function startLines({ fn, inputs, options, note }: MapDefinition, folder: RunSes
   ];
 }
 
-function refuseUndetachable({ inputs, options }: MapDefinition, own: OwnDetachOptions): void {
+function assertDetachable({ inputs, options }: MapDefinition, own: DetachOnlyOptions): void {
   const { client, signal, onProgress, stopClient, output = "files", resume } = options;
   const { coordinator = "job", thenCommand = "" } = own;
   const problems = [
     [client ?? stopClient, "starts a cluster of its own: give no other"],
     [signal ?? onProgress, "outlives this process: use cancelRun() and describeRun()"],
-    [!leavesFiles(output), `keeps its results in files, not with output "${output}"`],
+    [!writesFiles(output), `keeps its results in files, not with output "${output}"`],
     [inputs.isLazy, "needs inputs that can be stored: give lists instead of iterators"],
     [resume?.plan, "cannot be a dry run"],
     [coordinator !== "job" && coordinator !== "here", 'needs "job" or "here" as its coordinator'],
@@ -154,7 +158,7 @@ function refuseUndetachable({ inputs, options }: MapDefinition, own: OwnDetachOp
   if (why !== undefined) throw new ArgumentError(`a detached run ${why}`);
 }
 
-interface Submitted {
+interface SubmittedRun {
   readonly request: Request;
   readonly jobs: readonly RunJob[];
 }
@@ -166,9 +170,9 @@ interface Submitted {
 async function submit(
   definition: MapDefinition,
   folder: RunSession,
-  own: OwnDetachOptions,
+  own: DetachOnlyOptions,
   print: Print,
-): Promise<Submitted> {
+): Promise<SubmittedRun> {
   let memoryEstimate: Promise<number | undefined> | undefined;
   const groups = jobGroups(definition, folder.settled, async () => {
     if (memoryEstimate === undefined)
@@ -203,7 +207,7 @@ async function submit(
   // Claim the private folder, or another map would remove it as abandoned.
   const token = await OwnerToken.claim(run.kept.folder);
   const queue = jobsOf(run);
-  const counts = { calls: definition.inputs.count - folder.leftOut.size, done: folder.found };
+  const counts = { calls: definition.inputs.count - folder.skipped.size, done: folder.keptCount };
   try {
     await writeJson(requestPath(run.kept.folder), request);
     await writeJson(progressPath(run), { ...counts, failed: 0, demands: {} } satisfies RunProgress);
@@ -217,7 +221,7 @@ async function submit(
     await writeJson(requestPath(run.kept.folder), { ...request, ...facts });
     await folder.accept();
     await storeDetachOptions(folder.paths, own);
-    await reserveRoom(run);
+    await reserveDiskSpace(run);
     if (!(await write(run, "", run))) throw new RunDetachedError(run.folder, "waiting");
     await token.release();
     return { request, jobs };
@@ -230,14 +234,22 @@ async function submit(
 }
 
 function submissionOf(
-  { paths: { folder, records, name }, leftOut }: RunSession,
+  { paths: { folder, records, name }, skipped }: RunSession,
   batchSystem: string | undefined,
-  { coordinator, script }: OwnDetachOptions,
+  { coordinator, script }: DetachOnlyOptions,
 ): Submission {
   const id = randomUUID();
-  const run = { id, kept: keptOf(id), folder, records, name, batchSystem, host: hostname() };
+  const run = {
+    id,
+    kept: privateFolderOf(id),
+    folder,
+    records,
+    name,
+    batchSystem,
+    host: hostname(),
+  };
   const inJob = coordinator !== "here" && jobsOf({ ...run, inJob: false })?.mayCoordinate === true;
-  const ofScript = { outcomeJob: script?.outcomeJob, leftOut: leftOut.size || undefined };
+  const ofScript = { outcomeJob: script?.outcomeJob, leftOut: skipped.size || undefined };
   return { ...run, inJob, inAnyJob: inJob, ...ofScript, startsWaiting: true };
 }
 
@@ -245,7 +257,7 @@ function requestOf(
   run: Submission,
   { options, inputs, only, cwd = process.cwd() }: MapDefinition,
   { session, inputBytes }: RunSession,
-  { thenCommand, coordinatorOptions }: OwnDetachOptions,
+  { thenCommand, coordinatorOptions }: DetachOnlyOptions,
 ): Omit<Request, "module"> {
   // Leave out the options that have already been applied or are stored with the run.
   const { resume, inputWarnings, attributes, resultShape, cleanupThresholdDays, ...rest } = options;

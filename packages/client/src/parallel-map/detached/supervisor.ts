@@ -8,7 +8,7 @@ import { inspect } from "node:util";
 import { OwnerToken } from "@acme/runs";
 import { heartbeatOf } from "@acme/runs/heartbeat";
 import type { RunJobs, SubmitObstacle } from "../../kept-cluster.js";
-import { dueEnd, endRun, removePrivateFiles } from "../control/end-run.js";
+import { endRun, pendingOutcome, removePrivateFiles } from "../control/end-run.js";
 import { FolderHandle } from "../control/folder-handle.js";
 import { startWaiting } from "../control/start-waiting.js";
 import { detachLimits } from "../core/detach-limits.js";
@@ -31,7 +31,7 @@ import {
   SupervisorState,
   stepSupervisor,
 } from "./core/supervisor.js";
-import { exitCodes, type JobPlace } from "./job-place.js";
+import { type CoordinatorOrigin, exitCodes } from "./job-place.js";
 import { appendToLog, print, submittingKeeper } from "./keepers.js";
 
 /** @internal */
@@ -41,7 +41,7 @@ export async function supervise(run: Request): Promise<void> {
   const handle = new FolderHandle(run);
   process.disconnect?.();
   const jobs = jobsOf(run);
-  if (run.inJob) await backUpJobs(run, jobs as RunJobs, handle);
+  if (run.inJob) await superviseJobs(run, jobs as RunJobs, handle);
   else await restartCoordinators(run, handle);
   // The process that recorded the outcome may have been killed before it could clean up.
   await removePrivateFiles(run);
@@ -49,17 +49,21 @@ export async function supervise(run: Request): Promise<void> {
   // The last job of the run is still ending, and a quota may have no room for another.
   const hasJobs = async () => (await jobs?.list().catch(() => []))?.some(isAlive);
   const untilMs = performance.now() + detachLimits.cancelMs;
-  while ((await hasJobs()) && performance.now() < untilMs) await sleep(detachLimits.soonMs);
+  while ((await hasJobs()) && performance.now() < untilMs) await sleep(detachLimits.minQueryMs);
   await startWaiting(run);
 }
 
-const isOver = (run: Request): boolean =>
+const hasEnded = (run: Request): boolean =>
   isMissing(requestPath(run.kept.folder)) ||
   (read(run, "")?.id === run.id && read(run, "-end") !== undefined);
 
 async function restartCoordinators(run: Request, handle: FolderHandle): Promise<void> {
-  for (let place: JobPlace = {}, crashes = 0; !isOver(run); await sleep(detachLimits.pollMs)) {
-    const due = dueEnd(run);
+  for (
+    let place: CoordinatorOrigin = {}, crashes = 0;
+    !hasEnded(run);
+    await sleep(detachLimits.pollMs)
+  ) {
+    const due = pendingOutcome(run);
     if (due !== undefined) return endRun(run, due, { handle });
     const before = await heartbeatOf(run.records);
     const argv = [coordinatorProgram(), run.kept.folder, "process", JSON.stringify(place)];
@@ -80,14 +84,14 @@ async function restartCoordinators(run: Request, handle: FolderHandle): Promise<
   }
 }
 
-async function backUpJobs(run: Request, jobs: RunJobs, handle: FolderHandle): Promise<void> {
+async function superviseJobs(run: Request, jobs: RunJobs, handle: FolderHandle): Promise<void> {
   process.on("uncaughtExceptionMonitor", (error) => appendToLog(run, inspect(error)));
   const state = new SupervisorState(Date.now());
   const events: SupervisorEvent[] = [];
   let underWay: Promise<unknown> = Promise.resolve();
   // List the jobs once now, so that they are remembered even if their records are deleted.
   await jobs.list().catch(() => {});
-  for (; !orUndefined(() => isOver(run)); await sleep(detachLimits.pollMs)) {
+  for (; !orUndefined(() => hasEnded(run)); await sleep(detachLimits.pollMs)) {
     const sight = await readView(run).catch(() => undefined);
     const out = new SupervisorOutbox();
     stepSupervisor(state, [...(sight ? [sight] : []), ...events.splice(0)], Date.now(), out);
@@ -123,9 +127,14 @@ function orUndefined<T>(read: () => T): T | undefined {
 }
 
 async function readView(run: Request): Promise<SupervisorEvent> {
-  const due = dueEnd(run);
+  const due = pendingOutcome(run);
   const owner = await heartbeatOf(run.records).catch(() => undefined);
-  return { type: "looked", beat: owner?.beat ?? null, due, demands: progressOf(run).demands };
+  return {
+    type: "looked",
+    beat: owner?.beat ?? null,
+    pendingOutcome: due,
+    demands: progressOf(run).demands,
+  };
 }
 
 async function replenish(
@@ -138,7 +147,7 @@ async function replenish(
     const { done, failed } = progressOf(run);
     const keeper = submittingKeeper(run, {
       endedCalls: done + failed,
-      maySubmit: () => !isOver(run) && dueEnd(run) === undefined,
+      maySubmit: () => !hasEnded(run) && pendingOutcome(run) === undefined,
       onDemand: (_, demand) => {
         obstacle = demand.obstacle;
       },

@@ -17,7 +17,6 @@ import type { BatchJobs } from "../../target.js";
 import {
   type CallSize,
   type JobSize,
-  type KnownEnd,
   type MapEnd,
   type MapEvent,
   MapOutbox,
@@ -25,24 +24,25 @@ import {
   MapState,
   type Outcome,
   type Retry,
+  type StoredOutcome,
   validate,
 } from "../core/state.js";
 import { step } from "../core/step.js";
 import { type DiskFullError, diskFullOfCall } from "../errors/disk-full.js";
 import { type CallKilledError, errorCodeOf, type MapFailure } from "../errors/map-errors.js";
 import { differInSize } from "../inputs/call-requests.js";
-import type { InputChunk, OwnArgs } from "../inputs/call-source.js";
+import type { CallArgs, InputChunk } from "../inputs/call-source.js";
 import { allArguments } from "../inputs/inputs.js";
 import type { MapDefinition } from "../options/compute-options.js";
 import { memorySetting } from "../options/per-call-options.js";
-import { adviseReader, howToReadWarnings, howToShowWarnings } from "../report/advice.js";
+import { adaptErrorToFrontend, showWarningsHint, warningsLogHint } from "../report/advice.js";
 import { arrayIndicesOf, callsNameFor } from "../report/call-names.js";
 import { CallUsages } from "../report/call-usages.js";
 import { requestAdvice } from "../report/request-advice.js";
 import type { RunPrinter } from "../report/run-printer.js";
 import type { MapReportBuilder } from "../report/run-report.js";
 import { type ShownArguments, shownArgumentsOf } from "../report/shown-arguments.js";
-import { inWordsOfMap } from "../report/value-path.js";
+import { rewriteValuePath } from "../report/value-path.js";
 import { categoriesIn, WarnedCalls } from "../report/warned-calls.js";
 import type { RunSession } from "../session/run-session.js";
 import { placeCalls } from "./call-placement.js";
@@ -72,7 +72,7 @@ interface RunParts {
 
 export class CallDispatcher {
   /** Whether a call has been sent or a stored result delivered. If so, the run folder must be kept. */
-  hasBegun = false;
+  hasStarted = false;
   /** The id shared by the keys of this map's tasks. Set when dispatching starts. */
   mapId: string | undefined;
   /** The batch jobs that were started for this map and end with it. */
@@ -91,12 +91,12 @@ export class CallDispatcher {
   readonly #isPickled: boolean;
   readonly #onResults: RunParts["onResults"];
   /** The per-call arguments of the calls in flight, by position. */
-  readonly #ownArgs = new Map<number, OwnArgs>();
+  readonly #callArgs = new Map<number, CallArgs>();
   #sender: CallSender | undefined;
   #loop: TurnLoop<MapEvent, MapOutbox> | undefined;
   #nextIndex = 0;
   /** Set if the calls were cancelled because a script was edited and not restored. */
-  #edited: ScriptEditedError | undefined;
+  #editError: ScriptEditedError | undefined;
   /** Set if the calls were cancelled because there was no space for a result. */
   #diskFull: DiskFullError | undefined;
 
@@ -113,12 +113,12 @@ export class CallDispatcher {
   }
 
   /** Whether cancelled calls may still be running. */
-  get hasGivenUp(): boolean {
-    return this.#sender?.hasGivenUp === true;
+  get hasAbandonedCalls(): boolean {
+    return this.#sender?.hasAbandonedCalls === true;
   }
 
   /** A summary of the resources that the calls used, with advice on what to request next time. */
-  get advice(): string | undefined {
+  get resourceAdvice(): string | undefined {
     const { options, inputs } = this.#definition;
     const calls = this.#folder?.calls;
     const named = callsNameFor(this.#indices, calls);
@@ -131,8 +131,8 @@ export class CallDispatcher {
     const folder = this.#folder;
     const howToRead = (id: number) =>
       folder === undefined
-        ? howToShowWarnings(options)
-        : howToReadWarnings(id, folder.paths.folder, options.advice, folder.nameInFolder);
+        ? showWarningsHint(options)
+        : warningsLogHint(id, folder.paths.folder, options.advice, folder.nameInFolder);
     const { total, done, failed } = this.#report;
     const calls = Number.isFinite(total) ? total : done + failed;
     return this.#warned.text(calls, howToRead, options.advice === "python");
@@ -140,13 +140,13 @@ export class CallDispatcher {
 
   /** Returns the arguments of the call with this number, or undefined if the call is not in flight. */
   argumentsOf(taskId: number): ShownArguments | undefined {
-    const ownArgs = this.#ownArgs.get(this.#folder?.calls.ids?.indexOf(taskId) ?? taskId);
+    const ownArgs = this.#callArgs.get(this.#folder?.calls.ids?.indexOf(taskId) ?? taskId);
     return ownArgs && shownArgumentsOf(this.#definition, ownArgs);
   }
 
   /** Delivers the results of earlier sessions without running any call. */
-  handOut(): void {
-    this.hasBegun = true;
+  deliverStored(): void {
+    this.hasStarted = true;
     const done = [...(this.#folder?.done ?? [])].map(([index, value]): Outcome => {
       return { index, status: "done", attempts: 0, payload: { value } };
     });
@@ -158,12 +158,14 @@ export class CallDispatcher {
    *
    * @throws ScriptEditedError, DiskFullError
    */
-  async make(client: Client | undefined, signal: AbortSignal): Promise<MapEnd> {
+  async run(client: Client | undefined, signal: AbortSignal): Promise<MapEnd> {
     const task = await this.#taskFor(client, signal);
     this.mapId = mapOfKey(task.prefix);
     const source = this.#definition.inputs.open();
     // Calls with individual requests cannot be batched, since a task has one size and one time limit.
-    const rules = this.#definition.inputs.requests ? { ...this.#rules, alone: true } : this.#rules;
+    const rules = this.#definition.inputs.requests
+      ? { ...this.#rules, neverBatch: true }
+      : this.#rules;
     const state = new MapState(rules, this.#report.total - (this.#folder?.done.size ?? 0));
     const validates = process.env.ACME_VALIDATE === "1";
     const cancel = () => this.#loop?.post({ type: "cancel" });
@@ -182,12 +184,12 @@ export class CallDispatcher {
           act: (out) => {
             if (out.cancel.length > 0) sender.cancel(out.cancel);
             if (out.send.length > 0)
-              sender.send(out.send, (index) => this.#ownArgs.get(index) as OwnArgs);
+              sender.send(out.send, (index) => this.#callArgs.get(index) as CallArgs);
             if (out.remaining !== null) sender.reportRemaining?.(out.remaining);
-            for (const retry of out.retries) this.#retried(retry);
+            for (const retry of out.retries) this.#onRetry(retry);
             if (out.outcomes.length > 0) this.#deliver(out.outcomes);
-            if (out.pull > 0) source.read(out.pull, this.#arrived).catch(reject);
-            const cause = this.#diskFull ?? this.#edited;
+            if (out.pull > 0) source.read(out.pull, this.#onInputs).catch(reject);
+            const cause = this.#diskFull ?? this.#editError;
             if (out.end === "cancelled" && cause !== undefined) reject(cause);
             else if (out.end !== null) resolve(out.end);
           },
@@ -200,7 +202,7 @@ export class CallDispatcher {
     } finally {
       signal.removeEventListener("abort", cancel);
       unwatch?.();
-      this.#folder?.explain(this.#edited?.message);
+      this.#folder?.explain(this.#editError?.message);
       this.#loop?.stop();
       await this.#sender?.close();
       await source.close();
@@ -232,13 +234,13 @@ export class CallDispatcher {
         if (text === undefined) this.#printer.print("the edit was undone: calls resume");
         else this.#printer.print(text, "WARNING");
       },
-      onTimeUp: (path) => this.#stopForEdit(path),
+      onTimeout: (path) => this.#stopForEdit(path),
     });
   }
 
   #stopForEdit(path: string): void {
-    this.#edited ??= new ScriptEditedError(path);
-    adviseReader(this.#edited, this.#definition.options.advice);
+    this.#editError ??= new ScriptEditedError(path);
+    adaptErrorToFrontend(this.#editError, this.#definition.options.advice);
     this.#loop?.post({ type: "cancel" });
   }
 
@@ -269,8 +271,8 @@ export class CallDispatcher {
   ): CallSender {
     const onEvent = (event: MapEvent) => {
       if (event.type === "packed") {
-        if (!this.hasBegun) this.ownJobs?.releaseIdle();
-        this.hasBegun = true;
+        if (!this.hasStarted) this.ownJobs?.releaseIdle();
+        this.hasStarted = true;
         this.#printer.log?.begin();
       }
       // A worker timed out waiting for an edit to be undone; it may have started waiting under an earlier
@@ -315,7 +317,9 @@ export class CallDispatcher {
     const { taskIds = [] } = this.#definition.coordinator?.memoryKill ?? {};
     const open = taskIds
       .map((id) => folder?.calls.ids?.indexOf(id) ?? id)
-      .filter((index) => !folder?.done.has(index) && !("error" in (folder?.setback(index) ?? {})));
+      .filter(
+        (index) => !folder?.done.has(index) && !("error" in (folder?.earlierFailure(index) ?? {})),
+      );
     return open.length === 1 ? open[0] : undefined;
   }
 
@@ -327,10 +331,10 @@ export class CallDispatcher {
     this.#printer.print(text, "WARNING");
   }
 
-  #retried({ index, attempt, larger }: Retry): void {
+  #onRetry({ index, attempt, larger }: Retry): void {
     this.#report.retried += 1;
     if (larger === undefined) return;
-    this.#folder?.grown(index, attempt, larger);
+    this.#folder?.recordLargerJob(index, attempt, larger);
     this.usages.kills.grown(this.#folder ? taskIdAt(this.#folder.calls, index) : index, larger);
     const { memoryBytes, walltimeS } = larger;
     const sizes = [memoryBytes && sizeText(memoryBytes), walltimeS && formatWalltime(walltimeS)];
@@ -375,18 +379,18 @@ export class CallDispatcher {
   }
 
   /** Passes a chunk of inputs to the core, separating the calls that finished in an earlier session. */
-  readonly #arrived = ({ calls, sizes: ofCalls, pulled, isLast }: InputChunk): void => {
+  readonly #onInputs = ({ calls, sizes: ofCalls, pulled, isLast }: InputChunk): void => {
     const first = this.#nextIndex;
     const sizes: [number, CallSize][] = [];
     const indexes: number[] = [];
-    const ends: KnownEnd[] = [];
+    const ends: StoredOutcome[] = [];
     const grown: { index: number; attempts: number; size: JobSize }[] = [];
     for (const ownArgs of calls) {
       const index = this.#nextIndex++;
-      if (this.#folder?.leftOut.has(index)) continue;
+      if (this.#folder?.skipped.has(index)) continue;
       const value = this.#folder?.done.get(index);
-      this.#ownArgs.set(index, ownArgs);
-      const before = value === undefined ? this.#folder?.setback(index) : undefined;
+      this.#callArgs.set(index, ownArgs);
+      const before = value === undefined ? this.#folder?.earlierFailure(index) : undefined;
       if (value !== undefined) ends.push({ index, payload: { value } });
       else if (before && "error" in before) ends.push({ index, status: "failed", payload: before });
       else {
@@ -402,7 +406,7 @@ export class CallDispatcher {
   };
 
   /** Reports that the user has consumed an outcome, which makes room for another call. */
-  taken(): void {
+  onConsumed(): void {
     const last = this.#loop?.last;
     if (last?.type === "taken") last.count += 1;
     else this.#loop?.post({ type: "taken", count: 1 });
@@ -410,7 +414,7 @@ export class CallDispatcher {
 
   #deliver(outcomes: readonly Outcome[]): void {
     const results = outcomes.map((one) =>
-      one.status === "done" ? this.#done(one) : this.#failed(one),
+      one.status === "done" ? this.#done(one) : this.#recordFailure(one),
     );
     this.#onResults(results);
     this.#printer.update();
@@ -419,11 +423,11 @@ export class CallDispatcher {
   }
 
   /** Removes and returns the per-call arguments of a finished call. */
-  #letGo(index: number): OwnArgs | undefined {
-    const ownArgs = this.#ownArgs.get(index);
-    this.#ownArgs.delete(index);
+  #releaseArgs(index: number): CallArgs | undefined {
+    const ownArgs = this.#callArgs.get(index);
+    this.#callArgs.delete(index);
     if (ownArgs !== undefined)
-      this.#folder?.take(index, () => allArguments(this.#definition.inputs, ownArgs));
+      this.#folder?.recordArguments(index, () => allArguments(this.#definition.inputs, ownArgs));
     return ownArgs;
   }
 
@@ -433,8 +437,8 @@ export class CallDispatcher {
     this.#warned.add({ index, ...number, categories: categoriesIn(warned) });
   }
 
-  #failed({ index, attempts, payload }: Outcome): object {
-    const ownArgs = this.#letGo(index);
+  #recordFailure({ index, attempts, payload }: Outcome): object {
+    const ownArgs = this.#releaseArgs(index);
     const { error } = payload as FailedCall;
     const shown = ownArgs ? shownArgumentsOf(this.#definition, ownArgs, error) : { args: [] };
     const number = this.#folder && otherTaskId(this.#folder.calls, index);
@@ -446,19 +450,22 @@ export class CallDispatcher {
       attempts,
       ...(payload as FailedCall),
     };
-    adviseReader(inWordsOfMap(failure.error, this.#definition), this.#definition.options.advice);
+    adaptErrorToFrontend(
+      rewriteValuePath(failure.error, this.#definition),
+      this.#definition.options.advice,
+    );
     this.#warnOfKill(failure);
     const { name, message } = failure.error;
     this.usages.kills.failed(failure.taskId ?? index, `${name}: ${message}`);
     this.#countWarnings(index, failure.warned);
     this.#report.fail(failure);
-    this.#folder?.failed(failure);
+    this.#folder?.recordFailure(failure);
     return { status: "failed", ...failure };
   }
 
   #done({ index, attempts, payload }: Outcome): object {
     const { value, durationMs, where, usage, warned } = payload as DoneCall;
-    this.#letGo(index);
+    this.#releaseArgs(index);
     this.#report.done += 1;
     if (attempts === 0) this.#report.resumed += 1;
     this.#countWarnings(index, attempts === 0 ? this.#folder?.keptEntry(index)?.warned : warned);
@@ -473,7 +480,7 @@ export class CallDispatcher {
         usage === "found"
           ? { attempt: attempts }
           : { attempt: attempts, worker, host, job, ms: durationMs, ...measured, warned };
-      if (attempts > 0) this.#folder.finished(index, written, ran);
+      if (attempts > 0) this.#folder.recordResult(index, written, ran);
       return { index, status: "done", attempts, durationMs, path: this.#folder.path(written) };
     }
     const facts = { index, status: "done", attempts, durationMs };

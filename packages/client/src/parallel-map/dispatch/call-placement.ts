@@ -6,14 +6,14 @@ import { NoClusterError } from "../../errors.js";
 import { localResources } from "../../local-size.js";
 import type { TaskOptions } from "../../task-options.js";
 import { requestAt } from "../inputs/call-requests.js";
-import { taskNeeds } from "../options/cluster-options.js";
+import { taskResources } from "../options/cluster-options.js";
 import type { MapDefinition } from "../options/compute-options.js";
 import type { DoneCalls } from "./job-groups.js";
 import { dispatchLimits } from "./limits.js";
 import type { MapTask } from "./map-cluster.js";
 import { neededBy } from "./size-classes.js";
 
-type Needs = ReturnType<typeof taskNeeds>;
+type TaskResources = ReturnType<typeof taskResources>;
 
 export interface WorkerShape {
   readonly slots: number;
@@ -29,7 +29,10 @@ export interface WorkerShape {
  *
  * @returns undefined if the call fits on none of the workers
  */
-export function placeCall(needs: Needs, workers: readonly WorkerShape[]): Needs | undefined {
+export function placeCall(
+  needs: TaskResources,
+  workers: readonly WorkerShape[],
+): TaskResources | undefined {
   const { slots = 1, memoryBytes = 0, resources } = needs;
   const fitting = workers.filter(
     (one) =>
@@ -41,7 +44,7 @@ export function placeCall(needs: Needs, workers: readonly WorkerShape[]): Needs 
   if (first === undefined) return undefined;
   const total = first.resources[localResources.memory];
   if (total !== undefined) {
-    const memory = Math.min(total, roundedUp(memoryBytes));
+    const memory = Math.min(total, roundUpBytes(memoryBytes));
     const own = { [localResources.calls]: 1, ...(memory && { [localResources.memory]: memory }) };
     return { slots, memoryBytes: undefined, resources: { ...resources, ...own } };
   }
@@ -56,12 +59,12 @@ export function placeCall(needs: Needs, workers: readonly WorkerShape[]): Needs 
 }
 
 /** Rounds up to two significant digits, since the scheduler keeps a queue for each distinct request. */
-function roundedUp(bytes: number): number {
+function roundUpBytes(bytes: number): number {
   const step = 10 ** Math.max(0, Math.floor(Math.log10(bytes)) - 1);
   return Math.ceil(bytes / step) * step;
 }
 
-interface Placing {
+interface PlacementContext {
   readonly client: Client;
   readonly task: MapTask;
   readonly done: DoneCalls | undefined;
@@ -77,11 +80,11 @@ interface Placing {
  */
 export async function placeCalls(
   { inputs, options }: MapDefinition,
-  placing: Placing,
+  placing: PlacementContext,
 ): Promise<(index: number) => TaskOptions> {
   const { client, task, done } = placing;
   const needsOf = (index: number) =>
-    taskNeeds({ ...options, ...requestAt(inputs.requests, index) });
+    taskResources({ ...options, ...requestAt(inputs.requests, index) });
   // Dask's workers run every task in one thread, so only resources can limit concurrency there.
   if (task.python !== undefined || client.session.isDask) return needsOf;
   const present = await shapesOf(client);
@@ -94,10 +97,15 @@ export async function placeCalls(
         "ask for less, or start a larger worker first",
     );
   }
-  return (index) => placeCall(needsOf(index), workers) as Needs;
+  return (index) => placeCall(needsOf(index), workers) as TaskResources;
 }
 
-async function firstShapes({ client, task, signal, onWaiting }: Placing): Promise<WorkerShape[]> {
+async function firstShapes({
+  client,
+  task,
+  signal,
+  onWaiting,
+}: PlacementContext): Promise<WorkerShape[]> {
   // Submit a dummy task, or an adaptive cluster would never start a worker.
   const probe = client.submit(() => null, [], { key: internalKey(`probe-${task.prefix}`) });
   const late = setTimeout(onWaiting, dispatchLimits.noWorkersMs);

@@ -8,12 +8,12 @@ import { NoClusterError } from "../../errors.js";
 import type { ProvideOptions } from "../../provide-options.js";
 import type { BatchJobs } from "../../target.js";
 import type { CallBatch, JobSize, RemainingTasks, TaskId } from "../core/state.js";
-import type { OwnArgs } from "../inputs/call-source.js";
-import { taskNeeds } from "../options/cluster-options.js";
+import type { CallArgs } from "../inputs/call-source.js";
+import { taskResources } from "../options/cluster-options.js";
 import type { MapDefinition } from "../options/compute-options.js";
 import { type DoneCalls, groupClusterRequest, type JobGroup, jobGroups } from "./job-groups.js";
 import { dispatchLimits } from "./limits.js";
-import { startOwn } from "./map-client.js";
+import { startOwnedClient } from "./map-client.js";
 import type { MapTask, SenderListener } from "./map-cluster.js";
 import { nextLimits } from "./size-classes.js";
 import { faultOf, keyOf, TaskSender } from "./task-sender.js";
@@ -57,7 +57,7 @@ export class JobPools {
   /** The pools, by the suffix of their cluster's name. */
   readonly #entries = new Map<string, Entry>();
   #starting = 0;
-  readonly #over = new AbortController();
+  readonly #stopped = new AbortController();
   readonly #timer = setInterval(() => this.#shareWorkers(), dispatchLimits.shareWorkersMs).unref();
 
   /** @param client - the client of the first group's cluster */
@@ -97,7 +97,7 @@ export class JobPools {
   /** The memory that a call has in its job, if the map has asked for any. */
   memoryOf(batch: CallBatch): number | undefined {
     const options = { ...this.#parts.definition.options, ...this.#groupOf(batch).request };
-    return batch.size?.memoryBytes ?? taskNeeds(options).memoryBytes;
+    return batch.size?.memoryBytes ?? taskResources(options).memoryBytes;
   }
 
   #groupOf({ indexes }: CallBatch): JobGroup {
@@ -109,20 +109,20 @@ export class JobPools {
     return this.#groupOf(batch).suffix + nameOf(batch.size);
   }
 
-  send(batches: readonly CallBatch[], ownArgsOf: (index: number) => OwnArgs): void {
+  send(batches: readonly CallBatch[], callArgsOf: (index: number) => CallArgs): void {
     for (const [suffix, alike] of groupBy(batches, (batch) => this.suffixOf(batch))) {
       const wanted = () => alike.filter(({ taskId }) => this.#parts.batches.has(taskId));
       const entry = getOrInsert(this.#entries, suffix, () => this.#startLarger(alike));
       if (entry.started?.jobs.withoutWorkers.length === 0) {
-        entry.started.sender.send(alike, ownArgsOf);
+        entry.started.sender.send(alike, callArgsOf);
         continue;
       }
       entry.pool.then(
         async ({ sender, jobs }) => {
-          await this.#reserveBegun(jobs, alike);
-          sender.send(wanted(), ownArgsOf);
+          await this.#reserveStartedCalls(jobs, alike);
+          sender.send(wanted(), callArgsOf);
         },
-        (error: Error) => alike[0].size && this.#refuse(wanted(), error),
+        (error: Error) => alike[0].size && this.#failBatches(wanted(), error),
       );
     }
   }
@@ -131,7 +131,7 @@ export class JobPools {
    * Reserves calls for the suspended or unreachable job that began them under an earlier coordinator, since
    * that job may still finish them.
    */
-  async #reserveBegun(jobs: BatchJobs, batches: readonly CallBatch[]): Promise<void> {
+  async #reserveStartedCalls(jobs: BatchJobs, batches: readonly CallBatch[]): Promise<void> {
     const { definition, task } = this.#parts;
     if (definition.coordinator === undefined) return;
     for (const job of jobs.withoutWorkers) {
@@ -164,7 +164,7 @@ export class JobPools {
       const suffix = this.suffixOf(batch);
       const open = [...this.#parts.batches.values()].filter((one) => this.suffixOf(one) === suffix);
       pool.sender.cancel(open.map(({ taskId }) => taskId));
-      this.#refuse(open, error);
+      this.#failBatches(open, error);
       // The next call that needs this size starts a new pool.
       this.#entries.delete(suffix);
       await closePool(pool);
@@ -180,9 +180,11 @@ export class JobPools {
     const batchSystem = sized.batchSystem ?? coordinator?.batchSystem;
     const clusterRequest = { ...sized, kept, batchSystem, interactive: false };
     this.#starting += 1;
-    const starting = startOwn({ clusterRequest, signal: this.#over.signal }).finally(() => {
-      this.#starting -= 1;
-    });
+    const starting = startOwnedClient({ clusterRequest, signal: this.#stopped.signal }).finally(
+      () => {
+        this.#starting -= 1;
+      },
+    );
     const pool = starting.then(({ client }) => {
       const started = this.#poolOf(client, group, suffix);
       const { jobs } = started;
@@ -212,7 +214,7 @@ export class JobPools {
       listener.onEvent(event.type === "slots" ? this.#allSlots(suffix, event.count) : event);
     // Each call requests as much as the largest call of its group, since the workers were sized for that
     // call.
-    const options = { ...task.options, ...taskNeeds({ ...definition.options, ...request }) };
+    const options = { ...task.options, ...taskResources({ ...definition.options, ...request }) };
     const sender = new TaskSender(client, { ...task, options }, { ...listener, onEvent });
     return { client, jobs, sender };
   }
@@ -231,7 +233,7 @@ export class JobPools {
     );
   }
 
-  #refuse(batches: readonly CallBatch[], error: Error): void {
+  #failBatches(batches: readonly CallBatch[], error: Error): void {
     for (const { taskId } of batches) {
       this.#parts.batches.delete(taskId);
       this.#listener.onEvent({ type: "task-failed", taskId, fault: faultOf(error) });
@@ -242,7 +244,7 @@ export class JobPools {
   async #awaitFirstWorker(): Promise<void> {
     const { setupTimeout } = this.#parts.definition.options;
     if (setupTimeout === undefined) return;
-    const limits = { timeoutMs: setupTimeout * 1_000, signal: this.#over.signal };
+    const limits = { timeoutMs: setupTimeout * 1_000, signal: this.#stopped.signal };
     const waits = [...this.#entries.values()].map(async ({ pool }) =>
       (await pool).client.waitForWorkers(1, limits),
     );
@@ -258,7 +260,7 @@ export class JobPools {
   /** Redistributes the allowed workers among the pools. A worker that is removed finishes its calls first. */
   #shareWorkers(): void {
     if (this.#entries.size === 1) return;
-    for (const { sender } of this.started) sender.rest();
+    for (const { sender } of this.started) sender.releaseRetained();
     const { nWorkers } = this.#parts.definition.options;
     // A cluster that is starting may adopt jobs, which count too.
     if (nWorkers === undefined || this.#starting > 0) return;
@@ -292,7 +294,7 @@ export class JobPools {
   async close(): Promise<void> {
     clearInterval(this.#timer);
     this.first.sender.close();
-    this.#over.abort();
+    this.#stopped.abort();
     const others = [...this.#entries].filter(([suffix]) => suffix !== "");
     await Promise.allSettled(others.map(([, { pool }]) => pool.then(closePool)));
   }

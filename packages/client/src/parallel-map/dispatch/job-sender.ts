@@ -11,7 +11,7 @@ import type { Client } from "../../client.js";
 import type { BatchJobs, JobTime } from "../../target.js";
 import type { CallBatch, Fault, JobSize, MapEvent, RemainingTasks, TaskId } from "../core/state.js";
 import { CallKilledError, errorCodeOf } from "../errors/map-errors.js";
-import type { OwnArgs } from "../inputs/call-source.js";
+import type { CallArgs } from "../inputs/call-source.js";
 import { type MapDefinition, mapRules } from "../options/compute-options.js";
 import { memorySetting } from "../options/per-call-options.js";
 import { readJson, writeJson } from "../status/records.js";
@@ -20,7 +20,7 @@ import { JobPools, nameOf, type Pool } from "./job-pools.js";
 import { dispatchLimits } from "./limits.js";
 import type { CallSender, FailedCall, MapTask, SenderListener } from "./map-cluster.js";
 import { faultOf, keyOf } from "./task-sender.js";
-import { fateOf, isNearEnd, judgeCut, type TimeLimitCut } from "./time-limit-cuts.js";
+import { assessCutoff, callOutcomeOf, isNearEnd, type TimeLimitCut } from "./time-limit-cuts.js";
 
 /** An interruption of a call, as reported by the scheduler or the worker. */
 interface Cut {
@@ -41,16 +41,16 @@ interface SentRun {
 const cutName = ({ indexes, size }: CallBatch): string => `${indexes}${nameOf(size)}`;
 
 export class JobSender implements CallSender {
-  hasGivenUp = false;
+  hasAbandonedCalls = false;
   readonly #definition: MapDefinition;
   readonly #task: MapTask;
   readonly #listener: SenderListener;
   readonly #pools: JobPools;
   readonly #batches = new Map<TaskId, CallBatch>();
-  readonly #over = new AbortController();
+  readonly #stopped = new AbortController();
   readonly #cuts: Record<string, TimeLimitCut>;
   /** When to next check whether a job that is near its time limit has ended, by job name. */
-  readonly #askAtMs = new Map<string, number>();
+  readonly #recheckAtMs = new Map<string, number>();
   #killedBefore: number | undefined;
 
   constructor(
@@ -73,14 +73,14 @@ export class JobSender implements CallSender {
   }
 
   #listenerFor(client: Client, jobs: BatchJobs): SenderListener {
-    const onEvent = (event: MapEvent) => this.#listener.onEvent(this.#judged(event, jobs));
-    client.session.subscribe(interruptionsTopic, (event) => this.#interrupted(event, jobs));
+    const onEvent = (event: MapEvent) => this.#listener.onEvent(this.#withLargerJob(event, jobs));
+    client.session.subscribe(interruptionsTopic, (event) => this.#onInterrupted(event, jobs));
     // Do not warn about missing workers: that is normal with batch jobs, and the cluster reports jobs that
     // cannot start.
     return { ...this.#listener, onEvent, onMissing: () => {} };
   }
 
-  send(batches: readonly CallBatch[], ownArgsOf: (index: number) => OwnArgs): void {
+  send(batches: readonly CallBatch[], callArgsOf: (index: number) => CallArgs): void {
     for (const batch of batches) this.#batches.set(batch.taskId, batch);
     const killed = batches.find((batch) => this.#wasKilledBefore(batch));
     // Do not resend the call that killed the last coordinator, since it would kill this coordinator too.
@@ -88,15 +88,15 @@ export class JobSender implements CallSender {
     const cut = others.filter((batch) => this.#cuts[cutName(batch)]?.isFinal);
     this.#pools.send(
       others.filter((batch) => !cut.includes(batch)),
-      ownArgsOf,
+      callArgsOf,
     );
-    if (cut.length > 0) void this.#sendUnlessTooLong(cut, ownArgsOf);
+    if (cut.length > 0) void this.#sendUnlessTooLong(cut, callArgsOf);
     if (killed === undefined) return;
     this.#killedBefore = undefined;
     // Report the killed call as sent, since it may be the only call left.
     this.#listener.onEvent({ type: "packed", bytesPerCall: 0 });
     const { job = "" } = this.#definition.coordinator?.memoryKill ?? {};
-    this.#killed(killed, this.#pools.first.jobs, job);
+    this.#reportKill(killed, this.#pools.first.jobs, job);
   }
 
   /**
@@ -105,13 +105,13 @@ export class JobSender implements CallSender {
    */
   async #sendUnlessTooLong(
     batches: readonly CallBatch[],
-    ownArgsOf: (index: number) => OwnArgs,
+    callArgsOf: (index: number) => CallArgs,
   ): Promise<void> {
     this.#listener.onEvent({ type: "packed", bytesPerCall: 0 });
     const tooLong = await this.#chargeEndedJobs(batches);
     const isOpen = (batch: CallBatch) =>
       this.#batches.has(batch.taskId) && !tooLong.includes(batch);
-    if (!this.#over.signal.aborted) this.#pools.send(batches.filter(isOpen), ownArgsOf);
+    if (!this.#stopped.signal.aborted) this.#pools.send(batches.filter(isOpen), callArgsOf);
   }
 
   #wasKilledBefore(batch: CallBatch): boolean {
@@ -122,7 +122,7 @@ export class JobSender implements CallSender {
   }
 
   /** Returns the event with a larger job size added for calls that ran out of memory, if the options allow it. */
-  #judged(event: MapEvent, jobs: BatchJobs): MapEvent {
+  #withLargerJob(event: MapEvent, jobs: BatchJobs): MapEvent {
     const batch = "taskId" in event ? this.#batches.get(event.taskId) : undefined;
     if (batch === undefined || !("taskId" in event)) return event;
     this.#batches.delete(batch.taskId);
@@ -140,7 +140,7 @@ export class JobSender implements CallSender {
     const { error } = event.fault.payload as FailedCall;
     if (errorCodeOf(error) === "CALL_INTERRUPTED") {
       const { worker, ranMs } = error as CallInterruptedError;
-      void this.#askWhy(batch, jobs, { worker, ranMs, isAlone: false });
+      void this.#queryInterruption(batch, jobs, { worker, ranMs, isAlone: false });
     }
     return { ...event, fault: judge(event.fault) };
   }
@@ -149,14 +149,14 @@ export class JobSender implements CallSender {
     return [...this.#batches.values()].find((one) => keyOf(this.#task, one) === key);
   }
 
-  #interrupted(event: WireMap, jobs: BatchJobs): void {
+  #onInterrupted(event: WireMap, jobs: BatchJobs): void {
     const batch = this.#batchOf(event.get("key"));
     if (batch === undefined) return;
     const worker = String(event.get("worker"));
     const death = event.get("death");
     if (death === "memory" || death === "killed") {
       jobs.noteKill(worker);
-      this.#killed(batch, jobs, worker);
+      this.#reportKill(batch, jobs, worker);
     }
     if (death !== undefined) return;
     const cut = {
@@ -164,24 +164,28 @@ export class JobSender implements CallSender {
       ranMs: Number(event.get("ran_ms")),
       isAlone: event.get("alone") === true,
     };
-    void this.#askWhy(batch, jobs, cut);
+    void this.#queryInterruption(batch, jobs, cut);
   }
 
   /**
    * Asks the batch system whether an interrupted call hit a job limit. Meanwhile the call is retried, as
    * after a preemption or node crash.
    */
-  async #askWhy(batch: CallBatch, jobs: BatchJobs, { worker, ranMs, isAlone }: Cut): Promise<void> {
-    const beganMs = Date.now() - ranMs;
+  async #queryInterruption(
+    batch: CallBatch,
+    jobs: BatchJobs,
+    { worker, ranMs, isAlone }: Cut,
+  ): Promise<void> {
+    const startedMs = Date.now() - ranMs;
     const end = await jobs.endOf(worker);
-    if (end?.limit === "memory" && isAlone) this.#killed(batch, jobs, worker);
+    if (end?.limit === "memory" && isAlone) this.#reportKill(batch, jobs, worker);
     if (end?.limit !== "time") return;
-    const { isFinal } = this.#noteCut(batch, worker, beganMs, end);
-    if (isFinal) this.#killed(batch, jobs, worker, end.walltimeMs);
+    const { isFinal } = this.#recordCutoff(batch, worker, startedMs, end);
+    if (isFinal) this.#reportKill(batch, jobs, worker, end.walltimeMs);
   }
 
-  #noteCut(batch: CallBatch, worker: string, beganMs: number, job: JobTime): TimeLimitCut {
-    const cut = judgeCut(this.#cuts[cutName(batch)], { worker, beganMs }, job);
+  #recordCutoff(batch: CallBatch, worker: string, startedMs: number, job: JobTime): TimeLimitCut {
+    const cut = assessCutoff(this.#cuts[cutName(batch)], { worker, startedMs }, job);
     this.#cuts[cutName(batch)] = cut;
     return cut;
   }
@@ -192,12 +196,12 @@ export class JobSender implements CallSender {
    */
   async #watchJobEnds(path: string): Promise<void> {
     while (true) {
-      await sleep(dispatchLimits.jobEndPollMs, undefined, { signal: this.#over.signal });
-      for (const pool of this.#pools.started) void this.#noteLastCalls(pool, path).catch(noop);
+      await sleep(dispatchLimits.jobEndPollMs, undefined, { signal: this.#stopped.signal });
+      for (const pool of this.#pools.started) void this.#recordLastCalls(pool, path).catch(noop);
       const nowMs = Date.now();
       const due = [...this.#batches.values()].filter((batch) => {
         const cut = this.#cuts[cutName(batch)];
-        return cut?.isFinal && nowMs >= Math.max(cut.endMs, this.#askAtMs.get(cut.job) ?? 0);
+        return cut?.isFinal && nowMs >= Math.max(cut.endMs, this.#recheckAtMs.get(cut.job) ?? 0);
       });
       if (due.length > 0) await this.#chargeEndedJobs(due);
     }
@@ -210,19 +214,19 @@ export class JobSender implements CallSender {
       const cut = this.#cuts[cutName(batch)];
       if (cut?.job === undefined) return false;
       const job = jobs?.find(({ name }) => name === cut.job);
-      this.#askAtMs.set(
+      this.#recheckAtMs.set(
         cut.job,
         Math.max(job?.endMs ?? 0, Date.now() + dispatchLimits.jobOverrunMs),
       );
-      const fate = jobs === undefined ? "may-run" : fateOf(job);
+      const fate = jobs === undefined ? "may-run" : callOutcomeOf(job);
       if (fate === "interrupted") delete this.#cuts[cutName(batch)];
       if (fate !== "timed-out") return false;
-      this.#killed(batch, this.#pools.first.jobs, cut.worker, cut.walltimeMs);
+      this.#reportKill(batch, this.#pools.first.jobs, cut.worker, cut.walltimeMs);
       return true;
     });
   }
 
-  async #noteLastCalls({ client, jobs }: Pool, path: string): Promise<void> {
+  async #recordLastCalls({ client, jobs }: Pool, path: string): Promise<void> {
     const running = await client.session.call({ op: "running_tasks" });
     for (const [key, worker, ranMs] of running as [string, string, number][]) {
       const job = jobs.timeOf(worker);
@@ -231,7 +235,7 @@ export class JobSender implements CallSender {
       const wasNear = !isNear && Object.values(this.#cuts).some((cut) => cut.worker === worker);
       const batch = isNear || wasNear ? this.#batchOf(key) : undefined;
       if (batch === undefined) continue;
-      if (isNear) this.#noteCut(batch, worker, Date.now() - ranMs, job);
+      if (isNear) this.#recordCutoff(batch, worker, Date.now() - ranMs, job);
       // The job's end has moved, because the job was extended or suspended.
       else if (this.#cuts[cutName(batch)]?.worker === worker) delete this.#cuts[cutName(batch)];
     }
@@ -243,7 +247,7 @@ export class JobSender implements CallSender {
    *
    * @param walltimeMs - the time limit that was reached, or undefined if the call ran out of memory
    */
-  #killed(batch: CallBatch, jobs: BatchJobs, worker: string, walltimeMs?: number): void {
+  #reportKill(batch: CallBatch, jobs: BatchJobs, worker: string, walltimeMs?: number): void {
     const [index, other] = batch.indexes;
     const isTime = walltimeMs !== undefined;
     const canSplit = isTime && this.#batches.has(batch.taskId);
@@ -291,7 +295,7 @@ export class JobSender implements CallSender {
   }
 
   cancel(taskIds: readonly TaskId[]): void {
-    this.hasGivenUp ||= taskIds.length > 0;
+    this.hasAbandonedCalls ||= taskIds.length > 0;
     for (const taskId of taskIds) this.#batches.delete(taskId);
     this.#pools.cancel(taskIds);
   }
@@ -301,8 +305,8 @@ export class JobSender implements CallSender {
   }
 
   async close(): Promise<void> {
-    this.hasGivenUp = this.#batches.size > 0 || this.hasGivenUp;
-    this.#over.abort();
+    this.hasAbandonedCalls = this.#batches.size > 0 || this.hasAbandonedCalls;
+    this.#stopped.abort();
     await this.#pools.close();
   }
 }

@@ -10,7 +10,9 @@ interface StartedCluster {
   readonly origin: string;
 }
 
-let kept: (StartedCluster & { readonly key: string; readonly timer: NodeJS.Timeout }) | undefined;
+let idleCluster:
+  | (StartedCluster & { readonly key: string; readonly timer: NodeJS.Timeout })
+  | undefined;
 
 /** Equal for maps that would submit the same kind of job. */
 const keyOf = (request: ProvideOptions): string =>
@@ -20,23 +22,24 @@ const keyOf = (request: ProvideOptions): string =>
   ]);
 
 /** Returns the kept cluster if its jobs suit the request. Otherwise ends it. */
-export async function takeKeptJobs(request: ProvideOptions): Promise<StartedCluster | undefined> {
-  if (kept?.key !== keyOf(request) || !kept.client.isOpen) return void (await endKeptJobs());
-  const { client, origin, timer } = kept;
-  kept = undefined;
+export async function reuseIdleJobs(request: ProvideOptions): Promise<StartedCluster | undefined> {
+  if (idleCluster?.key !== keyOf(request) || !idleCluster.client.isOpen)
+    return void (await endKeptJobs());
+  const { client, origin, timer } = idleCluster;
+  idleCluster = undefined;
   clearTimeout(timer);
   return { client, origin };
 }
 
 export function keepJobs(cluster: StartedCluster, request: ProvideOptions): void {
   const timer = setTimeout(() => void endKeptJobs(), dispatchLimits.warmMs);
-  kept = { ...cluster, key: keyOf(request), timer };
+  idleCluster = { ...cluster, key: keyOf(request), timer };
 }
 
 /** @internal Cancels the jobs that the last map has kept, if any. */
 export async function endKeptJobs(): Promise<void> {
-  const ending = kept;
-  kept = undefined;
+  const ending = idleCluster;
+  idleCluster = undefined;
   clearTimeout(ending?.timer);
   await ending?.client.close();
 }

@@ -39,7 +39,10 @@ export class LocalWorkers {
   }
 
   /** Reuses the kept workers if their options match, or starts a new cluster. Starts at most one worker per call. */
-  static async take(wish: ProvideOptions, signal: AbortSignal | undefined): Promise<LocalWorkers> {
+  static async acquire(
+    wish: ProvideOptions,
+    signal: AbortSignal | undefined,
+  ): Promise<LocalWorkers> {
     const options = localOptions(wish);
     const { calls = Number.POSITIVE_INFINITY } = wish.singleClusterRequest ?? wish;
     const wanted = Math.min(options.nWorkers ?? availableParallelism(), calls);

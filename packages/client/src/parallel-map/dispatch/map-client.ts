@@ -19,7 +19,7 @@ import { pickledOf, pythonInfoOf } from "../../python/python-function.js";
 import type { ComputeMapOptions, MapDefinition } from "../options/compute-options.js";
 import { idleAllocationText } from "../report/idle-allocation.js";
 import { jobGroups } from "./job-groups.js";
-import { keepJobs, takeKeptJobs } from "./kept-jobs.js";
+import { keepJobs, reuseIdleJobs } from "./kept-jobs.js";
 import { dispatchLimits } from "./limits.js";
 import { LocalWorkers } from "./local-workers.js";
 import { shareOf } from "./map-cluster.js";
@@ -34,7 +34,7 @@ interface MapClientOptions
   readonly clusterRequest: ProvideOptions;
   /** The map, or undefined if the cluster is needed for something other than its calls. */
   readonly definition?: MapDefinition | undefined;
-  /** Workers that {@link startAhead} has already started. */
+  /** Workers that {@link prestartWorkers} has already started. */
   readonly started?: LocalWorkers | undefined;
 }
 
@@ -43,7 +43,7 @@ interface ClientOrigin {
   readonly isOwn?: true;
 }
 
-type OwnClient = ClientOrigin & {
+type OwnedClient = ClientOrigin & {
   readonly client: Client;
   readonly workers?: LocalWorkers | undefined;
 };
@@ -63,7 +63,7 @@ function needsOneWorkerPerCall({ fn, options }: MapDefinition): boolean {
  * existing runs, which may have no calls left. Errors are ignored here, and recur when the map requests a
  * cluster.
  */
-export async function startAhead(
+export async function prestartWorkers(
   definition: MapDefinition,
   signal: AbortSignal,
 ): Promise<LocalWorkers | undefined> {
@@ -76,7 +76,7 @@ export async function startAhead(
     if (hasRun || resume?.plan || inputs.count === 0) return undefined;
     const [{ clusterRequest }] = jobGroups(definition);
     return local || !(await providerFor(clusterRequest))
-      ? await LocalWorkers.take(clusterRequest, signal)
+      ? await LocalWorkers.acquire(clusterRequest, signal)
       : undefined;
   } catch {
     return undefined;
@@ -99,9 +99,9 @@ export async function withClient<T>(
   const isOwn = found === undefined;
   const { clusterRequest, definition, signal } = options;
   const keepsJobs = isOwn && definition?.options.keepsJobs && !clusterRequest.isOneOfSeveral;
-  const kept = keepsJobs ? await takeKeptJobs(clusterRequest) : undefined;
-  const { client, workers, ...from }: OwnClient = isOwn
-    ? ((kept && { ...kept, isOwn }) ?? (await startOwn(options)))
+  const kept = keepsJobs ? await reuseIdleJobs(clusterRequest) : undefined;
+  const { client, workers, ...from }: OwnedClient = isOwn
+    ? ((kept && { ...kept, isOwn }) ?? (await startOwnedClient(options)))
     : { client: found, origin: originOf(options) };
   if (keepsJobs) client.session.cluster?.batchJobs?.keepIdle(clusterRequest, dispatchLimits.warmMs);
   let left: Promise<void> | undefined;
@@ -139,7 +139,7 @@ function originOf({ client }: MapClientOptions): string {
  * Creates a client for one map. Inside a task it connects to the task's cluster; otherwise it starts a
  * cluster that closes with the client.
  */
-export async function startOwn(options: MapClientOptions): Promise<OwnClient> {
+export async function startOwnedClient(options: MapClientOptions): Promise<OwnedClient> {
   const { clusterRequest, signal, setupTimeout, local, definition, started } = options;
   if (isInTask() && !local) {
     return { client: await Client.connect(undefined, { signal }), origin: originOf(options) };
@@ -149,7 +149,7 @@ export async function startOwn(options: MapClientOptions): Promise<OwnClient> {
   const isPerCall =
     provider === undefined && definition !== undefined && needsOneWorkerPerCall(definition);
   const workers =
-    started ?? (isPerCall ? await LocalWorkers.take(clusterRequest, signal) : undefined);
+    started ?? (isPerCall ? await LocalWorkers.acquire(clusterRequest, signal) : undefined);
   const { cluster, title }: ProvidedCluster = provider
     ? await startWith(provider, { ...clusterRequest, signal })
     : {

@@ -2,7 +2,7 @@
 // clusters.
 import { expect, test } from "vitest";
 import type { Client } from "../../client.js";
-import { askWhoSees } from "../session/folder-views.js";
+import { checkFolderAccess } from "../session/folder-views.js";
 
 test("workers of Python are not waited for: they could not answer", async () => {
   const asked: unknown[] = [];
@@ -15,11 +15,11 @@ test("workers of Python are not waited for: they could not answer", async () => 
     schedulerInfo: async () => ({ workers }),
     submit: (_fn: unknown, _args: unknown, options: { readonly workers: readonly string[] }) => {
       asked.push(...options.workers);
-      return { result: async () => ({ host: "a" }), release: () => {}, handedOver: async () => {} };
+      return { result: async () => ({ host: "a" }), release: () => {}, whenQueued: async () => {} };
     },
   };
   const sign = { run: "/run.json", runId: "1", payload: "/payload" };
-  const { checked } = await askWhoSees(client as unknown as Client, sign);
+  const { checked } = await checkFolderAccess(client as unknown as Client, sign);
   await checked;
   expect(asked).toEqual(["tcp://a:1"]);
 });

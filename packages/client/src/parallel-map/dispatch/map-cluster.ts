@@ -53,8 +53,8 @@ import type {
 } from "../core/state.js";
 import { errorCodeOf, type MapFailure } from "../errors/map-errors.js";
 import { differInSize, requestAt } from "../inputs/call-requests.js";
-import type { OwnArgs } from "../inputs/call-source.js";
-import { taskNeeds } from "../options/cluster-options.js";
+import type { CallArgs } from "../inputs/call-source.js";
+import { taskResources } from "../options/cluster-options.js";
 import { type MapDefinition, storageRules } from "../options/compute-options.js";
 import { builtinValuesFor } from "../rerun/call-files.js";
 import { storedModulesOf } from "../rerun/stored-code.js";
@@ -64,13 +64,13 @@ import { submittedScripts } from "./script-edits.js";
 
 /** Executes the tasks into which the map core (the state machine in `core/step.ts`) batches calls. */
 export interface CallSender {
-  /** @param ownArgsOf - returns the per-call arguments at a position */
-  send(batches: readonly CallBatch[], ownArgsOf: (index: number) => OwnArgs): void;
+  /** @param callArgsOf - returns the per-call arguments at a position */
+  send(batches: readonly CallBatch[], callArgsOf: (index: number) => CallArgs): void;
   cancel(taskIds: readonly TaskId[]): void;
   /** Reports the remaining work. Absent if the sender has no scheduler. */
   reportRemaining?(remaining: RemainingTasks): void;
   /** Whether tasks were cancelled before they reported an outcome, so that their calls may still be running. */
-  readonly hasGivenUp: boolean;
+  readonly hasAbandonedCalls: boolean;
   /** Cancels all unfinished tasks. */
   close(): void | Promise<void>;
 }
@@ -135,7 +135,7 @@ export interface PythonCallsOfMap {
 }
 
 /** Where results are written. */
-interface ResultPlace {
+interface ResultLocation {
   readonly paths: RunPaths;
   readonly job: StorePlace;
   readonly calls: CallList;
@@ -146,7 +146,7 @@ interface ResultPlace {
 /** Builds the task of a map. The user's function is bound into the task, so that workers load it only once. */
 export async function taskOfMap(
   definition: MapDefinition,
-  folder: ResultPlace | undefined,
+  folder: ResultLocation | undefined,
 ): Promise<MapTask> {
   const { fn, inputs, options, isHere = false, cwd = process.cwd() } = definition;
   const { output = "files", ranks, timeLimitMs } = options;
@@ -223,7 +223,7 @@ export async function taskOfMap(
 
 function contextOf(
   { options, isHere }: MapDefinition,
-  folder: ResultPlace | undefined,
+  folder: ResultLocation | undefined,
   name: string,
 ): ContextRules {
   const { outputDir, seed, verbose, progress } = options;
@@ -244,7 +244,7 @@ function contextOf(
  */
 async function calledOf(
   definition: MapDefinition,
-  folder: ResultPlace | undefined,
+  folder: ResultLocation | undefined,
   stored: StoredModules | undefined,
 ): Promise<Pick<CallJob, "fn" | "prepare" | "python">> {
   const { fn, inputs, options, isHere } = definition;
@@ -258,7 +258,7 @@ function taskOptions({ options }: MapDefinition, needsProcess: boolean): TaskOpt
   const { priority, workers, allowOtherWorkers, ranks, maxDurationMs } = options;
   const executor = options.executor ?? (needsProcess ? "process" : undefined);
   const placed = { priority, workers, allowOtherWorkers, ranks };
-  return { ...placed, executor, maxDurationMs, ...taskNeeds(options) };
+  return { ...placed, executor, maxDurationMs, ...taskResources(options) };
 }
 
 /**
@@ -266,13 +266,13 @@ function taskOptions({ options }: MapDefinition, needsProcess: boolean): TaskOpt
  * thread sees all GPUs.
  */
 const sharesGpus = ({ inputs: { requests }, options }: MapDefinition): boolean =>
-  differInSize(requests) && Boolean(requests?.gpusPerCall ?? taskNeeds(options).resources?.GPU);
+  differInSize(requests) && Boolean(requests?.gpusPerCall ?? taskResources(options).resources?.GPU);
 
 /** Returns the threads and GPUs of each call, or undefined if calls keep the environment variables of their slot. */
 export function shareOf({ fn, options }: MapDefinition): CallShare | undefined {
   const { cpusPerCall: cpus } = options;
   const ranks = commandSpec(fn)?.ranks ?? options.ranks ?? 1;
-  const gpus = taskNeeds(options).resources?.GPU;
+  const gpus = taskResources(options).resources?.GPU;
   if (cpus === undefined && !gpus) return undefined;
   return { threads: cpus && Math.max(1, Math.floor(cpus / ranks)), gpus };
 }
@@ -303,7 +303,7 @@ export type FailedCall = Omit<MapFailure, "index" | "args" | "attempts">;
  * Converts a task's report into one `CallEnd` per call. A call fails if its result cannot be decoded in
  * this process.
  */
-export async function callEnds(
+export async function callOutcomes(
   indexes: readonly number[],
   report: CallsReport,
 ): Promise<CallEnd[]> {
@@ -347,11 +347,11 @@ export async function callEnds(
 export const localRules = {
   maxInFlight: 1,
   parallelism: 1,
-  alone: true,
+  neverBatch: true,
 } satisfies Partial<MapRules>;
 
 export class LocalSender implements CallSender {
-  readonly hasGivenUp = false;
+  readonly hasAbandonedCalls = false;
   readonly #task: MapTask;
   readonly #listener: SenderListener;
   readonly #wanted = new Set<TaskId>();
@@ -361,25 +361,25 @@ export class LocalSender implements CallSender {
     this.#listener = listener;
   }
 
-  send(batches: readonly CallBatch[], ownArgsOf: (index: number) => OwnArgs): void {
+  send(batches: readonly CallBatch[], callArgsOf: (index: number) => CallArgs): void {
     this.#listener.onEvent({ type: "packed", bytesPerCall: 0 });
     for (const batch of batches) {
       this.#wanted.add(batch.taskId);
       const rows = batch.indexes.map(
-        (index) => [this.#task.idOf(index), ...ownArgsOf(index)] as const,
+        (index) => [this.#task.idOf(index), ...callArgsOf(index)] as const,
       );
-      this.#make(batch, rows).catch((error: unknown) => this.#listener.onFatal(error));
+      this.#buildTask(batch, rows).catch((error: unknown) => this.#listener.onFatal(error));
     }
   }
 
-  async #make(
+  async #buildTask(
     { taskId, indexes, attempt }: CallBatch,
-    rows: readonly (readonly [number, ...OwnArgs])[],
+    rows: readonly (readonly [number, ...CallArgs])[],
   ) {
     const { task, shared, limitsOf } = this.#task;
     const limits = limitsOf?.(indexes[0] as number);
     const report = await task({ attempt, rows, limits }, ...(shared as never[]));
-    const ends = await callEnds(indexes, report);
+    const ends = await callOutcomes(indexes, report);
     if (this.#wanted.delete(taskId)) this.#listener.onEvent({ type: "task-ended", taskId, ends });
   }
 

@@ -26,13 +26,13 @@ import { placedFunction } from "../../python/package-place.js";
 import { calledByMap, modulesOf, pickledOf, pythonInfoOf } from "../../python/python-function.js";
 import { checkShellInputs, shellInputsQuery } from "../../python/shell-inputs.js";
 import { callArguments } from "../inputs/inputs.js";
-import { taskNeeds } from "../options/cluster-options.js";
+import { taskResources } from "../options/cluster-options.js";
 import {
   type ComputeMapOptions,
   type MapDefinition,
   storageRules,
 } from "../options/compute-options.js";
-import { wantsObservation } from "../rerun/observation.js";
+import { isObservationOn } from "../rerun/observation.js";
 import { pythonCodeFiles, runsStoredModules } from "../rerun/python-files.js";
 
 type PythonMap = Pick<MapDefinition, "fn" | "inputs" | "cwd" | "options" | "isHere">;
@@ -58,7 +58,7 @@ export async function interpreterOf(definition: PythonMap): Promise<string | und
 
 async function checkedInterpreter(definition: PythonMap, info: PythonFunctionInfo) {
   const { inputs, options, isHere, cwd = process.cwd() } = definition;
-  if (!isHere && options.python === undefined && (await goesToDask(options))) {
+  if (!isHere && options.python === undefined && (await usesDaskWorkers(options))) {
     if (options.callsPerProcess === undefined) return undefined;
     throw new ArgumentError(
       (spell) =>
@@ -66,16 +66,16 @@ async function checkedInterpreter(definition: PythonMap, info: PythonFunctionInf
         `${spell("python: true", "--python python3")} acme's own workers make the calls`,
     );
   }
-  const mayBeElsewhere = !isHere && options.client !== undefined;
+  const mayBeRemote = !isHere && options.client !== undefined;
   // The module may be importable only in jobs, since a prologue can set PYTHONPATH. For API callers and
   // resumed runs, that includes the prologue in the configuration.
   const isTyped = options.advice === "shell" && definition.cwd === undefined;
-  const needsModule = isTyped && !mayBeElsewhere && options.prologue === undefined;
+  const needsModule = isTyped && !mayBeRemote && options.prologue === undefined;
   const isStored = runsStoredModules(definition);
   const argumentsOf = (position: number) => callArguments(inputs, position);
   const count = inputs.isLazy ? 0 : inputs.count;
   const query = isStored ? undefined : shellInputsQuery(info, { count, argumentsOf });
-  const search = { mayBeElsewhere, needsModule, isStored, cwd, query };
+  const search = { mayBeRemote, needsModule, isStored, cwd, query };
   const { executable, calls } = await findInterpreter(options.python ?? true, info, search);
   checkShellInputs(info, calls);
   return executable;
@@ -95,7 +95,7 @@ export function checkCallsPerProcess({ fn, options }: Pick<MapDefinition, "fn" |
  * Whether the calls go to Dask's workers. That is the default on an existing cluster. The exception is the
  * current client's cluster, if it is known to have no Dask workers.
  */
-async function goesToDask({ client, local }: ComputeMapOptions): Promise<boolean> {
+async function usesDaskWorkers({ client, local }: ComputeMapOptions): Promise<boolean> {
   const current = local ? undefined : currentClient();
   if (client !== undefined || current === undefined) {
     return client !== undefined || (isInTask() && !local);
@@ -146,7 +146,7 @@ export function pythonSpecOf(
     form: pickledOf(fn) && options.output === "memory" ? "bytes" : formOf(options),
     rank: rankOf(storageRules(options).layout?.slot),
   } as const;
-  const { slots, memoryBytes } = taskNeeds(options);
+  const { slots, memoryBytes } = taskResources(options);
   const reusesProcesses =
     options.reuseProcesses ?? loadConfig().getBoolean("map.reuse-processes", false);
   // The files that a kept process has read matter to later maps, even if this one stores nothing.
@@ -160,7 +160,7 @@ export function pythonSpecOf(
     callsPerProcess: options.callsPerProcess,
     slots,
     memoryBytes,
-    observes: needsFiles && wantsObservation(options),
+    observes: needsFiles && isObservationOn(options),
     reusesProcesses,
   };
 }

@@ -5,7 +5,7 @@ import { readDeclared, ScriptWatch, type SubmittedScripts, scriptLimits } from "
 import { commandSpec } from "../../command/command.js";
 import { ArgumentError } from "../../errors.js";
 import type { MapDefinition } from "../options/compute-options.js";
-import { shownPath } from "../rerun/call-files.js";
+import { displayPath } from "../rerun/call-files.js";
 import type { SessionFiles } from "../session/session-files.js";
 
 /**
@@ -35,7 +35,7 @@ interface EditListener {
   /** Called with the reason when calls start to wait, and with undefined when they continue. */
   onWaiting(text: string | undefined): void;
   /** Called when the edit to this script was not undone in time. */
-  onTimeUp(path: string): void;
+  onTimeout(path: string): void;
 }
 
 /** Polls the scripts for edits. Returns a function that stops polling. */
@@ -49,8 +49,8 @@ export function watchEdits(submitted: SubmittedScripts, listener: EditListener):
       sinceMs = undefined;
     } else if (sinceMs === undefined) {
       sinceMs = performance.now();
-      listener.onWaiting(waitingText(shownPath(path, submitted.cwd), submitted.waitMs));
-    } else if (performance.now() - sinceMs >= submitted.waitMs) listener.onTimeUp(path);
+      listener.onWaiting(waitingText(displayPath(path, submitted.cwd), submitted.waitMs));
+    } else if (performance.now() - sinceMs >= submitted.waitMs) listener.onTimeout(path);
   }, scriptLimits.lookMs).unref();
   return () => clearInterval(timer);
 }

@@ -44,19 +44,19 @@ export function sizeClasses(requests: CallRequests, count: number): SizeClass[] 
   let classes: SizeClass[] = [...alike.values()].map((indexes) => {
     return { request: largestOf(requests, indexes), indexes };
   });
-  const largest = classes.map(({ request }) => request).reduce(covering, {});
+  const largest = classes.map(({ request }) => request).reduce(maxRequest, {});
   while (classes.length > dispatchLimits.jobSizes) {
     const [a, b] = cheapestPair(classes, largest);
     const indexes = a.indexes.concat(b.indexes);
     const others = classes.filter((one) => one !== a && one !== b);
-    classes = [...others, { request: covering(a.request, b.request), indexes }];
+    classes = [...others, { request: maxRequest(a.request, b.request), indexes }];
   }
   const difference = (a: SizeClass, b: SizeClass) =>
     sizeNames.map((name) => (a.request[name] ?? 0) - (b.request[name] ?? 0)).find(Boolean) ?? 0;
   return classes.sort(difference);
 }
 
-function covering(a: CallRequest, b: CallRequest): CallRequest {
+function maxRequest(a: CallRequest, b: CallRequest): CallRequest {
   const names = sizeNames.filter((name) => b[name] !== undefined);
   return Object.fromEntries(names.map((name) => [name, Math.max(a[name] ?? 0, b[name] ?? 0)]));
 }

@@ -23,21 +23,21 @@ import type { FutureRecord } from "../../shell/future-record.js";
 import type { Session } from "../../shell/session.js";
 import { packContext } from "../../shell/submit.js";
 import { batchOptions, type TaskOptions } from "../../task-options.js";
-import { askForValue, failureOf, openValue } from "../../values.js";
+import { failureOf, openValue, requestValue } from "../../values.js";
 import {
   type CallBatch,
   type Fault,
-  mayLackMemory,
-  noneHeldBack,
+  mayBeOutOfMemory,
+  noRemainingTasks,
   type RemainingTasks,
   type TaskId,
 } from "../core/state.js";
 import { errorCodeOf } from "../errors/map-errors.js";
-import type { OwnArgs } from "../inputs/call-source.js";
+import type { CallArgs } from "../inputs/call-source.js";
 import { dispatchLimits } from "./limits.js";
 import {
   type CallSender,
-  callEnds,
+  callOutcomes,
   type FailedCall,
   type MapTask,
   type PythonCallsOfMap,
@@ -45,12 +45,12 @@ import {
 } from "./map-cluster.js";
 
 export class TaskSender implements CallSender {
-  hasGivenUp = false;
+  hasAbandonedCalls = false;
   readonly #session: Session;
   readonly #task: MapTask;
   readonly #listener: SenderListener;
   readonly #faults: TaskFaults;
-  readonly #over = new AbortController();
+  readonly #stopped = new AbortController();
   /** Caches the serialized function, so that all tasks see the same captured values. */
   readonly #templates: TemplateCache = new Map();
   /** The unfinished tasks. The value is undefined while a task is being serialized. */
@@ -60,7 +60,7 @@ export class TaskSender implements CallSender {
    * The last finished task. It is held while no other task exists, so that the scheduler keeps the template
    * (the serialized function and shared arguments).
    */
-  #kept: FutureRecord | undefined;
+  #retainedTask: FutureRecord | undefined;
   #hasReportedRemaining = false;
   /** The warning texts seen so far. They exclude call numbers, so that a repeated warning is printed once. */
   readonly #warnings = new Set<string>();
@@ -71,21 +71,21 @@ export class TaskSender implements CallSender {
     this.#listener = listener;
     this.#faults = new TaskFaults(client);
     const isPython = task.python !== undefined;
-    void watchSlots(client, listener, { isPython, signal: this.#over.signal });
+    void watchSlots(client, listener, { isPython, signal: this.#stopped.signal });
     void checkTeams(client.session, task.options.ranks);
   }
 
-  send(batches: readonly CallBatch[], ownArgsOf: (index: number) => OwnArgs): void {
-    const own = (batch: CallBatch) => ownOptions(this.#task, batch);
+  send(batches: readonly CallBatch[], callArgsOf: (index: number) => CallArgs): void {
+    const own = (batch: CallBatch) => perTaskOptions(this.#task, batch);
     for (const alike of groupBy(batches, (batch) => JSON.stringify(own(batch))).values()) {
       for (const { taskId } of alike) this.#records.set(taskId, undefined);
       const options = { ...this.#task.options, ...own(alike[0]) };
-      this.#pack(alike, ownArgsOf, options).catch(this.#listener.onFatal);
+      this.#pack(alike, callArgsOf, options).catch(this.#listener.onFatal);
     }
   }
 
   cancel(taskIds: readonly TaskId[]): void {
-    this.hasGivenUp ||= taskIds.length > 0;
+    this.hasAbandonedCalls ||= taskIds.length > 0;
     const keys: TaskKey[] = [];
     for (const taskId of taskIds) {
       const sent = this.#records.get(taskId);
@@ -106,28 +106,28 @@ export class TaskSender implements CallSender {
   }
 
   /** Releases the last finished task, whose result would prevent the cluster's last worker from retiring. */
-  rest(): void {
-    this.#keep(undefined);
+  releaseRetained(): void {
+    this.#retain(undefined);
   }
 
   close(): void {
-    this.reportRemaining(noneHeldBack);
-    this.#over.abort();
+    this.reportRemaining(noRemainingTasks);
+    this.#stopped.abort();
     this.cancel([...this.#records.keys()]);
-    this.#keep(undefined);
+    this.#retain(undefined);
   }
 
   async #pack(
     batches: readonly CallBatch[],
-    ownArgsOf: (index: number) => OwnArgs,
+    callArgsOf: (index: number) => CallArgs,
     options: TaskOptions,
   ): Promise<void> {
     const { task, shared, python, idOf, limitsOf } = this.#task;
     const context = packContext(this.#session);
     const before =
-      python && (await packPythonCalls(python, batches, { ownArgsOf, idOf, options, context }));
-    const ownArgs = batches.map((batch): [SentCalls] => {
-      const ownOf = (index: number) => before?.ownArgsOf(batch, index) ?? ownArgsOf(index);
+      python && (await packPythonCalls(python, batches, { callArgsOf, idOf, options, context }));
+    const callArgs = batches.map((batch): [SentCalls] => {
+      const ownOf = (index: number) => before?.callArgsOf(batch, index) ?? callArgsOf(index);
       const calls = batch.indexes.map((index) => [idOf(index), ...ownOf(index)] as const);
       const limits = limitsOf?.(batch.indexes[0] as number);
       return [{ attempt: batch.attempt, rows: calls, ...(limits && { limits }) }];
@@ -136,7 +136,7 @@ export class TaskSender implements CallSender {
       value instanceof KeyReference ? value.key : context.name(value);
     const { snapshot, stored } = this.#task;
     const ofMap = { ...context, name, snapshot, stored, templates: this.#templates };
-    const calls = { fn: task as (...args: never[]) => unknown, ownArgs, shared };
+    const calls = { fn: task as (...args: never[]) => unknown, callArgs, shared };
     const { template, packedArgs, warnings } = await packCalls(calls, ofMap);
     for (const { code, message } of warnings) this.#session.warnOnce(code, message);
     this.#session.assertOpen();
@@ -180,11 +180,11 @@ export class TaskSender implements CallSender {
     const { record, connection } = sent;
     this.#records.set(taskId, sent);
     this.#sentCount += 1;
-    this.#keep(undefined);
+    this.#retain(undefined);
     const ended = (report: CallsReport) => {
       for (const { at, text } of report.logs) this.#listener.onLog(indexes[at] as number, text);
       this.#warnOnce(indexes, report);
-      callEnds(indexes, report)
+      callOutcomes(indexes, report)
         .then((ends) => this.#listener.onEvent({ type: "task-ended", taskId, ends }))
         .catch(this.#listener.onFatal);
     };
@@ -194,12 +194,12 @@ export class TaskSender implements CallSender {
       if (!this.#forget(taskId, report !== undefined)) return;
       if (report !== undefined) return ended(report);
       const type = this.#isForgotten(error, connection) ? "task-forgotten" : "task-failed";
-      this.#gaveNothing(type, { taskId, indexes }, error).catch(this.#listener.onFatal);
+      this.#reportNoResult(type, { taskId, indexes }, error).catch(this.#listener.onFatal);
     };
     const opened = (report: unknown) => {
       if (this.#forget(taskId, true)) ended(report as CallsReport);
     };
-    askForValue(this.#session, record, {
+    requestValue(this.#session, record, {
       value: (delivered) => {
         try {
           const value = openValue(delivered);
@@ -219,7 +219,7 @@ export class TaskSender implements CallSender {
     this.#listener.onWarning(warning.text, indexes[warning.at] as number);
   }
 
-  async #gaveNothing(
+  async #reportNoResult(
     type: "task-failed" | "task-forgotten",
     { taskId, indexes }: Pick<CallBatch, "taskId" | "indexes">,
     error: Error,
@@ -255,14 +255,14 @@ export class TaskSender implements CallSender {
     if (sent === undefined) return true;
     this.#sentCount -= 1;
     const isCurrent = sent.connection === this.#session.connectionChanges;
-    if (hasRun && isCurrent && this.#sentCount === 0) this.#keep(sent.record);
+    if (hasRun && isCurrent && this.#sentCount === 0) this.#retain(sent.record);
     else this.#session.release(sent.record);
     return true;
   }
 
-  #keep(record: FutureRecord | undefined): void {
-    if (this.#kept !== undefined) this.#session.release(this.#kept);
-    this.#kept = record;
+  #retain(record: FutureRecord | undefined): void {
+    if (this.#retainedTask !== undefined) this.#session.release(this.#retainedTask);
+    this.#retainedTask = record;
   }
 
   /** Warns about large shared arguments, which the scheduler forwards to every worker. */
@@ -311,7 +311,7 @@ export function keyOf(
 }
 
 /** Returns the options in which this task differs from the other tasks of its map. */
-function ownOptions({ optionsOf }: MapTask, { indexes, memoryBytes }: CallBatch): TaskOptions {
+function perTaskOptions({ optionsOf }: MapTask, { indexes, memoryBytes }: CallBatch): TaskOptions {
   return { ...optionsOf?.(indexes[0] as number), ...(memoryBytes !== null && { memoryBytes }) };
 }
 
@@ -322,7 +322,7 @@ interface PythonTasks {
    * Returns a call's arguments for the storing task: a reference to the Python result, and the declared
    * output files.
    */
-  readonly ownArgsOf: (batch: CallBatch, index: number) => OwnArgs;
+  readonly callArgsOf: (batch: CallBatch, index: number) => CallArgs;
 }
 
 /** Packs the Python calls of some tasks of a map. */
@@ -330,25 +330,25 @@ async function packPythonCalls(
   { fn, layout, shared, prefix, productsOf }: PythonCallsOfMap,
   batches: readonly CallBatch[],
   given: {
-    readonly ownArgsOf: (index: number) => OwnArgs;
+    readonly callArgsOf: (index: number) => CallArgs;
     readonly idOf: (index: number) => number;
     readonly options: TaskOptions;
     readonly context: PackContext;
   },
 ): Promise<PythonTasks> {
-  const { ownArgsOf, idOf, context } = given;
+  const { callArgsOf, idOf, context } = given;
   const argumentsOf = (index: number) =>
-    assembleArguments(layout, [...ownArgsOf(index), ...shared]);
+    assembleArguments(layout, [...callArgsOf(index), ...shared]);
   const { executor: _, ...options } = given.options;
   const keyOf = ({ taskId }: CallBatch, index: number): TaskKey =>
     taskKey(`${prefix}-python-${taskId}-${index}`);
   const calls = batches.flatMap((batch) => batch.indexes.map((index) => ({ batch, index })));
-  const ownArgs = calls.map(({ batch, index }) => [
+  const callArgs = calls.map(({ batch, index }) => [
     idOf(index),
     batch.attempt,
     ...argumentsOf(index),
   ]);
-  const { template, packedArgs } = await packerOf(fn).pack({ fn, ownArgs, shared: [] }, context);
+  const { template, packedArgs } = await packerOf(fn).pack({ fn, callArgs, shared: [] }, context);
   return {
     tasks: {
       template,
@@ -357,7 +357,7 @@ async function packPythonCalls(
       desired: false,
       options: batchOptions(options),
     },
-    ownArgsOf: (batch, index) => [
+    callArgsOf: (batch, index) => [
       new KeyReference(keyOf(batch, index)),
       productsOf(idOf(index), argumentsOf(index)),
     ],
@@ -376,7 +376,7 @@ async function watchSlots(
   const { slotsMs, firstSlotsMs, noWorkersMs } = dispatchLimits;
   const { session } = client;
   const startMs = performance.now();
-  let missing: Missing;
+  let missing: MissingLanguage;
   let workers: number | undefined;
   let waitMs: number = firstSlotsMs;
   while (!signal.aborted) {
@@ -386,7 +386,7 @@ async function watchSlots(
     const failure = session.cluster?.failure ?? ofPython;
     if (failure !== undefined) onFatal(new NoClusterError(failure));
     if (missing === undefined && performance.now() - startMs > noWorkersMs) {
-      missing = await whoIsMissing(client, isPython, isEmpty);
+      missing = await findMissingLanguage(client, isPython, isEmpty);
       if (signal.aborted) return;
       if (missing !== undefined) onMissing(missing);
       // Suppress the scheduler's warning about the missing language, since the map has just printed its
@@ -405,10 +405,14 @@ async function watchSlots(
 }
 
 /** The language of the missing workers. Null if there are no workers at all, and undefined if none are missing. */
-type Missing = "Python" | "JavaScript" | null | undefined;
+type MissingLanguage = "Python" | "JavaScript" | null | undefined;
 
 /** Finds which workers are missing. A Python map also needs JavaScript workers, which store its results. */
-async function whoIsMissing(client: Client, isPython: boolean, isEmpty: boolean): Promise<Missing> {
+async function findMissingLanguage(
+  client: Client,
+  isPython: boolean,
+  isEmpty: boolean,
+): Promise<MissingLanguage> {
   if (isPython && isEmpty) return "Python";
   if (isPython) return (await threadsOf(client, "js"))?.length === 0 ? "JavaScript" : undefined;
   if (!isEmpty) return undefined;
@@ -439,7 +443,7 @@ export function faultOf(error: Error, worker = ""): Fault {
 /** Converts task errors into faults, adding the workers' memory limits if the task may have run out of memory. */
 export class TaskFaults {
   readonly #client: Client;
-  #asking: Promise<ReadonlyMap<string, number>> | undefined;
+  #pendingQuery: Promise<ReadonlyMap<string, number>> | undefined;
 
   constructor(client: Client) {
     this.#client = client;
@@ -448,17 +452,17 @@ export class TaskFaults {
   async of(error: Error): Promise<Fault> {
     const killed = error instanceof KilledWorker ? error : undefined;
     const death = killed?.death ?? null;
-    const memory = mayLackMemory(death) ? await this.#memoryOf(killed as KilledWorker) : null;
+    const memory = mayBeOutOfMemory(death) ? await this.#memoryOf(killed as KilledWorker) : null;
     return { ...faultOf(error, killed?.lastWorker), death, memory };
   }
 
   async #memoryOf({ lastWorker, memoryLimitBytes }: KilledWorker): Promise<Fault["memory"]> {
     // Tasks that fail at the same time share one request.
-    this.#asking ??= memoryLimits(this.#client).finally(() => {
-      this.#asking = undefined;
+    this.#pendingQuery ??= memoryLimits(this.#client).finally(() => {
+      this.#pendingQuery = undefined;
     });
     // A briefly unreachable scheduler must not fail the map.
-    const limits = await this.#asking.catch(() => null);
+    const limits = await this.#pendingQuery.catch(() => null);
     if (limits === null) return null;
     const all = [...limits.values()];
     // The dead worker is often no longer listed. Assume that it had as much memory as the smallest

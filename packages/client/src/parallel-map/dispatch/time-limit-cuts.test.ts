@@ -1,20 +1,22 @@
 // Which calls are too long for any job, and which only began too late in theirs.
 import { expect, it } from "vitest";
 import type { RunJob } from "../../kept-cluster.js";
-import { fateOf, isNearEnd, judgeCut } from "./time-limit-cuts.js";
+import { assessCutoff, callOutcomeOf, isNearEnd } from "./time-limit-cuts.js";
 
 const minute = 60_000;
 const jobOf = (walltimeMs: number) => ({ job: "7_0", startMs: 0, endMs: walltimeMs, walltimeMs });
 
 it.each([1, 3, 5, 7, 60, 1440])("finds a call too long that had all of %i minutes", (minutes) => {
   const job = jobOf(minutes * minute);
-  expect(judgeCut(undefined, { worker: "a", beganMs: 5_000 }, job).isFinal).toBe(true);
+  expect(assessCutoff(undefined, { worker: "a", startedMs: 5_000 }, job).isFinal).toBe(true);
   expect(isNearEnd(job, job.endMs - 15_000)).toBe(true);
 });
 
 it("does not count the time that a job took to start its worker", () => {
   const slow = { ...jobOf(3 * minute), readyMs: minute };
-  expect(judgeCut(undefined, { worker: "a", beganMs: minute + 1_000 }, slow).isFinal).toBe(true);
+  expect(assessCutoff(undefined, { worker: "a", startedMs: minute + 1_000 }, slow).isFinal).toBe(
+    true,
+  );
 });
 
 it("goes by the end time in the queue, which a suspension moves", () => {
@@ -24,11 +26,11 @@ it("goes by the end time in the queue, which a suspension moves", () => {
 
 it("gives a call that began late further jobs, with more allowance each time", () => {
   const job = jobOf(10 * minute);
-  const began = (worker: string) => ({ worker, beganMs: 2 * minute });
-  const first = judgeCut(undefined, began("a"), job);
+  const began = (worker: string) => ({ worker, startedMs: 2 * minute });
+  const first = assessCutoff(undefined, began("a"), job);
   // The same attempt is seen several times.
-  const second = judgeCut(judgeCut(first, began("a"), job), began("b"), job);
-  const third = judgeCut(second, began("c"), job);
+  const second = assessCutoff(assessCutoff(first, began("a"), job), began("b"), job);
+  const third = assessCutoff(second, began("c"), job);
   expect([first, second, third].map(({ isFinal }) => isFinal)).toEqual([false, false, true]);
 });
 
@@ -40,5 +42,5 @@ it.each([
   [{ state: "ended", mayHaveTimedOut: true }, "timed-out"],
   [undefined, "timed-out"],
 ])("concludes from a job that is %j: %s", (job, fate) => {
-  expect(fateOf(job as RunJob | undefined)).toBe(fate);
+  expect(callOutcomeOf(job as RunJob | undefined)).toBe(fate);
 });

@@ -22,7 +22,7 @@ export const isNearEnd = ({ endMs, walltimeMs }: JobTime, nowMs: number): boolea
  *
  * @param job - undefined if the batch system no longer lists the job
  */
-export function fateOf(job: RunJob | undefined): "may-run" | "timed-out" | "interrupted" {
+export function callOutcomeOf(job: RunJob | undefined): "may-run" | "timed-out" | "interrupted" {
   if (job === undefined || job.mayHaveTimedOut) return "timed-out";
   // A job that is pending again was requeued.
   return job.state === "ended" || job.state === "pending" ? "interrupted" : "may-run";
@@ -35,9 +35,9 @@ export function fateOf(job: RunJob | undefined): "may-run" | "timed-out" | "inte
  *
  * @param earlier - the previous finding for the same call
  */
-export function judgeCut(
+export function assessCutoff(
   earlier: TimeLimitCut | undefined,
-  { worker, beganMs }: { readonly worker: string; readonly beganMs: number },
+  { worker, startedMs }: { readonly worker: string; readonly startedMs: number },
   { job, startMs, readyMs = startMs, endMs, walltimeMs }: JobTime,
 ): TimeLimitCut {
   const times = { job, startMs, endMs, walltimeMs };
@@ -46,5 +46,5 @@ export function judgeCut(
   const { jobStartMs, jobStartShare, jobEdgeShare, slowStartMs } = dispatchLimits;
   const share = count === 1 ? jobStartShare : jobEdgeShare;
   const lateMs = jobStartMs + share * walltimeMs + (count > 2 ? slowStartMs : 0);
-  return { ...times, worker, count, isFinal: beganMs - Math.max(startMs, readyMs) <= lateMs };
+  return { ...times, worker, count, isFinal: startedMs - Math.max(startMs, readyMs) <= lateMs };
 }

@@ -13,7 +13,7 @@ interface Size {
 
 /** The size of a float in msgpack. */
 const entryBytes = 9;
-const nothing: Readonly<Size> = { bytes: 0, bufferBytes: 0, large: [] };
+const zeroSize: Readonly<Size> = { bytes: 0, bufferBytes: 0, large: [] };
 
 const isObject = (value: unknown): value is object => typeof value === "object" && value !== null;
 
@@ -22,7 +22,7 @@ const mayBeLarge = (value: unknown): boolean =>
 
 /** Estimates the calls of one session, which must be passed in order. */
 export class CallSizes {
-  readonly #known = new WeakMap<object, Size>();
+  readonly #sizeCache = new WeakMap<object, Size>();
   readonly #counted = new WeakSet<LargeValue>();
   /** The objects currently being traversed, to detect cycles. */
   readonly #path: object[] = [];
@@ -55,7 +55,7 @@ export class CallSizes {
 
   /** @param objects - the maximum number of objects to visit */
   #sizeOf(value: object, objects: number): Readonly<Size> {
-    const known = this.#known.get(value);
+    const known = this.#sizeCache.get(value);
     if (known !== undefined) return known;
     const visitsBefore = this.#visitCount++;
     let size: Size;
@@ -66,16 +66,16 @@ export class CallSizes {
     ) {
       size = { bytes: value.byteLength, bufferBytes: value.byteLength, large: [] };
     } else {
-      if (objects < 1 || this.#path.includes(value)) return nothing;
+      if (objects < 1 || this.#path.includes(value)) return zeroSize;
       this.#path.push(value);
       size = this.#sizeOfEntries(entriesOf(value), objects - 1);
       this.#path.pop();
     }
     const { bytes, bufferBytes, large } = size;
     if (bytes >= inputLimits.largeValueBytes)
-      size = { ...nothing, large: [...large, { bytes, bufferBytes }] };
+      size = { ...zeroSize, large: [...large, { bytes, bufferBytes }] };
     if (size.large.length > 0 || this.#visitCount - visitsBefore > inputLimits.sizeKeptObjects)
-      this.#known.set(value, size);
+      this.#sizeCache.set(value, size);
     return size;
   }
 

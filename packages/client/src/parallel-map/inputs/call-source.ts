@@ -10,7 +10,7 @@ import { inputLimits } from "./limits.js";
 import type { Lazy } from "./markers.js";
 
 /** The arguments that are specific to one call, as opposed to shared by all calls. */
-export type OwnArgs = readonly unknown[];
+export type CallArgs = readonly unknown[];
 
 /** An argument with one value per call. Exactly one of `values` and `lazy` is set. */
 export interface Column {
@@ -36,11 +36,11 @@ interface Reader {
 }
 
 /** Iterators that have been started and cannot be read again. */
-const begun = new WeakSet<object>();
+const consumedIterators = new WeakSet<object>();
 
 /** Calls that were read together. */
 export interface InputChunk {
-  readonly calls: OwnArgs[];
+  readonly calls: CallArgs[];
   /** The size of each call. An entry is undefined if the call has no large values. */
   readonly sizes: (CallSize | undefined)[];
   /** How many requested calls this chunk answers. Any beyond `calls.length` must be requested again. */
@@ -57,8 +57,8 @@ export class CallSource {
   readonly #readers: readonly Reader[];
   readonly #count: number;
   readonly #snapshot: Snapshot | undefined;
-  #given = 0;
-  #wanted = 0;
+  #deliveredCount = 0;
+  #requestedCount = 0;
   #isReading = false;
 
   /**
@@ -86,12 +86,12 @@ export class CallSource {
    * @param onChunk - receives the calls as soon as they are available
    */
   async read(count: number, onChunk: (chunk: InputChunk) => void): Promise<void> {
-    this.#wanted += count;
+    this.#requestedCount += count;
     if (this.#isReading) return;
     this.#isReading = true;
     let chunk = newChunk();
     let bytes = 0;
-    while (this.#wanted > 0) {
+    while (this.#requestedCount > 0) {
       const next = this.#next();
       const ownArgs = next instanceof Promise ? await next : next;
       if (ownArgs === undefined) return onChunk({ ...chunk, isLast: true });
@@ -99,10 +99,10 @@ export class CallSource {
       chunk.sizes.push(size);
       chunk.calls.push(ownArgs);
       bytes += size?.newBytes ?? 0;
-      const pulled = bytes < inputLimits.lotBytes ? 1 : this.#wanted;
+      const pulled = bytes < inputLimits.lotBytes ? 1 : this.#requestedCount;
       chunk.pulled += pulled;
-      this.#wanted -= pulled;
-      if (this.#isAsync || this.#wanted === 0) {
+      this.#requestedCount -= pulled;
+      if (this.#isAsync || this.#requestedCount === 0) {
         onChunk(chunk);
         chunk = newChunk();
       }
@@ -112,22 +112,22 @@ export class CallSource {
 
   /** Stops reading and closes the iterators, as leaving a `for…of` loop would. */
   async close(): Promise<void> {
-    this.#wanted = 0;
+    this.#requestedCount = 0;
     for (const { close } of this.#readers) await close();
   }
 
   /** The next call; undefined if there is none. */
-  #next(): OwnArgs | undefined | Promise<OwnArgs | undefined> {
-    if (this.#given === this.#count) return undefined;
+  #next(): CallArgs | undefined | Promise<CallArgs | undefined> {
+    if (this.#deliveredCount === this.#count) return undefined;
     const results = this.#readers.map(({ next }) => next());
-    if (this.#isAsync) return Promise.all(results).then((all) => this.#ownArgs(all));
-    return this.#ownArgs(results as IteratorResult<unknown>[]);
+    if (this.#isAsync) return Promise.all(results).then((all) => this.#toCallArgs(all));
+    return this.#toCallArgs(results as IteratorResult<unknown>[]);
   }
 
-  #ownArgs(results: readonly IteratorResult<unknown>[]): OwnArgs | undefined {
+  #toCallArgs(results: readonly IteratorResult<unknown>[]): CallArgs | undefined {
     const short = this.#readers.filter((_, at) => results[at]?.done).map(({ name }) => name);
     if (short.length === 0) {
-      this.#given += 1;
+      this.#deliveredCount += 1;
       return results.map(({ value }, at) => {
         const { isLazy } = this.#readers[at] as Reader;
         return isLazy && isChangeable(value) ? (this.#snapshot?.take(value) ?? value) : value;
@@ -138,7 +138,7 @@ export class CallSource {
       return undefined;
     }
     throw new ArgumentError(
-      `${short.join(", ")} ended after ${counted(this.#given, "call")}, but more were expected: make all ` +
+      `${short.join(", ")} ended after ${counted(this.#deliveredCount, "call")}, but more were expected: make all ` +
         "inputs equally long, or wrap values meant for every call in shared()",
     );
   }
@@ -164,13 +164,13 @@ function openLazy(name: string, lazy: Lazy<unknown>): Reader & { readonly isAsyn
   const iterable = typeof lazy === "function" ? lazy() : lazy;
   const isAsync = Symbol.asyncIterator in iterable;
   const iterator = isAsync ? iterable[Symbol.asyncIterator]() : iterable[Symbol.iterator]();
-  if (begun.has(iterator)) {
+  if (consumedIterators.has(iterator)) {
     throw new ArgumentError(
       `${name} was read by an earlier run and cannot be read again: give each() a function that ` +
         "recreates it, as in each(() => generate())",
     );
   }
-  begun.add(iterator);
+  consumedIterators.add(iterator);
   const close = () => iterator.return?.();
   return { name, isLazy: true, isAsync, next: () => iterator.next(), close };
 }

@@ -19,7 +19,7 @@ import { RemoteValue } from "../../graph/references.js";
 import type { AnyFunction } from "../../graph/task-batch.js";
 import { pythonInfoOf } from "../../python/python-function.js";
 import type { CallRequests } from "./call-requests.js";
-import { CallSource, type Column, isChangeable, type OwnArgs } from "./call-source.js";
+import { type CallArgs, CallSource, type Column, isChangeable } from "./call-source.js";
 import { Each, Grid, NamedGrid, Shared } from "./markers.js";
 import { argumentName, nameOf, parameterAt, usesArguments } from "./parameters.js";
 
@@ -29,7 +29,7 @@ import { argumentName, nameOf, parameterAt, usesArguments } from "./parameters.j
  *
  * @param fn - the mapped function, whose captured variables are included
  */
-export function takeInputs(fn: AnyFunction, inputs: Inputs): Inputs {
+export function snapshotInputs(fn: AnyFunction, inputs: Inputs): Inputs {
   const snapshot = new Snapshot((value) => value instanceof RemoteValue);
   // The constructor copied the lists, but only shallowly.
   const isOpen = ({ values }: Column) => Array.isArray(values) && values.some(isChangeable);
@@ -60,7 +60,7 @@ export function zipInputs(fn: AnyFunction, args: readonly unknown[]): Inputs {
     );
   }
   throw new ArgumentError(
-    `lists of different length cannot be zipped: ${listed(reader.columns)}; ${gridText(fn, args)}` +
+    `lists of different length cannot be zipped: ${formatColumns(reader.columns)}; ${gridText(fn, args)}` +
       "make them equally long, or wrap values meant for every call in shared()",
   );
 }
@@ -78,7 +78,7 @@ export function repeatInputs(count: number, fn: AnyFunction, args: readonly unkn
   const wrong = reader.columns.filter(({ values }) => (values?.length ?? count) !== count);
   if (wrong.length === 0) return reader.inputs(count);
   throw new ArgumentError(
-    `${counted(count, "call")} ${wasOrWere(count)} asked for, but the length is ${listed(wrong)}`,
+    `${counted(count, "call")} ${wasOrWere(count)} asked for, but the length is ${formatColumns(wrong)}`,
   );
 }
 
@@ -103,13 +103,15 @@ export function countedInputs(
   const lengths = [...all.lengths()];
   const isRight = lengths.includes(count) || lengths.every((length) => length === 1);
   if (!isRight) {
-    throw new ArgumentError(`no list has the ${count} entries of nInputs: ${listed(all.columns)}`);
+    throw new ArgumentError(
+      `no list has the ${count} entries of nInputs: ${formatColumns(all.columns)}`,
+    );
   }
   const fits = (value: unknown) => isList(value) && (value as unknown[]).length === count;
   const reader = new InputReader(fn, args, fits);
   const wrong = reader.columns.filter(({ values }) => (values?.length ?? count) !== count);
   if (wrong.length === 0) return reader.inputs(count);
-  throw new ArgumentError(`nInputs is ${count}, but the length is ${listed(wrong)}`);
+  throw new ArgumentError(`nInputs is ${count}, but the length is ${formatColumns(wrong)}`);
 }
 
 class InputReader {
@@ -122,14 +124,14 @@ class InputReader {
   constructor(fn: AnyFunction, given: readonly unknown[], spreads: (value: unknown) => boolean) {
     const parameters = parametersOf(fn);
     const args = given.flatMap((value) => gridArguments(value, given.length, parameters));
-    refuseSurplus(fn, parameters, args);
+    rejectExtraArguments(fn, parameters, args);
     args.forEach((value, at) => {
       const parameter = parameterAt(parameters, at);
       const name = nameOf(parameter, at);
-      if (parameter?.hasPrimitiveDefault) refuseObject(name, value);
+      if (parameter?.hasPrimitiveDefault) rejectKeywordObject(name, value);
       this.#sources.push(this.#read(name, value, spreads));
     });
-    refuseTooFew(fn, args.length);
+    rejectMissingArguments(fn, args.length);
   }
 
   inputs(count: number): Inputs {
@@ -228,7 +230,7 @@ function hasMarkers(value: unknown): value is Record<string, unknown> {
  * Rejects an attempt at keyword arguments. Passing `{ y: 3 }` to `f(x, y = 1)` would silently compute and
  * store NaN.
  */
-function refuseObject(name: string, value: unknown): void {
+function rejectKeywordObject(name: string, value: unknown): void {
   const first = isList(value) ? (value as unknown[])[0] : value;
   const inside =
     value instanceof Each ? value.values?.[0] : value instanceof Shared ? value.value : first;
@@ -239,7 +241,7 @@ function refuseObject(name: string, value: unknown): void {
   );
 }
 
-function refuseSurplus(
+function rejectExtraArguments(
   fn: AnyFunction,
   parameters: readonly Parameter[] | undefined,
   args: readonly unknown[],
@@ -258,7 +260,7 @@ function refuseSurplus(
 }
 
 /** Checks that a command has an input for every placeholder. Functions may be called with fewer arguments. */
-function refuseTooFew(fn: AnyFunction, given: number): void {
+function rejectMissingArguments(fn: AnyFunction, given: number): void {
   const needed = commandInputs(fn) ?? 0;
   if (given >= needed) return;
   throw new ArgumentError(
@@ -268,7 +270,7 @@ function refuseTooFew(fn: AnyFunction, given: number): void {
 
 const wasOrWere = (count: number): string => (count === 1 ? "was" : "were");
 
-const listed = (columns: readonly Column[]): string =>
+const formatColumns = (columns: readonly Column[]): string =>
   columns
     .flatMap(({ name, values }) => (values === undefined ? [] : `${name} has ${values.length}`))
     .join(", ");
@@ -321,12 +323,12 @@ export function callArguments(inputs: Inputs, i: number): unknown[] {
 }
 
 /** Combines a call's own arguments with the shared values into its full argument list. */
-export function allArguments(inputs: Inputs, row: OwnArgs): unknown[] {
+export function allArguments(inputs: Inputs, row: CallArgs): unknown[] {
   return assembleArguments(inputs.layout, [...row, ...inputs.shared]);
 }
 
 /** Returns a call's arguments in the form shown to users. */
-export const argumentsToShow = (inputs: Inputs, row: OwnArgs): readonly unknown[] =>
+export const argumentsToShow = (inputs: Inputs, row: CallArgs): readonly unknown[] =>
   shownArguments(inputs.layout, allArguments(inputs, row));
 
 function listOf({ name, values }: Column): NonNullable<Column["values"]> {

@@ -50,7 +50,7 @@ export interface SizedOptions
 }
 
 /** @throws ArgumentError */
-export function refuseContradictions(options: MapClusterOptions): void {
+export function rejectConflicts(options: MapClusterOptions): void {
   const pairs = [
     ["memPerCall", "memPerWorker"],
     ["batchSystem", "local"],
@@ -66,7 +66,7 @@ export function refuseContradictions(options: MapClusterOptions): void {
 }
 
 /** Converts a call's resource requirements to task options. */
-export function taskNeeds(options: SizedOptions) {
+export function taskResources(options: SizedOptions) {
   const { cpusPerCall, memPerCall, gpusPerCall, resources } = options;
   // A task that asks for 0 GPUs would still wait for a worker that has the resource.
   const { GPU, ...others } = resources ?? {};
@@ -82,7 +82,7 @@ export function taskNeeds(options: SizedOptions) {
 
 /** Returns the resources that a worker needs to run one call, or undefined if there are no requirements. */
 function callNeeds(options: SizedOptions): CallNeeds | undefined {
-  const { slots, memoryBytes, resources } = taskNeeds(options);
+  const { slots, memoryBytes, resources } = taskResources(options);
   // If the user set the worker size, assume that it already allows for `slots` and `memoryBytes`.
   const isSized = options.memPerWorker !== undefined;
   const needs = definedOnly({
@@ -134,7 +134,7 @@ const ofJobs = computeOptionNames(({ scope }) => scope === "jobs" || scope === "
 export const ofSubmission = computeOptionNames(({ scope }) => scope === "submission");
 
 /** Options for a cluster that the map starts itself. */
-export const ofOwnCluster = computeOptionNames(({ scope }) => scope !== undefined);
+export const ownedClusterOptions = computeOptionNames(({ scope }) => scope !== undefined);
 
 /**
  * Returns messages about options that this cluster ignores, or whose effect may surprise the user.
@@ -153,7 +153,7 @@ export function clusterNotes(
       .map((name) => spell(name));
     return given.length === 0 ? [] : [`ignored, since ${why}: ${given.join(", ")}`];
   };
-  if (found !== undefined) return ignored(ofOwnCluster, `${found} has its workers already`);
+  if (found !== undefined) return ignored(ownedClusterOptions, `${found} has its workers already`);
   const notes = cluster instanceof LocalCluster ? ignored(ofJobs, "there are no batch jobs") : [];
   if (options.allocation) notes.push(...ignored(ofSubmission, "the map submits no jobs"));
   const lacking = Object.keys(options.resources ?? {}).filter((name) => name !== "GPU");
@@ -164,7 +164,7 @@ export function clusterNotes(
     );
   }
   const { memPerWorker = "auto", parallelism = Number.POSITIVE_INFINITY } = options;
-  const fit = Math.floor((cluster?.threadsPerWorker ?? 1) / (taskNeeds(options).slots ?? 1));
+  const fit = Math.floor((cluster?.threadsPerWorker ?? 1) / (taskResources(options).slots ?? 1));
   const sharing = Math.min(fit, parallelism);
   if (!memPerWorker || memPerWorker === "auto" || sharing < 2) return notes;
   return [

@@ -21,7 +21,7 @@ import type { TaskOptions } from "../../task-options.js";
 import type { MapRules, RetryRules } from "../core/state.js";
 import type { MapFailure } from "../errors/map-errors.js";
 import type { Inputs } from "../inputs/inputs.js";
-import { type MapClusterOptions, refuseContradictions, taskNeeds } from "./cluster-options.js";
+import { type MapClusterOptions, rejectConflicts, taskResources } from "./cluster-options.js";
 import type { Coordinator } from "./coordinator-info.js";
 import { optionLimits } from "./limits.js";
 import { checkOf } from "./option-checks.js";
@@ -235,7 +235,7 @@ const ofFiles = [
 ] as const;
 
 /** The options that have no effect with each kind of output. They cause a warning, as in Python's ACME. */
-const uselessWith: Readonly<Record<Output, readonly (keyof ComputeMapOptions)[]>> = {
+const ignoredByOutput: Readonly<Record<Output, readonly (keyof ComputeMapOptions)[]>> = {
   files: [],
   packed: [],
   single: [],
@@ -246,11 +246,11 @@ const uselessWith: Readonly<Record<Output, readonly (keyof ComputeMapOptions)[]>
 
 /** @throws ArgumentError for options that do not exist, or contradict each other */
 export function storageRules(options: ComputeMapOptions): CheckedStorage {
-  refuseWrong(options);
+  validateOptions(options);
   readDeclared(options);
   const { output = "files" } = options;
-  if (!Object.hasOwn(uselessWith, output)) {
-    const outputs = Object.keys(uselessWith).map((name) => `"${name}"`);
+  if (!Object.hasOwn(ignoredByOutput, output)) {
+    const outputs = Object.keys(ignoredByOutput).map((name) => `"${name}"`);
     throw new ArgumentError(`output "${output}" is unknown: give ${outputs.join(", ")}`);
   }
   const dtype = options.resultDtype === undefined ? null : resultDtype(options.resultDtype);
@@ -258,7 +258,7 @@ export function storageRules(options: ComputeMapOptions): CheckedStorage {
   const layout = shape === undefined ? null : resultLayout(shape, dtype);
   if (options.resultDims !== undefined) checkDims(options.resultDims, shape);
   const kind = output === "memory" || output === "none" ? undefined : output;
-  const useless = uselessWith[output].filter((name) => options[name] !== undefined);
+  const useless = ignoredByOutput[output].filter((name) => options[name] !== undefined);
   const spell = spellingFor(options.advice);
   const notes = useless.map((name) => `${spell(name)} does nothing with output "${output}"`);
   if (options.units !== undefined && shape === undefined) {
@@ -273,9 +273,9 @@ export function storageRules(options: ComputeMapOptions): CheckedStorage {
  * Rejects unknown, invalid and conflicting options. Ignoring a misspelt option could send results to the
  * wrong place.
  */
-function refuseWrong(options: ComputeMapOptions): void {
+function validateOptions(options: ComputeMapOptions): void {
   checkOptions(names, options);
-  refuseContradictions(options);
+  rejectConflicts(options);
   const { client } = options;
   if (client !== undefined && !isClient(client)) {
     throw new ArgumentError(
@@ -418,7 +418,7 @@ export function mapRules(options: ComputeMapOptions): MapRules {
     maxInFlight: options.maxInFlight ?? null,
     parallelism: options.parallelism ?? null,
     retries: retryRules(options.retries ?? 0),
-    memoryBytes: taskNeeds(options).memoryBytes ?? null,
+    memoryBytes: taskResources(options).memoryBytes ?? null,
   };
 }
 
@@ -443,5 +443,5 @@ function retryRules(given: number | RetryOptions): RetryRules {
   );
 }
 
-export const leavesFiles = (output: Output): output is FileOutputKind =>
+export const writesFiles = (output: Output): output is FileOutputKind =>
   output !== "memory" && output !== "none";

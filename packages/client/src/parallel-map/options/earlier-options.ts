@@ -8,18 +8,18 @@ import { computeOptionNames, isInMilliseconds, mapOptions, spellingFor } from "@
 import { definedOnly } from "@acme/runtime/values";
 import { currentClient } from "../../current-client.js";
 import type { CallRequests } from "../inputs/call-requests.js";
-import { ofOwnCluster, ofSubmission } from "./cluster-options.js";
+import { ofSubmission, ownedClusterOptions } from "./cluster-options.js";
 import type { ComputeMapOptions } from "./compute-options.js";
 import { isCallValues, type WithPerCall } from "./per-call-options.js";
 
-type Given = WithPerCall<ComputeMapOptions>;
+type SpecifiedOptions = WithPerCall<ComputeMapOptions>;
 
-const ofCluster = [...ofOwnCluster, "setupTimeout", "local"] as const;
+const ofCluster = [...ownedClusterOptions, "setupTimeout", "local"] as const;
 
-const kept = computeOptionNames((option) => option.kept);
+const storedOptionNames = computeOptionNames((option) => option.kept);
 
 /** Each row names an option, followed by the earlier options that are dropped when it is given. */
-const replacing = [
+const supersededOptions = [
   ["cleanupPayload", "container"],
   ["memPerCall", "memPerWorker", "memoryBytes"],
   ["memPerWorker", "memPerCall"],
@@ -33,7 +33,7 @@ export async function earlierOptions({ provenance }: RunPaths): Promise<ComputeM
   for (const session of await sessionsIn(provenance)) {
     const given = Object.entries(session.options ?? {}).filter(([name, value]) => {
       // Skip null, which is how JSON stores Infinity.
-      return value !== null && kept.some((one) => one === name);
+      return value !== null && storedOptionNames.some((one) => one === name);
     });
     // Use only the latest `allocation`: every session records this option, even if it was inherited.
     options = override(without(options, ["allocation"]), Object.fromEntries(given));
@@ -41,21 +41,21 @@ export async function earlierOptions({ provenance }: RunPaths): Promise<ComputeM
   return options;
 }
 
-function override<O extends Given>(earlier: O, given: O): O {
+function override<O extends SpecifiedOptions>(earlier: O, given: O): O {
   // Drop the earlier cluster options when a run moves between this machine and a batch system, because the
   // sizes would not fit.
   const isElsewhere = (given.partition ?? given.batchSystem) !== undefined || given.allocation;
   const isLocal = given.local ?? (!isElsewhere && earlier.local === true);
   const base = isLocal === (earlier.local === true) ? earlier : without(earlier, ofCluster);
-  const replaced = replacing.flatMap(([name, ...others]) => (given[name] ? others : []));
+  const replaced = supersededOptions.flatMap(([name, ...others]) => (given[name] ? others : []));
   return { ...without(base, replaced), ...definedOnly(given) };
 }
 
-const without = <O extends Given>(options: O, names: readonly string[]): O =>
+const without = <O extends SpecifiedOptions>(options: O, names: readonly string[]): O =>
   Object.fromEntries(Object.entries(options).filter(([name]) => !names.includes(name))) as O;
 
 /** The environment in which a run is resumed. */
-export interface ResumePlace {
+export interface ResumeContext {
   /** Whether this process is inside a SLURM allocation. */
   readonly inAllocation: boolean;
 }
@@ -64,7 +64,7 @@ export interface ResumePlace {
  * Returns the earlier options that still apply. Drops the job submission options if the run will use an
  * allocation, and `allocation` otherwise.
  */
-function suitable(earlier: Given, given: Given, place: ResumePlace) {
+function suitable(earlier: SpecifiedOptions, given: SpecifiedOptions, place: ResumeContext) {
   const describesJobs = ofSubmission.some((name) => given[name] !== undefined);
   const staysInside = earlier.allocation === true && place.inAllocation && !describesJobs;
   return without(earlier, (given.allocation ?? staysInside) ? ofSubmission : ["allocation"]);
@@ -78,15 +78,17 @@ function suitable(earlier: Given, given: Given, place: ResumePlace) {
  */
 export function resumedOptions(
   recorded: ComputeMapOptions,
-  given: Given,
-  place: ResumePlace = { inAllocation: Boolean(process.env.SLURM_JOB_ID) },
+  given: SpecifiedOptions,
+  place: ResumeContext = { inAllocation: Boolean(process.env.SLURM_JOB_ID) },
   requests?: CallRequests,
-): { readonly options: Given; readonly note: string | undefined } {
-  const earlier = override(recorded, { ...requests } as unknown as Given);
+): { readonly options: SpecifiedOptions; readonly note: string | undefined } {
+  const earlier = override(recorded, { ...requests } as unknown as SpecifiedOptions);
   const hasCluster = !given.local && (given.client ?? currentClient()) !== undefined;
   const base = hasCluster ? without(earlier, ofCluster) : suitable(earlier, given, place);
   const options = override(base, given);
-  const names = kept.filter((name) => given[name] === undefined && options[name] !== undefined);
+  const names = storedOptionNames.filter(
+    (name) => given[name] === undefined && options[name] !== undefined,
+  );
   const texts = optionTexts(options, names, given);
   return { options, note: texts.length === 0 ? undefined : `as before: ${texts.join(", ")}` };
 }
@@ -108,7 +110,7 @@ const ofSize = [
  * there are none. Unlike a resumed map, a map that is started again does not inherit options.
  */
 export function defaultSizesNote(earlier: Start, now: Start): string | undefined {
-  const given = { ...now.options, ...now.requests } as unknown as Given;
+  const given = { ...now.options, ...now.requests } as unknown as SpecifiedOptions;
   const { options } = resumedOptions(earlier.options, given, undefined, earlier.requests);
   const lacking = ofSize.filter((name) => given[name] === undefined && options[name] !== undefined);
   if (lacking.length === 0) return undefined;
@@ -124,7 +126,11 @@ export function defaultSizesNote(earlier: Start, now: Start): string | undefined
   );
 }
 
-function optionTexts(options: Given, names: readonly (keyof Given)[], given: Given): string[] {
+function optionTexts(
+  options: SpecifiedOptions,
+  names: readonly (keyof SpecifiedOptions)[],
+  given: SpecifiedOptions,
+): string[] {
   const spell = spellingFor(given.advice);
   return names.map((name) => {
     const value = options[name];

@@ -12,7 +12,7 @@ import {
   perCallNames,
 } from "../inputs/call-requests.js";
 import { callArguments, type Inputs } from "../inputs/inputs.js";
-import { refuseContradictions } from "./cluster-options.js";
+import { rejectConflicts } from "./cluster-options.js";
 import type { ComputeMapOptions } from "./compute-options.js";
 import { optionLimits } from "./limits.js";
 import { type Check, checkOf } from "./option-checks.js";
@@ -72,9 +72,9 @@ export function splitPerCall(
   for (const name of perCallNames) {
     const value = options[name];
     if (typeof value !== "function" && !isCallValues(value)) continue;
-    refuseContradictions(given as ComputeMapOptions);
+    rejectConflicts(given as ComputeMapOptions);
     const values = isCallValues(value) ? value : valuesOf(name, value as OfArguments, inputs);
-    requests[name] = checked(name, values);
+    requests[name] = checkValues(name, values);
     delete options[name];
   }
   return { options, requests: Object.keys(requests).length === 0 ? undefined : requests };
@@ -102,7 +102,7 @@ function valuesOf(name: PerCallName, fn: OfArguments, inputs: Inputs): CallValue
   return { values };
 }
 
-function checked(name: PerCallName, given: CallValues<unknown>): CallValues {
+function checkValues(name: PerCallName, given: CallValues<unknown>): CallValues {
   const { isValid, expected } = checkOfValues(name);
   const values = given.values.map((value, index) => {
     if (isValid(value)) return name === "memPerCall" ? parseBytes(value as string) : Number(value);

@@ -8,32 +8,32 @@ import { decodeError, encodeError } from "@acme/serialize";
 import { expect, test } from "vitest";
 import { python } from "../../python/python-function.js";
 import {
-  adviseReader,
-  howToDebug,
-  howToGoOn,
-  howToSee,
+  adaptErrorToFrontend,
+  debugHint,
   inputsText,
+  resumeHint,
   storedFunctionText,
   summaryText,
+  viewResultsHint,
 } from "./advice.js";
 
 const f = () => 1;
 
 test("advice for the command line uses commands and flags", () => {
   const goOn = (folder: string) =>
-    howToGoOn(folder, "shell").replace(`to resume: ${commandText("acme")} `, "");
+    resumeHint(folder, "shell").replace(`to resume: ${commandText("acme")} `, "");
   expect(goOn(join(process.cwd(), "out"))).toBe("resume out");
   expect(goOn(process.cwd())).toBe("resume .");
   expect(goOn("/data/of all")).toBe("resume '/data/of all'");
-  expect(howToGoOn("/data/out", "shell", "fit")).toMatch(/ resume \/data\/out --name fit$/);
+  expect(resumeHint("/data/out", "shell", "fit")).toMatch(/ resume \/data\/out --name fit$/);
   expect(updateText("shell", true)).toMatch(/--accept-new-code .* --output-dir /);
   expect(storedFunctionText(f, "shell")).toContain("--function FILE#f --accept-new-code");
 });
 
 test("advice for programs uses JavaScript syntax", () => {
-  expect(howToGoOn("/data/out", "program")).toContain('ParallelMap.resume("/data/out")');
+  expect(resumeHint("/data/out", "program")).toContain('ParallelMap.resume("/data/out")');
   const named = 'ParallelMap.resume("/data/out", { name: "fit" })';
-  expect(howToGoOn("/data/out", undefined, "fit")).toContain(named);
+  expect(resumeHint("/data/out", undefined, "fit")).toContain(named);
   expect(updateText(undefined, true)).toContain("`resume: { acceptNewCode: true }`");
   const change = "ParallelMap.resume(folder, { fn, resume: { acceptNewCode: true } })";
   expect(storedFunctionText(f)).toContain(change);
@@ -43,19 +43,19 @@ test("advice for programs uses JavaScript syntax", () => {
 test("an error from a worker names flags for the command, and leaves the user's words alone", () => {
   const place = { program: "sim", args: ["timeLimitMs"], host: "n1", folder: "/data" };
   const arrived = () => decodeError(encodeError(new CommandTimeoutError(place, 5, "")).frames);
-  expect(adviseReader(arrived(), "shell").message).toMatch(
+  expect(adaptErrorToFrontend(arrived(), "shell").message).toMatch(
     /sim timeLimitMs .* raise --time-limit,/,
   );
-  expect(adviseReader(arrived(), "program").message).toContain("raise timeLimitMs,");
-  expect(adviseReader(arrived(), "shell").stack).not.toContain("raise timeLimitMs");
+  expect(adaptErrorToFrontend(arrived(), "program").message).toContain("raise timeLimitMs,");
+  expect(adaptErrorToFrontend(arrived(), "shell").stack).not.toContain("raise timeLimitMs");
   expect(Object.keys(arrived())).not.toContain("shellMessage");
 });
 
 test("the results are shown by a command, and in Python by a method", () => {
-  expect(howToSee("/data/out", "program", "fit")).toContain(
+  expect(viewResultsHint("/data/out", "program", "fit")).toContain(
     "results /data/out --name fit --report",
   );
-  expect(howToSee("/data/out", "python")).toMatch(
+  expect(viewResultsHint("/data/out", "python")).toMatch(
     /\.report\(\) .* acme_js\.open_run\("\/data\/out"\)$/,
   );
 });
@@ -90,7 +90,7 @@ test("does not claim that all results exist if the remaining calls have failed a
 
 test("acme debug is named only where it can make the call", () => {
   const run = { paths: { folder: "/data/of all" }, nameInFolder: "fit", hasStoredInputs: true };
-  expect(howToDebug({ index: 17 }, run, "shell")).toMatch(/ debug '\/data\/of all' 17 --name fit$/);
-  expect(howToDebug({ index: 17 }, { ...run, hasStoredInputs: false }, "shell")).toBe("");
-  expect(howToDebug({ index: 3, taskId: 17 }, undefined, "python")).toBe("to debug: pmap.debug(3)");
+  expect(debugHint({ index: 17 }, run, "shell")).toMatch(/ debug '\/data\/of all' 17 --name fit$/);
+  expect(debugHint({ index: 17 }, { ...run, hasStoredInputs: false }, "shell")).toBe("");
+  expect(debugHint({ index: 3, taskId: 17 }, undefined, "python")).toBe("to debug: pmap.debug(3)");
 });

@@ -14,21 +14,21 @@ import type { MapFailure } from "../errors/map-errors.js";
  *
  * @param name - the function's name, needed if the folder holds several runs
  */
-export function howToGoOn(folder: string, reader?: Frontend, name?: string): string {
-  if (reader === "sbatch") return `to compute the rest: repeat ${commandText("acme")} sbatch`;
-  if (reader === "shell") {
-    const which = name === undefined ? "" : ` ${nameText(name, reader)}`;
+export function resumeHint(folder: string, frontend?: Frontend, name?: string): string {
+  if (frontend === "sbatch") return `to compute the rest: repeat ${commandText("acme")} sbatch`;
+  if (frontend === "shell") {
+    const which = name === undefined ? "" : ` ${nameText(name, frontend)}`;
     return `to resume: ${commandText("acme")} resume ${asTyped(folder)}${which}`;
   }
-  const text = JSON.stringify(reader === "python" ? shortPath(folder) : folder);
-  if (reader === "python") {
+  const text = JSON.stringify(frontend === "python" ? shortPath(folder) : folder);
+  if (frontend === "python") {
     return `to resume: the same map with output_dir=${text}, or ${openRunText(folder, name)}.resume()`;
   }
-  const which = name === undefined ? "" : `, ${nameText(name, reader)}`;
+  const which = name === undefined ? "" : `, ${nameText(name, frontend)}`;
   return `to resume: the same map with outputDir: ${text}, or ParallelMap.resume(${text}${which})`;
 }
 
-/** Returns the Python expression that opens a run. `name` is as for {@link howToGoOn}. */
+/** Returns the Python expression that opens a run. `name` is as for {@link resumeHint}. */
 function openRunText(folder: string, name?: string): string {
   const which = name === undefined ? "" : `, ${nameText(name, "python")}`;
   return `acme_js.open_run(${JSON.stringify(shortPath(folder))}${which})`;
@@ -44,20 +44,20 @@ interface DebuggedRun {
 /**
  * Returns instructions for debugging a failed call, or an empty string if that is not possible.
  */
-export function howToDebug(
+export function debugHint(
   {
     index: position,
     taskId = position,
     arrayIndex,
   }: Pick<MapFailure, "index" | "taskId" | "arrayIndex">,
   run: DebuggedRun | undefined,
-  reader?: Frontend,
+  frontend?: Frontend,
 ): string {
-  const ways = reader === "python" ? [`pmap.debug(${position})`] : [];
+  const ways = frontend === "python" ? [`pmap.debug(${position})`] : [];
   if (run?.hasStoredInputs) {
     const { paths, nameInFolder: name } = run;
     // The terminal of a notebook or program may be in another folder.
-    const folder = isInShell(reader) ? asTyped(paths.folder) : shellQuote(paths.folder);
+    const folder = isInShell(frontend) ? asTyped(paths.folder) : shellQuote(paths.folder);
     const which = name === undefined ? "" : ` ${nameText(name, "shell")}`;
     const call = arrayIndex === undefined ? taskId : `--index ${arrayIndex}`;
     ways.push(`${commandText("acme")} debug ${folder} ${call}${which}`);
@@ -68,17 +68,17 @@ export function howToDebug(
 /**
  * Says where to read the warnings of a call.
  *
- * @param name - as for {@link howToGoOn}
+ * @param name - as for {@link resumeHint}
  */
-export function howToReadWarnings(id: number, folder: string, reader?: Frontend, name?: string) {
+export function warningsLogHint(id: number, folder: string, frontend?: Frontend, name?: string) {
   const which = name === undefined ? "" : ` ${nameText(name, "shell")}`;
   // The terminal of a notebook or program may be in another folder.
-  const run = isInShell(reader) ? asTyped(folder) : shellQuote(folder);
+  const run = isInShell(frontend) ? asTyped(folder) : shellQuote(folder);
   return `to read a call's warnings: ${commandText("acme")} log ${run} ${id}${which}`;
 }
 
 /** Says where to read the warnings of a map that has no run folder, and thus no logs. */
-export function howToShowWarnings(options: {
+export function showWarningsHint(options: {
   readonly verbose?: boolean | undefined;
   readonly progress?: boolean | undefined;
   readonly advice?: Frontend;
@@ -95,13 +95,13 @@ export function howToShowWarnings(options: {
   return `${why} ${lacking.join(" and ")}`;
 }
 
-/** Returns instructions for checking, awaiting and cancelling a detached run. `name` is as for {@link howToGoOn}. */
-export function howToFollow(folder: string, reader?: Frontend, name?: string): string[] {
-  if (reader === "python") {
+/** Returns instructions for checking, awaiting and cancelling a detached run. `name` is as for {@link resumeHint}. */
+export function followHint(folder: string, frontend?: Frontend, name?: string): string[] {
+  if (frontend === "python") {
     return [`now or later, ${openRunText(folder, name)} has wait(), table(), results and cancel()`];
   }
   const which = name === undefined ? "" : ` ${nameText(name, "shell")}`;
-  const run = `${isInShell(reader) ? asTyped(folder) : shellQuote(folder)}${which}`;
+  const run = `${isInShell(frontend) ? asTyped(folder) : shellQuote(folder)}${which}`;
   return [
     `state and progress: ${commandText("acme")} results ${run}`,
     `wait until it ends: ${commandText("acme")} results ${run} --wait`,
@@ -112,7 +112,7 @@ export function howToFollow(folder: string, reader?: Frontend, name?: string): s
 /**
  * Returns the command that writes the report of a run.
  *
- * @param name - as for {@link howToGoOn}
+ * @param name - as for {@link resumeHint}
  * @param options - set `anywhere` if the command must also work outside this process's terminal
  */
 export function reportCommand(folder: string, name?: string, { anywhere = false } = {}): string {
@@ -143,27 +143,28 @@ export function linksText(paths: RunPaths, why: LinkReason, lacksView = false): 
   );
 }
 
-/** Returns instructions for viewing the results of a run. `name` is as for {@link howToGoOn}. */
-export function howToSee(folder: string, reader?: Frontend, name?: string): string {
-  if (reader !== "python") return `to see the results: ${reportCommand(folder, name)} (or --table)`;
+/** Returns instructions for viewing the results of a run. `name` is as for {@link resumeHint}. */
+export function viewResultsHint(folder: string, frontend?: Frontend, name?: string): string {
+  if (frontend !== "python")
+    return `to see the results: ${reportCommand(folder, name)} (or --table)`;
   return `to see the results: .results, .table() or .report() of the map, or of ${openRunText(folder, name)}`;
 }
 
 /** Explains that the function stored with the run is used, regardless of later edits to its file. */
-export function storedFunctionText(fn: (...args: never[]) => unknown, reader?: Frontend): string {
+export function storedFunctionText(fn: (...args: never[]) => unknown, frontend?: Frontend): string {
   const name = fn.name || "the function";
   const stored = `running the version of ${name} that is stored with the run`;
-  if (reader === "python") return stored;
+  if (frontend === "python") return stored;
   const change =
-    reader === "shell"
+    frontend === "shell"
       ? `--update, or to keep all results --function FILE#${name} --accept-new-code`
       : `ParallelMap.resume(folder, { fn, resume: { acceptNewCode: true } })`;
   return `${stored}; for an edited one: ${change}`;
 }
 
 /** Warns that results are reused although their inputs could not be fully compared. */
-export function uncomparedText(results: number, reader?: Frontend): string {
-  const place = spellingFor(reader)("outputDir");
+export function uncomparedText(results: number, frontend?: Frontend): string {
+  const place = spellingFor(frontend)("outputDir");
   return (
     `using ${counted(results, "result")} of an earlier run again; inputs that are read only once ` +
     "are compared as far as they were recorded, and their files not at all: " +
@@ -183,7 +184,7 @@ function shortPath(path: string): string {
 const asTyped = (folder: string): string => shellQuote(shortPath(folder));
 
 /** Rewrites an error's message in place, so that options are spelled as in the user's interface. */
-export function adviseReader<T>(error: T, reader: Frontend): T {
+export function adaptErrorToFrontend<T>(error: T, frontend: Frontend): T {
   // Errors that come back from workers have kept their fields, but not their class.
   const {
     message = "",
@@ -197,7 +198,7 @@ export function adviseReader<T>(error: T, reader: Frontend): T {
     shell: shellMessage,
     sbatch: sbatchMessage,
     python: pythonMessage,
-  }[reader ?? "program"];
+  }[frontend ?? "program"];
   if (own === undefined) return error;
   // Update the stack too, or the old message would be printed below the new one.
   const fields = { message: own, stack: stack?.replace(message, () => own) };

@@ -7,14 +7,14 @@ import { callArguments, type Inputs } from "../inputs/inputs.js";
 import type { MapDefinition } from "../options/compute-options.js";
 
 /** A session frees its inputs as it sends the calls, so the indices are read once. */
-const known = new WeakMap<Inputs, readonly number[]>();
+const indexCache = new WeakMap<Inputs, readonly number[]>();
 
 /** Returns the array index of each call of a batch script, by position. */
 export function indicesIn(inputs: Inputs): readonly number[] {
   const indexAt = (_: unknown, at: number) =>
     (callArguments(inputs, at)[0] as { index: number }).index;
-  const indices = known.get(inputs) ?? Array.from({ length: inputs.count }, indexAt);
-  known.set(inputs, indices);
+  const indices = indexCache.get(inputs) ?? Array.from({ length: inputs.count }, indexAt);
+  indexCache.set(inputs, indices);
   return indices;
 }
 

@@ -1,7 +1,7 @@
 // Collects the duration, CPU time and peak memory of a run's calls, and advises what to request next time.
 import { CallKills, type MeasuredCall, numberedCalls, UsageColumns } from "@acme/runs";
 import { counted, sizeText, spellingFor } from "@acme/runtime/text";
-import { type SizedOptions, taskNeeds } from "../options/cluster-options.js";
+import { type SizedOptions, taskResources } from "../options/cluster-options.js";
 import { messageLimits } from "./limits.js";
 import { RepeatedDraws } from "./repeated-draws.js";
 
@@ -25,7 +25,7 @@ export class CallUsages extends UsageColumns {
   advice(options: SizedOptions, named = numberedCalls): string | undefined {
     const peaks = Float64Array.from(this.peakBytes.filter((bytes) => bytes > 0)).sort();
     const most = peaks.at(-1);
-    const { memoryBytes: requested, slots: cpus = 1 } = taskNeeds(options);
+    const { memoryBytes: requested, slots: cpus = 1 } = taskResources(options);
     const isAsked = this.#inJobs || requested !== undefined || cpus > 1;
     if (most === undefined || !(isAsked || this.ms.some((ms) => ms >= messageLimits.advisedMs)))
       return;

@@ -22,14 +22,14 @@ function failing(indexes: readonly number[], facts: Partial<MapFailure> = {}) {
     failures,
     failedIndexes: indexes,
     resultsContainer: "/data/out/invert.h5",
-    howToGoOn: "",
+    resumeHint: "",
   });
 }
 
 function failingWith(error: Error): string {
   const failures = [{ ...nowhere, index: 0, args: [1, 2], error }];
   const run = { name: "invert", count: 1, done: 0, failures, failedIndexes: [0] };
-  return mapError({ ...run, resultsContainer: undefined, howToGoOn: "" }).message;
+  return mapError({ ...run, resultsContainer: undefined, resumeHint: "" }).message;
 }
 
 test("counts, arguments, and the function's own error with its stack", () => {
@@ -75,7 +75,7 @@ test("equal failures are counted also where they are not kept, or differ in the 
     failedIndexes: range(1_000),
     failuresOfKind: new Map([[kindOf(failures[0]!), 998]]),
     resultsContainer: undefined,
-    howToGoOn: "",
+    resumeHint: "",
   });
   expect(message.match(/^call \d+,/gm)).toEqual(["call 0,", "call 200,"]);
   expect(message).toContain("\n  998 times: calls 0, 1, 2, 3, 4, 5, 6, 7, 8, 9, …");

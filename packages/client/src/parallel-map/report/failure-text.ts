@@ -26,18 +26,18 @@ export interface FailedRun {
   /** Whether the message is for Python, which names moved calls differently. */
   readonly isPython?: boolean;
   /** Instructions for resuming the run, or empty if it cannot be resumed. */
-  readonly howToGoOn: string;
+  readonly resumeHint: string;
   /** Returns instructions for debugging a call, or an empty string if that is not possible. */
-  readonly howToDebug?: ((call: MapFailure) => string) | undefined;
+  readonly debugHint?: ((call: MapFailure) => string) | undefined;
 }
 
 /** Formats a summary, one full example for each of the first few kinds of failure, and the next steps. */
 export function failureText({ name, count, failures, failedIndexes, ...run }: FailedRun): string {
-  const { done, resultsContainer, howToGoOn, isPython } = run;
+  const { done, resultsContainer, resumeHint, isPython } = run;
   const where = resultsContainer === undefined ? "" : `; container: ${resultsContainer}`;
   const others = done + failedIndexes.length === count ? "the other " : "";
   const kept = done === 0 ? "" : ` (${others}${done} ${done === 1 ? "is" : "are"} done${where})`;
-  const first = shownKinds(failures).map(([kind, group]) => {
+  const first = groupByKind(failures).map(([kind, group]) => {
     return { group, count: run.failuresOfKind?.get(kind) ?? group.length };
   });
   const texts = first.map(
@@ -48,13 +48,13 @@ export function failureText({ name, count, failures, failedIndexes, ...run }: Fa
   const rest = more > 0 ? [`… and ${more} more: see ${place}`] : [];
   const head = `${failedIndexes.length} of ${counted(count, "call")} of ${name} failed${kept}`;
   const example = first[0]?.group[0];
-  const debug = example && run.howToDebug?.(example);
-  const steps = [debug, howToGoOn].filter(Boolean).join("\n");
+  const debug = example && run.debugHint?.(example);
+  const steps = [debug, resumeHint].filter(Boolean).join("\n");
   return [head, ...texts, ...rest, ...(steps === "" ? [] : [steps])].join("\n\n");
 }
 
 /** Groups failures by kind, since a missing program or a wrong path fails every call with the same message. */
-const shownKinds = (failures: readonly MapFailure[]) =>
+const groupByKind = (failures: readonly MapFailure[]) =>
   [...groupBy(byIndex(failures), kindOf)].slice(0, storageLimits.failuresTold);
 
 const callText = (name: string, failure: MapFailure): string =>
@@ -64,7 +64,7 @@ export function mapError(run: FailedRun): MapError {
   return new MapError(failureText(run), {
     failures: byIndex(run.failures),
     failedIndexes: run.failedIndexes.toSorted((a, b) => a - b),
-    shownCalls: shownKinds(run.failures).map(([, [first]]) => ({
+    shownCalls: groupByKind(run.failures).map(([, [first]]) => ({
       position: first.index,
       name: callName(first, run.isPython),
       text: callText(run.name, first),
@@ -122,9 +122,9 @@ function describe(name: string, failure: MapFailure, isPython?: boolean): string
   const job = jobId === "" ? "" : `job ${jobId}`;
   const place = worker === "" ? "" : `on ${host}`;
   const facts = [tries, place, job].filter((detail) => detail !== "").join(", ");
-  const log = logTail === "" ? "" : `\n  last output:\n${indented(indented(logTail.trimEnd()))}`;
+  const log = logTail === "" ? "" : `\n  last output:\n${indent(indent(logTail.trimEnd()))}`;
   const head = `${callName(failure, isPython)}, ${callText(name, failure)}${facts === "" ? "" : ` ${facts}`}:`;
-  return `${head}\n${indented(stackText(error))}${log}`;
+  return `${head}\n${indent(stackText(error))}${log}`;
 }
 
 /** Formats an error's name, message and stack, without acme's own frames. */
@@ -151,7 +151,7 @@ const ourFrame = new RegExp(
   `^\\s*at (?:async )?(?:(?:${ourFunctions}) \\(.*/${ourFiles}|.*/node_modules/@acme/\\w+/dist/)`,
 );
 
-const indented = (text: string): string => text.replaceAll(/^/gm, "  ");
+const indent = (text: string): string => text.replaceAll(/^/gm, "  ");
 
 /** A failed call, as recorded in `failures.json`. */
 export interface FailureRecord {

@@ -5,7 +5,7 @@ import { storageLimits } from "@acme/runs/limits";
 import { type Frontend, spellingFor } from "@acme/runtime/text";
 
 /** @throws ArgumentError for more calls than a run folder can have */
-export function refuseTooManyCalls(count: number): void {
+export function rejectTooManyCalls(count: number): void {
   if (count <= storageLimits.callsOnDisk || count === Number.POSITIVE_INFINITY) return;
   throw new ArgumentError(
     (spell) =>
@@ -23,12 +23,12 @@ export function refuseTooManyCalls(count: number): void {
 export function manyFilesText(
   calls: number,
   kind: FileOutputKind | undefined,
-  reader: Frontend,
+  frontend: Frontend,
 ): string | undefined {
   const withLogs = 2 * calls;
   if (kind === "packed" || !Number.isFinite(calls) || withLogs <= packLimits.fileCountWarning)
     return undefined;
-  const option = spellingFor(reader)('output: "packed"', "--pack");
+  const option = spellingFor(frontend)('output: "packed"', "--pack");
   return (
     `this map will create ${calls} files, or ${withLogs} if its calls print, and clusters often limit the ` +
     `number of files per user: a run that is begun with ${option} needs only a few`

@@ -2,14 +2,14 @@
 // SLURM allocation idle.
 import { counted, type Frontend, spellingFor } from "@acme/runtime/text";
 
-interface MapPlace {
+interface MapContext {
   readonly local?: boolean | undefined;
   readonly advice?: Frontend;
 }
 
 /** Returns the warning, or undefined if there is no allocation or it is being used. */
 export function idleAllocationText(
-  { local, advice }: MapPlace,
+  { local, advice }: MapContext,
   env: Readonly<Record<string, string | undefined>>,
 ): string | undefined {
   const { SLURM_JOB_ID: jobId, SLURMD_NODENAME: ownNode } = env;

@@ -8,7 +8,7 @@ import { statOf } from "@acme/runs";
 export type LogLevel = "DEBUG" | "INFO" | "ANNOUNCE" | "WARNING" | "ERROR";
 
 /** Where the log of a run goes. */
-export interface LogPlace {
+export interface LogLocation {
   /** The `logfile` option. By default, a log is written only if there is a run folder. */
   readonly logfile: boolean | string | undefined;
   /** The run folder, or undefined if results are not stored in files. */
@@ -22,7 +22,7 @@ export interface LogPlace {
  *
  * @throws ArgumentError if the path is a folder
  */
-export async function checkLogfile(logfile: LogPlace["logfile"]): Promise<void> {
+export async function checkLogfile(logfile: LogLocation["logfile"]): Promise<void> {
   if (typeof logfile !== "string") return;
   const path = resolve(logfile);
   const found = statOf(path);
@@ -30,7 +30,7 @@ export async function checkLogfile(logfile: LogPlace["logfile"]): Promise<void> 
 }
 
 /** Returns the path of the log, or undefined if no log should be written. */
-export function logPath({ logfile, folder, name }: LogPlace): string | undefined {
+export function logPath({ logfile, folder, name }: LogLocation): string | undefined {
   if (typeof logfile === "string") return resolve(logfile);
   if (logfile === false || (logfile === undefined && folder === undefined)) return undefined;
   return join(folder ?? resolve("."), `ACME_${name}_${formatStamp(new Date())}.log`);
@@ -38,9 +38,9 @@ export function logPath({ logfile, folder, name }: LogPlace): string | undefined
 
 export class LogFile {
   readonly #path: string;
-  #waiting = "";
+  #buffered = "";
   #writing: Promise<void> | undefined;
-  #isHeld = true;
+  #isBuffering = true;
 
   constructor(path: string) {
     this.#path = path;
@@ -48,14 +48,14 @@ export class LogFile {
 
   /** Queues a line. Lines are written asynchronously, in order. */
   line(level: LogLevel, text: string): void {
-    this.#waiting += `${new Date().toISOString()} ${level.padEnd(8)} ${text}\n`;
-    if (!this.#isHeld) this.#writing ??= this.#write();
+    this.#buffered += `${new Date().toISOString()} ${level.padEnd(8)} ${text}\n`;
+    if (!this.#isBuffering) this.#writing ??= this.#write();
   }
 
   /** Starts writing. Lines are buffered until then, so that a run that fails to start leaves no file. */
   begin(): void {
-    this.#isHeld = false;
-    if (this.#waiting !== "") this.#writing ??= this.#write();
+    this.#isBuffering = false;
+    if (this.#buffered !== "") this.#writing ??= this.#write();
   }
 
   /** Resolves when pending writes have finished. */
@@ -66,9 +66,9 @@ export class LogFile {
   async #write(): Promise<void> {
     // Wait one turn, so that lines logged together share a write.
     await new Promise((done) => setImmediate(done));
-    while (this.#waiting !== "") {
-      const text = this.#waiting;
-      this.#waiting = "";
+    while (this.#buffered !== "") {
+      const text = this.#buffered;
+      this.#buffered = "";
       await appendFile(this.#path, text).catch(() => {});
     }
     this.#writing = undefined;

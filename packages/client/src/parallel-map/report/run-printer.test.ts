@@ -18,13 +18,13 @@ function printed(print: (printer: RunPrinter) => void, verbose?: boolean): strin
 
 const add = (x: number, y: number) => x + y;
 const start = {
-  where: "a cluster",
+  location: "a cluster",
   cluster: {
     address: "tls://127.0.0.1:1",
     dashboard: { link: "http://127.0.0.1:4711/status?token=secret", machine: hostname() },
   },
   notes: [],
-  known: 0,
+  storedResults: 0,
 };
 
 const wholeRun =
@@ -69,6 +69,6 @@ test("offers the dashboard after a while, and never writes its link to a file", 
 });
 
 test("on exit, prints only the counts if there is no advice on resuming", () => {
-  const text = printed((printer) => printer.leaving({ done: 2, failed: 1 }, ""));
+  const text = printed((printer) => printer.printFinalCounts({ done: 2, failed: 1 }, ""));
   expect(text).toBe("acme: 2 of 3 calls of f are done, 1 failed\n");
 });

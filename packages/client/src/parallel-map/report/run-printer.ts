@@ -11,7 +11,7 @@ import { counted, type Frontend } from "@acme/runtime/text";
 import { InterruptedError } from "../../errors.js";
 import type { Session } from "../../shell/session.js";
 import type { Inputs } from "../inputs/inputs.js";
-import { howToSee, inputsText, linksText, summaryText } from "./advice.js";
+import { inputsText, linksText, summaryText, viewResultsHint } from "./advice.js";
 import { type FailedRun, failureText } from "./failure-text.js";
 import { messageLimits } from "./limits.js";
 import type { LogFile, LogLevel } from "./log-file.js";
@@ -21,14 +21,14 @@ import type { MapReport } from "./run-report.js";
 /** The facts that are printed at the start of a session. */
 interface RunStart {
   /** A description of where the calls run. */
-  readonly where: string;
+  readonly location: string;
   readonly cluster?: Pick<Session, "address" | "dashboard"> | undefined;
   /** Whether the workers are batch jobs. */
   readonly inJobs?: boolean;
   /** Warnings about the options or inputs. */
   readonly notes: readonly string[];
   /** The number of results from earlier sessions. */
-  readonly known: number;
+  readonly storedResults: number;
 }
 
 /** The facts about the run folder that are printed at the end of a session. */
@@ -41,8 +41,8 @@ interface FinishedFolder {
     /** Rows and columns of a result that may have been meant as a matrix. */
     readonly rows: readonly [number, number] | undefined;
     readonly fields: ContainerFields | undefined;
-    readonly linkedBecause: LinkReason | undefined;
-    readonly lacksView: boolean;
+    readonly linkReason: LinkReason | undefined;
+    readonly lacksStackedView: boolean;
   };
   readonly paths: RunPaths;
   readonly nameInFolder: string | undefined;
@@ -54,7 +54,7 @@ export class RunPrinter {
   readonly #prints: boolean;
   /** If false, only warnings and errors are printed. If true, details and the output of calls are too. */
   readonly #verbose: boolean | undefined;
-  readonly #reader: Frontend;
+  readonly #frontend: Frontend;
   /** The cluster's dashboard. Undefined until calls are sent, and then null until it is worth showing. */
   dashboard: Session["dashboard"] | undefined;
   /** Receives messages whether or not they are printed. */
@@ -70,14 +70,14 @@ export class RunPrinter {
     how: {
       readonly prints: boolean;
       readonly verbose?: boolean | undefined;
-      readonly reader?: Frontend;
+      readonly frontend?: Frontend;
     },
   ) {
     this.#name = name;
     this.#report = report;
     this.#prints = how.prints;
     this.#verbose = how.verbose;
-    this.#reader = how.reader;
+    this.#frontend = how.frontend;
   }
 
   print(text: string, level: LogLevel = "INFO"): void {
@@ -85,7 +85,7 @@ export class RunPrinter {
     const isQuiet = this.#verbose === false && level !== "WARNING" && level !== "ERROR";
     // Always mark warnings for Python. A notebook shows only the latest unmarked message, and only in its
     // progress display.
-    const warnsPython = this.#reader === "python" && level === "WARNING";
+    const warnsPython = this.#frontend === "python" && level === "WARNING";
     if (!warnsPython && (!this.#prints || isQuiet)) return;
     this.#bar?.clear();
     printLine(warnsPython ? `WARNING: ${text}` : text);
@@ -106,13 +106,15 @@ export class RunPrinter {
   /** Warns that the results are probably wrong. As with input warnings, `--quiet` does not hide this. */
   warnOfResults(text: string): void {
     this.log?.line("WARNING", text);
-    if (!this.#prints && (this.#reader ?? "program") === "program") return;
+    if (!this.#prints && (this.#frontend ?? "program") === "program") return;
     this.#bar?.clear();
     printLine(`WARNING: ${text}`);
   }
 
   /** Wraps a memory estimate with progress messages. The wrapper returns undefined if the trial calls fail. */
-  estimated(estimateMemory: () => Promise<number | undefined>): () => Promise<number | undefined> {
+  withEstimateMessages(
+    estimateMemory: () => Promise<number | undefined>,
+  ): () => Promise<number | undefined> {
     return async () => {
       this.print("running a few calls locally to estimate their memory use");
       try {
@@ -144,11 +146,14 @@ export class RunPrinter {
     else this.log?.line("ERROR", error.stack ?? error.message);
   }
 
-  begin(inputs: Inputs, { where, cluster, inJobs = false, notes, known }: RunStart): void {
+  begin(
+    inputs: Inputs,
+    { location, cluster, inJobs = false, notes, storedResults }: RunStart,
+  ): void {
     const { description, isGuessed } = inputs;
     const count = this.#report.total;
     const calls = Number.isFinite(count) ? counted(count, "call") : "calls";
-    const start = `${calls} of ${this.#name} on ${where}`;
+    const start = `${calls} of ${this.#name} on ${location}`;
     this.#inJobs = inJobs;
     if (inJobs) this.print(start);
     else this.detail(start);
@@ -157,12 +162,13 @@ export class RunPrinter {
     if (isGuessed) this.print(spread);
     else if (spread !== "") this.detail(spread);
     for (const note of notes) this.print(note, "WARNING");
-    if (this.#showsProgress) this.#bar = new ProgressBar(count, standardError, undefined, known);
+    if (this.#showsProgress)
+      this.#bar = new ProgressBar(count, standardError, undefined, storedResults);
   }
 
   /** Whether to draw a progress bar. Python draws its own. */
   get #showsProgress(): boolean {
-    return this.#prints && this.#verbose !== false && this.#reader !== "python";
+    return this.#prints && this.#verbose !== false && this.#frontend !== "python";
   }
 
   #introduceCluster({ address, dashboard }: Pick<Session, "address" | "dashboard">): void {
@@ -195,33 +201,33 @@ export class RunPrinter {
     this.print(failureText(run), "WARNING");
   }
 
-  results(finished: FinishedFolder, reader?: Frontend): void {
+  results(finished: FinishedFolder, frontend?: Frontend): void {
     const { container, paths, nameInFolder } = finished;
     const { done } = this.#report;
     this.log?.line("ANNOUNCE", this.#doneText(done));
     this.print(summaryText(this.#name, this.#report, container.path ?? paths.folder));
-    this.#printStorageNotes(finished, reader);
-    if (done > 0) this.print(howToSee(paths.folder, reader, nameInFolder));
+    this.#printStorageNotes(finished, frontend);
+    if (done > 0) this.print(viewResultsHint(paths.folder, frontend, nameInFolder));
   }
 
   /** Reports that the container holds only links, so that the user does not copy it alone and delete the folder. */
-  links({ container: { linkedBecause, lacksView }, paths }: FinishedFolder): void {
-    if (linkedBecause === undefined) return;
-    const text = linksText(paths, linkedBecause, lacksView);
-    this.print(text, linkedBecause === "asked" && !lacksView ? "INFO" : "WARNING");
+  links({ container: { linkReason, lacksStackedView }, paths }: FinishedFolder): void {
+    if (linkReason === undefined) return;
+    const text = linksText(paths, linkReason, lacksStackedView);
+    this.print(text, linkReason === "asked" && !lacksStackedView ? "INFO" : "WARNING");
     // A full disk is reported even in quiet mode. Unlike the documented size limit, the user cannot foresee
     // it.
-    if (linkedBecause === "disk-full" && !this.#prints) standardError.write(`acme: ${text}\n`);
+    if (linkReason === "disk-full" && !this.#prints) standardError.write(`acme: ${text}\n`);
   }
 
   /** Reports results that are missing from the container, or stored in a form that the user may not expect. */
-  #printStorageNotes({ container, paths }: FinishedFolder, reader?: Frontend): void {
+  #printStorageNotes({ container, paths }: FinishedFolder, frontend?: Frontend): void {
     const { fallbacks, rows, fields, isPacked } = container;
     const { folder, payload } = paths;
     const pickles = fallbacks.filter((file) => file.endsWith(".pickle"));
     const others = fallbacks.filter((file) => !file.endsWith(".pickle"));
     const hasAllFields = fields?.leftOut.length === 0;
-    if (reader === "python") {
+    if (frontend === "python") {
       const text = `the HDF5 file may lack parts of ${counted(fallbacks.length, "result")}`;
       if (fallbacks.length > 0 && !hasAllFields) this.print(`${text}; .results has them in full`);
       return;
@@ -233,7 +239,7 @@ export class RunPrinter {
         : `readSerialized reads all from the files beside it: ${firstOf(others, ", ", storageLimits.fallbacksTold)}`;
       this.print(`the container lacks ${what} of the results; ${how}`, "WARNING");
     }
-    if (rows !== undefined) this.print(rowsText(rows, reader));
+    if (rows !== undefined) this.print(rowsText(rows, frontend));
     if (pickles.length === 0) return;
     const pickled =
       pickles.length === 1
@@ -256,17 +262,17 @@ export class RunPrinter {
     );
   }
 
-  interrupted(signalName: string): void {
+  printInterrupted(signalName: string): void {
     this.#bar?.breakLine();
     const how = signalName === "SIGINT" ? "Ctrl-C" : signalName;
     printLine(`${how}: cancelling; finished results are kept. Repeat to exit immediately`);
   }
 
   /** Prints the final counts of an interrupted run, including calls that finished during cancellation. */
-  leaving({ done, failed }: Pick<MapReport, "done" | "failed">, howToGoOn: string): void {
+  printFinalCounts({ done, failed }: Pick<MapReport, "done" | "failed">, resumeHint: string): void {
     const failures = failed === 0 ? "" : `, ${failed} failed`;
     printLine(this.#doneText(done) + failures);
-    if (howToGoOn !== "") printLine(howToGoOn);
+    if (resumeHint !== "") printLine(resumeHint);
   }
 
   #doneText(done: number): string {
@@ -278,10 +284,10 @@ export class RunPrinter {
   }
 }
 
-const rowsText = ([rows, length]: readonly [number, number], reader: Frontend): string =>
+const rowsText = ([rows, length]: readonly [number, number], frontend: Frontend): string =>
   `a list of ${rows} lists is ${rows} outputs, result_0 to result_${rows - 1}; to store a matrix, return ` +
   `{ data: rows.flat(), shape: [${rows}, ${length}] }, or give ` +
-  (reader === "shell"
+  (frontend === "shell"
     ? `--result-shape _,${rows},${length}`
     : `resultShape: [null, ${rows}, ${length}]`);
 

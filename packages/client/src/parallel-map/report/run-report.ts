@@ -74,9 +74,9 @@ export class MapReportBuilder implements MapReport {
     if (this.failures.length < messageLimits.failuresKept) this.failures.push(failure);
     this.failedIndexes.push(failure.index);
     this.onFailure?.(failure);
-    countOne(this.failuresOfKind, kindOf(failure));
+    increment(this.failuresOfKind, kindOf(failure));
     const { name, message } = failure.error;
-    countOne(this.errorKinds, errorKind(`${name}: ${message}`));
+    increment(this.errorKinds, errorKind(`${name}: ${message}`));
   }
 
   end(status: "complete" | "failed" | "cancelled"): void {
@@ -86,7 +86,7 @@ export class MapReportBuilder implements MapReport {
   }
 }
 
-function countOne(counts: Map<string, number>, kind: string): void {
+function increment(counts: Map<string, number>, kind: string): void {
   const count = counts.get(kind);
   if (count === undefined && counts.size >= messageLimits.failuresKept) return;
   counts.set(kind, (count ?? 0) + 1);

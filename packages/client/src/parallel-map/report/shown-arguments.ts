@@ -8,7 +8,7 @@ import { isPlainObject } from "@acme/runtime/values";
 import { pickledOf, pythonInfoOf } from "../../python/python-function.js";
 import { namedArgumentsMarker } from "../../python/shell-inputs.js";
 import type { MapFailure } from "../errors/map-errors.js";
-import type { OwnArgs } from "../inputs/call-source.js";
+import type { CallArgs } from "../inputs/call-source.js";
 import { argumentsToShow } from "../inputs/inputs.js";
 import type { MapDefinition } from "../options/compute-options.js";
 
@@ -17,7 +17,7 @@ export type ShownArguments = Pick<MapFailure, "args" | "pythonArguments">;
 /** @param error - the call's error, if it has failed */
 export function shownArgumentsOf(
   { fn, inputs }: Pick<MapDefinition, "fn" | "inputs">,
-  row: OwnArgs,
+  row: CallArgs,
   error?: Error,
 ): ShownArguments {
   const args = argumentsToShow(inputs, row).slice(0, passedCount(inputs));

@@ -7,12 +7,15 @@ import { argumentName } from "../inputs/parameters.js";
 import type { MapDefinition } from "../options/compute-options.js";
 
 /** Rewrites the value path in an error, and returns the error. */
-export function inWordsOfMap<T>(error: T, { fn, inputs }: Pick<MapDefinition, "fn" | "inputs">): T {
-  if (error instanceof Error) renamePath(error, (path) => wordsOf(path, fn, inputs));
+export function rewriteValuePath<T>(
+  error: T,
+  { fn, inputs }: Pick<MapDefinition, "fn" | "inputs">,
+): T {
+  if (error instanceof Error) renamePath(error, (path) => describePath(path, fn, inputs));
   return error;
 }
 
-function wordsOf(path: readonly string[], fn: AnyFunction, inputs: Inputs): readonly string[] {
+function describePath(path: readonly string[], fn: AnyFunction, inputs: Inputs): readonly string[] {
   const [first = "", second] = path;
   // The user's function is bound into the task as the `fn` field of its first argument.
   if (first === "bound argument 0" && second === ".fn") return path.slice(2);

@@ -1,6 +1,6 @@
 // The line about the calls that warned.
 import { expect, test } from "vitest";
-import { howToShowWarnings } from "./advice.js";
+import { showWarningsHint } from "./advice.js";
 import { WarnedCalls } from "./warned-calls.js";
 
 const howToRead = (id: number) => `see ${id}`;
@@ -26,10 +26,10 @@ test("gives the number of a call that an update has moved", () => {
 });
 
 test("names the options with which a map without files shows the warnings", () => {
-  expect(howToShowWarnings({ advice: "shell" })).toMatch(/with --output files$/);
-  expect(howToShowWarnings({})).toMatch(/with verbose: true$/);
-  expect(howToShowWarnings({ advice: "python", progress: false })).toMatch(
+  expect(showWarningsHint({ advice: "shell" })).toMatch(/with --output files$/);
+  expect(showWarningsHint({})).toMatch(/with verbose: true$/);
+  expect(showWarningsHint({ advice: "python", progress: false })).toMatch(
     /with verbose=True and progress=True$/,
   );
-  expect(howToShowWarnings({ verbose: true })).toMatch(/above$/);
+  expect(showWarningsHint({ verbose: true })).toMatch(/above$/);
 });

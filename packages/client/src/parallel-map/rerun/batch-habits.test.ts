@@ -7,10 +7,10 @@ import { pythonFromText } from "../../python/python-function.js";
 import { temporaryFolder } from "../fixtures/temporary-folder.js";
 import { zipInputs } from "../inputs/inputs.js";
 import type { MapDefinition } from "../options/compute-options.js";
-import { batchHabitWarnings } from "./batch-habits.js";
+import { batchIdiomWarnings } from "./batch-habits.js";
 
 const warningsOf = (fn: MapDefinition["fn"], cwd = process.cwd(), local = false) =>
-  batchHabitWarnings({
+  batchIdiomWarnings({
     fn,
     inputs: zipInputs(fn, [[1, 2]]),
     options: { advice: "shell", local },

@@ -7,7 +7,7 @@ import { type Frontend, spellingFor } from "@acme/runtime/text";
 import { commandSpec } from "../../command/command.js";
 import { pickledOf, pythonInfoOf } from "../../python/python-function.js";
 import type { MapDefinition } from "../options/compute-options.js";
-import { shownPath } from "./call-files.js";
+import { displayPath } from "./call-files.js";
 import { type CodeFiles, codeFiles } from "./code-files.js";
 import { textOf } from "./follow-scripts.js";
 
@@ -42,7 +42,7 @@ interface CodeText {
 }
 
 /** @param known - the files of the code, if a plan has found them already */
-export function batchHabitWarnings(definition: MapDefinition, known?: CodeFiles): string[] {
+export function batchIdiomWarnings(definition: MapDefinition, known?: CodeFiles): string[] {
   const { fn, inputs, options } = definition;
   // Under `acme sbatch`, all of these habits work.
   if (commandSpec(fn)?.script) return [];
@@ -75,12 +75,12 @@ export function batchHabitWarnings(definition: MapDefinition, known?: CodeFiles)
 
 function codeTexts({ fn, cwd = process.cwd() }: MapDefinition, files: CodeFiles): CodeText[] {
   const paths = new Set([...files.scripts, ...files.modules]);
-  const ofFiles = [...paths].map((path) => ({ name: shownPath(path, cwd), text: textOf(path) }));
+  const ofFiles = [...paths].map((path) => ({ name: displayPath(path, cwd), text: textOf(path) }));
   // Skip binaries, since the variable names in them mostly come from libraries.
-  return [...ofFiles.filter(({ text }) => !text.includes("\0")), ownText(fn)];
+  return [...ofFiles.filter(({ text }) => !text.includes("\0")), functionText(fn)];
 }
 
-function ownText(fn: MapDefinition["fn"]): CodeText {
+function functionText(fn: MapDefinition["fn"]): CodeText {
   const spec = commandSpec(fn);
   if (spec !== undefined) {
     const fixed = (word: Template) => word.filter((part) => typeof part === "string").join("");
@@ -127,8 +127,8 @@ function findUses(
   });
 }
 
-function indexWarning({ name, variable }: Use, isProgram: boolean, reader: Frontend): string {
-  const option = spellingFor(reader)(`env: { ${variable}: "{0}" }`, `--env ${variable}={0}`);
+function indexWarning({ name, variable }: Use, isProgram: boolean, frontend: Frontend): string {
+  const option = spellingFor(frontend)(`env: { ${variable}: "{0}" }`, `--env ${variable}={0}`);
   const remedy = isProgram
     ? `set it from an input with ${option}`
     : "pass the index as an argument";
@@ -146,10 +146,10 @@ function jobWarning({ name, variable }: Use, isProgram: boolean): string {
   );
 }
 
-function directiveWarnings(texts: readonly CodeText[], reader: Frontend): string[] {
+function directiveWarnings(texts: readonly CodeText[], frontend: Frontend): string[] {
   const script = texts.find(({ text }) => directive.test(text));
   if (script === undefined) return [];
-  const spell = spellingFor(reader);
+  const spell = spellingFor(frontend);
   const options = [
     spell("cpusPerCall"),
     spell("memPerCall"),

@@ -6,7 +6,7 @@ import { readTemplate, type ScriptFiles, templateText, tinyglobby } from "@acme/
 import { isScriptOrProgram, languageOf, ScriptFollower, textOf } from "./follow-scripts.js";
 import { mentionedFiles, type ScriptText } from "./mentioned-files.js";
 import { withoutComments } from "./script-languages.js";
-import { computed, isFile, isFolder, isInstalled, type Mention } from "./script-places.js";
+import { isFile, isFolder, isInstalled, type Mention, runtimeMarker } from "./script-places.js";
 import { shellMentions } from "./shell-scripts.js";
 
 /** Stands for the array index in a word. */
@@ -15,7 +15,7 @@ const wildcard = /[*?]|\[.+\]/;
 /** The arguments of these commands are not inputs. */
 const withoutInputs = /^(?:rm|rmdir|touch|chmod|module|ml|expr|let|tr|tee|mktemp|df|du|conda)$/;
 
-interface ScriptPlace {
+interface ScriptLocation {
   readonly path: string;
   /** The folder in which the script runs. */
   readonly folder: string;
@@ -29,12 +29,12 @@ interface ScriptPlace {
  * @returns also the text of the script, followed by those of all scripts that it uses
  */
 export function readBatchScript(
-  { path, folder, input }: ScriptPlace,
+  { path, folder, input }: ScriptLocation,
   variables: Readonly<Record<string, string>>,
 ): { readonly files: ScriptFiles; readonly texts: readonly ScriptText[] } {
   const language = languageOf(path) ?? "shell";
   const text = withoutComments(textOf(path), language);
-  const words = new ScriptWords(folder, variables);
+  const words = new ScriptPathCollector(folder, variables);
   if (language === "shell") words.readShell(text);
   else
     for (const [, , literal = ""] of text.matchAll(/(["'])([^"'\n]+)\1/g))
@@ -77,7 +77,7 @@ export function readBatchScript(
 }
 
 /** Collects the words of a shell script that may be paths, with the known variables expanded. */
-class ScriptWords {
+class ScriptPathCollector {
   readonly inputs = new Set<string>();
   readonly outputs = new Set<string>();
   readonly created = new Set<string>();
@@ -112,7 +112,7 @@ class ScriptWords {
       );
     const onCommand = (words: readonly string[]) => this.#readCommand(words);
     for (const mention of shellMentions(plain, { variables: this.variables, onCommand }))
-      this.#note(mention);
+      this.#addMention(mention);
     // A program may get its list through a variable.
     const assigned = [...text.matchAll(/\b(\w+)=/g)].flatMap(
       ([, name = ""]) => this.variables.get(name) ?? [],
@@ -120,9 +120,9 @@ class ScriptWords {
     for (const path of this.pathsOf(assigned).filter(isFile)) this.inputs.add(path);
   }
 
-  #note(mention: Mention): void {
-    if (mention.does === "writes") this.outputs.add(mention.name);
-    if (mention.does === "loads") this.scripts.add(mention.name);
+  #addMention(mention: Mention): void {
+    if (mention.action === "writes") this.outputs.add(mention.name);
+    if (mention.action === "loads") this.scripts.add(mention.name);
   }
 
   #readCommand(words: readonly string[]): void {
@@ -134,7 +134,8 @@ class ScriptWords {
       for (const path of this.pathsOf(args.slice(0, 1)).filter(isFile)) this.#source(path);
     } else if (name === "mkdir") {
       // Of `out/$sample`, only the parent is known.
-      for (const word of args) this.created.add(word.replace(new RegExp(`[^/]*${computed}.*`), ""));
+      for (const word of args)
+        this.created.add(word.replace(new RegExp(`[^/]*${runtimeMarker}.*`), ""));
     } else if (name === "ls" && args.every((word) => word.startsWith("-"))) {
       this.inputs.add(`${[...this.folders].at(-1)}/*`);
     } else if (name === "find") {
@@ -152,7 +153,7 @@ class ScriptWords {
   unresolved(): string[] {
     return [...this.inputs]
       .filter((word) => isUnwatchedPath(word) && !this.outputs.has(word))
-      .map((word) => word.replaceAll(computed, "…").replaceAll(indexMark, "{index}"));
+      .map((word) => word.replaceAll(runtimeMarker, "…").replaceAll(indexMark, "{index}"));
   }
 
   /** Returns the folders to which a word may be relative. Only a single, unconditional `cd` is certain. */
@@ -174,7 +175,7 @@ class ScriptWords {
   /** Returns every path that the words may stand for, except those of the system and of installed packages. */
   pathsOf(words: Iterable<string>): string[] {
     const paths = [...words]
-      .filter((word) => word !== "" && !word.includes(computed) && !word.includes("://"))
+      .filter((word) => word !== "" && !word.includes(runtimeMarker) && !word.includes("://"))
       .map((word) => word.replace(/^~(?=\/|$)/, homedir()))
       .flatMap((word) =>
         this.#foldersOf(word).map((folder) => resolve(folder, word) + folderMark(word)),
@@ -185,7 +186,7 @@ class ScriptWords {
 
 /** Whether a word looks like a computed file name, or like a glob that contains the index. */
 function isUnwatchedPath(word: string): boolean {
-  if (word.includes(computed)) return /^[^\s=:]*\.[a-z]\w*$/i.test(word);
+  if (word.includes(runtimeMarker)) return /^[^\s=:]*\.[a-z]\w*$/i.test(word);
   return word.includes(indexMark) && /^[^\s=:]*\*[^\s=:]*$/.test(word);
 }
 

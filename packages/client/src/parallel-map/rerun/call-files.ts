@@ -80,7 +80,7 @@ export function callFilesOf(
 }
 
 /** Returns a path relative to `cwd`, or unchanged if it lies outside `cwd`. */
-export function shownPath(path: string, cwd: string): string {
+export function displayPath(path: string, cwd: string): string {
   const near = relative(cwd, path) || ".";
   return near.startsWith("..") ? path : near;
 }
@@ -100,11 +100,11 @@ export class NeededFiles {
   }
 
   /** @throws DeclaredFileError */
-  refuseMissing(cwd: string, named = numberedCalls): void {
+  assertNoneMissing(cwd: string, named = numberedCalls): void {
     const [first] = this.#missing.keys();
     if (first === undefined) return;
     const texts = [...this.#missing].map(
-      ([path, id]) => `${shownPath(path, cwd)} (${named([id])})`,
+      ([path, id]) => `${displayPath(path, cwd)} (${named([id])})`,
     );
     const text = `calls need files that are missing: ${firstOf(texts, ", ")}. No call was started`;
     throw new DeclaredFileError("needs", first, `${text}: add the files, or correct the inputs`);
@@ -112,7 +112,7 @@ export class NeededFiles {
 }
 
 /** Checks that the `needs` files exist, for a map without a run folder. Other maps check this while planning. */
-export function refuseMissingNeeds(definition: MapDefinition): void {
+export function assertNeededFilesExist(definition: MapDefinition): void {
   const { fn, inputs, options } = definition;
   if (inputs.isLazy || (commandSpec(fn)?.files ?? readDeclared(options)) === undefined) return;
   const filesAt = callFilesOf(definition, {
@@ -123,5 +123,5 @@ export function refuseMissingNeeds(definition: MapDefinition): void {
   for (let index = 0; index < inputs.count; index++) {
     for (const pattern of filesAt(index, index).needs) needed.of(pattern, index);
   }
-  needed.refuseMissing(definition.cwd ?? process.cwd());
+  needed.assertNoneMissing(definition.cwd ?? process.cwd());
 }

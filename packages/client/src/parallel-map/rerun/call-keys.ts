@@ -9,7 +9,7 @@ import { callArguments, type Inputs } from "../inputs/inputs.js";
 /** A longer key is replaced by its hash, which has this length. */
 const keyChars = 44;
 
-const shortened = (text: string): string =>
+const hashIfLong = (text: string): string =>
   text.length < keyChars ? text : createHash("sha256").update(text).digest("base64");
 
 /** @throws FunctionShipError for arguments that cannot leave the process */
@@ -37,7 +37,7 @@ export async function callKeys(inputs: Inputs): Promise<string[]> {
     // For Python inputs, use only the references (the last argument), since labels do not identify values.
     for (const argument of inputs.layout.isLabelled ? all.slice(-1) : all)
       text += `${await argumentKey(argument)},`;
-    keys.push(shortened(text));
+    keys.push(hashIfLong(text));
   }
   return keys;
 }
@@ -50,5 +50,5 @@ async function fieldsKey(fields: Readonly<Record<string, unknown>>, keyOf: KeyOf
   for (const name of Object.keys(fields).sort()) {
     text += `${JSON.stringify(name)}:${await keyOf(fields[name])},`;
   }
-  return shortened(text);
+  return hashIfLong(text);
 }

@@ -13,7 +13,7 @@ import {
   placeOf,
   type StoredRun,
 } from "@acme/runs";
-import { shownPath } from "./call-files.js";
+import { displayPath } from "./call-files.js";
 import type { CodeFiles } from "./code-files.js";
 import { type PickledPair, switchedModules } from "./pickled-changes.js";
 import { type Code, codeDifferences } from "./stored-code.js";
@@ -50,7 +50,9 @@ export async function compareCode(request: CodeRequest): Promise<ComparedCode> {
     paths.flatMap((path) => {
       const before = record.table.latest(path);
       const now = survey.present.get(path);
-      return before && now && !hasSameContent(before, now) ? `${shownPath(path, cwd)} changed` : [];
+      return before && now && !hasSameContent(before, now)
+        ? `${displayPath(path, cwd)} changed`
+        : [];
     });
   const direct = files.scripts.filter((path) => !files.sourced.includes(path));
   const move = isMoved ? moveBetween(place?.cwd, cwd) : undefined;
@@ -94,7 +96,7 @@ function hashOf(ofFunction: string, { files, cwd, survey }: CodeRequest): string
   const parts = files.scripts.map((path) => {
     const sha256 = survey.hashOf(path);
     const { bytes, mtimeMs } = survey.present.get(path) ?? {};
-    return `${shownPath(path, cwd)} ${sha256 ?? `${bytes} ${mtimeMs}`}`;
+    return `${displayPath(path, cwd)} ${sha256 ?? `${bytes} ${mtimeMs}`}`;
   });
   return createHash("sha256")
     .update([ofFunction, ...parts.sort()].join("\n"))

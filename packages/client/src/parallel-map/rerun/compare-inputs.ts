@@ -18,7 +18,7 @@ import { range } from "../inputs/ranges.js";
 import type { MapDefinition } from "../options/compute-options.js";
 import { callKeys } from "./call-keys.js";
 import { changedArgument, type PickledPair, partlyCompared } from "./pickled-changes.js";
-import { formerMapOf } from "./pickled-map.js";
+import { legacyMapOf } from "./pickled-map.js";
 import { restoreInputs } from "./restore-run.js";
 
 export interface InputsComparison extends MatchedCalls {
@@ -83,7 +83,7 @@ export async function compareInputs(
   const movedKeys = before && move && (await callKeys(await restoreInputs(storedRun, { move })));
   const keys = await callKeys(inputs);
   const earlier = { ...calls, keys: earlierKeys, movedKeys, revision: run.revision ?? 0 };
-  const former = formerMapOf(fn)?.inputs;
+  const former = legacyMapOf(fn)?.inputs;
   const matched = matchCalls(earlier, keys, former && (await callKeys(former)));
   const differences = differencesOf(matched, isOtherCount ? counts : undefined);
   if (differences.length > 0 && before) {

@@ -43,7 +43,7 @@ export interface ComparisonInput {
   readonly calls: readonly CallState[];
   /** True if every call must be recomputed because the storage format changes. */
   readonly redoesAll: boolean;
-  readonly hashElsewhere: HashFiles;
+  readonly hashOnWorkers: HashFiles;
 }
 
 export interface Comparison {
@@ -70,7 +70,7 @@ const newestOf = (calls: readonly CallState[]): Map<number, StoredResult> =>
 
 /** @throws DeclaredFileError, ArgumentError, InputsChangedError where no update could help */
 export async function compareRun(given: ComparisonInput): Promise<Comparison> {
-  const { map, state, hashElsewhere } = given;
+  const { map, state, hashOnWorkers } = given;
   const { storedRun, journal } = state;
   const { update, plan: isDryRun, acceptNewCode = false, isRepeat } = map.options.resume ?? {};
   const move = moveBetween(storedRun.run.place?.cwd, map.cwd);
@@ -99,9 +99,9 @@ export async function compareRun(given: ComparisonInput): Promise<Comparison> {
     code: ofCode,
     activeUntilMs,
     hasUnwatchedCalls: journal.isOpen,
-    hashElsewhere,
+    hashOnWorkers,
   });
-  files.needed.refuseMissing(map.cwd, files.ofMap.named);
+  files.needed.assertNoneMissing(map.cwd, files.ofMap.named);
   // Always update a run that has no results. There are no old results to mix with new ones, and a failed
   // first try must not stop the user from running corrected code.
   const updates = update === true || isDryRun === true || results.size === 0;

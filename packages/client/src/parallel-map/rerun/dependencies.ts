@@ -29,7 +29,7 @@ import { addTo } from "@acme/runtime/values";
 import picomatch from "picomatch";
 import { commandSpec } from "../../command/command.js";
 import type { MapDefinition } from "../options/compute-options.js";
-import { callFilesOf, type DeclaredPaths, NeededFiles, shownPath } from "./call-files.js";
+import { callFilesOf, type DeclaredPaths, displayPath, NeededFiles } from "./call-files.js";
 import type { CodeFiles } from "./code-files.js";
 
 /** The mode bits of a world-writable, sticky folder such as `/tmp`. */
@@ -90,15 +90,15 @@ export class Dependencies {
   /** The groups that every call depends on. */
   #shared: readonly FileGroup[] = [];
   /** The per-call groups, by position. */
-  readonly #own = new Map<number, readonly FileGroup[]>();
+  readonly #perCall = new Map<number, readonly FileGroup[]>();
   /** The group for each path. The value is undefined for a folder that is not watched. */
   readonly #ofPath = new Map<string, FileGroup | undefined>();
   /** The listings of the groups that hold the matches of globs. */
   readonly #ofGlobs = new Set<string>();
   readonly #ofPattern = new Map<string, FileGroup>();
   /** When the run was created, allowing for the clock of a file server. */
-  #begunMs = 0;
-  #folderRoom: number = rerunLimits.folderFiles;
+  #createdMs = 0;
+  #folderFilesLeft: number = rerunLimits.folderFiles;
 
   constructor(map: MapDefinition & { readonly cwd: string }, inspection: FileInspection) {
     this.#map = map;
@@ -115,22 +115,22 @@ export class Dependencies {
    */
   async inspectCallFiles({ run, paths }: StoredRun, calls: CallList): Promise<NeededFiles> {
     const { fn, inputs, cwd } = this.#map;
-    this.#begunMs = Date.parse(run.created) - rerunLimits.clockSkewMs;
+    this.#createdMs = Date.parse(run.created) - rerunLimits.clockSkewMs;
     const needed = new NeededFiles();
     const count = inputs.isLazy ? 0 : inputs.count;
     // A command sees only the arguments that appear in its command line.
     const shared = commandSpec(fn) === undefined ? inputs.shared : this.#inspection.code.folders;
     const values = count > 0 ? shared : [];
-    const named = this.#named({ values, folder: cwd, log: undefined, makes: [] });
+    const named = this.#namedGroups({ values, folder: cwd, log: undefined, makes: [] });
     this.#shared = this.#sharedGroups([...named, ...this.#globGroups()]);
     for (const group of this.#shared) this.uses.set(group, Number.POSITIVE_INFINITY);
     const filesAt = callFilesOf(this.#map, { seed: run.seed ?? 0, outputDir: paths.folder });
     for (let at = 0; at < count; at++) {
       const id = taskIdAt(calls, at);
       const call = filesAt(at, id);
-      const needs = call.needs.map((pattern) => this.#needed(pattern, needed.of(pattern, id)));
-      const own = [...needs, ...this.#named(call)];
-      if (own.length > 0) this.#own.set(at, own);
+      const needs = call.needs.map((pattern) => this.#neededGroup(pattern, needed.of(pattern, id)));
+      const own = [...needs, ...this.#namedGroups(call)];
+      if (own.length > 0) this.#perCall.set(at, own);
       for (const group of own) this.uses.set(group, (this.uses.get(group) ?? 0) + 1);
       if (call.makes.length > 0) this.products.set(at, call.makes);
       // File access is synchronous, so yield regularly to let Ctrl-C be handled.
@@ -140,7 +140,7 @@ export class Dependencies {
   }
 
   readonly groupsAt = (at: number): readonly FileGroup[] => {
-    const own = this.#own.get(at);
+    const own = this.#perCall.get(at);
     return own === undefined ? this.#shared : [...own, ...this.#shared];
   };
 
@@ -161,7 +161,7 @@ export class Dependencies {
     return all.map((group) => ({ ...group, isCommon: true }));
   }
 
-  #named({ values, folder, log, makes }: Omit<DeclaredPaths, "needs">): FileGroup[] {
+  #namedGroups({ values, folder, log, makes }: Omit<DeclaredPaths, "needs">): FileGroup[] {
     const groups = new Set<FileGroup>();
     const isFound = (path: string) => {
       const isOutput = path === log || makes.some((one) => one.path === path);
@@ -205,7 +205,7 @@ export class Dependencies {
     const { table, isFirst } = this.#inspection.record;
     if (isFirst || table.latest(folderListing(folder)) !== undefined) return false;
     // NFS 3 does not know when a folder was created.
-    const isNewer = (statOf(folder)?.birthtimeMs || Number.POSITIVE_INFINITY) >= this.#begunMs;
+    const isNewer = (statOf(folder)?.birthtimeMs || Number.POSITIVE_INFINITY) >= this.#createdMs;
     return isNewer && created.some((one) => `${one}/`.startsWith(`${folder}/`));
   }
 
@@ -230,11 +230,11 @@ export class Dependencies {
   #listedGroup(folder: string, all: readonly string[] | undefined): FileGroup | undefined {
     const { survey } = this.#inspection;
     const names = all?.filter((name) => !this.#isWrittenByScript?.(join(folder, name)));
-    if (names === undefined || names.length > this.#folderRoom) {
+    if (names === undefined || names.length > this.#folderFilesLeft) {
       this.largeFolders.add(folder);
       return undefined;
     }
-    this.#folderRoom -= names.length;
+    this.#folderFilesLeft -= names.length;
     const files = names.map((name) => join(folder, name)).filter((path) => !this.#ofCode.has(path));
     for (const path of files) survey.lookAt(path);
     const listing = folderListing(folder);
@@ -242,7 +242,7 @@ export class Dependencies {
     return { kind: "folder", files, listing };
   }
 
-  #needed({ path }: FilePattern, files: readonly string[]): FileGroup {
+  #neededGroup({ path }: FilePattern, files: readonly string[]): FileGroup {
     const known = this.#ofPattern.get(path);
     if (known !== undefined) return known;
     const { survey } = this.#inspection;
@@ -263,7 +263,7 @@ export class Dependencies {
     for (const [at, patterns] of this.products) {
       for (const pattern of hasResult(at) ? patterns.toReversed() : []) {
         const count = filesOf(pattern)?.length;
-        const path = shownPath(pattern.path, this.#map.cwd);
+        const path = displayPath(pattern.path, this.#map.cwd);
         if (count === undefined) missing.set(at, `${path} is missing`);
         else if (count < (this.#inspection.record.products.get(pattern.path) ?? 0)) {
           missing.set(at, `files of ${path} are missing`);

@@ -10,7 +10,6 @@ import { orElse } from "@acme/runtime/values";
 import { MatlabPath } from "./matlab-path.js";
 import { languages, mentionsIn } from "./script-languages.js";
 import {
-  computed,
   isFile,
   isFolder,
   isInstalled,
@@ -18,8 +17,9 @@ import {
   type Mention,
   moduleFiles,
   pathsOf,
+  runtimeMarker,
 } from "./script-places.js";
-import { interpreterNamed, ownName } from "./shell-scripts.js";
+import { interpreterNamed, scriptSelf } from "./shell-scripts.js";
 
 /** The context in which a script's file names are resolved. */
 interface Scope {
@@ -66,7 +66,7 @@ export class ScriptFollower {
       }
       // Resolve MATLAB calls last, since any script may have extended MATLAB's global search path.
       for (const path of this.#matlab.calledFiles()) {
-        if (this.#hasRoom && !isInstalled(path, this.#cwd)) this.#add(path, start, "matlab");
+        if (this.#isBelowLimit && !isInstalled(path, this.#cwd)) this.#add(path, start, "matlab");
       }
     } while (this.#unread.length > 0);
     return this;
@@ -86,47 +86,49 @@ export class ScriptFollower {
   #read(text: string, start: Scope): void {
     let scope = start;
     for (const mention of mentionsIn(text, scope.language).filter(this.#follows)) {
-      if (mention.does === "evaluates") {
+      if (mention.action === "evaluates") {
         this.#read(mention.text, { ...scope, language: mention.language });
-      } else if (mention.does === "imports") this.#import(mention, scope);
-      else if (mention.does === "calls") {
+      } else if (mention.action === "imports") this.#import(mention, scope);
+      else if (mention.action === "calls") {
         this.#matlab.addCalls(mention.names, [...scope.folders, this.#folderOf(scope)]);
-      } else if (mention.does === "enters") {
+      } else if (mention.action === "enters") {
         const entered = this.#pathsOf(mention.name, scope).filter(isFolder).slice(0, 1);
         if (mention.withSubfolders) for (const folder of entered) this.#matlab.addTree(folder);
         const [folders, libraries] = [scope.folders, scope.libraries].map((others) => [
           ...new Set([...entered, ...others]),
         ]) as [string[], string[]];
         scope = { ...scope, folders, libraries };
-      } else if (mention.does === "writes") {
+      } else if (mention.action === "writes") {
         // Ignore computed names: `$OUT/fit.R` is more likely a copy than the script itself.
-        const paths = mention.name.includes(computed) ? [] : this.#pathsOf(mention.name, scope);
+        const paths = mention.name.includes(runtimeMarker)
+          ? []
+          : this.#pathsOf(mention.name, scope);
         for (const path of paths.filter(isFile).slice(0, 1)) this.written.add(path);
       } else this.#load(mention, scope);
     }
   }
 
-  #import({ name, dots }: Mention & { does: "imports" }, scope: Scope): void {
+  #import({ name, dots }: Mention & { action: "imports" }, scope: Scope): void {
     const folder = this.#folderOf(scope);
     const places = dots === 0 ? scope.libraries : [join(folder, "../".repeat(dots - 1))];
     for (const path of moduleFiles(name, places)) {
-      if (this.#hasRoom) this.#add(path, { ...scope, language: "python" }, "python");
+      if (this.#isBelowLimit) this.#add(path, { ...scope, language: "python" }, "python");
     }
   }
 
-  #load(mention: Mention & { does: "loads" | "runs" | "writes" }, scope: Scope): void {
+  #load(mention: Mention & { action: "loads" | "runs" | "writes" }, scope: Scope): void {
     const language = mention.language ?? scope.language;
     const endings = ["", ...(languages[language].endings ?? [])];
     const path = this.#pathsOf(mention.name, scope)
       .flatMap((one) => endings.map((ending) => one + ending))
       .find(isFile);
-    if (path === undefined || !this.#hasRoom || isInstalled(path, this.#cwd)) return;
+    if (path === undefined || !this.#isBelowLimit || isInstalled(path, this.#cwd)) return;
     // Skip compiled programs, which the script may build itself, and JSON files, which are data.
-    const isCode = mention.does === "runs" ? isScriptText(path) : !path.endsWith(".json");
-    if (isCode) this.#add(path, scope, mention.does === "runs" ? undefined : language);
+    const isCode = mention.action === "runs" ? isScriptText(path) : !path.endsWith(".json");
+    if (isCode) this.#add(path, scope, mention.action === "runs" ? undefined : language);
   }
 
-  get #hasRoom(): boolean {
+  get #isBelowLimit(): boolean {
     return this.found.size < scriptLimits.followedFiles;
   }
 
@@ -135,9 +137,10 @@ export class ScriptFollower {
   }
 
   #pathsOf(name: string, scope: Scope): string[] {
-    if (name === ownName) return scope.path === undefined ? [] : [scope.path];
+    if (name === scriptSelf) return scope.path === undefined ? [] : [scope.path];
     const folder = this.#folderOf(scope);
-    if (languages[scope.language].isBeside) return pathsOf(name, { folder, folders: [folder] });
+    if (languages[scope.language].isRelativeToScript)
+      return pathsOf(name, { folder, folders: [folder] });
     const roots = scope.language === "r" ? projectRoots(this.#cwd) : [];
     return pathsOf(name, { folder, folders: [...scope.folders, ...roots] });
   }

@@ -4,7 +4,7 @@ import { homedir } from "node:os";
 import { basename, dirname, resolve } from "node:path";
 import { namesInSync } from "@acme/runtime/files";
 import { orElse } from "@acme/runtime/values";
-import { computed, isFile, isFolder, isInstalled } from "./script-places.js";
+import { isFile, isFolder, isInstalled, runtimeMarker } from "./script-places.js";
 import { shellMentions } from "./shell-scripts.js";
 
 /** @internal A script without its comments. */
@@ -56,7 +56,7 @@ function readWords({ text, isShell }: ScriptText, inherited: ReadonlyMap<string,
   const onCommand = (words: readonly string[]) => void commands.push(words);
   const mentions = isShell ? shellMentions(text, { variables, onCommand }) : [];
   const namesOf = (does: string) =>
-    mentions.flatMap((one) => (one.does === does && "name" in one ? one.name : []));
+    mentions.flatMap((one) => (one.action === does && "name" in one ? one.name : []));
   // The commands have each variable's value at their line, but lack here-documents and assignments.
   const expanded = text.replaceAll(
     /\$(?:(\w+)|\{(\w+)\})/g,
@@ -80,7 +80,7 @@ class FileLookup {
 
   filesOf(words: readonly string[], folders: readonly string[]): string[] {
     const paths = [...new Set(words)]
-      .filter((word) => !word.includes(computed) && !word.startsWith("//"))
+      .filter((word) => !word.includes(runtimeMarker) && !word.startsWith("//"))
       .map((word) => word.replace(/^~(?=\/)/, homedir()))
       .flatMap((word) =>
         folders.filter((one) => this.#mayExist(word, one)).map((one) => resolve(one, word)),

@@ -11,15 +11,17 @@ const openingPackages = [
   ...["SimpleITK", "itk", "vtkmodules", "ROOT", "tensorflow", "soundfile", "av", "zarr", "rdkit"],
 ];
 
-export const wantsObservation = ({ observe }: Pick<ComputeMapOptions, "observe">): boolean =>
+export const isObservationOn = ({ observe }: Pick<ComputeMapOptions, "observe">): boolean =>
   observe ?? loadConfig().getBoolean("map.observe", true);
 
 /**
  * Returns why no program can be observed on this machine, or undefined if they can. This compiles
  * the library if need be, for the nodes that have no compiler.
  */
-export function whyUnobserved(options: Pick<ComputeMapOptions, "observe">): string | undefined {
-  const library = wantsObservation(options) ? observerLibrary() : observationOff;
+export function unobservableReason(
+  options: Pick<ComputeMapOptions, "observe">,
+): string | undefined {
+  const library = isObservationOn(options) ? observerLibrary() : observationOff;
   return typeof library === "string" ? library : undefined;
 }
 
@@ -31,7 +33,7 @@ export function whyScriptIsUnobserved(code: string, options: Pick<ComputeMapOpti
   const launcher = new RegExp(`(?<![\\w.-])(?:${launchers.join("|")})(?=[ \\t]+\\S)`).exec(
     code,
   )?.[0];
-  return whyUnobserved(options) ?? (launcher && `${launcher} starts programs elsewhere`);
+  return unobservableReason(options) ?? (launcher && `${launcher} starts programs elsewhere`);
 }
 
 /** How many paths may be stored for each call. @param count - infinite for inputs from a generator */

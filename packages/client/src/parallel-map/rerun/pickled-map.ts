@@ -7,13 +7,13 @@ import { pythonFromText } from "../../python/python-function.js";
 import type { Inputs } from "../inputs/inputs.js";
 import { labelledInputs } from "../inputs/labelled-inputs.js";
 
-interface FormerMap {
+interface LegacyMap {
   /** The code's fingerprints, or undefined if that release could not have run this code. */
   readonly parts: Readonly<Record<string, string>> | undefined;
   readonly inputs: Inputs;
 }
 
-const formerMaps = new WeakMap<AnyFunction, FormerMap>();
+const legacyMaps = new WeakMap<AnyFunction, LegacyMap>();
 
 export function pickledFunction(map: PickledMap): AnyFunction {
   const { name, imports, pickled, count, former } = map;
@@ -25,10 +25,10 @@ export function pickledFunction(map: PickledMap): AnyFunction {
       ...one,
       references: former.references[one.name] ?? [],
     }));
-    formerMaps.set(fn, { parts: former.parts, inputs: labelledInputs(count, all) });
+    legacyMaps.set(fn, { parts: former.parts, inputs: labelledInputs(count, all) });
   }
   return fn;
 }
 
 /** Returns the map in the format of the earlier release that started its run, or undefined if none did. */
-export const formerMapOf = (fn: AnyFunction): FormerMap | undefined => formerMaps.get(fn);
+export const legacyMapOf = (fn: AnyFunction): LegacyMap | undefined => legacyMaps.get(fn);

@@ -11,11 +11,11 @@ import {
 import { counted, spellingFor } from "@acme/runtime/text";
 import { commandSpec } from "../../command/command.js";
 import { pythonInfoOf } from "../../python/python-function.js";
-import { batchHabitWarnings } from "./batch-habits.js";
-import { shownPath } from "./call-files.js";
+import { batchIdiomWarnings } from "./batch-habits.js";
+import { displayPath } from "./call-files.js";
 import type { Comparison } from "./compare-run.js";
 import { grownLists } from "./grown-lists.js";
-import { gapsText, predatesObservation, whyUnobserved } from "./observation.js";
+import { gapsText, predatesObservation, unobservableReason } from "./observation.js";
 import type { MapInFolder } from "./run-files.js";
 
 /** What an update of a run would do; returned by {@link ParallelMap.plan}. */
@@ -55,11 +55,11 @@ export interface PlanReport {
 /** @param run - supplies the ignore patterns */
 export function planReport(map: MapInFolder, compared: Comparison, run: RunFile): PlanReport {
   const { kept, added, outdated, unfinished, removed, pending } = compared.plan;
-  const habits = pending.length === 0 ? [] : batchHabitWarnings(map, compared.codeFiles);
+  const habits = pending.length === 0 ? [] : batchIdiomWarnings(map, compared.codeFiles);
   const warnings = [...compared.calls.warnings, ...compared.plan.warnings, ...habits];
   const gaps = gapsOf(map, compared);
   const watched = watchedBy(map, compared);
-  const notWatched = notWatchedBy(map, compared, run, gaps);
+  const notWatched = unwatchedFiles(map, compared, run, gaps);
   const reasons = [...outdated].map(([reason, calls]) => ({ reason, calls }));
   const needs = spellingFor(map.options.advice)("needs");
   const counts = planText(compared.plan);
@@ -80,7 +80,7 @@ export function planReport(map: MapInFolder, compared: Comparison, run: RunFile)
       notWatched,
       ...(commandSpec(map.fn)?.script && {
         scriptCalls: scriptCallsOf(compared),
-        grown: grownOf(map, compared),
+        grown: grownListsOf(map, compared),
       }),
     },
     lines: [counts, checked, unchecked],
@@ -95,7 +95,7 @@ export function planReport(map: MapInFolder, compared: Comparison, run: RunFile)
   };
 }
 
-function grownOf({ cwd }: MapInFolder, compared: Comparison): UpdatePlan["grown"] {
+function grownListsOf({ cwd }: MapInFolder, compared: Comparison): UpdatePlan["grown"] {
   const outdated = [...compared.plan.outdated.values()].flat();
   const revisions = new Set(outdated.flatMap((id) => compared.results.get(id)?.revision ?? []));
   const grown = grownLists(compared.codeFiles.data, compared.files.fileState, revisions);
@@ -105,7 +105,7 @@ function grownOf({ cwd }: MapInFolder, compared: Comparison): UpdatePlan["grown"
   // A file to which the calls append has grown too, but it outdates nothing.
   const isReason = (path: string) =>
     pendingWithout(grown.filter((one) => one !== path)).size > others.size;
-  const lists = grown.filter(isReason).map((path) => shownPath(path, cwd));
+  const lists = grown.filter(isReason).map((path) => displayPath(path, cwd));
   return { lists, calls: outdated.filter((id) => !others.has(id)) };
 }
 
@@ -133,7 +133,7 @@ function gapsOf(map: MapInFolder, { plan, files, calls, results, record }: Compa
     if (endedMs !== undefined && predatesObservation(endedMs, record.watched)) earlier += 1;
   }
   const kept = { observations, revisions: plan.keptRevisions, earlier };
-  return gapsText(kept, plan.pending.length > 0 ? whyUnobserved(map.options) : undefined);
+  return gapsText(kept, plan.pending.length > 0 ? unobservableReason(map.options) : undefined);
 }
 
 function watchedBy(map: MapInFolder, { codeFiles, files }: Comparison): string[] {
@@ -145,7 +145,7 @@ function watchedBy(map: MapInFolder, { codeFiles, files }: Comparison): string[]
   const ofCode = new Set([...scripts, ...data, ...modules, ...observations.modulePaths()]).size;
   const opened = new Set(Array.from(observations.reads(), ([path]) => path)).size;
   const spec = commandSpec(map.fn);
-  const isObservedProgram = spec !== undefined && (opened > 0 || !whyUnobserved(map.options));
+  const isObservedProgram = spec !== undefined && (opened > 0 || !unobservableReason(map.options));
   const ownCode = spec === undefined || spec.script ? "code" : "the command line";
   const some = (count: number, what: string) => (count === 0 ? [] : [counted(count, what)]);
   return [
@@ -159,7 +159,7 @@ function watchedBy(map: MapInFolder, { codeFiles, files }: Comparison): string[]
   ];
 }
 
-function notWatchedBy(
+function unwatchedFiles(
   map: MapInFolder,
   compared: Comparison,
   run: RunFile,
@@ -172,7 +172,7 @@ function notWatchedBy(
   const isPython = isObservedPython(map);
   const readers = isProgram ? "programs" : "programs or compiled libraries";
   const shown = (folders: ReadonlySet<string>) =>
-    [...folders].map((one) => shownPath(one, map.cwd));
+    [...folders].map((one) => displayPath(one, map.cwd));
   const large = shown(files.dependencies.largeFolders);
   const temporary = shown(files.dependencies.temporaryFolders);
   const lacksCode =

@@ -4,14 +4,14 @@
 import { basename, delimiter, dirname, resolve } from "node:path";
 import { type CommandSpec, pathsIn, type Template } from "@acme/calls";
 import { isScriptOrProgram, ScriptFollower } from "./follow-scripts.js";
-import { computed, isFile, isFolder, isInstalled, moduleFiles } from "./script-places.js";
+import { isFile, isFolder, isInstalled, moduleFiles, runtimeMarker } from "./script-places.js";
 
 export function programFiles(spec: CommandSpec) {
   const { folder, named, namedFolders, libraries, shellTexts } = commandFiles(spec);
   const scripts = named.filter(isScriptOrProgram);
   // Find the scripts that the command names directly, and their Python imports. After an edit to these, the
   // run refuses to resume by default, as in earlier releases. Edits to other scripts only cause a warning.
-  const imports = new ScriptFollower(folder, libraries, ({ does }) => does === "imports");
+  const imports = new ScriptFollower(folder, libraries, ({ action }) => action === "imports");
   const direct = imports.follow(scripts.filter((path) => path.endsWith(".py"))).found;
   for (const path of scripts) direct.add(path);
   const { found, written } = new ScriptFollower(folder, libraries).follow(scripts, shellTexts);
@@ -40,32 +40,35 @@ const isFixed = (template: Template): boolean => template.every((part) => typeof
  * Replaces placeholders with the marker for text known only at run time. A word that contains the marker is
  * not taken as a file name, but the other words of an `sh -c` script still are.
  */
-const fixed = (template: Template): string =>
-  template.map((part) => (typeof part === "string" ? part : computed)).join("");
+const maskPlaceholders = (template: Template): string =>
+  template.map((part) => (typeof part === "string" ? part : runtimeMarker)).join("");
 
 function commandFiles({ program, args, env, cwd, defaultCwd, log }: CommandSpec) {
   // If each call has its own working directory, relative paths name per-call files, not code.
   const folder = resolve(defaultCwd, cwd !== null && isFixed(cwd) ? cwd.join("") : "");
   const isOwnFolder = cwd !== null && !isFixed(cwd);
-  const words = [...args, ...env.map(([, value]) => value)].map(fixed);
+  const words = [...args, ...env.map(([, value]) => value)].map(maskPlaceholders);
   const pathsOf = (all: readonly string[]) =>
-    pathsIn(fixed(program), all)
+    pathsIn(maskPlaceholders(program), all)
       .filter((path) => !isOwnFolder || path[0] === "/")
       .map((path) => resolve(folder, path));
-  const logPath = resolve(folder, fixed(log ?? []));
+  const logPath = resolve(folder, maskPlaceholders(log ?? []));
   const files = pathsOf(words).filter((path) => isFile(path) && path !== logPath);
   // Use only constant arguments. Folders with placeholders are watched per call, and environment variables
   // usually name library or scratch folders.
-  const namedFolders = pathsOf(args.filter(isFixed).map(fixed)).filter(
+  const namedFolders = pathsOf(args.filter(isFixed).map(maskPlaceholders)).filter(
     (path) => isFolder(path) && !isInstalled(`${path}/`, folder),
   );
   const variable = env.find(([name]) => name === "PYTHONPATH")?.[1];
-  const pythonPath = variable === undefined ? (process.env.PYTHONPATH ?? "") : fixed(variable);
+  const pythonPath =
+    variable === undefined ? (process.env.PYTHONPATH ?? "") : maskPlaceholders(variable);
   const folders = ["", ...pythonPath.split(delimiter)].map((one) => resolve(folder, one));
-  const name = basename(fixed(program));
+  const name = basename(maskPlaceholders(program));
   const isModule = name.startsWith("python") && words.includes("-m");
   const module = isModule ? moduleFiles(`${words[words.indexOf("-m") + 1]}.__main__`, folders) : [];
-  const line = [name, ...args.map(fixed)].map((word) => `'${word.replaceAll("'", `'"'"'`)}'`);
+  const line = [name, ...args.map(maskPlaceholders)].map(
+    (word) => `'${word.replaceAll("'", `'"'"'`)}'`,
+  );
   return {
     folder,
     namedFolders: [...new Set(namedFolders)],

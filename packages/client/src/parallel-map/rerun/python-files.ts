@@ -41,7 +41,7 @@ function neighboursByText(target: PythonTarget): UsersModule[] {
   );
   const folders = own === undefined ? searched : [dirname(own), ...searched];
   const files = target.type === "module" ? moduleFiles(target.module, folders) : [own ?? []].flat();
-  const follower = new ScriptFollower(process.cwd(), folders, ({ does }) => does === "imports");
+  const follower = new ScriptFollower(process.cwd(), folders, ({ action }) => action === "imports");
   const others = [...follower.follow(files).found].filter((path) => path !== own);
   return others.map((path) => ({ path, isNeighbour: true }));
 }

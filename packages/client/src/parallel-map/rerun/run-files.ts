@@ -31,7 +31,7 @@ import { commandSpec } from "../../command/command.js";
 import { pythonInfoOf } from "../../python/python-function.js";
 import type { MapDefinition } from "../options/compute-options.js";
 import { arrayIndicesOf, callsNameFor } from "../report/call-names.js";
-import { type NeededFiles, shownPath } from "./call-files.js";
+import { displayPath, type NeededFiles } from "./call-files.js";
 import type { CodeFiles } from "./code-files.js";
 import { Dependencies } from "./dependencies.js";
 import { fullyObservedIn } from "./observation.js";
@@ -66,7 +66,7 @@ interface FilesRequest {
   /** Whether any call has run since the unwatched files were last checked. */
   readonly hasUnwatchedCalls: boolean;
   /** Hashes large files. If undefined, a large file with a new timestamp counts as changed. */
-  readonly hashElsewhere: HashFiles | undefined;
+  readonly hashOnWorkers: HashFiles | undefined;
 }
 
 export interface RunFiles {
@@ -102,9 +102,9 @@ export async function inspectFiles(request: FilesRequest): Promise<RunFiles> {
   for (const [path, version] of observations.namedReads()) record.table.withHash(path, version);
   for (const path of observations.modulePaths()) survey.hashOf(path);
   const products = productsOfReturning(request, dependencies, survey);
-  await survey.hashDoubtful(request.hashElsewhere);
+  await survey.hashDoubtful(request.hashOnWorkers);
   const hasResult = (at: number) => results.has(taskIdAt(calls, at));
-  const isIgnored = ignoring(map.options.ignore ?? storedRun.run.ignore, map.cwd);
+  const isIgnored = ignoreMatcher(map.options.ignore ?? storedRun.run.ignore, map.cwd);
   const spell = spellingFor(map.options.advice);
   const options = {
     needs: spell("needs", "--needs"),
@@ -130,7 +130,7 @@ export async function inspectFiles(request: FilesRequest): Promise<RunFiles> {
         ...dependencies.missingProducts(hasResult),
       ]),
       products,
-      shown: (path) => shownPath(path, map.cwd),
+      shown: (path) => displayPath(path, map.cwd),
       spell: (option) => options[option],
       named,
     },
@@ -152,7 +152,7 @@ function lostOutputs(
     const own = files.filter((path) => !observations.commonOutputs.has(path));
     const first = own.find((path) => !isIgnored(path));
     if (first === undefined || own.some(existsNow)) continue;
-    lost.set(at, `${shownPath(first, map.cwd)} is missing`);
+    lost.set(at, `${displayPath(first, map.cwd)} is missing`);
   }
   return lost;
 }
@@ -216,7 +216,7 @@ function productsOfReturning(
 }
 
 /** As in `.gitignore`, a pattern without a slash matches at any depth, and a folder matches all below it. */
-function ignoring(
+function ignoreMatcher(
   given: string | readonly string[] | undefined,
   cwd: string,
 ): FileStates["isIgnored"] {
@@ -226,5 +226,5 @@ function ignoring(
     .map((pattern) => (pattern.includes("/") ? pattern.replace(/^\.\//, "") : `**/${pattern}`))
     .flatMap((glob) => [glob, `${glob}/**`]);
   const matches = picomatch(globs, { dot: true });
-  return (path) => matches(shownPath(path, cwd)) || (globs.some(isAbsolute) && matches(path));
+  return (path) => matches(displayPath(path, cwd)) || (globs.some(isAbsolute) && matches(path));
 }

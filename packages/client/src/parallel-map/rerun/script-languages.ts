@@ -1,8 +1,8 @@
 // The rules for following scripts in each language: how to recognize its files, its comments, and its
 // references to other scripts.
 import { scriptLimits } from "@acme/calls";
-import { computed, type LanguageName, type Mention } from "./script-places.js";
-import { ownName, shellMentions } from "./shell-scripts.js";
+import { type LanguageName, type Mention, runtimeMarker } from "./script-places.js";
+import { scriptSelf, shellMentions } from "./shell-scripts.js";
 
 interface Language {
   readonly extension: RegExp;
@@ -10,7 +10,7 @@ interface Language {
   /** Suffixes that a reference may omit. */
   readonly endings?: readonly string[];
   /** If true, relative names are resolved against the script's folder instead of the working directory. */
-  readonly isBeside?: true;
+  readonly isRelativeToScript?: true;
   readonly rules: readonly Rule[];
 }
 
@@ -36,17 +36,17 @@ function argumentsAt(text: string, start: number, isEnclosed: boolean): string[]
 
 const literalsIn = (expression: string): string[] =>
   Array.from(expression.matchAll(literal), ([, double, single]) =>
-    (double ?? single ?? "").replaceAll(/[$#]\{[^}]*\}|\$\([^)]*\)|\$[\w:]+/g, computed),
+    (double ?? single ?? "").replaceAll(/[$#]\{[^}]*\}|\$\([^)]*\)|\$[\w:]+/g, runtimeMarker),
   );
 
 /** Derives a path from an expression such as `file.path(dir, "R", "fit.R")`. */
 function nameOf(expression: string): string {
-  if (/^(?:__file__|__FILE__|@__FILE__|__filename|\$0)$/.test(expression)) return ownName;
+  if (/^(?:__file__|__FILE__|@__FILE__|__filename|\$0)$/.test(expression)) return scriptSelf;
   const parts = literalsIn(expression);
   if (parts.length === 0) return "";
   const name = parts.join(/\b(?:paste0|strcat)\(/.test(expression) ? "" : "/");
   const startsLiteral = /^(?:\w+\s*=\s*)?(?:[\w.:]+\(\s*)*["']/.test(expression);
-  return startsLiteral && !/__dir__|__FILE__/.test(expression) ? name : `${computed}/${name}`;
+  return startsLiteral && !/__dir__|__FILE__/.test(expression) ? name : `${runtimeMarker}/${name}`;
 }
 
 /**
@@ -63,41 +63,41 @@ const fileArgument = (args: readonly string[]): string | undefined =>
   args.find((one) => /^(?:file|input|con|to)\s*=/.test(one));
 
 /** Creates a rule for functions whose first argument names a file or folder. */
-const naming =
-  (does: "loads" | "enters", start: RegExp): Rule =>
+const pathRule =
+  (action: "loads" | "enters", start: RegExp): Rule =>
   (text) =>
     callsOf(start, text).map((args) => {
-      return { does, name: nameOf(fileArgument(args) ?? args[0] ?? "") };
+      return { action, name: nameOf(fileArgument(args) ?? args[0] ?? "") };
     });
 
 /** Creates a rule for functions that write a file. `target` selects the argument that names it. */
-const writing =
+const writeRule =
   (start: RegExp, target: (args: readonly string[]) => string | undefined): Rule =>
   (text) =>
-    callsOf(start, text).map((args) => ({ does: "writes", name: nameOf(target(args) ?? "") }));
+    callsOf(start, text).map((args) => ({ action: "writes", name: nameOf(target(args) ?? "") }));
 
 /** The rule for `open(name, "w")` and similar calls. */
-const opening = writing(/(?:File\.)?f?open\s*\(/, ([name, mode = ""]) =>
+const openRule = writeRule(/(?:File\.)?f?open\s*\(/, ([name, mode = ""]) =>
   /^(?:mode\s*=\s*)?["'](?:[wax]|r\+)/.test(mode) ? name : undefined,
 );
 
 /** Creates a rule for functions that run a command, given as one string or as separate words. */
-const running =
+const commandRule =
   (start: RegExp): Rule =>
   (text) =>
     callsOf(start, text).map((args) => {
       const command = args.join(" ").replace("sys.executable", '"python"');
-      return { does: "evaluates", text: literalsIn(command).join(" "), language: "shell" };
+      return { action: "evaluates", text: literalsIn(command).join(" "), language: "shell" };
     });
 
 /** Creates a rule that passes the first capture group of each match to `mention`. */
-const matching =
+const regexRule =
   (statement: RegExp, mention: (found: string) => Mention): Rule =>
   (text) =>
     Array.from(text.matchAll(statement), ([, found = ""]) => mention(found));
 
-const loads = (name: string): Mention => ({ does: "loads", name });
-const inShell = (text: string): Mention => ({ does: "evaluates", text, language: "shell" });
+const loads = (name: string): Mention => ({ action: "loads", name });
+const inShell = (text: string): Mention => ({ action: "evaluates", text, language: "shell" });
 
 const importStatements =
   /(?:^|[;:])[ \t]*(?:from[ \t]+(\.*)([\w.]*)[ \t]+)?import[ \t]*(\([^)]*\)|[ \t][^\n;#]+)/gm;
@@ -108,7 +108,7 @@ const pythonImports: Rule = (text) =>
     const names = list.split(",").flatMap((item) => /[\w.]+/.exec(item)?.[0] ?? []);
     // In `from a import b`, `b` may be a submodule.
     const modules = from === undefined ? names : ["", ...names].map((name) => `${from}.${name}`);
-    return modules.map((name) => ({ does: "imports", name, dots: dots.length }) as const);
+    return modules.map((name) => ({ action: "imports", name, dots: dots.length }) as const);
   });
 
 /** The rule for `addpath("a", genpath("b"))` and its command form, `addpath a b`. */
@@ -117,11 +117,11 @@ const matlabPath: Rule = (text) => [
     .flat()
     .map((one): Mention => {
       const name = /\bpwd\s*\)*$/.test(one) ? "." : nameOf(one);
-      return { does: "enters", name, withSubfolders: /\bgenpath\b/.test(one) };
+      return { action: "enters", name, withSubfolders: /\bgenpath\b/.test(one) };
     }),
   ...Array.from(text.matchAll(/(?:^|[;,])[ \t]*addpath[ \t]+([^(;,\n][^;,\n]*)/gm))
     .flatMap(([, words = ""]) => words.replaceAll(/["']/g, "").trim().split(/\s+/))
-    .map((name): Mention => ({ does: "enters", name })),
+    .map((name): Mention => ({ action: "enters", name })),
 ];
 
 /**
@@ -129,7 +129,7 @@ const matlabPath: Rule = (text) => [
  * function names as strings.
  */
 const matlabCalls: Rule = (text) => [
-  { does: "calls", names: [...new Set(text.match(/(?<![\w./])[A-Za-z]\w*(?:\.[A-Za-z]\w*)*/g))] },
+  { action: "calls", names: [...new Set(text.match(/(?<![\w./])[A-Za-z]\w*(?:\.[A-Za-z]\w*)*/g))] },
 ];
 
 export const languages: Readonly<Record<LanguageName, Language>> = {
@@ -138,54 +138,57 @@ export const languages: Readonly<Record<LanguageName, Language>> = {
     extension: /\.(?:r|rmd|qmd)$/i,
     comment: /#.*/,
     rules: [
-      naming("enters", /setwd\s*\(/),
-      naming("loads", /(?:source|sys\.source|sourceCpp|source_python|render|knit)\s*\(/),
-      running(/system2?\s*\(/),
-      writing(/(?:writeLines|dump|dput|file\.copy)\s*\(/, (args) => fileArgument(args) ?? args[1]),
-      writing(/cat\s*\(/, fileArgument),
+      pathRule("enters", /setwd\s*\(/),
+      pathRule("loads", /(?:source|sys\.source|sourceCpp|source_python|render|knit)\s*\(/),
+      commandRule(/system2?\s*\(/),
+      writeRule(
+        /(?:writeLines|dump|dput|file\.copy)\s*\(/,
+        (args) => fileArgument(args) ?? args[1],
+      ),
+      writeRule(/cat\s*\(/, fileArgument),
     ],
   },
   python: {
     extension: /\.py$/i,
     comment: /#.*/,
     rules: [
-      naming("enters", /sys\.path\.(?:append\s*\(|insert\s*\(\s*\d+\s*,)/),
+      pathRule("enters", /sys\.path\.(?:append\s*\(|insert\s*\(\s*\d+\s*,)/),
       pythonImports,
-      naming("loads", /(?:runpy\.)?run_path\s*\(|exec\s*\(\s*open\s*\(/),
-      running(/(?:subprocess\.\w+|os\.system)\s*\(/),
-      opening,
+      pathRule("loads", /(?:runpy\.)?run_path\s*\(|exec\s*\(\s*open\s*\(/),
+      commandRule(/(?:subprocess\.\w+|os\.system)\s*\(/),
+      openRule,
     ],
   },
   julia: {
     extension: /\.jl$/i,
     comment: /#=[\s\S]*?=#|#.*/,
-    isBeside: true,
-    rules: [naming("loads", /includet?\s*\(/), matching(/`([^`\n]+)`/g, inShell), opening],
+    isRelativeToScript: true,
+    rules: [pathRule("loads", /includet?\s*\(/), regexRule(/`([^`\n]+)`/g, inShell), openRule],
   },
   matlab: {
     extension: /\.m$/i,
     comment: /^[ \t]*[%#]\{[\s\S]*?^[ \t]*[%#]\}|[%#].*/,
     endings: [".m"],
     rules: [
-      naming("enters", /cd\s*\(/),
+      pathRule("enters", /cd\s*\(/),
       matlabPath,
       matlabCalls,
-      naming("loads", /(?:run|source)\s*\(/),
-      matching(/(?:^|[;,])[ \t]*(?:run|source)[ \t]+["']?([\w./-]+)/gm, loads),
-      running(/system\s*\(/),
-      opening,
+      pathRule("loads", /(?:run|source)\s*\(/),
+      regexRule(/(?:^|[;,])[ \t]*(?:run|source)[ \t]+["']?([\w./-]+)/gm, loads),
+      commandRule(/system\s*\(/),
+      openRule,
     ],
   },
   perl: {
     extension: /\.p[lm]$/i,
     comment: /^=[a-z][\s\S]*?^=cut|(?<!\$)#.*/,
     rules: [
-      naming("enters", /use\s+lib\s+/),
-      naming("loads", /(?:require|do)\s*(?:\(|(?=["']))/),
-      matching(/\b(?:use|require)\s+([A-Z][\w:]*)/g, (name) => {
+      pathRule("enters", /use\s+lib\s+/),
+      pathRule("loads", /(?:require|do)\s*(?:\(|(?=["']))/),
+      regexRule(/\b(?:use|require)\s+([A-Z][\w:]*)/g, (name) => {
         return loads(`${name.replaceAll("::", "/")}.pm`);
       }),
-      running(/system\s*\(/),
+      commandRule(/system\s*\(/),
     ],
   },
   ruby: {
@@ -193,22 +196,24 @@ export const languages: Readonly<Record<LanguageName, Language>> = {
     comment: /^=begin[\s\S]*?^=end|#.*/,
     endings: [".rb"],
     rules: [
-      matching(/\brequire_relative[\s(]*["']([^"'\n]+)/g, (name) => loads(`${computed}/${name}`)),
-      naming("loads", /(?:require|load)(?:\s*\(|[ \t]+)/),
-      running(/system\s*\(/),
-      opening,
+      regexRule(/\brequire_relative[\s(]*["']([^"'\n]+)/g, (name) =>
+        loads(`${runtimeMarker}/${name}`),
+      ),
+      pathRule("loads", /(?:require|load)(?:\s*\(|[ \t]+)/),
+      commandRule(/system\s*\(/),
+      openRule,
     ],
   },
   node: {
     extension: /\.[cm]?[jt]s$/i,
     comment: /\/\*[\s\S]*?\*\/|\/\/.*/,
     endings: [".js", ".ts", ".mjs", ".cjs", "/index.js", "/index.ts"],
-    isBeside: true,
+    isRelativeToScript: true,
     rules: [
-      matching(/\b(?:from|import|require)[\s(]*["'`](\.{0,2}\/[^"'`\n]+)/g, loads),
+      regexRule(/\b(?:from|import|require)[\s(]*["'`](\.{0,2}\/[^"'`\n]+)/g, loads),
       // TypeScript lets `./x.js` mean x.ts.
-      matching(/\bfrom\s*["'](\.{1,2}\/[^"'\n]+)\.js["']/g, loads),
-      running(/(?:\w+\.)?(?:exec|execFile|spawn)(?:Sync)?\s*\(/),
+      regexRule(/\bfrom\s*["'](\.{1,2}\/[^"'\n]+)\.js["']/g, loads),
+      commandRule(/(?:\w+\.)?(?:exec|execFile|spawn)(?:Sync)?\s*\(/),
     ],
   },
   stata: {
@@ -216,8 +221,8 @@ export const languages: Readonly<Record<LanguageName, Language>> = {
     comment: /\/\*[\s\S]*?\*\/|^[ \t]*\*.*|(?<!\S)\/\/.*/,
     endings: [".do"],
     rules: [
-      matching(/^[ \t]*(?:\w+:?[ \t]+)*?(?:do|run|include)[ \t]+("[^"\n]+"|[^\s,]+)/gm, (word) => {
-        return loads(word.replaceAll('"', "").replaceAll(/\$\{?\w+\}?|`\w+'/g, computed));
+      regexRule(/^[ \t]*(?:\w+:?[ \t]+)*?(?:do|run|include)[ \t]+("[^"\n]+"|[^\s,]+)/gm, (word) => {
+        return loads(word.replaceAll('"', "").replaceAll(/\$\{?\w+\}?|`\w+'/g, runtimeMarker));
       }),
     ],
   },

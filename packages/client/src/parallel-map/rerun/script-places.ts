@@ -5,7 +5,7 @@ import { basename, dirname, isAbsolute, join, resolve } from "node:path";
 import { stampOf, statOf } from "@acme/runs";
 
 /** Marks a part of a name that is known only at run time. A real path cannot contain NUL. */
-export const computed = "\0";
+export const runtimeMarker = "\0";
 
 export type LanguageName =
   "shell" | "r" | "python" | "julia" | "matlab" | "perl" | "ruby" | "node" | "stata";
@@ -17,20 +17,20 @@ export type Mention =
    * be detected.
    */
   | {
-      readonly does: "loads" | "runs" | "writes";
+      readonly action: "loads" | "runs" | "writes";
       readonly name: string;
       readonly language?: LanguageName | undefined;
     }
   /** The script changes into this folder or adds it to a search path. */
-  | { readonly does: "enters"; readonly name: string; readonly withSubfolders?: boolean }
+  | { readonly action: "enters"; readonly name: string; readonly withSubfolders?: boolean }
   /** Identifiers in MATLAB code, each of which may name a function or script file. */
-  | { readonly does: "calls"; readonly names: readonly string[] }
+  | { readonly action: "calls"; readonly names: readonly string[] }
   /** A Python module. `dots` is the number of leading dots of a relative import. */
-  | { readonly does: "imports"; readonly name: string; readonly dots: number }
+  | { readonly action: "imports"; readonly name: string; readonly dots: number }
   /** Inline code, such as the argument of `system()` or `Rscript -e`. */
-  | { readonly does: "evaluates"; readonly text: string; readonly language: LanguageName };
+  | { readonly action: "evaluates"; readonly text: string; readonly language: LanguageName };
 
-export interface Places {
+export interface SearchFolders {
   /** The script's own folder. */
   readonly folder: string;
   /** The folders in which relative names are searched, in order. */
@@ -38,12 +38,14 @@ export interface Places {
 }
 
 /** The absolute paths that a name may stand for, the likeliest first. */
-export function pathsOf(name: string, { folder, folders }: Places): string[] {
-  const isBeside = name.startsWith(`${computed}/`);
-  const rest = isBeside ? name.slice(2) : name.replace(/^~(?=\/)/, homedir());
-  if (rest === "" || rest.includes(computed)) return [];
-  if (isAbsolute(rest) && !isBeside) return [resolve(rest)];
-  return (isBeside ? [folder, ...folders] : [...folders, folder]).map((one) => join(one, rest));
+export function pathsOf(name: string, { folder, folders }: SearchFolders): string[] {
+  const isRelativeToScript = name.startsWith(`${runtimeMarker}/`);
+  const rest = isRelativeToScript ? name.slice(2) : name.replace(/^~(?=\/)/, homedir());
+  if (rest === "" || rest.includes(runtimeMarker)) return [];
+  if (isAbsolute(rest) && !isRelativeToScript) return [resolve(rest)];
+  return (isRelativeToScript ? [folder, ...folders] : [...folders, folder]).map((one) =>
+    join(one, rest),
+  );
 }
 
 export const isFolder = (path: string): boolean => statOf(path)?.isDirectory() === true;

@@ -1,6 +1,6 @@
 // Finds the files that a shell script sources, runs and writes, where their names are literal.
 import { basename } from "node:path";
-import { computed, type LanguageName, type Mention } from "./script-places.js";
+import { type LanguageName, type Mention, runtimeMarker } from "./script-places.js";
 
 /** The known interpreters, with their language and the option that introduces inline code. */
 const interpreters: readonly (readonly [name: RegExp, LanguageName, inline: RegExp])[] = [
@@ -29,7 +29,7 @@ const launchers = new Set([
 ]);
 
 /** Stands for the script itself. */
-export const ownName = "$0";
+export const scriptSelf = "$0";
 
 /** Lets a caller supply the script's variables, and see the words of each command. */
 interface ShellReader {
@@ -46,8 +46,8 @@ export function shellMentions(script: string, reader?: ShellReader): Mention[] {
   const variables =
     reader?.variables ??
     new Map([
-      ["0", ownName],
-      ["BASH_SOURCE", ownName],
+      ["0", scriptSelf],
+      ["BASH_SOURCE", scriptSelf],
       ["HOME", "~"],
       ["PWD", "."],
     ]);
@@ -60,16 +60,16 @@ export function shellMentions(script: string, reader?: ShellReader): Mention[] {
       mentions.push(...commandMentions(words));
       words = [];
     } else if (!token.startsWith(">")) {
-      const word = expanded(token, variables);
+      const word = expandVariables(token, variables);
       const [, variable, value = ""] = (words.length === 0 && /^(\w+)=(.*)/s.exec(word)) || [];
-      if (isRedirected) mentions.push({ does: "writes", name: word });
+      if (isRedirected) mentions.push({ action: "writes", name: word });
       else if (variable !== undefined) variables.set(variable, value);
       else if (words.length > 0 || !keywords.test(word)) words.push(word);
     }
     isRedirected = token.startsWith(">");
   }
   const libraries = variables.get("PYTHONPATH")?.split(":") ?? [];
-  return [...libraries.map((name) => ({ does: "enters", name }) as const), ...mentions];
+  return [...libraries.map((name) => ({ action: "enters", name }) as const), ...mentions];
 }
 
 /** Removes here-documents. Those passed to an interpreter are added to `mentions` as code. */
@@ -79,7 +79,7 @@ function withoutHereDocuments(script: string, mentions: Mention[]): string {
     const start = Number(match[5]);
     const line = script.slice(script.lastIndexOf("\n", start) + 1, start);
     const language = line.split(/\s+/).map(interpreterNamed).find(Boolean)?.[1];
-    if (language !== undefined) mentions.push({ does: "evaluates", text, language });
+    if (language !== undefined) mentions.push({ action: "evaluates", text, language });
     return rest;
   });
 }
@@ -95,7 +95,7 @@ function withoutSubstitutions(script: string): string {
     const path = /^\s*(?:cd|realpath|readlink)\s+(?:-\S*\s+)*([^\s;&]+)/.exec(command)?.[1];
     if (path !== undefined) return path.replaceAll('"', "");
     inner.push(command);
-    return command.trim() === "pwd" ? "." : computed;
+    return command.trim() === "pwd" ? "." : runtimeMarker;
   };
   let before = "";
   let text = script;
@@ -104,9 +104,9 @@ function withoutSubstitutions(script: string): string {
   return [text, ...inner].join("\n");
 }
 
-function expanded(token: string, variables: ReadonlyMap<string, string>): string {
+function expandVariables(token: string, variables: ReadonlyMap<string, string>): string {
   const replace = (_: string, plain?: string, braced?: string) =>
-    variables.get(plain ?? braced?.replace(/\[0\]$/, "") ?? "") ?? computed;
+    variables.get(plain ?? braced?.replace(/\[0\]$/, "") ?? "") ?? runtimeMarker;
   return token.replace(/'([^']*)'|"([^"]*)"|[^"']+/g, (part, literal?: string, quoted?: string) => {
     return literal ?? (quoted ?? part).replace(/\$(?:(\w+|[@*])|\{([^}]*)\})/g, replace);
   });
@@ -116,11 +116,11 @@ function commandMentions([program, ...args]: readonly string[]): Mention[] {
   if (program === undefined) return [];
   const [first = ""] = args;
   if (program === "source" || program === ".") {
-    return [{ does: "loads", name: first, language: "shell" }];
+    return [{ action: "loads", name: first, language: "shell" }];
   }
-  if (program === "cd" || program === "pushd") return [{ does: "enters", name: first }];
+  if (program === "cd" || program === "pushd") return [{ action: "enters", name: first }];
   // A variable such as $PYTHON is also treated as a launcher.
-  if (launchers.has(basename(program)) || program === computed) {
+  if (launchers.has(basename(program)) || program === runtimeMarker) {
     const at = args.findIndex(
       (word) => interpreterNamed(word) || /^[^-=]*(?:\/|\.\w+$)/.test(word),
     );
@@ -129,32 +129,36 @@ function commandMentions([program, ...args]: readonly string[]): Mention[] {
     const [word = "", ...rest] = at < 0 ? [] : args.slice(at);
     return interpreterNamed(word)
       ? commandMentions([word, ...rest])
-      : [{ does: "runs", name: word }];
+      : [{ action: "runs", name: word }];
   }
   const interpreter = interpreterNamed(program);
   if (interpreter !== undefined) {
     // `R CMD BATCH fit.R fit.out` writes its last argument.
     const [, output] = args[1] === "BATCH" ? args.slice(2).filter((word) => word[0] !== "-") : [];
-    const written = output === undefined ? [] : [{ does: "writes", name: output } as const];
-    return [...interpreted(args, interpreter[1], interpreter[2]), ...written];
+    const written = output === undefined ? [] : [{ action: "writes", name: output } as const];
+    return [...findInterpretedScript(args, interpreter[1], interpreter[2]), ...written];
   }
-  const written = writtenBy(program, args).map((name) => ({ does: "writes", name }) as const);
-  if (/^g?awk$/.test(program) && first === "-f") return [{ does: "loads", name: args[1] ?? "" }];
-  return program.includes("/") ? [{ does: "runs", name: program }] : written;
+  const written = writtenBy(program, args).map((name) => ({ action: "writes", name }) as const);
+  if (/^g?awk$/.test(program) && first === "-f") return [{ action: "loads", name: args[1] ?? "" }];
+  return program.includes("/") ? [{ action: "runs", name: program }] : written;
 }
 
 /** Finds the script among an interpreter's arguments. Later arguments are the script's data and are ignored. */
-function interpreted(args: readonly string[], language: LanguageName, inline: RegExp): Mention[] {
+function findInterpretedScript(
+  args: readonly string[],
+  language: LanguageName,
+  inline: RegExp,
+): Mention[] {
   for (const [at, word] of args.entries()) {
     const next = args[at + 1] ?? "";
-    if (inline.test(word)) return [{ does: "evaluates", text: next, language }];
+    if (inline.test(word)) return [{ action: "evaluates", text: next, language }];
     if (language === "python" && word === "-m") {
-      return [{ does: "imports", name: `${next}.__main__`, dots: 0 }];
+      return [{ action: "imports", name: `${next}.__main__`, dots: 0 }];
     }
     const name = word.replace(/^--file=/, "");
     const isOptionValue = /^-[A-Za-z]$|^--[\w-]+$/.test(args[at - 1] ?? "") && !/[./]/.test(name);
     if (name.startsWith("-") || isOptionValue || /^(?:CMD|BATCH|do|run)$/.test(name)) continue;
-    return [{ does: "loads", name, language }];
+    return [{ action: "loads", name, language }];
   }
   return [];
 }

@@ -34,7 +34,7 @@ import type { PythonFunctionInfo } from "../../python/function-info.js";
 import { python, pythonFromText, pythonInfoOf } from "../../python/python-function.js";
 import { namedArgumentsMarker } from "../../python/shell-inputs.js";
 import { changedParts, partlyCompared } from "./pickled-changes.js";
-import { formerMapOf } from "./pickled-map.js";
+import { legacyMapOf } from "./pickled-map.js";
 
 type Frames = readonly Uint8Array[];
 
@@ -49,16 +49,17 @@ export interface Code {
   readonly formerParts?: PickledFunction["parts"] | undefined;
 }
 
-const restored = new WeakMap<object, Code>();
+const restoredCode = new WeakMap<object, Code>();
 
 /** Whether a function was restored from a run. */
-export const isRestored = (fn: AnyFunction): boolean => restored.has(fn);
+export const isRestored = (fn: AnyFunction): boolean => restoredCode.has(fn);
 
 /** Functions that were restored with the current source of their modules. */
-const reloaded = new WeakSet<object>();
+const reloadedFunctions = new WeakSet<object>();
 
 /** Whether calls run the stored version of a function, and not what its files say now. */
-export const runsAsStored = (fn: AnyFunction): boolean => isRestored(fn) && !reloaded.has(fn);
+export const runsAsStored = (fn: AnyFunction): boolean =>
+  isRestored(fn) && !reloadedFunctions.has(fn);
 
 /**
  * Serializes and hashes a function.
@@ -67,14 +68,14 @@ export const runsAsStored = (fn: AnyFunction): boolean => isRestored(fn) && !rel
  * @throws FunctionShipError if the function cannot be serialized
  */
 export async function storedCodeOf(fn: AnyFunction, snapshot?: Snapshot): Promise<Code> {
-  const known = restored.get(fn);
+  const known = restoredCode.get(fn);
   if (known !== undefined) return known;
   const spec = commandSpec(fn);
   if (spec !== undefined) return commandCode(spec);
   const info = pythonInfoOf(fn);
   if (info === undefined) return codeOf((await packFunction(fn, { snapshot })).frames);
   const code = await pythonCode(info);
-  const formerParts = formerMapOf(fn)?.parts;
+  const formerParts = legacyMapOf(fn)?.parts;
   if (formerParts === undefined) return code;
   return { ...code, formerParts, formerHash: codeHash((await encodeParts(formerParts)).frames) };
 }
@@ -223,7 +224,7 @@ export const isStorableModule = (path: string): boolean =>
   /\.(?:[cm]?[jt]sx?|json)$/.test(path) && !path.includes("/node_modules/");
 
 /** How the function of a run is restored. */
-interface Restoring {
+interface RestoreOptions {
   readonly move: Move | undefined;
   /** If true, the current source files are used, even if they were edited. */
   readonly reload: boolean;
@@ -236,21 +237,21 @@ interface Restoring {
  */
 export async function restoreFunction(
   storedRun: StoredRun,
-  { move, reload }: Restoring,
+  { move, reload }: RestoreOptions,
 ): Promise<AnyFunction> {
   const { command, ...read } = await readCode(storedRun, move);
   if (command !== undefined) return commandOf(command, storedRun.run.function) as AnyFunction;
   const code = reload ? codeOf(withCurrentModules(read.frames)) : read;
   const stored = await decodeValue(code.frames);
   if (typeof stored === "function") {
-    restored.set(stored, code);
-    if (reload) reloaded.add(stored);
+    restoredCode.set(stored, code);
+    if (reload) reloadedFunctions.add(stored);
     return stored as AnyFunction;
   }
   const { target, keywords } = stored as PythonFunctionInfo;
   if (target.type === "module") {
     const named = python(`${target.module}:${target.name}`).with(keywords);
-    if (!reload && (await hasStoredModules(storedRun))) restored.set(named, read);
+    if (!reload && (await hasStoredModules(storedRun))) restoredCode.set(named, read);
     return named;
   }
   const { text, name, filename, pickled } = target.source;
@@ -260,13 +261,13 @@ export async function restoreFunction(
       ...target.source,
       pickled: { ...pickled, folder: storedRun.paths.objects },
     });
-    if (!reload) restored.set(fn, read);
+    if (!reload) restoredCode.set(fn, read);
     return fn;
   }
   const { pythonFile = "" } = storedRun.run;
   const path = move?.(pythonFile) ?? pythonFile;
   if (reload && existsSync(path)) return python(`${path}:${name}`).with(keywords);
   const fn = pythonFromText({ text, name, filename }, path || undefined).with(keywords);
-  restored.set(fn, read);
+  restoredCode.set(fn, read);
   return fn;
 }

@@ -54,7 +54,7 @@ export function storedRequests(storedRun: StoredRun): CallRequests | undefined {
 export async function storedAdvice(
   usages: CallUsages,
   storedRun: StoredRun,
-  reader: Frontend,
+  frontend: Frontend,
   named: CallsName,
 ) {
   const requests = orElse(() => storedRequests(storedRun), undefined);
@@ -63,7 +63,7 @@ export async function storedAdvice(
   const options = {
     ...(await earlierOptions(storedRun.paths)),
     ...replaced,
-    advice: reader,
+    advice: frontend,
   } as const;
   return requestAdvice(usages, options, requests, { calls: storedRun.calls, named });
 }

@@ -11,7 +11,7 @@ export function previewOf(call: number, { name, shape, data }: NumericArray): Ar
 }
 
 /** Rounds to six digits, which is enough for a plot and keeps the file small. */
-const rounded = (value: number): number | null =>
+const roundForPlot = (value: number): number | null =>
   Number.isFinite(value) ? Number(value.toPrecision(6)) : null;
 
 /** Splits `length` into at most `most` parts, and returns their boundaries, including the end. */
@@ -34,7 +34,7 @@ function curveOf(data: Float64Array): Pick<ArrayPreview, "indexes" | "values"> {
     }
     return low === high ? [low] : [Math.min(low, high), Math.max(low, high)];
   });
-  return { indexes, values: indexes.map((at) => rounded(data[at] as number)) };
+  return { indexes, values: indexes.map((at) => roundForPlot(data[at] as number)) };
 }
 
 /** Each pixel is the mean of the finite values of its block. */
@@ -54,7 +54,7 @@ function imageOf(data: Float64Array, height: number, width: number) {
           count += 1;
         }
       }
-      return rounded(sum / count);
+      return roundForPlot(sum / count);
     }),
   );
   return { width: lefts.length - 1, values };

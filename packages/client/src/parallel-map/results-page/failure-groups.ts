@@ -7,11 +7,13 @@ import type { PageTable } from "./page-table.js";
 
 /** The rows of the failed calls by cause, the most frequent first. */
 export function rowsByCause(table: PageTable): number[][] {
-  const [errors, inputs] = [table.fixed<string>("error"), table.varying("input")];
-  const failed = table.fixed("status").flatMap((status, row) => (status === "failed" ? row : []));
+  const [errors, inputs] = [table.standardColumn<string>("error"), table.varyingColumns("input")];
+  const failed = table
+    .standardColumn("status")
+    .flatMap((status, row) => (status === "failed" ? row : []));
   const ownTexts = (row: number) => [
     ...inputs.map(({ values }) => values[row]),
-    table.fixed("host")[row],
+    table.standardColumn("host")[row],
   ];
   const groups = groupBy(failed, (row) => causeOf(errors[row] ?? "", ownTexts(row)));
   return [...groups.values()].sort((a, b) => b.length - a.length);
@@ -36,20 +38,25 @@ function causeOf(error: string, own: readonly (Cell | undefined)[]): string {
 
 interface Condition {
   readonly text: string;
-  readonly holds: (row: number) => boolean;
+  readonly matches: (row: number) => boolean;
   /**
    * How many of the condition's parameters were derived from the failed calls. That many calls match by
    * construction, so they are not evidence for the condition.
    */
-  readonly fitted: number;
+  readonly fittedParameters: number;
   readonly isOneValue?: boolean;
 }
 
 export function describeCauses(table: PageTable, causes: readonly number[][]): FailureGroup[] {
-  const [calls, errors] = [table.fixed<number>("call"), table.fixed<string>("error")];
-  const ended = table.fixed("status").flatMap((status, row) => (status === "missing" ? [] : row));
-  const hosts = table.varying("fixed").filter(({ name }) => name === "host");
-  const candidates = [...table.varying("input"), ...hosts];
+  const [calls, errors] = [
+    table.standardColumn<number>("call"),
+    table.standardColumn<string>("error"),
+  ];
+  const ended = table
+    .standardColumn("status")
+    .flatMap((status, row) => (status === "missing" ? [] : row));
+  const hosts = table.varyingColumns("fixed").filter(({ name }) => name === "host");
+  const candidates = [...table.varyingColumns("input"), ...hosts];
   return causes.slice(0, reportLimits.causes).map((rows) => {
     const common = rows.length < 2 ? [] : commonConditions(candidates, rows, ended);
     return {
@@ -58,7 +65,7 @@ export function describeCauses(table: PageTable, causes: readonly number[][]): F
       count: rows.length,
       calls: rows.slice(0, reportLimits.causeCalls).map((row) => calls[row] as number),
       common: common.map(({ text }) => text),
-      matching: ended.filter((row) => common.every(({ holds }) => holds(row))).length,
+      matching: ended.filter((row) => common.every(({ matches }) => matches(row))).length,
     };
   });
 }
@@ -74,16 +81,17 @@ function commonConditions(
 ): Condition[] {
   const found = columns
     .flatMap((column) => conditionOf(column, rows, ended) ?? [])
-    .map((one) => ({ ...one, count: ended.filter(one.holds).length }))
+    .map((one) => ({ ...one, count: ended.filter(one.matches).length }))
     .sort((a, b) => a.count - b.count);
   let matching = ended;
-  return found.filter(({ holds, fitted, isOneValue }) => {
-    const narrowed = matching.filter(holds);
+  return found.filter(({ matches, fittedParameters, isOneValue }) => {
+    const narrowed = matching.filter(matches);
     // Estimate the probability of a coincidence, since a few calls always share some range.
-    const chance = (narrowed.length / matching.length) ** (rows.length - fitted);
-    const isExact = narrowed.length === rows.length && fitted < rows.length;
+    const chance = (narrowed.length / matching.length) ** (rows.length - fittedParameters);
+    const isExact = narrowed.length === rows.length && fittedParameters < rows.length;
     const isSignificant =
-      narrowed.length < matching.length && (isOneValue || isExact || chance < reportLimits.chance);
+      narrowed.length < matching.length &&
+      (isOneValue || isExact || chance < reportLimits.significanceLevel);
     if (isSignificant) matching = narrowed;
     return isSignificant;
   });
@@ -97,21 +105,22 @@ function conditionOf(
   const own = new Set(rows.map((row) => values[row]));
   const listed = {
     text: `${name} = ${[...own].slice(0, reportLimits.commonValues).map(inputText).join(" or ")}`,
-    holds: (row: number) => own.has(values[row]),
-    fitted: own.size,
+    matches: (row: number) => own.has(values[row]),
+    fittedParameters: own.size,
     isOneValue: own.size === 1,
   };
   if (own.size === 1) return listed;
   const numberAt = (row: number) => numberIn(values[row]) ?? Number.NaN;
   const [least, most] = rangeOf(rows.map(numberAt));
   const inRange = (row: number) => numberAt(row) >= least && numberAt(row) <= most;
-  const hasGaps = !(least < most) || ended.some((row) => inRange(row) && !listed.holds(row));
+  const hasGaps = !(least < most) || ended.some((row) => inRange(row) && !listed.matches(row));
   if (hasGaps && own.size <= reportLimits.commonValues && own.size < rows.length) return listed;
   if (!(least < most)) return undefined;
   const [lowest, highest] = rangeOf(ended.map(numberAt).filter((one) => !Number.isNaN(one)));
-  if (most === highest) return { text: `${name} ≥ ${least}`, holds: inRange, fitted: 1 };
-  if (least === lowest) return { text: `${name} ≤ ${most}`, holds: inRange, fitted: 1 };
-  return { text: `${least} ≤ ${name} ≤ ${most}`, holds: inRange, fitted: 2 };
+  if (most === highest)
+    return { text: `${name} ≥ ${least}`, matches: inRange, fittedParameters: 1 };
+  if (least === lowest) return { text: `${name} ≤ ${most}`, matches: inRange, fittedParameters: 1 };
+  return { text: `${least} ≤ ${name} ≤ ${most}`, matches: inRange, fittedParameters: 2 };
 }
 
 /** Returns the minimum and maximum, which are NaN if any number is NaN. */

@@ -38,7 +38,7 @@ export const reportLimits = Object.freeze({
   /** The input values shared by a group of failures are listed only if there are at most this many. */
   commonValues: 3,
   /** A pattern in the inputs of failed calls is significant if the probability of a coincidence is below this. */
-  chance: 0.05,
+  significanceLevel: 0.05,
   /** The number of session commands and of source files that are listed. */
   starts: 10,
   sourceFiles: 20,

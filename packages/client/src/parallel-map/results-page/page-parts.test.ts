@@ -5,7 +5,7 @@ import { previewOf } from "./array-preview.js";
 import { describeCauses, rowsByCause } from "./failure-groups.js";
 import { reportLimits } from "./limits.js";
 import { PageTable } from "./page-table.js";
-import { fitting, rowsByPriority } from "./row-priority.js";
+import { rowsByPriority, rowsThatFit } from "./row-priority.js";
 import { commandLine } from "./run-origin.js";
 
 function tableOf<T extends Record<string, Cell>>(
@@ -87,7 +87,7 @@ test("a sample keeps failures and extremes, and has every value of a grid's last
     ({ at }) => at % 1_000 === 7 && "Error: no",
     (at) => ({ 5: -1, 123456: 9 })[at] ?? at % 2,
   );
-  const kept = fitting(table, rowsByPriority(table, rowsByCause(table)));
+  const kept = rowsThatFit(table, rowsByPriority(table, rowsByCause(table)));
   expect(new Set(kept).size).toBe(reportLimits.rows);
   expect(kept.slice(0, 3)).toEqual([7, 5, 123_456]);
   expect(kept.filter((at) => at % 1_000 === 7)).toHaveLength(150);
@@ -99,7 +99,7 @@ test("a sample of long rows is bounded in bytes, also if they are markup", () =>
     Array.from({ length: 20_000 }, () => ({ text: "<".repeat(300) })),
     () => false,
   );
-  const kept = fitting(table, rowsByPriority(table, []));
+  const kept = rowsThatFit(table, rowsByPriority(table, []));
   expect(kept.length * 1_800).toBeLessThan(reportLimits.tableBytes);
   expect(kept.length).toBeGreaterThan(6_000);
 });

@@ -16,16 +16,16 @@ export class PageTable {
   }
 
   get count(): number {
-    return this.fixed("call").length;
+    return this.standardColumn("call").length;
   }
 
   /** The values of a column that every table has. */
-  fixed<T extends Cell>(name: string): readonly T[] {
+  standardColumn<T extends Cell>(name: string): readonly T[] {
     return (this.columns.find((column) => column.name === name)?.values ?? []) as readonly T[];
   }
 
   /** The columns of a role that do not have the same value in all rows. */
-  varying(role: PageColumn["role"]): PageColumn[] {
+  varyingColumns(role: PageColumn["role"]): PageColumn[] {
     return this.columns.filter(
       ({ values, ...column }) => column.role === role && values.some((one) => one !== values[0]),
     );

@@ -13,12 +13,12 @@ const numberOf = (cell: Cell | undefined) =>
   typeof cell === "boolean" ? Number(cell) : numberIn(cell);
 
 export function repetitionsOf(table: PageTable): Repetitions | undefined {
-  const varying = table.varying("input");
+  const varying = table.varyingColumns("input");
   const over = varying.filter(countsRepetitions);
   if (over.length === 0 && varying.length > 0) return undefined;
   const inputs = varying.filter((column) => !over.includes(column));
   const keyOf = (row: number) => JSON.stringify(inputs.map(({ values }) => values[row]));
-  const settings = [...groupBy([...table.fixed("call").keys()], keyOf).values()];
+  const settings = [...groupBy([...table.standardColumn("call").keys()], keyOf).values()];
   // In a random search, each setting has a seed of its own.
   if (2 * settings.length > table.count) return undefined;
   const results = table.columns.filter(

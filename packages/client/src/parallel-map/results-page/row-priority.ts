@@ -12,8 +12,8 @@ import type { PageTable } from "./page-table.js";
  */
 export function rowsByPriority(table: PageTable, causes: readonly (readonly number[])[]): number[] {
   const measured = [
-    ...table.varying("result").map(({ values }) => values),
-    ...["seconds", "peak_bytes"].map((name) => table.fixed(name)),
+    ...table.varyingColumns("result").map(({ values }) => values),
+    ...["seconds", "peak_bytes"].map((name) => table.standardColumn(name)),
   ];
   const extremes = measured.map(extremeRows);
   // The lowest and highest of every column come before the second lowest of any.
@@ -21,15 +21,15 @@ export function rowsByPriority(table: PageTable, causes: readonly (readonly numb
     extremes.flatMap((rows) => rows[rank] ?? []),
   );
   const all = spreadOrder(table.count);
-  const status = table.fixed("status");
+  const status = table.standardColumn("status");
   const failed = all.filter((row) => status[row] === "failed");
   const examples = causes.slice(0, reportLimits.causes).map(([first]) => first as number);
-  const ofFailed = fitting(table, failed, reportLimits.failedShare);
+  const ofFailed = rowsThatFit(table, failed, reportLimits.failedShare);
   return [...new Set([...examples, ...byRank.flat(), ...ofFailed, ...all])];
 }
 
 /** Returns the longest prefix of `rows` that fits into the given fraction of the report's table. */
-export function fitting(table: PageTable, rows: readonly number[], share = 1): number[] {
+export function rowsThatFit(table: PageTable, rows: readonly number[], share = 1): number[] {
   let bytes = 0;
   const end = rows.findIndex((row, count) => {
     bytes += table.bytesAt(row);

@@ -7,7 +7,7 @@ import type { Requested, ResultsPage } from "@acme/protocol/dashboard";
 import { FileRecord, firstOf, type SessionStart, type StoredRun, sessionsIn } from "@acme/runs";
 import { shellQuote, shortenEnd } from "@acme/runtime/text";
 import { definedOnly, orElse } from "@acme/runtime/values";
-import { taskNeeds } from "../options/cluster-options.js";
+import { taskResources } from "../options/cluster-options.js";
 import { earlierOptions } from "../options/earlier-options.js";
 import { observationsOf } from "../rerun/run-files.js";
 import { storedRequests } from "../rerun/stored-requests.js";
@@ -95,7 +95,7 @@ export async function requestsOf(
       ["walltime of a job", walltimeSeconds(walltime)],
     ),
     bytes: first(
-      ["requested", ofRows(own?.memPerCall?.values) ?? taskNeeds(options).memoryBytes],
+      ["requested", ofRows(own?.memPerCall?.values) ?? taskResources(options).memoryBytes],
       ["memory of a worker", orElse(() => (memPerWorker ? parseBytes(memPerWorker) : 0), 0)],
     ),
   }) as ResultsPage["requests"];

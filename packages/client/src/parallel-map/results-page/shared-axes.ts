@@ -11,7 +11,7 @@ function isMonotonic({ shape, data }: NumericArray): boolean {
   return shape.length === 1 && data.length > 2 && data.every(continues);
 }
 
-const isSame = (a: NumericArray, b: NumericArray): boolean =>
+const isSameArray = (a: NumericArray, b: NumericArray): boolean =>
   a.name === b.name &&
   a.data.length === b.data.length &&
   a.data.every((value, at) => value === b.data[at]);
@@ -24,7 +24,7 @@ export class SharedAxes {
   /** Returns the previews of a call's arrays. Their axes are provisional, but take their room in the report. */
   preview(call: number, arrays: readonly NumericArray[]): ArrayPreview[] {
     const candidates = this.#candidates ?? arrays.filter(isMonotonic);
-    this.#candidates = candidates.filter((one) => arrays.some((array) => isSame(one, array)));
+    this.#candidates = candidates.filter((one) => arrays.some((array) => isSameArray(one, array)));
     this.#calls += 1;
     return arrays.map((array) => this.#withAxis(previewOf(call, array)));
   }

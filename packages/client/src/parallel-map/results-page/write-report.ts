@@ -27,7 +27,7 @@ import { describeCauses, rowsByCause } from "./failure-groups.js";
 import { reportLimits } from "./limits.js";
 import { type PageTable, readPageTable } from "./page-table.js";
 import { repetitionsOf } from "./repetitions.js";
-import { fitting, rowsByPriority } from "./row-priority.js";
+import { rowsByPriority, rowsThatFit } from "./row-priority.js";
 import { originOf, requestsOf } from "./run-origin.js";
 
 const require = createRequire(import.meta.url);
@@ -66,7 +66,7 @@ export async function writeReportOf(
   storedRun: StoredRun,
   { path = storedRun.paths.report, end }: { path?: string | undefined; end?: RunEnd },
 ): Promise<string> {
-  await refuseOtherFile(path);
+  await assertOverwritable(path);
   const page = await pageOf(storedRun, end);
   const template = require.resolve("@acme/dashboard/page/results.html");
   // Hide the dashboard token, which may appear in logs or in a coordinator's output.
@@ -81,7 +81,7 @@ export async function writeReportOf(
 /** Identifies a file as a report. The build puts this tag near the top of the page. */
 const mark = '<meta name="generator" content="acme results">';
 
-async function refuseOtherFile(path: string): Promise<void> {
+async function assertOverwritable(path: string): Promise<void> {
   const [folder, there] = [dirname(path), path].map(statOf);
   if (!folder?.isDirectory()) throw new ReportError(path, `there is no folder ${dirname(path)}`);
   if (there === undefined || (there.isFile() && there.size === 0)) return;
@@ -105,9 +105,9 @@ async function pageOf(storedRun: StoredRun, end: RunEnd | undefined): Promise<Re
   const run = await describeCalls(state, calls, reader);
   const table = await readPageTable(opened);
   const causes = rowsByCause(table);
-  const kept = fitting(table, rowsByPriority(table, causes));
+  const kept = rowsThatFit(table, rowsByPriority(table, causes));
   const rows = kept.toSorted((a, b) => a - b);
-  const status = table.fixed("status");
+  const status = table.standardColumn("status");
   const countOf = (wanted: string) => status.filter((one) => one === wanted).length;
   const counts = { done: countOf("done"), failed: countOf("failed"), missing: countOf("missing") };
   const arrays = await readPreviews(
@@ -118,7 +118,7 @@ async function pageOf(storedRun: StoredRun, end: RunEnd | undefined): Promise<Re
   const cause = end?.cause ?? run.detached?.cause;
   const repetitions = repetitionsOf(table);
   const hasRoom = pageJson(repetitions ?? null).length <= reportLimits.repetitionsBytes;
-  const hasMoved = table.fixed("call").some((call, at) => call !== at);
+  const hasMoved = table.standardColumn("call").some((call, at) => call !== at);
   // In Python's data frame, `call` is the position, and `task_id` the number.
   const numberName = hasMoved && isFromPython && !columns.includes("task_id") ? "task_id" : "call";
   const nameWords = holdsSeveral(folder) ? ["--name", name] : [];
@@ -184,7 +184,7 @@ function waitingText({ detached }: RunDescription): string | undefined {
 
 function sampleNotes(table: PageTable, kept: readonly number[], isFromPython: boolean): string[] {
   if (kept.length === table.count) return [];
-  const status = table.fixed("status");
+  const status = table.standardColumn("status");
   const failed = status.filter((one) => one === "failed").length;
   const shown = kept.filter((row) => status[row] === "failed").length;
   const grouped = (count: number) => count.toLocaleString("en");

@@ -22,7 +22,7 @@ import { pickledOf, pythonInfoOf } from "../../python/python-function.js";
 import { taskOfMap } from "../dispatch/map-cluster.js";
 import { pythonSpecOf } from "../dispatch/python-route.js";
 import { OtherUsersRunError } from "../errors/map-errors.js";
-import { adviseReader } from "../report/advice.js";
+import { adaptErrorToFrontend } from "../report/advice.js";
 import { stackText } from "../report/failure-text.js";
 import { shownArgumentsOf, shownArgumentsText } from "../report/shown-arguments.js";
 import { type RestoredMap, restoreRun } from "../rerun/restore-run.js";
@@ -63,20 +63,20 @@ export async function debugCall(
 ): Promise<DebugOutcome> {
   const storedRun = await findRun(folder, { name: options.name });
   const position = positionOfCall(storedRun, id);
-  refuseRun(storedRun);
+  assertDebuggable(storedRun);
   const { tell } = options;
   const indices = await storedIndices(storedRun);
   const [call, reader] = indices
     ? [`index ${indices[position]}`, "sbatch" as const]
     : [`call ${id}`, "shell" as const];
   tell(`${call} runs again and stores no result; if it writes files itself, it may overwrite them`);
-  const run = await restoreHere(storedRun, tell);
+  const run = await restoreInProcess(storedRun, tell);
   const row = run.inputs.row(position);
   const attempt = await lastAttempt(storedRun, position);
   tell(`${call}: ${storedRun.run.function}(${shownArgumentsText(shownArgumentsOf(run, row))})`);
   for (const note of await differences(run)) tell(note);
-  const fn = await attached(run, options).catch((error: unknown) => {
-    throw adviseReader(error, reader);
+  const fn = await attachedRunner(run, options).catch((error: unknown) => {
+    throw adaptErrorToFrontend(error, reader);
   });
   const ofTask = {
     ...run.options,
@@ -93,11 +93,11 @@ export async function debugCall(
     const [value] = (await task(sent, ...(shared as never[]))).values;
     return { state: "returned", text: pythonInfoOf(run.fn) ? String(value) : valueText(value) };
   } catch (error) {
-    return { state: "failed", text: errorText(adviseReader(error, reader)) };
+    return { state: "failed", text: errorText(adaptErrorToFrontend(error, reader)) };
   }
 }
 
-function refuseRun(storedRun: StoredRun): void {
+function assertDebuggable(storedRun: StoredRun): void {
   const { run, paths } = storedRun;
   const owner = otherAuthorOf(storedRun);
   if (owner !== undefined) {
@@ -115,7 +115,7 @@ function refuseRun(storedRun: StoredRun): void {
 }
 
 /** Restores the map after setting the working directory and environment, which modules may read when they load. */
-async function restoreHere({ run, paths }: StoredRun, print: DebugOptions["tell"]) {
+async function restoreInProcess({ run, paths }: StoredRun, print: DebugOptions["tell"]) {
   const cwd = workingFolder(run.place, paths.folder);
   if (cwd !== process.cwd()) print(`working in ${cwd}`);
   process.chdir(cwd);
@@ -159,7 +159,7 @@ async function isStoredCode(fn: AnyFunction): Promise<boolean> {
 }
 
 /** Returns a function that runs the call attached to the terminal. */
-async function attached(run: RestoredMap, options: DebugOptions): Promise<AnyFunction> {
+async function attachedRunner(run: RestoredMap, options: DebugOptions): Promise<AnyFunction> {
   const { tell, handOverTerminal } = options;
   const [facts, program] = [pythonInfoOf(run.fn), commandSpec(run.fn)];
   if (options.inspect && (facts ?? program) !== undefined) {
@@ -170,7 +170,7 @@ async function attached(run: RestoredMap, options: DebugOptions): Promise<AnyFun
     throw new ArgumentError("--python is for runs of a Python function: leave it out");
   }
   if (facts !== undefined) {
-    const search = { mayBeElsewhere: false, needsModule: false, isStored: false, cwd: run.cwd };
+    const search = { mayBeRemote: false, needsModule: false, isStored: false, cwd: run.cwd };
     const given = options.python ?? (run.options.python || true);
     // Without stored texts, modules are imported from their files.
     const { executable } = await findInterpreter(given, facts, search);

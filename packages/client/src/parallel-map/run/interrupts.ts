@@ -8,7 +8,7 @@ type SignalName = keyof typeof exitCodes;
 /** Stops a running map, and resolves when its cleanup has finished. */
 type Interrupt = (name: SignalName) => Promise<void>;
 
-const running = new Set<Interrupt>();
+const activeHandlers = new Set<Interrupt>();
 
 let first: SignalName | undefined;
 
@@ -22,10 +22,10 @@ let stopListening: (() => void) | undefined;
  */
 export function handleInterrupts(interrupt: Interrupt): () => void {
   stopListening ??= listen();
-  running.add(interrupt);
+  activeHandlers.add(interrupt);
   return () => {
-    running.delete(interrupt);
-    if (running.size > 0 || first !== undefined) return;
+    activeHandlers.delete(interrupt);
+    if (activeHandlers.size > 0 || first !== undefined) return;
     stopListening?.();
     stopListening = undefined;
   };
@@ -35,20 +35,20 @@ function listen(): () => void {
   const isFree = (name: SignalName) => process.listenerCount(name) === 0;
   const isOurs = isFree("SIGINT") && isFree("SIGTERM");
   const listeners = new Map<SignalName, (name: SignalName) => void>();
-  if (isOurs) listeners.set("SIGINT", interrupted).set("SIGTERM", interrupted);
+  if (isOurs) listeners.set("SIGINT", onSignal).set("SIGTERM", onSignal);
   if (isUnderNohup()) listeners.set("SIGHUP", () => {});
-  else if (isOurs && isFree("SIGHUP")) listeners.set("SIGHUP", interrupted);
+  else if (isOurs && isFree("SIGHUP")) listeners.set("SIGHUP", onSignal);
   for (const [name, listener] of listeners) process.on(name, listener);
   return () => {
     for (const [name, listener] of listeners) process.off(name, listener);
   };
 }
 
-function interrupted(name: SignalName): void {
+function onSignal(name: SignalName): void {
   // A closing terminal may send SIGHUP twice.
   if (first !== undefined && name === "SIGHUP") return;
   if (first !== undefined) process.exit(exitCodes[name]);
   first = name;
-  const all = [...running].map((interrupt) => interrupt(name));
+  const all = [...activeHandlers].map((interrupt) => interrupt(name));
   void Promise.allSettled(all).then(() => process.exit(exitCodes[name]));
 }

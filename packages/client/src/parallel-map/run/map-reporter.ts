@@ -79,15 +79,15 @@ export class MapReporter {
         const failures = this.#unreported.slice(0, messageLimits.failuresInNews);
         const status = mapStatus(this.#id, this.#startedMs, this.#run);
         const msg = { ...status, reportCommand: this.#reportCommand, failures, longest };
-        await this.#ask({ op: "log_event", topic: "acme-map", msg });
+        await this.#callScheduler({ op: "log_event", topic: "acme-map", msg });
         this.#unreported.splice(0, failures.length);
-      } while (this.#unreported.length >= (this.#isOver ? 1 : messageLimits.failuresInNews));
+      } while (this.#unreported.length >= (this.#hasEnded ? 1 : messageLimits.failuresInNews));
     } catch {
       // If the scheduler is unreachable, the next update tries again.
     }
   }
 
-  get #isOver(): boolean {
+  get #hasEnded(): boolean {
     return stateOf(this.#run.report) !== "running";
   }
 
@@ -95,16 +95,16 @@ export class MapReporter {
   async #longestCalls(): Promise<{ map: string; index: number; inputs: string }[]> {
     const { calls } = this.#run;
     const map = calls.mapId;
-    if (map === undefined || this.#isOver) return [];
+    if (map === undefined || this.#hasEnded) return [];
     // Schedulers of earlier releases do not support this request.
-    const indexes = await this.#ask({ op: "longest_calls", map }).catch(() => []);
+    const indexes = await this.#callScheduler({ op: "longest_calls", map }).catch(() => []);
     return (indexes as number[]).flatMap((index) => {
       const args = calls.argumentsOf(index);
       return args === undefined ? [] : [{ map, index, inputs: shownArgumentsText(args) }];
     });
   }
 
-  #ask(request: Parameters<Session["call"]>[0]): Promise<unknown> {
+  #callScheduler(request: Parameters<Session["call"]>[0]): Promise<unknown> {
     return this.#session.call(request, { timeoutMs: messageLimits.newsTimeoutMs });
   }
 }

@@ -6,14 +6,14 @@ import { displayAs } from "@acme/cluster";
 import { fileNameOf, type HashFiles, stackValues } from "@acme/runs";
 import { standardError } from "@acme/runtime";
 import type { Client } from "../../client.js";
-import { commandNotes, commandSpec } from "../../command/command.js";
+import { commandSpec, commandWarnings } from "../../command/command.js";
 import { InterruptedError } from "../../errors.js";
 import { packerOf } from "../../graph/packers.js";
 import { pythonInfoOf } from "../../python/python-function.js";
 import type { MapEnd, MapRules } from "../core/state.js";
 import { CallDispatcher } from "../dispatch/call-dispatcher.js";
 import { jobGroups } from "../dispatch/job-groups.js";
-import { startAhead, withClient } from "../dispatch/map-client.js";
+import { prestartWorkers, withClient } from "../dispatch/map-client.js";
 import { localRules } from "../dispatch/map-cluster.js";
 import { checkCallsPerProcess, interpreterOf } from "../dispatch/python-route.js";
 import { namingFullDisk } from "../errors/disk-full.js";
@@ -22,50 +22,50 @@ import { callArguments } from "../inputs/inputs.js";
 import { clusterNotes, clusterRequestOf } from "../options/cluster-options.js";
 import {
   type CallResult,
-  leavesFiles,
   type MapDefinition,
   mapRules,
   type Output,
   storageRules,
+  writesFiles,
 } from "../options/compute-options.js";
 import {
-  adviseReader,
-  howToDebug,
-  howToGoOn,
-  howToSee,
+  adaptErrorToFrontend,
+  debugHint,
+  resumeHint,
   storedFunctionText,
   uncomparedText,
+  viewResultsHint,
 } from "../report/advice.js";
 import { mapError } from "../report/failure-text.js";
-import { refuseTooManyCalls } from "../report/file-count.js";
+import { rejectTooManyCalls } from "../report/file-count.js";
 import { checkLogfile, LogFile, logPath } from "../report/log-file.js";
 import { RunPrinter } from "../report/run-printer.js";
 import { type MapReport, MapReportBuilder } from "../report/run-report.js";
-import { inWordsOfMap } from "../report/value-path.js";
-import { batchHabitWarnings } from "../rerun/batch-habits.js";
-import { refuseMissingNeeds } from "../rerun/call-files.js";
+import { rewriteValuePath } from "../report/value-path.js";
+import { batchIdiomWarnings } from "../rerun/batch-habits.js";
+import { assertNeededFilesExist } from "../rerun/call-files.js";
 import type { PlanReport, UpdatePlan } from "../rerun/plan-report.js";
 import { runsAsStored } from "../rerun/stored-code.js";
-import { planOnly } from "../session/plan-run.js";
+import { previewPlan } from "../session/plan-run.js";
 import { RunSession } from "../session/run-session.js";
-import { hashHere, hashOnWorkers } from "../session/session-files.js";
+import { hashLocally, hashOnWorkers } from "../session/session-files.js";
 import { countEnded } from "../status/describe-run.js";
 import { handleInterrupts } from "./interrupts.js";
 import { MapReporter } from "./map-reporter.js";
 import { OutcomeQueue } from "./outcome-queue.js";
 
 /** Where the calls are made. */
-interface Place {
+interface ClusterLease {
   readonly origin: string;
   readonly scheduler: string;
   /** Undefined if the calls run in this process. */
   readonly client?: Client;
   /** Releases the client, and closes the cluster if it was started for the map. */
-  readonly leave?: () => Promise<void>;
+  readonly release?: () => Promise<void>;
 }
 
 /** An error that is thrown later, such as why the container could not be finished. */
-type Unfinished = { readonly error: unknown } | undefined;
+type DeferredError = { readonly error: unknown } | undefined;
 
 /**
  * An async iterator over the outcomes of a map, in completion order; returned by {@link ParallelMap.run}.
@@ -89,14 +89,14 @@ export class MapRun<R, O extends Output = "files">
   readonly #report: MapReportBuilder;
   readonly #printer: RunPrinter;
   readonly #queue = new OutcomeQueue<CallResult<R, O>>();
-  readonly #outcomes = this.#queue.read(() => this.#calls?.taken());
-  readonly #left = new AbortController();
+  readonly #outcomes = this.#queue.read(() => this.#calls?.onConsumed());
+  readonly #abandoned = new AbortController();
   readonly #interrupt = new AbortController();
-  #driving: Promise<void> | undefined;
+  #running: Promise<void> | undefined;
   #session: RunSession | undefined;
   #calls: CallDispatcher | undefined;
   /** Local workers that were started early. Cleared once they are handed to `withClient`. */
-  #ahead: ReturnType<typeof startAhead> | undefined;
+  #prestarted: ReturnType<typeof prestartWorkers> | undefined;
 
   /** @internal @throws ArgumentError for invalid options, or a command that cannot be run with these inputs */
   constructor(definition: MapDefinition) {
@@ -109,19 +109,19 @@ export class MapRun<R, O extends Output = "files">
       checkCallsPerProcess(definition);
       this.#rules = { ...mapRules(options), ...(isHere && localRules) };
       // Do not batch the calls of a batch script, since each may have to move to another job on its own.
-      if (commandSpec(fn)?.script) this.#rules = { ...this.#rules, alone: true };
-      if (this.#storage.kind !== undefined) refuseTooManyCalls(inputs.count);
+      if (commandSpec(fn)?.script) this.#rules = { ...this.#rules, neverBatch: true };
+      if (this.#storage.kind !== undefined) rejectTooManyCalls(inputs.count);
       // The submitting process has checked a detached map. A coordinator's job may have other variables.
       if (definition.coordinator === undefined)
         packerOf(fn).checkMap?.({ count: inputs.count, argumentsOf, areNumbered: true });
     } catch (error) {
-      throw adviseReader(error, options.advice);
+      throw adaptErrorToFrontend(error, options.advice);
     }
     this.#report = new MapReportBuilder(inputs.count);
     this.#printer = new RunPrinter(this.#name, this.#report, {
       prints: !isHere && options.progress !== false,
       verbose: options.verbose,
-      reader: options.advice,
+      frontend: options.advice,
     });
   }
 
@@ -147,7 +147,7 @@ export class MapRun<R, O extends Output = "files">
    *   signal's reason; what `ParallelMap.compute` throws
    */
   next(): Promise<IteratorResult<CallResult<R, O>, undefined>> {
-    this.#driving ??= this.#drive().then(
+    this.#running ??= this.#drive().then(
       () => this.#queue.end({}),
       (error: unknown) => this.#queue.end({ error }),
     );
@@ -156,9 +156,9 @@ export class MapRun<R, O extends Output = "files">
 
   /** Cancels the unfinished calls and waits for cleanup. Leaving a `for await` loop calls this. */
   async return(): Promise<IteratorResult<CallResult<R, O>, undefined>> {
-    this.#left.abort(new ClosedRunError());
-    await this.#driving;
-    this.#driving ??= Promise.resolve();
+    this.#abandoned.abort(new ClosedRunError());
+    await this.#running;
+    this.#running ??= Promise.resolve();
     this.#queue.end({});
     return { done: true, value: undefined };
   }
@@ -174,7 +174,7 @@ export class MapRun<R, O extends Output = "files">
   }
 
   /** @internal Creates a new `MapRun` with the same snapshot of inputs and options. */
-  again(): MapRun<R, O> {
+  clone(): MapRun<R, O> {
     return new MapRun(this.#definition);
   }
 
@@ -198,8 +198,8 @@ export class MapRun<R, O extends Output = "files">
   }
 
   /** Computes the plan. Throws the deferred Python error if the plan has calls to run. */
-  async #planOnly(withoutPython: Unfinished, hash: HashFiles): Promise<PlanReport> {
-    const report = await planOnly(this.#definition, hash);
+  async #planOnly(withoutPython: DeferredError, hash: HashFiles): Promise<PlanReport> {
+    const report = await previewPlan(this.#definition, hash);
     const hasCalls = report.plan.kept < this.#definition.inputs.count;
     if (withoutPython !== undefined && hasCalls) throw withoutPython.error;
     return report;
@@ -214,12 +214,12 @@ export class MapRun<R, O extends Output = "files">
     const { isHere, options } = this.#definition;
     const { signal, handleSignals } = options;
     signal?.throwIfAborted();
-    const signals = [this.#left.signal, this.#interrupt.signal, ...(signal ? [signal] : [])];
+    const signals = [this.#abandoned.signal, this.#interrupt.signal, ...(signal ? [signal] : [])];
     const stop = AbortSignal.any(signals);
-    this.#ahead = startAhead(this.#definition, stop);
-    const computing = this.#compute(stop).finally(async () => (await this.#ahead)?.release());
+    this.#prestarted = prestartWorkers(this.#definition, stop);
+    const computing = this.#compute(stop).finally(async () => (await this.#prestarted)?.release());
     const interrupt = async (name: string) => {
-      this.#printer.interrupted(name);
+      this.#printer.printInterrupted(name);
       this.#interrupt.abort(new InterruptedError(name));
       await computing.catch(() => {});
       await this.#printFinalCounts();
@@ -230,7 +230,7 @@ export class MapRun<R, O extends Output = "files">
     } catch (thrown) {
       // When calls run in this process, their errors are not converted to `DiskFullError`.
       const named = isHere ? thrown : namingFullDisk(thrown, this.#session?.paths.folder);
-      const error = adviseReader(inWordsOfMap(named, this.#definition), options.advice);
+      const error = adaptErrorToFrontend(rewriteValuePath(named, this.#definition), options.advice);
       this.#printer.thrown(error);
       if (!this.#interrupt.signal.aborted) throw error;
     } finally {
@@ -248,30 +248,31 @@ export class MapRun<R, O extends Output = "files">
     const { fn, inputs, options, isHere } = this.#definition;
     const logfile = isHere ? false : options.logfile;
     await checkLogfile(logfile);
-    const hash = isHere ? hashHere : this.#hashOnCluster(stop);
+    const hash = isHere ? hashLocally : this.#hashOnCluster(stop);
     if (options.resume?.plan) {
       const { plan, lines } = await this.#planOnly(withoutPython, hash);
       for (const line of [...plan.warnings, ...lines]) standardError.write(`acme: ${line}\n`);
       return this.#report.end("complete");
     }
-    if (leavesFiles(options.output ?? "files"))
+    if (writesFiles(options.output ?? "files"))
       this.#session = await RunSession.open(this.#definition, hash);
-    else refuseMissingNeeds(this.#definition);
-    this.#report.total -= this.#session?.leftOut.size ?? 0;
+    else assertNeededFilesExist(this.#definition);
+    this.#report.total -= this.#session?.skipped.size ?? 0;
     const calls = this.#newCalls();
     this.#calls = calls;
     try {
       this.#introduce(logfile);
-      if ((this.#session?.settled.size ?? 0) === inputs.count) return await this.#handOut(calls);
+      if ((this.#session?.settled.size ?? 0) === inputs.count)
+        return await this.#deliverStored(calls);
       if (withoutPython !== undefined) throw withoutPython.error;
       if (runsAsStored(fn) && !this.#definition.coordinator)
         this.#printer.print(storedFunctionText(fn, options.advice));
-      if (isHere) await this.#makeCalls(calls, { origin: "this process", scheduler: "" }, stop);
+      if (isHere) await this.#runCalls(calls, { origin: "this process", scheduler: "" }, stop);
       else await this.#onCluster(calls, stop);
     } catch (error) {
       if (this.#report.status === "waiting") this.#report.end("failed");
       // No call was sent, so leave the folder as it was before this session.
-      if (!calls.hasBegun) await this.#session?.discard();
+      if (!calls.hasStarted) await this.#session?.discard();
       throw error;
     }
   }
@@ -281,7 +282,7 @@ export class MapRun<R, O extends Output = "files">
    *
    * @returns the error if it cannot run, which is thrown later only if calls remain
    */
-  async #choosePython(): Promise<Unfinished> {
+  async #choosePython(): Promise<DeferredError> {
     const { fn, options, coordinator } = this.#definition;
     // A coordinator skips the check: the interpreter was chosen at submission, and the files may have been
     // edited since.
@@ -289,7 +290,7 @@ export class MapRun<R, O extends Output = "files">
     try {
       const python = await interpreterOf(this.#definition);
       // On Dask's workers each call is a separate task.
-      if (python === undefined) this.#rules = { ...this.#rules, alone: true };
+      if (python === undefined) this.#rules = { ...this.#rules, neverBatch: true };
       else this.#definition = { ...this.#definition, options: { ...options, python } };
       return undefined;
     } catch (error) {
@@ -333,9 +334,9 @@ export class MapRun<R, O extends Output = "files">
     const { folder, name = fileNameOf(fn) } = this.#session?.paths ?? {};
     const log = logPath({ logfile, folder, name });
     if (log !== undefined) this.#printer.log = new LogFile(log);
-    const known = this.#session?.found ?? 0;
+    const known = this.#session?.keptCount ?? 0;
     this.#showWarnings();
-    const habits = this.#session?.habits ?? batchHabitWarnings(this.#definition);
+    const habits = this.#session?.idiomWarnings ?? batchIdiomWarnings(this.#definition);
     for (const text of habits) this.#printer.warnOfResults(text);
     const { shown = [], details = [] } = this.#session?.planLines ?? {};
     for (const line of shown) this.#printer.print(line);
@@ -346,11 +347,11 @@ export class MapRun<R, O extends Output = "files">
   }
 
   #showWarnings(): void {
-    for (const text of this.#session?.takeWarnings() ?? []) this.#printer.print(text, "WARNING");
+    for (const text of this.#session?.drainWarnings() ?? []) this.#printer.print(text, "WARNING");
   }
 
   /** Finishes without a cluster, when all results already exist or there are no calls. */
-  async #handOut(calls: CallDispatcher): Promise<void> {
+  async #deliverStored(calls: CallDispatcher): Promise<void> {
     if (this.#definition.inputs.count === 0) {
       this.#printer.print("there are no calls to make: an input list is empty");
       this.#report.end("complete");
@@ -358,9 +359,9 @@ export class MapRun<R, O extends Output = "files">
     }
     await this.#session?.accept();
     this.#report.begin();
-    let unfinished: Unfinished;
+    let unfinished: DeferredError;
     try {
-      calls.handOut();
+      calls.deliverStored();
     } finally {
       this.#report.end("complete");
       unfinished = await this.#tryToClose("complete");
@@ -372,8 +373,8 @@ export class MapRun<R, O extends Output = "files">
     const { fn, inputs, options, estimateMemory, note, coordinator } = this.#definition;
     if (note !== undefined) this.#printer.print(note);
     const estimate = inputs.isLazy ? undefined : estimateMemory;
-    const known = this.#session?.found ?? 0;
-    const estimated = estimate && this.#printer.estimated(estimate);
+    const storedResults = this.#session?.keptCount ?? 0;
+    const estimated = estimate && this.#printer.withEstimateMessages(estimate);
     const [{ clusterRequest }] = jobGroups(this.#definition, this.#session?.settled, estimated);
     const { kept, batchSystem } = coordinator ?? clusterRequest;
     const local = coordinator ? batchSystem === undefined : options.local;
@@ -383,9 +384,9 @@ export class MapRun<R, O extends Output = "files">
       clusterRequest: { ...clusterRequest, kept, batchSystem },
       signal: stop,
     };
-    const own = { definition: this.#definition, started: await this.#ahead };
-    this.#ahead = undefined;
-    await withClient({ ...cluster, ...own }, async (client, { origin, isOwn }, leave) => {
+    const own = { definition: this.#definition, started: await this.#prestarted };
+    this.#prestarted = undefined;
+    await withClient({ ...cluster, ...own }, async (client, { origin, isOwn }, release) => {
       const scheduler = client.schedulerAddress;
       const { cluster: handle } = client.session;
       // Do not manage the jobs of a cluster that stays open, since it may get more work later.
@@ -393,17 +394,23 @@ export class MapRun<R, O extends Output = "files">
       const notes = [
         ...[...this.#storage.notes, ...(this.#session?.notes ?? [])],
         ...clusterNotes(options, handle, isOwn ? undefined : origin),
-        ...commandNotes(fn, inputs.count),
+        ...commandWarnings(fn, inputs.count),
       ];
       await coordinator?.onBegin(client.session.dashboard);
       const inJobs = handle?.batchJobs !== undefined;
-      this.#printer.begin(inputs, { where: origin, cluster: client.session, inJobs, notes, known });
-      await this.#makeCalls(calls, { origin, scheduler, client, leave }, stop);
+      this.#printer.begin(inputs, {
+        location: origin,
+        cluster: client.session,
+        inJobs,
+        notes,
+        storedResults,
+      });
+      await this.#runCalls(calls, { origin, scheduler, client, release }, stop);
     });
   }
 
-  async #makeCalls(calls: CallDispatcher, place: Place, stop: AbortSignal): Promise<void> {
-    const { client, leave, ...where } = place;
+  async #runCalls(calls: CallDispatcher, place: ClusterLease, stop: AbortSignal): Promise<void> {
+    const { client, release, ...where } = place;
     const folder = this.#session;
     const stopOrLost = folder === undefined ? stop : AbortSignal.any([stop, folder.lost]);
     this.#report.begin();
@@ -411,17 +418,17 @@ export class MapRun<R, O extends Output = "files">
     const run = { name: this.#name, report: this.#report, calls, folder };
     const reporter = client && new MapReporter(client.session, run);
     let end: MapEnd | undefined;
-    let unfinished: Unfinished;
+    let unfinished: DeferredError;
     try {
-      end = await calls.make(client, stopOrLost);
+      end = await calls.run(client, stopOrLost);
     } finally {
       this.#report.end(end ?? "failed");
       await reporter?.end();
       this.#printer.end();
-      if (calls.hasBegun || end === "complete") {
+      if (calls.hasStarted || end === "complete") {
         // Stop the workers first, so that no result arrives after the container is written. `withClient`
         // reports any error later.
-        if (calls.hasGivenUp) await leave?.().catch(() => {});
+        if (calls.hasAbandonedCalls) await release?.().catch(() => {});
         unfinished = await this.#tryToClose(end);
       }
     }
@@ -436,21 +443,21 @@ export class MapRun<R, O extends Output = "files">
     this.#printer.log?.begin();
     const { failed, total } = this.#report;
     const complete = failed > 0 ? "failed" : "done";
-    const goesOn = this.#calls?.hasGivenUp === true;
-    const count = total + (this.#session?.leftOut.size ?? 0);
-    await this.#session?.close(end === "complete" ? complete : "cancelled", count, { goesOn });
+    const continues = this.#calls?.hasAbandonedCalls === true;
+    const count = total + (this.#session?.skipped.size ?? 0);
+    await this.#session?.close(end === "complete" ? complete : "cancelled", count, { continues });
   }
 
   /** Like `#close`, but returns the error, since throwing in a `finally` block would hide an earlier error. */
-  #tryToClose(end: MapEnd | undefined): Promise<Unfinished> {
+  #tryToClose(end: MapEnd | undefined): Promise<DeferredError> {
     return this.#close(end).then(
       () => undefined,
       (error: unknown) => ({ error }),
     );
   }
 
-  #conclude(unfinished: Unfinished): void {
-    const advice = this.#calls?.advice;
+  #conclude(unfinished: DeferredError): void {
+    const advice = this.#calls?.resourceAdvice;
     if (advice !== undefined) this.#printer.resourceAdvice(advice);
     if (this.#session !== undefined) this.#printer.links(this.#session);
     this.#showWarnings();
@@ -463,9 +470,9 @@ export class MapRun<R, O extends Output = "files">
         resultsContainer: this.resultsContainer,
         isPython: this.#definition.options.advice === "python",
         failuresFile: this.#session?.paths.failures,
-        howToGoOn: this.#howToGoOn(this.#rules.onError !== "continue"),
-        howToDebug: (call: MapFailure) =>
-          howToDebug(call, this.#session, this.#definition.options.advice),
+        resumeHint: this.#resumeHint(this.#rules.onError !== "continue"),
+        debugHint: (call: MapFailure) =>
+          debugHint(call, this.#session, this.#definition.options.advice),
       };
       if (this.#rules.onError !== "continue") throw mapError(run);
       this.#printer.failures(run);
@@ -476,11 +483,11 @@ export class MapRun<R, O extends Output = "files">
   }
 
   /** @param withReport - whether to add how to view the report, because no later message will */
-  #howToGoOn(withReport = false): string {
+  #resumeHint(withReport = false): string {
     if (this.#session === undefined) return "";
     const { paths, nameInFolder } = this.#session;
     const run = [paths.folder, this.#definition.options.advice, nameInFolder] as const;
-    return howToGoOn(...run) + (withReport ? `\n${howToSee(...run)}` : "");
+    return resumeHint(...run) + (withReport ? `\n${viewResultsHint(...run)}` : "");
   }
 
   /**
@@ -491,7 +498,10 @@ export class MapRun<R, O extends Output = "files">
     const { folder, name } = this.#session?.paths ?? {};
     const ended = folder && name ? await countEnded(folder, name) : undefined;
     // A run that had not begun has been removed, so it cannot be resumed.
-    this.#printer.leaving(ended ?? this.#report, ended === undefined ? "" : this.#howToGoOn());
+    this.#printer.printFinalCounts(
+      ended ?? this.#report,
+      ended === undefined ? "" : this.#resumeHint(),
+    );
   }
 }
 

@@ -3,7 +3,7 @@ import { open, Session, url, waitForDebugger } from "node:inspector";
 import type { AnyFunction } from "../../graph/task-batch.js";
 
 /** The global key through which the function is passed to the inspector, which accepts only expressions. */
-const handOver = Symbol.for("acme.debugged");
+const debuggedKey = Symbol.for("acme.debugged");
 
 /** Blocks until a debugger has attached. Node prints the address, and at exit waits for the debugger to leave. */
 export function pauseInInspector(fn: AnyFunction): void {
@@ -13,12 +13,12 @@ export function pauseInInspector(fn: AnyFunction): void {
   const session = new Session();
   session.connect();
   session.post("Debugger.enable");
-  Reflect.set(globalThis, handOver, fn);
-  const expression = `globalThis[Symbol.for(${JSON.stringify(handOver.description)})]`;
+  Reflect.set(globalThis, debuggedKey, fn);
+  const expression = `globalThis[Symbol.for(${JSON.stringify(debuggedKey.description)})]`;
   session.post("Runtime.evaluate", { expression }, (_error, answer) => {
     // This fails for a bound function, which has no source. It then runs until the user's own breakpoints.
     const { objectId } = answer.result;
     session.post("Debugger.setBreakpointOnFunctionCall", { objectId }, () => {});
   });
-  Reflect.deleteProperty(globalThis, handOver);
+  Reflect.deleteProperty(globalThis, debuggedKey);
 }

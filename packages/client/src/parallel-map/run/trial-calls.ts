@@ -76,7 +76,7 @@ export function dryRunText({ index, seconds, memoryBytes }: DryRunReport): strin
  *
  * @throws DryRunDeclinedError
  */
-export async function askToGoOn(isInteractive: boolean): Promise<void> {
+export async function confirmContinue(isInteractive: boolean): Promise<void> {
   if (!isInteractive || !hasTerminal()) return;
   const { answerMs: waitMs } = messageLimits;
   const question = { text: "acme: run all calls, [y]es or [n]o?", answers: ["y", "n"], waitMs };

@@ -44,7 +44,7 @@ export async function acceptRun(
   next: StoredRun,
   files: SessionFiles,
 ): Promise<AcceptedPlan> {
-  const { state, calls, planned, isInside, owner } = run;
+  const { state, calls, planned, isContainerComplete, owner } = run;
   const journal = await Journal.open(next.paths.journal, owner);
   try {
     // A detached run's coordinator removes only broken files. Other files may belong to workers that kept
@@ -52,13 +52,13 @@ export async function acceptRun(
     const removes = planned === undefined ? "broken" : "left-over";
     const results = await secureResults(state, calls, journal, {
       owner,
-      restores: !isInside,
+      restores: !isContainerComplete,
       removes,
     });
     const keptContainer = await keepContainer(run);
     if (planned !== undefined) {
       const { code, inputs } = planned;
-      await mergeObservations(owner, next.paths, files.ownLines);
+      await mergeObservations(owner, next.paths, files.ownerObservations);
       const records = { code, inputs, sources: files.sources, files: files.record };
       await acceptPlan(owner, { before: state.storedRun, next, ...records });
       await storeRequests(owner, next, planned.requests);
@@ -79,10 +79,10 @@ export async function acceptRun(
 async function keepContainer({
   state,
   calls,
-  isInside,
+  isContainerComplete,
   owner,
 }: OwnedRun): Promise<KeptContainer | undefined> {
-  const ids = isInside ? [] : await onlyInContainer(state, calls);
+  const ids = isContainerComplete ? [] : await onlyInContainer(state, calls);
   if (ids.length === 0) return undefined;
   const { container } = state.storedRun.paths;
   const path = container.replace(/\.h5$/, `.before-${state.journal.sessions + 1}.h5`);

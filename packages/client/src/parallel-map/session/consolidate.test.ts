@@ -33,7 +33,7 @@ async function runOf({ count, shape, dtype = "float64", make, skip }: Made): Pro
   const files = await RunSession.open({ fn, inputs, options: how });
   for (const i of range(count).filter((i) => i !== skip)) {
     const written = await storeResult(files.job, i, make(i));
-    files.finished(i, written);
+    files.recordResult(i, written);
   }
   await files.close("done", count);
   return files;

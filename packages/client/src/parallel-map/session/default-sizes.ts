@@ -9,7 +9,7 @@ import { storedRequests } from "../rerun/stored-requests.js";
 import type { MapOnDisk, ProposedPlan } from "./plan-run.js";
 
 /** Returns the warning, if any. There is none for a coordinator, which does not plan, or if no calls remain. */
-export async function defaultSizeNotes(
+export async function defaultSizeWarnings(
   { fn, inputs, options }: MapOnDisk,
   { storedRun }: RunState,
   planned: Pick<ProposedPlan, "compared"> | undefined,

@@ -30,7 +30,7 @@ import { tidy } from "../control/upkeep.js";
 import { runHere } from "../fixtures/run-here.js";
 import { temporaryFolder } from "../fixtures/temporary-folder.js";
 import { write } from "../status/records.js";
-import { keptOf } from "../status/submission.js";
+import { privateFolderOf } from "../status/submission.js";
 import { makeObjectsFolder } from "./objects-folder.js";
 
 const defaultName = "ACME_20260131-142501-123456";
@@ -55,7 +55,7 @@ function contents(folder: string): Record<string, string> {
 /** Records a detached run whose supervisor is alive and which has no coordinator yet. */
 async function queue({ folder, records, name }: RunPaths) {
   const id = randomUUID();
-  const kept = keptOf(id);
+  const kept = privateFolderOf(id);
   mkdirSync(kept.folder, { recursive: true });
   const supervisor = await OwnerToken.claim(kept.folder);
   onTestFinished(async () => {

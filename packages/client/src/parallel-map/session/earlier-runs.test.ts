@@ -84,7 +84,7 @@ test("runs of earlier versions resume, with old and new results in the container
   expect([...files.done.keys()]).toEqual([0, 1, 3]);
   await files.accept();
   const written = await storeResult(files.job, 2, [Float64Array.of(3, 0.5), "seen at last"]);
-  files.finished(2, written);
+  files.recordResult(2, written);
   await files.close("done", 4);
   const code = `
 f, g, p = [h5py.File(path, "r") for path in paths]
@@ -105,7 +105,7 @@ test("a command that was packed as a function of another installation goes on", 
   const echo = () => command("echo", ["{0}"]);
   const inputs = zipInputs(echo(), [["a", "b"]]);
   const first = await RunSession.open({ fn: echo(), inputs, options: { outputDir } });
-  first.finished(0, await storeResult(first.job, 0, "a"));
+  first.recordResult(0, await storeResult(first.job, 0, "a"));
   await first.close("cancelled", 2);
   const gone = (text: string) => text.replace(/^file:.*/, "file:///gone/part-1.js");
   const frames = mapTexts((await packFunction(echo())).frames, gone);
@@ -116,7 +116,7 @@ test("a command that was packed as a function of another installation goes on", 
     writeFileSync(first.paths.run, JSON.stringify({ ...run, code: [{ sha256, since: "" }] }));
     const fn = restores ? (await restoreRun(outputDir, {})).fn : echo();
     const next = await RunSession.open({ fn, inputs, options: { outputDir } });
-    expect([next.found, next.origin.codeHash]).toEqual([1, sha256]);
+    expect([next.keptCount, next.origin.codeHash]).toEqual([1, sha256]);
     expect(await (fn as (word: string) => unknown)("b")).toBe("b");
     await next.close("cancelled", 2);
   }

@@ -17,7 +17,7 @@ export class ErrorFiles {
   readonly #limit: number;
   readonly #owner: Ownership;
   /** Calls that have a file. */
-  readonly #there = new Set<number>();
+  readonly #callsWithFile = new Set<number>();
   #work: Promise<unknown> = Promise.resolve();
 
   constructor({ paths, rules }: StoredRun, names: readonly string[], owner: Ownership) {
@@ -26,13 +26,19 @@ export class ErrorFiles {
     this.#limit = (rules.kind === "packed" ? packLimits : recordLimits).errorFiles;
     for (const name of names) {
       const digits = /_(\d+)\.json$/.exec(name)?.[1];
-      if (digits !== undefined) this.#there.add(Number(digits));
+      if (digits !== undefined) this.#callsWithFile.add(Number(digits));
     }
   }
 
-  keep({ index: position, taskId: index = position, error, args, ...facts }: MapFailure): void {
-    if (this.#there.size >= this.#limit && !this.#there.has(index)) return;
-    this.#there.add(index);
+  writeFailure({
+    index: position,
+    taskId: index = position,
+    error,
+    args,
+    ...facts
+  }: MapFailure): void {
+    if (this.#callsWithFile.size >= this.#limit && !this.#callsWithFile.has(index)) return;
+    this.#callsWithFile.add(index);
     const { name, message, stack } = error;
     const code = "code" in error ? { code: String(error.code) } : {};
     const pythonType = pythonTypeOf(error);
@@ -49,7 +55,15 @@ export class ErrorFiles {
   }
 
   /** Rebuilds a failure from its journal entry, adding the stack and output from its error file if that exists. */
-  recall({ i, error: text, attempt = 1, worker = "", host = "", job = "", warned }: FailedEntry) {
+  restoreFailure({
+    i,
+    error: text,
+    attempt = 1,
+    worker = "",
+    host = "",
+    job = "",
+    warned,
+  }: FailedEntry) {
     const [name = "Error", ...words] = text.split(": ");
     const kept = readJson<Partial<Record<string, string>>>(this.#path(i));
     const { code, pythonType, stack = text, logTail = "" } = kept ?? {};
@@ -59,7 +73,7 @@ export class ErrorFiles {
   }
 
   forget(index: number): void {
-    if (this.#there.delete(index)) this.#then(() => this.#owner.delete(this.#path(index)));
+    if (this.#callsWithFile.delete(index)) this.#then(() => this.#owner.delete(this.#path(index)));
   }
 
   /** Resolves when all pending writes have finished or failed. */

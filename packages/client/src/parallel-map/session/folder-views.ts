@@ -19,10 +19,10 @@ export interface FolderViews {
  * answer in time passes, since its calls would report the same problem. Resolves once the check has been
  * submitted.
  */
-export async function askWhoSees(client: Client, sign: FolderSign): Promise<FolderViews> {
+export async function checkFolderAccess(client: Client, sign: FolderSign): Promise<FolderViews> {
   const { workers } = await client.schedulerInfo();
   // Dask's workers write no results and cannot run the check.
-  const asked = oneEach(Object.entries(workers).filter(([, { lang }]) => lang === "js"));
+  const asked = onePerHost(Object.entries(workers).filter(([, { lang }]) => lang === "js"));
   const futures = asked.map((address) => {
     return client.submit(viewFolder, [sign], {
       workers: [address],
@@ -33,7 +33,7 @@ export async function askWhoSees(client: Client, sign: FolderSign): Promise<Fold
   const checked = checkViews(futures, sign);
   // Avoid an unhandled rejection if the caller fails before it awaits `checked`.
   checked.catch(() => {});
-  await Promise.all(futures.map((future) => future.handedOver()));
+  await Promise.all(futures.map((future) => future.whenQueued()));
   await nextTurn();
   return { checked };
 }
@@ -50,7 +50,7 @@ async function checkViews(futures: readonly Future<FolderView>[], sign: FolderSi
   }
 }
 
-function oneEach(workers: readonly (readonly [string, Readonly<Record<string, unknown>>])[]) {
+function onePerHost(workers: readonly (readonly [string, Readonly<Record<string, unknown>>])[]) {
   if (workers.length <= recordLimits.workersAsked) return workers.map(([address]) => address);
   const byHost = new Map(workers.map(([address, { host }]) => [String(host), address]));
   return [...byHost.values()];

@@ -47,7 +47,7 @@ test("a run begins before git answers, and still records the commit", async () =
 
   release();
   await expect.poll(recorded, { timeout: 3_000 }).toEqual([{ commit, modified: false }]);
-  session.finished(0, await storeResult(session.job, 0, 1));
+  session.recordResult(0, await storeResult(session.job, 0, 1));
   await session.close("done", 1);
   expect(await recorded()).toEqual([{ commit, modified: false }]);
   expect(await inContainer()).toBe(commit);

@@ -5,7 +5,7 @@ import type { MapDefinition } from "../options/compute-options.js";
 type Positions = Pick<ReadonlySet<number>, "has" | "size">;
 
 /** Returns the positions of the calls that have no result and are not computed. */
-export function leftOutCalls({ only, inputs }: MapDefinition, kept: Positions): Set<number> {
+export function skippedCalls({ only, inputs }: MapDefinition, kept: Positions): Set<number> {
   const leftOut = new Set<number>();
   const wanted = new Set(only);
   for (let at = 0; only !== undefined && at < inputs.count; at++) {

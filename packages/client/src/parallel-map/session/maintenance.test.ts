@@ -118,7 +118,7 @@ test("describeRun reports the owning process and the number of non-HDF5 results"
 test("a call that returns undefined does not count as a non-HDF5 result", async () => {
   const outputDir = temporaryFolder();
   const files = await begun(outputDir);
-  files.finished(0, await storeResult(files.job, 0, undefined));
+  files.recordResult(0, await storeResult(files.job, 0, undefined));
   await files.close("cancelled", 4);
   expect(await describeRun(outputDir)).toMatchObject({ done: 1, notHdf5: 0 });
 });

@@ -17,9 +17,9 @@ import {
 } from "@acme/runs";
 import { standardError } from "@acme/runtime";
 import { cleanUp, cleanUpIfEmpty, entryAt, namesIn } from "@acme/runtime/files";
-import { tidyRunFolders } from "../control/cleanup.js";
+import { removeOldRunFolders } from "../control/cleanup.js";
 import { takeOverRun } from "../control/take-over.js";
-import { isGuestIn } from "./plan-run.js";
+import { isSecondaryRunIn } from "./plan-run.js";
 
 const prefix = ".acme-objects-";
 
@@ -60,11 +60,11 @@ export async function makeObjectsFolder(request: PlaceRequest): Promise<ObjectsF
       release: async () => void (await cleanUp(objects)),
     };
   }
-  const notes = outputDir ? [] : await tidyRunFolders(cleanupThresholdDays, "python");
+  const notes = outputDir ? [] : await removeOldRunFolders(cleanupThresholdDays, "python");
   for (const note of notes) standardError.write(`acme: ${note}\n`);
   const folder = await makeRunFolder(outputDir);
   const name = await recordedName({ name: request.function }, folder);
-  const paths = runPaths(folder, { name, isGuest: await isGuestIn(folder, name) });
+  const paths = runPaths(folder, { name, isGuest: await isSecondaryRunIn(folder, name) });
   refuseLinks(paths);
   reserved.set(paths.records, await takeOverRun(paths));
   const release = async () => {

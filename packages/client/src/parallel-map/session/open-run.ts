@@ -27,7 +27,7 @@ import {
 } from "@acme/runs";
 import { cleanUpIfEmpty } from "@acme/runtime/files";
 import { takeOverRun } from "../control/take-over.js";
-import { defaultSizeNotes } from "./default-sizes.js";
+import { defaultSizeWarnings } from "./default-sizes.js";
 import { takeReserved } from "./objects-folder.js";
 import {
   allCalls,
@@ -38,8 +38,8 @@ import {
   type PackedMap,
   type ProposedPlan,
   packMap,
-  placeInFolder,
   planRun,
+  runPathsIn,
 } from "./plan-run.js";
 
 /** A run that this process owns. */
@@ -57,9 +57,9 @@ export interface OwnedRun {
   /** Whether this session created the run. */
   readonly isNew: boolean;
   /** Warnings about resources that an earlier session requested and this session does not. */
-  readonly sizeNotes: readonly string[];
+  readonly sizeWarnings: readonly string[];
   /** True if the container holds all results and will not be rewritten. The per-call files may have been deleted. */
-  readonly isInside: boolean;
+  readonly isContainerComplete: boolean;
   /** True if the container is complete and rewriting it would change nothing. */
   readonly isSettled: boolean;
 }
@@ -70,7 +70,7 @@ export interface OwnedRun {
  */
 export async function openRun(map: MapOnDisk): Promise<OwnedRun> {
   const packed = map.coordinator === undefined ? await packMap(map) : undefined;
-  const { paths, isGuest } = await placeInFolder(map);
+  const { paths, isGuest } = await runPathsIn(map);
   refuseLinks(paths);
   const owner = map.coordinator?.owner ?? takeReserved(paths) ?? (await takeOverRun(paths));
   try {
@@ -83,15 +83,15 @@ export async function openRun(map: MapOnDisk): Promise<OwnedRun> {
     const opened = packed
       ? await withPlan(map, packed, storedRun)
       : await withAcceptedPlan(map, storedRun);
-    const sizeNotes = await defaultSizeNotes(map, opened.state, opened.planned);
-    return { ...opened, owner, isNew: before === undefined, sizeNotes };
+    const sizeWarnings = await defaultSizeWarnings(map, opened.state, opened.planned);
+    return { ...opened, owner, isNew: before === undefined, sizeWarnings };
   } catch (error) {
     await releaseUnopened(owner, paths);
     throw error;
   }
 }
 
-type PlannedRun = Omit<OwnedRun, "owner" | "isNew" | "sizeNotes">;
+type PlannedRun = Omit<OwnedRun, "owner" | "isNew" | "sizeWarnings">;
 
 async function withPlan(
   map: MapOnDisk,
@@ -110,8 +110,8 @@ async function withPlan(
     const calls = await allCalls(state, -1);
     planned = { ...planned, calls, compared: { ...compared, plan: compared.planFor(calls) } };
   }
-  const isInside = isComplete(planned) && (await isAllInside(state));
-  const next = nextRun(map, packed, planned, isInside);
+  const isContainerComplete = isComplete(planned) && (await holdsAllResults(state));
+  const next = nextRun(map, packed, planned, isContainerComplete);
   const pending = new Set(planned.compared.plan.pending);
   const newest = new Map(planned.calls.map((call) => [call.id, call.newest]));
   const kept = new Map<number, StoredResult>();
@@ -122,7 +122,7 @@ async function withPlan(
   }
   const { calls } = planned;
   const ofPlan = { ...packed, compared: planned.compared };
-  return { state, calls, storedRun: next, planned: ofPlan, kept, isInside, isSettled };
+  return { state, calls, storedRun: next, planned: ofPlan, kept, isContainerComplete, isSettled };
 }
 
 async function withAcceptedPlan(map: MapOnDisk, storedRun: StoredRun): Promise<PlannedRun> {
@@ -131,26 +131,34 @@ async function withAcceptedPlan(map: MapOnDisk, storedRun: StoredRun): Promise<P
   if (copiesResults(map, storedRun, calls)) calls = await allCalls(state, -1);
   const kept = new Map<number, StoredResult>();
   for (const { at, result } of calls) if (at !== undefined && result) kept.set(at, result);
-  const isInside = kept.size === state.count && (await isAllInside(state));
-  return { state, calls, storedRun, planned: undefined, kept, isInside, isSettled: false };
+  const isContainerComplete = kept.size === state.count && (await holdsAllResults(state));
+  return {
+    state,
+    calls,
+    storedRun,
+    planned: undefined,
+    kept,
+    isContainerComplete,
+    isSettled: false,
+  };
 }
 
-const isAllInside = async (state: RunState): Promise<boolean> =>
+const holdsAllResults = async (state: RunState): Promise<boolean> =>
   isInContainer(state.storedRun.run) && (await state.held())?.isWhole === true;
 
 /** Whether the per-call files are deleted once the container holds all results. */
-export const cleansUp = ({ options }: MapOnDisk, { output }: RunFile): boolean =>
+export const deletesPayload = ({ options }: MapOnDisk, { output }: RunFile): boolean =>
   options.cleanupPayload === true || output === "single";
 
 function copiesResults(map: MapOnDisk, { run }: StoredRun, calls: readonly CallState[]): boolean {
   const results = calls.flatMap(({ newest }) => newest?.written ?? []);
   const isLinked = map.options.container === "linked";
-  return results.length > 0 && (cleansUp(map, run) || isCopied(run, results, isLinked));
+  return results.length > 0 && (deletesPayload(map, run) || isCopied(run, results, isLinked));
 }
 
 async function isContainerCurrent(map: MapOnDisk, state: RunState): Promise<boolean> {
   const { run, paths } = state.storedRun;
-  if (cleansUp(map, run) || !(await state.held())?.isWhole) return false;
+  if (deletesPayload(map, run) || !(await state.held())?.isWhole) return false;
   const earlier = await earlierAttributes(paths.attributes);
   const ofSession = ["started", "acme_version", "node_version"];
   return Object.entries(ownAttributes(map.fn, map.inputs, map.options)).every(

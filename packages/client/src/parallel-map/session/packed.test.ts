@@ -209,7 +209,7 @@ test("a map warns if it may create more than 50,000 files", async () => {
   const inputs = zipInputs(Math.sqrt, [Array.from({ length: 25_001 }, (_, i) => i)]);
   const options = { outputDir: temporaryFolder() };
   const folder = await RunSession.open({ fn: Math.sqrt, inputs, options });
-  expect(folder.takeWarnings()).toEqual([manyFilesText(25_001, "files", "program")]);
+  expect(folder.drainWarnings()).toEqual([manyFilesText(25_001, "files", "program")]);
   await folder.discard();
   expect(manyFilesText(25_001, "single", "shell")).toMatch(/25001 files, or 50002 if .* --pack/);
   expect(manyFilesText(60_000, "files", "program")).toMatch(/60000 files.*output: "packed"/);

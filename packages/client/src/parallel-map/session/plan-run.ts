@@ -50,7 +50,7 @@ export interface MapOnDisk extends MapInFolder {
   readonly folder: string;
   /** The function's name as used in file names. */
   readonly name: string;
-  readonly hashElsewhere: HashFiles;
+  readonly hashOnWorkers: HashFiles;
 }
 
 export interface PackedMap
@@ -72,13 +72,13 @@ export interface ProposedPlan {
 
 export async function mapOnDisk(
   definition: MapDefinition,
-  hashElsewhere: HashFiles,
+  hashOnWorkers: HashFiles,
 ): Promise<Omit<MapOnDisk, "folder">> {
   const { fn, options, cwd = process.cwd() } = definition;
   const { outputDir } = options;
   const name =
     outputDir === undefined ? fileNameOf(fn) : await recordedName(fn, givenFolder(outputDir));
-  return { ...definition, rules: storageRules(options), cwd, name, hashElsewhere };
+  return { ...definition, rules: storageRules(options), cwd, name, hashOnWorkers };
 }
 
 export async function packMap({ fn, inputs }: MapOnDisk): Promise<PackedMap> {
@@ -88,15 +88,15 @@ export async function packMap({ fn, inputs }: MapOnDisk): Promise<PackedMap> {
 }
 
 /** Reports what an update would do, without changing anything. */
-export async function planOnly(
+export async function previewPlan(
   asked: MapDefinition,
-  hashElsewhere: HashFiles,
+  hashOnWorkers: HashFiles,
 ): Promise<PlanReport> {
   // Without `outputDir` there is no run to compare with, so use a folder that does not exist.
   const folder = givenFolder(asked.options.outputDir ?? `ACME_${randomUUID()}`);
-  const map = { ...(await mapOnDisk(asked, hashElsewhere)), folder };
+  const map = { ...(await mapOnDisk(asked, hashOnWorkers)), folder };
   const packed = await packMap(map);
-  const { paths, isGuest } = await placeInFolder(map);
+  const { paths, isGuest } = await runPathsIn(map);
   const run = (await readRunFile(paths.run)) ?? newRun(map, packed.inputs);
   const { compared } = await planRun(map, packed, await knownRun(run, folder, isGuest));
   return planReport(map, compared, { ...run, ignore: ignoredBy(map, run) });
@@ -108,8 +108,8 @@ export async function planOnly(
  *
  * @throws OutputExistsError
  */
-export async function placeInFolder({ rules: { kind }, folder, name }: MapOnDisk) {
-  const isGuest = await isGuestIn(folder, name);
+export async function runPathsIn({ rules: { kind }, folder, name }: MapOnDisk) {
+  const isGuest = await isSecondaryRunIn(folder, name);
   const paths = runPaths(folder, { name, kind, isGuest });
   if ((await readRunFile(paths.run)) !== undefined) return { paths, isGuest };
   // Refuse to overwrite existing files that belong to no recorded run.
@@ -120,7 +120,7 @@ export async function placeInFolder({ rules: { kind }, folder, name }: MapOnDisk
 }
 
 /** Whether another function has used the run folder first. */
-export async function isGuestIn(folder: string, name: string): Promise<boolean> {
+export async function isSecondaryRunIn(folder: string, name: string): Promise<boolean> {
   const first = await readRunFile(runPaths(folder, { name }).run);
   return first !== undefined && first.name !== name;
 }
@@ -157,10 +157,10 @@ export async function planRun(
 ): Promise<ProposedPlan> {
   const state = await RunState.load(storedRun);
   const calls = await allCalls(state, state.lastWriteMs);
-  const storage = otherStorage(map, storedRun, calls);
+  const storage = changedStorageOptions(map, storedRun, calls);
   const redoesAll = Object.keys(storage).length > 0;
-  const { hashElsewhere } = map;
-  const compared = await compareRun({ ...packed, map, state, calls, redoesAll, hashElsewhere });
+  const { hashOnWorkers } = map;
+  const compared = await compareRun({ ...packed, map, state, calls, redoesAll, hashOnWorkers });
   return { state, calls, compared, storage };
 }
 
@@ -177,7 +177,7 @@ export async function allCalls(state: RunState, checksSinceMs: number): Promise<
  *
  * @throws InputsChangedError, ArgumentError
  */
-function otherStorage(
+function changedStorageOptions(
   { rules, options }: MapOnDisk,
   { run, paths }: StoredRun,
   calls: readonly CallState[],

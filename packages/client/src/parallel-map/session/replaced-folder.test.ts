@@ -73,7 +73,7 @@ test("a run is released only when its files have been deleted", async () => {
   const files = new ResultFiles(folder.job);
   for (const at of values) await files.put(at, at);
   for (const [at, outcome] of (await files.flush()).entries()) {
-    if (outcome.status === "fulfilled") folder.finished(at, outcome.value);
+    if (outcome.status === "fulfilled") folder.recordResult(at, outcome.value);
   }
   const closing = folder.close("done", count);
   while (await isOwned(folder.paths.records));

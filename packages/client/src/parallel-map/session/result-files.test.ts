@@ -33,7 +33,7 @@ async function runHere(
   const inputs = zipInputs(f, [range(count)]);
   const files = await RunSession.open({ fn: f, inputs, options: { ...options, outputDir } });
   for (const i of range(count).filter((i) => !skip(i))) {
-    files.finished(i, await storeResult(files.job, i, f(inputs.row(i)[0] as number)));
+    files.recordResult(i, await storeResult(files.job, i, f(inputs.row(i)[0] as number)));
   }
   await files.close("done", count);
   return files;
@@ -375,7 +375,7 @@ test("the container tells what each call was given", async (context) => {
   const files = await RunSession.open({ fn, inputs, options: { outputDir } });
   for (const i of [0, 2]) {
     const written = await storeResult(files.job, i, i);
-    files.finished(i, written);
+    files.recordResult(i, written);
   }
   await files.close("done", 3);
   const code = `

@@ -32,7 +32,7 @@ async function begin(outputDir: string, fn: F = double, args: unknown[] = [[0, 1
   const compute = async (...indexes: number[]) => {
     for (const i of indexes) {
       const written = await storeResult(files.job, i, fn(inputs.row(i)[0] as number));
-      files.finished(i, written, { worker: "w", ms: 1 });
+      files.recordResult(i, written, { worker: "w", ms: 1 });
     }
   };
   const end = () => files.close("done", inputs.count);
@@ -68,7 +68,7 @@ test("a run of an earlier version, which made everything float64, goes on as it 
     const files = await RunSession.open({ fn: double, inputs, options });
     try {
       await files.accept();
-      files.finished(i, await storeResult(files.job, i, Float32Array.of(i, 1)));
+      files.recordResult(i, await storeResult(files.job, i, Float32Array.of(i, 1)));
     } finally {
       await files.close("done", 2);
     }
@@ -247,7 +247,7 @@ test("functions that share a folder have separate failure files", async () => {
   const run = async (fn: F, error?: Error) => {
     const { files, end } = await begin(outputDir, fn);
     const where = { attempts: 1, worker: "w", host: "h", jobId: "", logTail: "" };
-    if (error !== undefined) files.failed({ index: 2, args: [2], error, ...where });
+    if (error !== undefined) files.recordFailure({ index: 2, args: [2], error, ...where });
     await end();
     return readdirSync(outputDir).filter((name) => name.startsWith("failures"));
   };
@@ -288,7 +288,7 @@ test("without flushing, what the journal does not vouch for is computed again", 
   const files = await RunSession.open({ fn: double, inputs, options });
   for (const i of [0, 1, 2]) {
     const written = await storeResult(files.job, i, double(i));
-    if (i < 2) files.finished(i, written);
+    if (i < 2) files.recordResult(i, written);
   }
   await files.close("cancelled", 3);
   const damaged = join(outputDir, "double_payload", "double_1.h5");
@@ -308,7 +308,7 @@ test("provenance.json records every session", async () => {
   await first.files.begin({ scheduler: "tls://here:1", origin: "a test" });
   await first.compute(0);
   const where = { attempts: 1, worker: "w", host: "node7", jobId: "", logTail: "" };
-  first.files.failed({ index: 1, args: [1], error: new RangeError("too far"), ...where });
+  first.files.recordFailure({ index: 1, args: [1], error: new RangeError("too far"), ...where });
   await first.end();
   const second = await begin(outputDir);
   await second.files.begin({ scheduler: "tls://here:2" });

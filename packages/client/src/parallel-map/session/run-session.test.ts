@@ -10,7 +10,7 @@ import { describeRun } from "../status/describe-run.js";
 import { acceptRun } from "./accept-run.js";
 import { openRun } from "./open-run.js";
 import { RunSession } from "./run-session.js";
-import { hashHere, SessionFiles } from "./session-files.js";
+import { hashLocally, SessionFiles } from "./session-files.js";
 
 const named = (name: string) => Object.defineProperty(() => {}, "name", { value: name });
 
@@ -62,7 +62,12 @@ test("a run whose files were named by an earlier version keeps them", async () =
   const outputDir = temporaryFolder();
   const fn = named("größe");
   const options = { outputDir };
-  const place = { cwd: process.cwd(), folder: outputDir, name: "gr__e", hashElsewhere: hashHere };
+  const place = {
+    cwd: process.cwd(),
+    folder: outputDir,
+    name: "gr__e",
+    hashOnWorkers: hashLocally,
+  };
   const map = { fn, inputs, options, rules, ...place };
   const run = await openRun(map);
   const { journal } = await acceptRun(run, run.storedRun, await SessionFiles.of(map, run));

@@ -40,7 +40,7 @@ import {
 import { cleanUpIfEmpty } from "@acme/runtime/files";
 import { encodeValue } from "@acme/serialize";
 import type { Client } from "../../client.js";
-import { tidyRunFolders } from "../control/cleanup.js";
+import { removeOldRunFolders } from "../control/cleanup.js";
 import type { JobSize } from "../core/state.js";
 import { InputsChangedError, type MapFailure } from "../errors/map-errors.js";
 import type { MapDefinition } from "../options/compute-options.js";
@@ -50,18 +50,18 @@ import { checkRestorable } from "../rerun/restore-run.js";
 import { type AcceptedPlan, acceptRun, dropKeptContainer } from "./accept-run.js";
 import { ErrorFiles } from "./error-files.js";
 import { FailuresFile } from "./failures-file.js";
-import { askWhoSees } from "./folder-views.js";
+import { checkFolderAccess } from "./folder-views.js";
 import { collectLateResults } from "./late-results.js";
-import { leftOutCalls, settledCalls } from "./left-out-calls.js";
+import { settledCalls, skippedCalls } from "./left-out-calls.js";
 import { discardRun, type OwnedRun, openRun } from "./open-run.js";
 import { mapOnDisk } from "./plan-run.js";
-import { damageNotes, manyFilesNotes, RunFileWriter } from "./run-warnings.js";
+import { damageWarnings, fileCountWarnings, RunFileWriter } from "./run-warnings.js";
 import { SessionContainer } from "./session-container.js";
-import { hashHere, type SessionFiles } from "./session-files.js";
+import { hashLocally, type SessionFiles } from "./session-files.js";
 import { doneEntry, failedEntry, Provenance } from "./session-records.js";
 import { readSessionSetup, type SessionSetup } from "./session-setup.js";
 
-/** How a session ended. With `done` and `failed`, every call has finished. */
+/** How a session ended. With `done` and `recordFailure`, every call has finished. */
 export type SessionOutcome = "done" | "failed" | "cancelled";
 
 export class RunSession {
@@ -76,28 +76,28 @@ export class RunSession {
   /** The number of this session, starting at 1. */
   readonly session: number;
   /** The number of results kept from earlier sessions. */
-  readonly found: number;
+  readonly keptCount: number;
   readonly files: SessionFiles;
   readonly container: SessionContainer;
   readonly usages = new CallUsages();
   /** The stored result of each successful call, by position. */
   readonly done = new Map<number, WrittenResult>();
   /** The calls without a result that this session does not compute. `settled` has these and the done ones. */
-  readonly leftOut: ReadonlySet<number>;
+  readonly skipped: ReadonlySet<number>;
   readonly settled: ReturnType<typeof settledCalls>;
   readonly #setup: SessionSetup;
   readonly #watch: FolderWatch;
   readonly #provenance: Provenance;
   readonly #errors: ErrorFiles;
   readonly #runFile: RunFileWriter;
-  readonly #shown: Set<string>;
+  readonly #shownWarnings: Set<string>;
   #accepted: AcceptedPlan | undefined;
   readonly #failures = new FailuresFile();
-  #where: SessionLocation | undefined;
+  #location: SessionLocation | undefined;
   /** The arguments of all calls, where they are known in advance. */
   readonly #columns: ContainerContent["inputs"];
   /** The arguments read so far, if the inputs are lazy. */
-  readonly #taken: TakenArguments | undefined;
+  readonly #consumedArguments: TakenArguments | undefined;
 
   private constructor(setup: SessionSetup) {
     const { map, run, attributes } = setup;
@@ -107,12 +107,12 @@ export class RunSession {
     this.#setup = setup;
     this.isNew = run.isNew;
     this.session = 1 + state.journal.sessions;
-    this.found = kept.size;
-    this.leftOut = leftOutCalls(map, kept);
-    this.settled = settledCalls(this.done, this.leftOut);
+    this.keptCount = kept.size;
+    this.skipped = skippedCalls(map, kept);
+    this.settled = settledCalls(this.done, this.skipped);
     this.files = setup.files;
     this.#runFile = new RunFileWriter(storedRun, setup.warnings, run.owner);
-    this.#shown = new Set(map.options.inputWarnings);
+    this.#shownWarnings = new Set(map.options.inputWarnings);
     this.#watch = new FolderWatch(run.owner);
     this.#provenance = new Provenance(setup);
     this.#errors = new ErrorFiles(storedRun, setup.errorFiles, run.owner);
@@ -127,7 +127,7 @@ export class RunSession {
     const taken = inputs === undefined ? new TakenArguments(map.inputs, setup.taken) : undefined;
     const { usages, done } = this;
     this.#columns = inputs;
-    this.#taken = taken;
+    this.#consumedArguments = taken;
     this.container = new SessionContainer(map, run, { attributes, usages, done, taken, inputs });
   }
 
@@ -140,12 +140,13 @@ export class RunSession {
    */
   static async open(
     definition: MapDefinition,
-    hashElsewhere: HashFiles = hashHere,
+    hashOnWorkers: HashFiles = hashLocally,
   ): Promise<RunSession> {
     const { outputDir, cleanupThresholdDays, advice } = definition.options;
-    const named = await mapOnDisk(definition, hashElsewhere);
+    const named = await mapOnDisk(definition, hashOnWorkers);
     const own = ownAttributes(definition.fn, definition.inputs, definition.options);
-    const notes = outputDir === undefined ? await tidyRunFolders(cleanupThresholdDays, advice) : [];
+    const notes =
+      outputDir === undefined ? await removeOldRunFolders(cleanupThresholdDays, advice) : [];
     // A coordinator's folder exists, unless the user has just moved or deleted it.
     const isExisting = definition.coordinator !== undefined && outputDir !== undefined;
     const place = isExisting ? givenFolder(outputDir) : await makeRunFolder(outputDir);
@@ -221,26 +222,26 @@ export class RunSession {
   }
 
   /** Returns the warnings about results, files and resources that have not been shown yet. */
-  takeWarnings(): string[] {
-    const notes = [...damageNotes(this.#run), ...manyFilesNotes(this.#setup.map, this.#run)];
-    const all = [...warningsOf(this.#runFile.run), ...notes, ...this.#run.sizeNotes];
-    return all.filter((text) => !this.#shown.has(text) && this.#shown.add(text));
+  drainWarnings(): string[] {
+    const notes = [...damageWarnings(this.#run), ...fileCountWarnings(this.#setup.map, this.#run)];
+    const all = [...warningsOf(this.#runFile.run), ...notes, ...this.#run.sizeWarnings];
+    return all.filter((text) => !this.#shownWarnings.has(text) && this.#shownWarnings.add(text));
   }
 
   /** Warnings about habits from batch scripts in the code. */
-  get habits(): readonly string[] {
-    return this.#setup.habits;
+  get idiomWarnings(): readonly string[] {
+    return this.#setup.idiomWarnings;
   }
 
   /** Stores a warning about this session's calls. The caller has already printed it. */
   warn(text: string): void {
-    this.#shown.add(text);
+    this.#shownWarnings.add(text);
     this.#runFile.warn(text);
   }
 
   /** Stores why calls are waiting or have stopped, replacing any earlier reason. The next plan clears it. */
   explain(text: string | undefined): void {
-    if (text !== undefined) this.#shown.add(text);
+    if (text !== undefined) this.#shownWarnings.add(text);
     this.#runFile.replaceWarnings("session", text === undefined ? [] : [text]);
   }
 
@@ -261,8 +262,8 @@ export class RunSession {
   }
 
   /** Whether the container held all results when the run was opened. If so, the per-call files may be gone. */
-  get isInside(): boolean {
-    return this.#run.isInside;
+  get isContainerComplete(): boolean {
+    return this.#run.isContainerComplete;
   }
 
   /** Aborted if the folder disappears or another process takes the run over. The reason is the error to throw. */
@@ -288,13 +289,13 @@ export class RunSession {
    */
   async begin(where: SessionLocation, client?: Client): Promise<void> {
     const { session, paths, isNew } = this;
-    this.#where = where;
+    this.#location = where;
     // A tidied run has no payload folder until the plan is accepted.
     const payload = existsSync(paths.payload) ? paths.payload : paths.folder;
     const sign = { run: paths.run, runId: this.origin.runId, payload };
     // Skip the check after a takeover: the workers passed it under an earlier coordinator, and are busy.
     const isTakeOver = session > (this.#setup.map.coordinator?.session ?? session) + 1;
-    const views = client && !isTakeOver ? await askWhoSees(client, sign) : undefined;
+    const views = client && !isTakeOver ? await checkFolderAccess(client, sign) : undefined;
     // Change an existing run only after the check has passed. A new run need not wait, since it can be
     // discarded.
     if (!isNew) await views?.checked;
@@ -314,7 +315,7 @@ export class RunSession {
   }
 
   /** Records a successful call. The journal is buffered, so this does no I/O unless the result file must be moved. */
-  finished(index: number, written: WrittenResult, facts: CallMetadata = {}): void {
+  recordResult(index: number, written: WrittenResult, facts: CallMetadata = {}): void {
     const { paths, done } = this;
     const i = taskIdAt(this.calls, index);
     const { revision = 0 } = this.#run.storedRun.run;
@@ -328,16 +329,16 @@ export class RunSession {
   }
 
   /** Records a call that has failed and will not be retried. */
-  failed(failure: MapFailure): void {
+  recordFailure(failure: MapFailure): void {
     this.#journal.add(failedEntry(failure, this.origin.codeHash));
-    this.#errors.keep(failure);
+    this.#errors.writeFailure(failure);
     this.#failures.add(failure);
     // The call may have failed because the folder is gone, in which case the run should stop.
     this.#watch.lookSoon();
   }
 
   /** Records that a call was killed and will be retried in a larger job. */
-  grown(index: number, attempt: number, size: JobSize): void {
+  recordLargerJob(index: number, attempt: number, size: JobSize): void {
     const i = taskIdAt(this.calls, index);
     this.#journal.add({ state: "larger", t: Date.now(), i, attempt, size });
   }
@@ -348,11 +349,11 @@ export class RunSession {
   }
 
   /** Returns a call's failure or larger job size under an earlier coordinator. Such failures are not retried. */
-  setback(index: number) {
+  earlierFailure(index: number) {
     const since = this.#setup.map.coordinator?.session ?? Number.POSITIVE_INFINITY;
     const entry = this.#run.state.journal.setbacks.get(taskIdAt(this.calls, index));
     if (entry === undefined || entry.session < since) return undefined;
-    if (entry.state === "failed") return this.#errors.recall(entry);
+    if (entry.state === "failed") return this.#errors.restoreFailure(entry);
     return { attempts: entry.attempt, size: entry.size };
   }
 
@@ -361,19 +362,22 @@ export class RunSession {
    *
    * @throws InputsChangedError if the call has a result that was computed from other arguments
    */
-  take(index: number, args: () => readonly unknown[]): void {
-    if (this.done.has(index) && this.#taken?.differs(index, args())) {
+  recordArguments(index: number, args: () => readonly unknown[]): void {
+    if (this.done.has(index) && this.#consumedArguments?.differs(index, args())) {
       throw new InputsChangedError(this.paths.folder, `call ${index} has other arguments`, index);
     }
     // Keep the recorded arguments of a result from an earlier session.
-    if (!this.done.has(index) || !this.#taken?.has(index)) this.#taken?.add(index, args());
+    if (!this.done.has(index) || !this.#consumedArguments?.has(index))
+      this.#consumedArguments?.add(index, args());
   }
 
   /** Path of one result. */
   path({ file, shapes }: WrittenResult): string {
     if (this.#run.storedRun.rules.kind === "packed") return this.paths.container;
-    const isInside = this.container.replacesFiles || this.isInside;
-    return isInside && shapes !== undefined ? this.paths.container : join(this.paths.payload, file);
+    const isContainerComplete = this.container.replacesFiles || this.isContainerComplete;
+    return isContainerComplete && shapes !== undefined
+      ? this.paths.container
+      : join(this.paths.payload, file);
   }
 
   /**
@@ -381,34 +385,34 @@ export class RunSession {
    * session ended.
    *
    * @param count - the number of calls, or Infinity if lazy inputs were not read to the end
-   * @param options - `goesOn` is true if cancelled calls may still finish
+   * @param options - `continues` is true if cancelled calls may still finish
    */
   async close(
     outcome: SessionOutcome,
     count: number,
-    { goesOn = false }: { readonly goesOn?: boolean } = {},
+    { continues = false }: { readonly continues?: boolean } = {},
   ): Promise<void> {
     const { kind = "files" } = this.#run.storedRun.rules;
-    let isAllInside = false;
+    let holdsAllResults = false;
     await this.#watch.lookNow();
     try {
       if (!this.lost.aborted) {
         await this.accept();
         // Collect late results only if a container must list them. Otherwise their files are enough.
-        if (goesOn && (kind === "files" || kind === "packed")) {
+        if (continues && (kind === "files" || kind === "packed")) {
           await collectLateResults(this.#run.storedRun, this.done, (i, late) =>
-            this.finished(i, late),
+            this.recordResult(i, late),
           );
         }
         await this.#reviewFiles({ waits: outcome !== "cancelled" });
         // Do not build the single file for a cancelled run: it would be incomplete, and the per-call files
         // have the results.
         const isCut = outcome === "cancelled" && kind === "single";
-        if (!isCut) isAllInside = await this.#writeResults(count);
+        if (!isCut) holdsAllResults = await this.#writeResults(count);
       }
     } finally {
-      const dropsFiles = outcome !== "cancelled" && this.container.replacesFiles && isAllInside;
-      await this.#letGo(outcome, dropsFiles);
+      const dropsFiles = outcome !== "cancelled" && this.container.replacesFiles && holdsAllResults;
+      await this.#release(outcome, dropsFiles);
     }
   }
 
@@ -434,12 +438,15 @@ export class RunSession {
   /** @returns whether the container has the results of all calls, so that their files are not needed */
   async #writeResults(count: number): Promise<boolean> {
     const calls = Number.isFinite(count) ? count : callsIn(this.done);
-    const isAllInside = await this.container.finish(calls, gitAttributes(await this.#setup.git));
-    const isRewritten = !this.#run.isInside && !this.#run.isSettled;
-    if (isRewritten && isAllInside && this.container.replacesFiles)
+    const holdsAllResults = await this.container.finish(
+      calls,
+      gitAttributes(await this.#setup.git),
+    );
+    const isRewritten = !this.#run.isContainerComplete && !this.#run.isSettled;
+    if (isRewritten && holdsAllResults && this.container.replacesFiles)
       await this.#runFile.markTidied();
-    await this.#failures.write(this.#run, calls, this.leftOut);
-    return isAllInside;
+    await this.#failures.write(this.#run, calls, this.skipped);
+    return holdsAllResults;
   }
 
   /** Stores the run and releases it, so that a coordinator can run its calls. */
@@ -448,14 +455,14 @@ export class RunSession {
     await this.files.save();
     const { session, origin } = this;
     this.#journal.add({ state: "began", t: Date.now(), session, code: origin.codeHash });
-    await beforeRelease().finally(() => this.#letGo("detached"));
+    await beforeRelease().finally(() => this.#release("detached"));
   }
 
-  async #letGo(outcome: SessionOutcome | "detached", dropsFiles = false): Promise<void> {
+  async #release(outcome: SessionOutcome | "detached", dropsFiles = false): Promise<void> {
     const { paths } = this;
     const { owner, storedRun } = this.#run;
     const journal = this.#accepted?.journal;
-    await this.#provenance.settled();
+    await this.#provenance.whenIdle();
     await this.#watch.end();
     try {
       if (this.lost.aborted || journal === undefined) return;
@@ -464,8 +471,8 @@ export class RunSession {
         await removeTemporaries(owner, paths.written);
         await cleanUpIfEmpty(paths.written);
       }
-      if (this.#taken !== undefined) {
-        const { frames } = await encodeValue(this.#taken.taken);
+      if (this.#consumedArguments !== undefined) {
+        const { frames } = await encodeValue(this.#consumedArguments.taken);
         // Ignore errors such as a full disk, so that the journal is still written. The next session rereads
         // the arguments.
         await writeFrames(paths.taken, frames, { replace: true }).catch(() => undefined);
@@ -486,15 +493,15 @@ export class RunSession {
 
   /** Undoes `open` for a session that failed to start. */
   async discard(): Promise<void> {
-    await this.#provenance.settled();
+    await this.#provenance.whenIdle();
     await this.#watch.end();
     await this.#accepted?.journal.close();
-    await discardRun(this.#run, { withContainer: this.container.isBegunHere });
+    await discardRun(this.#run, { withContainer: this.container.wasCreatedHere });
   }
 
   get #progress() {
-    const { session, found, origin } = this;
+    const { session, keptCount, origin } = this;
     const calls = this.#journal.summary;
-    return { session, where: this.#where, codeHash: origin.codeHash, found, calls };
+    return { session, where: this.#location, codeHash: origin.codeHash, found: keptCount, calls };
   }
 }

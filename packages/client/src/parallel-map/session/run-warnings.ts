@@ -37,7 +37,7 @@ export async function warningsOfPlan(map: MapOnDisk, run: OwnedRun): Promise<Run
     ...stored.filter((one) => one?.of === "calls" && isAboutKept(one)),
     ...warnings.map((text) => ({ of: "files", text }) as const),
   ];
-  const mixed = await otherInterpreter(map, run);
+  const mixed = await changedInterpreterWarning(map, run);
   if (mixed === undefined) return all;
   // Attach the warning to the oldest kept revision, so that it lasts as long as those results.
   return withWarning(all, {
@@ -47,7 +47,10 @@ export async function warningsOfPlan(map: MapOnDisk, run: OwnedRun): Promise<Run
   });
 }
 
-async function otherInterpreter(map: MapOnDisk, run: OwnedRun): Promise<string | undefined> {
+async function changedInterpreterWarning(
+  map: MapOnDisk,
+  run: OwnedRun,
+): Promise<string | undefined> {
   const { python: now, advice } = map.options;
   const isMixed = run.kept.size > 0 && run.kept.size < map.inputs.count;
   if (typeof now !== "string" || !isMixed) return undefined;
@@ -71,7 +74,7 @@ function withWarning(warnings: RunWarning[], warning: RunWarning): RunWarning[] 
 }
 
 /** Returns messages about the damaged result files found when the run was opened, and how they are replaced. */
-export function damageNotes({ calls }: OwnedRun): string[] {
+export function damageWarnings({ calls }: OwnedRun): string[] {
   const note = (isKept: boolean, what: string) => {
     const damaged = damagedFiles(calls.filter(({ newest }) => (newest !== undefined) === isKept));
     return damaged.length === 0 ? [] : [`${damagedText(damaged)}: ${what}`];
@@ -80,7 +83,7 @@ export function damageNotes({ calls }: OwnedRun): string[] {
 }
 
 /** Returns a warning if the remaining calls may exhaust a file quota. */
-export function manyFilesNotes(
+export function fileCountWarnings(
   { inputs, rules, options }: MapOnDisk,
   { calls }: OwnedRun,
 ): string[] {

@@ -21,7 +21,7 @@ import {
 } from "@acme/runs";
 import { storageLimits } from "@acme/runs/limits";
 import type { CallUsages } from "../report/call-usages.js";
-import { cleansUp, type OwnedRun } from "./open-run.js";
+import { deletesPayload, type OwnedRun } from "./open-run.js";
 import type { MapOnDisk } from "./plan-run.js";
 
 /** What a container is made from, besides the run. */
@@ -37,19 +37,19 @@ interface Contents {
 
 export class SessionContainer {
   /** Why the container holds only links. Undefined if it holds the results or is not finished. */
-  linkedBecause: LinkReason | undefined;
+  linkReason: LinkReason | undefined;
   /** The fields of object results that the finished container holds. */
   fields: ContainerFields | undefined;
   /** Whether this session created the run's first container. */
-  isBegunHere = false;
+  wasCreatedHere = false;
   /** Whether the per-call files are deleted once the container holds all results. */
   readonly replacesFiles: boolean;
   readonly #run: OwnedRun;
   readonly #done: Contents["done"];
-  readonly #taken: Contents["taken"];
+  readonly #consumedArguments: Contents["taken"];
   #content: ContainerContent;
   #elementsKept = 0;
-  #holdsNothing: (result: WrittenResult) => boolean = () => false;
+  #isEmptyResult: (result: WrittenResult) => boolean = () => false;
 
   constructor(map: MapOnDisk, run: OwnedRun, contents: Contents) {
     const { attributes, usages, inputs } = contents;
@@ -57,7 +57,7 @@ export class SessionContainer {
     const { layout, kind = "files" } = rules;
     const count = Number.isFinite(map.inputs.count) ? map.inputs.count : 0;
     const isLinked = map.options.container === "linked";
-    const outdated = idsWithOtherFiles(run);
+    const outdated = idsWithStaleFiles(run);
     const content = {
       paths,
       layout,
@@ -78,8 +78,8 @@ export class SessionContainer {
     this.#content = { ...content, early, earlyFields };
     this.#run = run;
     this.#done = contents.done;
-    this.#taken = contents.taken;
-    this.replacesFiles = cleansUp(map, run.storedRun.run);
+    this.#consumedArguments = contents.taken;
+    this.replacesFiles = deletesPayload(map, run.storedRun.run);
   }
 
   /** The container's path. Undefined for `"serialized"` output, which has no container. */
@@ -101,19 +101,21 @@ export class SessionContainer {
    *   container changes
    */
   async begin(recorded: Promise<unknown>): Promise<void> {
-    if (this.#content.kind !== "files" || this.#run.isInside) return;
+    if (this.#content.kind !== "files" || this.#run.isContainerComplete) return;
     if (!this.#run.isNew) {
       await recorded;
       return linkResults(this.#contentOf(this.#content.count || callsIn(this.#done)));
     }
     await beginContainer(this.#content, recorded);
-    this.isBegunHere = true;
+    this.wasCreatedHere = true;
   }
 
   /** Returns the content with the current results, the call count, and any lazy inputs read so far. */
   #contentOf(count: number): ContainerContent {
     const attributes = { ...this.#content.attributes, n_inputs: BigInt(count) };
-    const inputs = this.#taken ? takenColumns(this.#taken.taken, count) : this.#content.inputs;
+    const inputs = this.#consumedArguments
+      ? takenColumns(this.#consumedArguments.taken, count)
+      : this.#content.inputs;
     const results = Array.from({ length: count }, (_, i) => this.#done.get(i));
     return { ...this.#content, count, attributes, inputs, results };
   }
@@ -138,23 +140,23 @@ export class SessionContainer {
    */
   async finish(count: number, late: Attributes): Promise<boolean> {
     this.#content = { ...this.#content, attributes: { ...this.#content.attributes, ...late } };
-    const { isInside, isSettled, kept } = this.#run;
+    const { isContainerComplete, isSettled, kept } = this.#run;
     const { early, results, ...content } = this.#contentOf(count);
     const { paths } = content;
     this.#content = content;
     // Return true for a container that was already complete too, since an earlier session may have been
     // stopped while deleting the per-call files.
-    let isWhole = isInside && this.#done.size === kept.size;
-    if (!isInside && !isSettled) {
+    let isWhole = isContainerComplete && this.#done.size === kept.size;
+    if (!isContainerComplete && !isSettled) {
       await syncFolder(paths.payload);
       if (content.kind !== "serialized") {
         const holds = this.replacesFiles;
         const ended = await endContainer({ ...content, results, early }, { holds });
         isWhole = ended.isWhole;
-        this.linkedBecause = ended.linkedBecause;
+        this.linkReason = ended.linkedBecause;
       }
     }
-    this.#holdsNothing = await holdsNothing();
+    this.#isEmptyResult = await holdsNothing();
     if (this.fallbacks.length > 0) this.fields = fieldsIn(await inspectFile(paths.container, []));
     return isWhole;
   }
@@ -163,13 +165,13 @@ export class SessionContainer {
   get fallbacks(): readonly string[] {
     const usual = this.#content.kind === "serialized" ? ".msgpack" : ".h5";
     return this.results.flatMap((result) => {
-      if (result === undefined || this.#holdsNothing(result)) return [];
+      if (result === undefined || this.#isEmptyResult(result)) return [];
       return result.file.endsWith(usual) ? (result.apart ?? []) : [result.file];
     });
   }
 
   /** Whether the container is linked and lacks the stacked `result_0` that `resultShape` requested. */
-  get lacksView(): boolean {
+  get lacksStackedView(): boolean {
     const { isLinked, layout, count } = this.#content;
     return isLinked === true && layout !== null && !isSafeView(count, this.results);
   }
@@ -182,7 +184,7 @@ export class SessionContainer {
 }
 
 /** Returns the numbers of the calls whose payload file may be stale. The container must not link to those files. */
-function idsWithOtherFiles({ storedRun, state, calls }: OwnedRun): Set<number> {
+function idsWithStaleFiles({ storedRun, state, calls }: OwnedRun): Set<number> {
   const ids = new Set(
     storedRun.calls.pending?.filter((id) => state.payload.fileOf(id) !== undefined),
   );

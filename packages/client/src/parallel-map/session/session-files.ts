@@ -25,16 +25,16 @@ import {
 import type { Client } from "../../client.js";
 import { commandSpec } from "../../command/command.js";
 import { pythonInfoOf } from "../../python/python-function.js";
-import { shownPath } from "../rerun/call-files.js";
+import { displayPath } from "../rerun/call-files.js";
 import { commandFilesOf } from "../rerun/code-files.js";
-import { pathsPerCall, whyUnobserved } from "../rerun/observation.js";
+import { pathsPerCall, unobservableReason } from "../rerun/observation.js";
 import { runsStoredModules } from "../rerun/python-files.js";
 import { inspectFiles, observationsOf, type RunFiles } from "../rerun/run-files.js";
 import type { OwnedRun } from "./open-run.js";
 import type { MapOnDisk } from "./plan-run.js";
 
 /** Hashes files one at a time in this process. */
-export const hashHere: HashFiles = async (paths) => {
+export const hashLocally: HashFiles = async (paths) => {
   const stamps = [];
   for (const path of paths) stamps.push(await hashFile(path));
   return stamps;
@@ -115,7 +115,7 @@ export class SessionFiles {
     const hasCalls = plan.pending.length > 0 || map.inputs.isLazy;
     const isObservable = !isOnDask && (commandSpec(map.fn) ?? pythonInfoOf(map.fn)) !== undefined;
     // Compile the library here, because the nodes may have no compiler.
-    const isOff = isObservable && hasCalls && whyUnobserved(map.options) === observationOff;
+    const isOff = isObservable && hasCalls && unobservableReason(map.options) === observationOff;
     record.watched = isOnDask
       ? undefined
       : {
@@ -160,7 +160,7 @@ export class SessionFiles {
   }
 
   /** The observations that the owner records, in addition to the workers', when it accepts the plan. */
-  get ownLines(): ObservedLine[] {
+  get ownerObservations(): ObservedLine[] {
     const { planned, storedRun } = this.#run;
     const { files, plan } = planned?.compared ?? {};
     // Unwatched calls do not record their start, so mark all outdated calls as started now.
@@ -182,7 +182,7 @@ export class SessionFiles {
    * sending calls.
    */
   begin(client: Client | undefined): void {
-    const hash = client === undefined ? hashHere : hashOnWorkers(client);
+    const hash = client === undefined ? hashLocally : hashOnWorkers(client);
     this.#hashing = (async () => {
       const { survey } = await this.#recheckFiles(this.#run.kept, undefined, this.#run.planned);
       const large = await survey.hashRest((path) => this.record.table.latest(path) !== undefined);
@@ -238,7 +238,7 @@ export class SessionFiles {
         ...ofMap,
         missingProducts: new Map(),
         count: this.#map.inputs.isLazy ? 0 : this.#map.inputs.count,
-        calls: this.#sameCalls,
+        calls: this.#matchCalls,
         code: { version, change: undefined, doubt },
         update: false,
         acceptsNewCode: false,
@@ -262,11 +262,11 @@ export class SessionFiles {
       const before = this.record.table.latest(path);
       const now = survey.present.get(path);
       if (!before || !now || hasSameContent(before, now)) return [];
-      return `${shownPath(path, cwd)} changed while calls ran: results may come from either version`;
+      return `${displayPath(path, cwd)} changed while calls ran: results may come from either version`;
     });
   }
 
-  get #sameCalls(): MatchedCalls {
+  get #matchCalls(): MatchedCalls {
     const none = { added: new Set<number>(), returned: new Map<number, number>(), dropped: [] };
     return { ...this.#run.storedRun.calls, ...none, firstChanged: undefined };
   }
@@ -295,14 +295,14 @@ export class SessionFiles {
     return inspectFiles({
       map,
       storedRun,
-      calls: this.#sameCalls,
+      calls: this.#matchCalls,
       results: this.#byId(results),
       record: this.record,
       observations: observations ?? new Observations(),
       code,
       activeUntilMs: Number.POSITIVE_INFINITY,
       hasUnwatchedCalls: observations !== undefined,
-      hashElsewhere: undefined,
+      hashOnWorkers: undefined,
     });
   }
 }

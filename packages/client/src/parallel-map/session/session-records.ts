@@ -35,14 +35,14 @@ type SessionProgress = Omit<ProvenanceRecord, "start" | "options">;
 
 /** Writes a session's entry in `provenance.json`. Calls do not wait for git, which is slow in a large checkout. */
 export class Provenance {
-  readonly #answered: Promise<GitState | undefined>;
+  readonly #gitState: Promise<GitState | undefined>;
   readonly #setup: SessionSetup;
   #git: GitState | undefined;
   #amended: Promise<void> | undefined;
 
   constructor(setup: SessionSetup) {
     this.#setup = setup;
-    this.#answered = setup.git.then((git) => (this.#git = git));
+    this.#gitState = setup.git.then((git) => (this.#git = git));
   }
 
   /** Records the start. If git has not answered yet, the entry is amended while the calls run. */
@@ -53,12 +53,12 @@ export class Provenance {
       if (git !== recorded && this.#setup.run.owner.check() === "held") await this.write(progress);
     };
     // Ignore errors such as a full disk, since the entry is written again at the end.
-    this.#amended = this.#answered.then(amend).catch(() => {});
+    this.#amended = this.#gitState.then(amend).catch(() => {});
   }
 
   /** Resolves when git has answered and nothing is being written. Await it before `write` or leaving the run. */
-  async settled(): Promise<void> {
-    await this.#answered;
+  async whenIdle(): Promise<void> {
+    await this.#gitState;
     await this.#amended;
   }
 

@@ -11,7 +11,7 @@ import {
   type TakenEntries,
 } from "@acme/runs";
 import { namesIn } from "@acme/runtime/files";
-import { batchHabitWarnings } from "../rerun/batch-habits.js";
+import { batchIdiomWarnings } from "../rerun/batch-habits.js";
 import type { OwnedRun } from "./open-run.js";
 import type { MapOnDisk } from "./plan-run.js";
 import { warningsOfPlan } from "./run-warnings.js";
@@ -24,7 +24,7 @@ export interface SessionSetup {
   readonly files: SessionFiles;
   readonly warnings: RunWarning[];
   /** Warnings about batch-script habits in the code. They are shown if calls remain, and are not stored. */
-  readonly habits: readonly string[];
+  readonly idiomWarnings: readonly string[];
   readonly start: SessionStart;
   /** The state of the user's checkout. Git may still be running. */
   readonly git: Promise<GitState | undefined>;
@@ -53,7 +53,7 @@ export async function readSessionSetup(
   const files = await SessionFiles.of(map, run);
   const warnings = await warningsOfPlan(map, run);
   const { codeFiles } = run.planned?.compared ?? {};
-  const habits =
-    codeFiles && run.kept.size < map.inputs.count ? batchHabitWarnings(map, codeFiles) : [];
-  return { map, run, files, warnings, habits, start, git, attributes, errorFiles, taken };
+  const idiomWarnings =
+    codeFiles && run.kept.size < map.inputs.count ? batchIdiomWarnings(map, codeFiles) : [];
+  return { map, run, files, warnings, idiomWarnings, start, git, attributes, errorFiles, taken };
 }

@@ -33,7 +33,7 @@ async function begin({ outputDir, fn, rules, kind = "single" }: Begun) {
   const compute = async (...indexes: number[]) => {
     for (const i of indexes) {
       const written = await storeResult(files.job, i, fn(inputs.row(i)[0] as number));
-      files.finished(i, written);
+      files.recordResult(i, written);
     }
   };
   const end = () => files.close("done", inputs.count);
@@ -75,9 +75,9 @@ test("a session that finds all in the file has nothing to do, and writes nothing
   // What HDF5 cannot hold stays beside it.
   expect(readdirSync(join(outputDir, "odd_payload"))).toEqual(["odd_1.msgpack"]);
   const { files, end } = await begin({ outputDir, fn: odd });
-  const { done, isInside } = files;
+  const { done, isContainerComplete } = files;
   expect([...done.keys()]).toEqual([0, 1, 2]);
-  expect(isInside).toBe(true);
+  expect(isContainerComplete).toBe(true);
   expect(files.path(done.get(1)!)).toBe(join(outputDir, "odd_payload", "odd_1.msgpack"));
   await end();
   expect(readdirSync(join(outputDir, "odd_payload"))).toEqual(["odd_1.msgpack"]);
@@ -113,7 +113,7 @@ test("per-call files left by a crash during cleanup are removed by the next sess
   renameSync(`${payload}-before`, payload);
   expect(readdirSync(payload)).toHaveLength(3);
   const second = await begin({ outputDir, fn: growing });
-  expect(second.files.isInside).toBe(true);
+  expect(second.files.isContainerComplete).toBe(true);
   await second.end();
   expect(existsSync(join(outputDir, "growing_payload"))).toBe(false);
 });

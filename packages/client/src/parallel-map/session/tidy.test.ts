@@ -25,7 +25,7 @@ async function begin(outputDir: string, cleanupPayload = false) {
   const compute = async (...indexes: number[]) => {
     for (const i of indexes) {
       const written = await storeResult(files.job, i, square(i));
-      files.finished(i, written);
+      files.recordResult(i, written);
     }
   };
   const end = () => files.close("done", 4);

@@ -24,7 +24,7 @@ async function runIn(outputDir: string, count: number): Promise<RunSession> {
   const files = await RunSession.open({ fn: f, inputs, options: { outputDir } });
   for (const i of range(count)) {
     const written = await storeResult(files.job, i, f(i));
-    files.finished(i, written);
+    files.recordResult(i, written);
   }
   await files.close("done", count);
   return files;

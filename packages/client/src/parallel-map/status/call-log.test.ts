@@ -55,7 +55,7 @@ test("following waits for the new attempt of a call that had failed, and splits 
   await expect.poll(() => pieces).toEqual(["…", "a"]);
   print(Buffer.from("aé").subarray(2));
   const where = { host: "", worker: "", jobId: "", logTail: "" };
-  session.failed({ index: 1, args: [], attempts: 1, error: new Error("second"), ...where });
+  session.recordFailure({ index: 1, args: [], attempts: 1, error: new Error("second"), ...where });
   expect((await outcome).error).toMatch(/^Error: second/);
   expect(pieces).toEqual(["…", "a", "é"]);
   await session.close("failed", 2);

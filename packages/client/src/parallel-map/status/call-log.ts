@@ -88,8 +88,8 @@ function runWatch(): (storedRun: StoredRun) => Promise<boolean> {
     if (read(submission, "-end") !== undefined) return false;
     const nowMs = performance.now();
     if (nowMs < askAtMs) return true;
-    const { soonMs, queueMs } = detachLimits;
-    askAtMs = nowMs + Math.min(queueMs, Math.max(soonMs, nowMs - startMs));
+    const { minQueryMs, queueMs } = detachLimits;
+    askAtMs = nowMs + Math.min(queueMs, Math.max(minQueryMs, nowMs - startMs));
     return !hasEnded(await statusOf(submission));
   };
 }

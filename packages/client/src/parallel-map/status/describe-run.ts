@@ -24,7 +24,7 @@ import {
   warningsOf,
 } from "@acme/runs";
 import type { Frontend } from "@acme/runtime/text";
-import { howToReadWarnings } from "../report/advice.js";
+import { warningsLogHint } from "../report/advice.js";
 import { callsNameFor } from "../report/call-names.js";
 import { CallUsages } from "../report/call-usages.js";
 import { categoriesIn, WarnedCalls } from "../report/warned-calls.js";
@@ -139,7 +139,7 @@ export async function describeRun(
 export async function describeCalls(
   state: RunState,
   all: readonly CallState[],
-  reader: Frontend = "shell",
+  frontend: Frontend = "shell",
 ): Promise<RunDescription> {
   const { storedRun } = state;
   const { run, paths } = storedRun;
@@ -182,7 +182,7 @@ export async function describeCalls(
     detached: submitted
       ? await statusOf(submitted, { ended, missing: (calls ?? 0) - ended })
       : null,
-    advice: await adviceOf(state, all, indices, reader),
+    advice: await adviceOf(state, all, indices, frontend),
     bytes: inFiles.reduce((sum, { written }) => sum + written.bytes, held?.bytes ?? 0),
     container: held === undefined ? null : paths.container,
     holdsResults: held === undefined ? null : !refersToFiles(held),
@@ -198,7 +198,7 @@ export async function describeCalls(
     paths: inFiles.map(({ folder, written }) =>
       written.packed ? paths.container : join(folder, written.file),
     ),
-    warnings: [...warningsOf(run), ...warnedLines(counts, storedRun, reader)],
+    warnings: [...warningsOf(run), ...warnedLines(counts, storedRun, frontend)],
   };
 }
 
@@ -215,13 +215,13 @@ async function adviceOf(
   { journal, storedRun }: RunState,
   all: readonly CallState[],
   indices: readonly number[] | undefined,
-  reader: Frontend,
+  frontend: Frontend,
 ): Promise<string | null> {
   const usages = new CallUsages();
   usages.kills = journal.kills;
   for (const { id, result } of all) if (result) usages.set(id, result.entry);
   const named = callsNameFor(indices, storedRun.calls);
-  return (await storedAdvice(usages, storedRun, indices ? "sbatch" : reader, named)) ?? null;
+  return (await storedAdvice(usages, storedRun, indices ? "sbatch" : frontend, named)) ?? null;
 }
 
 function warnedCalls(all: readonly CallState[], { calls }: StoredRun): RunDescription["warned"] {
@@ -235,14 +235,14 @@ function warnedCalls(all: readonly CallState[], { calls }: StoredRun): RunDescri
 export function warnedLines(
   { warned, calls, done, failed }: Pick<RunDescription, "warned" | "calls" | "done" | "failed">,
   { paths }: StoredRun,
-  reader: Frontend,
+  frontend: Frontend,
 ): string[] {
   if (warned.length === 0) return [];
   const all = new WarnedCalls();
   for (const call of warned) all.add(call);
   const name = holdsSeveral(paths.folder) ? paths.name : undefined;
-  const howToRead = (id: number) => howToReadWarnings(id, paths.folder, reader, name);
-  return [all.text(calls ?? done + failed, howToRead, reader === "python") ?? []].flat();
+  const howToRead = (id: number) => warningsLogHint(id, paths.folder, frontend, name);
+  return [all.text(calls ?? done + failed, howToRead, frontend === "python") ?? []].flat();
 }
 
 function countOfEarlierCode(results: readonly StoredResult[], { run }: StoredRun): number {

@@ -9,10 +9,10 @@ export const followLimits = Object.freeze({ pollMs: 250, pollShare: 0.2 });
 /** Limits for the list of a user's recent runs. */
 export const runListLimits = Object.freeze({
   /** The number of runs kept in the index, and how many more may accumulate before the oldest are removed. */
-  remembered: 500,
-  surplus: 50,
+  maxIndexedRuns: 500,
+  indexSlack: 50,
   /** The default number of runs listed. */
-  listed: 20,
+  defaultListedRuns: 20,
   /** The number of run folders read concurrently. */
   readAtOnce: 8,
 });

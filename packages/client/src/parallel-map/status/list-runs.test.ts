@@ -34,7 +34,7 @@ async function open(outputDir: string, fn = square): Promise<RunSession> {
 
 async function compute(run: RunSession, ...indexes: number[]): Promise<RunSession> {
   await run.begin({ scheduler: "tls://here:1" });
-  for (const i of indexes) run.finished(i, await storeResult(run.job, i, i));
+  for (const i of indexes) run.recordResult(i, await storeResult(run.job, i, i));
   return run;
 }
 
@@ -57,7 +57,13 @@ test("follows a run through waiting, running, an interruption, a failure and its
   expect(await liveRuns()).toEqual([]);
 
   const second = await compute(await open(folder), 1);
-  second.failed({ index: 2, args: [2], error: new Error("no"), attempts: 1, logTail: "" } as never);
+  second.recordFailure({
+    index: 2,
+    args: [2],
+    error: new Error("no"),
+    attempts: 1,
+    logTail: "",
+  } as never);
   await second.close("failed", 3);
   expect(await states()).toEqual([["failed", 2, 1, 3]]);
   await (await compute(await open(folder), 2)).close("done", 3);
@@ -96,12 +102,12 @@ test("forgets the oldest runs, and does not mind a home that cannot be written",
   const folder = temporaryFolder();
   const index = join(home, "runs");
   mkdirSync(index);
-  for (let k = 0; k < runListLimits.remembered + runListLimits.surplus; k++) {
+  for (let k = 0; k < runListLimits.maxIndexedRuns + runListLimits.indexSlack; k++) {
     writeFileSync(join(index, `${k}.json`), "{}");
     utimesSync(join(index, `${k}.json`), k, k);
   }
   await finish(folder);
-  await expect.poll(() => readdirSync(index).length, soon).toBe(runListLimits.remembered);
+  await expect.poll(() => readdirSync(index).length, soon).toBe(runListLimits.maxIndexedRuns);
   expect(readdirSync(index)).not.toContain("0.json");
   expect(await states()).toEqual([["done", 3, 0, 3]]);
 

@@ -68,7 +68,7 @@ export interface ListRunsOptions {
  */
 export async function listRuns(options: ListRunsOptions = {}): Promise<ListedRun[]> {
   checkOptions(["limit"], options);
-  const { limit = runListLimits.listed } = options;
+  const { limit = runListLimits.defaultListedRuns } = options;
   if (!(limit >= 1) || !(Number.isInteger(limit) || limit === Infinity)) {
     throw new ArgumentError(
       `limit cannot be ${limit}: give a whole number of at least 1, or Infinity`,

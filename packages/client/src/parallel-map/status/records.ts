@@ -105,12 +105,12 @@ interface Contents {
   readonly "-then": true;
 }
 
-type Place = Pick<Submission, "records">;
+type RecordsLocation = Pick<Submission, "records">;
 
-export const pathOf = ({ records }: Place, part: keyof Contents) =>
+export const pathOf = ({ records }: RecordsLocation, part: keyof Contents) =>
   join(records, `detached${part}.json`);
 
-export const logOf = ({ records }: Place): string => join(records, "coordinator.log");
+export const logOf = ({ records }: RecordsLocation): string => join(records, "coordinator.log");
 
 /** Undefined if there is no such file. */
 export function readJson<T>(path: string): T | undefined {
@@ -138,7 +138,10 @@ export async function writeJson(path: string, value: unknown, replace = true): P
  * Reads a record, or returns undefined if it is missing or damaged. The content is not validated: see
  * `submissionIn`.
  */
-export function read<P extends keyof Contents>(place: Place, part: P): Contents[P] | undefined {
+export function read<P extends keyof Contents>(
+  place: RecordsLocation,
+  part: P,
+): Contents[P] | undefined {
   try {
     return readJson<Contents[P]>(pathOf(place, part)) ?? undefined;
   } catch (error) {
@@ -148,13 +151,16 @@ export function read<P extends keyof Contents>(place: Place, part: P): Contents[
 }
 
 /** Writes a record. Only `-state` is overwritten; for other records, returns false if the file already exists. */
-export const write = <P extends keyof Contents>(place: Place, part: P, value: Contents[P]) =>
-  writeJson(pathOf(place, part), value, part === "-state");
+export const write = <P extends keyof Contents>(
+  place: RecordsLocation,
+  part: P,
+  value: Contents[P],
+) => writeJson(pathOf(place, part), value, part === "-state");
 
-const reservePath = ({ records }: Place): string => join(records, "detached-reserve");
+const reservePath = ({ records }: RecordsLocation): string => join(records, "detached-reserve");
 
 /** Reserves disk space and an inode, so that the run's outcome can be recorded even if the disk or quota is full. */
-export async function reserveRoom(place: Place): Promise<void> {
+export async function reserveDiskSpace(place: RecordsLocation): Promise<void> {
   const { publishBytes } = await import("@acme/hdf5");
   // Use random bytes, since zeros take no space on a compressing file system.
   await publishBytes(reservePath(place), [randomBytes(detachLimits.reserveBytes)], {
@@ -162,14 +168,15 @@ export async function reserveRoom(place: Place): Promise<void> {
   });
 }
 
-export const freeReserve = (place: Place): Promise<boolean> => cleanUp(reservePath(place));
+export const freeReserve = (place: RecordsLocation): Promise<boolean> =>
+  cleanUp(reservePath(place));
 
 /** The file that keeps the outcome of an earlier submission for its outcome job. */
-export const earlierEndPath = ({ records }: Place, outcomeJob: string): string =>
+export const earlierEndPath = ({ records }: RecordsLocation, outcomeJob: string): string =>
   join(records, `outcome-${Number.parseInt(outcomeJob, 10)}.json`);
 
 /** Removes the records of a finished detached submission, so that the run can be continued. */
-export async function forgetDetached(owner: Ownership, place: Place): Promise<void> {
+export async function forgetDetached(owner: Ownership, place: RecordsLocation): Promise<void> {
   const [job, end] = [read(place, "")?.outcomeJob, read(place, "-end")];
   // The job may still be in the queue.
   if (job !== undefined && end !== undefined) await writeJson(earlierEndPath(place, job), end);

@@ -37,20 +37,20 @@ export function otherAuthorOf({ run, paths }: StoredRun): string | undefined {
  * The owner and path of each run that has been confirmed, so that a command which opens a run twice asks
  * only once.
  */
-const accepted = new Set<string>();
+const confirmedRuns = new Set<string>();
 
 /**
  * Warns if the run belongs to another user, and asks for confirmation if there is a terminal.
  *
  * @throws OtherUsersRunError
  */
-export async function confirmOthersCode(
+export async function confirmOtherUsersCode(
   storedRun: StoredRun,
   isInteractive: boolean,
 ): Promise<void> {
   const { folder, records } = storedRun.paths;
   const owner = otherAuthorOf(storedRun);
-  if (owner === undefined || accepted.has(`${owner} ${records}`)) return;
+  if (owner === undefined || confirmedRuns.has(`${owner} ${records}`)) return;
   standardError.write(
     `acme: WARNING: the run in ${folder} belongs to ${owner}: resuming it executes their code ` +
       "with your permissions\n",
@@ -60,5 +60,5 @@ export async function confirmOthersCode(
     const answer = await askUser({ text, answers: ["n", "y"], waitMs: messageLimits.answerMs });
     if (answer === "n") throw new OtherUsersRunError(folder, owner, "it was not resumed");
   }
-  accepted.add(`${owner} ${records}`);
+  confirmedRuns.add(`${owner} ${records}`);
 }

@@ -50,14 +50,14 @@ export async function indexRun({ run, paths }: Pick<StoredRun, "run" | "paths">)
 /** Removes the oldest entries in bulk, so that most maps do not have to stat every file. */
 async function dropOldest(index: string): Promise<void> {
   const names = await namesIn(index);
-  if (names.length <= runListLimits.remembered + runListLimits.surplus) return;
+  if (names.length <= runListLimits.maxIndexedRuns + runListLimits.indexSlack) return;
   const files: { path: string; changedMs: number }[] = [];
   await forEachFile(names, async (name) => {
     const path = join(index, name);
     const found = statCached(path);
     if (found !== undefined) files.push({ path, changedMs: found.mtimeMs });
   });
-  const old = files.sort((a, b) => b.changedMs - a.changedMs).slice(runListLimits.remembered);
+  const old = files.sort((a, b) => b.changedMs - a.changedMs).slice(runListLimits.maxIndexedRuns);
   await forEachFile(old, ({ path }) => removeFile(path));
 }
 

@@ -19,7 +19,7 @@ import {
   readJson,
   type Submission,
 } from "./records.js";
-import type { FoundSubmission } from "./submission.js";
+import type { VerifiedSubmission } from "./submission.js";
 import { type RunWait, waitOf } from "./wait-reason.js";
 import { waitingFor } from "./waiting-submissions.js";
 
@@ -70,13 +70,14 @@ export function jobsOf({ batchSystem, kept }: Submission): RunJobs | undefined {
 
 /** @param counts - the numbers of finished and unfinished calls */
 export async function statusOf(
-  run: FoundSubmission,
+  run: VerifiedSubmission,
   counts = { ended: 0, missing: 0 },
 ): Promise<DetachedStatus> {
   const log = logOf(run);
   try {
     const found =
-      read(run, "-end") ?? (await inspectRun(run, run.leftOut ? ownCounts(run) : counts));
+      read(run, "-end") ??
+      (await inspectRun(run, run.leftOut ? countsWithoutSkipped(run) : counts));
     // Read the outcome again, since the run may have ended normally during the query.
     const queued = waitingFor(run).map(({ text }) => text);
     const { leftOut } = run;
@@ -98,13 +99,13 @@ interface Counts {
 }
 
 /** Counts without the calls that are left out, which the run's records do not tell from the others. */
-function ownCounts(run: Submission): Counts {
+function countsWithoutSkipped(run: Submission): Counts {
   const { calls, done, failed } = progressOf(run);
   return { ended: done + failed, missing: calls - done - failed };
 }
 
 async function inspectRun(
-  run: FoundSubmission,
+  run: VerifiedSubmission,
   counts: Counts,
 ): Promise<Omit<DetachedStatus, "log">> {
   if (run.otherOwner !== undefined) {
@@ -128,7 +129,7 @@ async function inspectRun(
   }
   const beat = hasOwner ? await heartbeatOf(run.records) : undefined;
   // Check the heartbeat too, since the queue shows a job as running for minutes after its node was lost.
-  const isSilent = Date.now() - (beat?.atMs ?? 0) > detachLimits.silentMs;
+  const isSilent = Date.now() - (beat?.atMs ?? 0) > detachLimits.heartbeatGapMs;
   const own = isSilent ? undefined : able.find((job) => job.name === state.job && isAtWork(job));
   // Version 0.2.0 did not record which job coordinates.
   const hasCoordinator = isProcess || own !== undefined || (isRunning && !run.inAnyJob);
@@ -162,7 +163,7 @@ async function inspectRun(
 
 const isAtWork = ({ state }: RunJob): boolean => state === "running";
 
-async function hasSupervisor({ kept, keptElsewhere }: FoundSubmission): Promise<boolean> {
+async function hasSupervisor({ kept, keptElsewhere }: VerifiedSubmission): Promise<boolean> {
   if (await isOwned(kept.folder)) return true;
   if (keptElsewhere === undefined) return false;
   return isOwned(keptElsewhere, { mayWrite: false }).catch(() => false);
@@ -233,11 +234,14 @@ async function causeOf(run: Submission, state: CoordinatorState, jobs: RunJob[] 
     : "its jobs have left the queue";
   const unseen = state.host === undefined && last !== undefined && /FAILED/.test(last.text);
   const advice = unseen ? ": compute nodes must see Node, the run folder and ACME_HOME" : "";
-  return `${jobs ? `${gone}, and ` : ""}${process}${advice}${await lastWords(run, state)}`;
+  return `${jobs ? `${gone}, and ` : ""}${process}${advice}${await lastErrorOutput(run, state)}`;
 }
 
 /** The coordinator's last error, or else the end of its output. */
-export async function lastWords(run: Submission, { error }: CoordinatorState): Promise<string> {
+export async function lastErrorOutput(
+  run: Submission,
+  { error }: CoordinatorState,
+): Promise<string> {
   const output = await readFile(logOf(run), "utf8").catch(() => "");
   const words = error ?? output.trimEnd().split("\n").slice(-detachLimits.logLines).join("\n");
   return words === "" ? "" : `; its last output:\n${words}`;

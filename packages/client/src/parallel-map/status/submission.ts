@@ -10,7 +10,7 @@ import { pathOf, type Request, read, readJson, requestPath, type Submission } fr
 import { otherOwnerOf } from "./run-author.js";
 
 /** A submission whose paths are safe to write to and to delete. */
-export interface FoundSubmission extends Submission {
+export interface VerifiedSubmission extends Submission {
   /** The name of the submitter, if that was another user. */
   readonly otherOwner?: string | undefined;
   /** The private folder named in the record, if it is outside this ACME_HOME. It must not be written to. */
@@ -23,7 +23,7 @@ export interface FoundSubmission extends Submission {
 export const privateFolders = (): string => resolve(clustersFolder(), "..", "detached");
 
 /** The name and private folder of the run with this UUID. */
-export function keptOf(id: string): KeptCluster {
+export function privateFolderOf(id: string): KeptCluster {
   const name = `run-${id.slice(0, 13)}`;
   return { name, folder: join(privateFolders(), name) };
 }
@@ -35,16 +35,16 @@ const isUuid = (id: unknown): boolean =>
  * Returns the folder's detached run. Undefined if the run was not detached, or the folder is a copy of an
  * unfinished run.
  */
-export function submissionIn(paths: RunPaths): FoundSubmission | undefined {
+export function submissionIn(paths: RunPaths): VerifiedSubmission | undefined {
   const { folder, records, name } = paths;
   const stored = read(paths, "");
   if (stored === undefined || !isUuid(stored.id)) return undefined;
-  const kept = keptOf(stored.id);
+  const kept = privateFolderOf(stored.id);
   const request = readJson<Request>(requestPath(kept.folder));
   // Prefer the private record, or a forged folder could claim the jobs and files of another of this user's
   // runs.
   const { id, batchSystem, inJob, inAnyJob, host, records: place } = request ?? stored;
-  const isHere = isSamePlace(place, records);
+  const isHere = isSamePath(place, records);
   const { outcomeJob, startsWaiting, leftOut } = request ?? stored;
   const facts = { batchSystem, inJob, inAnyJob, host, outcomeJob, startsWaiting, leftOut };
   const run = { id, kept, folder, records, name, ...facts };
@@ -61,7 +61,7 @@ export function submissionIn(paths: RunPaths): FoundSubmission | undefined {
   return { ...run, keptElsewhere, otherOwner: otherOwnerOf([pathOf(paths, "")]) };
 }
 
-function isSamePlace(one: string, other: string): boolean {
+function isSamePath(one: string, other: string): boolean {
   try {
     return realpathSync(one) === realpathSync(other);
   } catch {

@@ -36,7 +36,7 @@ export function waitOf(input: WaitReasonInput): RunWait | undefined {
   const workers = jobs.filter((job) => job.state !== "ended" && job.cluster !== undefined);
   if (workers.some(({ state }) => state === "running")) {
     if (hasCoordinator)
-      return input.isIdle && obstacle ? obstacleWait(obstacle, input.nowMs) : undefined;
+      return input.isIdle && obstacle ? waitForObstacle(obstacle, input.nowMs) : undefined;
     const advice = "nothing: that takes seconds, or two minutes if the last one fell silent";
     return {
       reason: "coordinator",
@@ -46,7 +46,7 @@ export function waitOf(input: WaitReasonInput): RunWait | undefined {
     };
   }
   if (workers.length > 0) return queueWait(workers, workedMs);
-  if (obstacle) return obstacleWait(obstacle, input.nowMs);
+  if (obstacle) return waitForObstacle(obstacle, input.nowMs);
   const advice = "nothing: new jobs are submitted within a minute";
   return {
     reason: "retry",
@@ -59,15 +59,15 @@ export function waitOf(input: WaitReasonInput): RunWait | undefined {
 const iso = (ms: number | undefined): string | null =>
   ms === undefined || !Number.isFinite(ms) ? null : new Date(ms).toISOString();
 
-const otherRequest = "cancel the run and resume it with";
+const resubmitHint = "cancel the run and resume it with";
 
 const busyAdvice =
-  `smaller jobs start sooner: ${otherRequest} a shorter --walltime, less memory, ` +
+  `smaller jobs start sooner: ${resubmitHint} a shorter --walltime, less memory, ` +
   "fewer CPUs or GPUs, or another --partition";
 
 const impossibleAdvice =
   "the jobs cannot start under the present limits: wait if these were lowered only for a while, as " +
-  `before a maintenance, or else ${otherRequest} a request that fits`;
+  `before a maintenance, or else ${resubmitHint} a request that fits`;
 
 /** Advice for each pending reason that batch systems report. The first match is used. */
 const queueAdvice: readonly (readonly [RegExp, string])[] = [
@@ -78,14 +78,14 @@ const queueAdvice: readonly (readonly [RegExp, string])[] = [
     // running jobs.
     /\b(?:Assoc|QOS)Grp(?:(?!\w*Run)\w*Minutes|Wall)|QOSUsageThreshold/,
     "the budget of your account or quality of service is spent, or too small for the time that a job " +
-      `asks for: ask your administrators for more, or ${otherRequest} another --account or a shorter ` +
+      `asks for: ask your administrators for more, or ${resubmitHint} another --account or a shorter ` +
       "--walltime, which may still fit",
   ],
   [
     // SLURM gives the same reason whether other jobs fill such a limit or one job alone exceeds it.
     /Max(?!Job|Submit)\w+Per(?:Account|User)|(?:Assoc|QOS)Grp(?!Job|Submit)/,
     "a job that by itself exceeds this limit never starts (see sacctmgr show qos, or show assoc): " +
-      `${otherRequest} fewer CPUs or GPUs, less memory or a shorter --walltime; a job within the limit ` +
+      `${resubmitHint} fewer CPUs or GPUs, less memory or a shorter --walltime; a job within the limit ` +
       "starts when other jobs leave room",
   ],
   [
@@ -94,7 +94,7 @@ const queueAdvice: readonly (readonly [RegExp, string])[] = [
   ],
   [
     /maint|reserv|NotAvail|down/i,
-    `nodes are down or reserved: ${otherRequest} a shorter --walltime or another --partition`,
+    `nodes are down or reserved: ${resubmitHint} a shorter --walltime or another --partition`,
   ],
   [
     /BeginTime|Dependency/,
@@ -111,7 +111,10 @@ function queueWait(jobs: readonly RunJob[], workedMs: number | undefined): RunWa
   return { reason: "queue", text, since: iso(Math.max(submittedMs, workedMs ?? 0)), advice };
 }
 
-function obstacleWait({ kind, text, sinceMs, retryAtMs }: SubmitObstacle, nowMs: number): RunWait {
+function waitForObstacle(
+  { kind, text, sinceMs, retryAtMs }: SubmitObstacle,
+  nowMs: number,
+): RunWait {
   const seconds = Math.max(0, Math.round(((retryAtMs ?? 0) - nowMs) / 1_000));
   const again = retryAtMs === null ? "" : `, trying again in ${formatClock(seconds)}`;
   const wait = (reason: RunWait["reason"], what: string, advice: string): RunWait => {
@@ -130,7 +133,7 @@ function obstacleWait({ kind, text, sinceMs, retryAtMs }: SubmitObstacle, nowMs:
       return wait(
         "batch-system",
         "the batch system to accept a job",
-        `if the refusal stays, ${otherRequest} other options`,
+        `if the refusal stays, ${resubmitHint} other options`,
       );
     default:
       return wait(

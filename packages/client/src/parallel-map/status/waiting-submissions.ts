@@ -28,23 +28,26 @@ export interface StoredWaiting extends WaitingSubmission {
   readonly path: string;
 }
 
-type Place = Pick<Submission, "records">;
+type RecordsLocation = Pick<Submission, "records">;
 
 /** Exists while the file's command runs. A renamed file could be missed by a process that is listing them. */
 const claimOf = (path: string): string => `${path}.started`;
 
-function folderOf({ records }: Place): string {
+function folderOf({ records }: RecordsLocation): string {
   const path = orElse(() => realpathSync(records), records);
   return join(privateFolders(), "..", "waiting", hash("sha256", path).slice(0, 16));
 }
 
-export async function addWaiting(run: Place, submission: WaitingSubmission): Promise<void> {
+export async function addWaiting(
+  run: RecordsLocation,
+  submission: WaitingSubmission,
+): Promise<void> {
   await mkdir(folderOf(run), { recursive: true, mode: 0o700 });
   await writeJson(join(folderOf(run), `${Date.now()}-${randomUUID()}.json`), submission);
 }
 
 /** Lists the oldest first. One that is being started counts, unless the process that took it seems to be dead. */
-export function waitingFor(run: Place): StoredWaiting[] {
+export function waitingFor(run: RecordsLocation): StoredWaiting[] {
   const folder = folderOf(run);
   const isAbandoned = (path: string) =>
     Date.now() - (statNow(claimOf(path))?.mtimeMs ?? Date.now()) > detachLimits.submitMs;
@@ -59,7 +62,7 @@ export function waitingFor(run: Place): StoredWaiting[] {
 }
 
 /** Takes the oldest submission. Returns undefined if there is none, or if another process has taken it. */
-export async function takeWaiting(run: Place): Promise<StoredWaiting | undefined> {
+export async function claimOldestWaiting(run: RecordsLocation): Promise<StoredWaiting | undefined> {
   const [first] = waitingFor(run);
   if (first === undefined) return undefined;
   try {
@@ -74,10 +77,10 @@ export async function takeWaiting(run: Place): Promise<StoredWaiting | undefined
   return undefined;
 }
 
-export async function removeWaiting(run: Place, { path }: StoredWaiting): Promise<void> {
+export async function removeWaiting(run: RecordsLocation, { path }: StoredWaiting): Promise<void> {
   await cleanUp(path);
   await cleanUp(claimOf(path));
   await cleanUpIfEmpty(folderOf(run));
 }
 
-export const removeAllWaiting = (run: Place): Promise<boolean> => cleanUp(folderOf(run));
+export const removeAllWaiting = (run: RecordsLocation): Promise<boolean> => cleanUp(folderOf(run));

@@ -38,23 +38,29 @@ const prefixBytes = 900;
 export function checkEmrFlags(flags: EmrFlags): void {
   const { bucket, prefix, key, subnet, release, masterType, coreType, coreNodes, region } = flags;
   const broken = bucketRules.find(([rule]) => !rule.test(bucket));
-  if (broken !== undefined) refuse("bucket", bucket, `a name that S3 accepts: it ${broken[1]}`);
+  if (broken !== undefined)
+    throwInvalidFlag("bucket", bucket, `a name that S3 accepts: it ${broken[1]}`);
   const parts = prefix.split("/");
   const isPath = parts.every((part) => part !== "" && part !== "." && part !== "..");
   if (!isPath || isControl.test(prefix) || Buffer.byteLength(prefix) > prefixBytes) {
-    refuse("prefix", prefix, "a folder in the bucket, as projects/acme");
+    throwInvalidFlag("prefix", prefix, "a folder in the bucket, as projects/acme");
   }
   if (key !== undefined && !/^(?! )[ -~]{1,255}(?<! )$/.test(key)) {
-    refuse("key", key, "the name of a key pair of EC2: aws ec2 describe-key-pairs");
+    throwInvalidFlag("key", key, "the name of a key pair of EC2: aws ec2 describe-key-pairs");
   }
   if (subnet !== undefined && !/^subnet-[0-9a-f]+$/.test(subnet)) {
-    refuse("subnet", subnet, "the id of a subnet: aws ec2 describe-subnets");
+    throwInvalidFlag("subnet", subnet, "the id of a subnet: aws ec2 describe-subnets");
   }
   if (!/^emr-7\.\d+\.\d+$/.test(release)) {
-    refuse("release", release, "one of Amazon EMR 7, as emr-7.13.0: aws emr list-release-labels");
+    throwInvalidFlag(
+      "release",
+      release,
+      "one of Amazon EMR 7, as emr-7.13.0: aws emr list-release-labels",
+    );
   }
   for (const [name, type] of Object.entries({ "master-type": masterType, "core-type": coreType })) {
-    if (!instanceType.test(type)) refuse(name, type, "a type of EC2 instances, as m5.xlarge");
+    if (!instanceType.test(type))
+      throwInvalidFlag(name, type, "a type of EC2 instances, as m5.xlarge");
   }
   if (isArm(masterType) !== isArm(coreType)) {
     throw new ArgumentError(
@@ -62,9 +68,9 @@ export function checkEmrFlags(flags: EmrFlags): void {
         "--master-type and --core-type both with or both without Graviton",
     );
   }
-  if (coreNodes < 1) refuse("core-nodes", String(coreNodes), "1 or more");
+  if (coreNodes < 1) throwInvalidFlag("core-nodes", String(coreNodes), "1 or more");
   if (region !== undefined && !/^[a-z]{2,}(-[a-z]+)+-\d+$/.test(region)) {
-    refuse("region", region, "a region of AWS, as eu-central-1");
+    throwInvalidFlag("region", region, "a region of AWS, as eu-central-1");
   }
 }
 
@@ -75,6 +81,6 @@ const isControl = /\p{Cc}/u;
 /** Graviton instance families have a "g" after their generation number, as in `m7g`. */
 const isArm = (type: string): boolean => /^[a-z]+\d+[a-z]*g[a-z]*\./.test(type);
 
-function refuse(name: string, given: string, wanted: string): never {
+function throwInvalidFlag(name: string, given: string, wanted: string): never {
   throw new ArgumentError(`--${name} ${JSON.stringify(given)}: give ${wanted}`);
 }

@@ -17,9 +17,9 @@ export interface EmrPlan extends Omit<EmrFlags, "output" | "program"> {
 const idleSeconds = 15 * 60;
 
 /** The installation folder on every node. */
-const place = "/opt/acme";
-const fetchProgram = `${place}/fetch-program`;
-const launcher = `${place}/node_modules/@acme/jobqueue/texts/acme_spark.py`;
+const installFolder = "/opt/acme";
+const fetchProgram = `${installFolder}/fetch-program`;
+const launcher = `${installFolder}/node_modules/@acme/jobqueue/texts/acme_spark.py`;
 
 /** Returns the scripts, keyed by file name. */
 export function emrScripts(plan: EmrPlan): ReadonlyMap<string, string> {
@@ -39,7 +39,11 @@ const head = (...comment: readonly string[]): string[] => [
 ];
 
 /** Lines that change to the scripts' folder, where the cluster id is stored. */
-const here = ['cd "$(dirname "$0")"', "# Turn off the pager of the AWS CLI.", "export AWS_PAGER="];
+const cdToScriptFolder = [
+  'cd "$(dirname "$0")"',
+  "# Turn off the pager of the AWS CLI.",
+  "export AWS_PAGER=",
+];
 
 const lines = (...all: readonly string[]): string => `${all.join("\n")}\n`;
 
@@ -74,9 +78,9 @@ function bootstrapScript(plan: EmrPlan): string {
       "bucket, so no package manager is needed.",
     ),
     "umask 022",
-    `sudo install -d -o "$(id -un)" ${place}`,
-    `${aws(plan, "s3", "cp", "--only-show-errors", archive, "-")} | tar -xz -C ${place}`,
-    `if ! ${place}/node/bin/node --version; then`,
+    `sudo install -d -o "$(id -un)" ${installFolder}`,
+    `${aws(plan, "s3", "cp", "--only-show-errors", archive, "-")} | tar -xz -C ${installFolder}`,
+    `if ! ${installFolder}/node/bin/node --version; then`,
     `  echo "acme: the node of the archive does not run on this machine ($(uname -m)): make another one with" \\`,
     '    "acme spark pack --node" >&2',
     "  exit 1",
@@ -84,11 +88,11 @@ function bootstrapScript(plan: EmrPlan): string {
     "",
     "# Workers call it as they start, to get the current program. They run as another user.",
     "umask 000",
-    `mkdir -p ${place}/program/results`,
+    `mkdir -p ${installFolder}/program/results`,
     `cat >${fetchProgram} <<'END'`,
     "#!/bin/sh",
     "umask 000",
-    `exec ${download(plan, "--only-show-errors", program, `${place}/program`)} "$@"`,
+    `exec ${download(plan, "--only-show-errors", program, `${installFolder}/program`)} "$@"`,
     "END",
     `chmod 755 ${fetchProgram}`,
   );
@@ -98,7 +102,7 @@ function startScript(plan: EmrPlan): string {
   const { bucket, archive } = plan;
   return lines(
     ...head("Uploads Node and the packages, and starts a cluster that terminates when idle."),
-    ...here,
+    ...cdToScriptFolder,
     `if ! ${aws(plan, "s3api", "head-bucket", "--bucket", bucket)} >/dev/null 2>&1; then`,
     `  ${aws(plan, "s3", "mb", `s3://${bucket}`)}`,
     "fi",
@@ -144,7 +148,7 @@ function runScript(plan: EmrPlan): string {
   const files = ["--no-follow-symlinks", folder, at(plan, "program"), ...excludes];
   return lines(
     ...head("Uploads the current program and runs it on the cluster."),
-    ...here,
+    ...cdToScriptFolder,
     ...findCluster,
     "# sync alone would skip a file that was replaced by an older one of the same size.",
     aws(plan, "s3", "cp", "--recursive", ...files),
@@ -164,12 +168,19 @@ function steps(plan: EmrPlan) {
     Args,
   });
   const variables = [
-    `PATH=${place}/node/bin:/usr/local/bin:/usr/bin:/bin:/usr/local/sbin:/usr/sbin:/sbin`,
+    `PATH=${installFolder}/node/bin:/usr/local/bin:/usr/bin:/bin:/usr/local/sbin:/usr/sbin:/sbin`,
     `DASK_JOBQUEUE__SPARK__JOB_SCRIPT_PROLOGUE=${json([fetchProgram])}`,
   ];
   const submit = ["spark-submit", "--master", "yarn", "--deploy-mode", "client", launcher];
   const region = plan.region === undefined ? [] : ["--region", plan.region];
-  const copy = ["aws", "s3", "sync", `${place}/program/results`, at(plan, "results"), ...region];
+  const copy = [
+    "aws",
+    "s3",
+    "sync",
+    `${installFolder}/program/results`,
+    at(plan, "results"),
+    ...region,
+  ];
   return [
     // Only this step uses `--delete`. Workers must not, since several may fetch into one folder at once.
     step("fetch the program", "CANCEL_AND_WAIT", fetchProgram, "--delete", "--exclude=results/*"),
@@ -180,10 +191,10 @@ function steps(plan: EmrPlan) {
       ...[
         "env",
         "-C",
-        `${place}/program`,
+        `${installFolder}/program`,
         ...variables,
         ...submit,
-        `${place}/program/${plan.program}`,
+        `${installFolder}/program/${plan.program}`,
       ],
     ),
     step("keep its results", "CONTINUE", ...copy),
@@ -197,7 +208,7 @@ function statusScript(plan: EmrPlan): string {
   const step = "Steps[].[Name, Status.State]";
   return lines(
     ...head("Shows the cluster's state, and downloads the results and logs so far."),
-    ...here,
+    ...cdToScriptFolder,
     ...findCluster,
     aws(plan, "emr", "describe-cluster", ...cluster, "--query", state, "--output", "text"),
     aws(plan, "emr", "list-steps", ...cluster, "--query", step, "--output", "table"),
@@ -210,7 +221,7 @@ function statusScript(plan: EmrPlan): string {
 function endScript(plan: EmrPlan): string {
   return lines(
     ...head("Terminates the cluster. The files in the bucket are kept."),
-    ...here,
+    ...cdToScriptFolder,
     ...findCluster,
     aws(plan, "emr", "terminate-clusters", "--cluster-ids", clusterId),
     `cat <<'END'`,

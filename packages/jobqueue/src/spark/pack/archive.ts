@@ -113,13 +113,13 @@ async function addAll(files: Pack, entries: readonly PackedEntry[]): Promise<voi
 }
 
 /** Files larger than this are streamed. */
-const wholeBytes = 2 ** 20;
+const streamAboveBytes = 2 ** 20;
 
 async function addFile(files: Pack, name: string, file: string): Promise<void> {
   const { size, mode, mtime } = statSync(file);
   // Make files world-readable: Spark may unpack the archive as one user and run it as another.
   const header = { name, size, mtime, mode: (mode & 0o755) | 0o444 };
-  if (size > wholeBytes) await pipeline(createReadStream(file), files.entry(header));
+  if (size > streamAboveBytes) await pipeline(createReadStream(file), files.entry(header));
   else
     await new Promise<void>((done, fail) => {
       files.entry(header, readFileSync(file), (error) => (error ? fail(error) : done()));
@@ -129,12 +129,12 @@ async function addFile(files: Pack, name: string, file: string): Promise<void> {
 function report(
   archive: string,
   modules: string,
-  { description, warning, isLikeOurs }: PackedNode,
+  { description, warning, isAbiCompatible }: PackedNode,
   entries: readonly PackedEntry[],
 ): string {
   const size = Math.ceil(statSync(archive).size / 2 ** 20);
   const name = basename(archive);
-  const native = isLikeOurs ? undefined : entries.find(({ path }) => path.endsWith(".node"));
+  const native = isAbiCompatible ? undefined : entries.find(({ path }) => path.endsWith(".node"));
   const warnings = [
     warning,
     native === undefined

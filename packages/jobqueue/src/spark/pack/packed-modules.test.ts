@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterEach, beforeEach, expect, it } from "vitest";
 import { modulesWith, packedModules, programModules } from "./packed-modules.js";
-import { judgeNode } from "./packed-node.js";
+import { checkNode } from "./packed-node.js";
 
 let home: string;
 beforeEach(() => {
@@ -122,7 +122,7 @@ it("detects whether a Node binary runs on other machines", () => {
     "/lib/libstdc++.so.6",
   ];
   const judge = (changes: object) =>
-    judgeNode("/bin/node", { ...facts, libraries: plain, ...changes });
+    checkNode("/bin/node", { ...facts, libraries: plain, ...changes });
   expect(judge({})).toMatchObject({
     description: "node 22.1.0 for x64 machines with glibc 2.28 or newer",
     warning: null,

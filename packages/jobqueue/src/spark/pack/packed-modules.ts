@@ -14,13 +14,13 @@ export type PackedEntry =
 const modules = "node_modules";
 const between = `${sep}${modules}${sep}`;
 /** The archive folder for link targets outside the program's `node_modules`. */
-const elsewhere = `${modules}/.elsewhere`;
+const externalFolder = `${modules}/.elsewhere`;
 
 /**
  * Files that are not needed at run time. Folders such as `doc` or `test` are not excluded by name, because
  * some packages keep real modules in them.
  */
-const leftOut = new RegExp(
+const excludedFiles = new RegExp(
   `^(?:${[
     String.raw`\.git|\.cache|\.vite|\.package-lock\.json|.*\.tsbuildinfo`,
     String.raw`.*\.d\.[cm]?ts|.*\.[cm]?[jt]s\.map|.*\.test\.[cm]?[jt]sx?`,
@@ -43,7 +43,7 @@ export function programModules(folder: string): PackedEntry[] {
   // Subfolders are appended during the iteration.
   for (const each of folders) {
     for (const entry of readdirSync(each, { withFileTypes: true })) {
-      if (entry.name === modules || entry.name.startsWith(".") || leftOut.test(entry.name))
+      if (entry.name === modules || entry.name.startsWith(".") || excludedFiles.test(entry.name))
         continue;
       const file = join(each, entry.name);
       if (entry.isDirectory()) folders.push(file);
@@ -80,7 +80,7 @@ export function* packedModules(
   folder: string,
   visible: ReadonlyMap<string, string>,
 ): Generator<PackedEntry> {
-  const places = new Places(realpathSync(folder));
+  const places = new ArchivePaths(realpathSync(folder));
   for (const [name, target] of visible) {
     if (existsSync(join(folder, name))) continue;
     const path = `${modules}/${name}`;
@@ -90,9 +90,9 @@ export function* packedModules(
   for (const [root, place] of places.roots) yield* entriesOf(root, place, places);
 }
 
-function* entriesOf(folder: string, place: string, places: Places): Generator<PackedEntry> {
+function* entriesOf(folder: string, place: string, places: ArchivePaths): Generator<PackedEntry> {
   for (const entry of readdirSync(folder, { withFileTypes: true })) {
-    if (leftOut.test(entry.name)) continue;
+    if (excludedFiles.test(entry.name)) continue;
     const file = join(folder, entry.name);
     const path = `${place}/${entry.name}`;
     if (entry.isSymbolicLink()) {
@@ -109,7 +109,7 @@ function* entriesOf(folder: string, place: string, places: Places): Generator<Pa
 }
 
 /** Maps local folders to their paths in the archive. */
-class Places {
+class ArchivePaths {
   readonly roots: Map<string, string>;
   /** The parent folders of external roots, so that siblings remain siblings in the archive. */
   private readonly parents: string[] = [];
@@ -129,7 +129,7 @@ class Places {
     const root = rootOf(target);
     const parent = dirname(root);
     if (!this.parents.includes(parent)) this.parents.push(parent);
-    this.roots.set(root, `${elsewhere}/${this.parents.indexOf(parent)}/${basename(root)}`);
+    this.roots.set(root, `${externalFolder}/${this.parents.indexOf(parent)}/${basename(root)}`);
     return this.of(target);
   }
 }

@@ -15,7 +15,7 @@ export interface PackedNode {
   /** Any further requirements on the machine, or null if there are none. */
   readonly warning: string | null;
   /** Whether native addons built on this machine work with this binary. */
-  readonly isLikeOurs: boolean;
+  readonly isAbiCompatible: boolean;
 }
 
 /** The properties that a Node binary reports about itself. */
@@ -28,7 +28,7 @@ export interface NodeInfo {
   readonly libraries: readonly string[];
 }
 
-const otherNode =
+const otherNodeHint =
   "Name one that runs there: --node 22 (from npm), or --node FILE with an archive of nodejs.org, such as " +
   "node-v22.12.0-linux-x64.tar.xz";
 
@@ -47,7 +47,7 @@ export async function withNode<T>(
   wanted: string | undefined,
   use: (node: PackedNode) => Promise<T>,
 ): Promise<T> {
-  if (wanted === undefined) return use(await ownNode());
+  if (wanted === undefined) return use(await currentNode());
   const folder = mkdtempSync(join(tmpdir(), "acme-node-"));
   try {
     return await use(await describeNode(await findNode(wanted, folder)));
@@ -56,10 +56,12 @@ export async function withNode<T>(
   }
 }
 
-async function ownNode(): Promise<PackedNode> {
+async function currentNode(): Promise<PackedNode> {
   const node = await describeNode(process.execPath);
   if (node.warning === null) return node;
-  throw new PackError(`${process.execPath} would not run elsewhere: ${node.warning}. ${otherNode}`);
+  throw new PackError(
+    `${process.execPath} would not run elsewhere: ${node.warning}. ${otherNodeHint}`,
+  );
 }
 
 async function findNode(wanted: string, folder: string): Promise<string> {
@@ -70,7 +72,7 @@ async function findNode(wanted: string, folder: string): Promise<string> {
   if (stats === undefined && /^v?\d+(\.\d+){0,2}$/.test(wanted)) {
     return downloadNode(wanted.replace("v", ""), folder);
   }
-  throw new PackError(`--node ${wanted}: it is neither a file nor a version. ${otherNode}`);
+  throw new PackError(`--node ${wanted}: it is neither a file nor a version. ${otherNodeHint}`);
 }
 
 /** Downloads Node from the platform-specific packages behind npm's `node` package. */
@@ -79,7 +81,7 @@ async function downloadNode(version: string, folder: string): Promise<string> {
   try {
     await execa("npm", ["pack", name, "--pack-destination", folder]);
   } catch (cause) {
-    throw new PackError(`npm cannot get ${name}: ${complaintOf(cause)}`, { cause });
+    throw new PackError(`npm cannot get ${name}: ${errorLineOf(cause)}`, { cause });
   }
   const [archive = ""] = readdirSync(folder);
   return unpackNode(join(folder, archive), folder);
@@ -94,12 +96,12 @@ async function unpackNode(archive: string, folder: string): Promise<string> {
     return join(folder, path);
   } catch (cause) {
     if (cause instanceof PackError) throw cause;
-    throw new PackError(`tar cannot read ${archive}: ${complaintOf(cause)}`, { cause });
+    throw new PackError(`tar cannot read ${archive}: ${errorLineOf(cause)}`, { cause });
   }
 }
 
 /** Returns the first line of a failed command's error output, skipping npm's error code. */
-function complaintOf(error: unknown): string {
+function errorLineOf(error: unknown): string {
   const { stderr = "", message } = error as Error & { readonly stderr?: string };
   return stderr.split("\n").find((line) => !/^$|^npm err\S* code /i.test(line)) ?? message;
 }
@@ -107,14 +109,14 @@ function complaintOf(error: unknown): string {
 async function describeNode(file: string): Promise<PackedNode> {
   try {
     const { stdout } = await execa(file, ["-e", nodeInfoProgram], { extendEnv: false, env: {} });
-    return judgeNode(file, JSON.parse(stdout));
+    return checkNode(file, JSON.parse(stdout));
   } catch (cause) {
     const arch = archOf(file);
     if (arch !== null && arch !== process.arch) {
       const description = `a node for ${arch} machines, which cannot be tried here`;
-      return { file, description, warning: null, isLikeOurs: false };
+      return { file, description, warning: null, isAbiCompatible: false };
     }
-    throw new PackError(`${file} does not run as node: ${complaintOf(cause)}`, { cause });
+    throw new PackError(`${file} does not run as node: ${errorLineOf(cause)}`, { cause });
   }
 }
 
@@ -122,12 +124,12 @@ async function describeNode(file: string): Promise<PackedNode> {
 const everywhere = /^(?:linux-vdso|ld-linux.*|lib(?:atomic|c|dl|gcc_s|m|pthread|rt|stdc\+\+))\.so/;
 
 /** Determines where a Node binary can run from the properties that it reports. */
-export function judgeNode(file: string, facts: NodeInfo): PackedNode {
+export function checkNode(file: string, facts: NodeInfo): PackedNode {
   const { version, platform, arch, glibc, libraries } = facts;
   const name = `node ${version.slice(1)}`;
-  const isLikeOurs = platform === process.platform && arch === process.arch;
+  const isAbiCompatible = platform === process.platform && arch === process.arch;
   if (platform !== "linux") {
-    throw new PackError(`${file} is for ${platform}, and Spark nodes run Linux. ${otherNode}`);
+    throw new PackError(`${file} is for ${platform}, and Spark nodes run Linux. ${otherNodeHint}`);
   }
   const names = libraries.map((path) => path.slice(path.lastIndexOf("/") + 1));
   const special = names.filter((each) => !everywhere.test(each));
@@ -138,7 +140,7 @@ export function judgeNode(file: string, facts: NodeInfo): PackedNode {
         ? `it needs ${special.join(", ")}, which came with it`
         : null;
   const where = glibc === undefined ? "" : ` with glibc ${glibc} or newer`;
-  return { file, description: `${name} for ${arch} machines${where}`, warning, isLikeOurs };
+  return { file, description: `${name} for ${arch} machines${where}`, warning, isAbiCompatible };
 }
 
 /** Reads the architecture from an ELF header. Returns null if the file is not an ELF binary. */

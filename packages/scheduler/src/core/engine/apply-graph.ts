@@ -6,24 +6,24 @@ import { lostInputsReason, ownKey, type TaskKey, wireKey } from "@acme/protocol"
 import type { UpdateGraph } from "../events.js";
 import { coreLimits } from "../limits.js";
 import { policyLimits } from "../policy/limits.js";
-import { added } from "./collections.js";
+import { withItem } from "./collections.js";
 import { createTask, dropTask, GroupFinder, internConstraint } from "./create-task.js";
 import { desire, report, resume } from "./desires.js";
-import { badGraph } from "./errors.js";
+import { badGraphError } from "./errors.js";
 import { disownResult } from "./former-runs.js";
 import { lostTasks, staticOrder } from "./graph-order.js";
 import { BadGraph, cutGraph, partOf, planNative, submittedBy } from "./graph-plan.js";
 import {
   ClientState,
+  type ClientWork,
   type Constraint,
   flag,
   type GraphPlan,
   isNative,
   isSet,
-  type Pending,
   type Task,
 } from "./model.js";
-import { findTask, isHeld, noteFailure, takeResult } from "./recovery.js";
+import { attachRecovered, findTask, isRecovered, restoreFailure } from "./recovery.js";
 import type { EngineState } from "./state.js";
 import { isNeeded, recommend, recommendRelease } from "./task-states.js";
 import { runTransitions } from "./transitions.js";
@@ -37,7 +37,7 @@ export function receiveGraph(turn: Turn, client: ClientState, message: UpdateGra
       client.sequenceDone = message.sequence;
       acknowledge(turn, client, message.sequence);
     }
-    refuseGraph(turn, client, message.keys, message.refused);
+    rejectGraph(turn, client, message.keys, message.refused);
     return;
   }
   if (message.graph === undefined) {
@@ -60,11 +60,11 @@ export function receiveGraph(turn: Turn, client: ClientState, message: UpdateGra
     const fillFailed: GraphPlan["fill"] = (task, index) => {
       plan.fill(task, index);
       const failure = failed?.get(index);
-      if (failure !== undefined && task.state === "released") noteFailure(task, failure);
+      if (failure !== undefined && task.state === "released") restoreFailure(task, failure);
     };
     if (!again && submitting_task === undefined) return plan;
     const fill = failed === undefined ? plan.fill : fillFailed;
-    return { ...plan, fill, isAgain: again, ...submittedBy(submitting_task) };
+    return { ...plan, fill, isResubmitted: again, ...submittedBy(submitting_task) };
   });
 }
 
@@ -90,7 +90,7 @@ export function applyPlan(
     }
     // Splitting the graph has used up this step's budget.
     turn.keysLeft = 0;
-    const parts: Pending[] = [];
+    const parts: ClientWork[] = [];
     for (let from = 0; from < cut.order.length; from += most) {
       parts.push({ type: "part", cut, from, to: Math.min(from + most, cut.order.length) });
     }
@@ -98,7 +98,7 @@ export function applyPlan(
     turn.state.backlog.add(client);
   } catch (error) {
     if (!(error instanceof BadGraph)) throw error;
-    refuseGraph(turn, client, wanted, error.message);
+    rejectGraph(turn, client, wanted, error.message);
   }
 }
 
@@ -111,7 +111,7 @@ export function applyPlan(
 export function applyPart(
   turn: Turn,
   client: ClientState,
-  { cut, from, to }: Extract<Pending, { type: "part" }>,
+  { cut, from, to }: Extract<ClientWork, { type: "part" }>,
 ): ClientState | null {
   stimulate(turn, "update-graph");
   if (from === 0) {
@@ -136,7 +136,8 @@ function acknowledge(turn: Turn, client: ClientState, sequence: number): void {
 function apply(turn: Turn, client: ClientState, plan: GraphPlan): void {
   const inputs = plan.externals.map((key) => findTask(turn, key));
   const isThere = (key: TaskKey) =>
-    turn.state.tasks.get(key) !== undefined || (plan.isAgain === true && isHeld(turn, key));
+    turn.state.tasks.get(key) !== undefined ||
+    (plan.isResubmitted === true && isRecovered(turn, key));
   const lost = lostTasks(plan, isThere);
   const { tasks, isNew } = createTasks(turn, plan, lost);
   connect(turn, plan, tasks, isNew);
@@ -153,7 +154,7 @@ function dropUnneeded(turn: Turn, tasks: readonly (Task | null | undefined)[]): 
   runTransitions(turn);
 }
 
-export function refuseGraph(
+export function rejectGraph(
   turn: Turn,
   client: ClientState,
   keys: UpdateGraph["keys"],
@@ -161,7 +162,7 @@ export function refuseGraph(
 ): void {
   const text = `The graph update was refused: ${why}. None of its tasks will run.`;
   log(turn, { level: "warn", event: "graph-refused", text, client: client.id });
-  const exception = badGraph(text);
+  const exception = badGraphError(text);
   for (const key of keys) {
     toClient(turn, client, { op: "task-erred", key, exception, traceback: null });
   }
@@ -173,14 +174,14 @@ function cancelLost(turn: Turn, client: ClientState, plan: GraphPlan, lost: Uint
   toClient(turn, client, { op: "cancelled-keys", keys, reason: lostInputsReason });
 }
 
-interface Created {
+interface CreatedTasks {
   tasks: (Task | null)[];
   /** 1 for each task that this graph created. */
   isNew: Uint8Array;
 }
 
 /** Creates tasks for the unknown keys. Existing tasks keep their definitions. */
-function createTasks(turn: Turn, plan: GraphPlan, lost: Uint8Array | null): Created {
+function createTasks(turn: Turn, plan: GraphPlan, lost: Uint8Array | null): CreatedTasks {
   const state = turn.state;
   const { keys, rows } = plan;
   const rank = plan.ranks ?? staticOrder(keys.length, rows);
@@ -203,7 +204,7 @@ function createTasks(turn: Turn, plan: GraphPlan, lost: Uint8Array | null): Crea
     const known = state.tasks.get(key);
     tasks[i] = known ?? null;
     if (known !== undefined) {
-      if (known.order >= base) refuseTwice(state, created, key);
+      if (known.order >= base) rejectDuplicateKey(state, created, key);
       if (known.spec === null && rowLength(plan, i) === 0) plan.fill(known, i);
       continue;
     }
@@ -219,8 +220,8 @@ function createTasks(turn: Turn, plan: GraphPlan, lost: Uint8Array | null): Crea
     task.order = first === null ? base + place : first + place * nestedStep(total);
     plan.fill(task, i);
     if (parent !== undefined) nest(task, parent);
-    if (state.recovery.held.size > 0) takeResult(turn, task, plan.isAgain === true);
-    if (state.formerRuns.size > 0 && plan.isAgain !== true) disownResult(turn, task.key);
+    if (state.recovery.recovered.size > 0) attachRecovered(turn, task, plan.isResubmitted === true);
+    if (state.formerRuns.size > 0 && plan.isResubmitted !== true) disownResult(turn, task.key);
     if (isSet(task, flag.actor)) state.actors.set(task, null);
     created.push(task);
     isNew[i] = 1;
@@ -257,7 +258,7 @@ const rowLength = ({ rows }: GraphPlan, index: number): number =>
   rows === null ? 0 : (rows.offsets[index + 1] as number) - (rows.offsets[index] as number);
 
 /** Rejects a graph with a duplicate key, and removes the tasks created for it so far. */
-function refuseTwice(state: EngineState, created: readonly Task[], key: TaskKey): never {
+function rejectDuplicateKey(state: EngineState, created: readonly Task[], key: TaskKey): never {
   for (const task of created) dropTask(state, task);
   throw new BadGraph(`the key ${String(wireKey(key))} occurs twice`);
 }
@@ -284,8 +285,8 @@ function connect(
         task.flags |= flag.lostDependencies;
         continue;
       }
-      task.dependencies = added(task.dependencies, dependency);
-      dependency.dependents = added(dependency.dependents, task);
+      task.dependencies = withItem(task.dependencies, dependency);
+      dependency.dependents = withItem(dependency.dependents, task);
       if (isSet(dependency, flag.postponed)) resume(dependency);
       const groups = task.group.dependencies;
       if (groups.size < policyLimits.rootDependencies) groups.add(dependency.group);
@@ -294,9 +295,9 @@ function connect(
 }
 
 /** Restores known failures. Must run before dependents start, or the failed tasks would run again. */
-function failAgain(turn: Turn, tasks: readonly (Task | null)[]): void {
+function restoreFailures(turn: Turn, tasks: readonly (Task | null)[]): void {
   for (const task of tasks) {
-    if (task?.state === "released" && task.rare?.blame === task) recommend(turn, task, "erred");
+    if (task?.state === "released" && task.extras?.blame === task) recommend(turn, task, "erred");
   }
   runTransitions(turn);
 }
@@ -318,7 +319,7 @@ function start(
   for (const hear of turn.state.features.tasksDesired) hear(turn, wanted, plan.submittedBy ?? null);
   const held = plan.part?.held.flatMap((index) => tasks[index] ?? []) ?? [];
   if (client.hold !== null) for (const task of held) desire(client.hold, task);
-  if (plan.isAgain === true) failAgain(turn, tasks);
+  if (plan.isResubmitted === true) restoreFailures(turn, tasks);
   for (const task of held) if (task.state === "released") recommend(turn, task, "waiting");
   for (let i = wanted.length - 1; i >= 0; i--) {
     const task = wanted[i] as Task;
@@ -326,7 +327,7 @@ function start(
     else report(turn, client, task);
   }
   runTransitions(turn);
-  if (plan.isAgain === true) dropUnneeded(turn, tasks);
+  if (plan.isResubmitted === true) dropUnneeded(turn, tasks);
   for (const task of tasks) {
     if (task === null || task.state !== "released") continue;
     if (task.whoWants === null && task.dependents === null) recommend(turn, task, "forgotten");

@@ -21,7 +21,7 @@ import { send } from "../outbox.js";
 import { applyPart, receiveGraph } from "./apply-graph.js";
 import { copyOf, has, sizeOf } from "./collections.js";
 import { desire, dropIfIdle, fireAndForget, postponeKeys, report, undesire } from "./desires.js";
-import { ClientState, type Pending, type Task } from "./model.js";
+import { ClientState, type ClientWork, type Task } from "./model.js";
 import { beginSettling, findTask, isSettling } from "./recovery.js";
 import { recommend } from "./task-states.js";
 import { runTransitions } from "./transitions.js";
@@ -29,10 +29,10 @@ import { announce, log, reply, stimulate, type Turn, toClient, wakeBy } from "./
 import { clientWarning, packageWarning, refusal, versionsIn } from "./versions.js";
 import { heartbeatIntervalS } from "./workers.js";
 
-type Registered = Extract<SchedulerEvent, { type: "client-registered" }>;
+type RegisteredEvent = Extract<SchedulerEvent, { type: "client-registered" }>;
 
 /** `requestId` is absent if the client registers on a reused stream, where the reply also goes. */
-type Registration = Omit<Registered, "type" | "requestId"> & { requestId?: RequestId };
+type Registration = Omit<RegisteredEvent, "type" | "requestId"> & { requestId?: RequestId };
 
 export function registerClient(turn: Turn, event: Registration): void {
   const state = turn.state;
@@ -60,7 +60,7 @@ export function registerClient(turn: Turn, event: Registration): void {
   client.acme = acme;
   client.dask = versions.dask ?? null;
   client.packages = versions.packages ?? null;
-  client.lingerUntilMs = Number.POSITIVE_INFINITY;
+  client.reconnectDeadlineMs = Number.POSITIVE_INFINITY;
   client.backlogBytes = 0;
   state.clientOfLink.set(event.link, client);
   const warning =
@@ -68,7 +68,7 @@ export function registerClient(turn: Turn, event: Registration): void {
   answer({
     op: "stream-start",
     ...(acme > 0 ? { acme: acmeProtocol } : {}),
-    ...(acme > 0 && client.isKnown ? { known: true } : {}),
+    ...(acme > 0 && client.hasSentKeys ? { known: true } : {}),
     ...(warning === null ? {} : { warning }),
   });
   const text = `client ${event.client} connected`;
@@ -89,8 +89,11 @@ export function dropClient(turn: Turn, client: ClientState, reason: string): voi
     removeClient(turn, client, reason);
     return;
   }
-  client.lingerUntilMs = turn.nowMs + lingerMs;
-  turn.state.nextLingerMs = Math.min(turn.state.nextLingerMs, client.lingerUntilMs);
+  client.reconnectDeadlineMs = turn.nowMs + lingerMs;
+  turn.state.nextClientExpiryMs = Math.min(
+    turn.state.nextClientExpiryMs,
+    client.reconnectDeadlineMs,
+  );
 }
 
 /** Removes a client permanently, and releases its keys. */
@@ -99,7 +102,7 @@ function removeClient(turn: Turn, client: ClientState, reason: string): void {
   if (client.link >= 0) state.clientOfLink.delete(client.link);
   client.link = -1;
   state.clients.delete(client.id);
-  for (const hear of state.features.clientGone) hear(turn, client);
+  for (const hear of state.features.clientRemoved) hear(turn, client);
   client.pending = [];
   const text = `client ${client.id} is gone: ${reason}`;
   log(turn, { level: "info", event: "client-removed", text, client: client.id });
@@ -110,13 +113,13 @@ function removeClient(turn: Turn, client: ClientState, reason: string): void {
 }
 
 function depart(turn: Turn, client: ClientState): void {
-  client.departed = true;
+  client.isRemoved = true;
   turn.state.backlog.add(client);
-  releaseSome(turn, client);
+  releaseWithinBudget(turn, client);
 }
 
 /** Releases as many of a removed client's keys as this step's budget allows. */
-function releaseSome(turn: Turn, client: ClientState): void {
+function releaseWithinBudget(turn: Turn, client: ClientState): void {
   stimulate(turn, "remove-client");
   for (const task of client.wants) {
     if (turn.keysLeft <= 0) break;
@@ -131,43 +134,48 @@ function releaseSome(turn: Turn, client: ClientState): void {
 }
 
 /** Processes queued client work, as far as this step's budget allows. */
-export function workOffBacklog(turn: Turn): void {
+export function processBacklog(turn: Turn): void {
   if (isSettling(turn)) return;
   const served: ClientState[] = [];
   for (const client of [...turn.state.backlog]) {
     if (turn.keysLeft <= 0) break;
     served.push(client);
-    if (client.departed) releaseSome(turn, client);
+    if (client.isRemoved) releaseWithinBudget(turn, client);
     else advance(turn, client);
   }
-  continueSoon(turn, served);
+  requeueClients(turn, served);
 }
 
 function advance(turn: Turn, client: ClientState): void {
-  for (let next = takePending(turn, client); next !== null; next = takePending(turn, client)) {
+  for (
+    let next = dequeuePending(turn, client);
+    next !== null;
+    next = dequeuePending(turn, client)
+  ) {
     if (next.type === "message") handle(turn, client, next.message);
     else if (next.type === "part") {
       const hold = applyPart(turn, client, next);
       if (hold !== null) depart(turn, hold);
     }
-    if (client.departed) return;
+    if (client.isRemoved) return;
   }
 }
 
 /** Removes dropped clients that did not come back in time. */
-export function removeLingering(turn: Turn): void {
+export function removeExpiredClients(turn: Turn): void {
   const { state } = turn;
-  if (state.nextLingerMs <= turn.nowMs) {
+  if (state.nextClientExpiryMs <= turn.nowMs) {
     let nextMs = Number.POSITIVE_INFINITY;
     for (const client of [...state.clients.values()]) {
-      if (client.lingerUntilMs <= turn.nowMs) removeClient(turn, client, "it did not reconnect");
-      else nextMs = Math.min(nextMs, client.lingerUntilMs);
+      if (client.reconnectDeadlineMs <= turn.nowMs)
+        removeClient(turn, client, "it did not reconnect");
+      else nextMs = Math.min(nextMs, client.reconnectDeadlineMs);
     }
     // Batch deadlines that are close together, to avoid scanning all clients for each one.
-    state.nextLingerMs = Math.max(nextMs, turn.nowMs + coreLimits.reconnectCheckMs);
-    if (nextMs === Number.POSITIVE_INFINITY) state.nextLingerMs = nextMs;
+    state.nextClientExpiryMs = Math.max(nextMs, turn.nowMs + coreLimits.reconnectCheckMs);
+    if (nextMs === Number.POSITIVE_INFINITY) state.nextClientExpiryMs = nextMs;
   }
-  wakeBy(turn, state.nextLingerMs);
+  wakeBy(turn, state.nextClientExpiryMs);
 }
 
 /** Handles a client's message now, or queues it for a later step. */
@@ -216,8 +224,8 @@ function desireKeys(turn: Turn, client: ClientState, message: Message<"client-de
   const { keys } = message;
   if (fire(turn, message.client as ClientId, keys.map(taskKey))) return;
   if (message.all === true) {
-    client.isKnown = true;
-    dropOthers(turn, client, keys);
+    client.hasSentKeys = true;
+    releaseUnlistedKeys(turn, client, keys);
   }
   stimulate(turn, "client-desires-keys");
   const unknown: WireKey[] = [];
@@ -238,7 +246,7 @@ function desireKeys(turn: Turn, client: ClientState, message: Message<"client-de
 }
 
 /** Releases the client's unlisted keys, whose release messages were lost with the connection. */
-function dropOthers(turn: Turn, client: ClientState, keys: readonly WireKey[]): void {
+function releaseUnlistedKeys(turn: Turn, client: ClientState, keys: readonly WireKey[]): void {
   const named = new Set(keys.map((wire) => taskKey(wire)));
   for (const task of [...client.wants]) if (!named.has(task.key)) undesire(turn, client, task);
 }
@@ -260,14 +268,14 @@ function releaseKeys(
   stimulate(turn, "client-releases-keys");
   for (const wire of keys) {
     const task = turn.state.tasks.get(taskKey(wire));
-    if (task === undefined || client.renewed?.has(task.key)) continue;
-    if (client.acme === 0 && task.spec === null) noteReleased(client, task.key, turn.nowMs);
+    if (task === undefined || client.rescattered?.has(task.key)) continue;
+    if (client.acme === 0 && task.spec === null) recordRelease(client, task.key, turn.nowMs);
     undesire(turn, client, task);
   }
   runTransitions(turn);
 }
 
-function noteReleased(client: ClientState, key: TaskKey, nowMs: number): void {
+function recordRelease(client: ClientState, key: TaskKey, nowMs: number): void {
   const released = client.releasedData ?? new Map<TaskKey, number>();
   if (released.size >= coreLimits.releasedData) released.clear();
   released.set(key, nowMs);
@@ -349,7 +357,7 @@ function keysOf(message: ClientToScheduler): number {
   }
 }
 
-const costOf = (pending: Pending): number => {
+const costOf = (pending: ClientWork): number => {
   if (pending.type === "message") return keysOf(pending.message);
   return pending.type === "part" ? (pending.to - pending.from) * pending.cut.plan.keysPerTask : 0;
 };
@@ -364,7 +372,7 @@ function isOfEarlierTime({ state }: Turn, message: ClientToScheduler): boolean {
 /** Returns true if the message can be handled now. Otherwise queues it, and returns false. */
 function mayHandle(turn: Turn, client: ClientState, message: ClientToScheduler): boolean {
   const cost = keysOf(message);
-  if (!client.isKnown && isOfEarlierTime(turn, message)) beginSettling(turn);
+  if (!client.hasSentKeys && isOfEarlierTime(turn, message)) beginSettling(turn);
   if (client.pending.length === 0 && cost <= turn.keysLeft && !isSettling(turn)) {
     turn.keysLeft -= cost;
     return true;
@@ -379,7 +387,7 @@ function mayHandle(turn: Turn, client: ClientState, message: ClientToScheduler):
 }
 
 /** Appends work to the client's queue. */
-function wait(turn: Turn, client: ClientState, pending: Pending): void {
+function wait(turn: Turn, client: ClientState, pending: ClientWork): void {
   client.pending.push(pending);
   if (client.pending[0]?.type !== "blocked") turn.state.backlog.add(client);
 }
@@ -408,7 +416,7 @@ function partsOf(message: ClientToScheduler, most: number): ClientToScheduler[] 
  * Dequeues the client's next item if it fits this step's budget, or returns null. An item larger than the
  * whole budget gets a step to itself.
  */
-function takePending(turn: Turn, client: ClientState): Pending | null {
+function dequeuePending(turn: Turn, client: ClientState): ClientWork | null {
   const next = client.pending[0];
   if (next === undefined || next.type === "blocked") {
     turn.state.backlog.delete(client);
@@ -423,17 +431,17 @@ function takePending(turn: Turn, client: ClientState): Pending | null {
 }
 
 /** Moves the served clients to the end of the backlog, and requests another step if work remains. */
-function continueSoon(turn: Turn, served: Iterable<ClientState>): void {
+function requeueClients(turn: Turn, served: Iterable<ClientState>): void {
   const { backlog } = turn.state;
   for (const client of served) if (backlog.delete(client)) backlog.add(client);
   if (backlog.size > 0) wakeBy(turn, turn.nowMs);
 }
 
 /** Keeps a task alive on behalf of a pseudo-client, such as a variable or queue. */
-export function keepFor(turn: Turn, name: string, task: Task): void {
+export function retainFor(turn: Turn, name: string, task: Task): void {
   const id = clientId(name);
   const client = getOrInsert(turn.state.clients, id, () => new ClientState(id));
-  want(turn, client, task);
+  addDesire(turn, client, task);
 }
 
 export function releaseFor(turn: Turn, name: string, keys: Iterable<TaskKey>): void {
@@ -448,7 +456,7 @@ export function releaseFor(turn: Turn, name: string, keys: Iterable<TaskKey>): v
   dropIfIdle(turn.state, client);
 }
 
-function want(turn: Turn, client: ClientState, task: Task): void {
+function addDesire(turn: Turn, client: ClientState, task: Task): void {
   stimulate(turn, "client-desires-keys");
   desire(client, task);
   if (task.state === "released") recommend(turn, task, "waiting");
@@ -456,10 +464,10 @@ function want(turn: Turn, client: ClientState, task: Task): void {
 }
 
 /** Makes a client desire a key that was kept for it, and reports the key's state. */
-export function handOver(turn: Turn, client: ClientState, key: TaskKey): void {
+export function transferToClient(turn: Turn, client: ClientState, key: TaskKey): void {
   const task = turn.state.tasks.get(key);
   if (task === undefined) return;
-  want(turn, client, task);
+  addDesire(turn, client, task);
   report(turn, client, task);
 }
 
@@ -469,7 +477,7 @@ function fire(turn: Turn, client: ClientId, keys: Iterable<TaskKey>): boolean {
   for (const key of keys) {
     const task = turn.state.tasks.get(key);
     const isOver = task === undefined || task.state === "memory" || task.state === "erred";
-    if (!isOver) keepFor(turn, fireAndForget, task);
+    if (!isOver) retainFor(turn, fireAndForget, task);
   }
   return true;
 }

@@ -2,14 +2,14 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import {
-  added,
   copyOf,
   firstOf,
   has,
   type Relation,
-  removed,
+  sampleFrom,
   sizeOf,
-  someFrom,
+  withItem,
+  withoutItem,
 } from "./collections.js";
 
 describe("relations", () => {
@@ -22,7 +22,7 @@ describe("relations", () => {
         const model = new Set<{ id: number }>();
         for (const { add, at } of edits) {
           const item = items[at] as { id: number };
-          relation = add ? added(relation, item) : removed(relation, item);
+          relation = add ? withItem(relation, item) : withoutItem(relation, item);
           if (add) model.add(item);
           else model.delete(item);
           expect(has(relation, item)).toBe(add);
@@ -37,9 +37,9 @@ describe("relations", () => {
   it("return consecutive items from any starting index", () => {
     const items = Array.from({ length: 20 }, (_, id) => ({ id }));
     const relationOf = (count: number) =>
-      items.slice(0, count).reduce<Relation<{ id: number }>>(added, null);
+      items.slice(0, count).reduce<Relation<{ id: number }>>(withItem, null);
     const idsOf = (count: number, from: number) =>
-      someFrom(relationOf(count), from, 3).map(({ id }) => id);
+      sampleFrom(relationOf(count), from, 3).map(({ id }) => id);
     expect(idsOf(0, 5)).toEqual([]);
     expect(idsOf(1, 5)).toEqual([0]);
     expect(idsOf(3, 1)).toEqual([0, 1, 2]);

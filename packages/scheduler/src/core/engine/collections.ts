@@ -8,10 +8,10 @@ export type Relation<T extends object> = null | T | T[] | Set<T>;
 
 const arrayMax = 16;
 
-const none: readonly never[] = Object.freeze([]);
+const noItems: readonly never[] = Object.freeze([]);
 
 /** Adds `item` unless it is present, and returns the updated relation. */
-export function added<T extends object>(relation: Relation<T>, item: T): Relation<T> {
+export function withItem<T extends object>(relation: Relation<T>, item: T): Relation<T> {
   if (relation === null) return item;
   if (relation instanceof Set) return relation.add(item);
   if (!Array.isArray(relation)) return relation === item ? relation : [relation, item];
@@ -22,7 +22,7 @@ export function added<T extends object>(relation: Relation<T>, item: T): Relatio
 }
 
 /** Removes `item` if it is present, and returns the updated relation. */
-export function removed<T extends object>(relation: Relation<T>, item: T): Relation<T> {
+export function withoutItem<T extends object>(relation: Relation<T>, item: T): Relation<T> {
   if (relation === null) return null;
   if (relation instanceof Set) {
     relation.delete(item);
@@ -61,15 +61,15 @@ export function firstOf<T extends object>(relation: Relation<T>): T | null {
 const copiedMax = 1_000;
 
 /** The items to loop over. The relation must not change meanwhile: see {@link copyOf}. */
-export function each<T extends object>(relation: Relation<T>): Iterable<T> & object {
-  if (relation === null) return none;
+export function itemsOf<T extends object>(relation: Relation<T>): Iterable<T> & object {
+  if (relation === null) return noItems;
   if (Array.isArray(relation)) return relation;
   if (!(relation instanceof Set)) return [relation];
   return relation.size > copiedMax ? relation : [...relation];
 }
 
 /** Returns up to `count` consecutive items, starting at index `from` and wrapping around. */
-export function someFrom<T extends object>(
+export function sampleFrom<T extends object>(
   relation: Relation<T>,
   from: number,
   count: number,

@@ -68,10 +68,10 @@ export function bornInMemory(turn: Turn, key: TaskKey): Task {
 export function dropTask(state: EngineState, task: Task): void {
   state.tasks.delete(task);
   if (isSet(task, flag.actor)) state.actors.delete(task);
-  leaveGroup(state, task.group, task.state);
+  removeFromGroup(state, task.group, task.state);
   task.constraint.size -= 1;
   if (task.constraint.size === 0) state.constraints.delete(task.constraint.id);
-  task.spec?.leave(task.item);
+  task.spec?.release(task.item);
   if (task.spec instanceof Slab && task.spec.live === 0) dropTemplates(state, task.spec);
   task.spec = null;
 }
@@ -166,17 +166,17 @@ function joinGroup(state: EngineState, group: TaskGroup): void {
   if (prefix.size === 0) state.prefixes.set(prefix.name, prefix);
   group.size += 1;
   prefix.size += 1;
-  prefix.made += 1;
+  prefix.created += 1;
   count(state, prefix, codeOf("released"), 1);
 }
 
 /** Subtracts a task in state `last` from the counts, and removes its group if that is now empty. */
-function leaveGroup(state: EngineState, group: TaskGroup, last: TaskStateName): void {
+function removeFromGroup(state: EngineState, group: TaskGroup, last: TaskStateName): void {
   const { prefix } = group;
   group.size -= 1;
   prefix.size -= 1;
   count(state, prefix, codeOf(last), -1);
-  if (prefix.size === 0) prefix.made = prefix.failed = 0;
+  if (prefix.size === 0) prefix.created = prefix.failed = 0;
   if (group.size > 0) return;
   state.groups.delete(group.name);
   group.dependencies = new Set();

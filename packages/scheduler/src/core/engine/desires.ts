@@ -4,15 +4,15 @@
 import { clientId, type SchedulerToClient, taskKey, type WireKey } from "@acme/protocol";
 import { coreLimits } from "../limits.js";
 import { reorder } from "../policy/ready-queue.js";
-import { added, copyOf, has, removed, sizeOf } from "./collections.js";
+import { copyOf, has, sizeOf, withItem, withoutItem } from "./collections.js";
 import { erredMessage } from "./errors.js";
-import { type ClientState, flag, isSet, rareOf, type Task } from "./model.js";
+import { type ClientState, extrasOf, flag, isSet, type Task } from "./model.js";
 import type { EngineState } from "./state.js";
 import { recommend, recommendRelease } from "./task-states.js";
 import { type Turn, toClient } from "./turn.js";
 
 export function desire(client: ClientState, task: Task): void {
-  task.whoWants = added(task.whoWants, client);
+  task.whoWants = withItem(task.whoWants, client);
   client.wants.add(task);
   if (isSet(task, flag.postponed)) resume(task);
 }
@@ -20,7 +20,7 @@ export function desire(client: ClientState, task: Task): void {
 /** Removes a client's interest in a task, and releases the task if nothing else needs it. */
 export function undesire(turn: Turn, client: ClientState, task: Task): void {
   if (!client.wants.delete(task)) return;
-  task.whoWants = removed(task.whoWants, client);
+  task.whoWants = withoutItem(task.whoWants, client);
   if (task.whoWants !== null) return;
   if (sizeOf(task.dependents) === 0) recommend(turn, task, "forgotten");
   else if (task.waiters === 0) recommendRelease(turn, task);
@@ -60,9 +60,9 @@ function postpone(root: Task): void {
   if (sizeOf(root.dependents) > 0) return;
   const stack = [root];
   for (let task = stack.pop(); task !== undefined; task = stack.pop()) {
-    if (isSet(task, flag.postponed) || !isStillToRun(task)) continue;
+    if (isSet(task, flag.postponed) || !isUnfinished(task)) continue;
     task.flags |= flag.postponed;
-    rareOf(task).userPriority = task.userPriority;
+    extrasOf(task).userPriority = task.userPriority;
     task.userPriority = coreLimits.postponedPriority;
     reorder(task);
     for (const input of copyOf(task.dependencies)) {
@@ -77,20 +77,20 @@ export function resume(root: Task): void {
   for (let task = stack.pop(); task !== undefined; task = stack.pop()) {
     if (!isSet(task, flag.postponed)) continue;
     task.flags &= ~flag.postponed;
-    task.userPriority = rareOf(task).userPriority;
+    task.userPriority = extrasOf(task).userPriority;
     reorder(task);
     for (const input of copyOf(task.dependencies)) stack.push(input);
   }
 }
 
-const isStillToRun = ({ state }: Task): boolean =>
+const isUnfinished = ({ state }: Task): boolean =>
   state === "released" || state === "waiting" || state === "queued" || state === "no-worker";
 
 export const fireAndForget = clientId("fire-and-forget");
 
 /** Checks for a pseudo-client, such as a variable's, which has no connection and expects none. */
-export const isPseudo = ({ link, lingerUntilMs }: ClientState): boolean =>
-  link < 0 && lingerUntilMs === Number.POSITIVE_INFINITY;
+export const isPseudo = ({ link, reconnectDeadlineMs }: ClientState): boolean =>
+  link < 0 && reconnectDeadlineMs === Number.POSITIVE_INFINITY;
 
 export function dropIfIdle(state: EngineState, client: ClientState): void {
   if (isPseudo(client) && client.wants.size === 0) state.clients.delete(client.id);

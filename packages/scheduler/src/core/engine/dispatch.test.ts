@@ -84,5 +84,5 @@ it.each([
 ])("with arguments of %i bytes, sends %i tasks of a chain ahead", (bytes, ahead) => {
   const { world, send } = cluster();
   send(`graph c a b(a) c(b) item=${bytes}`);
-  expect(world.state.ahead.size).toBe(ahead);
+  expect(world.state.sentAhead.size).toBe(ahead);
 });

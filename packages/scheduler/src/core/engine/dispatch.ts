@@ -11,7 +11,7 @@ import {
 import { coreLimits } from "../limits.js";
 import { loadChanged } from "../policy/open-workers.js";
 import { dequeue } from "../policy/ready-queue.js";
-import { each, has, someFrom } from "./collections.js";
+import { has, itemsOf, sampleFrom } from "./collections.js";
 import { adoptRun } from "./former-runs.js";
 import { flag, isNative, isSet, type Task, templateOf, type WorkerState } from "./model.js";
 import { beginProcessing, unreserve } from "./processing.js";
@@ -22,7 +22,7 @@ import { type Turn, toWorker } from "./turn.js";
 type ComputeTask = Extract<SchedulerToWorker, { op: "compute-task" }>;
 
 // Shared by all tasks without dependencies, which is safe because messages are never mutated.
-const nothing = new Map<WireKey, never>();
+const noDependencies = new Map<WireKey, never>();
 
 /** Sends a ready task to a worker. */
 export function dispatch(turn: Turn, task: Task, worker: WorkerState): void {
@@ -60,12 +60,12 @@ function computeMessage(turn: Turn, task: Task, worker: WorkerState): ComputeTas
     run_id: task.runId,
     priority: [-task.userPriority, task.order],
     stimulus_id: turn.stimulus,
-    who_has: some ? holders(turn, task, worker) : nothing,
-    nbytes: some ? sizes(task) : nothing,
+    who_has: some ? holders(turn, task, worker) : noDependencies,
+    nbytes: some ? sizes(task) : noDependencies,
     run_spec: runSpec(turn, task, worker),
     resource_restrictions: task.constraint.spec.resources ?? null,
     actor: isSet(task, flag.actor),
-    annotations: task.rare?.annotations ?? task.constraint.annotations,
+    annotations: task.extras?.annotations ?? task.constraint.annotations,
     span_id: null,
   };
   return message;
@@ -73,7 +73,7 @@ function computeMessage(turn: Turn, task: Task, worker: WorkerState): ComputeTas
 
 function holders(turn: Turn, task: Task, worker: WorkerState): Map<WireKey, string[]> {
   const found = new Map<WireKey, string[]>();
-  for (const dependency of each(task.dependencies)) {
+  for (const dependency of itemsOf(task.dependencies)) {
     found.set(dependency.wire, addresses(dependency, worker, turn.state.runs));
   }
   return found;
@@ -84,12 +84,12 @@ function holders(turn: Turn, task: Task, worker: WorkerState): Map<WireKey, stri
 // holder serves every request.
 function addresses(input: Task, reader: WorkerState, from: number): string[] {
   if (has(input.whoHas, reader)) return [reader.address];
-  return someFrom(input.whoHas, from, coreLimits.fetchPlaces).map(({ address }) => address);
+  return sampleFrom(input.whoHas, from, coreLimits.listedReplicas).map(({ address }) => address);
 }
 
 function sizes(task: Task): Map<WireKey, number> {
   const found = new Map<WireKey, number>();
-  for (const dependency of each(task.dependencies)) {
+  for (const dependency of itemsOf(task.dependencies)) {
     found.set(dependency.wire, Math.max(0, dependency.nbytes));
   }
   return found;
@@ -185,7 +185,7 @@ function joinedPickle({ body }: Template, item: Uint8Array, buffers: Serialized 
 export function leaveQueue(turn: Turn, task: Task): void {
   if (isSet(task, flag.alone)) {
     task.flags &= ~flag.alone;
-    turn.state.alone.delete(task);
+    turn.state.isolationQueue.delete(task);
     for (const worker of turn.state.workers.values()) {
       if (worker.reservedFor !== task) continue;
       unreserve(turn, worker);

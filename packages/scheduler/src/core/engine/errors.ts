@@ -2,7 +2,7 @@
 // value codec is needed to write or read them. They can later be converted to pickles for Python clients.
 import { type Death, plainErrorOf, Serialized } from "@acme/protocol";
 import { firstOf } from "./collections.js";
-import type { ClientState, Rare, Task, WorkerState } from "./model.js";
+import type { ClientState, Task, TaskExtras, WorkerState } from "./model.js";
 
 type SchedulerErrorCode =
   "KILLED_WORKER" | "NO_VALID_WORKER" | "ACTOR_LOST" | "TRANSFER_FAILED" | "JS_ERROR" | "BAD_GRAPH";
@@ -16,7 +16,7 @@ export interface LastDeath {
   /** Undefined if the cause was not reported. */
   readonly death?: Death | undefined;
   /** The worker's error message, or undefined if the worker died too. */
-  readonly words?: string | undefined;
+  readonly message?: string | undefined;
 }
 
 /** The task killed too many executors or workers (dask's KilledWorker). */
@@ -24,7 +24,7 @@ export function killedWorker(
   task: Task,
   { address: worker, memoryLimitBytes }: WorkerState,
   deaths: number,
-  { death = "gone", words }: LastDeath,
+  { death = "gone", message: words }: LastDeath,
 ): Serialized {
   const advice = "Look for memory use or a crash in native code; see the worker's log.";
   const message =
@@ -63,12 +63,12 @@ export function transferFailed(task: Task, input: Task, to: WorkerState, why: st
 }
 
 /** Wraps the text of a JavaScript error, for clients that cannot decode its payload. */
-function thrownInJs({ exceptionText, tracebackText }: Rare): Serialized {
+function thrownInJs({ exceptionText, tracebackText }: TaskExtras): Serialized {
   return schedulerError("JS_ERROR", exceptionText, { stack: tracebackText });
 }
 
 /** A graph update that cannot be applied. */
-export function badGraph(message: string): Serialized {
+export function badGraphError(message: string): Serialized {
   return schedulerError("BAD_GRAPH", message);
 }
 
@@ -84,16 +84,16 @@ function readable(value: unknown): unknown {
 
 /** Builds a `task-erred` message. Python clients receive JavaScript errors as text. */
 export function erredMessage(task: Task, { acme }: ClientState) {
-  const { rare } = task.rare?.blame ?? task;
-  const exception = rare?.exception ?? new Uint8Array(0);
+  const { extras } = task.extras?.blame ?? task;
+  const exception = extras?.exception ?? new Uint8Array(0);
   const isClosed = acme === 0 && exception instanceof Serialized && exception.isAcme;
   return {
     op: "task-erred" as const,
     key: task.wire,
-    exception: isClosed ? thrownInJs(rare as Rare) : exception,
-    traceback: isClosed ? null : (rare?.traceback ?? null),
+    exception: isClosed ? thrownInJs(extras as TaskExtras) : exception,
+    traceback: isClosed ? null : (extras?.traceback ?? null),
     // Our clients hand these back after a reconnect, for the dashboard and for Python clients.
-    ...(acme > 0 && rare?.exceptionText ? { exception_text: rare.exceptionText } : {}),
-    ...(acme > 0 && rare?.tracebackText ? { traceback_text: rare.tracebackText } : {}),
+    ...(acme > 0 && extras?.exceptionText ? { exception_text: extras.exceptionText } : {}),
+    ...(acme > 0 && extras?.tracebackText ? { traceback_text: extras.tracebackText } : {}),
   };
 }

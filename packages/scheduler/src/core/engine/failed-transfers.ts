@@ -2,9 +2,9 @@
 // holders are unreachable. Such a value is pinned: its dependents run on a worker that holds it, or fail.
 // On Dask's scheduler they would wait forever.
 import { coreLimits } from "../limits.js";
-import { each, has, sizeOf } from "./collections.js";
+import { has, itemsOf, sizeOf } from "./collections.js";
 import { transferFailed } from "./errors.js";
-import { flag, isSet, type Processing, rareOf, type Task, type WorkerState } from "./model.js";
+import { extrasOf, flag, isSet, type Processing, type Task, type WorkerState } from "./model.js";
 import type { EngineState } from "./state.js";
 import { recommend } from "./task-states.js";
 import { freeKey, log, type Turn } from "./turn.js";
@@ -13,15 +13,15 @@ import { isRunning, mayRunOn } from "./valid-workers.js";
 /** Checks whether the transfer of one of the task's dependencies has failed. */
 export function hasPinnedInput(task: Task): boolean {
   if (task.dependencies === null) return false;
-  for (const input of each(task.dependencies)) if (isSet(input, flag.pinned)) return true;
+  for (const input of itemsOf(task.dependencies)) if (isSet(input, flag.pinned)) return true;
   return false;
 }
 
 /** Returns an eligible worker with all pinned inputs. Null if none exists or no input is pinned. */
 export function pinnedWorker(state: EngineState, task: Task): WorkerState | null {
   if (!hasPinnedInput(task)) return null;
-  const pinned = [...each(task.dependencies)].filter((input) => isSet(input, flag.pinned));
-  for (const worker of each((pinned[0] as Task).whoHas)) {
+  const pinned = [...itemsOf(task.dependencies)].filter((input) => isSet(input, flag.pinned));
+  for (const worker of itemsOf((pinned[0] as Task).whoHas)) {
     const isOpen = isRunning(worker) && worker.reservedFor === null;
     const hasAll = pinned.every((input) => has(input.whoHas, worker));
     if (isOpen && hasAll && mayRunOn(state, task, worker)) return worker;
@@ -41,7 +41,7 @@ export function transferRaised(turn: Turn, worker: WorkerState, input: Task, why
   for (const task of waitingFor(input, worker)) {
     if (counts) input.flags |= flag.pinned;
     if (isFinal && pinnedWorker(turn.state, task) === null) fail(turn, task, input, why);
-    else placeAgain(turn, task);
+    else reassign(turn, task);
   }
 }
 
@@ -54,18 +54,18 @@ export function transferMissed(turn: Turn, worker: WorkerState, input: Task): vo
   const { state, nowMs } = turn;
   for (const task of waitingFor(input, worker)) {
     const processing = task.processing as Processing;
-    const { missed } = processing;
-    const isOpen = missed !== null && !has(missed.input.whoHas, worker);
-    if (isOpen && missed.input !== input) continue;
-    const heardMs = Math.min(...Array.from(each(input.whoHas), (holder) => holder.lastSeenMs));
-    if (!isOpen || nowMs - heardMs >= coreLimits.silentMs) {
-      processing.missed = { input, sinceMs: nowMs };
+    const { missingInput } = processing;
+    const isOpen = missingInput !== null && !has(missingInput.input.whoHas, worker);
+    if (isOpen && missingInput.input !== input) continue;
+    const heardMs = Math.min(...Array.from(itemsOf(input.whoHas), (holder) => holder.lastSeenMs));
+    if (!isOpen || nowMs - heardMs >= coreLimits.probeAfterMs) {
+      processing.missingInput = { input, sinceMs: nowMs };
       continue;
     }
-    const lastedMs = heardMs - missed.sinceMs;
-    if (lastedMs < coreLimits.silentMs) continue;
+    const lastedMs = heardMs - missingInput.sinceMs;
+    if (lastedMs < coreLimits.probeAfterMs) continue;
     input.flags |= flag.pinned;
-    if (pinnedWorker(state, task) !== null) placeAgain(turn, task);
+    if (pinnedWorker(state, task) !== null) reassign(turn, task);
     else if (lastedMs >= (state.settings.workerTtlMs ?? Number.POSITIVE_INFINITY)) {
       fail(turn, task, input, `every attempt in ${Math.round(lastedMs / 1000)} s has failed`);
     }
@@ -77,12 +77,12 @@ function waitingFor(input: Task, worker: WorkerState): Task[] {
   if (input.state !== "memory" || input.whoHas === null || has(input.whoHas, worker)) return [];
   // Iterate over the smaller collection, since either may hold a million tasks.
   const hasFewer = sizeOf(input.dependents) < worker.processing.size;
-  return [...(hasFewer ? each(input.dependents) : worker.processing)].filter(
+  return [...(hasFewer ? itemsOf(input.dependents) : worker.processing)].filter(
     (task) => task.processing?.worker === worker && has(task.dependencies, input),
   );
 }
 
-function placeAgain(turn: Turn, task: Task): void {
+function reassign(turn: Turn, task: Task): void {
   // A task that is suspected of killing a worker goes to any empty worker. Clear that flag, so that the
   // task can go to the worker that holds its input.
   task.flags &= ~flag.suspect;
@@ -91,7 +91,7 @@ function placeAgain(turn: Turn, task: Task): void {
 
 function fail(turn: Turn, task: Task, input: Task, why: string): void {
   const { worker } = task.processing as Processing;
-  const rare = rareOf(task);
+  const rare = extrasOf(task);
   rare.blame = task;
   rare.exception = transferFailed(task, input, worker, why);
   rare.exceptionText = String(rare.exception.header.get("message"));

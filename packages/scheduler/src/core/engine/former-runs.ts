@@ -8,9 +8,9 @@ import { has } from "./collections.js";
 import { flag, isSet, type Task, type WorkerState } from "./model.js";
 import type { EngineState, FormerRun } from "./state.js";
 import { flushFreed, freeKey, type Turn, wakeBy } from "./turn.js";
-import { fits, isNamed, isRunning, validWorkers } from "./valid-workers.js";
+import { isNamed, isRunning, meetsRestrictions, validWorkers } from "./valid-workers.js";
 
-export function bringRuns(
+export function adoptRunningTasks(
   turn: Turn,
   worker: WorkerState,
   { running = new Map(), resumes = false }: WorkerRegistration,
@@ -23,17 +23,17 @@ export function bringRuns(
     const known = { worker, untilMs, runId: runId as RunId, resumes };
     const run = { ...known, hasEnded: false, isDropped: false };
     formerRuns.set(key, run);
-    if (isElsewhere(turn, turn.state.tasks.get(key))) drop(turn, key, run);
-    worker.broughtRuns.push(key);
+    if (isAssignedElsewhere(turn, turn.state.tasks.get(key))) drop(turn, key, run);
+    worker.runningAtRegistration.push(key);
   }
   flushFreed(turn);
 }
 
 /** Checks whether the task was sent to another worker, or has ended. */
-function isElsewhere({ state }: Turn, task: Task | undefined): boolean {
+function isAssignedElsewhere({ state }: Turn, task: Task | undefined): boolean {
   if (task === undefined) return false;
   const isOver = task.state === "memory" || task.state === "erred";
-  return isOver || task.state === "processing" || state.ahead.has(task);
+  return isOver || task.state === "processing" || state.sentAhead.has(task);
 }
 
 /**
@@ -57,13 +57,15 @@ function forget(turn: Turn, key: TaskKey): void {
 /** Returns the worker that is already running the task and may continue it, or null. */
 export function formerWorker({ state }: Turn, task: Task): WorkerState | null {
   const worker = state.formerRuns.size === 0 ? undefined : state.formerRuns.get(task.key)?.worker;
-  // A worker that is not ready yet gets its tasks later, in `takeUpRuns`.
-  if (worker === undefined || worker.broughtRuns.length > 0) return null;
+  // A worker that is not ready yet gets its tasks later, in `assignRunningTasks`.
+  if (worker === undefined || worker.runningAtRegistration.length > 0) return null;
   if (worker.link < 0 || !mayContinue(state, worker)) return null;
   if (worker.reservedFor !== null || isSet(task, flag.suspect | flag.actor)) return null;
   const { constraint } = task;
   if (isRunning(worker)) return validWorkers(state, constraint).has(worker) ? worker : null;
-  return fits(constraint.spec, worker) && isNamed(constraint.spec, worker) ? worker : null;
+  return meetsRestrictions(constraint.spec, worker) && isNamed(constraint.spec, worker)
+    ? worker
+    : null;
 }
 
 /** A worker that is draining starts no tasks, but finishes those that it has started. */
@@ -91,15 +93,16 @@ export function adoptRun(turn: Turn, key: TaskKey, worker: WorkerState): RunId |
   if (run.worker !== worker || !(run.resumes || run.hasEnded)) drop(turn, key, run);
   if (run.isDropped) flushFreed(turn);
   // Keep the record if its worker is not ready yet, because that worker may still steal the task back.
-  if (run.worker === worker || run.worker.broughtRuns.length === 0) formerRuns.delete(key);
+  if (run.worker === worker || run.worker.runningAtRegistration.length === 0)
+    formerRuns.delete(key);
   return run.isDropped ? null : run.runId;
 }
 
 /** Records that a former run has finished. Returns true if the result is kept for a later assignment. */
-export function endedEarly(turn: Turn, key: TaskKey, worker: WorkerState): boolean {
+export function onFormerRunFinished(turn: Turn, key: TaskKey, worker: WorkerState): boolean {
   const run = turn.state.formerRuns.get(key);
   if (run?.worker !== worker) return false;
-  if (run.isDropped || isElsewhere(turn, turn.state.tasks.get(key))) {
+  if (run.isDropped || isAssignedElsewhere(turn, turn.state.tasks.get(key))) {
     turn.state.formerRuns.delete(key);
     return false;
   }
@@ -115,7 +118,7 @@ export function disownResult(turn: Turn, key: TaskKey): void {
 }
 
 /** Frees a former run that failed before its task was assigned, so that the worker drops the error. */
-export function failedEarly(turn: Turn, key: TaskKey, worker: WorkerState): void {
+export function onFormerRunFailed(turn: Turn, key: TaskKey, worker: WorkerState): void {
   if (turn.state.formerRuns.get(key)?.worker !== worker) return;
   forget(turn, key);
   flushFreed(turn);

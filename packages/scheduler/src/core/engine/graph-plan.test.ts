@@ -4,7 +4,7 @@ import { clientId, Serialized, type TaskKey, type UnfoldedGraph } from "@acme/pr
 import { expect, it } from "vitest";
 import { newState, type SchedulerState } from "../features/table.js";
 import { newOutbox, type Outbox } from "../outbox.js";
-import { each } from "./collections.js";
+import { itemsOf } from "./collections.js";
 import { randomBelow } from "./state.js";
 import { step } from "./step.js";
 import { validate } from "./validate.js";
@@ -53,7 +53,7 @@ class World {
       .map((task) => ({
         key: task.key,
         state: task.state,
-        needs: Array.from(each(task.dependencies), (one) => one.key).sort(),
+        needs: Array.from(itemsOf(task.dependencies), (one) => one.key).sort(),
         wanted: task.whoWants !== null,
         retries: task.retries,
         spec: [
@@ -133,7 +133,7 @@ it("keeps existing dependencies alive until the last part is applied", () => {
   expect(world.state.backlog.size).toBeGreaterThan(0);
   world.release(inputs);
   const needed = new Set(
-    Array.from(world.state.tasks.values()).flatMap((task) => [...each(task.dependencies)]),
+    Array.from(world.state.tasks.values()).flatMap((task) => [...itemsOf(task.dependencies)]),
   );
   for (const task of world.state.tasks.values()) {
     if (String(task.key).startsWith("in-")) expect(needed.has(task)).toBe(true);

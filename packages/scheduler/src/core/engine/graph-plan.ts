@@ -58,7 +58,7 @@ export function planNative(state: EngineState, graph: NativeGraph): GraphPlan {
       task.item = index % graph.slab_tasks;
       slab.use(task.item);
       slab.templateAt(task.item).tasks += 1;
-      if (slab.live === 1) keepTemplates(state, slab);
+      if (slab.live === 1) registerTemplates(state, slab);
       task.retries = typeof retries === "number" ? retries : (retries.get(index) ?? 0);
       task.userPriority = typeof priority === "number" ? priority : (priority.get(index) ?? 0);
     },
@@ -82,7 +82,7 @@ function internTemplate(
 }
 
 /** Registers a slab's templates when its first task is created. */
-function keepTemplates(state: EngineState, slab: Slab): void {
+function registerTemplates(state: EngineState, slab: Slab): void {
   const templates = slab.templates instanceof Template ? [slab.templates] : slab.templates;
   for (const template of new Set(templates)) {
     template.slabs += 1;
@@ -107,7 +107,7 @@ function makeSlabs(graph: NativeGraph, templates: { template: Template }[]): Sla
   const slabs: Slab[] = [];
   for (let i = 0; i < count; i++) {
     const tasks = Math.min(per, n - i * per);
-    const offsets = words(frames[2 * i] as Uint8Array);
+    const offsets = asUint32Array(frames[2 * i] as Uint8Array);
     const bytes = ownedBytes(frames[2 * i + 1] as Uint8Array);
     checkOffsets(offsets, tasks + 1, bytes.byteLength);
     const own = typeof of === "number" ? pick(of) : of.slice(i * per, i * per + tasks).map(pick);
@@ -144,14 +144,14 @@ function checkOffsets(offsets: Uint32Array, length: number, end: number): void {
 }
 
 /** Views a frame as little-endian 32-bit words, copying it if it is not aligned. */
-function words(frame: Uint8Array): Uint32Array {
+function asUint32Array(frame: Uint8Array): Uint32Array {
   check(frame.byteLength % 4 === 0, "offsets are not whole words");
   const bytes = frame.byteOffset % 4 === 0 ? ownedBytes(frame) : frame.slice();
   return new Uint32Array(bytes.buffer, bytes.byteOffset, bytes.byteLength / 4);
 }
 
 function dependencyRows(graph: NativeGraph, limit: number): DependencyRows | null {
-  const own = graph.dependencies === null ? null : ownRows(graph, limit);
+  const own = graph.dependencies === null ? null : nativeRows(graph, limit);
   const shared = graph.templates.some((one) => one.dependencies.length > 0);
   if (!shared) return own;
   for (const one of graph.templates) {
@@ -160,11 +160,11 @@ function dependencyRows(graph: NativeGraph, limit: number): DependencyRows | nul
   return withShared(graph, own);
 }
 
-function ownRows(graph: NativeGraph, limit: number): DependencyRows {
+function nativeRows(graph: NativeGraph, limit: number): DependencyRows {
   const frames = graph.dependencies?.frames ?? [];
   check(frames.length === 2, "dependencies must have two frames");
-  const offsets = words(frames[0] as Uint8Array);
-  const indices = words(frames[1] as Uint8Array);
+  const offsets = asUint32Array(frames[0] as Uint8Array);
+  const indices = asUint32Array(frames[1] as Uint8Array);
   checkOffsets(offsets, graph.keys.length + 1, indices.length);
   for (const index of indices) check(index < limit, "a task needs an unknown key");
   return { offsets, indices };
@@ -205,18 +205,25 @@ export function cutGraph(plan: GraphPlan): GraphCut | null {
   const isNeeded = neededFor(plan, isDesired, indexAt);
   if (isNeeded === null) return null;
   const inOrder = new Uint32Array(n);
-  const placeOf = new Uint32Array(n).fill(nowhere);
+  const positionOf = new Uint32Array(n).fill(nowhere);
   let count = 0;
   for (let place = 0; place < n; place++) {
     const index = indexAt(place);
     if (isNeeded[index] === 0) continue;
-    placeOf[index] = count;
+    positionOf[index] = count;
     inOrder[count] = index;
     count += 1;
   }
   const order = inOrder.subarray(0, count);
   const externals = plan.externals.filter((_, i) => isNeeded[n + i] === 1);
-  return { plan, isDesired, order, placeOf, externals, lastUse: lastUses(plan, order, placeOf) };
+  return {
+    plan,
+    isDesired,
+    order,
+    positionOf,
+    externals,
+    lastUse: lastUses(plan, order, positionOf),
+  };
 }
 
 /** Marks with 1 each task and external that a desired key needs. Null if a task precedes a dependency. */
@@ -255,7 +262,7 @@ function inverse(ranks: ArrayLike<number>, n: number): Uint32Array | null {
 function lastUses(
   { rows }: GraphPlan,
   order: Uint32Array,
-  placeOf: Uint32Array,
+  positionOf: Uint32Array,
 ): Uint32Array | null {
   if (rows === null) return null;
   const last = new Uint32Array(order.length);
@@ -263,7 +270,7 @@ function lastUses(
   for (let place = 0; place < order.length; place++) {
     const index = order[place] as number;
     for (let at = rows.offsets[index] as number; at < (rows.offsets[index + 1] as number); at++) {
-      const needed = placeOf[rows.indices[at] as number];
+      const needed = positionOf[rows.indices[at] as number];
       if (needed !== undefined) last[needed] = place;
     }
   }
@@ -294,7 +301,7 @@ export function partOf(cut: GraphCut, from: number, to: number): GraphPlan {
 }
 
 function rowsOf(
-  { plan: { keys, externals: all, rows }, order, placeOf }: GraphCut,
+  { plan: { keys, externals: all, rows }, order, positionOf }: GraphCut,
   from: number,
   to: number,
 ): Pick<GraphPlan, "externals" | "rows"> {
@@ -316,7 +323,7 @@ function rowsOf(
     const index = order[place] as number;
     for (let at = rows.offsets[index] as number; at < (rows.offsets[index + 1] as number); at++) {
       const needed = rows.indices[at] as number;
-      const there = placeOf[needed] ?? nowhere;
+      const there = positionOf[needed] ?? nowhere;
       indices.push(there >= from && there < to ? there - from : outside(needed));
     }
     offsets[place - from + 1] = indices.length;

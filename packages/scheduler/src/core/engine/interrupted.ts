@@ -6,7 +6,7 @@ import { loadChanged } from "../policy/open-workers.js";
 import { dispatch } from "./dispatch.js";
 import { killedWorker, type LastDeath } from "./errors.js";
 import { formerWorker, mayContinue } from "./former-runs.js";
-import { byPriority, flag, isSet, rareOf, type Task, type WorkerState } from "./model.js";
+import { byPriority, extrasOf, flag, isSet, type Task, type WorkerState } from "./model.js";
 import { requestSteal } from "./steal-requests.js";
 import { enter, recommend } from "./task-states.js";
 import { log, type Turn } from "./turn.js";
@@ -18,20 +18,20 @@ import { validWorkers } from "./valid-workers.js";
  * @param wasAlone - true if the worker had no other task
  */
 export function workerDied(turn: Turn, task: Task, worker: WorkerState, wasAlone: boolean): void {
-  const rare = rareOf(task);
+  const rare = extrasOf(task);
   const seceded = isSet(task, flag.suspect) && task.processing?.longRunning === true;
   if (task.processing?.isolated === true || seceded) {
     // The task ran in its own process or beside other tasks, so it is probably not the cause. Give up only
     // if this keeps happening.
     rare.losses += 1;
     if (rare.losses > coreLimits.isolatedLosses) {
-      giveUp(turn, task, worker);
+      failSuspect(turn, task, worker);
       return;
     }
   } else if (worker.reservedFor === task || (wasAlone && worker.acme === 0)) {
     rare.deaths += 1;
     if (rare.deaths > turn.state.settings.allowedFailures) {
-      giveUp(turn, task, worker);
+      failSuspect(turn, task, worker);
       return;
     }
   }
@@ -41,25 +41,25 @@ export function workerDied(turn: Turn, task: Task, worker: WorkerState, wasAlone
 
 /** Retries or fails a task whose executor died while the worker survived. */
 export function executorDied(turn: Turn, task: Task, worker: WorkerState, last: LastDeath): void {
-  const rare = rareOf(task);
+  const rare = extrasOf(task);
   rare.deaths += 1;
   if (rare.deaths > turn.state.settings.allowedFailures) {
     // The worker keeps the error until the key is freed there.
     rare.erredOn = [...(rare.erredOn ?? []), worker.address];
-    giveUp(turn, task, worker, last);
+    failSuspect(turn, task, worker, last);
     return;
   }
   task.flags |= flag.suspect;
   recommend(turn, task, "released");
 }
 
-function giveUp(
+function failSuspect(
   turn: Turn,
   task: Task,
   worker: WorkerState,
   last: LastDeath = { death: "gone" },
 ): void {
-  const rare = rareOf(task);
+  const rare = extrasOf(task);
   const deaths = rare.deaths + rare.losses;
   rare.blame = task;
   rare.exception = killedWorker(task, worker, deaths, last);
@@ -70,17 +70,17 @@ function giveUp(
 }
 
 /** A suspect that cannot be isolated gets a worker to itself. */
-export function queueAlone(turn: Turn, task: Task): void {
+export function queueForOwnWorker(turn: Turn, task: Task): void {
   enter(turn, task, "queued");
   task.flags |= flag.alone;
-  turn.state.alone.add(task);
+  turn.state.isolationQueue.add(task);
 }
 
 export function placeSuspects(turn: Turn): void {
   const state = turn.state;
-  if (state.alone.size === 0) return;
-  for (const task of [...state.alone].sort(byPriority)) {
-    const worker = ownWorker(turn, task);
+  if (state.isolationQueue.size === 0) return;
+  for (const task of [...state.isolationQueue].sort(byPriority)) {
+    const worker = dedicatedWorker(turn, task);
     if (worker === null) continue;
     worker.reservedFor = task;
     loadChanged(state, worker);
@@ -90,7 +90,7 @@ export function placeSuspects(turn: Turn): void {
 }
 
 /** Returns the worker already reserved for a suspect, or else the least occupied unreserved worker. */
-function ownWorker(turn: Turn, task: Task): WorkerState | null {
+function dedicatedWorker(turn: Turn, task: Task): WorkerState | null {
   let best: WorkerState | null = null;
   for (const worker of validWorkers(turn.state, task.constraint)) {
     if (worker.reservedFor === task) return worker;
@@ -101,18 +101,18 @@ function ownWorker(turn: Turn, task: Task): WorkerState | null {
 }
 
 /** Assigns a reconnected worker the tasks that it is already running, once its status allows that. */
-export function takeUpRuns(turn: Turn, worker: WorkerState): void {
-  if (worker.broughtRuns.length === 0 || !mayContinue(turn.state, worker)) return;
-  const keys = worker.broughtRuns;
-  worker.broughtRuns = [];
+export function assignRunningTasks(turn: Turn, worker: WorkerState): void {
+  if (worker.runningAtRegistration.length === 0 || !mayContinue(turn.state, worker)) return;
+  const keys = worker.runningAtRegistration;
+  worker.runningAtRegistration = [];
   for (const key of keys) {
     const task = turn.state.tasks.get(key);
-    if (task !== undefined) takeUp(turn, task);
+    if (task !== undefined) assignToFormerWorker(turn, task);
   }
 }
 
 /** Sends a ready task to the worker already running it. policy/place.ts handles tasks that become ready later. */
-function takeUp(turn: Turn, task: Task): void {
+function assignToFormerWorker(turn: Turn, task: Task): void {
   const { state, processing } = task;
   if (state === "queued" || state === "no-worker") {
     const worker = formerWorker(turn, task);

@@ -1,5 +1,5 @@
 // The scheduler's tasks, workers and clients, like Dask's TaskState, WorkerState and ClientState. There may
-// be millions of tasks, so each task field is one word, and rarely used fields are in `rare`.
+// be millions of tasks, so each task field is one word, and rarely used fields are in `extras`.
 // A "step" handles one batch of events. A worker's "window" is the work sent to it that has not finished. A
 // "template" is a function with its shared arguments, and a "slab" holds the run specs of many tasks.
 import {
@@ -82,11 +82,11 @@ export interface Processing {
   sentAtMs: number;
   demand: Demand;
   /** An input that the worker failed to fetch, and when it first reported that. */
-  missed: { readonly input: Task; readonly sinceMs: number } | null;
+  missingInput: { readonly input: Task; readonly sinceMs: number } | null;
   isolated: boolean;
   longRunning: boolean;
   /** When the task seceded, or Infinity if it has not. */
-  leftSlotMs: number;
+  secededAtMs: number;
   /** The pending steal request, if any. */
   steal: { stimulusId: StimulusId; thief: WorkerState } | null;
   /** True if the worker declined a steal because the task had started. */
@@ -124,7 +124,7 @@ export class Load {
 }
 
 /** Fields that few tasks need. */
-export class Rare {
+export class TaskExtras {
   exception: Uint8Array | Serialized | Pickled | null = null;
   traceback: Uint8Array | Serialized | Pickled | null = null;
   exceptionText = "";
@@ -169,7 +169,7 @@ export class Task {
   /** The size of the result, or −1 if unknown. */
   nbytes = -1;
   retries = 0;
-  rare: Rare | null = null;
+  extras: TaskExtras | null = null;
   readonly key: TaskKey;
   group: TaskGroup;
   constraint: Constraint;
@@ -188,9 +188,9 @@ export class Task {
 export const isSet = (task: Task, bit: number): boolean => (task.flags & bit) !== 0;
 
 /** Returns a task's rarely used fields, allocating them on first use. */
-export function rareOf(task: Task): Rare {
-  task.rare ??= new Rare();
-  return task.rare;
+export function extrasOf(task: Task): TaskExtras {
+  task.extras ??= new TaskExtras();
+  return task.extras;
 }
 
 /** Compares tasks in execution order: by user priority, then by `order`. */
@@ -198,7 +198,7 @@ export function byPriority(a: Task, b: Task): number {
   return b.userPriority - a.userPriority || a.order - b.order;
 }
 
-interface KnownTemplate {
+interface WorkerTemplate {
   /** The number of this worker's tasks that use the template. */
   inFlight: number;
   readonly bytes: number;
@@ -246,15 +246,15 @@ export class WorkerState {
   /** The worker's bucket in `open`, or −1 if it is not listed there. */
   bucket = -1;
   /** The templates cached on the worker, by content id, least recently used first. */
-  templates: Map<string, KnownTemplate> = new Map();
+  templates: Map<string, WorkerTemplate> = new Map();
   /** True if the worker is leaving deliberately, so that its tasks are not suspected of killing it. */
   leaving = false;
   /** A task suspected of killing a worker, which gets this worker to itself. */
   reservedFor: Task | null = null;
   /** The number of pending steal requests for which this worker is the thief. */
-  stealsComing = 0;
+  incomingSteals = 0;
   /** The tasks that were running at registration. Cleared once the worker accepts work. */
-  broughtRuns: TaskKey[] = [];
+  runningAtRegistration: TaskKey[] = [];
 
   constructor(registration: WorkerRegistration) {
     Object.assign(this, registration);
@@ -291,7 +291,7 @@ export interface GraphPlan {
   /** The cost of creating one task, against the step's budget of keys. */
   readonly keysPerTask: number;
   /** True if an earlier scheduler had this graph, so workers may hold its results. */
-  readonly isAgain?: boolean;
+  readonly isResubmitted?: boolean;
   /** The running task that submitted the graph. */
   readonly submittedBy?: TaskKey | undefined;
   /** Set for one part of a graph. Later parts need the `held` tasks; `of` counts all tasks, `before` earlier ones. */
@@ -315,7 +315,7 @@ export interface GraphCut {
   /** The indices of the tasks needed for the desired keys, in the order they are applied. */
   readonly order: Uint32Array;
   /** Each task's position in `order`, or `nowhere` if the task is not needed. */
-  readonly placeOf: Uint32Array;
+  readonly positionOf: Uint32Array;
   /** Maps each position to its last dependent's position (its own if it has none). Null without edges. */
   readonly lastUse: Uint32Array | null;
   /** Needed tasks outside of the graph. */
@@ -323,7 +323,7 @@ export interface GraphCut {
 }
 
 /** An item of work in a client's queue. */
-export type Pending =
+export type ClientWork =
   | { readonly type: "message"; readonly message: ClientToScheduler }
   /** One part of a large graph, as a range of positions. */
   | { readonly type: "part"; readonly cut: GraphCut; readonly from: number; readonly to: number }
@@ -340,21 +340,21 @@ export class ClientState {
   packages: ReadonlyMap<string, unknown> | null = null;
   wants = new TaskSet<Task>();
   /** Keys being scattered again. Their releases are ignored, since they refer to the old data. */
-  renewed: Set<TaskKey> | null = null;
+  rescattered: Set<TaskKey> | null = null;
   /** When a Dask client recently released each scattered key, in case it scatters the key again. */
   releasedData: Map<TaskKey, number> | null = null;
   /** When the client is removed unless it reconnects. Infinity while it is connected. */
-  lingerUntilMs = Number.POSITIVE_INFINITY;
+  reconnectDeadlineMs = Number.POSITIVE_INFINITY;
   /** True if the client runs inside a task. */
   isOfTask = false;
   /** The latest graph update applied. Updates arrive in order, even after a reconnect. */
   sequenceDone = -1;
   /** True once the client has sent the full list of its desired keys. */
-  isKnown = false;
+  hasSentKeys = false;
   /** Queued work, in order, so that no message overtakes an unapplied graph. */
-  pending: Pending[] = [];
+  pending: ClientWork[] = [];
   /** True if the client has been removed, and its keys are being released. */
-  departed = false;
+  isRemoved = false;
   /** A placeholder client that keeps tasks alive for the later parts of a large graph. */
   hold: ClientState | null = null;
   /** Unsent bytes on the client's connection, as last reported. */
@@ -375,21 +375,21 @@ export class TaskPrefix {
   resultBytes = 0;
   resultTransferUs = 0;
   /** The duration that is assumed until one has been measured. */
-  readonly unknownUs: number;
+  readonly defaultDurationUs: number;
   /** Live tasks. */
   size = 0;
   /** Live tasks by the code of their state. */
   states: number[] = new Array<number>(8).fill(0);
   /** The number of ready but unassigned tasks, by language. */
-  readonly unplaced: Map<string | undefined, number> = new Map();
+  readonly unassigned: Map<string | undefined, number> = new Map();
   /** Tasks created since the prefix last had no tasks. */
-  made = 0;
+  created = 0;
   /** Failures among those tasks, including tasks that have since been forgotten. */
   failed = 0;
 
   constructor(name: string, unknownMs: number = policyLimits.unknownDurationMs) {
     this.name = name;
-    this.unknownUs = unknownMs * 1000;
+    this.defaultDurationUs = unknownMs * 1000;
   }
 }
 

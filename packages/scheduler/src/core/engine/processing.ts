@@ -2,7 +2,7 @@
 // dispatch are subtracted later.
 import { assert } from "@acme/protocol";
 import { loadChanged } from "../policy/open-workers.js";
-import { book, demandOf } from "../policy/window.js";
+import { addDemand, demandOf } from "../policy/window.js";
 import { type Task, templateOf, type WorkerState } from "./model.js";
 import type { Turn } from "./turn.js";
 
@@ -18,19 +18,19 @@ export function beginProcessing(
     worker,
     sentAtMs: turn.nowMs,
     demand,
-    missed: null,
+    missingInput: null,
     isolated,
     longRunning: false,
-    leftSlotMs: Number.POSITIVE_INFINITY,
+    secededAtMs: Number.POSITIVE_INFINITY,
     steal: null,
     started: false,
   };
   const { formerRuns } = turn.state;
   if (formerRuns.size > 0 && formerRuns.get(task.key)?.worker === worker) addFirst(worker, task);
   else worker.processing.add(task);
-  book(worker.load, demand, 1);
+  addDemand(worker.load, demand, 1);
   loadChanged(turn.state, worker);
-  noteLeader(turn, task);
+  recordChainStart(turn, task);
 }
 
 /** Puts an already running task first, so that the tasks sent earlier can be stolen. */
@@ -41,7 +41,7 @@ function addFirst({ processing }: WorkerState, task: Task): void {
 }
 
 /** Records a task on an acme worker that may start a chain (see policy/chains.ts). */
-export function noteLeader(turn: Turn, task: Task): void {
+export function recordChainStart(turn: Turn, task: Task): void {
   if (task.waiters === 1 && (task.processing?.worker.acme ?? 0) > 0) turn.leaders.push(task);
 }
 
@@ -52,8 +52,8 @@ export function endProcessing(turn: Turn, task: Task): WorkerState {
   const worker = processing.worker;
   worker.processing.delete(task);
   if (processing.longRunning) worker.longRunning -= 1;
-  book(worker.load, processing.demand, -1);
-  if (processing.steal !== null) processing.steal.thief.stealsComing -= 1;
+  addDemand(worker.load, processing.demand, -1);
+  if (processing.steal !== null) processing.steal.thief.incomingSteals -= 1;
   if (worker.reservedFor === task) unreserve(turn, worker);
   const template = templateOf(task);
   if (template !== null) {
@@ -79,12 +79,12 @@ export function secede(turn: Turn, task: Task): void {
   if (processing === null || processing.longRunning) return;
   const worker = processing.worker;
   processing.longRunning = true;
-  processing.leftSlotMs = turn.nowMs;
+  processing.secededAtMs = turn.nowMs;
   // The subtasks that the task waits for may need this worker.
   if (worker.reservedFor === task) unreserve(turn, worker);
   worker.longRunning += 1;
-  book(worker.load, processing.demand, -1);
+  addDemand(worker.load, processing.demand, -1);
   processing.demand = { ...processing.demand, slots: 0 };
-  book(worker.load, processing.demand, 1);
+  addDemand(worker.load, processing.demand, 1);
   loadChanged(turn.state, worker);
 }

@@ -221,7 +221,7 @@ test("accepts a run that ends while its worker reconnects to the same scheduler"
   const { run_id } = order as { run_id: number };
   after(0, { type: "worker-gone", link: 2, reason: "connection lost" });
   const back = running(2, { running: new Map([["a", run_id]]), workers: 0 });
-  expect(toWorker(after(coreLimits.heldValuesMs, back))).toMatchObject([{ key: "a", run_id }]);
+  expect(toWorker(after(coreLimits.recoveredValuesMs, back))).toMatchObject([{ key: "a", run_id }]);
   expect(after(0, ends(2, "a", run_id)).ops).toEqual(["1 key-in-memory"]);
 });
 
@@ -316,7 +316,7 @@ test("a new graph cannot have failed yet: its tasks run", () => {
   const failed = new Map([[0, { exception: Serialized.acme([]), traceback: null }]]);
   after(0, worker(2), client(1), clientSends(1, update(["a"], { failed })));
   expect(stateOf("a")).toBe("processing");
-  expect(state.tasks.get("a" as TaskKey)?.rare?.exception ?? null).toBeNull();
+  expect(state.tasks.get("a" as TaskKey)?.extras?.exception ?? null).toBeNull();
 });
 
 test("a failure that a client hands back keeps its message, for Python clients too", () => {
@@ -345,6 +345,6 @@ test("a failure that a client hands back keeps its message, for Python clients t
 
 test("workers drop results that no client requests in time", () => {
   expect(after(0, worker(2, { a: 8 })).wakeAtMs).toBeLessThanOrEqual(startedMs + 60_000);
-  expect(after(coreLimits.heldValuesMs).ops).toEqual(["2 free-keys"]);
-  expect(state.recovery.held.size).toBe(0);
+  expect(after(coreLimits.recoveredValuesMs).ops).toEqual(["2 free-keys"]);
+  expect(state.recovery.recovered.size).toBe(0);
 });

@@ -7,13 +7,13 @@ import { getOrInsert } from "@acme/runtime/values";
 import type { UpdateGraph, WorkerRegistration } from "../events.js";
 import { coreLimits } from "../limits.js";
 import { bornInMemory } from "./create-task.js";
-import { rareOf, type Task, type WorkerState } from "./model.js";
+import { extrasOf, type Task, type WorkerState } from "./model.js";
 import { addReplica, setBytes } from "./replicas.js";
-import type { EngineState, HeldValue, Recovery } from "./state.js";
+import type { EngineState, RecoveredValue, Recovery } from "./state.js";
 import { changeState, touch } from "./task-states.js";
 import { freeKey, type Turn, wakeBy } from "./turn.js";
 
-const endMs = ({ state }: Turn): number => state.settings.startedMs + coreLimits.heldValuesMs;
+const endMs = ({ state }: Turn): number => state.settings.startedMs + coreLimits.recoveredValuesMs;
 
 /**
  * Starts settling when a peer of an earlier scheduler connects. Does nothing if settling has started
@@ -30,17 +30,17 @@ export const hasPredecessor = ({ state }: Turn): boolean =>
   state.settings.succeeds || state.recovery.settledAtMs > 0;
 
 /** Checks whether client messages were still held back in the last step, so that the workload is not known yet. */
-export const holdsClientsBack = ({ nowMs, recovery }: EngineState): boolean =>
+export const isHoldingClients = ({ nowMs, recovery }: EngineState): boolean =>
   nowMs < recovery.settledAtMs;
 
 /** Checks whether client messages must still wait, and if so schedules a step for the deadline. */
 export function isSettling(turn: Turn): boolean {
   const { recovery, workers } = turn.state;
-  const { met, workersBefore } = recovery;
-  if (!holdsClientsBack(turn.state)) return false;
-  const areHere = workersBefore > 0 && met.size >= workersBefore;
+  const { seenWorkers, workersBefore } = recovery;
+  if (!isHoldingClients(turn.state)) return false;
+  const areHere = workersBefore > 0 && seenWorkers.size >= workersBefore;
   // Also wait for workers that have registered but cannot resume their tasks yet.
-  if (areHere && ![...workers.values()].some((worker) => worker.broughtRuns.length > 0)) {
+  if (areHere && ![...workers.values()].some((worker) => worker.runningAtRegistration.length > 0)) {
     recovery.settledAtMs = turn.nowMs;
     return false;
   }
@@ -53,7 +53,7 @@ export function isSettling(turn: Turn): boolean {
  *
  * @returns the worker's other keys
  */
-export function rememberHeld(
+export function recordRecovered(
   turn: Turn,
   worker: WorkerState,
   { held = new Map(), running = new Map(), workers = 0 }: WorkerRegistration,
@@ -61,59 +61,66 @@ export function rememberHeld(
   const { recovery, tasks } = turn.state;
   if (turn.nowMs >= endMs(turn)) return [...held.keys()];
   const server = worker.serverId ?? worker.address;
-  const isNew = !recovery.met.has(server);
-  recovery.met.add(server);
+  const isNew = !recovery.seenWorkers.has(server);
+  recovery.seenWorkers.add(server);
   if (isNew && workers > recovery.workersBefore) recovery.workersBefore = workers;
   if (isNew && held.size + running.size + workers > 0) beginSettling(turn);
   const others: WireKey[] = [];
   for (const [wire, nbytes] of held) {
     const key = taskKey(wire);
-    const isStray = !isNew && !recovery.held.has(key);
+    const isStray = !isNew && !recovery.recovered.has(key);
     if (tasks.get(key) !== undefined || isStray) others.push(wire);
     else remember(recovery, key, worker, nbytes);
   }
   return others;
 }
 
-function remember({ held }: Recovery, key: TaskKey, worker: WorkerState, nbytes: number): void {
-  getOrInsert(held, key, () => ({ workers: new Set<WorkerState>(), nbytes })).workers.add(worker);
+function remember(
+  { recovered }: Recovery,
+  key: TaskKey,
+  worker: WorkerState,
+  nbytes: number,
+): void {
+  getOrInsert(recovered, key, () => ({ workers: new Set<WorkerState>(), nbytes })).workers.add(
+    worker,
+  );
 }
 
 /** Frees the recovered results that no client has requested in time. */
-export function dropHeld(turn: Turn): void {
+export function dropRecovered(turn: Turn): void {
   const { recovery, tasks } = turn.state;
-  if (recovery.held.size === 0) return;
+  if (recovery.recovered.size === 0) return;
   if (turn.nowMs < endMs(turn)) {
     wakeBy(turn, endMs(turn));
     return;
   }
-  for (const [key, { workers }] of recovery.held) {
+  for (const [key, { workers }] of recovery.recovered) {
     if (tasks.get(key) !== undefined) continue;
     for (const worker of workers) freeKey(turn, worker, key);
   }
-  recovery.held.clear();
-  recovery.met.clear();
+  recovery.recovered.clear();
+  recovery.seenWorkers.clear();
 }
 
 /** Checks whether a connected worker holds a recovered result that has no task yet. */
-export const isHeld = ({ state }: Turn, key: TaskKey): boolean =>
-  [...(state.recovery.held.get(key)?.workers ?? [])].some(isHere);
+export const isRecovered = ({ state }: Turn, key: TaskKey): boolean =>
+  [...(state.recovery.recovered.get(key)?.workers ?? [])].some(isConnected);
 
-const isHere = ({ link }: WorkerState): boolean => link >= 0;
+const isConnected = ({ link }: WorkerState): boolean => link >= 0;
 
-function take(turn: Turn, key: TaskKey): HeldValue | null {
-  const { held } = turn.state.recovery;
-  const found = held.get(key);
-  held.delete(key);
-  const workers = new Set([...(found?.workers ?? [])].filter(isHere));
+function takeRecovered(turn: Turn, key: TaskKey): RecoveredValue | null {
+  const { recovered } = turn.state.recovery;
+  const found = recovered.get(key);
+  recovered.delete(key);
+  const workers = new Set([...(found?.workers ?? [])].filter(isConnected));
   return found === undefined || workers.size === 0 ? null : { ...found, workers };
 }
 
 /** Attaches a recovered result to a resubmitted task. Frees it if a new graph merely reuses the key. */
-export function takeResult(turn: Turn, task: Task, isAgain: boolean): void {
-  const found = take(turn, task.key);
+export function attachRecovered(turn: Turn, task: Task, isResubmitted: boolean): void {
+  const found = takeRecovered(turn, task.key);
   if (found === null) return;
-  if (isAgain && task.state === "released" && task.rare?.blame == null) {
+  if (isResubmitted && task.state === "released" && task.extras?.blame == null) {
     changeState(turn.state, task, "memory");
     touch(turn, task);
     hold(turn, task, found);
@@ -123,15 +130,15 @@ export function takeResult(turn: Turn, task: Task, isAgain: boolean): void {
 /** Looks up a task, creating it if a worker holds a recovered result for its key. */
 export function findTask(turn: Turn, key: TaskKey): Task | undefined {
   const known = turn.state.tasks.get(key);
-  if (known !== undefined || turn.state.recovery.held.size === 0) return known;
-  const found = take(turn, key);
+  if (known !== undefined || turn.state.recovery.recovered.size === 0) return known;
+  const found = takeRecovered(turn, key);
   if (found === null) return undefined;
   const task = bornInMemory(turn, key);
   hold(turn, task, found);
   return task;
 }
 
-function hold(turn: Turn, task: Task, { workers, nbytes }: HeldValue): void {
+function hold(turn: Turn, task: Task, { workers, nbytes }: RecoveredValue): void {
   setBytes(task, nbytes);
   for (const worker of workers) addReplica(turn, task, worker);
 }
@@ -139,9 +146,9 @@ function hold(turn: Turn, task: Task, { workers, nbytes }: HeldValue): void {
 type Failure = NonNullable<UpdateGraph["failed"]> extends ReadonlyMap<number, infer F> ? F : never;
 
 /** Restores a failure reported by the client, so that the task does not run again. */
-export function noteFailure(task: Task, failure: Failure): void {
+export function restoreFailure(task: Task, failure: Failure): void {
   const { exception, traceback, exception_text, traceback_text } = failure;
-  const rare = rareOf(task);
+  const rare = extrasOf(task);
   rare.blame = task;
   rare.exception = exception;
   rare.traceback = traceback;

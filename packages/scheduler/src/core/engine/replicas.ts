@@ -2,8 +2,8 @@
 // results that must be copied off retiring workers.
 import { taskKey, type WireKey } from "@acme/protocol";
 import { bytesOf } from "../policy/estimates.js";
-import { added, copyOf, each, firstOf, has, removed, sizeOf } from "./collections.js";
-import { endedEarly } from "./former-runs.js";
+import { copyOf, firstOf, has, itemsOf, sizeOf, withItem, withoutItem } from "./collections.js";
+import { onFormerRunFinished } from "./former-runs.js";
 import { flag, isSet, type Task, type WorkerState } from "./model.js";
 import type { EngineState } from "./state.js";
 import { recommend } from "./task-states.js";
@@ -12,16 +12,16 @@ import { freeKey, type Turn } from "./turn.js";
 /** Records that a worker holds a task's result. */
 export function addReplica(turn: Turn, task: Task, worker: WorkerState): void {
   if (has(task.whoHas, worker)) return;
-  task.whoHas = added(task.whoHas, worker);
+  task.whoHas = withItem(task.whoHas, worker);
   task.flags &= ~flag.pinned;
   worker.hasWhat.add(task);
   worker.heldBytes += bytesOf(task);
-  noteReplicated(turn, task, worker);
-  if (turn.state.retiring.size > 0) noteRescue(turn, task);
+  recordReplicated(turn, task, worker);
+  if (turn.state.retiring.size > 0) recordRescue(turn, task);
 }
 
 /** Checks whether the task is an actor hosted by this worker. Other workers only hold handles. */
-const livesOn = (state: EngineState, task: Task, worker: WorkerState): boolean =>
+const isActorOn = (state: EngineState, task: Task, worker: WorkerState): boolean =>
   isSet(task, flag.actor) && state.actors.get(task) === worker;
 
 /**
@@ -33,13 +33,13 @@ export const isOriginal = (task: Task, { lang }: WorkerState): boolean =>
 
 export function removeReplica(turn: Turn, task: Task, worker: WorkerState): void {
   if (!has(task.whoHas, worker)) return;
-  task.whoHas = removed(task.whoHas, worker);
+  task.whoHas = withoutItem(task.whoHas, worker);
   worker.hasWhat.delete(task);
   worker.heldBytes -= bytesOf(task);
   if (turn.state.replicated.size > 0 && sizeOf(task.whoHas) < 2) turn.state.replicated.delete(task);
-  if (livesOn(turn.state, task, worker)) turn.state.actors.set(task, null);
+  if (isActorOn(turn.state, task, worker)) turn.state.actors.set(task, null);
   turn.state.retiring.get(worker)?.rescues.delete(task);
-  if (turn.state.retiring.size > 0) noteRescue(turn, task);
+  if (turn.state.retiring.size > 0) recordRescue(turn, task);
 }
 
 export function removeAllReplicas(turn: Turn, task: Task): void {
@@ -51,7 +51,7 @@ export function setBytes(task: Task, bytes: number): void {
   const before = bytesOf(task);
   task.nbytes = bytes;
   const change = bytesOf(task) - before;
-  if (change !== 0) for (const worker of each(task.whoHas)) worker.heldBytes += change;
+  if (change !== 0) for (const worker of itemsOf(task.whoHas)) worker.heldBytes += change;
 }
 
 /**
@@ -59,36 +59,36 @@ export function setBytes(task: Task, bytes: number): void {
  * workers manage their own copies. With the second replica, either holder may be a Python worker. After
  * that, the earlier holders have already been checked.
  */
-function noteReplicated(turn: Turn, task: Task, latest: WorkerState): void {
+function recordReplicated(turn: Turn, task: Task, latest: WorkerState): void {
   const copies = sizeOf(task.whoHas);
   if (copies < 2) return;
   const other = copies === 2 ? firstOf(task.whoHas) : latest;
   if (latest.acme === 0 || other?.acme === 0) turn.state.replicated.add(task);
 }
 
-function noteRescue(turn: Turn, task: Task): void {
+function recordRescue(turn: Turn, task: Task): void {
   const retiring = turn.state.retiring;
   let safe = false;
-  for (const worker of each(task.whoHas)) if (!retiring.has(worker)) safe = true;
+  for (const worker of itemsOf(task.whoHas)) if (!retiring.has(worker)) safe = true;
   const keeper = safe || sizeOf(task.whoHas) === 0 ? null : firstOf(task.whoHas);
   for (const [worker, retirement] of retiring) {
     if (worker !== keeper) retirement.rescues.delete(task);
     else if (!retirement.rescues.has(task)) {
-      retirement.rescues.set(task, { askedMs: 0 });
+      retirement.rescues.set(task, { requestedMs: 0 });
     }
   }
 }
 
 /** Removes a replica. After the last, the task is released, or forgotten if it cannot be recomputed. */
 export function dropReplica(turn: Turn, task: Task, worker: WorkerState): void {
-  const isLostActor = livesOn(turn.state, task, worker);
+  const isLostActor = isActorOn(turn.state, task, worker);
   removeReplica(turn, task, worker);
   if (task.state !== "memory" || (task.whoHas !== null && !isLostActor)) return;
   recommend(turn, task, task.spec === null ? "forgotten" : "released");
 }
 
 const isToRunOn = ({ state }: Turn, task: Task, worker: WorkerState): boolean =>
-  task.processing?.worker === worker || state.ahead.get(task) === worker;
+  task.processing?.worker === worker || state.sentAhead.get(task) === worker;
 
 /** Registers replicas that a worker has fetched, and frees any that are no longer needed. */
 export function addKeys(turn: Turn, worker: WorkerState, keys: readonly WireKey[]): void {
@@ -96,8 +96,8 @@ export function addKeys(turn: Turn, worker: WorkerState, keys: readonly WireKey[
     const key = taskKey(wire);
     const task = turn.state.tasks.get(key);
     if (task !== undefined && task.state === "memory") addReplica(turn, task, worker);
-    else if (task === undefined && turn.state.recovery.note(key, worker, true)) continue;
-    else if (endedEarly(turn, key, worker)) continue;
+    else if (task === undefined && turn.state.recovery.recordHolder(key, worker, true)) continue;
+    else if (onFormerRunFinished(turn, key, worker)) continue;
     else if (task === undefined && turn.state.features.isAwaited(turn, key, worker)) continue;
     else if (task === undefined || !isToRunOn(turn, task, worker)) freeKey(turn, worker, key);
   }

@@ -14,7 +14,7 @@ type RunningJobs = Extract<CoreRequest, { op: "running_jobs" }>;
 export const isReserved = ({ state }: Turn, task: Task): boolean =>
   state.reserved.size > 0 && state.reserved.has(task.key);
 
-export function noteRunningJobs(turn: Turn, { jobs, job, started = [] }: RunningJobs): void {
+export function recordRunningJobs(turn: Turn, { jobs, job, started = [] }: RunningJobs): void {
   turn.state.runningJobs = new Set(jobs);
   if (job !== undefined) reserve(turn, job, started.map(taskKey));
 }
@@ -23,8 +23,12 @@ export function noteRunningJobs(turn: Turn, { jobs, job, started = [] }: Running
  * Holds back the started tasks of a worker that was removed for missing heartbeats. A worker that was heard
  * from recently has died instead, so its tasks can be retried at once.
  */
-export function reserveIfSilent(turn: Turn, worker: WorkerState, started: readonly Task[]): void {
-  if (turn.nowMs - worker.lastSeenMs < coreLimits.silentMs) return;
+export function reserveIfUnresponsive(
+  turn: Turn,
+  worker: WorkerState,
+  started: readonly Task[],
+): void {
+  if (turn.nowMs - worker.lastSeenMs < coreLimits.probeAfterMs) return;
   const keys = started.map(({ key }) => key);
   reserve(turn, jobOfWorker(String(worker.name)), keys);
 }
@@ -35,14 +39,14 @@ function reserve({ state }: Turn, job: string, keys: readonly TaskKey[]): void {
 }
 
 /** Sets a deadline on a job's reservations, now that one of its workers has registered again. */
-export function noteReturn({ state, nowMs }: Turn, worker: WorkerState): void {
+export function onJobReconnected({ state, nowMs }: Turn, worker: WorkerState): void {
   if (state.reserved.size === 0) return;
   const job = jobOfWorker(String(worker.name));
   for (const reservation of state.reserved.values()) {
     if (reservation.job !== job) continue;
     reservation.untilMs = Math.min(reservation.untilMs, nowMs + coreLimits.reservedTasksMs);
   }
-  for (const key of worker.broughtRuns) {
+  for (const key of worker.runningAtRegistration) {
     // The task did not kill its worker after all. Clear the suspect flag, or the task would be restarted in
     // isolation instead of continuing.
     const task = state.reserved.has(key) ? state.tasks.get(key) : undefined;

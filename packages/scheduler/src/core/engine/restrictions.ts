@@ -5,25 +5,25 @@ import { taskKey, type WireKey } from "@acme/protocol";
 import type { CoreRequest } from "../events.js";
 import { coreLimits } from "../limits.js";
 import { queuedTasks } from "../policy/ready-queue.js";
-import { each } from "./collections.js";
+import { itemsOf } from "./collections.js";
 import { internConstraint } from "./create-task.js";
 import { noValidWorker } from "./errors.js";
-import { type ClientState, type Constraint, flag, rareOf, type Task } from "./model.js";
+import { type ClientState, type Constraint, extrasOf, flag, type Task } from "./model.js";
 import type { EngineState, ExpectedWorkers } from "./state.js";
 import { recommend } from "./task-states.js";
 import { runTransitions } from "./transitions.js";
 import { log, stimulate, type Turn, toClient, wakeBy } from "./turn.js";
-import { named, validWorkers } from "./valid-workers.js";
-import { changed } from "./workers.js";
+import { resolveWorkers, validWorkers } from "./valid-workers.js";
+import { invalidateValidWorkers } from "./workers.js";
 
 export function setResources(
   turn: Turn,
   address: string,
   resources: ReadonlyMap<string, number>,
 ): void {
-  for (const worker of named(turn.state, [address])) {
+  for (const worker of resolveWorkers(turn.state, [address])) {
     for (const [name, amount] of resources) worker.resources.set(name, amount);
-    changed(turn, worker);
+    invalidateValidWorkers(turn, worker);
   }
 }
 
@@ -66,31 +66,34 @@ function changeWorkers(turn: Turn, task: Task, workers: readonly string[] | null
  */
 export function warnOfMissingLanguages(turn: Turn): void {
   const { state, nowMs } = turn;
-  for (const constraint of state.queued) watchUnserved(turn, constraint);
-  if (state.unserved.size === 0) return;
-  const why = whyNoneComes(state);
-  for (const [constraint, wait] of state.unserved) {
+  for (const constraint of state.queued) watchUnsatisfied(turn, constraint);
+  if (state.unsatisfied.size === 0) return;
+  const why = noWorkersReason(state);
+  for (const [constraint, wait] of state.unsatisfied) {
     const isEmpty = constraint.queue.size === 0 && constraint.unrunnable.size === 0;
     if (isEmpty || validWorkers(state, constraint).size > 0) {
-      state.unserved.delete(constraint);
+      state.unsatisfied.delete(constraint);
       continue;
     }
     // With no workers at all, skip the warning: they are still starting, or the problem is obvious.
     const mayCome = state.workers.size === 0 && why === null;
-    if (mayCome) wait.checkMs = nowMs + coreLimits.unservedMs;
+    if (mayCome) wait.checkMs = nowMs + coreLimits.noWorkerWarningMs;
     else if (nowMs >= wait.checkMs) {
-      wait.checkMs = nowMs + coreLimits.unservedMs;
-      warnClients(turn, constraint, wait.informed, why);
+      wait.checkMs = nowMs + coreLimits.noWorkerWarningMs;
+      warnClients(turn, constraint, wait.warnedClients, why);
     }
     if (!mayCome) wakeBy(turn, wait.checkMs);
   }
 }
 
 /** Starts watching a constraint if it has no eligible worker. */
-export function watchUnserved({ state, nowMs }: Turn, constraint: Constraint): void {
-  if (constraint.spec.lang === undefined || state.unserved.has(constraint)) return;
+export function watchUnsatisfied({ state, nowMs }: Turn, constraint: Constraint): void {
+  if (constraint.spec.lang === undefined || state.unsatisfied.has(constraint)) return;
   if (validWorkers(state, constraint).size > 0) return;
-  state.unserved.set(constraint, { checkMs: nowMs + coreLimits.unservedMs, informed: new Set() });
+  state.unsatisfied.set(constraint, {
+    checkMs: nowMs + coreLimits.noWorkerWarningMs,
+    warnedClients: new Set(),
+  });
 }
 
 /** @param why - the reason why no worker will ever start, or null if some exist or may start */
@@ -103,12 +106,12 @@ function warnClients(
   const { workers } = turn.state;
   const { lang } = constraint.spec;
   for (const worker of workers.values()) if (worker.lang === lang) return;
-  const [name, how] = ways[lang ?? ""] ?? [String(lang), "start one"];
+  const [name, how] = startWorkerHints[lang ?? ""] ?? [String(lang), "start one"];
   let examined = 0;
   for (const tasks of [constraint.unrunnable.keys(), queuedTasks(constraint.queue)]) {
     for (const task of tasks) {
       examined += 1;
-      if (examined > coreLimits.unservedTasks) return;
+      if (examined > coreLimits.noWorkerWarningTasks) return;
       for (const client of clientsOf(task)) {
         if (informed.has(client)) continue;
         informed.add(client);
@@ -125,7 +128,7 @@ function warnClients(
 }
 
 /** How to get workers, by language. */
-const ways: Readonly<Record<string, readonly [name: string, how: string]>> = {
+const startWorkerHints: Readonly<Record<string, readonly [name: string, how: string]>> = {
   js: [
     "JavaScript",
     "start one with `acme-worker` and the scheduler's address, " +
@@ -142,9 +145,9 @@ function clientsOf(task: Task): Set<ClientState> {
   const clients = new Set<ClientState>();
   const seen = new Set([task]);
   for (const one of seen) {
-    for (const client of each(one.whoWants)) clients.add(client);
-    if (clients.size > 0 || seen.size > coreLimits.unservedTasks) break;
-    for (const dependent of each(one.dependents)) seen.add(dependent);
+    for (const client of itemsOf(one.whoWants)) clients.add(client);
+    if (clients.size > 0 || seen.size > coreLimits.noWorkerWarningTasks) break;
+    for (const dependent of itemsOf(one.dependents)) seen.add(dependent);
   }
   return clients;
 }
@@ -182,15 +185,15 @@ function failStarved(turn: Turn, constraint: Constraint, timeoutMs: number): voi
 }
 
 function fail(turn: Turn, task: Task, waitedMs: number): void {
-  const rare = rareOf(task);
+  const rare = extrasOf(task);
   rare.blame = task;
-  rare.exception = noValidWorker(task, waitedMs, wanted(task.constraint));
+  rare.exception = noValidWorker(task, waitedMs, describeConstraint(task.constraint));
   rare.exceptionText = String(rare.exception.header.get("message"));
   recommend(turn, task, "erred");
 }
 
 /** Describes the kind of worker that a constraint requires, for messages. */
-export function wanted({ spec }: Constraint): string {
+export function describeConstraint({ spec }: Constraint): string {
   const parts: string[] = [];
   if (spec.workers !== undefined) parts.push(`named ${spec.workers.join(" or ")}`);
   if (spec.resources !== undefined) {
@@ -199,7 +202,7 @@ export function wanted({ spec }: Constraint): string {
   }
   if (spec.slots !== undefined && spec.slots > 1) parts.push(`with ${spec.slots} slots`);
   if (spec.memory_bytes !== undefined) parts.push(`with ${spec.memory_bytes} bytes of memory`);
-  const lang = spec.lang === undefined ? "a" : `a ${ways[spec.lang]?.[0] ?? spec.lang}`;
+  const lang = spec.lang === undefined ? "a" : `a ${startWorkerHints[spec.lang]?.[0] ?? spec.lang}`;
   return [`${lang} worker`, ...parts].join(" ");
 }
 
@@ -213,7 +216,7 @@ export function expectWorkers(state: EngineState, request: Expect): void {
   const [oldest] = state.expected.keys();
   if (state.expected.size > coreLimits.expectingClusters) state.expected.delete(oldest as string);
   // Warn clients that are waiting for the first worker immediately.
-  if (never) for (const wait of state.unserved.values()) wait.checkMs = state.nowMs;
+  if (never) for (const wait of state.unsatisfied.values()) wait.checkMs = state.nowMs;
 }
 
 /** Combines the reports of all cluster managers. Returns null if there are none. */
@@ -228,7 +231,7 @@ export function expectedWorkers({ expected }: EngineState): ExpectedWorkers | nu
 }
 
 /** Returns the reason why no worker will ever start, or null if workers exist or may still start. */
-function whyNoneComes(state: EngineState): string | null {
+function noWorkersReason(state: EngineState): string | null {
   if (state.workers.size > 0) return null;
   const expected = expectedWorkers(state);
   return expected?.never && expected.coming === 0 ? expected.why : null;

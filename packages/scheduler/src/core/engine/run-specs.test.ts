@@ -54,7 +54,7 @@ it.each([false, true])("compacts items without changing them (patched: %s)", (is
   for (const item of items) specs.use(item);
   specs.seal();
   while (items.length > 1) {
-    specs.leave(items.shift()!);
+    specs.release(items.shift()!);
     for (const item of items) {
       expect(Buffer.compare(specs.bytesAt(item), cut(bytes, item))).toBe(0);
       expect(Buffer.compare(specs.buffersAt(item)![0]!, cut(arrays, item))).toBe(0);

@@ -53,7 +53,7 @@ export abstract class Items {
   readonly #isUsed: Uint8Array | null;
   #usedBytes = 0;
   /** The original size, or the size after the latest compaction. */
-  #keptBytes: number;
+  #retainedBytes: number;
   #isSealed = false;
 
   constructor({ offsets, bytes, references, buffers }: SpecSlab) {
@@ -61,15 +61,16 @@ export abstract class Items {
     this.#bytes = bytes;
     this.#references = references;
     this.#buffers = buffers === null ? null : new Map(buffers);
-    this.#keptBytes = bytes.length;
-    if (buffers !== null) for (const frames of buffers.values()) this.#keptBytes += bytesOf(frames);
-    const isSmall = this.#keptBytes < coreLimits.compactedBytes;
+    this.#retainedBytes = bytes.length;
+    if (buffers !== null)
+      for (const frames of buffers.values()) this.#retainedBytes += bytesOf(frames);
+    const isSmall = this.#retainedBytes < coreLimits.compactedBytes;
     this.#isUsed = isSmall ? null : new Uint8Array(offsets.length - 1);
   }
 
   bytesAt(item: number): Uint8Array {
     const references = this.#references;
-    if (references === null) return this.#stored(item);
+    if (references === null) return this.#bytesOf(item);
     return patchedBytes({ offsets: this.#offsets, bytes: this.#bytes, references }, item);
   }
 
@@ -101,7 +102,7 @@ export abstract class Items {
   }
 
   /** Releases the item of a forgotten task. */
-  leave(item: number): void {
+  release(item: number): void {
     this.live -= 1;
     if (this.#isUsed === null) return;
     this.#isUsed[item] = 0;
@@ -110,26 +111,27 @@ export abstract class Items {
     if (this.#isSealed) this.#compactIfSparse(this.#isUsed);
   }
 
-  #stored(item: number): Uint8Array {
+  #bytesOf(item: number): Uint8Array {
     return this.#bytes.subarray(this.#offsets[item], this.#offsets[item + 1]);
   }
 
   /** Copies the used items to a new buffer, because unsent messages may still refer to the old one. */
   #compactIfSparse(isUsed: Uint8Array): void {
-    if (this.live === 0 || this.#keptBytes < coreLimits.compactedBytes) return;
-    if (this.#usedBytes > this.#keptBytes * coreLimits.compactedShare) return;
-    this.#keptBytes = this.#usedBytes;
+    if (this.live === 0 || this.#retainedBytes < coreLimits.compactedBytes) return;
+    if (this.#usedBytes > this.#retainedBytes * coreLimits.compactedShare) return;
+    this.#retainedBytes = this.#usedBytes;
     const stays = isUsed.slice();
     this.#references?.forEach((whole, item) => {
       if (isUsed[item]) stays[whole] = 1;
     });
     const offsets = new Uint32Array(this.#offsets.length);
     for (let item = 0; item < stays.length; item++) {
-      offsets[item + 1] = (offsets[item] as number) + (stays[item] ? this.#stored(item).length : 0);
+      offsets[item + 1] =
+        (offsets[item] as number) + (stays[item] ? this.#bytesOf(item).length : 0);
     }
     const bytes = new Uint8Array(offsets[stays.length] as number);
     for (let item = 0; item < stays.length; item++) {
-      if (stays[item]) bytes.set(this.#stored(item), offsets[item]);
+      if (stays[item]) bytes.set(this.#bytesOf(item), offsets[item]);
     }
     this.#offsets = offsets;
     this.#bytes = bytes;
@@ -142,18 +144,18 @@ const bytesOf = (frames: readonly Uint8Array[]): number =>
 
 /** Copies small views, so that they do not retain the whole message. Shared frames stay shared. */
 function copySparseViews(buffers: Map<number, readonly Uint8Array[]>): void {
-  const placeOf = ({ byteOffset, length }: Uint8Array) => `${byteOffset}+${length}`;
+  const positionOf = ({ byteOffset, length }: Uint8Array) => `${byteOffset}+${length}`;
   const viewsOf = new Map<ArrayBufferLike, Map<string, Uint8Array>>();
   for (const frame of [...buffers.values()].flat()) {
     const views = viewsOf.get(frame.buffer) ?? new Map<string, Uint8Array>();
-    viewsOf.set(frame.buffer, views.set(placeOf(frame), frame));
+    viewsOf.set(frame.buffer, views.set(positionOf(frame), frame));
   }
   for (const [{ byteLength }, views] of viewsOf) {
     const most = Math.min(byteLength * coreLimits.compactedShare, coreLimits.copiedViewsBytes);
     if (bytesOf([...views.values()]) > most) continue;
     for (const [place, view] of views) views.set(place, new Uint8Array(view));
   }
-  const kept = (frame: Uint8Array) => viewsOf.get(frame.buffer)?.get(placeOf(frame)) ?? frame;
+  const kept = (frame: Uint8Array) => viewsOf.get(frame.buffer)?.get(positionOf(frame)) ?? frame;
   for (const [item, frames] of buffers) buffers.set(item, frames.map(kept));
 }
 

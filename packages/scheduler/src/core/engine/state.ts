@@ -51,7 +51,7 @@ export class EngineState {
   /** The constraints (sets of task restrictions) whose queues hold tasks. */
   queued: Set<Constraint> = new Set();
   /** Constraints without an eligible worker, with the next check time and the clients already warned. */
-  unserved: Map<Constraint, { checkMs: number; informed: Set<ClientState> }> = new Map();
+  unsatisfied: Map<Constraint, { checkMs: number; warnedClients: Set<ClientState> }> = new Map();
   /** The queues of tasks that wait in the scheduler for one particular worker. */
   localQueues: Set<ReadyQueue> = new Set();
   /** Workers that have been sent more tasks than they can run at once. */
@@ -79,11 +79,11 @@ export class EngineState {
   /** State recovered from an earlier scheduler. */
   recovery = new Recovery();
   /** Tasks suspected of killing a worker, which wait for a worker of their own. */
-  alone: Set<Task> = new Set();
+  isolationQueue: Set<Task> = new Set();
   /** All known actors, each with its host worker, or null if it has none. */
   actors: Map<Task, WorkerState | null> = new Map();
   /** Chained tasks that were sent ahead to the worker that is still computing their inputs. */
-  ahead: Map<Task, WorkerState> = new Map();
+  sentAhead: Map<Task, WorkerState> = new Map();
   story = new Story();
   /** The latest lines of the log, oldest first. */
   notices: Notice[] = [];
@@ -95,7 +95,7 @@ export class EngineState {
   /** Version mismatches that have already been logged. */
   loggedVersions: Set<string> = new Set();
   /** When the next disconnected client expires, or Infinity if there is none. */
-  nextLingerMs = Number.POSITIVE_INFINITY;
+  nextClientExpiryMs = Number.POSITIVE_INFINITY;
   /** When to next check for workers that have exceeded their TTL. */
   nextSilenceCheckMs = 0;
   /** When to next probe the machines of workers that have missed heartbeats. */
@@ -172,7 +172,7 @@ interface StoryEntry {
   atMs: number;
 }
 
-/** Writes the first half of a story entry without allocating. {@link noteCause} must follow. */
+/** Writes the first half of a story entry without allocating. {@link recordCause} must follow. */
 export function recordAt(story: Story, key: TaskKey, from: TaskStateName, to: TaskStateName): void {
   const at = story.next;
   story.keys[at] = key;
@@ -180,7 +180,7 @@ export function recordAt(story: Story, key: TaskKey, from: TaskStateName, to: Ta
   story.to[at] = to;
 }
 
-export function noteCause(story: Story, stimulusId: string, atMs: number): void {
+export function recordCause(story: Story, stimulusId: string, atMs: number): void {
   const at = story.next;
   story.stimuli[at] = stimulusId;
   story.atMs[at] = atMs;
@@ -220,10 +220,10 @@ export interface Notice {
   text: string;
 }
 
-export function keepNotice(notices: Notice[], { level, text }: LogEntry, atMs: number): void {
+export function addNotice(notices: Notice[], { level, text }: LogEntry, atMs: number): void {
   notices.push({ atMs, level, text });
-  if (notices.length <= 2 * coreLimits.noticesKept) return;
-  notices.splice(0, notices.length - coreLimits.noticesKept);
+  if (notices.length <= 2 * coreLimits.maxNotices) return;
+  notices.splice(0, notices.length - coreLimits.maxNotices);
 }
 
 /** Returns a seeded random integer from 0 to `bound` − 1. */
@@ -240,7 +240,7 @@ export function randomBelow(state: EngineState, bound: number): number {
 export interface Retirement {
   worker: WorkerState;
   /** Results that still need copying, with the time of the last request (0 if none was sent). */
-  rescues: Map<Task, { askedMs: number }>;
+  rescues: Map<Task, { requestedMs: number }>;
   /** True to let running tasks finish first. */
   drain: boolean;
   /** What the worker does if no other can take its results: resume work, wait, or drop them. */
@@ -250,13 +250,13 @@ export interface Retirement {
   /** True to remove the worker from the scheduler once its results are safe. */
   remove: boolean;
   /** True if the worker initiated the retirement, which is then never reverted. */
-  own: boolean;
+  isSelfInitiated: boolean;
   /** The workers of one job, including this one, which all leave or all stay. */
-  together: readonly WorkerState[];
+  jobWorkers: readonly WorkerState[];
 }
 
 /** A result computed under an earlier scheduler, which no graph has claimed yet. */
-export interface HeldValue {
+export interface RecoveredValue {
   readonly workers: Set<WorkerState>;
   readonly nbytes: number;
 }
@@ -264,15 +264,15 @@ export interface HeldValue {
 export class Recovery {
   /** Clients wait until this time for workers to reconnect after a restart. 0 if no restart has been detected. */
   settledAtMs = 0;
-  held: Map<TaskKey, HeldValue> = new Map();
+  recovered: Map<TaskKey, RecoveredValue> = new Map();
   /** Server ids of the workers seen so far. Results that they report later belong to this scheduler. */
-  met: Set<string> = new Set();
+  seenWorkers: Set<string> = new Set();
   /** The earlier scheduler's worker count, or 0 until one of its workers registers. */
   workersBefore = 0;
 
   /** Records that a worker has or has dropped a recovered result. Returns false for any other key. */
-  note(key: TaskKey, worker: WorkerState, hasIt: boolean): boolean {
-    const workers = this.held.get(key)?.workers;
+  recordHolder(key: TaskKey, worker: WorkerState, hasIt: boolean): boolean {
+    const workers = this.recovered.get(key)?.workers;
     if (hasIt) workers?.add(worker);
     else workers?.delete(worker);
     return workers !== undefined;

@@ -2,7 +2,7 @@
 // until it replies. policy/steal.ts chooses which tasks to steal.
 import { taskKey, type WorkerToScheduler } from "@acme/protocol";
 import { recallAfter } from "../policy/chains.js";
-import { takesTasks } from "../policy/open-workers.js";
+import { acceptsTasks } from "../policy/open-workers.js";
 import { sendCompute } from "./dispatch.js";
 import type { Task, WorkerState } from "./model.js";
 import { endProcessing } from "./processing.js";
@@ -18,7 +18,7 @@ export function requestSteal(turn: Turn, task: Task, thief: WorkerState): void {
   const before = turn.stimulus;
   const stimulusId = stimulate(turn, "steal");
   processing.steal = { stimulusId, thief };
-  thief.stealsComing += 1;
+  thief.incomingSteals += 1;
   toWorker(turn, processing.worker, {
     op: "steal-request",
     key: task.wire,
@@ -38,7 +38,7 @@ export function answerSteal(turn: Turn, victim: WorkerState, message: StealRespo
   if (processing.steal === null || processing.steal.stimulusId !== message.stimulus_id) return;
   const { thief } = processing.steal;
   processing.steal = null;
-  thief.stealsComing -= 1;
+  thief.incomingSteals -= 1;
   turn.state.changedWorkers.add(thief);
   switch (message.state) {
     case "ready":
@@ -57,7 +57,7 @@ export function answerSteal(turn: Turn, victim: WorkerState, message: StealRespo
 }
 
 function move(turn: Turn, task: Task, thief: WorkerState): void {
-  if (!takesTasks(thief) || !mayRunOn(turn.state, task, thief)) {
+  if (!acceptsTasks(thief) || !mayRunOn(turn.state, task, thief)) {
     recommend(turn, task, "released");
     runTransitions(turn);
     return;

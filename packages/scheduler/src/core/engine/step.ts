@@ -14,21 +14,21 @@ import { steal } from "../policy/steal.js";
 import {
   clientMessage,
   dropClient,
+  processBacklog,
   registerClient,
-  removeLingering,
-  workOffBacklog,
+  removeExpiredClients,
 } from "./clients.js";
 import { dropFormerRuns } from "./former-runs.js";
 import { flag } from "./model.js";
-import { dropHeld } from "./recovery.js";
+import { dropRecovered } from "./recovery.js";
 import { releaseReserved } from "./reserved-tasks.js";
 import { failUnrunnable, warnOfMissingLanguages } from "./restrictions.js";
 import { type FullState, flushFreed, stimulate, Turn } from "./turn.js";
 import { validateTouched } from "./validate.js";
 import {
   missingData,
-  probeSilent,
-  removeSilent,
+  probeUnresponsive,
+  removeUnresponsive,
   unreachable,
   workerMessage,
 } from "./worker-messages.js";
@@ -51,7 +51,7 @@ export function step(
   if (nowMs > state.nowMs) state.nowMs = nowMs;
   const turn = new Turn(state, out, state.nowMs);
   if (state.settings.validate) turn.touched = [];
-  workOffBacklog(turn);
+  processBacklog(turn);
   for (const event of events) handle(turn, event);
   passTime(turn);
   flushFreed(turn);
@@ -123,12 +123,12 @@ function handle(turn: Turn, event: SchedulerEvent): void {
 function passTime(turn: Turn): void {
   const { features } = turn.state;
   for (const hear of features.timePassed) hear(turn);
-  workOffBacklog(turn);
-  removeLingering(turn);
-  dropHeld(turn);
+  processBacklog(turn);
+  removeExpiredClients(turn);
+  dropRecovered(turn);
   dropFormerRuns(turn);
-  probeSilent(turn);
-  removeSilent(turn);
+  probeUnresponsive(turn);
+  removeUnresponsive(turn);
   releaseReserved(turn);
   retire(turn);
   failUnrunnable(turn);

@@ -2,7 +2,7 @@
 // recommended here and applied in transitions.ts. Ready tasks are only collected, and place.ts assigns them
 // at the end of the step.
 import { assert } from "@acme/protocol";
-import { each } from "./collections.js";
+import { itemsOf } from "./collections.js";
 import {
   codeOf,
   flag,
@@ -12,7 +12,7 @@ import {
   type TaskPrefix,
   type TaskStateName,
 } from "./model.js";
-import { type EngineState, noteCause, recordAt } from "./state.js";
+import { type EngineState, recordAt, recordCause } from "./state.js";
 import type { Turn } from "./turn.js";
 
 /** The allowed transitions from each task state. */
@@ -27,10 +27,11 @@ export const transitionTable: Readonly<Record<TaskStateName, readonly TaskStateN
   forgotten: [],
 };
 
-const allowed: boolean[] = [];
+const allowedTransitions: boolean[] = [];
 
 for (const from of stateNames) {
-  for (const to of stateNames) allowed[edge(from, to)] = transitionTable[from].includes(to);
+  for (const to of stateNames)
+    allowedTransitions[edge(from, to)] = transitionTable[from].includes(to);
 }
 
 /** Returns the index of a transition in lookup tables and counters. */
@@ -39,7 +40,7 @@ export function edge(from: TaskStateName, to: TaskStateName): number {
 }
 
 /** Whether a number made by {@link edge} stands for an edge of the table. */
-export const isEdge = (number: number): boolean => allowed[number] === true;
+export const isEdge = (number: number): boolean => allowedTransitions[number] === true;
 
 export const recommendationMask = 15 << recommendationShift;
 
@@ -63,7 +64,7 @@ export function recommendRelease(turn: Turn, task: Task): void {
 }
 
 /** Checks whether the task has a pending recommendation for `waiting`. */
-export const isToBeTried = (task: Task): boolean =>
+export const isRecommendedWaiting = (task: Task): boolean =>
   (task.flags & recommendationMask) >> recommendationShift === codeOf("waiting") + 1;
 
 /** Performs a state transition: checks it, records it, and notifies the features. */
@@ -75,7 +76,7 @@ export function enter(turn: Turn, task: Task, to: TaskStateName): void {
   counters.edges[number] = (counters.edges[number] as number) + 1;
   counters.transitions += 1;
   recordAt(story, task.key, from, to);
-  noteCause(story, turn.stimulus, turn.nowMs);
+  recordCause(story, turn.stimulus, turn.nowMs);
   changeState(turn.state, task, to);
   touch(turn, task);
   for (const hear of turn.state.features.taskMoved) hear(turn, task, from);
@@ -106,7 +107,7 @@ export const isNeeded = (task: Task): boolean => task.waiters > 0 || task.whoWan
 /** Removes a task from its dependencies' waiter counts. Call this after changing its state. */
 export function stopWaiting(turn: Turn, task: Task): void {
   task.waitingOn = 0;
-  for (const dependency of each(task.dependencies)) {
+  for (const dependency of itemsOf(task.dependencies)) {
     dependency.waiters -= 1;
     if (!isNeeded(dependency)) recommendRelease(turn, dependency);
   }
@@ -120,7 +121,7 @@ export function changeState(state: EngineState, task: Task, to: TaskStateName): 
   if (to === "erred") prefix.failed += 1;
   if (isUnplaced(to) !== isUnplaced(task.state)) {
     const { lang } = task.constraint.spec;
-    prefix.unplaced.set(lang, (prefix.unplaced.get(lang) ?? 0) + (isUnplaced(to) ? 1 : -1));
+    prefix.unassigned.set(lang, (prefix.unassigned.get(lang) ?? 0) + (isUnplaced(to) ? 1 : -1));
   }
   task.state = to;
 }

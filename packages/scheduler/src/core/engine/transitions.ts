@@ -2,18 +2,18 @@
 // recommend states for others. There is one function per target state, like Dask's _transition_* functions.
 import { assert, lostInputsReason, type WorkerToScheduler } from "@acme/protocol";
 import { coreLimits } from "../limits.js";
-import { beginAhead, noteFollower, recall, recallAfter } from "../policy/chains.js";
-import { learnDuration, learnResult } from "../policy/estimates.js";
-import { copyOf, each, removed } from "./collections.js";
+import { recall, recallAfter, recordFollower, startSentAhead } from "../policy/chains.js";
+import { updateDuration, updateResultEstimate } from "../policy/estimates.js";
+import { copyOf, itemsOf, withoutItem } from "./collections.js";
 import { dropTask } from "./create-task.js";
 import { forgetFired, inMemoryMessage } from "./desires.js";
 import { leaveQueue } from "./dispatch.js";
 import { actorLost, erredMessage } from "./errors.js";
 import {
   type ClientState,
+  extrasOf,
   flag,
   isSet,
-  rareOf,
   recommendationShift,
   stateNames,
   type Task,
@@ -28,7 +28,7 @@ import {
   isActive,
   isEdge,
   isNeeded,
-  isToBeTried,
+  isRecommendedWaiting,
   listReady,
   recommend,
   recommendationMask,
@@ -104,15 +104,15 @@ function toWaiting(turn: Turn, task: Task): void {
     recommend(turn, task, "forgotten");
     return;
   }
-  for (const dependency of each(task.dependencies)) {
+  for (const dependency of itemsOf(task.dependencies)) {
     if (dependency.state !== "erred" || isStale(dependency)) continue;
-    rareOf(task).blame = dependency.rare?.blame ?? dependency;
+    extrasOf(task).blame = dependency.extras?.blame ?? dependency;
     recommend(turn, task, "erred");
     return;
   }
   enter(turn, task, "waiting");
   task.waitingOn = 0;
-  for (const dependency of each(task.dependencies)) {
+  for (const dependency of itemsOf(task.dependencies)) {
     dependency.waiters += 1;
     // Test the state, not `whoHas`. A dependency that has just lost its last replica is still in `memory`,
     // and `fromMemory` will increment `waitingOn` when it is released.
@@ -120,7 +120,7 @@ function toWaiting(turn: Turn, task: Task): void {
     task.waitingOn += 1;
     if (dependency.state === "released" || dependency.state === "erred") {
       recommend(turn, dependency, "waiting");
-    } else noteFollower(turn, dependency);
+    } else recordFollower(turn, dependency);
   }
   if (task.waitingOn === 0) listReady(turn, task);
 }
@@ -130,23 +130,23 @@ function toWaiting(turn: Turn, task: Task): void {
  * so if its cause is being retried, or was retried and has since failed for another reason.
  */
 const isStale = (task: Task): boolean => {
-  const blame = task.rare?.blame ?? task;
-  return isToBeTried(task) || blame.state !== "erred" || blame.rare?.blame !== blame;
+  const blame = task.extras?.blame ?? task;
+  return isRecommendedWaiting(task) || blame.state !== "erred" || blame.extras?.blame !== blame;
 };
 
 type TaskFinished = Extract<WorkerToScheduler, { op: "task-finished" }>;
 
 /** Moves a task to `memory` after its worker has finished it. */
 export function toMemory(turn: Turn, task: Task, worker: WorkerState, message: TaskFinished): void {
-  learnDuration(task, message.startstops);
+  updateDuration(task, message.startstops);
   endProcessing(turn, task);
   worker.open.recent = worker;
-  if (isWorthKeeping(message.metadata)) rareOf(task).metadata = message.metadata;
+  if (hasContent(message.metadata)) extrasOf(task).metadata = message.metadata;
   task.flags &= ~flag.suspect;
   turn.state.counters.finished += 1;
   enter(turn, task, "memory");
   setBytes(task, message.nbytes);
-  learnResult(turn.state, task, worker, message.typename);
+  updateResultEstimate(turn.state, task, worker, message.typename);
   addReplica(turn, task, worker);
   if (isSet(task, flag.actor)) turn.state.actors.set(task, worker);
   stopWaiting(turn, task);
@@ -160,16 +160,16 @@ export function toMemory(turn: Turn, task: Task, worker: WorkerState, message: T
 }
 
 /** Workers send empty metadata with every task. Storing that Map would double a task's size. */
-const isWorthKeeping = (metadata: unknown): boolean =>
+const hasContent = (metadata: unknown): boolean =>
   metadata !== undefined && !(metadata instanceof Map && metadata.size === 0);
 
 /** Marks the dependents that were waiting only for this task as ready. */
 function wakeDependents(turn: Turn, task: Task): void {
   if (task.waiters === 0) return;
-  for (const dependent of each(task.dependents)) {
+  for (const dependent of itemsOf(task.dependents)) {
     if (dependent.state !== "waiting") continue;
     dependent.waitingOn -= 1;
-    if (dependent.waitingOn === 0 && !beginAhead(turn, dependent)) listReady(turn, dependent);
+    if (dependent.waitingOn === 0 && !startSentAhead(turn, dependent)) listReady(turn, dependent);
   }
 }
 
@@ -183,16 +183,16 @@ function reportInMemory(
   worker: WorkerState,
   { type, result, nbytes }: TaskFinished,
 ): void {
-  for (const client of each(task.whoWants)) {
+  for (const client of itemsOf(task.whoWants)) {
     const message = inMemoryMessage(task, client);
     if (type !== null) message.type = type;
     if (nbytes >= coreLimits.locatedBytes) message.workers = [worker.address];
-    if (result !== undefined && takesInline(turn, client, result.nbytes)) message.result = result;
+    if (result !== undefined && acceptsInline(turn, client, result.nbytes)) message.result = result;
     toClient(turn, client, message);
   }
 }
 
-function takesInline(turn: Turn, client: ClientState, bytes: number): boolean {
+function acceptsInline(turn: Turn, client: ClientState, bytes: number): boolean {
   if (client.acme === 0 || client.link < 0) return false;
   const given = turn.inlined.get(client) ?? 0;
   if (client.backlogBytes + given > coreLimits.inlineBacklogBytes) return false;
@@ -229,36 +229,36 @@ function toReleased(turn: Turn, task: Task): void {
   enter(turn, task, "released");
   stopWaiting(turn, task);
   if (isSet(task, flag.lostDependencies)) recommend(turn, task, "forgotten");
-  else if (!isNeeded(task)) forgetUnlessUseful(turn, task);
-  else if (task.rare === null || task.rare.blame === null) recommend(turn, task, "waiting");
+  else if (!isNeeded(task)) forgetIfUnused(turn, task);
+  else if (task.extras === null || task.extras.blame === null) recommend(turn, task, "waiting");
 }
 
 /** Forgets a task that no client desires and no task depends on. */
-function forgetUnlessUseful(turn: Turn, task: Task): void {
+function forgetIfUnused(turn: Turn, task: Task): void {
   if (task.whoWants === null && task.dependents === null) recommend(turn, task, "forgotten");
 }
 
 function fromMemory(turn: Turn, task: Task): void {
   if (isSet(task, flag.actor) && task.whoWants !== null) {
-    const rare = rareOf(task);
+    const rare = extrasOf(task);
     rare.blame = task;
     rare.exception = actorLost(task);
     rare.exceptionText = String(rare.exception.header.get("message"));
     recommend(turn, task, "erred");
     return;
   }
-  for (const worker of each(task.whoHas)) freeKey(turn, worker, task.key);
+  for (const worker of itemsOf(task.whoHas)) freeKey(turn, worker, task.key);
   removeAllReplicas(turn, task);
   enter(turn, task, "released");
   if (task.whoWants !== null) {
     const message = { op: "lost-data" as const, key: task.wire };
-    for (const client of each(task.whoWants)) toClient(turn, client, message);
+    for (const client of itemsOf(task.whoWants)) toClient(turn, client, message);
   }
   recommendAfterLoss(turn, task);
   if (task.waiters === 0) return;
-  for (const dependent of each(task.dependents)) {
+  for (const dependent of itemsOf(task.dependents)) {
     // Skip a dependent that is about to fail because of the same lost worker.
-    if (!isActive(dependent.state) || dependent.rare?.blame === dependent) continue;
+    if (!isActive(dependent.state) || dependent.extras?.blame === dependent) continue;
     if (dependent.state === "waiting") {
       dependent.waitingOn += 1;
       recall(turn, dependent);
@@ -272,11 +272,11 @@ function recommendAfterLoss(turn: Turn, task: Task): void {
     return;
   }
   if (isNeeded(task)) recommend(turn, task, "waiting");
-  else forgetUnlessUseful(turn, task);
+  else forgetIfUnused(turn, task);
 }
 
 function fromErred(turn: Turn, task: Task): void {
-  const rare = rareOf(task);
+  const rare = extrasOf(task);
   const { blame } = rare;
   rare.blame = null;
   rare.exception = null;
@@ -285,7 +285,7 @@ function fromErred(turn: Turn, task: Task): void {
   rare.tracebackText = "";
   // Only retry dependents with the same cause. Others would fail again, once per path through the graph.
   for (const dependent of copyOf(task.dependents)) {
-    if (dependent.state !== "erred" || dependent.rare?.blame !== blame) continue;
+    if (dependent.state !== "erred" || dependent.extras?.blame !== blame) continue;
     recommend(turn, dependent, "waiting");
   }
   for (const address of rare.erredOn ?? []) {
@@ -295,10 +295,10 @@ function fromErred(turn: Turn, task: Task): void {
   rare.erredOn = null;
   enter(turn, task, "released");
   // The task may have been retried for a dependent that has just been forgotten.
-  forgetUnlessUseful(turn, task);
+  forgetIfUnused(turn, task);
   if (task.whoWants === null) return;
   const message = { op: "task-retried" as const, key: task.wire };
-  for (const client of each(task.whoWants)) toClient(turn, client, message);
+  for (const client of itemsOf(task.whoWants)) toClient(turn, client, message);
 }
 
 function toErred(turn: Turn, task: Task): void {
@@ -309,37 +309,37 @@ function toErred(turn: Turn, task: Task): void {
   } else if (from === "queued") leaveQueue(turn, task);
   else if (from === "no-worker") task.constraint.unrunnable.delete(task);
   else if (from === "memory") {
-    for (const worker of each(task.whoHas)) freeKey(turn, worker, task.key);
+    for (const worker of itemsOf(task.whoHas)) freeKey(turn, worker, task.key);
     removeAllReplicas(turn, task);
   }
   enter(turn, task, "erred");
   turn.state.counters.erred += 1;
-  const blame = rareOf(task).blame ?? task;
-  rareOf(task).blame = blame;
+  const blame = extrasOf(task).blame ?? task;
+  extrasOf(task).blame = blame;
   for (const dependent of copyOf(task.dependents)) {
     const inherits = isActive(dependent.state) || dependent.state === "released";
     if (!inherits || dependent.whoHas !== null) continue;
-    rareOf(dependent).blame = blame;
+    extrasOf(dependent).blame = blame;
     recommend(turn, dependent, "erred");
   }
   if (isActive(from)) stopWaiting(turn, task);
   if (task.whoWants === null) {
-    forgetUnlessUseful(turn, task);
+    forgetIfUnused(turn, task);
     return;
   }
-  for (const client of each(task.whoWants)) toClient(turn, client, erredMessage(task, client));
+  for (const client of itemsOf(task.whoWants)) toClient(turn, client, erredMessage(task, client));
   forgetFired(turn, task);
 }
 
 function toForgotten(turn: Turn, task: Task): void {
   const held = task.state === "memory";
-  for (const worker of each(task.whoHas)) freeKey(turn, worker, task.key);
+  for (const worker of itemsOf(task.whoHas)) freeKey(turn, worker, task.key);
   removeAllReplicas(turn, task);
   enter(turn, task, "forgotten");
-  for (const dependent of each(task.dependents)) forgetFor(turn, dependent, task, held);
+  for (const dependent of itemsOf(task.dependents)) forgetFor(turn, dependent, task, held);
   task.dependents = null;
-  for (const dependency of each(task.dependencies)) {
-    dependency.dependents = removed(dependency.dependents, task);
+  for (const dependency of itemsOf(task.dependencies)) {
+    dependency.dependents = withoutItem(dependency.dependents, task);
     if (dependency.dependents === null && dependency.whoWants === null) {
       recommend(turn, dependency, "forgotten");
     }
@@ -349,7 +349,7 @@ function toForgotten(turn: Turn, task: Task): void {
     const isLost = (task.flags & flag.lostDependencies) !== 0;
     const reason = isLost ? lostInputsReason : "lost data";
     const message = { op: "cancelled-keys" as const, keys: [task.wire], reason };
-    for (const client of each(task.whoWants)) {
+    for (const client of itemsOf(task.whoWants)) {
       client.wants.delete(task);
       toClient(turn, client, message);
     }
@@ -360,7 +360,7 @@ function toForgotten(turn: Turn, task: Task): void {
 
 function forgetFor(turn: Turn, dependent: Task, task: Task, held: boolean): void {
   dependent.flags |= flag.lostDependencies;
-  dependent.dependencies = removed(dependent.dependencies, task);
+  dependent.dependencies = withoutItem(dependent.dependencies, task);
   if (dependent.state === "waiting" && !held) dependent.waitingOn -= 1;
   if (isActive(dependent.state)) task.waiters -= 1;
   if (dependent.state !== "memory" && dependent.state !== "erred") {
@@ -377,7 +377,7 @@ export function retry(turn: Turn, failed: readonly Task[]): Set<Task> {
     if (seen.has(task)) continue;
     seen.add(task);
     let isRoot = true;
-    for (const dependency of each(task.dependencies)) {
+    for (const dependency of itemsOf(task.dependencies)) {
       if (dependency.state !== "erred") continue;
       isRoot = false;
       stack.push(dependency);

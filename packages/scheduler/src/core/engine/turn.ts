@@ -17,10 +17,12 @@ import { addTo } from "@acme/runtime/values";
 import type { CoreRequest, FeatureEvent, RequestId, UpdateGraph } from "../events.js";
 import { type Call, type LogEntry, type Outbox, send } from "../outbox.js";
 import type { ClientState, Task, TaskStateName, WorkerState } from "./model.js";
-import { type EngineState, keepNotice } from "./state.js";
+import { addNotice, type EngineState } from "./state.js";
 
 /** The handlers of one hook, in call order. Each may require a state type with its feature's fields. */
-type Hearers<Told extends unknown[]> = readonly { hear(turn: Turn, ...args: Told): void }["hear"][];
+type Listeners<Told extends unknown[]> = readonly {
+  handle(turn: Turn, ...args: Told): void;
+}["handle"][];
 
 /** The hooks through which the engine calls the features. features/table.ts supplies the handlers. */
 export interface Features {
@@ -33,22 +35,22 @@ export interface Features {
   /** Checks whether a feature is waiting for a value that a worker reported under an unknown key. */
   isAwaited(turn: Turn, key: TaskKey, worker: WorkerState): boolean;
   /** Called with the desired tasks of a new graph, and the running task that submitted it, if any. */
-  readonly tasksDesired: Hearers<[tasks: readonly Task[], submittedBy: TaskKey | null]>;
+  readonly tasksDesired: Listeners<[tasks: readonly Task[], submittedBy: TaskKey | null]>;
   /** Called after a task has changed state. */
-  readonly taskMoved: Hearers<[task: Task, from: TaskStateName]>;
+  readonly taskMoved: Listeners<[task: Task, from: TaskStateName]>;
   /** Called when an attempt ends with a result or error. `isLast` is false if a retry may follow. */
-  readonly runEnded: Hearers<[task: Task, worker: WorkerState, message: RunEnd, isLast: boolean]>;
-  readonly workerCame: Hearers<[worker: WorkerState]>;
-  readonly workerBeat: Hearers<[worker: WorkerState, heartbeat: Heartbeat]>;
-  readonly workerGone: Hearers<[worker: WorkerState]>;
+  readonly runEnded: Listeners<[task: Task, worker: WorkerState, message: RunEnd, isLast: boolean]>;
+  readonly workerAdded: Listeners<[worker: WorkerState]>;
+  readonly workerBeat: Listeners<[worker: WorkerState, heartbeat: Heartbeat]>;
+  readonly workerRemoved: Listeners<[worker: WorkerState]>;
   /** Called when a retirement completes, or with `inGoodOrder` false when it is abandoned. */
-  readonly workerRetired: Hearers<[worker: WorkerState, inGoodOrder: boolean]>;
-  readonly clientGone: Hearers<[client: ClientState]>;
+  readonly workerRetired: Listeners<[worker: WorkerState, inGoodOrder: boolean]>;
+  readonly clientRemoved: Listeners<[client: ClientState]>;
   /** Called after a step's events and before queued client work, to check waiters and deadlines. */
-  readonly timePassed: Hearers<[]>;
+  readonly timePassed: Listeners<[]>;
   /** Called just before tasks are placed. */
-  readonly beforePlacing: Hearers<[]>;
-  readonly stepEnded: Hearers<[]>;
+  readonly beforePlacing: Listeners<[]>;
+  readonly stepEnded: Listeners<[]>;
   /** Consistency checks, which throw a ProgramError that describes the violation. */
   readonly validate: readonly { check(state: EngineState): void }["check"][];
 }
@@ -143,7 +145,7 @@ export function reply(turn: Turn, requestId: RequestId, value: unknown): void {
 }
 
 /** Rejects a request. `raises` is the exception for Python clients, by default a generic one. */
-export function refuse(
+export function rejectRequest(
   turn: Turn,
   requestId: RequestId,
   error: string,
@@ -154,7 +156,7 @@ export function refuse(
 
 export function log(turn: Turn, entry: LogEntry): void {
   turn.out.log.push(entry);
-  keepNotice(turn.state.notices, entry, turn.nowMs);
+  addNotice(turn.state.notices, entry, turn.nowMs);
 }
 
 /** Asks for another step no later than this. */

@@ -14,7 +14,7 @@ export function validWorkers(state: EngineState, constraint: Constraint): Readon
   const valid = new Set<WorkerState>();
   const others = new Set<WorkerState>();
   for (const worker of state.workers.values()) {
-    if (!isRunning(worker) || !fits(spec, worker)) continue;
+    if (!isRunning(worker) || !meetsRestrictions(spec, worker)) continue;
     (isNamed(spec, worker) ? valid : others).add(worker);
   }
   const useOthers = valid.size === 0 && spec.allow_other_workers === true;
@@ -27,11 +27,11 @@ export function validWorkers(state: EngineState, constraint: Constraint): Readon
 /** Checks whether a task may move to a worker. Loose restrictions also allow unnamed workers. */
 export const mayRunOn = (state: EngineState, task: Task, worker: WorkerState): boolean =>
   isSet(task, flag.loose)
-    ? fits(task.constraint.spec, worker)
+    ? meetsRestrictions(task.constraint.spec, worker)
     : validWorkers(state, task.constraint).has(worker);
 
 /** Checks a worker against every restriction except `workers`. Does not check the worker's status. */
-export function fits(spec: ConstraintSpec, worker: WorkerState): boolean {
+export function meetsRestrictions(spec: ConstraintSpec, worker: WorkerState): boolean {
   if (spec.lang !== undefined && spec.lang !== worker.lang) return false;
   if (spec.slots !== undefined && spec.slots > worker.nthreads) return false;
   if (
@@ -67,7 +67,10 @@ export function isNamed(spec: ConstraintSpec, worker: WorkerState): boolean {
 const hostAndPort = ({ address }: WorkerState): string => address.slice(address.indexOf("://") + 3);
 
 /** Resolves addresses, names and hosts to workers. */
-export function named(state: EngineState, names: readonly (string | number)[]): WorkerState[] {
+export function resolveWorkers(
+  state: EngineState,
+  names: readonly (string | number)[],
+): WorkerState[] {
   const found = new Set<WorkerState>();
   const hosts = new Set<string>();
   for (const name of names) {

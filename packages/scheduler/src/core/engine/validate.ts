@@ -4,8 +4,8 @@ import { assert } from "@acme/protocol";
 import { bytesOf } from "../policy/estimates.js";
 import { bucketOf } from "../policy/open-workers.js";
 import { queuedTasks } from "../policy/ready-queue.js";
-import { book, isOversubscribed } from "../policy/window.js";
-import { each, has } from "./collections.js";
+import { addDemand, isOversubscribed } from "../policy/window.js";
+import { has, itemsOf } from "./collections.js";
 import {
   codeOf,
   flag,
@@ -37,7 +37,7 @@ export function validate(state: FullState): void {
     assert(isHome, `${actor.key} does not live where it is said to`);
   }
   for (const check of state.features.validate) check(state);
-  for (const [task, worker] of state.ahead) validateAhead(state, task, worker);
+  for (const [task, worker] of state.sentAhead) validateAhead(state, task, worker);
   assert(state.ready.length === 0, "tasks are ready between steps");
 }
 
@@ -45,8 +45,8 @@ function validateAhead(state: EngineState, task: Task, worker: WorkerState): voi
   const name = `${task.key}, which was sent ahead to ${worker.address}`;
   assert(task.state === "waiting" && state.tasks.get(task.key) === task, `${name}, does not wait`);
   assert(state.workers.get(worker.address) === worker, `${name}, which is gone`);
-  for (const input of each(task.dependencies)) {
-    const comes = input.processing?.worker === worker || state.ahead.get(input) === worker;
+  for (const input of itemsOf(task.dependencies)) {
+    const comes = input.processing?.worker === worker || state.sentAhead.get(input) === worker;
     assert(comes || input.whoHas !== null, `${name}, will not get ${input.key} there`);
   }
 }
@@ -80,13 +80,13 @@ function validateTask(state: EngineState, task: Task): void {
 
 function validateRelations(task: Task, name: string): void {
   let waitingOn = 0;
-  for (const dependency of each(task.dependencies)) {
+  for (const dependency of itemsOf(task.dependencies)) {
     assert(has(dependency.dependents, task), `${name}: ${dependency.key} has no such dependent`);
     assert(dependency.state !== "forgotten", `${name} depends on forgotten ${dependency.key}`);
     if (dependency.whoHas === null) waitingOn += 1;
   }
   let waiters = 0;
-  for (const dependent of each(task.dependents)) {
+  for (const dependent of itemsOf(task.dependents)) {
     assert(has(dependent.dependencies, task), `${name}: ${dependent.key} does not depend on it`);
     if (isActive(dependent.state)) waiters += 1;
   }
@@ -98,10 +98,10 @@ function validateRelations(task: Task, name: string): void {
     assert(task.waitingOn === 0, `${name} counts what it waits for`);
     if (isActive(task.state)) assert(waitingOn === 0, `${name} runs without its inputs`);
   }
-  for (const worker of each(task.whoHas)) {
+  for (const worker of itemsOf(task.whoHas)) {
     assert(worker.hasWhat.has(task) && worker.link >= 0, `${name}: ${worker.address} lacks it`);
   }
-  for (const client of each(task.whoWants)) {
+  for (const client of itemsOf(task.whoWants)) {
     assert(client.wants.has(task), `${name}: ${client.id} does not want it`);
   }
 }
@@ -121,14 +121,14 @@ function validateState(state: EngineState, task: Task, name: string): void {
   const unrunnable = constraint.unrunnable.has(task);
   assert((task.state === "no-worker") === unrunnable, `${name}: unrunnable list is off`);
   assert(
-    state.alone.has(task) === isSet(task, flag.alone),
+    state.isolationQueue.has(task) === isSet(task, flag.alone),
     `${name}: waiting for a worker of its own is off`,
   );
   const isInQueue = task.state === "queued" && !isSet(task, flag.alone);
   assert(task.queue?.constraint === (isInQueue ? constraint : undefined), `${name}: queue is off`);
   if (task.state === "erred") {
-    assert(task.rare?.blame != null, `${name} has nobody to blame`);
-    assert(task.rare.blame.rare?.exception != null, `${name} blames a task without an error`);
+    assert(task.extras?.blame != null, `${name} has nobody to blame`);
+    assert(task.extras.blame.extras?.exception != null, `${name} blames a task without an error`);
   }
 }
 
@@ -139,7 +139,7 @@ function validateWorker(state: EngineState, worker: WorkerState): void {
   let held = 0;
   for (const task of worker.processing) {
     assert(task.processing?.worker === worker, `${name} processes ${task.key}, which is elsewhere`);
-    book(load, task.processing.demand, 1);
+    addDemand(load, task.processing.demand, 1);
     if (task.processing.longRunning) long += 1;
   }
   for (const task of worker.hasWhat) {
@@ -189,7 +189,7 @@ function validateQueues(state: EngineState): void {
     else sizes.set(task.queue, (sizes.get(task.queue) ?? 0) + 1);
   }
   assert(
-    alone === state.alone.size,
+    alone === state.isolationQueue.size,
     "the number of tasks that wait for a worker of their own is off",
   );
   const shared = Array.from(state.constraints.values(), ({ queue }) => queue);
@@ -228,7 +228,9 @@ function validateCounts(state: EngineState): void {
 }
 
 function validateUnplaced(state: EngineState): void {
-  const left = new Map(Array.from(state.prefixes.values(), (one) => [one, new Map(one.unplaced)]));
+  const left = new Map(
+    Array.from(state.prefixes.values(), (one) => [one, new Map(one.unassigned)]),
+  );
   for (const { group, constraint, state: name } of state.tasks.values()) {
     if (!isUnplaced(name)) continue;
     const counts = left.get(group.prefix);

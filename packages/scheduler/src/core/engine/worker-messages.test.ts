@@ -6,7 +6,7 @@ import { coreLimits } from "../limits.js";
 import { newOutbox } from "../outbox.js";
 import { step } from "./step.js";
 
-const { silentMs } = coreLimits;
+const { probeAfterMs } = coreLimits;
 
 function silentWorkers() {
   const text = ["worker w1", "worker w2", "client c1", "graph c1 inc-1 inc-2"];
@@ -21,10 +21,10 @@ function silentWorkers() {
 
 it("probes each silent worker's machine once per interval", () => {
   const { at } = silentWorkers();
-  expect(at(silentMs - 1).probes).toEqual([]);
-  expect(at(silentMs + 1).probes).toHaveLength(2);
-  expect(at(silentMs + 500).probes).toEqual([]);
-  expect(at(2 * silentMs + 2).probes).toHaveLength(2);
+  expect(at(probeAfterMs - 1).probes).toEqual([]);
+  expect(at(probeAfterMs + 1).probes).toHaveLength(2);
+  expect(at(probeAfterMs + 500).probes).toEqual([]);
+  expect(at(2 * probeAfterMs + 2).probes).toHaveLength(2);
 });
 
 it("probes many silent workers in batches, and misses none", () => {
@@ -43,10 +43,10 @@ it("probes many silent workers in batches, and misses none", () => {
 
 it("removes an unreachable worker, and reports why", () => {
   const { state, at } = silentWorkers();
-  const [first] = at(silentMs + 1).probes;
+  const [first] = at(probeAfterMs + 1).probes;
   if (first === undefined) throw new Error("nobody is silent");
   const { link, address } = first;
-  const out = at(silentMs + 2, { type: "worker-unreachable", link, reason: "no way" });
+  const out = at(probeAfterMs + 2, { type: "worker-unreachable", link, reason: "no way" });
   expect(state.workers.has(address)).toBe(false);
   expect([state.workers.size, state.counters.workersLost]).toEqual([1, 1]);
   expect(out.log.map(({ text }) => text).join()).toContain("cannot be reached: no way");
@@ -54,7 +54,7 @@ it("removes an unreachable worker, and reports why", () => {
 
 it("keeps a worker that sent a message during its probe", () => {
   const { state, at } = silentWorkers();
-  const [first] = at(silentMs + 1).probes;
+  const [first] = at(probeAfterMs + 1).probes;
   if (first === undefined) throw new Error("nobody is silent");
   const { link, address } = first;
   const beat = {
@@ -64,8 +64,8 @@ it("keeps a worker that sent a message during its probe", () => {
     metrics: new Map(),
     executing: new Map(),
   } as const;
-  at(silentMs + 2, { type: "request", requestId: 99, link, request: beat as never });
-  at(silentMs + 3, { type: "worker-unreachable", link, reason: "no way" });
+  at(probeAfterMs + 2, { type: "request", requestId: 99, link, request: beat as never });
+  at(probeAfterMs + 3, { type: "worker-unreachable", link, reason: "no way" });
   expect(state.workers.has(address)).toBe(true);
 });
 

@@ -11,11 +11,11 @@ import { recall } from "../policy/chains.js";
 import { reportedUs } from "../policy/estimates.js";
 import { loadChanged } from "../policy/open-workers.js";
 import { isStalled } from "../policy/window.js";
-import { each, has } from "./collections.js";
+import { has, itemsOf } from "./collections.js";
 import { transferMissed, transferRaised } from "./failed-transfers.js";
-import { endedEarly, failedEarly } from "./former-runs.js";
+import { onFormerRunFailed, onFormerRunFinished } from "./former-runs.js";
 import { executorDied } from "./interrupted.js";
-import { flag, rareOf, type Task, type WorkerState } from "./model.js";
+import { extrasOf, flag, type Task, type WorkerState } from "./model.js";
 import { secede } from "./processing.js";
 import { addKeys, addReplica, dropReplica } from "./replicas.js";
 import { answerSteal } from "./steal-requests.js";
@@ -31,7 +31,7 @@ import {
   toWorker,
   wakeBy,
 } from "./turn.js";
-import { expectLeave, heartbeatIntervalS, removeWorker, statusChanged } from "./workers.js";
+import { heartbeatIntervalS, markLeaving, removeWorker, statusChanged } from "./workers.js";
 
 type Message<Op extends WorkerToScheduler["op"]> = Extract<WorkerToScheduler, { op: Op }>;
 
@@ -50,9 +50,9 @@ const handlers: Handlers = {
   "steal-response": answerSteal,
   "worker-status-change": statusChanged,
   "log-event": (turn, worker, message) =>
-    turn.state.features.logEvent(turn, message.topic, signed(message, worker)),
+    turn.state.features.logEvent(turn, message.topic, withSender(message, worker)),
   "keep-alive": () => {},
-  "close-stream": expectLeave,
+  "close-stream": markLeaving,
 };
 
 export function workerMessage(turn: Turn, worker: WorkerState, message: WorkerToScheduler): void {
@@ -61,7 +61,7 @@ export function workerMessage(turn: Turn, worker: WorkerState, message: WorkerTo
 }
 
 /** Adds the sender's address to an event that is a map, as Dask does. */
-function signed({ topic, msg }: Message<"log-event">, worker: WorkerState): unknown {
+function withSender({ topic, msg }: Message<"log-event">, worker: WorkerState): unknown {
   if (!(msg instanceof Map) || topic === worker.address) return msg;
   return new Map<unknown, unknown>([...msg, ["worker", worker.address]]);
 }
@@ -69,7 +69,7 @@ function signed({ topic, msg }: Message<"log-event">, worker: WorkerState): unkn
 function taskFinished(turn: Turn, worker: WorkerState, message: Message<"task-finished">): void {
   const key = taskKey(message.key);
   const task = turn.state.tasks.get(key);
-  if (endedEarly(turn, key, worker)) return;
+  if (onFormerRunFinished(turn, key, worker)) return;
   if (task === undefined) {
     freeKey(turn, worker, key);
     return;
@@ -85,10 +85,10 @@ function taskFinished(turn: Turn, worker: WorkerState, message: Message<"task-fi
   } else if (task.state === "processing" && mine) {
     recommend(turn, task, "released");
   } else {
-    if (task.state === "waiting") finishedTooLate(turn, task);
+    if (task.state === "waiting") countLateFinish(turn, task);
     // Freeing the stale result would also cancel the task if it has since been sent ahead to this worker,
     // so recall it in that case.
-    if (turn.state.ahead.get(task) === worker) recall(turn, task);
+    if (turn.state.sentAhead.get(task) === worker) recall(turn, task);
     else freeKey(turn, worker, key);
   }
   if (turn.recommended.length > 0) runTransitions(turn);
@@ -96,7 +96,7 @@ function taskFinished(turn: Turn, worker: WorkerState, message: Message<"task-fi
 
 // Only counts the waiting → memory transition. The task was reset because its data seemed lost, and the
 // free-keys that will drop this result has already been sent.
-function finishedTooLate(turn: Turn, task: Task): void {
+function countLateFinish(turn: Turn, task: Task): void {
   const { edges } = turn.state.counters;
   const number = edge(task.state, "memory");
   edges[number] = (edges[number] as number) + 1;
@@ -105,7 +105,7 @@ function finishedTooLate(turn: Turn, task: Task): void {
 function taskErred(turn: Turn, worker: WorkerState, message: Message<"task-erred">): void {
   const key = taskKey(message.key);
   const task = turn.state.tasks.get(key);
-  failedEarly(turn, key, worker);
+  onFormerRunFailed(turn, key, worker);
   if (task === undefined || recallEarlierRun(turn, worker, task, message.run_id)) return;
   if (task.state === "memory" && worker.acme === 0) {
     transferRaised(turn, worker, task, message.exception_text);
@@ -113,8 +113,8 @@ function taskErred(turn: Turn, worker: WorkerState, message: Message<"task-erred
   else if (task.runId !== message.run_id) recommend(turn, task, "released");
   else if (message.died === true) {
     for (const hear of turn.state.features.runEnded) hear(turn, task, worker, message, false);
-    executorDied(turn, task, worker, { death: message.death, words: message.exception_text });
-  } else raised(turn, worker, task, message);
+    executorDied(turn, task, worker, { death: message.death, message: message.exception_text });
+  } else onTaskErred(turn, worker, task, message);
   runTransitions(turn);
 }
 
@@ -124,12 +124,17 @@ function taskErred(turn: Turn, worker: WorkerState, message: Message<"task-erred
  * sends the task again once it is ready.
  */
 function recallEarlierRun(turn: Turn, worker: WorkerState, task: Task, runId: number): boolean {
-  if (task.runId !== runId || turn.state.ahead.get(task) !== worker) return false;
+  if (task.runId !== runId || turn.state.sentAhead.get(task) !== worker) return false;
   recall(turn, task);
   return true;
 }
 
-function raised(turn: Turn, worker: WorkerState, task: Task, message: Message<"task-erred">): void {
+function onTaskErred(
+  turn: Turn,
+  worker: WorkerState,
+  task: Task,
+  message: Message<"task-erred">,
+): void {
   task.flags &= ~flag.suspect;
   const isLast = task.retries === 0;
   for (const hear of turn.state.features.runEnded) hear(turn, task, worker, message, isLast);
@@ -138,7 +143,7 @@ function raised(turn: Turn, worker: WorkerState, task: Task, message: Message<"t
     transition(turn, task, "waiting");
     return;
   }
-  const rare = rareOf(task);
+  const rare = extrasOf(task);
   rare.blame = task;
   rare.exception = message.exception;
   rare.traceback = message.traceback;
@@ -156,7 +161,7 @@ function releaseWorkerData(
 ): void {
   for (const wire of [key, ...keys]) {
     const task = turn.state.tasks.get(taskKey(wire));
-    if (task === undefined) turn.state.recovery.note(taskKey(wire), worker, false);
+    if (task === undefined) turn.state.recovery.recordHolder(taskKey(wire), worker, false);
     if (task === undefined || !has(task.whoHas, worker)) continue;
     dropReplica(turn, task, worker);
     runTransitions(turn);
@@ -176,7 +181,7 @@ function longRunning(turn: Turn, worker: WorkerState, message: Message<"long-run
 function reschedule(turn: Turn, worker: WorkerState, { key }: Message<"reschedule">): void {
   const task = turn.state.tasks.get(taskKey(key));
   if (task === undefined) return;
-  if (turn.state.ahead.get(task) === worker) recall(turn, task);
+  if (turn.state.sentAhead.get(task) === worker) recall(turn, task);
   if (task.processing?.worker !== worker) return;
   recommend(turn, task, "released");
   runTransitions(turn);
@@ -196,7 +201,7 @@ function refreshWhoHas(
       freeKey(turn, worker, taskKey(wire));
       continue;
     }
-    const holders = Array.from(each(task.whoHas), (one) => one.address);
+    const holders = Array.from(itemsOf(task.whoHas), (one) => one.address);
     whoHas.set(wire, holders);
     if (hasFailed) transferMissed(turn, worker, task);
   }
@@ -265,11 +270,11 @@ export function heartbeat(turn: Turn, requestId: RequestId, request: Heartbeat):
  * not close connections, and TCP gives up only after about 15 minutes. If a worker is merely busy or
  * suspended, its machine still responds.
  */
-export function probeSilent(turn: Turn): void {
+export function probeUnresponsive(turn: Turn): void {
   const { state, nowMs } = turn;
   if (state.workers.size === 0) return;
-  const beats = coreLimits.silentHeartbeats * heartbeatIntervalS(state.workers.size) * 1000;
-  const allowedMs = Math.max(coreLimits.silentMs, beats);
+  const beats = coreLimits.probeAfterHeartbeats * heartbeatIntervalS(state.workers.size) * 1000;
+  const allowedMs = Math.max(coreLimits.probeAfterMs, beats);
   if (nowMs >= state.nextProbeMs) {
     let nextMs = nowMs + allowedMs;
     for (const worker of state.workers.values()) {
@@ -308,7 +313,7 @@ function haveReplaced(turn: Turn, { nanny, acme }: WorkerState): void {
 }
 
 /** Removes workers that were silent for longer than their time to live. */
-export function removeSilent(turn: Turn): void {
+export function removeUnresponsive(turn: Turn): void {
   const state = turn.state;
   const ttlMs = state.settings.workerTtlMs;
   if (ttlMs === null || state.workers.size === 0) return;

@@ -15,12 +15,12 @@ import type { CoreRequest, RequestId, SchedulerEvent, WorkerRegistration } from 
 import { coreLimits } from "../limits.js";
 import { loadChanged, openOf } from "../policy/open-workers.js";
 import { sizeOf } from "./collections.js";
-import { bringRuns, hasFormerRuns } from "./former-runs.js";
-import { takeUpRuns, workerDied } from "./interrupted.js";
+import { adoptRunningTasks, hasFormerRuns } from "./former-runs.js";
+import { assignRunningTasks, workerDied } from "./interrupted.js";
 import { type Task, WorkerState } from "./model.js";
-import { rememberHeld } from "./recovery.js";
+import { recordRecovered } from "./recovery.js";
 import { addKeys, dropReplica } from "./replicas.js";
-import { noteReturn } from "./reserved-tasks.js";
+import { onJobReconnected } from "./reserved-tasks.js";
 import type { Retirement } from "./state.js";
 import { recommend } from "./task-states.js";
 import { runTransitions } from "./transitions.js";
@@ -28,9 +28,9 @@ import { announce, log, reply, stimulate, type Turn, toWorker, wakeBy } from "./
 import { isRunning } from "./valid-workers.js";
 import { refusal, versionsIn, workerWarning } from "./versions.js";
 
-type Registered = Extract<SchedulerEvent, { type: "worker-registered" }>;
+type RegisteredEvent = Extract<SchedulerEvent, { type: "worker-registered" }>;
 
-export function registerWorker(turn: Turn, event: Registered): void {
+export function registerWorker(turn: Turn, event: RegisteredEvent): void {
   const { registration, requestId, link } = event;
   const state = turn.state;
   const versions = versionsIn(registration.versions);
@@ -46,8 +46,8 @@ export function registerWorker(turn: Turn, event: Registered): void {
   state.workerOfLink.set(link, worker);
   state.aliases.set(String(worker.name), worker);
   state.totalThreads += worker.nthreads;
-  for (const hear of state.features.workerCame) hear(turn, worker);
-  changed(turn, worker);
+  for (const hear of state.features.workerAdded) hear(turn, worker);
+  invalidateValidWorkers(turn, worker);
   const warning = workerWarning(turn, worker);
   reply(turn, requestId, {
     status: "OK",
@@ -64,16 +64,16 @@ export function registerWorker(turn: Turn, event: Registered): void {
     worker: worker.address,
   });
   announceWorker(turn, worker, "add-worker");
-  takeStock(turn, worker, registration);
+  reconcileWorker(turn, worker, registration);
 }
 
 // Reconciles a reconnecting worker's results and running tasks. Replicas of in-memory tasks and results
 // from an earlier scheduler are kept. Other results are freed, so that both sides agree again.
-function takeStock(turn: Turn, worker: WorkerState, registration: WorkerRegistration): void {
-  addKeys(turn, worker, rememberHeld(turn, worker, registration));
-  bringRuns(turn, worker, registration);
-  noteReturn(turn, worker);
-  takeUpRuns(turn, worker);
+function reconcileWorker(turn: Turn, worker: WorkerState, registration: WorkerRegistration): void {
+  addKeys(turn, worker, recordRecovered(turn, worker, registration));
+  adoptRunningTasks(turn, worker, registration);
+  onJobReconnected(turn, worker);
+  assignRunningTasks(turn, worker);
 }
 
 /** Removes the worker that a registration replaces. Returns a reason to reject it, or null. */
@@ -96,7 +96,7 @@ function supersede(turn: Turn, registration: WorkerRegistration): string | null 
   return null;
 }
 
-function makeWorker(turn: Turn, { registration, link }: Registered): WorkerState {
+function makeWorker(turn: Turn, { registration, link }: RegisteredEvent): WorkerState {
   const { extra } = registration;
   const declared = extra.get("lang");
   const lang = typeof declared === "string" ? declared : "py";
@@ -148,16 +148,16 @@ export function heartbeatIntervalS(workers: number): number {
 }
 
 /** Invalidates the cached valid workers after a change of status, resources or membership. */
-export function changed(turn: Turn, worker: WorkerState): void {
+export function invalidateValidWorkers(turn: Turn, worker: WorkerState): void {
   turn.state.workersVersion += 1;
   turn.workersChanged = true;
   loadChanged(turn.state, worker);
 }
 
 /** Marks a worker as leaving, so that it gets no more tasks and none is blamed for its exit. */
-export function expectLeave(turn: Turn, worker: WorkerState): void {
+export function markLeaving(turn: Turn, worker: WorkerState): void {
   worker.leaving = true;
-  changed(turn, worker);
+  invalidateValidWorkers(turn, worker);
 }
 
 type StatusChange = Extract<WorkerToScheduler, { op: "worker-status-change" }>;
@@ -169,7 +169,7 @@ export function statusChanged(turn: Turn, worker: WorkerState, change: StatusCha
   if (worker.status === status) return;
   worker.status = status;
   if (status === "closing_gracefully") {
-    changed(turn, worker);
+    invalidateValidWorkers(turn, worker);
     // A Python worker exits by itself. Sending `close` would keep its nanny from restarting it.
     const close = worker.acme > 0;
     beginRetirement(turn, worker, {
@@ -177,16 +177,16 @@ export function statusChanged(turn: Turn, worker: WorkerState, change: StatusCha
       remove: false,
       drain,
       untaken: drain ? "wait" : "drop",
-      own: true,
-      together: [worker],
+      isSelfInitiated: true,
+      jobWorkers: [worker],
     });
-    takeUpRuns(turn, worker);
+    assignRunningTasks(turn, worker);
     return;
   }
   if (status !== "running" && status !== "paused" && status !== "init") worker.leaving = true;
   if (status === "running" && turn.state.retiring.has(worker)) abandonRetirement(turn, worker);
-  changed(turn, worker);
-  takeUpRuns(turn, worker);
+  invalidateValidWorkers(turn, worker);
+  assignRunningTasks(turn, worker);
 }
 
 interface Removal {
@@ -208,7 +208,7 @@ export function removeWorker(turn: Turn, worker: WorkerState, removal: Removal):
   if (state.aliases.get(String(worker.name)) === worker) state.aliases.delete(String(worker.name));
   state.totalThreads -= worker.nthreads;
   worker.status = "closed";
-  changed(turn, worker);
+  invalidateValidWorkers(turn, worker);
   if (!expected) state.counters.workersLost += 1;
   announceWorker(turn, worker, "remove-worker", { expected });
   const lost = [...worker.processing];
@@ -220,7 +220,7 @@ export function removeWorker(turn: Turn, worker: WorkerState, removal: Removal):
     workerName: String(worker.name),
     tasks: lost.slice(0, 3).map(({ key }) => key),
   });
-  for (const hear of state.features.workerGone) hear(turn, worker);
+  for (const hear of state.features.workerRemoved) hear(turn, worker);
   for (const task of lost) {
     if (expected) recommend(turn, task, "released");
     else workerDied(turn, task, worker, lost.length === 1);
@@ -247,9 +247,12 @@ function notifyOtherWorkers(turn: Turn, worker: WorkerState): void {
   for (const other of turn.state.workers.values()) toWorker(turn, other, message);
 }
 
-type Way = Pick<Retirement, "close" | "remove" | "drain" | "untaken" | "own" | "together">;
+type RetirementOptions = Pick<
+  Retirement,
+  "close" | "remove" | "drain" | "untaken" | "isSelfInitiated" | "jobWorkers"
+>;
 
-export function beginRetirement(turn: Turn, worker: WorkerState, way: Way): void {
+export function beginRetirement(turn: Turn, worker: WorkerState, way: RetirementOptions): void {
   const known = turn.state.retiring.get(worker);
   if (known !== undefined) {
     known.close ||= way.close;
@@ -258,13 +261,13 @@ export function beginRetirement(turn: Turn, worker: WorkerState, way: Way): void
     return;
   }
   worker.status = "closing_gracefully";
-  changed(turn, worker);
+  invalidateValidWorkers(turn, worker);
   const rescues: Retirement["rescues"] = new Map();
   turn.state.retiring.set(worker, { worker, rescues, ...way });
   for (const task of worker.hasWhat) {
-    if (isUnique(turn, task)) rescues.set(task, { askedMs: 0 });
+    if (isUnique(turn, task)) rescues.set(task, { requestedMs: 0 });
   }
-  if (way.own) return;
+  if (way.isSelfInitiated) return;
   // These options are used for a job near its time limit, whose workers must never resume work. Tell the
   // worker, so that it keeps draining even if the scheduler is restarted or replaced.
   const isFinal = way.drain && way.untaken === "wait" && worker.acme > 0;
@@ -294,22 +297,23 @@ export function retire(turn: Turn): void {
   const { retiring } = turn.state;
   if (retiring.size === 0) return;
   for (const retirement of retiring.values()) {
-    const { worker, rescues, untaken, together } = retirement;
+    const { worker, rescues, untaken, jobWorkers } = retirement;
     if (rescues.size === 0 || rescue(turn, retirement) || untaken === "wait") continue;
     if (untaken === "drop") rescues.clear();
     else {
-      stay(turn, worker);
-      for (const other of together) if (retiring.get(other)?.own === false) stay(turn, other);
+      cancelRetirement(turn, worker);
+      for (const other of jobWorkers)
+        if (retiring.get(other)?.isSelfInitiated === false) cancelRetirement(turn, other);
     }
   }
   for (const retirement of retiring.values()) {
-    if (retirement.together.every((one) => mayLeave(turn, retiring.get(one))))
-      leave(turn, retirement);
+    if (retirement.jobWorkers.every((one) => canFinishRetiring(turn, retiring.get(one))))
+      finishRetirement(turn, retirement);
   }
 }
 
 /** @param retirement - undefined if the retirement has already ended */
-function mayLeave({ state }: Turn, retirement: Retirement | undefined): boolean {
+function canFinishRetiring({ state }: Turn, retirement: Retirement | undefined): boolean {
   if (retirement === undefined) return true;
   const { rescues, drain, worker } = retirement;
   if (rescues.size > 0) return false;
@@ -326,9 +330,9 @@ function rescue(turn: Turn, { worker, rescues }: Retirement): boolean {
   const asks = new Map<WorkerState, Task[]>();
   let turnOf = 0;
   for (const [task, ask] of rescues) {
-    if (turn.nowMs - ask.askedMs < coreLimits.acquireRetryMs) continue;
+    if (turn.nowMs - ask.requestedMs < coreLimits.acquireRetryMs) continue;
     const recipient = recipients[turnOf++ % recipients.length] as WorkerState;
-    ask.askedMs = turn.nowMs;
+    ask.requestedMs = turn.nowMs;
     addTo(asks, recipient, task);
   }
   for (const [recipient, tasks] of asks) toWorker(turn, recipient, acquire(turn, worker, tasks));
@@ -348,12 +352,12 @@ function acquire(turn: Turn, worker: WorkerState, tasks: readonly Task[]): Sched
   return { op: "acquire-replicas", who_has, nbytes, stimulus_id };
 }
 
-function stay(turn: Turn, worker: WorkerState): void {
+function cancelRetirement(turn: Turn, worker: WorkerState): void {
   abandonRetirement(turn, worker);
   // A worker that was already retired gets no tasks, so it would wait forever if told to run.
   if (worker.leaving) return;
   worker.status = "running";
-  changed(turn, worker);
+  invalidateValidWorkers(turn, worker);
   toWorker(turn, worker, {
     op: "worker-status-change",
     status: "running",
@@ -361,10 +365,13 @@ function stay(turn: Turn, worker: WorkerState): void {
   });
 }
 
-function leave(turn: Turn, { worker, close, remove, own }: Retirement): void {
+function finishRetirement(
+  turn: Turn,
+  { worker, close, remove, isSelfInitiated }: Retirement,
+): void {
   turn.state.retiring.delete(worker);
-  expectLeave(turn, worker);
-  if (close) toWorker(turn, worker, { op: "close", reason: own ? "left" : "retired" });
+  markLeaving(turn, worker);
+  if (close) toWorker(turn, worker, { op: "close", reason: isSelfInitiated ? "left" : "retired" });
   reportRetired(turn, worker, true);
   if (remove) removeWorker(turn, worker, { expected: true, reason: "retired" });
 }

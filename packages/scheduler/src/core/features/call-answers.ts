@@ -3,13 +3,13 @@
 import type { TurnWith } from "../engine/turn.js";
 import type { CallAnswer } from "../outbox.js";
 import { copyAnswered } from "./data/copies.js";
-import type { Parking } from "./parked.js";
+import type { ParkedState } from "./parked.js";
 import type { PythonRequests } from "./python/python-work.js";
 import type { Shuffles } from "./python/shuffle-layout.js";
 import { inputsDone } from "./python/shuffle-runs.js";
 import { nannyAnswered } from "./workers/restart.js";
 
-type Turn = TurnWith<Parking & { pythonRequests: PythonRequests; shuffles: Shuffles }>;
+type Turn = TurnWith<ParkedState & { pythonRequests: PythonRequests; shuffles: Shuffles }>;
 
 /** Handles the reply to, or failure of, a call made for a parked request. */
 export function callAnswered(turn: Turn, callId: number, answer: CallAnswer): void {

@@ -3,7 +3,7 @@
 // also reply to it.
 import type { ClientId, TaskKey, WorkerAddress } from "@acme/protocol";
 import type { Task, WorkerState } from "../engine/model.js";
-import { call, refuse, type TurnWith } from "../engine/turn.js";
+import { call, rejectRequest, type TurnWith } from "../engine/turn.js";
 import type { RequestId } from "../events.js";
 import { coreLimits } from "../limits.js";
 import type { Call } from "../outbox.js";
@@ -29,7 +29,7 @@ export interface ParkedRestart extends ParkedRequest {
   /** Workers that must disconnect before the reply. */
   leaving: Set<WorkerState>;
   /** The number of workers that must be running before the reply. */
-  workersWanted: number;
+  expectedWorkers: number;
   /** The result per worker. `restart_workers` replies with it, but `restart` does not. */
   outcome: Map<string, "OK" | "removed" | "timed out">;
   answersOutcome: boolean;
@@ -45,7 +45,7 @@ export interface ParkedScatter extends ParkedRequest {
   client: ClientId;
   renewal: Renewal | undefined;
   /** The earliest time to start transfers, or 0 once that has passed. */
-  beginsMs: number;
+  startAtMs: number;
   sizes: ReadonlyMap<TaskKey, number>;
   workers: readonly string[] | null;
   broadcast: boolean | number;
@@ -61,35 +61,35 @@ export interface ParkedScatter extends ParkedRequest {
 export interface ParkedBarrier {
   kind: "shuffle-barrier";
   requestId: RequestId;
-  /** When to retry the workers in `again`, or Infinity if there are none. */
+  /** When to retry the workers in `retryWorkers`, or Infinity if there are none. */
   deadlineMs: number;
   shuffle: string;
   runId: number;
   /** Pending calls to participants. */
   calls: Map<number, WorkerAddress>;
-  again: WorkerAddress[];
+  retryWorkers: WorkerAddress[];
   failures: number;
 }
 
 export type Parked = ParkedRetire | ParkedRestart | ParkedScatter | ParkedBarrier | ParkedCopies;
 
 /** The state that parked requests add. */
-export interface Parking {
+export interface ParkedState {
   parked: Map<RequestId, Parked>;
   /** The parked request of each pending call. */
   calls: Map<number, RequestId>;
 }
 
 /** Returns true if another request may be parked. Otherwise rejects the request. */
-export function mayPark(turn: TurnWith<Parking>, requestId: RequestId): boolean {
+export function mayPark(turn: TurnWith<ParkedState>, requestId: RequestId): boolean {
   if (turn.state.parked.size < coreLimits.parkedRequests) return true;
-  refuse(turn, requestId, "too many requests are waiting already; try again later");
+  rejectRequest(turn, requestId, "too many requests are waiting already; try again later");
   return false;
 }
 
 /** Sends a request to a peer on behalf of a parked request, and returns the call id. */
 export function callFor(
-  turn: TurnWith<Parking>,
+  turn: TurnWith<ParkedState>,
   { requestId }: Parked,
   { address, request, timeoutMs }: Omit<Call, "callId">,
 ): number {

@@ -4,13 +4,13 @@
 import { type ExtensionRequest, taskKey } from "@acme/protocol";
 import type { ClientState } from "../engine/model.js";
 import { addKeys } from "../engine/replicas.js";
-import { noteRunningJobs } from "../engine/reserved-tasks.js";
+import { recordRunningJobs } from "../engine/reserved-tasks.js";
 import { expectWorkers, setResources, setRestrictions } from "../engine/restrictions.js";
 import { EngineState } from "../engine/state.js";
 import {
   type FeatureMessage,
   type Features,
-  refuse,
+  rejectRequest,
   reply,
   type Turn as TurnOf,
   wakeBy,
@@ -41,10 +41,10 @@ import {
 import {
   changeDatasets,
   endFlush,
-  flushed,
   forgetMarks,
   getDatasets,
   listDatasets,
+  onFlushMarker,
 } from "./coordination/datasets.js";
 import { forgetMetadata, type MetadataLevel, setMetadata } from "./coordination/metadata.js";
 import {
@@ -57,16 +57,16 @@ import {
   endGet,
   endGetItems,
   endPut,
-  forgetTaken,
-  forgetTaker,
+  forgetReader,
   getItems,
   getVariable,
-  giveAwaited,
-  giveValue,
+  putValue,
   queueSize,
+  releaseUnconfirmed,
+  resumePuts,
 } from "./coordination/shared-values.js";
 import {
-  logAsked,
+  handleLogEvent,
   logEvent,
   subscribe,
   TopicEvents,
@@ -79,7 +79,7 @@ import {
   endSampling,
   type MemoryManager,
   manageMemory,
-  noteMemory,
+  recordMemory,
   Samplings,
   sampleMemory,
   updateReplicas,
@@ -89,18 +89,18 @@ import {
   beginScatter,
   freeArrivals,
   isScattering,
+  onTransferred,
   placeData,
   scatter,
-  transferred,
 } from "./data/scatter.js";
-import { Activities, noteActivity } from "./observe/activities.js";
+import { Activities, recordActivity } from "./observe/activities.js";
 import { FailureRecord, recordFailure } from "./observe/failures.js";
 import { endHistory, Histories, sample } from "./observe/history.js";
 import { recordInterrupted, reportWorkerDeath } from "./observe/interruptions.js";
 import { countTask, Outcomes } from "./observe/outcomes.js";
 import { reportProgress, unwatch, Watches, watch } from "./observe/progress.js";
 import {
-  Collected,
+  CollectedMetadata,
   collect,
   expectTasks,
   recordRun,
@@ -109,11 +109,11 @@ import {
   TaskStream,
 } from "./observe/run-records.js";
 import {
+  compactIfFull,
   endLanes,
-  makeRoom,
-  noteRunning,
-  noteSubmitter,
   recordBars,
+  recordRunning,
+  recordSubmitter,
   Timeline,
 } from "./observe/timeline.js";
 import type { Parked } from "./parked.js";
@@ -125,7 +125,7 @@ import {
   updateOvertaking,
 } from "./python/overtaking.js";
 import { registerPlugin, unregisterPlugin } from "./python/plugins.js";
-import { abandonUnfolding, materialized, receivePythonGraph } from "./python/python-graphs.js";
+import { abandonMaterialize, onMaterialized, receivePythonGraph } from "./python/python-graphs.js";
 import {
   addPythonCandidate,
   endPythonRequest,
@@ -148,20 +148,20 @@ import {
   barrierMoved,
   endShufflesOf,
   finishShuffles,
-  noteProgress,
   reachBarrier,
+  recordProgress,
   restrictTask,
   updateBarrier,
 } from "./python/shuffle-runs.js";
 import {
-  type Asked,
-  askedOf,
   Extensions,
   nextOverdue,
+  type PendingRequest,
+  type PendingRequestOf,
+  pendingRequestOf,
   validateExtensions,
-  type Waiting,
 } from "./waiting.js";
-import { expireRemaining, noteRemaining, type Remaining } from "./workers/adaptive.js";
+import { expireRemaining, type RemainingWork, recordRemaining } from "./workers/adaptive.js";
 import { finishRestarts, restart, restartTimedOut, restartWorkers } from "./workers/restart.js";
 import { retireWorkers, workerRetired } from "./workers/retire.js";
 
@@ -180,7 +180,7 @@ export class SchedulerState extends EngineState {
   metadata: MetadataLevel = new Map();
   metadataBytes = 0;
   topics = new TopicEvents();
-  collected = new Collected();
+  collected = new CollectedMetadata();
   /** Dask's task stream records. Null until a client first requests them. */
   taskStream: TaskStream | null = null;
   timeline = new Timeline();
@@ -194,7 +194,7 @@ export class SchedulerState extends EngineState {
   };
   samplings = new Samplings();
   watches = new Watches();
-  remaining: Remaining = new Map();
+  remaining: RemainingWork = new Map();
   retried: Overtaking["retried"] = [];
   answers: Overtaking["answers"] = [];
   overtakenMs = Number.POSITIVE_INFINITY;
@@ -220,17 +220,17 @@ const features: Features = {
   event: (turn: Turn, event) => events[event.type](turn, event as never),
   request(turn: Turn, requestId, request) {
     if (isExtension(request)) {
-      extensionRequests[request.op](turn, askedOf(turn, requestId, request) as never);
+      extensionRequests[request.op](turn, pendingRequestOf(turn, requestId, request) as never);
     } else requests[request.op](turn, requestId, request as never);
   },
   clientMessage: (turn: Turn, client, message) =>
     clientMessages[message.op](turn, client, message as never),
   logEvent(turn: Turn, topics, event) {
     logEvent(turn, topics, event);
-    noteActivity(turn, topics, event);
+    recordActivity(turn, topics, event);
   },
   isAwaited: isScattering,
-  tasksDesired: [expectTasks, noteSubmitter],
+  tasksDesired: [expectTasks, recordSubmitter],
   taskMoved: [barrierMoved, collect, forgetMetadata, recordFailure, countTask],
   runEnded: [
     recordBars,
@@ -239,11 +239,17 @@ const features: Features = {
       if (isLast) recordRun(state.taskStream, key, address, message);
     },
   ],
-  workerCame: [addPythonCandidate],
-  workerBeat: [noteProgress, noteMemory, noteRunning, sample],
-  workerGone: [removePythonCandidate, endShufflesOf, recordInterrupted, endLanes, endHistory],
+  workerAdded: [addPythonCandidate],
+  workerBeat: [recordProgress, recordMemory, recordRunning, sample],
+  workerRemoved: [removePythonCandidate, endShufflesOf, recordInterrupted, endLanes, endHistory],
   workerRetired: [workerRetired],
-  clientGone: [abandonUnfolding, forgetTaker, forgetMarks, forgetTaken, unsubscribeAll],
+  clientRemoved: [
+    abandonMaterialize,
+    forgetReader,
+    forgetMarks,
+    releaseUnconfirmed,
+    unsubscribeAll,
+  ],
   timePassed: [assignPythonRequests],
   beforePlacing: [
     updateParked,
@@ -254,7 +260,7 @@ const features: Features = {
     sampleMemory,
     finishShuffles,
   ],
-  stepEnded: [finishRestarts, finishShuffles, reportProgress, makeRoom],
+  stepEnded: [finishRestarts, finishShuffles, reportProgress, compactIfFull],
   validate: [validateExtensions, validatePythonRequests],
 };
 
@@ -266,7 +272,7 @@ const events: Events = {
   "request-gone": abandonRequest,
   "request-withdrawn": withdrawRequest,
   "scatter-requested": scatter,
-  transferred,
+  transferred: onTransferred,
   "call-done": (turn, { callId, reply }) => callAnswered(turn, callId, { reply }),
   "call-failed": (turn, { callId, message, answered = false }) =>
     callAnswered(turn, callId, { failure: message, answered }),
@@ -275,7 +281,7 @@ const events: Events = {
   materialized(turn, { pythonRequestId, graph, behind = [] }) {
     if (retryOnWorker(turn, pythonRequestId, graph)) return;
     const task = endPythonRequest(turn, pythonRequestId);
-    if (task?.type === "unfold") materialized(turn, pythonRequestId, task, [graph, ...behind]);
+    if (task?.type === "unfold") onMaterialized(turn, pythonRequestId, task, [graph, ...behind]);
   },
   "shuffle-planned"(turn, { pythonRequestId, layout }) {
     const task = endPythonRequest(turn, pythonRequestId);
@@ -292,7 +298,7 @@ const events: Events = {
 /** Assigns waiting work to Python, and fails the work that no process can take. */
 function assignPythonRequests(turn: Turn): void {
   for (const { id, task, error } of updatePythonRequests(turn)) {
-    if (task.type === "unfold") materialized(turn, id, task, [{ error }]);
+    if (task.type === "unfold") onMaterialized(turn, id, task, [{ error }]);
     else shufflePlanned(turn, task.plan.planId, { error });
   }
 }
@@ -308,14 +314,14 @@ type ClientMessages = {
 const clientMessages: ClientMessages = {
   "update-graph": receivePythonGraph,
   "update-data": announceData,
-  "remaining-tasks": (turn, _, message) => noteRemaining(turn, message),
+  "remaining-tasks": (turn, _, message) => recordRemaining(turn, message),
   "subscribe-topic": (turn, client, { topic }) => subscribe(turn, client, topic),
   "unsubscribe-topic": (turn, client, { topic }) => unsubscribe(turn, client, topic),
   "variable-future-received-confirm": confirmVariable,
   variable_delete: (turn, _, { name }) => deleteVariable(turn, name),
   "queue-future-release": confirmItem,
   queue_release: (turn, _, { name }) => closeQueue(turn, name),
-  publish_flush_batched_send: flushed,
+  publish_flush_batched_send: onFlushMarker,
 };
 
 const isExtension = (request: CoreRequest): request is ExtensionRequest =>
@@ -342,11 +348,11 @@ const requests: Requests = {
   },
   expect_workers: done(({ state }, request) => expectWorkers(state, request)),
   set_resources: done((turn, { worker, resources }) => setResources(turn, worker, resources)),
-  running_jobs: done(noteRunningJobs),
+  running_jobs: done(recordRunningJobs),
   set_restrictions: done((turn, { worker }) => setRestrictions(turn, worker)),
   set_metadata(turn, requestId, { keys, value = null }) {
     const wrong = setMetadata(turn.state, keys, value);
-    wrong === null ? reply(turn, requestId, "OK") : refuse(turn, requestId, wrong);
+    wrong === null ? reply(turn, requestId, "OK") : rejectRequest(turn, requestId, wrong);
   },
   update_data(turn, requestId, request) {
     const client = turn.state.clients.get((request.client ?? "") as never);
@@ -371,7 +377,7 @@ const requests: Requests = {
     turn.state.taskStream ??= new TaskStream();
     reply(turn, requestId, turn.state.taskStream.index);
   },
-  log_event: logAsked,
+  log_event: handleLogEvent,
   shuffle_get: getShuffle,
   shuffle_get_or_create: getOrCreateShuffle,
   shuffle_restrict_task: restrictTask,
@@ -387,15 +393,15 @@ function done<Request>(act: (turn: Turn, request: Request) => void) {
 }
 
 type Extension<Rest extends unknown[]> = {
-  [O in ExtensionRequest["op"]]: (turn: Turn, asked: Asked<O>, ...rest: Rest) => void;
+  [O in ExtensionRequest["op"]]: (turn: Turn, asked: PendingRequestOf<O>, ...rest: Rest) => void;
 };
 
 /** Handlers for Dask's scheduler extensions, which may defer their replies. */
 const extensionRequests: Extension<[]> = {
-  variable_set: giveValue,
+  variable_set: putValue,
   variable_get: getVariable,
   queue_create: createQueue,
-  queue_put: giveValue,
+  queue_put: putValue,
   queue_get: getItems,
   queue_qsize: queueSize,
   event_wait: waitForFlag,
@@ -430,14 +436,14 @@ const endings: Partial<Extension<[isLate: boolean]>> = {
   publish_delete: endFlush,
 };
 
-function endWaiting(turn: Turn, asked: Waiting, isLate: boolean): void {
+function endWaiting(turn: Turn, asked: PendingRequest, isLate: boolean): void {
   if (endAwaiting(turn, asked, isLate)) return;
   endings[asked.request.op]?.(turn, asked as never, isLate);
 }
 
 /** Resumes requests whose tasks have become known, and expires leases and overdue requests. */
 function updateExtensions(turn: Turn): void {
-  giveAwaited(turn);
+  resumePuts(turn);
   expireLeases(turn);
   for (let asked = nextOverdue(turn); asked !== undefined; asked = nextOverdue(turn)) {
     endWaiting(turn, asked, true);
@@ -464,11 +470,11 @@ function abandonRequest(turn: Turn, { requestId }: { requestId: RequestId }): vo
 /** Expires overdue parked requests, and retries scatters that were waiting for a worker. */
 function updateParked(turn: Turn): void {
   for (const parked of [...turn.state.parked.values()]) {
-    if (parked.kind === "scatter" && (turn.workersChanged || parked.beginsMs > 0)) {
+    if (parked.kind === "scatter" && (turn.workersChanged || parked.startAtMs > 0)) {
       beginScatter(turn, parked);
     }
     // As in Dask, a scatter's timeout only covers the wait for a worker.
-    if (parked.kind === "scatter" && (parked.transfers.size > 0 || parked.beginsMs > 0)) continue;
+    if (parked.kind === "scatter" && (parked.transfers.size > 0 || parked.startAtMs > 0)) continue;
     if (parked.kind === "shuffle-barrier") {
       updateBarrier(turn, parked);
       continue;
@@ -481,10 +487,15 @@ function updateParked(turn: Turn): void {
     if (parked.kind === "restart") restartTimedOut(turn, parked);
     else if (parked.kind === "retire") reply(turn, parked.requestId, parked.retired);
     else if (parked.kind === "copies") {
-      refuse(turn, parked.requestId, "copying between workers timed out", "TimeoutError");
+      rejectRequest(turn, parked.requestId, "copying between workers timed out", "TimeoutError");
     } else {
       freeArrivals(turn, parked);
-      refuse(turn, parked.requestId, "no worker took the scattered data in time", "TimeoutError");
+      rejectRequest(
+        turn,
+        parked.requestId,
+        "no worker took the scattered data in time",
+        "TimeoutError",
+      );
     }
   }
 }

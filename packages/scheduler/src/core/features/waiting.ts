@@ -16,7 +16,7 @@ import {
 } from "@acme/protocol";
 import { heapPop, heapPush, PriorityHeap } from "../engine/collections.js";
 import type { EngineState } from "../engine/state.js";
-import { refuse, type TurnWith, wakeBy } from "../engine/turn.js";
+import { rejectRequest, type TurnWith, wakeBy } from "../engine/turn.js";
 import type { RequestId } from "../events.js";
 import { coreLimits } from "../limits.js";
 
@@ -26,21 +26,21 @@ type Turn = TurnWith<{ extensions: Extensions }>;
 export type Name = TaskKey;
 
 /** An extension request, which may have to wait for its reply. */
-export interface Waiting {
+export interface PendingRequest {
   requestId: RequestId;
   /** Infinity if the request waits for as long as its connection is open. */
   deadlineMs: number;
   request: ExtensionRequest;
   /** The items that a `queue_get` has collected so far, or that a `queue_put` will add. */
-  taken: Stored[];
+  taken: StoredItem[];
 }
 
-export interface Asked<O extends ExtensionRequest["op"]> extends Waiting {
+export interface PendingRequestOf<O extends ExtensionRequest["op"]> extends PendingRequest {
   request: Extract<ExtensionRequest, { op: O }>;
 }
 
 /** A stored value: either the key of a future, or plain data. */
-export interface Stored {
+export interface StoredItem {
   key: TaskKey | null;
   value: unknown;
   /** The estimated size, which counts towards the total limit. */
@@ -48,10 +48,10 @@ export interface Stored {
 }
 
 export interface Variable {
-  stored: Stored | null;
+  stored: StoredItem | null;
   getters: Set<RequestId>;
   /** Tokens, by key, for futures that clients have read but not yet confirmed. */
-  handedOut: Map<TaskKey, Map<string, ClientId | null>>;
+  unconfirmedReads: Map<TaskKey, Map<string, ClientId | null>>;
 }
 
 export interface Queue {
@@ -59,7 +59,7 @@ export interface Queue {
   /** The number of clients that have the queue open. */
   users: number;
   /** Items before `head` have already been removed. */
-  items: Stored[];
+  items: StoredItem[];
   head: number;
   getters: Set<RequestId>;
   putters: Set<RequestId>;
@@ -82,13 +82,13 @@ export interface Semaphore {
   waiters: Set<RequestId>;
 }
 
-export const takenLeases = ({ leases, reserved }: Semaphore): number => leases.size + reserved;
+export const usedLeases = ({ leases, reserved }: Semaphore): number => leases.size + reserved;
 
 /** The locks that one MultiLock holds or is waiting for. */
 export interface LockHolder {
   locks: Set<Name>;
   /** The number of locks that it still needs. */
-  left: number;
+  locksNeeded: number;
   requestId: RequestId | null;
 }
 
@@ -99,7 +99,7 @@ interface Dataset {
 
 export class Extensions {
   /** All waiting requests. `deadlines` orders them by timeout, and may have stale entries. */
-  waiting: Map<RequestId, Waiting> = new Map();
+  waiting: Map<RequestId, PendingRequest> = new Map();
   deadlines = new PriorityHeap<RequestId>();
   /** Requests that wait for a task to become known. */
   awaitingKey: Set<RequestId> = new Set();
@@ -126,26 +126,30 @@ export class Extensions {
   /** Task metadata collectors, each with its sequence number (from 1), oldest first. */
   collectors: Map<string, number> = new Map();
   /** The bytes stored in variables, queues and datasets. */
-  heldBytes = 0;
+  storedBytes = 0;
   /** The number of items in queues, including those of blocked puts. */
-  heldItems = 0;
+  queuedItems = 0;
 }
 
 /** The deadline heap is rebuilt when it has more than `2 * waiting.size + staleMax` entries. */
 const staleMax = 1_000;
 
-export function askedOf(turn: Turn, requestId: RequestId, request: ExtensionRequest): Waiting {
+export function pendingRequestOf(
+  turn: Turn,
+  requestId: RequestId,
+  request: ExtensionRequest,
+): PendingRequest {
   const seconds = "timeout" in request ? request.timeout : undefined;
   const deadlineMs = turn.nowMs + (seconds ?? Number.POSITIVE_INFINITY) * 1000;
   return { requestId, deadlineMs, request, taken: [] };
 }
 
 /** Adds a request to a wait queue. Rejects it and returns false if too many are already waiting. */
-export function park(turn: Turn, asked: Waiting, line: Set<RequestId>): boolean {
+export function park(turn: Turn, asked: PendingRequest, line: Set<RequestId>): boolean {
   const { extensions } = turn.state;
   if (extensions.waiting.size >= coreLimits.extensionWaiting) {
     const text = `${extensions.waiting.size} requests are waiting already; try again later`;
-    refuse(turn, asked.requestId, text, "RuntimeError");
+    rejectRequest(turn, asked.requestId, text, "RuntimeError");
     return false;
   }
   extensions.waiting.set(asked.requestId, asked);
@@ -155,7 +159,7 @@ export function park(turn: Turn, asked: Waiting, line: Set<RequestId>): boolean 
 }
 
 /** Schedules the timeout of a waiting request. */
-export function schedule(turn: Turn, { requestId, deadlineMs }: Waiting): void {
+export function schedule(turn: Turn, { requestId, deadlineMs }: PendingRequest): void {
   if (deadlineMs === Number.POSITIVE_INFINITY) return;
   const { extensions } = turn.state;
   if (extensions.deadlines.items.length > 2 * extensions.waiting.size + staleMax) {
@@ -175,8 +179,8 @@ function clearStale(extensions: Extensions): void {
 }
 
 /** Rejects a request with a TimeoutError, which has no message, as in Dask. */
-export function refuseLate(turn: Turn, { requestId }: Waiting): void {
-  refuse(turn, requestId, "", "TimeoutError");
+export function rejectTimedOut(turn: Turn, { requestId }: PendingRequest): void {
+  rejectRequest(turn, requestId, "", "TimeoutError");
 }
 
 /** Removes a request from its wait queue and returns it, or undefined if it is no longer waiting. */
@@ -184,7 +188,7 @@ export function unpark(
   turn: Turn,
   requestId: RequestId,
   line: Set<RequestId>,
-): Waiting | undefined {
+): PendingRequest | undefined {
   const { waiting } = turn.state.extensions;
   const asked = waiting.get(requestId);
   waiting.delete(requestId);
@@ -193,7 +197,7 @@ export function unpark(
 }
 
 /** Removes and returns the oldest request in a wait queue. */
-export function next(turn: Turn, line: Set<RequestId>): Waiting | undefined {
+export function next(turn: Turn, line: Set<RequestId>): PendingRequest | undefined {
   for (const requestId of line) {
     const asked = unpark(turn, requestId, line);
     if (asked !== undefined) return asked;
@@ -202,7 +206,7 @@ export function next(turn: Turn, line: Set<RequestId>): Waiting | undefined {
 }
 
 /** Returns the next timed-out request, if any, without removing it from its wait queue. */
-export function nextOverdue(turn: Turn): Waiting | undefined {
+export function nextOverdue(turn: Turn): PendingRequest | undefined {
   const { deadlines, waiting } = turn.state.extensions;
   while (deadlines.items.length > 0) {
     const atMs = deadlines.orders[0] as number;
@@ -220,7 +224,10 @@ export function nextOverdue(turn: Turn): Waiting | undefined {
 const leastBytes = 32;
 
 /** Converts a request's future or data to a stored value. */
-export function storedOf(request: { key?: unknown; data?: unknown }, key: TaskKey | null): Stored {
+export function storedOf(
+  request: { key?: unknown; data?: unknown },
+  key: TaskKey | null,
+): StoredItem {
   if (key !== null) return { key, value: null, bytes: leastBytes + key.length };
   const value = request.data ?? null;
   return { key: null, value, bytes: bytesIn(value) };
@@ -240,23 +247,23 @@ export function bytesIn(value: unknown): number {
 }
 
 /** Returns Dask's record for a value, including the task's state for a future. */
-export function recordOf(turn: Turn, { key, value }: Stored): Record<string, unknown> {
+export function recordOf(turn: Turn, { key, value }: StoredItem): Record<string, unknown> {
   if (key === null) return { type: "msgpack", value };
   const task = turn.state.tasks.get(key);
   const record = { type: "Future", value: wireKey(key), state: task?.state ?? "lost" };
   if (task?.state !== "erred") return record;
-  const error = (task.rare?.blame ?? task).rare;
+  const error = (task.extras?.blame ?? task).extras;
   return { ...record, exception: error?.exception ?? null, traceback: error?.traceback ?? null };
 }
 
 /** Whether there is room for one more name; if not, the request is refused. */
-export function hasRoomForName(turn: Turn, asked: Waiting): boolean {
+export function hasRoomForName(turn: Turn, asked: PendingRequest): boolean {
   const { extensions } = turn.state;
   if (namesOf(extensions) >= coreLimits.extensionNames) forgetFreeLocks(extensions);
   const names = namesOf(extensions);
   if (names < coreLimits.extensionNames) return true;
   const text = `there are ${names} variables, queues, events, locks and datasets: delete some`;
-  refuse(turn, asked.requestId, text, "RuntimeError");
+  rejectRequest(turn, asked.requestId, text, "RuntimeError");
   return false;
 }
 
@@ -269,7 +276,7 @@ function namesOf(extensions: Extensions): number {
 /** Evicts idle locks, since programs often create one per file. They are recreated on the next acquire. */
 function forgetFreeLocks(extensions: Extensions): void {
   for (const [name, one] of extensions.semaphores) {
-    if (one.maxLeases !== 1 || takenLeases(one) > 0 || one.waiters.size > 0) continue;
+    if (one.maxLeases !== 1 || usedLeases(one) > 0 || one.waiters.size > 0) continue;
     extensions.semaphores.delete(name);
     const leaseMs = one.leaseTimeoutMs ?? Number.POSITIVE_INFINITY;
     extensions.forgottenLeaseMs = Math.max(extensions.forgottenLeaseMs ?? 0, leaseMs);
@@ -277,14 +284,14 @@ function forgetFreeLocks(extensions: Extensions): void {
 }
 
 /** Whether there is room for a value; if not, the request is refused. */
-export function hasRoomForBytes(turn: Turn, asked: Waiting, bytes: number): boolean {
-  const { heldBytes, heldItems } = turn.state.extensions;
+export function hasRoomForBytes(turn: Turn, asked: PendingRequest, bytes: number): boolean {
+  const { storedBytes, queuedItems } = turn.state.extensions;
   const { extensionBytes, extensionItems } = coreLimits;
-  if (heldBytes + bytes <= extensionBytes && heldItems < extensionItems) return true;
+  if (storedBytes + bytes <= extensionBytes && queuedItems < extensionItems) return true;
   const text =
-    `the scheduler holds ${heldItems} items in queues, and ${heldBytes} bytes in variables, ` +
+    `the scheduler holds ${queuedItems} items in queues, and ${storedBytes} bytes in variables, ` +
     "queues and datasets, and takes no more: scatter large data and share its future";
-  refuse(turn, asked.requestId, text, "RuntimeError");
+  rejectRequest(turn, asked.requestId, text, "RuntimeError");
   return false;
 }
 
@@ -292,7 +299,7 @@ export function hasRoomForBytes(turn: Turn, asked: Waiting, bytes: number): bool
 export const nameOf = (wire: WireKey): Name => ownKey(taskKey(wire));
 
 /** Python's `str` of a name. */
-export function shown(name: TaskKey): string {
+export function pythonStr(name: TaskKey): string {
   const wire = wireKey(name);
   return typeof wire === "string" ? wire : representation(wire);
 }
@@ -308,19 +315,19 @@ function representation(wire: WireKey): string {
 export const itemCount = ({ items, head }: Queue): number => items.length - head;
 
 export function validateExtensions({ extensions }: EngineState & { extensions: Extensions }): void {
-  validateHeld(extensions);
+  validateTotals(extensions);
   validateLines(extensions);
   validateLocks(extensions);
   for (const semaphore of extensions.leased) {
-    assert(takenLeases(semaphore) > 0, "a semaphore without leases is looked at for them");
+    assert(usedLeases(semaphore) > 0, "a semaphore without leases is looked at for them");
   }
 }
 
-function validateHeld(extensions: Extensions): void {
+function validateTotals(extensions: Extensions): void {
   const { variables, queues, datasets, waiting } = extensions;
   let bytes = 0;
   let items = 0;
-  const count = (stored: Stored): void => {
+  const count = (stored: StoredItem): void => {
     bytes += stored.bytes;
     items += 1;
   };
@@ -330,8 +337,14 @@ function validateHeld(extensions: Extensions): void {
   }
   for (const { stored } of variables.values()) bytes += stored?.bytes ?? 0;
   for (const { data } of datasets.values()) bytes += data.nbytes;
-  assert(items === extensions.heldItems, `${items} items are held, not ${extensions.heldItems}`);
-  assert(bytes === extensions.heldBytes, `${bytes} bytes are held, not ${extensions.heldBytes}`);
+  assert(
+    items === extensions.queuedItems,
+    `${items} items are held, not ${extensions.queuedItems}`,
+  );
+  assert(
+    bytes === extensions.storedBytes,
+    `${bytes} bytes are held, not ${extensions.storedBytes}`,
+  );
 }
 
 function validateLines(extensions: Extensions): void {
@@ -383,7 +396,7 @@ function validateLocks({ locks, lockHolders }: Extensions): void {
       assert(ids.includes(id), `${id} does not stand in line for ${name}`);
       if (ids[0] === id) first += 1;
     }
-    const isThrough = holder.left === 0;
+    const isThrough = holder.locksNeeded === 0;
     assert(isThrough === (holder.requestId === null), `${id} waits for locks that it has`);
     assert(isThrough ? first > 0 : true, `${id} holds nothing`);
   }

@@ -1,10 +1,10 @@
 // Sends chains of tasks ahead. A task's only dependent goes to the same acme worker before it is ready, if
 // all its inputs will be there, so that the worker can continue without a round trip. On the scheduler it
 // stays `waiting` until its inputs exist, and is recalled if its predecessor leaves that worker unfinished.
-import { each, firstOf, has, sizeOf } from "../engine/collections.js";
+import { firstOf, has, itemsOf, sizeOf } from "../engine/collections.js";
 import { sendComputeTask } from "../engine/dispatch.js";
 import { flag, isNative, isSet, type Task, templateOf, type WorkerState } from "../engine/model.js";
-import { beginProcessing, noteLeader } from "../engine/processing.js";
+import { beginProcessing, recordChainStart } from "../engine/processing.js";
 import type { EngineState } from "../engine/state.js";
 import { enter } from "../engine/task-states.js";
 import { abort, freeKey, type Turn } from "../engine/turn.js";
@@ -24,29 +24,29 @@ export function sendAhead(turn: Turn): void {
 }
 
 /** Notes that `input` has a new dependent, which may extend a chain that is already on a worker. */
-export function noteFollower(turn: Turn, input: Task): void {
-  const { ahead } = turn.state;
+export function recordFollower(turn: Turn, input: Task): void {
+  const { sentAhead } = turn.state;
   let task: Task | undefined = input;
-  while (task !== undefined && ahead.has(task)) task = madeInput(task);
-  if (task !== undefined) noteLeader(turn, task);
+  while (task !== undefined && sentAhead.has(task)) task = pendingInput(task);
+  if (task !== undefined) recordChainStart(turn, task);
 }
 
 /** Returns an input that has not been computed yet. */
-function madeInput(task: Task): Task | undefined {
-  for (const input of each(task.dependencies)) if (input.whoHas === null) return input;
+function pendingInput(task: Task): Task | undefined {
+  for (const input of itemsOf(task.dependencies)) if (input.whoHas === null) return input;
   return undefined;
 }
 
 function follow(turn: Turn, leader: Task, worker: WorkerState): void {
-  const { ahead } = turn.state;
+  const { sentAhead } = turn.state;
   let sent = 0;
   let task = nextOf(leader);
-  for (; task !== null && ahead.get(task) === worker; task = nextOf(task)) sent += 1;
+  for (; task !== null && sentAhead.get(task) === worker; task = nextOf(task)) sent += 1;
   // Wait until half of the chain is done, because sending tasks in batches is cheaper.
   if (sent > policyLimits.chainTasks / 2) return;
   for (; task !== null && sent < policyLimits.chainTasks; sent++) {
-    if (!canGoAhead(turn.state, task, worker)) return;
-    ahead.set(task, worker);
+    if (!canSendAhead(turn.state, task, worker)) return;
+    sentAhead.set(task, worker);
     sendComputeTask(turn, task, worker);
     task = nextOf(task);
   }
@@ -56,13 +56,13 @@ function follow(turn: Turn, leader: Task, worker: WorkerState): void {
 const nextOf = (task: Task): Task | null =>
   sizeOf(task.dependents) === 1 ? firstOf(task.dependents) : null;
 
-function canGoAhead(state: EngineState, task: Task, worker: WorkerState): boolean {
+function canSendAhead(state: EngineState, task: Task, worker: WorkerState): boolean {
   if (task.state !== "waiting" || isSet(task, neverAhead) || !isNative(task)) return false;
   // Skip tasks with large arguments, because the prefetch limits (window.ts) do not count a chain's bytes.
   if (specBytes(task) > policyLimits.prefetchBytes / policyLimits.prefetchTasks) return false;
-  if (state.ahead.has(task) || sizeOf(task.dependencies) > policyLimits.fanIn) return false;
-  for (const input of each(task.dependencies)) {
-    const comes = input.processing?.worker === worker || state.ahead.get(input) === worker;
+  if (state.sentAhead.has(task) || sizeOf(task.dependencies) > policyLimits.fanIn) return false;
+  for (const input of itemsOf(task.dependencies)) {
+    const comes = input.processing?.worker === worker || state.sentAhead.get(input) === worker;
     if (!comes && !has(input.whoHas, worker)) return false;
   }
   return isRunning(worker) && validWorkers(state, task.constraint).has(worker);
@@ -73,14 +73,14 @@ function canGoAhead(state: EngineState, task: Task, worker: WorkerState): boolea
  *
  * @returns false if it was not sent ahead, or has to run elsewhere
  */
-export function beginAhead(turn: Turn, task: Task): boolean {
-  const worker = turn.state.ahead.get(task);
+export function startSentAhead(turn: Turn, task: Task): boolean {
+  const worker = turn.state.sentAhead.get(task);
   if (worker === undefined) return false;
   if (!validWorkers(turn.state, task.constraint).has(worker) || worker.reservedFor !== null) {
     recall(turn, task);
     return false;
   }
-  turn.state.ahead.delete(task);
+  turn.state.sentAhead.delete(task);
   enter(turn, task, "processing");
   beginProcessing(turn, task, worker, false);
   return true;
@@ -88,10 +88,10 @@ export function beginAhead(turn: Turn, task: Task): boolean {
 
 /** Revokes a task that was sent ahead, along with the rest of its chain. */
 export function recall(turn: Turn, task: Task): void {
-  const { ahead } = turn.state;
-  const worker = ahead.get(task);
+  const { sentAhead } = turn.state;
+  const worker = sentAhead.get(task);
   if (worker === undefined) return;
-  ahead.delete(task);
+  sentAhead.delete(task);
   const template = templateOf(task);
   const known = template === null ? undefined : worker.templates.get(template.id);
   if (known !== undefined) known.inFlight -= 1;
@@ -102,6 +102,6 @@ export function recall(turn: Turn, task: Task): void {
 
 /** Revokes the chain that follows a task which left its worker unfinished. */
 export function recallAfter(turn: Turn, task: Task): void {
-  if (turn.state.ahead.size === 0) return;
-  for (const dependent of each(task.dependents)) recall(turn, dependent);
+  if (turn.state.sentAhead.size === 0) return;
+  for (const dependent of itemsOf(task.dependents)) recall(turn, dependent);
 }

@@ -1,6 +1,6 @@
 // Chooses the worker on which a ready task would start first, like Dask's decide_worker. Root tasks (those
 // with no or few inputs) do not come here, because they wait in a shared queue.
-import { each, someFrom } from "../engine/collections.js";
+import { itemsOf, sampleFrom } from "../engine/collections.js";
 import { type Constraint, flag, isSet, type Task, type WorkerState } from "../engine/model.js";
 import { type EngineState, randomBelow } from "../engine/state.js";
 import { isRunning, validWorkers } from "../engine/valid-workers.js";
@@ -45,11 +45,11 @@ function mainHolders(state: EngineState, task: Task): Set<WorkerState> {
   const shareUs = (input: Task): number => sendingUs(state, input) / input.waiters;
   const found = new Set<WorkerState>();
   let longestUs = 0;
-  for (const input of each(task.dependencies)) longestUs = Math.max(longestUs, shareUs(input));
-  for (const input of each(task.dependencies)) {
+  for (const input of itemsOf(task.dependencies)) longestUs = Math.max(longestUs, shareUs(input));
+  for (const input of itemsOf(task.dependencies)) {
     if (found.size >= policyLimits.sampleSize) break;
     if (2 * shareUs(input) < longestUs) continue;
-    for (const worker of someFrom(input.whoHas, state.runs, policyLimits.sampleSize)) {
+    for (const worker of sampleFrom(input.whoHas, state.runs, policyLimits.sampleSize)) {
       if (isRunning(worker) && valid.has(worker)) found.add(worker);
     }
   }

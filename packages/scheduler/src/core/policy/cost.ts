@@ -3,7 +3,7 @@
 // that wait for it in the scheduler.
 import type { Load, Task, Usage, WorkerState } from "../engine/model.js";
 import type { EngineState } from "../engine/state.js";
-import { durationUs, isKnown, transferUs } from "./estimates.js";
+import { durationUs, hasDuration, transferUs } from "./estimates.js";
 import { peek } from "./ready-queue.js";
 import { exceeds, slotsOf, supplyOf } from "./window.js";
 
@@ -69,4 +69,4 @@ function waitForUs(backlog: Backlog, usage: Usage | undefined, supply: number, n
  * are.
  */
 export const staysWithInputs = (task: Task, worker: WorkerState): boolean =>
-  worker.acme === 0 && task.dependencies !== null && !isKnown(task);
+  worker.acme === 0 && task.dependencies !== null && !hasDuration(task);

@@ -1,6 +1,6 @@
 // Estimates a task's duration, memory use and input transfer time. As in Dask, durations are moving
 // averages per key prefix.
-import { each, firstOf, has, sizeOf } from "../engine/collections.js";
+import { firstOf, has, itemsOf, sizeOf } from "../engine/collections.js";
 import { flag, isSet, type Task, type TaskPrefix, type WorkerState } from "../engine/model.js";
 import { Slab } from "../engine/run-specs.js";
 import type { EngineState } from "../engine/state.js";
@@ -8,7 +8,7 @@ import { coreLimits } from "../limits.js";
 import { policyLimits } from "./limits.js";
 
 /** Updates a prefix's average duration with a finished task's measured time. */
-export function learnDuration(task: Task, startstops: readonly ReadonlyMap<string, unknown>[]) {
+export function updateDuration(task: Task, startstops: readonly ReadonlyMap<string, unknown>[]) {
   const { prefix } = task.group;
   const weight = policyLimits.durationWeight;
   for (const one of startstops) {
@@ -27,7 +27,7 @@ export const reportedUs = (seconds: number): number =>
 const collectionTypes: ReadonlySet<string> = new Set(["dict", "list", "set", "tuple"]);
 
 /** Records a result's size and transfer time, as the estimate for other tasks with its prefix. */
-export function learnResult(
+export function updateResultEstimate(
   state: EngineState,
   task: Task,
   worker: WorkerState,
@@ -39,7 +39,7 @@ export function learnResult(
   task.group.prefix.resultTransferUs = latencyUs + sendingUs(state, task);
 }
 
-export const isKnown = (task: Task): boolean => task.group.prefix.durationUs >= 0;
+export const hasDuration = (task: Task): boolean => task.group.prefix.durationUs >= 0;
 
 /** Expected duration: the average, else twice the longest running time seen, else a guess. */
 export const durationUs = (task: Task): number => prefixDurationUs(task.group.prefix);
@@ -47,7 +47,7 @@ export const durationUs = (task: Task): number => prefixDurationUs(task.group.pr
 export function prefixDurationUs(prefix: TaskPrefix): number {
   if (prefix.durationUs >= 0) return prefix.durationUs;
   if (prefix.runningUs > 0) return 2 * prefix.runningUs;
-  return prefix.unknownUs;
+  return prefix.defaultDurationUs;
 }
 
 /**
@@ -56,14 +56,14 @@ export function prefixDurationUs(prefix: TaskPrefix): number {
  *
  * @param tasks - the lookahead budget. With more dependents than this, the first represents them all.
  */
-export function followingUs(task: Task, tasks: number = policyLimits.lookahead): number {
+export function downstreamUs(task: Task, tasks: number = policyLimits.lookahead): number {
   if (task.waiters === 0 || tasks < 1) return 0;
   const count = sizeOf(task.dependents);
   if (count === 1 || count > tasks) {
     return task.waiters * shareUs(task, firstOf(task.dependents) as Task, tasks);
   }
   let us = 0;
-  for (const next of each(task.dependents)) us += shareUs(task, next, tasks / count);
+  for (const next of itemsOf(task.dependents)) us += shareUs(task, next, tasks / count);
   return us;
 }
 
@@ -71,8 +71,8 @@ function shareUs(task: Task, next: Task, tasks: number): number {
   if (next.state !== "waiting" || next.constraint !== task.constraint) return 0;
   // Ignore a dependent of unknown duration that waits for several inputs. A guess that is too high would
   // slow the dispatch of all its inputs, and cannot be corrected until they have all run.
-  if (next.waitingOn > 1 && !isKnown(next)) return 0;
-  return Math.floor((durationUs(next) + followingUs(next, tasks - 1)) / sizeOf(next.dependencies));
+  if (next.waitingOn > 1 && !hasDuration(next)) return 0;
+  return Math.floor((durationUs(next) + downstreamUs(next, tasks - 1)) / sizeOf(next.dependencies));
 }
 
 export const bytesOf = (task: Task): number =>
@@ -101,14 +101,14 @@ export function isRoot(state: EngineState, task: Task): boolean {
 
 export function inputBytes(task: Task): number {
   let bytes = 0;
-  for (const input of each(task.dependencies)) bytes += bytesOf(input);
+  for (const input of itemsOf(task.dependencies)) bytes += bytesOf(input);
   return bytes;
 }
 
 /** Estimates a task's net memory growth: its result, minus its share of the inputs released after it. */
 export function growthBytes(task: Task): number {
   let bytes = task.group.prefix.resultBytes;
-  for (const input of each(task.dependencies)) bytes -= bytesOf(input) / input.waiters;
+  for (const input of itemsOf(task.dependencies)) bytes -= bytesOf(input) / input.waiters;
   return Math.max(0, Math.floor(bytes));
 }
 
@@ -126,7 +126,7 @@ export function sendingUs(state: EngineState, value: Task): number {
 /** The time to fetch the inputs that a worker lacks. */
 export function transferUs(state: EngineState, task: Task, worker: WorkerState): number {
   let us = 0;
-  for (const input of each(task.dependencies)) {
+  for (const input of itemsOf(task.dependencies)) {
     if (!has(input.whoHas, worker)) us += sendingUs(state, input);
   }
   return us === 0 ? 0 : latencyUs + Math.round(us);

@@ -6,14 +6,14 @@ import { Buckets, type Constraint, sixteenths, type WorkerState } from "../engin
 import type { EngineState } from "../engine/state.js";
 import { isRunning, validWorkers } from "../engine/valid-workers.js";
 import { policyLimits } from "./limits.js";
-import { awaitsRefill, fullness, hasRoom, isOversubscribed } from "./window.js";
+import { awaitsRefill, fullness, hasCapacity, isOversubscribed } from "./window.js";
 
-export const takesTasks = (worker: WorkerState): boolean =>
+export const acceptsTasks = (worker: WorkerState): boolean =>
   isRunning(worker) && worker.reservedFor === null;
 
 /** Checks whether a worker has a free thread, and no stolen task on its way. */
 export const hasIdleThread = (worker: WorkerState): boolean =>
-  worker.busySlots < worker.nthreads && worker.stealsComing === 0;
+  worker.busySlots < worker.nthreads && worker.incomingSteals === 0;
 
 /**
  * Returns the factor by which a worker's window is enlarged for root tasks. A stalled worker, which is idle
@@ -39,7 +39,7 @@ export function loadChanged(state: EngineState, worker: WorkerState): void {
 }
 
 export function bucketOf(worker: WorkerState): number {
-  if (!takesTasks(worker)) return -1;
+  if (!acceptsTasks(worker)) return -1;
   const depth = rootDepth(worker);
   const share = fullness(worker.load.threads, worker.nthreads, depth);
   if (share >= 1 || (worker.bucket < 0 && awaitsRefill(worker, depth))) return -1;
@@ -48,7 +48,7 @@ export function bucketOf(worker: WorkerState): number {
 
 /** Whether a worker has room for a root task of this kind. */
 export const isOpen = (worker: WorkerState, kind: Constraint): boolean =>
-  worker.bucket >= 0 && hasRoom(worker, kind, rootDepth(worker));
+  worker.bucket >= 0 && hasCapacity(worker, kind, rootDepth(worker));
 
 /**
  * Returns the least loaded worker with room for a root task of this kind, or null. Among idle workers it

@@ -20,7 +20,7 @@ import { rotate } from "../engine/collections.js";
 import { dispatch } from "../engine/dispatch.js";
 import { pinnedWorker } from "../engine/failed-transfers.js";
 import { formerWorker } from "../engine/former-runs.js";
-import { placeSuspects, queueAlone } from "../engine/interrupted.js";
+import { placeSuspects, queueForOwnWorker } from "../engine/interrupted.js";
 import {
   byPriority,
   type Constraint,
@@ -32,24 +32,24 @@ import {
   type WorkerState,
 } from "../engine/model.js";
 import { isReserved } from "../engine/reserved-tasks.js";
-import { watchUnserved } from "../engine/restrictions.js";
+import { watchUnsatisfied } from "../engine/restrictions.js";
 import type { EngineState } from "../engine/state.js";
 import { enter, recommend } from "../engine/task-states.js";
 import { runTransitions } from "../engine/transitions.js";
 import type { Turn } from "../engine/turn.js";
-import { fits, validWorkers } from "../engine/valid-workers.js";
+import { meetsRestrictions, validWorkers } from "../engine/valid-workers.js";
 import { chooseWorker } from "./choose-worker.js";
 import { growthBytes, isRoot } from "./estimates.js";
 import { policyLimits } from "./limits.js";
-import { isOpen, openWorker, rootDepth, takesTasks } from "./open-workers.js";
+import { acceptsTasks, isOpen, openWorker, rootDepth } from "./open-workers.js";
 import { assignRange, joinOf } from "./ranges.js";
 import { enqueue, peek, queuedTasks } from "./ready-queue.js";
-import { awaitsRefill, hasRoom, largestBytes, passesWindow } from "./window.js";
+import { awaitsRefill, hasCapacity, largestBytes, passesWindow } from "./window.js";
 
 /** Queues the tasks that have become ready, and fills the windows of workers. */
 export function place(turn: Turn): void {
   const { state } = turn;
-  if (turn.workersChanged) placeAgain(turn);
+  if (turn.workersChanged) placeUnassigned(turn);
   placeReady(turn);
   for (const worker of state.changedWorkers) sendLocal(turn, worker);
   sendShared(turn);
@@ -78,8 +78,8 @@ function placeOne(turn: Turn, task: Task): void {
   const hasWorkers = validWorkers(state, task.constraint).size > 0;
   const bound = runsAlone ? null : (formerWorker(turn, task) ?? pinnedWorker(state, task));
   if (bound !== null) dispatch(turn, task, bound);
-  else if (isReserved(turn, task)) setAside(turn, task);
-  else if (runsAlone) (hasWorkers ? queueAlone : waitForWorker)(turn, task);
+  else if (isReserved(turn, task)) markUnassignable(turn, task);
+  else if (runsAlone) (hasWorkers ? queueForOwnWorker : waitForWorker)(turn, task);
   else if (isRoot(state, task)) {
     // As in Dask, an unrestricted root task is queued even if there is no worker.
     if (hasWorkers || !task.constraint.restricted) sendOrQueue(turn, task, null);
@@ -97,14 +97,14 @@ function sendOrQueue(turn: Turn, task: Task, meant: WorkerState | null): void {
   enqueue(turn.state, task, meant);
 }
 
-function setAside(turn: Turn, task: Task): void {
+function markUnassignable(turn: Turn, task: Task): void {
   enter(turn, task, "no-worker");
   task.constraint.unrunnable.set(task, turn.nowMs);
 }
 
 function waitForWorker(turn: Turn, task: Task): void {
-  setAside(turn, task);
-  watchUnserved(turn, task.constraint);
+  markUnassignable(turn, task);
+  watchUnsatisfied(turn, task.constraint);
 }
 
 /**
@@ -122,7 +122,7 @@ function sendAtOnce(turn: Turn, task: Task, meant: WorkerState | null): boolean 
     if (worker === null || worker.queues.size > 0) return false;
     turn.placementsLeft -= 1;
   } else if (!isSet(task, flag.actor)) {
-    if (worker.queues.has(constraint) || !takesLocal(state, worker, task)) return false;
+    if (worker.queues.has(constraint) || !acceptsLocalTask(state, worker, task)) return false;
   }
   dispatch(turn, task, worker);
   return true;
@@ -143,10 +143,10 @@ function depthOf(state: EngineState, worker: WorkerState, task: Task): number {
  * Checks whether a worker has room for one of its local tasks, and no root task is more urgent. Subtasks
  * are urgent, because each waiting parent holds a thread.
  */
-function takesLocal(state: EngineState, worker: WorkerState, task: Task): boolean {
+function acceptsLocalTask(state: EngineState, worker: WorkerState, task: Task): boolean {
   const { constraint } = task;
   const depth = depthOf(state, worker, task);
-  if (!hasRoom(worker, constraint, depth) && !passesWindow(worker, task)) return false;
+  if (!hasCapacity(worker, constraint, depth) && !passesWindow(worker, task)) return false;
   const root = peek(constraint.queue);
   if (root === null || root.userPriority < task.userPriority) return true;
   const isUrgent =
@@ -158,8 +158,8 @@ function takesLocal(state: EngineState, worker: WorkerState, task: Task): boolea
 /** Fills the window of a worker from its local queues, best priority first. */
 export function sendLocal(turn: Turn, worker: WorkerState): void {
   const { state } = turn;
-  for (let sent = 0; worker.queues.size > 0 && takesTasks(worker); sent++) {
-    const task = bestOf(worker.queues.values(), (first) => takesLocal(state, worker, first));
+  for (let sent = 0; worker.queues.size > 0 && acceptsTasks(worker); sent++) {
+    const task = bestOf(worker.queues.values(), (first) => acceptsLocalTask(state, worker, first));
     if (task === null || (sent === 0 && awaitsRefill(worker, depthOf(state, worker, task)))) return;
     (task.queue as ReadyQueue).servedAtMs = turn.nowMs;
     dispatch(turn, task, pinnedWorker(state, task) ?? worker);
@@ -204,7 +204,7 @@ function sendNested(turn: Turn): void {
     if (!isSet(peek(queue) as Task, flag.nested)) continue;
     for (const worker of rotate(state.oversubscribed, policyLimits.sampleSize)) {
       const task = peek(queue);
-      if (task === null || !takesTasks(worker) || !passesWindow(worker, task)) continue;
+      if (task === null || !acceptsTasks(worker) || !passesWindow(worker, task)) continue;
       if (validWorkers(state, task.constraint).has(worker)) dispatch(turn, task, worker);
     }
   }
@@ -222,13 +222,13 @@ function bestOf(queues: Iterable<ReadyQueue>, accepts = (_: Task): boolean => tr
 }
 
 /** After workers have changed, places the tasks that had no worker or whose worker cannot run them. */
-function placeAgain(turn: Turn): void {
+function placeUnassigned(turn: Turn): void {
   const state = turn.state;
   for (const queue of state.localQueues) {
     const worker = queue.worker as WorkerState;
     // A paused worker keeps its queues. It usually resumes soon, and idle workers can steal meanwhile.
     const stays = !worker.leaving && (worker.status === "running" || worker.status === "paused");
-    if (stays && fits(queue.constraint.spec, worker)) continue;
+    if (stays && meetsRestrictions(queue.constraint.spec, worker)) continue;
     for (const task of queuedTasks(queue)) recommend(turn, task, "released");
   }
   for (const constraint of state.constraints.values()) {

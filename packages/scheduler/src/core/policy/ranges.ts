@@ -1,11 +1,11 @@
 // Assigns a "range" to a single worker: root tasks that are adjacent in the graph's order, and whose
 // results feed the same later task (their join). This avoids transferring the results. Dask calls it
 // co-assignment.
-import { each, firstOf, sizeOf } from "../engine/collections.js";
+import { firstOf, itemsOf, sizeOf } from "../engine/collections.js";
 import { codeOf, type Task, type WorkerState } from "../engine/model.js";
 import type { EngineState } from "../engine/state.js";
 import { validWorkers } from "../engine/valid-workers.js";
-import { durationUs, isKnown } from "./estimates.js";
+import { durationUs, hasDuration } from "./estimates.js";
 import { policyLimits } from "./limits.js";
 import { moveTo } from "./ready-queue.js";
 
@@ -19,7 +19,7 @@ export function assignRange(state: EngineState, task: Task, worker: WorkerState)
   if (constraint.queue.levelOf.size > 1) return;
   const queued = group.prefix.states[codeOf("queued")] as number;
   let left = Math.ceil(queued / validWorkers(state, constraint).size) - 1;
-  for (const input of each(joinOf(state, task)?.dependencies ?? null)) {
+  for (const input of itemsOf(joinOf(state, task)?.dependencies ?? null)) {
     const other = startOfChain(input);
     const isAlike = other.queue === constraint.queue;
     if (other !== task && isAlike && isCostlyToMove(other) && left-- > 0)
@@ -29,7 +29,7 @@ export function assignRange(state: EngineState, task: Task, worker: WorkerState)
 
 /** Long tasks with small results should run in parallel instead, so that their join is ready sooner. */
 const isCostlyToMove = (task: Task): boolean =>
-  isKnown(task) &&
+  hasDuration(task) &&
   task.group.prefix.resultTransferUs >= policyLimits.rangeTransferShare * durationUs(task);
 
 /** Returns the task that combines the results of this task's range, or null if it has no range. */
@@ -40,7 +40,7 @@ export function joinOf(state: EngineState, task: Task): Task | null {
   let link: Task | null = task;
   for (let steps = 0; link !== null && steps < policyLimits.lookahead; steps++) {
     if (sizeOf(link.dependents) >= policyLimits.lookahead) return null;
-    for (const dependent of each(link.dependents)) {
+    for (const dependent of itemsOf(link.dependents)) {
       const inputs = sizeOf(dependent.dependencies);
       if (inputs > 1) return inputs <= policyLimits.fanIn ? dependent : null;
     }

@@ -27,10 +27,10 @@ import {
 } from "./cost.js";
 import { durationUs, latencyUs } from "./estimates.js";
 import { policyLimits } from "./limits.js";
-import { hasIdleThread, takesTasks } from "./open-workers.js";
+import { acceptsTasks, hasIdleThread } from "./open-workers.js";
 import { sendLocal } from "./place.js";
 import { moveTo, peek, sortedTasks } from "./ready-queue.js";
-import { book, copyOfLoad, demandOf, hasRoom } from "./window.js";
+import { addDemand, copyOfLoad, demandOf, hasCapacity } from "./window.js";
 
 /** A source of tasks to steal: a local queue, or the unstarted tasks in a worker's window. */
 interface Victim {
@@ -57,9 +57,9 @@ export function steal(turn: Turn): void {
   if (![...state.open.values()].some(({ size }) => size > 0)) return;
   const isDue = nowMs >= state.nextStealMs;
   const thieves = (isDue ? [...state.workers.values()] : changed).filter(
-    (worker) => takesTasks(worker) && hasIdleThread(worker),
+    (worker) => acceptsTasks(worker) && hasIdleThread(worker),
   );
-  const victims = thieves.length === 0 ? [] : someVictims(state);
+  const victims = thieves.length === 0 ? [] : sampleVictims(state);
   for (const thief of thieves) stealFor(turn, thief, victims, thieves.length);
   for (const thief of thieves) sendLocal(turn, thief);
   // Check again sooner after a steal, because a stolen task may be behind another long task.
@@ -81,7 +81,7 @@ function stealFor(
     if (victim.worker === thief || victim.worker.lang !== thief.lang) continue;
     // Limit each thief to an equal share, since wrong estimates can make every task look worth moving.
     const share = Math.ceil(victim.size / (thieves + 1));
-    for (const task of takeLast(turn.state, victim, backlog, share)) {
+    for (const task of stealFromEnd(turn.state, victim, backlog, share)) {
       turn.state.stolenAtMs = turn.nowMs;
       if (task.queue === null) requestSteal(turn, task, thief);
       else moveTo(turn.state, task, thief);
@@ -91,7 +91,7 @@ function stealFor(
 }
 
 /** Takes tasks from the end of a victim that would start sooner on the thief, and adds them to `backlog`. */
-function takeLast(state: EngineState, victim: Victim, backlog: Backlog, most: number): Task[] {
+function stealFromEnd(state: EngineState, victim: Victim, backlog: Backlog, most: number): Task[] {
   const { worker: thief, load } = backlog;
   const tasks = victim.tasks(thief);
   const taken: Task[] = [];
@@ -99,7 +99,7 @@ function takeLast(state: EngineState, victim: Victim, backlog: Backlog, most: nu
   for (let at = tasks.length - 1; at >= 0 && taken.length < most && misses > 0; at--) {
     const task = tasks[at] as Task;
     if (costAtThiefUs(state, task, backlog) < victim.startUs(task, at)) {
-      book(load, demandOf(state, task, thief), 1);
+      addDemand(load, demandOf(state, task, thief), 1);
       taken.push(...tasks.splice(at, 1));
     } else misses -= 1;
   }
@@ -112,12 +112,12 @@ function costAtThiefUs(state: EngineState, task: Task, backlog: Backlog): number
   // Require the task's threads and resources to be free now, since estimates for those waits are rough.
   if (!mayRunOn(state, task, thief) || waitUs(task, backlogOf(thief, task)) > 0) return Infinity;
   if (task.queue !== null) return startUs(state, task, backlog);
-  const fits = hasRoom(thief, task.constraint, 1, load);
+  const fits = hasCapacity(thief, task.constraint, 1, load);
   return fits ? latencyUs + startUs(state, task, backlog) : Infinity;
 }
 
 /** Returns a sample of victims: local queues first, then windows. */
-function someVictims(state: EngineState): Victim[] {
+function sampleVictims(state: EngineState): Victim[] {
   const { sampleSize } = policyLimits;
   const longestFirst = (a: Victim, b: Victim): number => b.size - a.size;
   const queues = rotate(state.localQueues, sampleSize).map((queue) => queueVictim(state, queue));
@@ -157,7 +157,7 @@ function windowVictim(state: EngineState, worker: WorkerState): Victim {
     if (!stays && waitUs(task, before) > 0 && mayMove(task, worker, waitedMs)) {
       starts.set(task, startUs(state, task, before, waitedMs));
     }
-    book(before.load, { ...demand, workUs: durationUs(task) }, 1);
+    addDemand(before.load, { ...demand, workUs: durationUs(task) }, 1);
   }
   const tasks = [...starts.keys()];
   return {

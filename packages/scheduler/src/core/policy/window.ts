@@ -15,11 +15,11 @@ import {
 } from "../engine/model.js";
 import type { EngineState } from "../engine/state.js";
 import {
+  downstreamUs,
   durationUs,
-  followingUs,
   growthBytes,
+  hasDuration,
   inputBytes,
-  isKnown,
   isRoot,
   specBytes,
   transferUs,
@@ -54,20 +54,20 @@ export function copyOfLoad({ load }: WorkerState): Load {
  */
 export function demandOf(state: EngineState, task: Task, worker: WorkerState): Demand {
   const runUs = durationUs(task);
-  const isShort = isKnown(task) && runUs < policyLimits.shortTaskMs * 1000;
+  const isShort = hasDuration(task) && runUs < policyLimits.shortTaskMs * 1000;
   const bytes = Math.min(specBytes(task) + growthBytes(task), largestBytes);
   return {
     slots: slotsOf(task),
     resources: task.constraint.spec.resources,
     workUs: runUs + transferUs(state, task, worker),
-    timeUs: isShort ? Math.min(runUs + followingUs(task), prefetchUs / 2) : prefetchUs,
+    timeUs: isShort ? Math.min(runUs + downstreamUs(task), prefetchUs / 2) : prefetchUs,
     bytes,
     inputBytes: isRoot(state, task) ? 0 : Math.min(inputBytes(task), largestBytes - bytes),
   };
 }
 
 /** Adds a task's demand to a load if `sign` is 1, and subtracts it if `sign` is -1. */
-export function book(load: Load, demand: Demand, sign: 1 | -1): void {
+export function addDemand(load: Load, demand: Demand, sign: 1 | -1): void {
   add(load.threads, demand, sign * demand.slots);
   for (const [name, amount] of demand.resources ?? []) {
     const usage = load.resources.get(name) ?? new Usage();
@@ -103,7 +103,7 @@ export function fullness(usage: Usage, supply: number, depth: number): number {
 }
 
 /** Whether a worker with this load takes another task of this kind. */
-export function hasRoom(
+export function hasCapacity(
   worker: WorkerState,
   kind: Constraint,
   depth = 1,

@@ -9,23 +9,23 @@ import type { JobSignal } from "../messages.js";
 
 /** The signals that one executor knows of. Times are those of `Date.now()`. */
 export class JobSignals {
-  readonly #askWorker: () => void;
-  readonly #askers: ((signal: JobSignal | null) => void)[] = [];
-  #own: JobSignal | null = null;
+  readonly #queryWorker: () => void;
+  readonly #waiters: ((signal: JobSignal | null) => void)[] = [];
+  #localSignal: JobSignal | null = null;
   #childFaults = childFaults();
 
-  /** @param askWorker - requests the worker's latest signal; the reply must be passed to `answered` */
+  /** @param queryWorker - requests the worker's latest signal; the reply must be passed to `onAnswer` */
   constructor(askWorker: () => void) {
-    this.#askWorker = askWorker;
+    this.#queryWorker = askWorker;
   }
 
   /** Records a signal received by this executor process, which the task's own listeners also see. */
-  received(name: string): void {
-    this.#own = { name, atMs: Date.now() };
+  onSignal(name: string): void {
+    this.#localSignal = { name, atMs: Date.now() };
   }
 
-  answered(signal: JobSignal | null): void {
-    this.#askers.shift()?.(signal);
+  onAnswer(signal: JobSignal | null): void {
+    this.#waiters.shift()?.(signal);
   }
 
   /**
@@ -34,26 +34,26 @@ export class JobSignals {
    *
    * @param elapsedMs - the time since the task began
    */
-  during(elapsedMs: number): Promise<string | undefined> | string | undefined {
-    if (elapsedMs < signalLimits.childMs && this.#own === null) return undefined;
+  signalDuring(elapsedMs: number): Promise<string | undefined> | string | undefined {
+    if (elapsedMs < signalLimits.childMs && this.#localSignal === null) return undefined;
     const sinceMs = Date.now() - elapsedMs - signalLimits.spreadMs;
     const nameOf = (signal: JobSignal | null) =>
       signal !== null && signal.atMs >= sinceMs ? signal.name : undefined;
-    if (nameOf(this.#own) !== undefined) return nameOf(this.#own);
+    if (nameOf(this.#localSignal) !== undefined) return nameOf(this.#localSignal);
     const before = this.#childFaults;
     this.#childFaults = childFaults();
     const hasChildEnded = this.#childFaults !== before;
     if (!hasChildEnded && readProc("children") === "") return undefined;
-    return this.#ask(hasChildEnded ? elapsedMs : 0).then(nameOf);
+    return this.#query(hasChildEnded ? elapsedMs : 0).then(nameOf);
   }
 
   /** Asks the worker after a short wait, because the child may have been signalled before the worker. */
-  async #ask(elapsedMs: number): Promise<JobSignal | null> {
+  async #query(elapsedMs: number): Promise<JobSignal | null> {
     const waitMs = Math.min(elapsedMs * signalLimits.waitShare, signalLimits.spreadMs);
     if (waitMs >= 1) await sleep(waitMs);
     return new Promise((resolve) => {
-      this.#askers.push(resolve);
-      this.#askWorker();
+      this.#waiters.push(resolve);
+      this.#queryWorker();
     });
   }
 }

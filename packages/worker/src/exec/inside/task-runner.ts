@@ -27,7 +27,7 @@ import {
   inputOf,
   isThenable,
   pythonCall,
-  resolved,
+  resolveResult,
   textOfArguments,
   typename,
 } from "./task-values.js";
@@ -45,10 +45,10 @@ export interface RunnerPort {
   beginCall?(cell: number, index: number): void;
   /** Reports that a task has released this many bytes. */
   dropped?(bytes: number): void;
-  /** Records an execution's outcome. It is delivered by the next `ring` at the latest. */
+  /** Records an execution's outcome. It is delivered by the next `notify` at the latest. */
   ended(report: Report, cell: number): void;
   /** Notifies the control thread of finished executions. */
-  ring(): void;
+  notify(): void;
   /** Sends reports immediately, in one message. */
   sendReports(...reports: Report[]): void;
   /** Like `tell`, but also marks the execution in `cell` as ended, unless `cell` is -1. */
@@ -89,17 +89,17 @@ export class TaskRunner {
   readonly #queue: Execution[] = [];
   #running: Execution | undefined;
   /** Callbacks waiting for the cluster's contact details. */
-  #askers: ((contact: ClusterContact) => void)[] = [];
+  #waiters: ((contact: ClusterContact) => void)[] = [];
   #contact: ClusterContact | undefined;
   #draining = false;
   /** Whether the executor is unusable and must start no more executions. */
-  #isSpoilt = false;
+  #isUnusable = false;
   /** Set from when a task secedes until `rejoin`. Meanwhile the slot takes back the queued executions. */
-  #isAway = false;
+  #isSeceded = false;
   /** The number of resources that tasks have left open, which only exiting would close. */
-  #held = 0;
+  #openResources = 0;
   /** Processes that outlive the tasks which started them. */
-  readonly #kept = new Set<{ readonly end: () => unknown; readonly ms: number }>();
+  readonly #keptProcesses = new Set<{ readonly end: () => unknown; readonly ms: number }>();
   readonly #awaitingProcesses: (() => void)[] = [];
   #clockMs = 0;
   #rungMs = 0;
@@ -117,7 +117,7 @@ export class TaskRunner {
   receive(batch: Batch): void {
     this.#clockMs = Date.now() - performance.now();
     const inputs: Input[] = [];
-    for (const command of readBatch<Command>(batch)) this.#take(command, inputs);
+    for (const command of readBatch<Command>(batch)) this.#handleCommand(command, inputs);
     if (!this.#draining) void this.#drain();
   }
 
@@ -126,12 +126,15 @@ export class TaskRunner {
     const execution = this.#running;
     if (execution === undefined) {
       const { exceptionText, tracebackText } = errorTexts(error);
-      this.#spoil({ type: "stray", text: tracebackText || exceptionText }, -1);
+      this.#markUnusable({ type: "stray", text: tracebackText || exceptionText }, -1);
     } else
-      this.#spoil(this.#end(execution, this.#failure(execution, error)), execution.command.cell);
+      this.#markUnusable(
+        this.#end(execution, this.#failure(execution, error)),
+        execution.command.cell,
+      );
   }
 
-  #take(command: Command, inputs: Input[]): void {
+  #handleCommand(command: Command, inputs: Input[]): void {
     switch (command.type) {
       case "learn": {
         const { template, frames } = command;
@@ -145,7 +148,7 @@ export class TaskRunner {
         inputs.push({ command });
         return;
       case "run":
-        if (this.#isSpoilt || this.#isAway) return;
+        if (this.#isUnusable || this.#isSeceded) return;
         this.#queue.push({
           command,
           inputs: command.inputs.map((at) => inputs[at] as Input),
@@ -164,19 +167,19 @@ export class TaskRunner {
       case "cluster":
         // Keep the old object if it is equal, because TLS contexts are cached by object identity.
         if (!isDeepStrictEqual(command.contact, this.#contact)) this.#contact = command.contact;
-        for (const tell of this.#askers.splice(0)) tell(this.#contact as ClusterContact);
+        for (const tell of this.#waiters.splice(0)) tell(this.#contact as ClusterContact);
         return;
       case "signal":
-        this.signals.answered(command.signal);
+        this.signals.onAnswer(command.signal);
         return;
       case "end-processes":
-        for (const { end } of this.#kept) end();
+        for (const { end } of this.#keptProcesses) end();
         return;
       case "processes-ended":
         this.#awaitingProcesses.shift()?.();
         return;
       case "rejoin":
-        this.#isAway = false;
+        this.#isSeceded = false;
         return;
     }
   }
@@ -208,21 +211,21 @@ export class TaskRunner {
       if (signal && (await signal))
         report = { type: "rescheduled", executionId: execution.command.executionId };
       if (report && !execution.ended)
-        this.#ended(this.#end(execution, report), execution.command.cell);
+        this.#recordEnd(this.#end(execution, report), execution.command.cell);
       nowMs = performance.now();
       if (nowMs - yieldedMs < this.#port.limits.yieldMs) continue;
-      this.#ring(nowMs);
+      this.#notify(nowMs);
       await new Promise((resolve) => setImmediate(resolve));
       nowMs = performance.now();
       yieldedMs = nowMs;
     }
     this.#draining = false;
-    this.#ring(nowMs);
+    this.#notify(nowMs);
   }
 
-  #ended(report: Report, cell: number): void {
-    if (!this.#isAway) this.#port.ended(report, cell);
-    else if (this.#held > 0) this.#spoil(report, cell);
+  #recordEnd(report: Report, cell: number): void {
+    if (!this.#isSeceded) this.#port.ended(report, cell);
+    else if (this.#openResources > 0) this.#markUnusable(report, cell);
     // Send a message, because a result in the cell could be seen before the `seceded` report.
     else this.#port.sendEnd(cell, report);
   }
@@ -237,12 +240,12 @@ export class TaskRunner {
       expectedMs < quickMs
         ? nowMs - this.#rungMs < ringLaterMs
         : expectedMs < shortMs && this.#queue.length > 0;
-    if (!mayWait) this.#ring(nowMs);
+    if (!mayWait) this.#notify(nowMs);
   }
 
-  #ring(nowMs: number): void {
+  #notify(nowMs: number): void {
     this.#rungMs = nowMs;
-    this.#port.ring();
+    this.#port.notify();
   }
 
   /** Converts an exception to a report. Returns undefined if the outcome has already been sent. */
@@ -253,8 +256,8 @@ export class TaskRunner {
     const { executionId, cell } = execution.command;
     // Modules cannot be unloaded, so a new executor must run the task. Flush pending results first, or they
     // would be lost with this executor.
-    this.#port.ring();
-    this.#spoil(this.#end(execution, { type: "outdated", executionId }), cell);
+    this.#port.notify();
+    this.#markUnusable(this.#end(execution, { type: "outdated", executionId }), cell);
     return undefined;
   }
 
@@ -276,7 +279,7 @@ export class TaskRunner {
     if (this.#isCancelled(execution)) throw new Error("cancelled before it began");
     execution.startMs = this.#nowMs() - inputsMs;
     execution.called = true;
-    const returned = resolved(call(), () => this.#isCancelled(execution));
+    const returned = resolveResult(call(), () => this.#isCancelled(execution));
     const value: unknown = isThenable(returned) ? await returned : returned;
     const encoded = encodeResult(command, value);
     const { form, frames } = isPromise(encoded) ? await encoded : encoded;
@@ -335,8 +338,8 @@ export class TaskRunner {
       : report;
   }
 
-  #interruption(execution: Execution): ReturnType<JobSignals["during"]> {
-    return this.signals.during(this.#nowMs() - execution.startMs);
+  #interruption(execution: Execution): ReturnType<JobSignals["signalDuring"]> {
+    return this.signals.signalDuring(this.#nowMs() - execution.startMs);
   }
 
   #isCancelled(execution: Execution): boolean {
@@ -362,7 +365,7 @@ export class TaskRunner {
       },
       interruption: () => this.#interruption(execution),
       cleansUp: (ms) => this.#port.sendReports({ type: "cleans-up", executionId, ms }),
-      beforeExecutorEnds: (end, ms) => this.#keep({ end, ms }),
+      beforeExecutorEnds: (end, ms) => this.#keepProcess({ end, ms }),
       endKeptProcesses: () =>
         new Promise((resolve) => {
           this.#awaitingProcesses.push(resolve);
@@ -372,20 +375,20 @@ export class TaskRunner {
       beginCall: (index) => this.#port.beginCall?.(cell, index),
       dropped: (bytes) => this.#port.dropped?.(bytes),
       secede: () => {
-        if (execution.ended || this.#isSpoilt || this.#isAway) return;
-        this.#isAway = true;
+        if (execution.ended || this.#isUnusable || this.#isSeceded) return;
+        this.#isSeceded = true;
         this.#queue.length = 0;
         this.#port.sendReports({ type: "seceded", executionId });
       },
       hold: () => {
-        this.#held += 1;
+        this.#openResources += 1;
         return () => {
-          this.#held -= 1;
+          this.#openResources -= 1;
         };
       },
       cluster: () =>
         new Promise((resolve) => {
-          if (this.#askers.push(resolve) === 1) this.#port.sendReports({ type: "asks-cluster" });
+          if (this.#waiters.push(resolve) === 1) this.#port.sendReports({ type: "asks-cluster" });
         }),
       reschedule() {
         throw new RescheduleError(
@@ -395,24 +398,24 @@ export class TaskRunner {
     };
   }
 
-  #keep(process: { readonly end: () => unknown; readonly ms: number }): () => void {
+  #keepProcess(process: { readonly end: () => unknown; readonly ms: number }): () => void {
     const reportTimes = () => {
-      const times = [...this.#kept].map(({ ms }) => ms);
+      const times = [...this.#keptProcesses].map(({ ms }) => ms);
       this.#port.sendReports({
         type: "keeps-processes",
         ms: times.length ? Math.max(...times) : null,
       });
     };
-    this.#kept.add(process);
+    this.#keptProcesses.add(process);
     reportTimes();
     return () => {
-      if (this.#kept.delete(process)) reportTimes();
+      if (this.#keptProcesses.delete(process)) reportTimes();
     };
   }
 
   /** Sends a final report, and marks the executor for replacement. */
-  #spoil(report: Report, cell: number): void {
-    this.#isSpoilt = true;
+  #markUnusable(report: Report, cell: number): void {
+    this.#isUnusable = true;
     this.#queue.length = 0;
     this.#port.sendEnd(cell, report, { type: "spoilt" });
   }

@@ -18,11 +18,11 @@ import {
 import { argumentLimits } from "../../limits.js";
 import {
   type FormedValue,
-  formed,
   type InputCommand,
   noTemplate,
   payloadOf,
   type RunCommand,
+  toFrames,
   valueForms,
 } from "../messages.js";
 
@@ -40,14 +40,15 @@ export function encodeResult({ template }: RunCommand, value: unknown): MaybePro
 
 async function encodeAny(template: number, value: unknown): Promise<FormedValue> {
   // An opaque Python object is passed on in Python's format.
-  const isPythons = loaded !== undefined && value instanceof loaded.PythonObject;
-  if (template === noTemplate || isPythons) return formed((await python()).writePython(value));
+  const isPythons = pythonModule !== undefined && value instanceof pythonModule.PythonObject;
+  if (template === noTemplate || isPythons) return toFrames((await python()).writePython(value));
   return { form: valueForms.acme, frames: (await encodeValue(value, { isResult: true })).frames };
 }
 
 /** Encodes an error in the format of the client that submitted the task. */
 export function errorFor({ template }: RunCommand, error: unknown): FormedValue {
-  if (template === noTemplate && loaded !== undefined) return formed(loaded.jsException(error));
+  if (template === noTemplate && pythonModule !== undefined)
+    return toFrames(pythonModule.jsException(error));
   return { form: valueForms.acme, frames: encodeError(error).frames };
 }
 
@@ -63,7 +64,7 @@ async function decodeInput(input: Input): Promise<unknown> {
   if (input.primitive !== undefined) return input.primitive.value;
   const { frames, form, own } = input.command;
   if (form !== valueForms.acme) {
-    const owned = frames.map(own ? ownedBytes : copied);
+    const owned = frames.map(own ? ownedBytes : copyFrame);
     return (await python()).readPython(payloadOf({ form, frames: owned }));
   }
   const decoded = own
@@ -74,7 +75,7 @@ async function decodeInput(input: Input): Promise<unknown> {
   return value;
 }
 
-const copied = (frame: Uint8Array): Uint8Array => frame.slice();
+const copyFrame = (frame: Uint8Array): Uint8Array => frame.slice();
 
 export function inputOf(values: ReadonlyMap<string, unknown>, key: string, task: string): unknown {
   if (values.has(key)) return values.get(key);
@@ -82,7 +83,7 @@ export function inputOf(values: ReadonlyMap<string, unknown>, key: string, task:
 }
 
 /** Awaits a promise and collects a generator into an array. Other values are returned unchanged. */
-export function resolved(returned: unknown, isCancelled: () => boolean): unknown {
+export function resolveResult(returned: unknown, isCancelled: () => boolean): unknown {
   if (typeof returned !== "object" || returned === null) return returned;
   if (isThenable(returned)) {
     return Promise.resolve(returned).then((value) => collectGenerator(value, isCancelled));
@@ -168,11 +169,11 @@ export class ForeignTaskError extends AcmeError {
   }
 }
 
-let loaded: Python | undefined;
+let pythonModule: Python | undefined;
 
 async function python(): Promise<Python> {
-  loaded ??= await import("@acme/python");
-  return loaded;
+  pythonModule ??= await import("@acme/python");
+  return pythonModule;
 }
 
 /**

@@ -14,7 +14,7 @@ interface Answer {
 }
 
 /** An inspector connection to one thread. */
-export class Inspected {
+export class InspectorConnection {
   readonly #send: (message: string) => void;
   readonly #waiting = new Map<number, (answer: Answer) => void>();
   #lastId = 0;
@@ -54,14 +54,14 @@ export class Inspected {
 export class ThreadInspector {
   readonly #session: Session;
   /** The connections by `threadId`. */
-  readonly #threads = new Map<number, Inspected>();
-  readonly #bySession = new Map<string, Inspected>();
+  readonly #threads = new Map<number, InspectorConnection>();
+  readonly #bySession = new Map<string, InspectorConnection>();
 
   private constructor(session: Session) {
     this.#session = session;
     session.on("NodeWorker.attachedToWorker", ({ params }) => {
       const { sessionId, workerInfo } = params;
-      const inspected = new Inspected((message) => {
+      const inspected = new InspectorConnection((message) => {
         session.post("NodeWorker.sendMessageToWorker", { sessionId, message });
       });
       this.#bySession.set(sessionId, inspected);
@@ -94,7 +94,7 @@ export class ThreadInspector {
   }
 
   /** Returns a thread's connection, or undefined if the thread has exited or is still starting. */
-  thread(threadId: number): Inspected | undefined {
+  thread(threadId: number): InspectorConnection | undefined {
     return this.#threads.get(threadId);
   }
 
@@ -105,9 +105,9 @@ export class ThreadInspector {
 }
 
 /** Connects to a child process's main thread, through the pipe to its `inspection-main` thread. */
-export function inspectedChild(pipe: Duplex): Inspected {
+export function inspectedChild(pipe: Duplex): InspectorConnection {
   const write = (message: string) => void (pipe.writable && pipe.write(`${message}\n`));
-  const inspected = new Inspected(write);
+  const inspected = new InspectorConnection(write);
   onLines(pipe, (line) => inspected.receive(line));
   pipe.on("close", () => inspected.end());
   // The child's exit handler reports failures.

@@ -5,7 +5,7 @@ import { keySplit } from "@acme/protocol";
 import type { Logger } from "@acme/runtime";
 import type { ExecLimits } from "../../limits.js";
 import type { Executor } from "../executor.js";
-import { type Inspected, ThreadInspector } from "./inspection.js";
+import { type InspectorConnection, ThreadInspector } from "./inspection.js";
 import {
   type CallTree,
   type CpuNode,
@@ -14,13 +14,13 @@ import {
   Samples,
 } from "./samples.js";
 
-interface Sampled {
-  readonly inspected: Inspected;
+interface SampledExecutor {
+  readonly inspector: InspectorConnection;
   /** Whether a request is pending. This can last long, because native code cannot be interrupted. */
   hasPendingRequest: boolean;
   /** When its samples were fetched last, and how long that took. */
   fetchedMs: number;
-  tookMs: number;
+  durationMs: number;
 }
 
 /** An expression for V8's own console, since a task may have replaced the global one. */
@@ -31,7 +31,7 @@ export class Sampler {
   readonly #limits: ExecLimits;
   readonly #logger: Logger | undefined;
   readonly #samples: Samples;
-  readonly #sampled = new Map<Executor, Sampled>();
+  readonly #sampled = new Map<Executor, SampledExecutor>();
   /** Defined while sampling is on. */
   #threads: Promise<ThreadInspector | null> | undefined;
   #syncTimer: NodeJS.Timeout | undefined;
@@ -64,8 +64,8 @@ export class Sampler {
     // Fetching samples pauses the task, so polling requests are throttled and may see slightly old data. A
     // request for a time range always gets the latest samples.
     const share = query.startMs > 0 ? Number.POSITIVE_INFINITY : this.#limits.samplesShare;
-    const isDue = ([, { fetchedMs, tookMs }]: [Executor, Sampled]) =>
-      performance.now() - fetchedMs >= tookMs / share;
+    const isDue = ([, { fetchedMs, durationMs }]: [Executor, SampledExecutor]) =>
+      performance.now() - fetchedMs >= durationMs / share;
     const due = [...this.#sampled].filter(isDue);
     await this.#withTimeout(due.map((one) => this.#collect(...one)));
     return this.#samples.tree(query);
@@ -75,15 +75,15 @@ export class Sampler {
     clearTimeout(this.#endTimer);
     clearInterval(this.#syncTimer);
     this.#endTimer = undefined;
-    const ended = [...this.#sampled].map(([executor, { inspected }]) => {
+    const ended = [...this.#sampled].map(([executor, { inspector }]) => {
       executor.endedTasks = undefined;
-      return inspected.call("Profiler.disable");
+      return inspector.call("Profiler.disable");
     });
     this.#sampled.clear();
     const last = this.#threads;
     this.#threads = undefined;
     // Wait for `Profiler.disable`, because a busy thread would miss the disconnect and keep sampling.
-    void answered(ended).then(async () => (await last)?.close());
+    void settleAll(ended).then(async () => (await last)?.close());
   }
 
   async #open(): Promise<ThreadInspector | null> {
@@ -111,14 +111,14 @@ export class Sampler {
     const begun: Promise<void>[] = [];
     for (const executor of executors) {
       if (this.#sampled.has(executor)) continue;
-      const inspected = executor.inspected(threads);
-      if (inspected !== undefined) begun.push(this.#begin(executor, inspected));
+      const inspector = executor.inspector(threads);
+      if (inspector !== undefined) begun.push(this.#begin(executor, inspector));
     }
     await this.#withTimeout(begun);
   }
 
-  async #begin(executor: Executor, inspected: Inspected): Promise<void> {
-    const sampled = { inspected, hasPendingRequest: true, fetchedMs: 0, tookMs: 0 };
+  async #begin(executor: Executor, inspector: InspectorConnection): Promise<void> {
+    const sampled = { inspector, hasPendingRequest: true, fetchedMs: 0, durationMs: 0 };
     this.#sampled.set(executor, sampled);
     executor.endedTasks = [];
     const instructions: [string, { interval: number }?][] = [
@@ -131,29 +131,29 @@ export class Sampler {
     if (process.env.NODE_V8_COVERAGE === undefined) {
       instructions.push(["Profiler.startPreciseCoverage"], ["Profiler.stopPreciseCoverage"]);
     }
-    await answered(instructions.map(([method, params]) => inspected.call(method, params)));
+    await settleAll(instructions.map(([method, params]) => inspector.call(method, params)));
     sampled.hasPendingRequest = false;
   }
 
-  async #collect(executor: Executor, sampled: Sampled): Promise<void> {
+  async #collect(executor: Executor, sampled: SampledExecutor): Promise<void> {
     if (sampled.hasPendingRequest) return;
     sampled.hasPendingRequest = true;
-    const { inspected } = sampled;
+    const { inspector } = sampled;
     const askedMs = performance.now();
     // When its last profile ends, V8 discards its code map and can no longer attribute loops that were
     // optimized while running. A second profile therefore bridges the gap between stop and start.
-    const [, answer] = await answered([
-      inspected.call("Runtime.evaluate", { expression: `${threadsConsole}.profile("acme")` }),
-      inspected.call("Profiler.stop"),
-      inspected.call("Profiler.start"),
-      inspected.call("Runtime.evaluate", { expression: `${threadsConsole}.profileEnd("acme")` }),
+    const [, answer] = await settleAll([
+      inspector.call("Runtime.evaluate", { expression: `${threadsConsole}.profile("acme")` }),
+      inspector.call("Profiler.stop"),
+      inspector.call("Profiler.start"),
+      inspector.call("Runtime.evaluate", { expression: `${threadsConsole}.profileEnd("acme")` }),
     ]);
     sampled.hasPendingRequest = false;
     sampled.fetchedMs = performance.now();
-    sampled.tookMs = sampled.fetchedMs - askedMs;
+    sampled.durationMs = sampled.fetchedMs - askedMs;
     if (answer === undefined) return;
     const profile = answer.profile as unknown as CpuProfile;
-    await findLines(inspected, profile.nodes);
+    await findLines(inspector, profile.nodes);
     if (executor.endedTasks === undefined) return;
     const current = executor.executions.first;
     this.#samples.add(profile, {
@@ -175,7 +175,7 @@ export class Sampler {
 }
 
 /** Restores line numbers from the thread's source maps, because TypeScript loaders put a module on one line. */
-async function findLines(inspected: Inspected, nodes: readonly CpuNode[]): Promise<void> {
+async function findLines(inspector: InspectorConnection, nodes: readonly CpuNode[]): Promise<void> {
   const frames = nodes.map(({ callFrame }) => callFrame);
   const mapped = frames.filter(({ url, lineNumber, columnNumber }) => {
     return lineNumber === 0 && columnNumber > 0 && /\.[cm]?tsx?(?:\?|$)/.test(url);
@@ -184,15 +184,15 @@ async function findLines(inspected: Inspected, nodes: readonly CpuNode[]): Promi
   const places = JSON.stringify(mapped.map(({ url, columnNumber }) => [url, columnNumber]));
   const expression = `${places}.map(([url, column]) => process.getBuiltinModule("node:module")
     .findSourceMap(url)?.findEntry(0, column)?.originalLine ?? 0)`;
-  const [reply] = await answered([
-    inspected.call("Runtime.evaluate", { expression, returnByValue: true }),
+  const [reply] = await settleAll([
+    inspector.call("Runtime.evaluate", { expression, returnByValue: true }),
   ]);
   const { value } = (reply?.result ?? {}) as { value?: readonly number[] };
   for (const [at, frame] of mapped.entries()) frame.lineNumber = value?.[at] ?? 0;
 }
 
 /** Waits for all answers. A failed call yields undefined, which usually means that the thread has exited. */
-async function answered<T>(answers: readonly Promise<T>[]): Promise<(T | undefined)[]> {
+async function settleAll<T>(answers: readonly Promise<T>[]): Promise<(T | undefined)[]> {
   const settled = await Promise.allSettled(answers);
   return settled.map((one) => (one.status === "fulfilled" ? one.value : undefined));
 }

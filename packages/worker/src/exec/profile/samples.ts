@@ -119,7 +119,7 @@ export class Samples {
       const functionName = ended[next]?.functionName ?? running;
       if (call !== undefined && functionName !== undefined) this.#count(atMs, functionName, call);
     }
-    if (this.#countCount > this.#limits.sampledCounts) this.#makeRoom();
+    if (this.#countCount > this.#limits.sampledCounts) this.#compact();
   }
 
   tree({ startMs, stopMs, functionName: wanted }: SampleQuery): CallTree {
@@ -159,7 +159,7 @@ export class Samples {
   }
 
   /** Saves memory by merging the older half of the intervals in pairs. */
-  #makeRoom(): void {
+  #compact(): void {
     const older = this.#stretches.splice(0, this.#stretches.length >> 1);
     const joined: Stretch[] = [];
     for (const [at, stretch] of older.entries()) {
@@ -262,10 +262,10 @@ function fileOf(url: string): string {
 /** The folder that contains acme's packages, in a checkout or an installation. */
 const packages = fileURLToPath(new URL("../../../", entryFiles.thread));
 /** Matches other installations of acme, and its msgpack library. */
-const installed = /\/node_modules\/(?:@acme|msgpackr)\//;
+const acmeModulePattern = /\/node_modules\/(?:@acme|msgpackr)\//;
 
 function ownerOf(file: string): "user" | "node" | "worker" {
   if (file === "" || file.startsWith("node:")) return "node";
   const isOurs = file.startsWith(packages) && file.includes("/dist/", packages.length);
-  return isOurs || installed.test(file) ? "worker" : "user";
+  return isOurs || acmeModulePattern.test(file) ? "worker" : "user";
 }

@@ -81,7 +81,7 @@ export class NannyState {
   /** When a stopping child gets SIGKILL. Null if the child is not stopping. */
   killAtMs: number | null = null;
   /** The end of the grace period for the programs of the child's tasks. */
-  cleansUpUntilMs = 0;
+  cleanupUntilMs = 0;
   /**
    * Whether the whole cluster is ending. Killing a slow child, such as one deleting spill files, is then
    * harmless.
@@ -93,7 +93,7 @@ export class NannyState {
   awaitExit: number[] = [];
   awaitRegistered: AwaitedStart[] = [];
   /** The nanny is done. */
-  left = false;
+  isDone = false;
 
   constructor(options: NannyOptions) {
     this.memoryLimitBytes = options.memoryLimitBytes;
@@ -128,15 +128,15 @@ export function step(
 ): void {
   const core: NannyCore = { state, out, nowMs };
   for (const event of events) {
-    if (state.left) break;
+    if (state.isDone) break;
     (onEvent[event.type] as (core: NannyCore, event: NannyEvent) => void)(core, event);
   }
-  if (!state.left) {
+  if (!state.isDone) {
     killWhenDue(core);
-    refuseOverdue(core);
+    rejectOverdue(core);
     startWhenDue(core);
   }
-  out.wakeAtMs = state.left ? null : nextWakeMs(state);
+  out.wakeAtMs = state.isDone ? null : nextWakeMs(state);
 }
 
 const onEvent: {
@@ -153,11 +153,11 @@ const onEvent: {
   exited: (core, { code, signal }) => childExited(core, code, signal),
   registered: childRegistered,
   "cleans-up": ({ state, nowMs }, { ms }) => {
-    state.cleansUpUntilMs = Math.max(state.cleansUpUntilMs, nowMs + ms);
+    state.cleanupUntilMs = Math.max(state.cleanupUntilMs, nowMs + ms);
   },
   memory: (core, { treeBytes, largest }) => memoryMeasured(core, treeBytes, largest),
   request: (core, { requestId, request }) => nannyRequested(core, requestId, request),
-  leave: (core, { graceMs, clusterEnds = false }) => leaveRequested(core, graceMs, clusterEnds),
+  leave: (core, { graceMs, clusterEnds = false }) => onLeaveRequested(core, graceMs, clusterEnds),
 };
 
 function memoryMeasured(core: NannyCore, treeBytes: number, largest?: DescendantMemory): void {
@@ -192,11 +192,11 @@ function endDescendant(core: NannyCore, { pid, pool = [], bytes }: DescendantMem
   return true;
 }
 
-function leaveRequested(core: NannyCore, graceMs: number, clusterEnds: boolean): void {
+function onLeaveRequested(core: NannyCore, graceMs: number, clusterEnds: boolean): void {
   core.state.clusterEnds ||= clusterEnds;
   core.state.afterExit = "leave";
   stopChild(core, graceMs);
-  if (core.state.child === "stopped") leave(core, nannyExitCodes.asked);
+  if (core.state.child === "stopped") shutDown(core, nannyExitCodes.asked);
 }
 
 function nextWakeMs(state: NannyState): number | null {
@@ -232,7 +232,7 @@ function nannyRequested(core: NannyCore, requestId: number, request: NannyReques
       answer(core, requestId, { status: "OK" });
       return;
     default:
-      refuse(core, requestId, `${request.op} is answered without the core`);
+      rejectRequest(core, requestId, `${request.op} is answered without the core`);
   }
 }
 
@@ -240,7 +240,7 @@ function answer(core: NannyCore, requestId: number, reply: unknown): void {
   core.out.replies.push({ requestId, reply });
 }
 
-const refuse = (core: NannyCore, requestId: number, message: string): void =>
+const rejectRequest = (core: NannyCore, requestId: number, message: string): void =>
   answer(core, requestId, { status: "error", message });
 
 const graceOf = (core: NannyCore, timeoutSeconds: number | undefined): number =>
@@ -288,7 +288,7 @@ function replyWhenRegistered(core: NannyCore, requestId: number, reply: unknown)
 /** Starts the child when it is time. */
 function startWhenDue(core: NannyCore): void {
   const { state } = core;
-  if (state.left || state.child !== "waiting" || core.nowMs < state.startAtMs) return;
+  if (state.isDone || state.child !== "waiting" || core.nowMs < state.startAtMs) return;
   state.child = "starting";
   state.starts += 1;
   state.afterExit = "restart";
@@ -333,8 +333,8 @@ function stopChild(core: NannyCore, graceMs: number): void {
 function killWhenDue(core: NannyCore): void {
   const { state } = core;
   if (state.killAtMs === null || core.nowMs < state.killAtMs) return;
-  if (core.nowMs < state.cleansUpUntilMs) {
-    state.killAtMs = state.cleansUpUntilMs;
+  if (core.nowMs < state.cleanupUntilMs) {
+    state.killAtMs = state.cleanupUntilMs;
     return;
   }
   const level = state.clusterEnds ? "info" : "warn";
@@ -352,28 +352,28 @@ function childExited(core: NannyCore, code: number | null, signal: string | null
   state.pid = null;
   state.registered = false;
   state.killAtMs = null;
-  state.cleansUpUntilMs = 0;
+  state.cleanupUntilMs = 0;
   for (const requestId of state.awaitExit) {
     answer(core, requestId, { status: "OK" });
   }
   state.awaitExit = [];
   if (state.afterExit === "leave" || (code === exitCodes.asked && !asked)) {
-    leave(core, nannyExitCodes.asked);
+    shutDown(core, nannyExitCodes.asked);
     return;
   }
   if (!asked && (code === exitCodes.schedulerLost || code === exitCodes.refused)) {
     log(core, "warn", "The worker gave up; its own log says why. It is not started again", {
       code,
     });
-    leave(core, code);
+    shutDown(core, code);
     return;
   }
   if (!asked) log(core, "error", "The worker exited unexpectedly", { code, signal });
-  startAgain(core);
+  restartChild(core);
 }
 
 /** Restarts the child: immediately at first, then with exponential back-off, until the limit is reached. */
-function startAgain(core: NannyCore): void {
+function restartChild(core: NannyCore): void {
   const { state } = core;
   const { immediateRestarts, backOffMs, backOffMaxMs } = state.limits;
   if (state.starts >= state.startsMax) {
@@ -384,7 +384,7 @@ function startAgain(core: NannyCore): void {
         "registered with the scheduler; giving up. Its own log, on stderr, says why",
       { starts: state.starts },
     );
-    leave(core, nannyExitCodes.crashLoop);
+    shutDown(core, nannyExitCodes.crashLoop);
     return;
   }
   const late = state.starts - immediateRestarts;
@@ -393,22 +393,23 @@ function startAgain(core: NannyCore): void {
   state.startAtMs = core.nowMs + delayMs;
 }
 
-const tooLate = "The worker did not register in time; see the log of its nanny";
+const registrationTimeoutText = "The worker did not register in time; see the log of its nanny";
 
 /** Shuts the nanny down, refusing the pending requests. */
-function leave(core: NannyCore, code: number): void {
+function shutDown(core: NannyCore, code: number): void {
   const { state } = core;
-  state.left = true;
+  state.isDone = true;
   core.out.exit = { code };
-  for (const { requestId } of state.awaitRegistered) refuse(core, requestId, tooLate);
+  for (const { requestId } of state.awaitRegistered)
+    rejectRequest(core, requestId, registrationTimeoutText);
   state.awaitRegistered = [];
 }
 
 /** Refuses requests whose time is up. */
-function refuseOverdue(core: NannyCore): void {
+function rejectOverdue(core: NannyCore): void {
   const { state } = core;
   const late = state.awaitRegistered.filter(({ deadlineMs }) => deadlineMs <= core.nowMs);
   if (late.length === 0) return;
   state.awaitRegistered = state.awaitRegistered.filter((one) => !late.includes(one));
-  for (const { requestId } of late) refuse(core, requestId, tooLate);
+  for (const { requestId } of late) rejectRequest(core, requestId, registrationTimeoutText);
 }

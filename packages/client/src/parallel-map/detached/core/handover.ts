@@ -30,7 +30,11 @@ export function hasStopped(job: string, ownJob: string, jobs: readonly RunJob[])
  * Whether a suspended owner has been silent long enough to be replaced. This is sooner than the heartbeat
  * timeout, since the other jobs are billed while they wait.
  */
-export const staysSuspended = (job: string, jobs: readonly RunJob[], silentMs: number): boolean =>
+export const isSuspendedTooLong = (
+  job: string,
+  jobs: readonly RunJob[],
+  silentMs: number,
+): boolean =>
   silentMs >= detachLimits.suspendedMs &&
   jobs.some(({ name, state }) => name === job && state === "held");
 
@@ -63,7 +67,7 @@ export interface IdleCoordinator {
  * Whether an idle coordinator should exit to free its allocation. Its clusters first get time to queue
  * another job.
  */
-export function shouldLeave({
+export function shouldExit({
   job,
   hadWorker,
   idleMs,
@@ -79,12 +83,12 @@ export function shouldLeave({
 }
 
 /** Returns the reason to abandon the run if a cluster has stopped submitting jobs and no cluster has a job left. */
-export function causeOfGivingUp(demands: readonly JobDemand[]): string | undefined {
+export function abandonReason(demands: readonly JobDemand[]): string | undefined {
   if (demands.some(({ live, obstacle }) => live > 0 || obstacle?.kind === "failing"))
     return undefined;
   const { text } = demands.find(({ obstacle }) => obstacle?.kind === "given-up")?.obstacle ?? {};
-  return text === undefined ? undefined : givenUpText(text);
+  return text === undefined ? undefined : abandonedText(text);
 }
 
-export const givenUpText = (lastEnd: string): string =>
+export const abandonedText = (lastEnd: string): string =>
   `its jobs kept ending without a finished call, and no more are submitted; ${lastEnd}`;

@@ -1,11 +1,11 @@
 // Exports the state machines of a detached run's processes, so that tests can run them against a simulated
 // queue, together with the state machines of clusters.
 export {
-  causeOfGivingUp,
+  abandonReason,
   hasStopped,
   hasSuccessor,
-  shouldLeave,
-  staysSuspended,
+  isSuspendedTooLong,
+  shouldExit,
 } from "./handover.js";
 export {
   type CoordinatorExit,

@@ -7,7 +7,7 @@
 // - No coordinator is started once the job is ending.
 // - The launcher exits only after both its worker and its coordinator have exited.
 //
-// Example: with `patienceMs` of 6 s, the owner's heartbeat last changes at 10 s. At 16 s the launcher
+// Example: with `takeoverDelayMs` of 6 s, the owner's heartbeat last changes at 10 s. At 16 s the launcher
 // starts a coordinator with the cause `silent`. The owner's job is still running, so that coordinator exits
 // with `not-owner`. When the owner later releases the run, the launcher starts another at once, with the
 // cause `released`.
@@ -47,7 +47,7 @@ export class LauncherOutbox {
 export class LauncherState {
   readonly hasWorker: boolean;
   /** How long the owner must be silent before a takeover is attempted, and the interval between attempts. */
-  readonly patienceMs: number;
+  readonly takeoverDelayMs: number;
   isWorkerRunning: boolean;
   isCoordinatorRunning = false;
   isEnding = false;
@@ -61,7 +61,7 @@ export class LauncherState {
   constructor(hasWorker: boolean, spreadMs: number) {
     this.hasWorker = hasWorker;
     this.isWorkerRunning = hasWorker;
-    this.patienceMs = detachLimits.overdueMs + spreadMs;
+    this.takeoverDelayMs = detachLimits.overdueMs + spreadMs;
   }
 }
 
@@ -91,7 +91,8 @@ function handle(
     case "looked":
       // Ignore the heartbeat after a crash, since it came from this job's own coordinator.
       if (event.beat !== state.beat && state.crashes === 0) {
-        state.startAtMs = event.beat === null && !state.isWarned ? nowMs : nowMs + state.patienceMs;
+        state.startAtMs =
+          event.beat === null && !state.isWarned ? nowMs : nowMs + state.takeoverDelayMs;
       }
       state.beat = event.beat;
       return;
@@ -132,6 +133,6 @@ function coordinatorEnded(
   // After a crash this job keeps the run, so that the new coordinator waits for the calls running here.
   out.releaseRun = how === "left" || (how === "crashed" && state.isEnding);
   const restartMs = Math.min(detachLimits.pollMs * 2 ** (state.crashes - 1), detachLimits.queueMs);
-  state.startAtMs = nowMs + (how === "crashed" ? restartMs : state.patienceMs);
+  state.startAtMs = nowMs + (how === "crashed" ? restartMs : state.takeoverDelayMs);
   if (how === "not-owner") state.beat = undefined;
 }

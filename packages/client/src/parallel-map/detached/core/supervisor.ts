@@ -17,14 +17,14 @@ import type { JobDemand, RunJob, SubmitObstacle } from "../../../kept-cluster.js
 import { detachLimits } from "../../core/detach-limits.js";
 import { causeOfDeath, isAlive } from "../../core/run-jobs.js";
 import type { RunEnd } from "../../status/records.js";
-import { givenUpText } from "./handover.js";
+import { abandonedText } from "./handover.js";
 
 /** The state of the run as read from its files. */
 export interface SupervisorView {
   /** The owner's heartbeat, which keeps changing while the owner is alive. Null if the run has been released. */
   readonly beat: string | null;
   /** The outcome to record if the run was cancelled or moved, or if its coordinator had begun to end it. */
-  readonly due: RunEnd | undefined;
+  readonly pendingOutcome: RunEnd | undefined;
   /**
    * The jobs that each cluster needs, as recorded by the last coordinator. The run's first cluster is
    * listed first.
@@ -62,11 +62,11 @@ interface Attempts {
 }
 
 export class SupervisorState {
-  sight: SupervisorView = { beat: null, due: undefined, demands: {} };
+  view: SupervisorView = { beat: null, pendingOutcome: undefined, demands: {} };
   /** The time of the last change. The queue is queried less often as this gets older. */
   changedMs: number;
   beatMs = Number.NEGATIVE_INFINITY;
-  askedMs = Number.NEGATIVE_INFINITY;
+  queriedMs = Number.NEGATIVE_INFINITY;
   /** Whether a queue query or a submission is in progress. */
   isBusy = false;
   /** How many jobs of the run were alive at the last answer of the queue. */
@@ -86,15 +86,15 @@ export function stepSupervisor(
 ): void {
   for (const event of events) {
     if (event.type === "looked") onPoll(state, event, nowMs, out);
-    else if (event.type === "replenished") replenished(state, event, nowMs, out);
+    else if (event.type === "replenished") onReplenished(state, event, nowMs, out);
     else {
       state.isBusy = false;
-      if (event.jobs !== undefined) listed(state, event.jobs, nowMs, out);
+      if (event.jobs !== undefined) onJobsListed(state, event.jobs, nowMs, out);
     }
   }
   if (state.isBusy || out.end !== null || nowMs < nextQueryMs(state, nowMs)) return;
   state.isBusy = true;
-  state.askedMs = nowMs;
+  state.queriedMs = nowMs;
   out.list = true;
 }
 
@@ -104,12 +104,12 @@ function onPoll(
   nowMs: number,
   out: SupervisorOutbox,
 ): void {
-  const before = state.sight;
-  state.sight = sight;
-  if (sight.due?.state !== before.due?.state) state.changedMs = nowMs;
+  const before = state.view;
+  state.view = sight;
+  if (sight.pendingOutcome?.state !== before.pendingOutcome?.state) state.changedMs = nowMs;
   if (sight.beat === before.beat) return;
   state.beatMs = sight.beat === null ? Number.NEGATIVE_INFINITY : nowMs;
-  if (needsHelp(sight)) return;
+  if (needsSupervisorSubmit(sight)) return;
   state.changedMs = nowMs;
   // Forget earlier failures: a coordinator is now submitting jobs, and the run may have made progress.
   if (state.attempts.size > 0) out.obstacle = null;
@@ -119,35 +119,36 @@ function onPoll(
 const cannotSubmit = ({ obstacle }: JobDemand): boolean =>
   obstacle?.kind === "refused" || obstacle?.kind === "unanswered";
 
-const needsHelp = ({ demands }: SupervisorView): boolean =>
+const needsSupervisorSubmit = ({ demands }: SupervisorView): boolean =>
   Object.values(demands).some((demand) => cannotSubmit(demand) && demand.live < demand.wanted);
 
 function nextQueryMs(state: SupervisorState, nowMs: number): number {
-  const { overdueMs, queueMs, soonMs } = detachLimits;
-  if (nowMs - state.beatMs < overdueMs && !needsHelp(state.sight)) return Number.POSITIVE_INFINITY;
-  const pauseMs = Math.min(Math.max((state.askedMs - state.changedMs) / 2, soonMs), queueMs);
+  const { overdueMs, queueMs, minQueryMs } = detachLimits;
+  if (nowMs - state.beatMs < overdueMs && !needsSupervisorSubmit(state.view))
+    return Number.POSITIVE_INFINITY;
+  const pauseMs = Math.min(Math.max((state.queriedMs - state.changedMs) / 2, minQueryMs), queueMs);
   const retries = [...state.attempts.values()].map(({ obstacle }) => obstacle.retryAtMs ?? 0);
-  return Math.min(state.askedMs + pauseMs, ...retries.filter((atMs) => atMs > state.askedMs));
+  return Math.min(state.queriedMs + pauseMs, ...retries.filter((atMs) => atMs > state.queriedMs));
 }
 
-function listed(
+function onJobsListed(
   state: SupervisorState,
   jobs: readonly RunJob[],
   nowMs: number,
   out: SupervisorOutbox,
 ): void {
-  const { due, demands } = state.sight;
+  const { pendingOutcome, demands } = state.view;
   const alive = jobs.filter(isAlive);
   const isAnyRunning = alive.some((job) => job.state === "running");
   const mayHaveRoom = alive.length < state.aliveJobs;
   state.aliveJobs = alive.length;
-  if (due !== undefined) {
+  if (pendingOutcome !== undefined) {
     // Leave this to a live coordinator, which also writes all results to the container.
     if (
       nowMs - state.beatMs >= detachLimits.overdueMs &&
-      !(isAnyRunning && due.state !== "cancelled")
+      !(isAnyRunning && pendingOutcome.state !== "cancelled")
     ) {
-      out.end = due;
+      out.end = pendingOutcome;
     }
     return;
   }
@@ -160,7 +161,7 @@ function listed(
   const [first] = Object.keys(demands);
   if (alive.length + lacking.length === 0 && first !== undefined)
     lacking.push({ cluster: first, jobs: 1 });
-  const causes = lacking.map(({ cluster }) => causeOfGivingUp(state.attempts.get(cluster)));
+  const causes = lacking.map(({ cluster }) => abandonReason(state.attempts.get(cluster)));
   const cause = causeOfDeath(jobs) ?? (causes.includes(undefined) ? undefined : causes[0]);
   if (alive.length === 0 && cause !== undefined) {
     out.end = { state: "died", cause };
@@ -184,8 +185,8 @@ function listed(
 const namesLimit =
   /time limit|QOS|invalid account|partition not available|configuration is not available/i;
 
-function causeOfGivingUp(attempts: Attempts | undefined): string | undefined {
-  if (attempts?.obstacle.kind === "given-up") return givenUpText(attempts.obstacle.text);
+function abandonReason(attempts: Attempts | undefined): string | undefined {
+  if (attempts?.obstacle.kind === "given-up") return abandonedText(attempts.obstacle.text);
   const isRefused =
     attempts?.obstacle.kind === "refused" &&
     attempts.count >= detachLimits.refusals &&
@@ -195,7 +196,7 @@ function causeOfGivingUp(attempts: Attempts | undefined): string | undefined {
     : undefined;
 }
 
-function replenished(
+function onReplenished(
   state: SupervisorState,
   { cluster, obstacle }: Extract<SupervisorEvent, { type: "replenished" }>,
   nowMs: number,

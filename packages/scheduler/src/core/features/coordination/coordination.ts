@@ -4,10 +4,9 @@
 import { assert, type WireKey } from "@acme/protocol";
 import { getOrInsert } from "@acme/runtime/values";
 import { hasPredecessor } from "../../engine/recovery.js";
-import { log, refuse, reply, type TurnWith, wakeBy } from "../../engine/turn.js";
+import { log, rejectRequest, reply, type TurnWith, wakeBy } from "../../engine/turn.js";
 import { coreLimits } from "../../limits.js";
 import {
-  type Asked,
   type Extensions,
   type Flag,
   hasRoomForName,
@@ -15,17 +14,18 @@ import {
   type Name,
   nameOf,
   next,
+  type PendingRequest,
+  type PendingRequestOf,
   park,
+  pythonStr,
   type Semaphore,
-  shown,
-  takenLeases,
   unpark,
-  type Waiting,
+  usedLeases,
 } from "../waiting.js";
 
 type Turn = TurnWith<{ extensions: Extensions }>;
 
-export function setFlag(turn: Turn, asked: Asked<"event_set">): void {
+export function setFlag(turn: Turn, asked: PendingRequestOf<"event_set">): void {
   const flag = flagNamed(turn, asked);
   if (flag === null) return;
   flag.isSet = true;
@@ -35,14 +35,20 @@ export function setFlag(turn: Turn, asked: Asked<"event_set">): void {
   }
 }
 
-function flagNamed(turn: Turn, asked: Asked<"event_set"> | Asked<"event_wait">): Flag | null {
+function flagNamed(
+  turn: Turn,
+  asked: PendingRequestOf<"event_set"> | PendingRequestOf<"event_wait">,
+): Flag | null {
   const { flags } = turn.state.extensions;
   const name = nameOf(asked.request.name);
   if (!flags.has(name) && !hasRoomForName(turn, asked)) return null;
   return getOrInsert(flags, name, () => ({ isSet: false, waiters: new Set() }));
 }
 
-export function clearFlag(turn: Turn, { requestId, request }: Asked<"event_clear">): void {
+export function clearFlag(
+  turn: Turn,
+  { requestId, request }: PendingRequestOf<"event_clear">,
+): void {
   const { flags } = turn.state.extensions;
   const name = nameOf(request.name);
   const flag = flags.get(name);
@@ -53,12 +59,15 @@ export function clearFlag(turn: Turn, { requestId, request }: Asked<"event_clear
   reply(turn, requestId, null);
 }
 
-export function flagIsSet(turn: Turn, { requestId, request }: Asked<"event_is_set">): void {
+export function flagIsSet(
+  turn: Turn,
+  { requestId, request }: PendingRequestOf<"event_is_set">,
+): void {
   const flag = turn.state.extensions.flags.get(nameOf(request.name));
   reply(turn, requestId, flag?.isSet === true);
 }
 
-export function waitForFlag(turn: Turn, asked: Asked<"event_wait">): void {
+export function waitForFlag(turn: Turn, asked: PendingRequestOf<"event_wait">): void {
   const flag = flagNamed(turn, asked);
   if (flag === null) return;
   if (flag.isSet) reply(turn, asked.requestId, true);
@@ -66,7 +75,7 @@ export function waitForFlag(turn: Turn, asked: Asked<"event_wait">): void {
 }
 
 /** Ends an `event_wait` that was cancelled or, if `isLate`, has timed out. */
-export function endWait(turn: Turn, asked: Asked<"event_wait">, isLate: boolean): void {
+export function endWait(turn: Turn, asked: PendingRequestOf<"event_wait">, isLate: boolean): void {
   const { flags } = turn.state.extensions;
   const name = nameOf(asked.request.name);
   const flag = flags.get(name);
@@ -80,7 +89,7 @@ export function endWait(turn: Turn, asked: Asked<"event_wait">, isLate: boolean)
 const semaphoreNamed = (turn: Turn, name: WireKey): Semaphore | undefined =>
   turn.state.extensions.semaphores.get(nameOf(name));
 
-export function registerSemaphore(turn: Turn, asked: Asked<"semaphore_register">): void {
+export function registerSemaphore(turn: Turn, asked: PendingRequestOf<"semaphore_register">): void {
   const { name, max_leases, lease_timeout } = asked.request;
   const semaphore = semaphoreNamed(turn, name) ?? addSemaphore(turn, name, asked);
   if (semaphore === undefined) return;
@@ -90,14 +99,14 @@ export function registerSemaphore(turn: Turn, asked: Asked<"semaphore_register">
     if (hasPredecessor(turn)) reserveLeases(turn, semaphore);
   } else if (semaphore.maxLeases !== max_leases) {
     const text = `Inconsistent max leases: ${max_leases}, expected: ${semaphore.maxLeases}`;
-    refuse(turn, asked.requestId, text, "ValueError");
+    rejectRequest(turn, asked.requestId, text, "ValueError");
     return;
   }
   reply(turn, asked.requestId, null);
 }
 
 /** @returns undefined if the request was refused */
-function addSemaphore(turn: Turn, name: WireKey, asked: Waiting): Semaphore | undefined {
+function addSemaphore(turn: Turn, name: WireKey, asked: PendingRequest): Semaphore | undefined {
   if (!hasRoomForName(turn, asked)) return undefined;
   const [leases, waiters] = [new Map<string, number>(), new Set<number>()];
   const made = { maxLeases: null, leaseTimeoutMs: null, leases, reserved: 0, waiters };
@@ -111,7 +120,7 @@ function reserveLeases(turn: Turn, semaphore: Semaphore): void {
   if (!isExpired(turn, semaphore, turn.state.settings.startedMs)) {
     semaphore.reserved = Math.max(0, mostLeases(semaphore) - semaphore.leases.size);
   }
-  if (takenLeases(semaphore) > 0) turn.state.extensions.leased.add(semaphore);
+  if (usedLeases(semaphore) > 0) turn.state.extensions.leased.add(semaphore);
 }
 
 const mostLeases = ({ maxLeases }: Semaphore): number =>
@@ -127,7 +136,7 @@ function takeReserved(semaphore: Semaphore): boolean {
 const isExpired = ({ nowMs }: Turn, { leaseTimeoutMs }: Semaphore, seenMs: number): boolean =>
   seenMs < nowMs - (leaseTimeoutMs ?? 0);
 
-export function acquireLease(turn: Turn, asked: Asked<"semaphore_acquire">): void {
+export function acquireLease(turn: Turn, asked: PendingRequestOf<"semaphore_acquire">): void {
   const { name, lease_id } = asked.request;
   const { forgottenLeaseMs } = turn.state.extensions;
   let semaphore = semaphoreNamed(turn, name);
@@ -138,18 +147,22 @@ export function acquireLease(turn: Turn, asked: Asked<"semaphore_acquire">): voi
     semaphore.maxLeases = 1;
     semaphore.leaseTimeoutMs = forgottenLeaseMs;
   }
-  if (semaphore === undefined || semaphore.maxLeases === null) refuseUnknown(turn, asked);
-  else if (semaphore.leases.has(lease_id) || hasRoom(semaphore)) grant(turn, semaphore, asked);
+  if (semaphore === undefined || semaphore.maxLeases === null) rejectUnknownSemaphore(turn, asked);
+  else if (semaphore.leases.has(lease_id) || hasFreeLease(semaphore)) grant(turn, semaphore, asked);
   else park(turn, asked, semaphore.waiters);
 }
 
 /** Checks whether a lease can be granted now. Requests that are already waiting take precedence. */
-const hasRoom = (semaphore: Semaphore): boolean =>
+const hasFreeLease = (semaphore: Semaphore): boolean =>
   semaphore.waiters.size === 0 && hasLease(semaphore);
 
-const hasLease = (semaphore: Semaphore): boolean => takenLeases(semaphore) < mostLeases(semaphore);
+const hasLease = (semaphore: Semaphore): boolean => usedLeases(semaphore) < mostLeases(semaphore);
 
-function grant(turn: Turn, semaphore: Semaphore, asked: Asked<"semaphore_acquire">): void {
+function grant(
+  turn: Turn,
+  semaphore: Semaphore,
+  asked: PendingRequestOf<"semaphore_acquire">,
+): void {
   confirm(turn, semaphore, asked.request.lease_id);
   reply(turn, asked.requestId, true);
 }
@@ -164,18 +177,21 @@ function confirm(turn: Turn, semaphore: Semaphore, leaseId: string): void {
   extensions.leased.add(semaphore);
 }
 
-function refuseUnknown(turn: Turn, asked: Asked<"semaphore_acquire">): void {
-  const name = shown(nameOf(asked.request.name));
-  refuse(turn, asked.requestId, `Semaphore or Lock \`${name}\` not known.`, "RuntimeError");
+function rejectUnknownSemaphore(turn: Turn, asked: PendingRequestOf<"semaphore_acquire">): void {
+  const name = pythonStr(nameOf(asked.request.name));
+  rejectRequest(turn, asked.requestId, `Semaphore or Lock \`${name}\` not known.`, "RuntimeError");
 }
 
-export function releaseLease(turn: Turn, { requestId, request }: Asked<"semaphore_release">): void {
+export function releaseLease(
+  turn: Turn,
+  { requestId, request }: PendingRequestOf<"semaphore_release">,
+): void {
   const semaphore = semaphoreNamed(turn, request.name);
   const { lease_id } = request;
   if (semaphore !== undefined && (semaphore.leases.has(lease_id) || takeReserved(semaphore))) {
     giveUp(turn, semaphore, lease_id);
   } else {
-    const name = shown(nameOf(request.name));
+    const name = pythonStr(nameOf(request.name));
     const text = `a lease of ${name} was released but is unknown: it may have expired`;
     log(turn, { level: "warn", event: "unknown-lease", text });
   }
@@ -189,11 +205,11 @@ function giveUp(turn: Turn, semaphore: Semaphore, leaseId: string): void {
 
 /** Grants free leases to waiting requests. */
 function passOn(turn: Turn, semaphore: Semaphore): void {
-  if (takenLeases(semaphore) === 0) turn.state.extensions.leased.delete(semaphore);
+  if (usedLeases(semaphore) === 0) turn.state.extensions.leased.delete(semaphore);
   while (hasLease(semaphore)) {
     const waiter = next(turn, semaphore.waiters);
     if (waiter === undefined) return;
-    grant(turn, semaphore, waiter as Asked<"semaphore_acquire">);
+    grant(turn, semaphore, waiter as PendingRequestOf<"semaphore_acquire">);
   }
 }
 
@@ -201,7 +217,10 @@ function passOn(turn: Turn, semaphore: Semaphore): void {
  * Renews leases. An expired lease is restored, even if that exceeds the limit. A lease from an earlier
  * scheduler is accepted for an unregistered name, because its holder will not register the name again.
  */
-export function refreshLeases(turn: Turn, asked: Asked<"semaphore_refresh_leases">): void {
+export function refreshLeases(
+  turn: Turn,
+  asked: PendingRequestOf<"semaphore_refresh_leases">,
+): void {
   const { name, lease_ids } = asked.request;
   let semaphore = semaphoreNamed(turn, name);
   if (semaphore === undefined && lease_ids.length > 0 && hasPredecessor(turn)) {
@@ -214,15 +233,18 @@ export function refreshLeases(turn: Turn, asked: Asked<"semaphore_refresh_leases
 
 function refresh(turn: Turn, semaphore: Semaphore, name: WireKey, id: string): void {
   const isKnown = semaphore.leases.has(id) || takeReserved(semaphore);
-  if (!isKnown && takenLeases(semaphore) >= coreLimits.leases) return;
+  if (!isKnown && usedLeases(semaphore) >= coreLimits.leases) return;
   confirm(turn, semaphore, id);
   if (isKnown || semaphore.maxLeases === null) return;
-  const lease = `a lease of ${shown(nameOf(name))}`;
+  const lease = `a lease of ${pythonStr(nameOf(name))}`;
   const text = `${lease} is in use after it expired: there may be too many now`;
   log(turn, { level: "warn", event: "overbooked", text });
 }
 
-export function closeSemaphore(turn: Turn, { requestId, request }: Asked<"semaphore_close">): void {
+export function closeSemaphore(
+  turn: Turn,
+  { requestId, request }: PendingRequestOf<"semaphore_close">,
+): void {
   const { extensions } = turn.state;
   const semaphore = semaphoreNamed(turn, request.name);
   if (semaphore !== undefined) {
@@ -230,19 +252,26 @@ export function closeSemaphore(turn: Turn, { requestId, request }: Asked<"semaph
     extensions.leased.delete(semaphore);
     const { waiters } = semaphore;
     for (let one = next(turn, waiters); one !== undefined; one = next(turn, waiters)) {
-      refuseUnknown(turn, one as Asked<"semaphore_acquire">);
+      rejectUnknownSemaphore(turn, one as PendingRequestOf<"semaphore_acquire">);
     }
   }
   reply(turn, requestId, null);
 }
 
-export function leaseCount(turn: Turn, { requestId, request }: Asked<"semaphore_value">): void {
+export function leaseCount(
+  turn: Turn,
+  { requestId, request }: PendingRequestOf<"semaphore_value">,
+): void {
   const semaphore = semaphoreNamed(turn, request.name);
-  reply(turn, requestId, semaphore === undefined ? 0 : takenLeases(semaphore));
+  reply(turn, requestId, semaphore === undefined ? 0 : usedLeases(semaphore));
 }
 
 /** Ends a `semaphore_acquire` that was cancelled or, if `isLate`, has timed out. */
-export function endAcquire(turn: Turn, asked: Asked<"semaphore_acquire">, isLate: boolean): void {
+export function endAcquire(
+  turn: Turn,
+  asked: PendingRequestOf<"semaphore_acquire">,
+  isLate: boolean,
+): void {
   const semaphore = semaphoreNamed(turn, asked.request.name);
   if (semaphore !== undefined) unpark(turn, asked.requestId, semaphore.waiters);
   if (isLate) reply(turn, asked.requestId, false);
@@ -265,34 +294,34 @@ export function expireLeases(turn: Turn): void {
   if (extensions.leased.size > 0) wakeBy(turn, extensions.nextLeaseCheckMs);
 }
 
-export function acquireLocks(turn: Turn, asked: Asked<"multi_lock_acquire">): void {
+export function acquireLocks(turn: Turn, asked: PendingRequestOf<"multi_lock_acquire">): void {
   const { extensions } = turn.state;
   const { id, locks, num_locks } = asked.request;
   const names = new Set(locks.map((lock) => nameOf(lock)));
   const needed = num_locks ?? names.size;
-  const wrong = whyNot(extensions.lockHolders.has(id), needed, names.size);
+  const wrong = lockProblem(extensions.lockHolders.has(id), needed, names.size);
   if (wrong !== null) {
-    refuse(turn, asked.requestId, wrong, "AssertionError");
+    rejectRequest(turn, asked.requestId, wrong, "AssertionError");
     return;
   }
   if (!hasRoomForName(turn, asked)) return;
-  const holder: LockHolder = { locks: new Set(), left: needed, requestId: null };
+  const holder: LockHolder = { locks: new Set(), locksNeeded: needed, requestId: null };
   extensions.lockHolders.set(id, holder);
-  if (standInLine(turn, id, holder, names)) {
+  if (joinLockQueues(turn, id, holder, names)) {
     reply(turn, asked.requestId, true);
     return;
   }
   if (park(turn, asked, new Set())) holder.requestId = asked.requestId;
-  else leaveLines(turn, id);
+  else leaveLockQueues(turn, id);
 }
 
-function whyNot(isKnown: boolean, needed: number, offered: number): string | null {
+function lockProblem(isKnown: boolean, needed: number, offered: number): string | null {
   if (isKnown) return "this MultiLock is already held or requested";
   return needed > 0 && needed <= offered ? null : `cannot acquire ${needed} of ${offered} locks`;
 }
 
 /** Joins the locks' queues, shortest first, until enough locks are held. Returns true if they are. */
-function standInLine(turn: Turn, id: string, holder: LockHolder, names: Set<Name>): boolean {
+function joinLockQueues(turn: Turn, id: string, holder: LockHolder, names: Set<Name>): boolean {
   const { locks } = turn.state.extensions;
   const lengthOf = (name: Name): number => locks.get(name)?.length ?? 0;
   for (const name of [...names].sort((a, b) => lengthOf(a) - lengthOf(b))) {
@@ -300,20 +329,20 @@ function standInLine(turn: Turn, id: string, holder: LockHolder, names: Set<Name
     line.push(id);
     holder.locks.add(name);
     if (line.length > 1) continue;
-    holder.left -= 1;
-    if (holder.left === 0) return true;
+    holder.locksNeeded -= 1;
+    if (holder.locksNeeded === 0) return true;
   }
   return false;
 }
 
 export function releaseLocks(
   turn: Turn,
-  { requestId, request }: Asked<"multi_lock_release">,
+  { requestId, request }: PendingRequestOf<"multi_lock_release">,
 ): void {
   const { lockHolders, waiting } = turn.state.extensions;
   const holder = lockHolders.get(request.id);
   if (holder === undefined) {
-    refuse(turn, requestId, `no MultiLock holds locks as ${request.id}`, "KeyError");
+    rejectRequest(turn, requestId, `no MultiLock holds locks as ${request.id}`, "KeyError");
     return;
   }
   if (holder.requestId !== null) {
@@ -321,11 +350,11 @@ export function releaseLocks(
     waiting.delete(holder.requestId);
     reply(turn, holder.requestId, false);
   }
-  leaveLines(turn, request.id);
+  leaveLockQueues(turn, request.id);
   reply(turn, requestId, null);
 }
 
-function leaveLines(turn: Turn, id: string): void {
+function leaveLockQueues(turn: Turn, id: string): void {
   const { locks, lockHolders } = turn.state.extensions;
   const holder = lockHolders.get(id);
   lockHolders.delete(id);
@@ -334,17 +363,17 @@ function leaveLines(turn: Turn, id: string): void {
     const place = line.indexOf(id);
     line.splice(place, 1);
     if (line.length === 0) locks.delete(name);
-    else if (place === 0) moveUp(turn, line[0] as string);
+    else if (place === 0) advanceLockQueues(turn, line[0] as string);
   }
 }
 
-function moveUp(turn: Turn, id: string): void {
+function advanceLockQueues(turn: Turn, id: string): void {
   const { lockHolders, waiting } = turn.state.extensions;
   const holder = lockHolders.get(id);
   assert(holder !== undefined, `${id} stands in line for a lock and is not known`);
   // Clamp at 0, since a holder that needs only some of its locks may acquire more than it needs.
-  holder.left = Math.max(0, holder.left - 1);
-  if (holder.left > 0 || holder.requestId === null) return;
+  holder.locksNeeded = Math.max(0, holder.locksNeeded - 1);
+  if (holder.locksNeeded > 0 || holder.requestId === null) return;
   waiting.delete(holder.requestId);
   reply(turn, holder.requestId, true);
   holder.requestId = null;
@@ -353,10 +382,10 @@ function moveUp(turn: Turn, id: string): void {
 /** Ends a `multi_lock_acquire` that was cancelled or, if `isLate`, has timed out. */
 export function endAcquireLocks(
   turn: Turn,
-  asked: Asked<"multi_lock_acquire">,
+  asked: PendingRequestOf<"multi_lock_acquire">,
   isLate: boolean,
 ): void {
   turn.state.extensions.waiting.delete(asked.requestId);
-  leaveLines(turn, asked.request.id);
+  leaveLockQueues(turn, asked.request.id);
   if (isLate) reply(turn, asked.requestId, false);
 }

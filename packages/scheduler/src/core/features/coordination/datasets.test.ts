@@ -51,14 +51,14 @@ it("keeps keys alive until it is deleted or replaced", () => {
 
   w.send("c2", flush("u2"));
   w.ask({ ...put("u2", ["d"], [["y"]]), override: true, data: [other], client: "c2" });
-  expect([w.has("x"), w.has("y"), w.state.extensions.heldBytes]).toEqual([
+  expect([w.has("x"), w.has("y"), w.state.extensions.storedBytes]).toEqual([
     false,
     true,
     other.nbytes,
   ]);
   w.send("c2", flush("u3"));
   w.ask({ op: "publish_delete", names: ["d", "none"], client: "c2", uid: "u3" });
-  expect([w.has("y"), w.state.extensions.heldBytes]).toEqual([false, 0]);
+  expect([w.has("y"), w.state.extensions.storedBytes]).toEqual([false, 0]);
 });
 
 it("lists names of all types in Python's order, and rejects duplicates", () => {

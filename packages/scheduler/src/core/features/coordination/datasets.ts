@@ -2,37 +2,37 @@
 // that changes them waits for a flush marker on the client's stream, so that earlier messages are handled
 // first.
 import { type ClientId, ownKey, taskKey, wireKey } from "@acme/protocol";
-import { keepFor, releaseFor } from "../../engine/clients.js";
+import { releaseFor, retainFor } from "../../engine/clients.js";
 import type { ClientState } from "../../engine/model.js";
-import { refuse, reply, type TurnWith } from "../../engine/turn.js";
+import { rejectRequest, reply, type TurnWith } from "../../engine/turn.js";
 import { coreLimits } from "../../limits.js";
 import {
-  type Asked,
   type Extensions,
   hasRoomForBytes,
   hasRoomForName,
   type Name,
   nameOf,
+  type PendingRequest,
+  type PendingRequestOf,
   park,
+  pythonStr,
   schedule,
-  shown,
-  type Waiting,
 } from "../waiting.js";
 
 type Turn = TurnWith<{ extensions: Extensions }>;
-type Change = Asked<"publish_put"> | Asked<"publish_delete">;
+type Change = PendingRequestOf<"publish_put"> | PendingRequestOf<"publish_delete">;
 
-const keeper = (name: Name): string => `published-${shown(name)}`;
+const datasetClient = (name: Name): string => `published-${pythonStr(name)}`;
 
 export function changeDatasets(turn: Turn, asked: Change): void {
   const { extensions } = turn.state;
   const { uid } = asked.request;
   if (extensions.flushed.delete(uid)) {
-    carryOut(turn, asked);
+    applyChange(turn, asked);
     return;
   }
   if (extensions.flushing.has(uid)) {
-    refuse(turn, asked.requestId, "another request waits for the same mark", "ValueError");
+    rejectRequest(turn, asked.requestId, "another request waits for the same mark", "ValueError");
     return;
   }
   asked.deadlineMs = turn.nowMs + coreLimits.flushMs;
@@ -40,7 +40,11 @@ export function changeDatasets(turn: Turn, asked: Change): void {
 }
 
 /** Handles a flush marker, which shows that the client's earlier messages have been handled. */
-export function flushed(turn: Turn, { id: client }: ClientState, { uid }: { uid: string }): void {
+export function onFlushMarker(
+  turn: Turn,
+  { id: client }: ClientState,
+  { uid }: { uid: string },
+): void {
   const { extensions } = turn.state;
   const requestId = extensions.flushing.get(uid);
   if (requestId === undefined) {
@@ -53,7 +57,7 @@ export function flushed(turn: Turn, { id: client }: ClientState, { uid }: { uid:
   }
   const asked = extensions.waiting.get(requestId) as Change | undefined;
   endChange(turn, requestId, uid);
-  if (asked !== undefined) carryOut(turn, asked);
+  if (asked !== undefined) applyChange(turn, asked);
 }
 
 function endChange(turn: Turn, requestId: number, uid: string): void {
@@ -61,7 +65,7 @@ function endChange(turn: Turn, requestId: number, uid: string): void {
   turn.state.extensions.waiting.delete(requestId);
 }
 
-function carryOut(turn: Turn, { requestId, request }: Change): void {
+function applyChange(turn: Turn, { requestId, request }: Change): void {
   if (request.op === "publish_delete") {
     for (const name of request.names) remove(turn, nameOf(name));
     reply(turn, requestId, null);
@@ -70,18 +74,23 @@ function carryOut(turn: Turn, { requestId, request }: Change): void {
   publish(turn, { requestId, request, deadlineMs: 0, taken: [] });
 }
 
-function publish(turn: Turn, asked: Asked<"publish_put">): void {
+function publish(turn: Turn, asked: PendingRequestOf<"publish_put">): void {
   const { extensions, tasks } = turn.state;
   const { names, keys, data, override } = asked.request;
   for (const [i, wire] of names.entries()) {
     const name = nameOf(wire);
     const value = data[i];
     if (value === undefined) {
-      refuse(turn, asked.requestId, `dataset ${shown(name)} comes without data`, "ValueError");
+      rejectRequest(
+        turn,
+        asked.requestId,
+        `dataset ${pythonStr(name)} comes without data`,
+        "ValueError",
+      );
       return;
     }
     if (extensions.datasets.has(name) && override !== true) {
-      refuse(turn, asked.requestId, `Dataset ${shown(name)} already exists`, "KeyError");
+      rejectRequest(turn, asked.requestId, `Dataset ${pythonStr(name)} already exists`, "KeyError");
       return;
     }
     if (!hasRoomForName(turn, asked) || !hasRoomForBytes(turn, asked, value.nbytes)) return;
@@ -91,12 +100,12 @@ function publish(turn: Turn, asked: Asked<"publish_put">): void {
     // Keep the new keys before releasing the old, so that keys in both stay alive.
     for (const key of needed) {
       const task = tasks.get(key);
-      if (task !== undefined) keepFor(turn, keeper(name), task);
+      if (task !== undefined) retainFor(turn, datasetClient(name), task);
     }
     extensions.datasets.set(name, { keys: needed, data: value });
-    extensions.heldBytes += value.nbytes - (old?.data.nbytes ?? 0);
+    extensions.storedBytes += value.nbytes - (old?.data.nbytes ?? 0);
     const kept = new Set(needed);
-    releaseFor(turn, keeper(name), old?.keys.filter((key) => !kept.has(key)) ?? []);
+    releaseFor(turn, datasetClient(name), old?.keys.filter((key) => !kept.has(key)) ?? []);
   }
   reply(turn, asked.requestId, null);
 }
@@ -106,13 +115,13 @@ function remove(turn: Turn, name: Name): void {
   const dataset = extensions.datasets.get(name);
   if (dataset === undefined) return;
   extensions.datasets.delete(name);
-  extensions.heldBytes -= dataset.data.nbytes;
-  releaseFor(turn, keeper(name), dataset.keys);
+  extensions.storedBytes -= dataset.data.nbytes;
+  releaseFor(turn, datasetClient(name), dataset.keys);
 }
 
-export function listDatasets(turn: Turn, { requestId }: Waiting): void {
+export function listDatasets(turn: Turn, { requestId }: PendingRequest): void {
   const names = [...turn.state.extensions.datasets.keys()];
-  const sorted = names.map((name) => [shown(name), name] as const).sort(byText);
+  const sorted = names.map((name) => [pythonStr(name), name] as const).sort(byText);
   reply(
     turn,
     requestId,
@@ -123,7 +132,10 @@ export function listDatasets(turn: Turn, { requestId }: Waiting): void {
 const byText = ([a]: readonly [string, Name], [b]: readonly [string, Name]): number =>
   a < b ? -1 : Number(a > b);
 
-export function getDatasets(turn: Turn, { requestId, request }: Asked<"publish_get">): void {
+export function getDatasets(
+  turn: Turn,
+  { requestId, request }: PendingRequestOf<"publish_get">,
+): void {
   const { datasets } = turn.state.extensions;
   const found = request.names.map((name) => {
     const dataset = datasets.get(nameOf(name));
@@ -144,7 +156,7 @@ export function endFlush(turn: Turn, asked: Change, isLate: boolean): void {
   }
   endChange(turn, asked.requestId, uid);
   const text = `client ${client} is gone: its datasets were not changed`;
-  if (isLate) refuse(turn, asked.requestId, text, "TimeoutError");
+  if (isLate) rejectRequest(turn, asked.requestId, text, "TimeoutError");
 }
 
 /** Drops a removed client's flush markers, and fails its requests that wait for one. */

@@ -102,8 +102,8 @@ it("is deleted with its items and waiters when its last user leaves", () => {
   expect(w.has("a")).toBe(false);
   expect(w.reply(waiting)).toContain("KeyError");
   expect([w.answer(size), w.answer(get), w.answer(put(1))].join()).toMatch(/(KeyError.*){3}/);
-  const { heldBytes, heldItems, queueRefs } = w.state.extensions;
-  expect([heldBytes, heldItems, queueRefs.size]).toEqual([0, 0, 0]);
+  const { storedBytes, queuedItems, queueRefs } = w.state.extensions;
+  expect([storedBytes, queuedItems, queueRefs.size]).toEqual([0, 0, 0]);
 });
 
 it("dequeues many items efficiently", () => {
@@ -112,7 +112,7 @@ it("dequeues many items efficiently", () => {
   const items = Array.from({ length: 200_000 }, (_, i) => ({ key: null, value: i, bytes: 8 }));
   const queue = state.extensions.queues.get("q" as never);
   if (queue !== undefined) queue.items = items;
-  Object.assign(state.extensions, { heldItems: items.length, heldBytes: items.length * 8 });
+  Object.assign(state.extensions, { queuedItems: items.length, storedBytes: items.length * 8 });
   const all = w.answer({ ...get, batch: true }) as { value: number }[];
   expect(all.map(({ value }) => value)).toEqual(items.map(({ value }) => value));
 });

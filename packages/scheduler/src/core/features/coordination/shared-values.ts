@@ -3,13 +3,12 @@
 // client reads the future, it stays alive at least until that client confirms receipt.
 import { type ClientId, type TaskKey, taskKey, type WireKey, wireKey } from "@acme/protocol";
 import { getOrInsert } from "@acme/runtime/values";
-import { handOver, keepFor, releaseFor } from "../../engine/clients.js";
+import { releaseFor, retainFor, transferToClient } from "../../engine/clients.js";
 import { isPseudo } from "../../engine/desires.js";
 import type { ClientState } from "../../engine/model.js";
-import { refuse, reply, type TurnWith } from "../../engine/turn.js";
+import { rejectRequest, reply, type TurnWith } from "../../engine/turn.js";
 import { coreLimits } from "../../limits.js";
 import {
-  type Asked,
   type Extensions,
   hasRoomForBytes,
   hasRoomForName,
@@ -17,59 +16,65 @@ import {
   type Name,
   nameOf,
   next,
+  type PendingRequest,
+  type PendingRequestOf,
   park,
+  pythonStr,
   type Queue,
   recordOf,
-  refuseLate,
-  type Stored,
-  shown,
+  rejectTimedOut,
+  type StoredItem,
   storedOf,
   unpark,
   type Variable,
-  type Waiting,
 } from "../waiting.js";
 
 type Turn = TurnWith<{ extensions: Extensions }>;
 
-const variableKeeper = (name: Name): string => `variable-${shown(name)}`;
+const variableClient = (name: Name): string => `variable-${pythonStr(name)}`;
 
-type Giving = Asked<"variable_set"> | Asked<"queue_put">;
+type PutRequest = PendingRequestOf<"variable_set"> | PendingRequestOf<"queue_put">;
 
 /** Sets a variable or enqueues an item. For a future whose graph has not arrived, the request waits. */
-export function giveValue(turn: Turn, asked: Giving): void {
+export function putValue(turn: Turn, asked: PutRequest): void {
   const { key, op } = asked.request;
   const task = key === undefined ? null : turn.state.tasks.get(taskKey(key));
   if (task === undefined) park(turn, asked, turn.state.extensions.awaitingKey);
-  else if (op === "queue_put") putItem(turn, asked as Asked<"queue_put">, task?.key ?? null);
-  else setVariable(turn, asked as Asked<"variable_set">, task?.key ?? null);
+  else if (op === "queue_put")
+    putItem(turn, asked as PendingRequestOf<"queue_put">, task?.key ?? null);
+  else setVariable(turn, asked as PendingRequestOf<"variable_set">, task?.key ?? null);
 }
 
-function refuseKey(turn: Turn, { requestId, request }: Giving): void {
+function rejectUnknownKey(turn: Turn, { requestId, request }: PutRequest): void {
   const key = String(wireKey(taskKey(request.key)));
-  refuse(turn, requestId, `Task ${key} unknown to scheduler.`, "TimeoutError");
+  rejectRequest(turn, requestId, `Task ${key} unknown to scheduler.`, "TimeoutError");
 }
 
 /** Resumes the requests whose tasks have become known. */
-export function giveAwaited(turn: Turn): void {
+export function resumePuts(turn: Turn): void {
   const { extensions, tasks } = turn.state;
   for (const requestId of extensions.awaitingKey) {
-    const asked = extensions.waiting.get(requestId) as Giving;
+    const asked = extensions.waiting.get(requestId) as PutRequest;
     if (tasks.get(taskKey(asked.request.key)) === undefined) continue;
     unpark(turn, requestId, extensions.awaitingKey);
-    giveValue(turn, asked);
+    putValue(turn, asked);
   }
 }
 
 /** Ends a request's wait for its task, on cancellation or timeout. Returns false if it was not waiting. */
-export function endAwaiting(turn: Turn, asked: Waiting, isLate: boolean): boolean {
+export function endAwaiting(turn: Turn, asked: PendingRequest, isLate: boolean): boolean {
   const { awaitingKey } = turn.state.extensions;
   if (!awaitingKey.has(asked.requestId)) return false;
   unpark(turn, asked.requestId, awaitingKey);
-  if (isLate) refuseKey(turn, asked as Giving);
+  if (isLate) rejectUnknownKey(turn, asked as PutRequest);
   return true;
 }
 
-function setVariable(turn: Turn, asked: Asked<"variable_set">, key: TaskKey | null): void {
+function setVariable(
+  turn: Turn,
+  asked: PendingRequestOf<"variable_set">,
+  key: TaskKey | null,
+): void {
   const { extensions, tasks } = turn.state;
   const name = nameOf(asked.request.name);
   const variable = variableNamed(turn, asked, name);
@@ -82,40 +87,40 @@ function setVariable(turn: Turn, asked: Asked<"variable_set">, key: TaskKey | nu
     return;
   }
   const task = key === null ? undefined : tasks.get(key);
-  if (task !== undefined) keepFor(turn, variableKeeper(name), task);
-  extensions.heldBytes += added;
+  if (task !== undefined) retainFor(turn, variableClient(name), task);
+  extensions.storedBytes += added;
   variable.stored = stored;
   if (old !== null && old.key !== null && old.key !== key) retire(turn, name, variable, old.key);
   reply(turn, asked.requestId, null);
   for (let one = next(turn, variable.getters); one; one = next(turn, variable.getters)) {
-    giveVariable(turn, one as Asked<"variable_get">, variable);
+    replyWithVariable(turn, one as PendingRequestOf<"variable_get">, variable);
   }
 }
 
-function variableNamed(turn: Turn, asked: Waiting, name: Name): Variable | null {
+function variableNamed(turn: Turn, asked: PendingRequest, name: Name): Variable | null {
   const { variables } = turn.state.extensions;
   if (!variables.has(name) && !hasRoomForName(turn, asked)) return null;
-  const make = (): Variable => ({ stored: null, getters: new Set(), handedOut: new Map() });
+  const make = (): Variable => ({ stored: null, getters: new Set(), unconfirmedReads: new Map() });
   return getOrInsert(variables, name, make);
 }
 
 function dropIfUnused(turn: Turn, name: Name, variable: Variable): void {
-  const isUsed = variable.getters.size > 0 || variable.handedOut.size > 0;
+  const isUsed = variable.getters.size > 0 || variable.unconfirmedReads.size > 0;
   if (variable.stored === null && !isUsed) turn.state.extensions.variables.delete(name);
 }
 
-export function getVariable(turn: Turn, asked: Asked<"variable_get">): void {
+export function getVariable(turn: Turn, asked: PendingRequestOf<"variable_get">): void {
   const name = nameOf(asked.request.name);
   const variable = variableNamed(turn, asked, name);
   if (variable === null) return;
-  if (variable.stored !== null) giveVariable(turn, asked, variable);
+  if (variable.stored !== null) replyWithVariable(turn, asked, variable);
   else park(turn, asked, variable.getters);
   dropIfUnused(turn, name, variable);
 }
 
-function giveVariable(
+function replyWithVariable(
   turn: Turn,
-  { requestId, request }: Asked<"variable_get">,
+  { requestId, request }: PendingRequestOf<"variable_get">,
   variable: Variable,
 ): void {
   const { stored } = variable;
@@ -128,7 +133,7 @@ function giveVariable(
   const { extensions, settings } = turn.state;
   extensions.tokens += 1;
   const token = `${settings.incarnation}.${extensions.tokens}`;
-  const tokens = getOrInsert(variable.handedOut, stored.key, () => new Map());
+  const tokens = getOrInsert(variable.unconfirmedReads, stored.key, () => new Map());
   for (const oldest of tokens.keys()) {
     if (tokens.size < coreLimits.maxUnconfirmedReads) break;
     tokens.delete(oldest);
@@ -138,14 +143,14 @@ function giveVariable(
 }
 
 /** Ends a `variable_get` that was cancelled or, if `isLate`, has timed out. */
-export function endGet(turn: Turn, asked: Asked<"variable_get">, isLate: boolean): void {
+export function endGet(turn: Turn, asked: PendingRequestOf<"variable_get">, isLate: boolean): void {
   const name = nameOf(asked.request.name);
   const variable = turn.state.extensions.variables.get(name);
   if (variable !== undefined) {
     unpark(turn, asked.requestId, variable.getters);
     dropIfUnused(turn, name, variable);
   }
-  if (isLate) refuseLate(turn, asked);
+  if (isLate) rejectTimedOut(turn, asked);
 }
 
 interface Confirmation {
@@ -157,20 +162,20 @@ interface Confirmation {
 /** Handles a client's receipt for a future read from a variable. The client now desires the key. */
 export function confirmVariable(turn: Turn, client: ClientState, message: Confirmation): void {
   const key = taskKey(message.key);
-  handOver(turn, client, key);
+  transferToClient(turn, client, key);
   const name = nameOf(message.name);
   const variable = turn.state.extensions.variables.get(name);
-  if (variable?.handedOut.get(key)?.delete(message.token) !== true) return;
+  if (variable?.unconfirmedReads.get(key)?.delete(message.token) !== true) return;
   retire(turn, name, variable, key);
   dropIfUnused(turn, name, variable);
 }
 
 /** Releases a key, unless it is the variable's value or a reader has yet to confirm it. */
 function retire(turn: Turn, name: Name, variable: Variable, key: TaskKey): void {
-  const tokens = variable.handedOut.get(key);
+  const tokens = variable.unconfirmedReads.get(key);
   if (tokens !== undefined && tokens.size > 0) return;
-  variable.handedOut.delete(key);
-  if (variable.stored?.key !== key) releaseFor(turn, variableKeeper(name), [key]);
+  variable.unconfirmedReads.delete(key);
+  if (variable.stored?.key !== key) releaseFor(turn, variableClient(name), [key]);
 }
 
 export function deleteVariable(turn: Turn, wire: WireKey): void {
@@ -179,16 +184,16 @@ export function deleteVariable(turn: Turn, wire: WireKey): void {
   const variable = extensions.variables.get(name);
   const stored = variable?.stored;
   if (variable === undefined || stored == null) return;
-  extensions.heldBytes -= stored.bytes;
+  extensions.storedBytes -= stored.bytes;
   variable.stored = null;
   if (stored.key !== null) retire(turn, name, variable, stored.key);
   dropIfUnused(turn, name, variable);
 }
 
 /** Stops waiting for confirmations from a client that has been removed. */
-export function forgetTaker(turn: Turn, { id: client }: ClientState): void {
+export function forgetReader(turn: Turn, { id: client }: ClientState): void {
   for (const [name, variable] of turn.state.extensions.variables) {
-    for (const [key, tokens] of variable.handedOut) {
+    for (const [key, tokens] of variable.unconfirmedReads) {
       for (const [token, taker] of tokens) if (taker === client) tokens.delete(token);
       retire(turn, name, variable, key);
     }
@@ -196,9 +201,9 @@ export function forgetTaker(turn: Turn, { id: client }: ClientState): void {
   }
 }
 
-const queueKeeper = (name: Name): string => `queue-${shown(name)}`;
+const queueClient = (name: Name): string => `queue-${pythonStr(name)}`;
 
-export function createQueue(turn: Turn, asked: Asked<"queue_create">): void {
+export function createQueue(turn: Turn, asked: PendingRequestOf<"queue_create">): void {
   const { queues } = turn.state.extensions;
   const name = nameOf(asked.request.name);
   const known = queues.get(name);
@@ -221,12 +226,12 @@ export function closeQueue(turn: Turn, wire: WireKey): void {
   queue.users -= 1;
   if (queue.users > 0) return;
   extensions.queues.delete(name);
-  for (let item = takeItem(turn, queue); item !== null; item = takeItem(turn, queue)) {
+  for (let item = dequeueItem(turn, queue); item !== null; item = dequeueItem(turn, queue)) {
     if (item.key !== null) unrefer(turn, name, item.key);
   }
   for (const line of [queue.getters, queue.putters]) {
     for (let one = next(turn, line); one !== undefined; one = next(turn, line)) {
-      if (one.request.op === "queue_put") forgetPut(turn, one as Asked<"queue_put">);
+      if (one.request.op === "queue_put") forgetPut(turn, one as PendingRequestOf<"queue_put">);
       for (const { key } of one.taken) if (key !== null) unrefer(turn, name, key);
       unknown(turn, one.requestId, name);
     }
@@ -234,10 +239,15 @@ export function closeQueue(turn: Turn, wire: WireKey): void {
 }
 
 function unknown(turn: Turn, requestId: number, name: Name): void {
-  refuse(turn, requestId, `there is no queue ${shown(name)}, or it was closed`, "KeyError");
+  rejectRequest(
+    turn,
+    requestId,
+    `there is no queue ${pythonStr(name)}, or it was closed`,
+    "KeyError",
+  );
 }
 
-function putItem(turn: Turn, asked: Asked<"queue_put">, key: TaskKey | null): void {
+function putItem(turn: Turn, asked: PendingRequestOf<"queue_put">, key: TaskKey | null): void {
   const { extensions, tasks } = turn.state;
   const name = nameOf(asked.request.name);
   const queue = extensions.queues.get(name);
@@ -250,18 +260,18 @@ function putItem(turn: Turn, asked: Asked<"queue_put">, key: TaskKey | null): vo
   const task = key === null ? undefined : tasks.get(key);
   if (key !== null && task !== undefined) {
     refer(turn, name, key);
-    keepFor(turn, queueKeeper(name), task);
+    retainFor(turn, queueClient(name), task);
   }
   asked.taken.push(stored);
-  extensions.heldItems += 1;
-  extensions.heldBytes += stored.bytes;
+  extensions.queuedItems += 1;
+  extensions.storedBytes += stored.bytes;
   if (queue.maxsize <= 0 || itemCount(queue) < queue.maxsize) {
     admit(turn, queue, asked);
     serve(turn, queue);
   } else if (!park(turn, asked, queue.putters)) forgetPut(turn, asked);
 }
 
-function admit(turn: Turn, queue: Queue, asked: Waiting): void {
+function admit(turn: Turn, queue: Queue, asked: PendingRequest): void {
   // `putItem` has already counted these items.
   queue.items.push(...asked.taken);
   asked.taken = [];
@@ -278,7 +288,7 @@ function serve(turn: Turn, queue: Queue): void {
     }
     const [requestId] = queue.getters;
     if (requestId === undefined || itemCount(queue) === 0) return;
-    const getter = turn.state.extensions.waiting.get(requestId) as Asked<"queue_get">;
+    const getter = turn.state.extensions.waiting.get(requestId) as PendingRequestOf<"queue_get">;
     if (!fill(turn, queue, getter)) return;
     unpark(turn, requestId, queue.getters);
     answer(turn, getter);
@@ -286,25 +296,25 @@ function serve(turn: Turn, queue: Queue): void {
 }
 
 /** Moves items to a getter, and returns whether it now has as many as it requested. */
-function fill(turn: Turn, queue: Queue, getter: Asked<"queue_get">): boolean {
+function fill(turn: Turn, queue: Queue, getter: PendingRequestOf<"queue_get">): boolean {
   const { batch } = getter.request;
   const wanted = typeof batch === "number" && batch > 0 ? batch : 1;
   while (getter.taken.length < wanted) {
-    const item = takeItem(turn, queue);
+    const item = dequeueItem(turn, queue);
     if (item === null) return false;
     getter.taken.push(item);
   }
   return true;
 }
 
-function answer(turn: Turn, { requestId, request, taken }: Asked<"queue_get">): void {
+function answer(turn: Turn, { requestId, request, taken }: PendingRequestOf<"queue_get">): void {
   const records = taken.map((stored) => recordOf(turn, stored));
   const { batch } = request;
   const isBatch = typeof batch === "number" ? batch !== 0 : batch === true;
   reply(turn, requestId, isBatch ? records : records[0]);
 }
 
-export function getItems(turn: Turn, asked: Asked<"queue_get">): void {
+export function getItems(turn: Turn, asked: PendingRequestOf<"queue_get">): void {
   const name = nameOf(asked.request.name);
   const queue = turn.state.extensions.queues.get(name);
   if (queue === undefined) {
@@ -313,51 +323,58 @@ export function getItems(turn: Turn, asked: Asked<"queue_get">): void {
   }
   const { batch, timeout } = asked.request;
   if (batch === true) {
-    for (let item = takeItem(turn, queue); item !== null; item = takeItem(turn, queue)) {
+    for (let item = dequeueItem(turn, queue); item !== null; item = dequeueItem(turn, queue)) {
       asked.taken.push(item);
     }
     answer(turn, asked);
   } else if (typeof batch === "number" && batch > 0 && timeout !== undefined) {
     const text = "Dask queues don't support simultaneous use of integer batch sizes and timeouts";
-    refuse(turn, asked.requestId, text, "NotImplementedError");
+    rejectRequest(turn, asked.requestId, text, "NotImplementedError");
     return;
   } else if (queue.getters.size === 0 && fill(turn, queue, asked)) answer(turn, asked);
-  else if (!park(turn, asked, queue.getters)) putBack(turn, queue, asked.taken);
+  else if (!park(turn, asked, queue.getters)) requeueItems(turn, queue, asked.taken);
   serve(turn, queue);
 }
 
 /** Ends a cancelled or timed-out `queue_get`, and returns its collected items to the queue. */
-export function endGetItems(turn: Turn, asked: Asked<"queue_get">, isLate: boolean): void {
+export function endGetItems(
+  turn: Turn,
+  asked: PendingRequestOf<"queue_get">,
+  isLate: boolean,
+): void {
   const name = nameOf(asked.request.name);
   const queue = turn.state.extensions.queues.get(name);
   if (queue !== undefined) {
     unpark(turn, asked.requestId, queue.getters);
-    putBack(turn, queue, asked.taken);
+    requeueItems(turn, queue, asked.taken);
     serve(turn, queue);
   }
-  if (isLate) refuseLate(turn, asked);
+  if (isLate) rejectTimedOut(turn, asked);
 }
 
-export function endPut(turn: Turn, asked: Asked<"queue_put">, isLate: boolean): void {
+export function endPut(turn: Turn, asked: PendingRequestOf<"queue_put">, isLate: boolean): void {
   const name = nameOf(asked.request.name);
   const queue = turn.state.extensions.queues.get(name);
   if (queue !== undefined) unpark(turn, asked.requestId, queue.putters);
   forgetPut(turn, asked);
-  if (isLate) refuseLate(turn, asked);
+  if (isLate) rejectTimedOut(turn, asked);
 }
 
 /** Discards the items of a `queue_put` that did not complete. */
-function forgetPut(turn: Turn, asked: Asked<"queue_put">): void {
+function forgetPut(turn: Turn, asked: PendingRequestOf<"queue_put">): void {
   const { extensions } = turn.state;
   for (const { key, bytes } of asked.taken) {
-    extensions.heldItems -= 1;
-    extensions.heldBytes -= bytes;
+    extensions.queuedItems -= 1;
+    extensions.storedBytes -= bytes;
     if (key !== null) unrefer(turn, nameOf(asked.request.name), key);
   }
   asked.taken = [];
 }
 
-export function queueSize(turn: Turn, { requestId, request }: Asked<"queue_qsize">): void {
+export function queueSize(
+  turn: Turn,
+  { requestId, request }: PendingRequestOf<"queue_qsize">,
+): void {
   const name = nameOf(request.name);
   const queue = turn.state.extensions.queues.get(name);
   if (queue === undefined) unknown(turn, requestId, name);
@@ -371,7 +388,7 @@ export function confirmItem(
   message: { name: WireKey; key: WireKey },
 ): void {
   const key = taskKey(message.key);
-  handOver(turn, client, key);
+  transferToClient(turn, client, key);
   unrefer(turn, nameOf(message.name), key);
 }
 
@@ -383,7 +400,7 @@ function isLast({ state }: Turn): boolean {
 }
 
 /** Once the last client has left, releases the futures that were dequeued but never confirmed. */
-export function forgetTaken(turn: Turn): void {
+export function releaseUnconfirmed(turn: Turn): void {
   const { queueRefs, queues, waiting } = turn.state.extensions;
   if (queueRefs.size === 0 || !isLast(turn)) return;
   for (const [name, refs] of queueRefs) {
@@ -417,10 +434,10 @@ function unrefer(turn: Turn, name: Name, key: TaskKey): void {
   }
   refs.delete(key);
   if (refs.size === 0) queueRefs.delete(name);
-  releaseFor(turn, queueKeeper(name), [key]);
+  releaseFor(turn, queueClient(name), [key]);
 }
 
-function takeItem(turn: Turn, queue: Queue): Stored | null {
+function dequeueItem(turn: Turn, queue: Queue): StoredItem | null {
   const item = queue.items[queue.head];
   if (item === undefined) return null;
   queue.head += 1;
@@ -429,18 +446,18 @@ function takeItem(turn: Turn, queue: Queue): Stored | null {
     queue.head = 0;
   }
   const { extensions } = turn.state;
-  extensions.heldItems -= 1;
-  extensions.heldBytes -= item.bytes;
+  extensions.queuedItems -= 1;
+  extensions.storedBytes -= item.bytes;
   return item;
 }
 
 /** Returns undelivered items to the front of the queue. */
-function putBack(turn: Turn, queue: Queue, taken: Stored[]): void {
+function requeueItems(turn: Turn, queue: Queue, taken: StoredItem[]): void {
   if (taken.length === 0) return;
   const { extensions } = turn.state;
   for (const { bytes } of taken) {
-    extensions.heldItems += 1;
-    extensions.heldBytes += bytes;
+    extensions.queuedItems += 1;
+    extensions.storedBytes += bytes;
   }
   queue.items = [...taken.splice(0), ...queue.items.slice(queue.head)];
   queue.head = 0;

@@ -2,7 +2,7 @@
 // are forwarded unchanged to subscribed clients. The history of each topic is bounded.
 import { Pickled, Serialized, WholeFloat } from "@acme/protocol";
 import type { ClientState } from "../../engine/model.js";
-import { log, refuse, reply, type TurnWith, toClient } from "../../engine/turn.js";
+import { log, rejectRequest, reply, type TurnWith, toClient } from "../../engine/turn.js";
 import type { CoreRequest, RequestId } from "../../events.js";
 import { coreLimits } from "../../limits.js";
 
@@ -12,7 +12,7 @@ export class TopicEvents {
   events: Map<string, [number, unknown][]> = new Map();
   subscribers: Map<string, Set<ClientState>> = new Map();
   /** The number of stored events. `values` is their total size, as measured by `valuesIn`. */
-  kept = 0;
+  eventCount = 0;
   values = 0;
 }
 
@@ -28,25 +28,26 @@ export function logEvent(turn: Turn, topics: string | readonly string[], msg: un
     } else store.events.delete(topic);
     // Reinsert the topic at the end, so that the least recently used topic is evicted first.
     store.events.set(topic, kept);
-    if (size < coreLimits.eventValues) keep(store, kept, event, size);
+    if (size < coreLimits.eventValues) storeEvent(store, kept, event, size);
     const message = { op: "event" as const, topic, event };
     for (const client of store.subscribers.get(topic) ?? []) toClient(turn, client, message);
   }
 }
 
-function keep(
+function storeEvent(
   store: TopicEvents,
   kept: [number, unknown][],
   event: [number, unknown],
   size: number,
 ): void {
   kept.push(event);
-  store.kept += 1;
+  store.eventCount += 1;
   store.values += size;
   if (kept.length > 2 * coreLimits.eventsPerTopic) {
     forget(store, kept.splice(0, kept.length - coreLimits.eventsPerTopic));
   }
-  const isFull = () => store.kept > coreLimits.events || store.values > coreLimits.allEventValues;
+  const isFull = () =>
+    store.eventCount > coreLimits.events || store.values > coreLimits.allEventValues;
   while (isFull() && store.events.size > 1) dropOldest(store);
   if (isFull()) forget(store, kept.splice(0, Math.ceil(kept.length / 2)));
 }
@@ -58,7 +59,7 @@ function dropOldest(store: TopicEvents): void {
 }
 
 function forget(store: TopicEvents, events: readonly [number, unknown][]): void {
-  store.kept -= events.length;
+  store.eventCount -= events.length;
   for (const event of events) store.values -= sizeOf(event);
 }
 
@@ -114,10 +115,10 @@ export function unsubscribeAll(turn: Turn, client: ClientState): void {
 
 type LogEvent = Extract<CoreRequest, { op: "log_event" }>;
 
-export function logAsked(turn: Turn, requestId: RequestId, { topic, msg }: LogEvent): void {
+export function handleLogEvent(turn: Turn, requestId: RequestId, { topic, msg }: LogEvent): void {
   const problem = tooLarge(msg);
   if (problem !== null) {
-    refuse(turn, requestId, problem, "ValueError");
+    rejectRequest(turn, requestId, problem, "ValueError");
     return;
   }
   turn.state.features.logEvent(turn, topic, msg);

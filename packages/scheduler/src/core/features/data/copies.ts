@@ -5,13 +5,13 @@
 
 import { type TaskKey, taskKey, type WireKey, type WorkerAddress, wireKey } from "@acme/protocol";
 import { addTo, orElse } from "@acme/runtime/values";
-import { each, has, heapPop, heapPush, PriorityHeap, sizeOf } from "../../engine/collections.js";
+import { has, heapPop, heapPush, itemsOf, PriorityHeap, sizeOf } from "../../engine/collections.js";
 import type { Task, WorkerState } from "../../engine/model.js";
 import { addReplica, isOriginal, removeReplica } from "../../engine/replicas.js";
 import { type EngineState, randomBelow } from "../../engine/state.js";
 import { runTransitions } from "../../engine/transitions.js";
-import { announce, refuse, reply, stimulate, type TurnWith } from "../../engine/turn.js";
-import { isRunning, named } from "../../engine/valid-workers.js";
+import { announce, rejectRequest, reply, stimulate, type TurnWith } from "../../engine/turn.js";
+import { isRunning, resolveWorkers } from "../../engine/valid-workers.js";
 import type { CoreRequest, RequestId } from "../../events.js";
 import { coreLimits } from "../../limits.js";
 import type { CallAnswer } from "../../outbox.js";
@@ -21,13 +21,13 @@ import {
   type Move,
   mayPark,
   type ParkedCopies,
-  type Parking,
+  type ParkedState,
   type RebalanceJob,
   type ReplicateJob,
 } from "../parked.js";
-import { lastingBytes } from "./memory.js";
+import { optimisticBytes } from "./memory.js";
 
-type Turn = TurnWith<Parking>;
+type Turn = TurnWith<ParkedState>;
 
 const timeoutMs = coreLimits.copyTimeoutMs;
 
@@ -51,7 +51,7 @@ function callForCopies(
   for (const task of tasks) {
     who_has.set(
       task.wire,
-      Array.from(each(task.whoHas), (one) => one.address),
+      Array.from(itemsOf(task.whoHas), (one) => one.address),
     );
   }
   const request = { op: "gather", who_has };
@@ -78,7 +78,7 @@ function callToDrop(
 }
 
 /** Registers the replicas that a worker fetched, and returns the keys that it could not fetch. */
-function copied(turn: Turn, what: CopyCall, answer: CallAnswer): Set<string> {
+function recordCopies(turn: Turn, what: CopyCall, answer: CallAnswer): Set<string> {
   if (what.type === "drop") return new Set();
   const failed = failedOf(what, answer);
   const worker = turn.state.workers.get(what.worker);
@@ -119,7 +119,7 @@ function fieldOf(reply: unknown, name: string): unknown {
 }
 
 /** Returns the tasks for these keys. If any is not in memory, replies "partial-fail" and returns null. */
-function heldTasks(turn: Turn, requestId: RequestId, keys: readonly WireKey[]): Task[] | null {
+function tasksInMemory(turn: Turn, requestId: RequestId, keys: readonly WireKey[]): Task[] | null {
   const tasks = new Set<Task>();
   const missing: WireKey[] = [];
   for (const key of keys) {
@@ -138,16 +138,16 @@ export function replicate(turn: Turn, requestId: RequestId, request: Replicate):
   const { state } = turn;
   stimulate(turn, "replicate");
   const all =
-    request.workers === undefined ? state.workers.values() : named(state, request.workers);
+    request.workers === undefined ? state.workers.values() : resolveWorkers(state, request.workers);
   const workers = [...all].filter(isRunning);
   const copies = Math.min(request.n ?? workers.length, workers.length);
   const branching = request.branching_factor ?? 2;
   if (copies <= 0 || branching <= 0) {
     const wrong = branching <= 0 ? "branching_factor must be positive" : noDelete;
-    refuse(turn, requestId, wrong, "ValueError");
+    rejectRequest(turn, requestId, wrong, "ValueError");
     return;
   }
-  const tasks = heldTasks(turn, requestId, request.keys);
+  const tasks = tasksInMemory(turn, requestId, request.keys);
   if (tasks === null) return;
   const job: ReplicateJob = {
     type: "replicate",
@@ -160,13 +160,13 @@ export function replicate(turn: Turn, requestId: RequestId, request: Replicate):
   };
   const parked = parkCopies(turn, requestId, job);
   if (parked === null) return;
-  if (request.delete !== false) dropSurplus(turn, parked, job, tasks);
+  if (request.delete !== false) dropExtraReplicas(turn, parked, job, tasks);
   if (parked.calls.size === 0) nextRound(turn, parked, job);
 }
 
 const noDelete = "Can not use replicate to delete data";
 
-function dropSurplus(
+function dropExtraReplicas(
   turn: Turn,
   parked: ParkedCopies,
   job: ReplicateJob,
@@ -213,7 +213,7 @@ function nextRound(turn: Turn, parked: ParkedCopies, job: ReplicateJob): void {
   state.parked.delete(parked.requestId);
   announce(turn, ["all"], "replicate", { workers: job.workers, "branching-factor": job.branching });
   if (asks.size === 0) reply(turn, parked.requestId, null);
-  else refuse(turn, parked.requestId, tooOften(job.keys), "RuntimeError");
+  else rejectRequest(turn, parked.requestId, tooOften(job.keys), "RuntimeError");
 }
 
 const tooOften = (keys: ReadonlySet<TaskKey>): string =>
@@ -221,7 +221,7 @@ const tooOften = (keys: ReadonlySet<TaskKey>): string =>
   "were to take them did not answer. See their logs, and try again.";
 
 /** Records a failed copy. A worker of another language may be unable to represent the value. */
-function notCopied(turn: Turn, job: ReplicateJob, key: TaskKey, address: string): void {
+function recordFailedCopy(turn: Turn, job: ReplicateJob, key: TaskKey, address: string): void {
   const task = turn.state.tasks.get(key);
   const worker = turn.state.workers.get(address as WorkerAddress);
   if (task === undefined || worker === undefined) return;
@@ -229,7 +229,7 @@ function notCopied(turn: Turn, job: ReplicateJob, key: TaskKey, address: string)
 }
 
 const langsOf = (task: Task): Set<string> =>
-  new Set(Array.from(each(task.whoHas), ({ lang }) => lang));
+  new Set(Array.from(itemsOf(task.whoHas), ({ lang }) => lang));
 
 /** Workers that may hold the value. */
 function eligible(state: EngineState, job: ReplicateJob, task: Task): WorkerState[] {
@@ -268,11 +268,11 @@ export function copyAnswered(
   const what = parked.calls.get(callId);
   if (what === undefined) return;
   parked.calls.delete(callId);
-  const failed = copied(turn, what, answer);
+  const failed = recordCopies(turn, what, answer);
   const { job } = parked;
   for (const key of failed) {
     if (job.type === "rebalance") job.failed.add(key);
-    else notCopied(turn, job, key as TaskKey, what.worker);
+    else recordFailedCopy(turn, job, key as TaskKey, what.worker);
   }
   runTransitions(turn);
   if (parked.calls.size > 0) return;
@@ -289,7 +289,7 @@ export function rebalance(turn: Turn, requestId: RequestId, request: Rebalance):
   stimulate(turn, "rebalance");
   let only: Set<Task> | null = null;
   if (request.keys !== undefined) {
-    const tasks = heldTasks(turn, requestId, request.keys);
+    const tasks = tasksInMemory(turn, requestId, request.keys);
     if (tasks === null) return;
     only = new Set(tasks);
   }
@@ -318,7 +318,7 @@ function planned(
   workers: readonly string[] | undefined,
   only: ReadonlySet<Task> | null,
 ): Move[] {
-  const all = workers === undefined ? [...state.workers.values()] : named(state, workers);
+  const all = workers === undefined ? [...state.workers.values()] : resolveWorkers(state, workers);
   const kinds = [all.filter(({ acme }) => acme > 0), all.filter(({ acme }) => acme === 0)];
   return kinds.flatMap((kind) => (kind.length === 0 ? [] : planMoves(kind, only)));
 }
@@ -346,7 +346,7 @@ function nextOfRebalance(turn: Turn, parked: ParkedCopies, job: RebalanceJob): v
 interface Side {
   worker: WorkerState;
   /** The worker's distance from the mean memory use. */
-  leftBytes: number;
+  imbalanceBytes: number;
   /** The bytes to move before the worker is close enough to the mean. */
   leastBytes: number;
 }
@@ -371,9 +371,9 @@ function planMoves(workers: readonly WorkerState[], only: ReadonlySet<Task> | nu
     if (move === null) continue;
     moves.push(move);
     const bytes = movedBytes(move.task);
-    sender.leftBytes -= bytes;
+    sender.imbalanceBytes -= bytes;
     sender.leastBytes -= bytes;
-    if (sender.leastBytes > 0) heapPush(senders, -sender.leftBytes, sender);
+    if (sender.leastBytes > 0) heapPush(senders, -sender.imbalanceBytes, sender);
   }
   return moves;
 }
@@ -387,7 +387,7 @@ function nextMove(
   for (let next = sender.tasks.next(); !next.done; next = sender.tasks.next()) {
     const task = next.value;
     // Skip a value whose removal would put the sender below the mean.
-    if (only?.has(task) === false || movedBytes(task) > sender.leftBytes) continue;
+    if (only?.has(task) === false || movedBytes(task) > sender.imbalanceBytes) continue;
     const to = takeRecipient(recipients, task);
     if (to !== null) return { task, from: sender.worker, to };
   }
@@ -399,23 +399,23 @@ function takeRecipient(recipients: PriorityHeap<Side>, task: Task): WorkerState 
   const skipped: Side[] = [];
   let found: Side | null = null;
   while (found === null && recipients.items.length > 0) {
-    if (bytes > (recipients.items[0] as Side).leftBytes) break;
+    if (bytes > (recipients.items[0] as Side).imbalanceBytes) break;
     const side = heapPop(recipients);
     if (side.worker.hasWhat.has(task)) skipped.push(side);
     else found = side;
   }
-  for (const side of skipped) heapPush(recipients, -side.leftBytes, side);
+  for (const side of skipped) heapPush(recipients, -side.imbalanceBytes, side);
   if (found === null) return null;
-  found.leftBytes -= bytes;
+  found.imbalanceBytes -= bytes;
   found.leastBytes -= bytes;
-  if (found.leastBytes > 0) heapPush(recipients, -found.leftBytes, found);
+  if (found.leastBytes > 0) heapPush(recipients, -found.imbalanceBytes, found);
   return found.worker;
 }
 
 function sidesOf(workers: readonly WorkerState[]) {
   const senders = new PriorityHeap<Sender>();
   const recipients = new PriorityHeap<Side>();
-  const memory = new Map(workers.map((worker) => [worker, lastingBytes(worker)]));
+  const memory = new Map(workers.map((worker) => [worker, optimisticBytes(worker)]));
   let totalBytes = 0;
   for (const bytes of memory.values()) totalBytes += bytes;
   const mean = Math.floor(totalBytes / workers.length);
@@ -427,11 +427,20 @@ function sidesOf(workers: readonly WorkerState[]) {
     const isFull = bytes >= mean + halfGap && bytes >= rebalanceSenderMin * limit;
     if (worker.hasWhat.size > 0 && isFull) {
       const tasks = worker.hasWhat.values();
-      const leftBytes = bytes - mean;
-      heapPush(senders, -leftBytes, { worker, leftBytes, leastBytes: leftBytes - halfGap, tasks });
+      const imbalanceBytes = bytes - mean;
+      heapPush(senders, -imbalanceBytes, {
+        worker,
+        imbalanceBytes,
+        leastBytes: imbalanceBytes - halfGap,
+        tasks,
+      });
     } else if (bytes < mean - halfGap && bytes < most) {
-      const leftBytes = mean - bytes;
-      heapPush(recipients, -leftBytes, { worker, leftBytes, leastBytes: leftBytes - halfGap });
+      const imbalanceBytes = mean - bytes;
+      heapPush(recipients, -imbalanceBytes, {
+        worker,
+        imbalanceBytes,
+        leastBytes: imbalanceBytes - halfGap,
+      });
     }
   }
   return { senders, recipients };

@@ -4,7 +4,7 @@
 
 import { type ClientId, clientId } from "@acme/protocol";
 import { addTo, getOrInsert } from "@acme/runtime/values";
-import { each, sizeOf } from "../../engine/collections.js";
+import { itemsOf, sizeOf } from "../../engine/collections.js";
 import {
   flag,
   isSet,
@@ -15,7 +15,14 @@ import {
 import { isOriginal, removeReplica } from "../../engine/replicas.js";
 import type { EngineState } from "../../engine/state.js";
 import { isActive } from "../../engine/task-states.js";
-import { refuse, reply, stimulate, type TurnWith, toWorker, wakeBy } from "../../engine/turn.js";
+import {
+  rejectRequest,
+  reply,
+  stimulate,
+  type TurnWith,
+  toWorker,
+  wakeBy,
+} from "../../engine/turn.js";
 import { isRunning } from "../../engine/valid-workers.js";
 import type { CoreRequest, RequestId } from "../../events.js";
 import { coreLimits } from "../../limits.js";
@@ -32,7 +39,7 @@ const spilledFromMemory = (worker: WorkerState): number =>
   bytesIn(worker.metrics.get("spilled_bytes"), "memory");
 
 /** Records a worker's unmanaged memory at a heartbeat. */
-export function noteMemory({ nowMs }: Turn, worker: WorkerState): void {
+export function recordMemory({ nowMs }: Turn, worker: WorkerState): void {
   const process = bytesIn(worker.metrics, "memory");
   const bytes = Math.max(0, process - worker.heldBytes + spilledFromMemory(worker));
   const history = worker.unmanaged;
@@ -45,7 +52,7 @@ export function noteMemory({ nowMs }: Turn, worker: WorkerState): void {
 }
 
 /** dask's `optimistic` measure. */
-export const lastingBytes = (worker: WorkerState): number => processMemory(worker).optimistic;
+export const optimisticBytes = (worker: WorkerState): number => processMemory(worker).optimistic;
 
 /** Dask's memory measures, all zero. */
 const noMemory = Object.freeze({
@@ -115,7 +122,7 @@ export function beginSampling(turn: Turn, requestId: RequestId, request: Start):
   const { samplings } = turn.state;
   if (samplings.open.size >= coreLimits.memorySamplings) {
     const why = "too many memory samplers are running";
-    refuse(turn, requestId, why, "RuntimeError");
+    rejectRequest(turn, requestId, why, "RuntimeError");
     return;
   }
   const { measure, interval } = request;
@@ -138,7 +145,7 @@ export function endSampling(turn: Turn, requestId: RequestId, { key: name }: Sto
   const { open } = turn.state.samplings;
   const sampling = open.get(name);
   if (sampling === undefined) {
-    refuse(turn, requestId, name, "KeyError");
+    rejectRequest(turn, requestId, name, "KeyError");
     return;
   }
   open.delete(name);
@@ -230,7 +237,7 @@ function reduceReplicas(turn: Turn): void {
 function copiesInUse(task: Task): number {
   if (task.waiters <= 1 || task.waiters >= coreLimits.waitersCounted) return task.waiters;
   const users = new Set<object>();
-  for (const dependent of each(task.dependents)) {
+  for (const dependent of itemsOf(task.dependents)) {
     if (isActive(dependent.state)) users.add(dependent.processing?.worker ?? dependent);
   }
   return users.size;
@@ -243,16 +250,16 @@ function copiesInUse(task: Task): number {
 function chooseDropper(task: Task, memory: Map<WorkerState, number>): WorkerState | null {
   if (sizeOf(task.whoHas) < 2 || isSet(task, flag.actor)) return null;
   const busy = new Set<WorkerState>();
-  for (const dependent of each(task.dependents)) {
+  for (const dependent of itemsOf(task.dependents)) {
     if (dependent.processing !== null) busy.add(dependent.processing.worker);
   }
   let originals = 0;
-  for (const holder of each(task.whoHas)) if (isOriginal(task, holder)) originals += 1;
+  for (const holder of itemsOf(task.whoHas)) if (isOriginal(task, holder)) originals += 1;
   let best: WorkerState | null = null;
   let candidates = 0;
   let busyHolders = 0;
   let runningBusy = 0;
-  for (const holder of each(task.whoHas)) {
+  for (const holder of itemsOf(task.whoHas)) {
     if (busy.has(holder)) {
       busyHolders += 1;
       if (isRunning(holder)) runningBusy += 1;
@@ -279,5 +286,5 @@ function isBetter(
 }
 
 function memoryOf(memory: Map<WorkerState, number>, worker: WorkerState): number {
-  return getOrInsert(memory, worker, () => lastingBytes(worker));
+  return getOrInsert(memory, worker, () => optimisticBytes(worker));
 }

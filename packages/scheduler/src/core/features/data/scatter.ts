@@ -11,17 +11,24 @@ import {
   wireKey,
 } from "@acme/protocol";
 import { addTo } from "@acme/runtime/values";
-import { each, has } from "../../engine/collections.js";
+import { has, itemsOf } from "../../engine/collections.js";
 import { bornInMemory } from "../../engine/create-task.js";
 import { desire, report } from "../../engine/desires.js";
 import type { ClientState, WorkerState } from "../../engine/model.js";
 import { addReplica, setBytes } from "../../engine/replicas.js";
 import type { EngineState } from "../../engine/state.js";
-import { announce, freeKey, refuse, stimulate, type TurnWith, wakeBy } from "../../engine/turn.js";
-import { isRunning, named } from "../../engine/valid-workers.js";
+import {
+  announce,
+  freeKey,
+  rejectRequest,
+  stimulate,
+  type TurnWith,
+  wakeBy,
+} from "../../engine/turn.js";
+import { isRunning, resolveWorkers } from "../../engine/valid-workers.js";
 import type { CoreRequest, RequestId, SchedulerEvent } from "../../events.js";
 import { coreLimits } from "../../limits.js";
-import { mayPark, type ParkedScatter, type Parking } from "../parked.js";
+import { mayPark, type ParkedScatter, type ParkedState } from "../parked.js";
 import {
   answerRenewed,
   endRenewal,
@@ -31,20 +38,20 @@ import {
 } from "../python/overtaking.js";
 
 /** The state that this feature adds. */
-export interface Scattering {
+export interface ScatterState {
   transfers: Map<number, RequestId>;
   nextTransfer: number;
   /** The round-robin counter that selects the next worker. */
   scatterNext: number;
 }
 
-type Turn = TurnWith<Parking & Scattering & Overtaking>;
-type Requested = Extract<SchedulerEvent, { type: "scatter-requested" }>;
+type Turn = TurnWith<ParkedState & ScatterState & Overtaking>;
+type ScatterRequested = Extract<SchedulerEvent, { type: "scatter-requested" }>;
 type Transferred = Extract<SchedulerEvent, { type: "transferred" }>;
 
 const { scatterTimeoutMs, timeoutMaxMs } = coreLimits;
 
-export function scatter(turn: Turn, event: Requested): void {
+export function scatter(turn: Turn, event: ScatterRequested): void {
   if (!mayPark(turn, event.requestId)) return;
   const client = turn.state.clients.get(event.client);
   const parked: ParkedScatter = {
@@ -53,7 +60,7 @@ export function scatter(turn: Turn, event: Requested): void {
     deadlineMs: turn.nowMs + Math.min(event.timeoutMs ?? scatterTimeoutMs, timeoutMaxMs),
     client: event.client,
     renewal: renew(turn, client, event.sizes.keys()),
-    beginsMs: freedBy(turn, client, event.sizes.keys()),
+    startAtMs: freedBy(turn, client, event.sizes.keys()),
     sizes: event.sizes,
     workers: event.workers ?? null,
     broadcast: event.broadcast ?? false,
@@ -68,17 +75,17 @@ export function scatter(turn: Turn, event: Requested): void {
 /** Starts a scatter's transfers once it is due. Without an eligible worker, it is retried later. */
 export function beginScatter(turn: Turn, parked: ParkedScatter): void {
   if (parked.transfers.size > 0) return;
-  if (parked.beginsMs > turn.nowMs) {
-    wakeBy(turn, parked.beginsMs);
+  if (parked.startAtMs > turn.nowMs) {
+    wakeBy(turn, parked.startAtMs);
     return;
   }
-  parked.beginsMs = 0;
+  parked.startAtMs = 0;
   const workers = eligible(turn.state, parked);
   if (workers.length === 0) return;
   const missing = [...parked.sizes.keys()].filter((key) => !parked.arrived.has(key));
   const perWorker = new Map<WorkerState, TaskKey[]>();
   for (const key of missing) {
-    for (const worker of takeTurns(turn.state, workers, parked.broadcast)) {
+    for (const worker of nextRoundRobin(turn.state, workers, parked.broadcast)) {
       addTo(perWorker, worker, key);
     }
   }
@@ -87,8 +94,8 @@ export function beginScatter(turn: Turn, parked: ParkedScatter): void {
 }
 
 /** Chooses the workers for the next value, round-robin. */
-function takeTurns(
-  state: Scattering,
+function nextRoundRobin(
+  state: ScatterState,
   workers: readonly WorkerState[],
   broadcast: boolean | number,
 ): WorkerState[] {
@@ -111,7 +118,7 @@ function eligible(
   { client, workers, failed }: Pick<ParkedScatter, "client" | "workers" | "failed">,
 ): WorkerState[] {
   const isOurs = (state.clients.get(client)?.acme ?? 0) > 0;
-  const from = workers === null ? [...state.workers.values()] : named(state, workers);
+  const from = workers === null ? [...state.workers.values()] : resolveWorkers(state, workers);
   return from.filter(
     (worker) => isRunning(worker) && worker.acme > 0 === isOurs && !failed.includes(worker.address),
   );
@@ -126,7 +133,7 @@ function transfer(turn: Turn, parked: ParkedScatter, to: WorkerState, keys: Task
   turn.out.transfers.push({ transferId, worker: to.address, keys, requestId });
 }
 
-export function transferred(turn: Turn, event: Transferred): void {
+export function onTransferred(turn: Turn, event: Transferred): void {
   const state = turn.state;
   const requestId = state.transfers.get(event.transferId);
   state.transfers.delete(event.transferId);
@@ -135,7 +142,7 @@ export function transferred(turn: Turn, event: Transferred): void {
   const sent = parked.transfers.get(event.transferId);
   parked.transfers.delete(event.transferId);
   if (sent === undefined) return;
-  if (event.ok) for (const key of sent.keys) noteArrival(parked, key, sent.worker);
+  if (event.ok) for (const key of sent.keys) recordArrival(parked, key, sent.worker);
   else parked.failed.push(sent.worker);
   if (parked.transfers.size > 0) return;
   if (parked.arrived.size < parked.sizes.size) beginScatter(turn, parked);
@@ -152,17 +159,17 @@ function finish(turn: Turn, parked: ParkedScatter): void {
     return;
   }
   if (parked.sizes.size === 0 && client.acme === 0) {
-    refuse(turn, parked.requestId, nothingToUnpack, "ValueError");
+    rejectRequest(turn, parked.requestId, emptyScatterError, "ValueError");
     return;
   }
   for (const [key, bytes] of parked.sizes) {
     const alive = (parked.arrived.get(key) ?? []).flatMap((one) => state.workers.get(one) ?? []);
     if (alive.length === 0) {
       freeArrivals(turn, parked);
-      refuse(turn, parked.requestId, lost(key));
+      rejectRequest(turn, parked.requestId, lost(key));
       return;
     }
-    keepData(turn, client, key, { holders: alive, bytes });
+    registerData(turn, client, key, { holders: alive, bytes });
   }
   const count = parked.sizes.size;
   announce(turn, ["all", client.id], "scatter", { client: client.id, count });
@@ -170,7 +177,7 @@ function finish(turn: Turn, parked: ParkedScatter): void {
 }
 
 // The error that Dask's scheduler raises for an empty scatter, reproduced for compatibility.
-const nothingToUnpack = "not enough values to unpack (expected 2, got 0)";
+const emptyScatterError = "not enough values to unpack (expected 2, got 0)";
 
 const lost = (key: TaskKey): string =>
   `scattered data ${String(wireKey(key))} was lost with its worker: scatter it again`;
@@ -184,7 +191,7 @@ function abandon(turn: Turn, parked: ParkedScatter): void {
       if (worker !== undefined && !isKept) freeKey(turn, worker, key);
     }
   }
-  refuse(turn, parked.requestId, `client ${parked.client} disconnected during the scatter`);
+  rejectRequest(turn, parked.requestId, `client ${parked.client} disconnected during the scatter`);
 }
 
 interface Placement {
@@ -192,7 +199,7 @@ interface Placement {
   bytes: number;
 }
 
-function keepData(turn: Turn, client: ClientState | null, key: TaskKey, at: Placement): void {
+function registerData(turn: Turn, client: ClientState | null, key: TaskKey, at: Placement): void {
   const state = turn.state;
   const known = state.tasks.get(key);
   if (known !== undefined && known.state !== "memory") {
@@ -206,7 +213,7 @@ function keepData(turn: Turn, client: ClientState | null, key: TaskKey, at: Plac
   for (const worker of at.holders) addReplica(turn, task, worker);
   if (client === null) return;
   desire(client, task);
-  for (const one of each(task.whoWants)) report(turn, one, task);
+  for (const one of itemsOf(task.whoWants)) report(turn, one, task);
 }
 
 type PlaceData = Extract<CoreRequest, { op: "place_data" }>;
@@ -223,7 +230,7 @@ export function placeData(turn: Turn, request: PlaceData): Map<WireKey, WorkerAd
   }).filter(isOnNetwork);
   if (workers.length === 0) return who_has;
   for (const key of request.nbytes.keys()) {
-    const holders = takeTurns(turn.state, workers, request.broadcast ?? false);
+    const holders = nextRoundRobin(turn.state, workers, request.broadcast ?? false);
     who_has.set(
       key,
       holders.map(({ address }) => address),
@@ -249,11 +256,12 @@ export function announceData(turn: Turn, client: ClientState | null, data: Annou
   for (const [wire, addresses] of data.who_has) {
     const key = taskKey(wire);
     const holders = addresses.flatMap((one) => turn.state.workers.get(one as never) ?? []);
-    if (holders.length > 0) keepData(turn, client, key, { holders, bytes: sizes.get(key) ?? -1 });
+    if (holders.length > 0)
+      registerData(turn, client, key, { holders, bytes: sizes.get(key) ?? -1 });
   }
 }
 
-function noteArrival(parked: ParkedScatter, key: TaskKey, worker: WorkerAddress): void {
+function recordArrival(parked: ParkedScatter, key: TaskKey, worker: WorkerAddress): void {
   const holders = parked.arrived.get(key);
   if (holders === undefined) parked.arrived.set(key, [worker]);
   else if (!holders.includes(worker)) holders.push(worker);
@@ -263,7 +271,7 @@ function noteArrival(parked: ParkedScatter, key: TaskKey, worker: WorkerAddress)
 export function isScattering({ state }: Turn, key: TaskKey, worker: WorkerState): boolean {
   for (const parked of state.parked.values()) {
     if (parked.kind !== "scatter" || !parked.sizes.has(key)) continue;
-    noteArrival(parked, key, worker.address);
+    recordArrival(parked, key, worker.address);
     return true;
   }
   return false;

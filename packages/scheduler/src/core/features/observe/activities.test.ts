@@ -5,13 +5,13 @@ import { Turn } from "../../engine/turn.js";
 import { coreLimits } from "../../limits.js";
 import { newOutbox } from "../../outbox.js";
 import { newState } from "../table.js";
-import { noteActivity } from "./activities.js";
+import { recordActivity } from "./activities.js";
 import { status } from "./status.js";
 
 const logEvents = (...events: [topic: string | string[], message: unknown][]) => {
   const state = newState({ id: "Scheduler-1" });
   const turn = new Turn(state, newOutbox(), 1_000);
-  for (const [topic, message] of events) noteActivity(turn, topic, message);
+  for (const [topic, message] of events) recordActivity(turn, topic, message);
   const { maps, jobs } = status(state);
   return { maps, jobs };
 };
@@ -70,7 +70,7 @@ it("counts a map's calls once, however often they are reported", () => {
   const turn = new Turn(state, newOutbox(), 1_000);
   const later = { ...map, done: 8, failed: 2, failures: [failure, { ...failure, index: 5 }] };
   for (const fields of [map, later, { ...later, failures: [] }]) {
-    noteActivity(turn, "acme-map", wire(fields));
+    recordActivity(turn, "acme-map", wire(fields));
   }
   const { totals, maps } = status(state);
   expect(totals).toEqual({ done: 8, failed: 2, skipped: 0, open: 0 });

@@ -6,12 +6,12 @@ import type { FailedCall, JobStatus, MapStatus } from "@acme/protocol/dashboard"
 import type { WorkerState } from "../../engine/model.js";
 import type { TurnWith } from "../../engine/turn.js";
 import { coreLimits } from "../../limits.js";
-import { shortened } from "./failures.js";
+import { truncateMiddle } from "./failures.js";
 import { countEnded, type Outcomes } from "./outcomes.js";
 
-interface KnownMap {
+interface TrackedMap {
   readonly status: MapStatus;
-  readonly heardMs: number;
+  readonly lastReportMs: number;
   /** The reported failures, by call number. */
   readonly failures: Map<number, FailedCall>;
   /** The longest-running calls. `map` is the map id used in task keys. */
@@ -20,7 +20,7 @@ interface KnownMap {
 
 export class Activities {
   /** Maps by id, least recently updated first. */
-  maps: Map<string, KnownMap> = new Map();
+  maps: Map<string, TrackedMap> = new Map();
   /** Jobs by cluster name. */
   jobs: Map<string, readonly JobStatus[]> = new Map();
 }
@@ -29,7 +29,7 @@ type Fields = ReadonlyMap<unknown, unknown>;
 
 type Turn = TurnWith<{ activities: Activities; outcomes: Outcomes }>;
 
-export function noteActivity(
+export function recordActivity(
   turn: Turn,
   topics: string | readonly string[],
   message: unknown,
@@ -37,7 +37,7 @@ export function noteActivity(
   const { jobs } = turn.state.activities;
   const isOf = (topic: string) =>
     typeof topics === "string" ? topics === topic : topics.includes(topic);
-  if (isOf("acme-map") && message instanceof Map) noteMap(turn, message);
+  if (isOf("acme-map") && message instanceof Map) recordMap(turn, message);
   else if (isOf("acme-jobs") && message instanceof Map) {
     const cluster = textIn(message, "cluster");
     const listed = message.get("jobs");
@@ -50,7 +50,7 @@ export function noteActivity(
 }
 
 /** Each message has the counts so far, and the failures that are new. */
-function noteMap({ state, nowMs }: Turn, fields: Fields): void {
+function recordMap({ state, nowMs }: Turn, fields: Fields): void {
   const reported = mapIn(fields);
   if (reported === null) return;
   const { activities, outcomes } = state;
@@ -58,10 +58,10 @@ function noteMap({ state, nowMs }: Turn, fields: Fields): void {
   const failed = reported.failed - (before?.status.failed ?? 0);
   countEnded(outcomes, functionOf(reported), reported.done - (before?.status.done ?? 0), failed);
   outcomes.failedCalls += failed;
-  const { activityFailures, activityMaps, failedCallsKept, failuresKept, longRuns } = coreLimits;
+  const { activityFailures, activityMaps, maxFailedCalls, maxFailures, longRuns } = coreLimits;
   const failures = before?.failures ?? new Map<number, FailedCall>();
-  for (const call of listIn(fields, "failures", failedCallsKept - failures.size).map(failureIn)) {
-    const isWhole = failures.size < failuresKept;
+  for (const call of listIn(fields, "failures", maxFailedCalls - failures.size).map(failureIn)) {
+    const isWhole = failures.size < maxFailures;
     failures.set(call.index, isWhole ? call : { ...call, traceback: "", output: "" });
   }
   const first = [...failures.values()].slice(0, activityFailures);
@@ -72,9 +72,14 @@ function noteMap({ state, nowMs }: Turn, fields: Fields): void {
       inputs: textIn(one, "inputs"),
     };
   });
-  const known = { status: { ...reported, failures: first }, heardMs: nowMs, failures, longest };
+  const known = {
+    status: { ...reported, failures: first },
+    lastReportMs: nowMs,
+    failures,
+    longest,
+  };
   keepLatest(activities.maps, reported.id, known, activityMaps);
-  let room: number = failedCallsKept;
+  let room: number = maxFailedCalls;
   for (const map of [...activities.maps.values()].reverse()) {
     if (map.failures.size > room) map.failures.clear();
     room -= map.failures.size;
@@ -90,8 +95,8 @@ const functionOf = ({ name }: Pick<MapStatus, "name">): string => keySplit(taskK
  */
 export function openCalls({ maps }: Activities, nowMs: number): Map<string, number> {
   const open = new Map<string, number>();
-  for (const { status, heardMs } of maps.values()) {
-    if (status.state !== "running" || nowMs - heardMs > coreLimits.silentMs) continue;
+  for (const { status, lastReportMs } of maps.values()) {
+    if (status.state !== "running" || nowMs - lastReportMs > coreLimits.probeAfterMs) continue;
     const { calls, done, failed } = status;
     const name = functionOf(status);
     open.set(name, (open.get(name) ?? 0) + Math.max(0, (calls ?? 0) - done - failed));
@@ -182,7 +187,7 @@ function jobIn(cluster: string, fields: unknown): JobStatus | null {
 function textIn(map: Fields, name: string, length: number = coreLimits.failureText): string | null {
   const value = plainNumber(map.get(name));
   if (typeof value === "number") return String(value);
-  return typeof value === "string" ? shortened(value, length) : null;
+  return typeof value === "string" ? truncateMiddle(value, length) : null;
 }
 
 /** Reads a finite number from a peer's unvalidated map, or returns null. */

@@ -62,13 +62,13 @@ it("keeps the failures of released tasks, but not inherited errors", () => {
 it("keeps the latest failures, and counts all", () => {
   const state = after("worker w1\nclient c1", "graph c1 a", "err w1 a");
   const [task] = state.tasks.values();
-  const most = 2 * coreLimits.failuresKept;
+  const most = 2 * coreLimits.maxFailures;
   for (let i = 0; i < 3 * most; i++) {
     recordFailure(new Turn(state, newOutbox(), i), task as never);
     expect(state.failures.latest.length).toBeLessThan(most);
   }
   const { count, failures: latest } = failures(state);
-  expect([count, latest.length]).toEqual([3 * most + 1, coreLimits.failuresKept]);
+  expect([count, latest.length]).toEqual([3 * most + 1, coreLimits.maxFailures]);
   expect(latest[0]?.atMs).toBe(3 * most - 1);
 });
 

@@ -10,13 +10,13 @@ import type {
   WorkerDetails,
 } from "@acme/protocol/dashboard";
 import { getOrInsert, orElse } from "@acme/runtime/values";
-import { each, sizeOf } from "../../engine/collections.js";
+import { itemsOf, sizeOf } from "../../engine/collections.js";
 import type { Task, WorkerState } from "../../engine/model.js";
 import { type EngineState, storyOf } from "../../engine/state.js";
 import { isRunning, validWorkers } from "../../engine/valid-workers.js";
 import { coreLimits } from "../../limits.js";
-import { hasRoom } from "../../policy/window.js";
-import { shown } from "../waiting.js";
+import { hasCapacity } from "../../policy/window.js";
+import { pythonStr } from "../waiting.js";
 import { numberIn } from "./activities.js";
 import { addressesOf, explain } from "./explain.js";
 import type { FailureRecord } from "./failures.js";
@@ -38,18 +38,18 @@ export function keyNamed(state: EngineState, text: string): TaskKey {
 
 export function taskDetails(state: State, key: TaskKey): TaskDetails {
   const task = state.tasks.get(key);
-  const name = shown(key);
+  const name = pythonStr(key);
   const failure = state.failures.latest.findLast((one) => one.key === name) ?? null;
   const story = storyOf(state.story, new Set([key])).slice(-coreLimits.detailLines);
   return {
     key: name,
     function: task?.group.prefix.name ?? keySplit(key),
     state: task?.state ?? "forgotten",
-    why: task === undefined ? whyForgotten(failure, story.length > 0) : explain(state, key),
-    workers: task === undefined ? [] : placesOf(task),
+    why: task === undefined ? forgottenReason(failure, story.length > 0) : explain(state, key),
+    workers: task === undefined ? [] : locationsOf(task),
     resultBytes: task === undefined || task.nbytes < 0 ? null : task.nbytes,
-    dependencies: related(task?.dependencies ?? null),
-    dependents: related(task?.dependents ?? null),
+    dependencies: relatedTasks(task?.dependencies ?? null),
+    dependents: relatedTasks(task?.dependents ?? null),
     story: story.map(({ atMs, from, to, stimulusId }): Notice => {
       const level = to === "erred" ? "error" : "info";
       return { atMs, level, text: `${from} → ${to} (${stimulusId})` };
@@ -58,7 +58,7 @@ export function taskDetails(state: State, key: TaskKey): TaskDetails {
   };
 }
 
-function whyForgotten(failure: Failure | null, wasKnown: boolean): string {
+function forgottenReason(failure: Failure | null, wasKnown: boolean): string {
   if (failure !== null) return `It failed, and its result has been released: ${failure.error}`;
   if (wasKnown) return "The result was released. The task runs again if it is resubmitted.";
   return (
@@ -67,17 +67,17 @@ function whyForgotten(failure: Failure | null, wasKnown: boolean): string {
   );
 }
 
-function placesOf(task: Task): string[] {
+function locationsOf(task: Task): string[] {
   if (task.processing !== null) return [task.processing.worker.address];
-  if (task.state === "erred") return task.rare?.erredOn ?? [];
+  if (task.state === "erred") return task.extras?.erredOn ?? [];
   return addressesOf(task).slice(0, coreLimits.detailLines);
 }
 
-function related(tasks: Task["dependencies"] | ReadonlySet<Task>): RelatedTasks {
+function relatedTasks(tasks: Task["dependencies"] | ReadonlySet<Task>): RelatedTasks {
   const some: { key: string; state: string }[] = [];
-  for (const task of tasks instanceof Set ? tasks : each(tasks as Task["dependencies"])) {
+  for (const task of tasks instanceof Set ? tasks : itemsOf(tasks as Task["dependencies"])) {
     if (some.length >= coreLimits.detailTasks) break;
-    some.push({ key: shown(task.key), state: task.state });
+    some.push({ key: pythonStr(task.key), state: task.state });
   }
   return {
     count: tasks instanceof Set ? tasks.size : sizeOf(tasks as Task["dependencies"]),
@@ -90,18 +90,18 @@ export function* workerDetails(
   state: State,
   worker: WorkerState,
 ): Generator<undefined, Omit<WorkerDetails, "log">> {
-  const holds = yield* heldBy(worker);
+  const holds = yield* resultsByFunction(worker);
   return {
     worker: workerStatus(worker),
-    idle: whyIdle(state, worker),
-    executing: related(worker.processing),
+    idle: idleReason(state, worker),
+    executing: relatedTasks(worker.processing),
     holds,
     history: state.histories.workers.get(worker)?.since(0) ?? { atMs: [], columns: {} },
   };
 }
 
 /** Sums a worker's results by function. Yields regularly, because there may be a million. */
-function* heldBy(worker: WorkerState): Generator<undefined, WorkerDetails["holds"]> {
+function* resultsByFunction(worker: WorkerState): Generator<undefined, WorkerDetails["holds"]> {
   const sums = new Map<string, { function: string; count: number; bytes: number }>();
   let seen = 0;
   for (const task of worker.hasWhat) {
@@ -115,21 +115,21 @@ function* heldBy(worker: WorkerState): Generator<undefined, WorkerDetails["holds
 }
 
 /** Explains why a worker is idle, or returns null if it is busy. */
-function whyIdle(state: EngineState, worker: WorkerState): string | null {
+function idleReason(state: EngineState, worker: WorkerState): string | null {
   const busy = worker.processing.size - worker.longRunning;
-  if (busy > 0) return whyIdleThough(worker, busy);
+  if (busy > 0) return fetchingReason(worker, busy);
   if (worker.leaving) return "The worker is retiring and gets no more tasks.";
   if (!isRunning(worker)) {
     const why = worker.pauseReason === null ? "" : ` Reason: ${worker.pauseReason}`;
     return `Its status is ${worker.status}, so it gets no tasks.${why}`;
   }
   if (worker.reservedFor !== null) {
-    return `Reserved for ${shown(worker.reservedFor.key)}, which must run alone.`;
+    return `Reserved for ${pythonStr(worker.reservedFor.key)}, which must run alone.`;
   }
   const { queued, waiting, "no-worker": homeless } = state.counters.states;
   if (queued + homeless > 0) {
     const forIt = [...state.queued].filter(
-      (one) => validWorkers(state, one).has(worker) && hasRoom(worker, one),
+      (one) => validWorkers(state, one).has(worker) && hasCapacity(worker, one),
     );
     if (forIt.length > 0) return "The worker has just become idle; its next tasks are being sent.";
     return `${queued + homeless} task(s) wait for a worker, and none of them may run on this one.`;
@@ -141,7 +141,7 @@ function whyIdle(state: EngineState, worker: WorkerState): string | null {
 }
 
 /** Explains why a worker with assigned tasks runs none, if that is because it is fetching inputs. */
-function whyIdleThough({ metrics }: WorkerState, tasks: number): string | null {
+function fetchingReason({ metrics }: WorkerState, tasks: number): string | null {
   const fetches = numberIn(metrics.get("transfer"), "incoming_count") ?? 0;
   const executing = numberIn(metrics.get("task_counts"), "executing");
   if (executing !== 0 || fetches === 0) return null;

@@ -26,7 +26,7 @@ it("keeps keys and marks in order, however many there are", () => {
 it("removes unwanted entries, and still accepts new ones", () => {
   const given = Array.from({ length: 3_500 }, (_, i) => entry(i));
   const record = recordOf(given);
-  record.keep((mark) => mark >= 1_500);
+  record.retainWhere((mark) => mark >= 1_500);
   record.add(...entry(9_000));
   expect(record.length).toBe(2_001);
   expect([...record.select(all)]).toEqual([...given.slice(1_500), entry(9_000)]);
@@ -36,6 +36,6 @@ it("returns a snapshot from the time of selection", () => {
   const record = recordOf([entry(1), entry(2)]);
   const asked = record.select(all);
   record.add(...entry(3));
-  record.keep((mark) => mark === 3);
+  record.retainWhere((mark) => mark === 3);
   expect([asked.length, [...asked]]).toEqual([2, [entry(1), entry(2)]]);
 });

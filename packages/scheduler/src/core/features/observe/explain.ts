@@ -2,17 +2,17 @@
 // of Dask's cluster dumps. Long parts of a dump are generated during encoding, so it is not an atomic
 // snapshot. Programs must not depend on the wording.
 import { LongValue, type TaskKey, type WireKey, wireKey } from "@acme/protocol";
-import { each, sizeOf } from "../../engine/collections.js";
+import { itemsOf, sizeOf } from "../../engine/collections.js";
 import { flag, isSet, type Task, type WorkerState } from "../../engine/model.js";
-import { expectedWorkers, wanted } from "../../engine/restrictions.js";
+import { describeConstraint, expectedWorkers } from "../../engine/restrictions.js";
 import { type EngineState, storyOf } from "../../engine/state.js";
-import { fits, isNamed, isRunning, validWorkers } from "../../engine/valid-workers.js";
+import { isNamed, isRunning, meetsRestrictions, validWorkers } from "../../engine/valid-workers.js";
 import { coreLimits } from "../../limits.js";
 import { transferUs } from "../../policy/estimates.js";
 import type { TopicEvents } from "../coordination/topics.js";
 import { processMemory } from "../data/memory.js";
-import { shown } from "../waiting.js";
-import { identity, keysIn, type Whereabouts, workerIdentity } from "./status.js";
+import { pythonStr } from "../waiting.js";
+import { identity, keysIn, type SchedulerAddress, workerIdentity } from "./status.js";
 
 /** Explains a task's state in a sentence or two. */
 export function explain(state: EngineState, key: TaskKey): string {
@@ -41,7 +41,7 @@ export function explain(state: EngineState, key: TaskKey): string {
 }
 
 export const addressesOf = (task: Task): string[] =>
-  Array.from(each(task.whoHas), (one) => one.address);
+  Array.from(itemsOf(task.whoHas), (one) => one.address);
 
 function explainReleased(task: Task): string {
   const dependents = sizeOf(task.dependents);
@@ -51,10 +51,10 @@ function explainReleased(task: Task): string {
 function explainWaiting(state: EngineState, task: Task): string {
   const missing: string[] = [];
   let unserved: Task | undefined;
-  for (const dependency of each(task.dependencies)) {
+  for (const dependency of itemsOf(task.dependencies)) {
     if (dependency.whoHas !== null) continue;
-    if (isUnserved(state, dependency)) unserved ??= dependency;
-    if (missing.length < 5) missing.push(`${shown(dependency.key)} (${dependency.state})`);
+    if (hasNoEligibleWorker(state, dependency)) unserved ??= dependency;
+    if (missing.length < 5) missing.push(`${pythonStr(dependency.key)} (${dependency.state})`);
   }
   const more = task.waitingOn - missing.length;
   const others = more > 0 ? ` and ${more} more` : "";
@@ -63,7 +63,7 @@ function explainWaiting(state: EngineState, task: Task): string {
 }
 
 /** Checks whether workers exist, but none may run this ready task. */
-function isUnserved(state: EngineState, task: Task): boolean {
+function hasNoEligibleWorker(state: EngineState, task: Task): boolean {
   if (task.state !== "queued" && task.state !== "no-worker") return false;
   return state.workers.size > 0 && validWorkers(state, task.constraint).size === 0;
 }
@@ -77,27 +77,27 @@ function explainQueued(state: EngineState, task: Task): string {
   if (worker !== null) {
     return `Queued for ${worker.address}, where it would start soonest; ${size} task(s) are queued there.`;
   }
-  if (state.workers.size === 0) return explainNobody(state);
+  if (state.workers.size === 0) return explainNoWorkers(state);
   if (valid.size === 0) return explainNoWorker(state, task);
   const needs = [...(task.constraint.spec.resources?.keys() ?? [])].join(" or ");
   const taken = needs === "" ? "" : ` or have no ${needs} free`;
   return `All workers that may run it are busy${taken}; ${size} task(s) are in this queue.`;
 }
 
-function explainNobody(state: EngineState): string {
+function explainNoWorkers(state: EngineState): string {
   const { coming = 0, why = "" } = expectedWorkers(state) ?? {};
   const others = coming === 0 ? "" : `; ${coming} more expected`;
   return `No worker is connected${others}.${why === "" ? "" : ` The cluster reports: ${why}`}`;
 }
 
 function explainNoWorker(state: EngineState, task: Task): string {
-  if (state.workers.size === 0) return explainNobody(state);
+  if (state.workers.size === 0) return explainNoWorkers(state);
   const { spec } = task.constraint;
   let stopped = 0;
   let why = "";
   let misfit = 0;
   for (const worker of state.workers.values()) {
-    if (fits(spec, worker) && isNamed(spec, worker)) {
+    if (meetsRestrictions(spec, worker) && isNamed(spec, worker)) {
       if (isRunning(worker)) continue;
       stopped += 1;
       if (why === "" && worker.pauseReason !== null) {
@@ -111,7 +111,7 @@ function explainNoWorker(state: EngineState, task: Task): string {
   const named = spec.workers !== undefined && misfit === 0;
   if (named)
     return `None of the workers it is restricted to is connected: ${spec.workers?.join(", ")}.`;
-  return `No worker fits: it needs ${wanted(task.constraint)}.`;
+  return `No worker fits: it needs ${describeConstraint(task.constraint)}.`;
 }
 
 function explainProcessing(state: EngineState, task: Task): string {
@@ -137,21 +137,21 @@ function explainProcessing(state: EngineState, task: Task): string {
 }
 
 function explainErred(task: Task): string {
-  const blame = task.rare?.blame ?? task;
-  const text = blame.rare?.exceptionText ?? "";
+  const blame = task.extras?.blame ?? task;
+  const text = blame.extras?.exceptionText ?? "";
   if (blame === task) return `It failed: ${text}`;
-  return `It cannot run because ${shown(blame.key)} failed: ${text}`;
+  return `It cannot run because ${pythonStr(blame.key)} failed: ${text}`;
 }
 
 type State = EngineState & { topics: TopicEvents };
 
 /** Converts all map keys to strings, as human-readable dump files require. */
-function named(value: unknown, depth = 0): unknown {
+function withStringKeys(value: unknown, depth = 0): unknown {
   if (!(value instanceof Map) || depth > coreLimits.dumpDepth) return value;
   return new Map(
     Array.from(value as Map<unknown, unknown>, ([key, one]) => [
       typeof key === "string" ? key : show(key as WireKey),
-      named(one, depth + 1),
+      withStringKeys(one, depth + 1),
     ]),
   );
 }
@@ -159,7 +159,7 @@ function named(value: unknown, depth = 0): unknown {
 /** @param exclude - parts that are left out, such as `"tasks"` or a field such as `"run_spec"` */
 export function dump(
   state: State,
-  where: Whereabouts,
+  where: SchedulerAddress,
   exclude: readonly string[] = [],
 ): Record<string, unknown> {
   const left = new Set(exclude);
@@ -172,7 +172,7 @@ export function dump(
     workers: () => byName(state.workers.values(), (one) => [one.address, workerFields(one, left)]),
     clients: () => byName(state.clients.values(), (one) => [one.id, clientFields(one)]),
     memory: () => memoryFields([...state.workers.values()]),
-    events: () => named(new Map(state.topics.events)),
+    events: () => withStringKeys(new Map(state.topics.events)),
     extensions: () => ({}),
   };
   const { workers: _, ...about } = identity(state, where, 0);
@@ -195,7 +195,7 @@ function show(key: WireKey): string {
 const quoted = (key: WireKey): string => (typeof key === "string" ? `'${key}'` : show(key));
 
 function taskFields(task: Task, left: ReadonlySet<string>): Record<string, unknown> {
-  const { processing, rare, constraint } = task;
+  const { processing, extras, constraint } = task;
   const { workers = null, resources = null } = constraint.spec;
   const fields: Record<string, unknown> = {
     key: task.wire,
@@ -206,27 +206,27 @@ function taskFields(task: Task, left: ReadonlySet<string>): Record<string, unkno
     dependencies: keysOf(task.dependencies),
     dependents: keysOf(task.dependents),
     who_has: addressesOf(task),
-    who_wants: Array.from(each(task.whoWants), (one) => one.id),
+    who_wants: Array.from(itemsOf(task.whoWants), (one) => one.id),
     processing_on: processing?.worker.address ?? null,
     nbytes: task.nbytes,
     run_id: task.runId,
     retries: task.retries,
-    suspicious: rare?.deaths ?? 0,
+    suspicious: extras?.deaths ?? 0,
     actor: isSet(task, flag.actor),
     worker_restrictions: workers,
     resource_restrictions: resources,
-    exception_text: rare?.exceptionText ?? "",
-    traceback_text: rare?.tracebackText ?? "",
-    erred_on: rare?.erredOn ?? [],
-    annotations: rare?.annotations ?? null,
-    metadata: rare?.metadata ?? null,
+    exception_text: extras?.exceptionText ?? "",
+    traceback_text: extras?.tracebackText ?? "",
+    erred_on: extras?.erredOn ?? [],
+    annotations: extras?.annotations ?? null,
+    metadata: extras?.metadata ?? null,
   };
   for (const name of left) delete fields[name];
   return fields;
 }
 
 const keysOf = (tasks: Task["dependencies"]): WireKey[] =>
-  Array.from(each(tasks), (one) => one.wire);
+  Array.from(itemsOf(tasks), (one) => one.wire);
 
 function groupFields(group: Task["group"]): Record<string, unknown> {
   const dependencies = Array.from(group.dependencies, (one) => one.name);
@@ -243,7 +243,7 @@ function workerFields(worker: WorkerState, left: ReadonlySet<string>): Map<strin
   fields.set("nbytes", worker.heldBytes);
   fields.set("memory", processMemory(worker));
   for (const name of left) fields.delete(name);
-  return named(fields) as Map<string, unknown>;
+  return withStringKeys(fields) as Map<string, unknown>;
 }
 
 type Client = EngineState["clients"] extends Map<unknown, infer C> ? C : never;

@@ -5,7 +5,7 @@ import type { Failure } from "@acme/protocol/dashboard";
 import type { Task } from "../../engine/model.js";
 import type { TurnWith } from "../../engine/turn.js";
 import { coreLimits } from "../../limits.js";
-import { shown } from "../waiting.js";
+import { pythonStr } from "../waiting.js";
 import { isUsersTask } from "./outcomes.js";
 
 export class FailureRecord {
@@ -20,26 +20,27 @@ type Turn = TurnWith<{ failures: FailureRecord }>;
 /** Records a task's error if the task has just failed. */
 export function recordFailure({ state, nowMs }: Turn, task: Task): void {
   if (task.state !== "erred") return;
-  const { rare } = task;
-  if (rare === null || (rare.blame !== null && rare.blame !== task)) return;
+  const { extras } = task;
+  if (extras === null || (extras.blame !== null && extras.blame !== task)) return;
   const { failures } = state;
-  const { failuresKept, failureText } = coreLimits;
+  const { maxFailures, failureText } = coreLimits;
   if (isUsersTask(task.key)) failures.count += 1;
   failures.latest.push({
     atMs: nowMs,
-    key: shortened(shown(task.key), failureText),
+    key: truncateMiddle(pythonStr(task.key), failureText),
     function: task.group.prefix.name,
-    worker: rare.erredOn?.at(-1) ?? "",
-    error: shortened(rare.exceptionText, failureText),
-    traceback: shortened(rare.tracebackText, coreLimits.failureTraceback),
-    arguments: rare.argumentsText === null ? null : shortened(rare.argumentsText, failureText),
+    worker: extras.erredOn?.at(-1) ?? "",
+    error: truncateMiddle(extras.exceptionText, failureText),
+    traceback: truncateMiddle(extras.tracebackText, coreLimits.failureTraceback),
+    arguments:
+      extras.argumentsText === null ? null : truncateMiddle(extras.argumentsText, failureText),
   });
-  if (failures.latest.length < 2 * failuresKept) return;
-  failures.latest.splice(0, failures.latest.length - failuresKept);
+  if (failures.latest.length < 2 * maxFailures) return;
+  failures.latest.splice(0, failures.latest.length - maxFailures);
 }
 
 /** Truncates text in the middle. Returns a copy, so that the original message is not retained. */
-export function shortened(text: string, length: number): string {
+export function truncateMiddle(text: string, length: number): string {
   const half = Math.floor(length / 2);
   const short = text.length <= length ? text : `${text.slice(0, half)} … ${text.slice(-half)}`;
   return short === "" ? "" : ownKey(short as TaskKey);

@@ -3,11 +3,11 @@
 // sampled.
 import { isInternalKey } from "@acme/protocol";
 import type { GraphNode, GraphView } from "@acme/protocol/dashboard";
-import { each } from "../../engine/collections.js";
+import { itemsOf } from "../../engine/collections.js";
 import type { Task, TaskPrefix } from "../../engine/model.js";
 import { byName, type EngineState } from "../../engine/state.js";
 import { coreLimits } from "../../limits.js";
-import { shown } from "../waiting.js";
+import { pythonStr } from "../waiting.js";
 
 /** Builds the graph view. The caller may pause at each yield. */
 export function graphView(state: EngineState): Generator<undefined, GraphView> {
@@ -20,12 +20,12 @@ function* taskGraph({ tasks }: EngineState): Generator<undefined, GraphView> {
   const places = new Map(users.map((task, place) => [task, place]));
   const edges: [number, number, number][] = [];
   const nodes = Array.from(places, ([task, place]): GraphNode => {
-    for (const dependency of each(task.dependencies)) {
+    for (const dependency of itemsOf(task.dependencies)) {
       const from = places.get(dependency);
       if (from !== undefined) edges.push([from, place, 1]);
     }
     const { name } = task.group.prefix;
-    return { name: shown(task.key), function: name, states: { [task.state]: 1 } };
+    return { name: pythonStr(task.key), function: name, states: { [task.state]: 1 } };
   });
   return { of: "tasks", nodes, edges, looked: nodes.length, total: nodes.length };
 }
@@ -69,7 +69,7 @@ function* functionGraph(state: EngineState): Generator<undefined, GraphView> {
 function neededBy(task: Task, places: ReadonlyMap<TaskPrefix, number>): Set<number> {
   const found = new Set<number>();
   let left: number = coreLimits.graphInputs;
-  for (const { group } of each(task.dependencies)) {
+  for (const { group } of itemsOf(task.dependencies)) {
     const place = places.get(group.prefix);
     if (place !== undefined) found.add(place);
     if (--left === 0) break;

@@ -134,10 +134,10 @@ export function endHistory({ state }: Turn, worker: WorkerState): void {
   state.histories.workers.delete(worker);
 }
 
-const nothing: History = { atMs: [], columns: {} };
+const emptyHistory: History = { atMs: [], columns: {} };
 
 /** Returns the cluster's samples taken after `afterMs`. */
 export const historyOf = (
   { histories }: EngineState & { histories: Histories },
   afterMs = 0,
-): History => histories.cluster?.since(afterMs) ?? nothing;
+): History => histories.cluster?.since(afterMs) ?? emptyHistory;

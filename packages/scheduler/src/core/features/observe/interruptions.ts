@@ -3,7 +3,7 @@
 // whether the retry would be killed too.
 import { interruptionsTopic } from "@acme/protocol";
 import type { Task, WorkerState } from "../../engine/model.js";
-import { reserveIfSilent } from "../../engine/reserved-tasks.js";
+import { reserveIfUnresponsive } from "../../engine/reserved-tasks.js";
 import type { RunEnd, TurnWith } from "../../engine/turn.js";
 import { logEvent, type TopicEvents } from "../coordination/topics.js";
 import type { Timeline } from "./timeline.js";
@@ -35,7 +35,7 @@ export function recordInterrupted(turn: Turn, lost: WorkerState): void {
   const nowMs = turn.nowMs - turn.state.settings.startedMs;
   const running = startedTasks(turn, lost);
   const tasks = running.map(({ task }) => task);
-  reserveIfSilent(turn, lost, tasks);
+  reserveIfUnresponsive(turn, lost, tasks);
   for (const { task, startMs } of running) {
     logInterruption(turn, {
       key: task.key,

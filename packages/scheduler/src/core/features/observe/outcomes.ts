@@ -35,7 +35,7 @@ export function countTask(
   const failed = task.state === "erred" ? 1 : 0;
   if (done + failed === 0 || !isUsersTask(task.key)) return;
   countEnded(state.outcomes, task.group.prefix.name, done, failed);
-  if ((task.rare?.blame ?? task) !== task) state.outcomes.skipped += failed;
+  if ((task.extras?.blame ?? task) !== task) state.outcomes.skipped += failed;
 }
 
 export function countEnded(outcomes: Outcomes, name: string, done: number, failed: number): void {

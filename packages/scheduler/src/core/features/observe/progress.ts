@@ -1,7 +1,7 @@
 // Tracks how many of the tasks needed for a set of keys are done, for progress bars. The unfinished tasks
 // are polled periodically. Corresponds to Dask's Progress and MultiProgress.
 import { keySplit, type TaskKey, type WireKey } from "@acme/protocol";
-import { each } from "../../engine/collections.js";
+import { itemsOf } from "../../engine/collections.js";
 import type { Task } from "../../engine/model.js";
 import type { EngineState } from "../../engine/state.js";
 import { type TurnWith, wakeBy } from "../../engine/turn.js";
@@ -22,15 +22,15 @@ export class Watches {
   nextMs = Number.POSITIVE_INFINITY;
 }
 
-type Watched = Extract<FeatureEvent, { type: "watched" }>;
+type WatchEvent = Extract<FeatureEvent, { type: "watched" }>;
 
 /** Adds a watcher. Reports begin once its keys are known. */
-export function watch({ state, nowMs }: Turn, { watchId, request }: Watched): void {
+export function watch({ state, nowMs }: Turn, { watchId, request }: WatchEvent): void {
   state.watches.open.set(watchId, { request, progress: null, nextMs: nowMs });
   state.watches.nextMs = nowMs;
 }
 
-export function unwatch({ state }: Turn, { watchId }: Pick<Watched, "watchId">): void {
+export function unwatch({ state }: Turn, { watchId }: Pick<WatchEvent, "watchId">): void {
   state.watches.open.delete(watchId);
 }
 
@@ -104,7 +104,7 @@ const noSpan: Span = ["default", "default"];
 
 /** Reads a task's span from its annotations, which list the names and ids of all enclosing spans. */
 function spanOfTask(task: Task): Span {
-  const annotations: unknown = task.rare?.annotations;
+  const annotations: unknown = task.extras?.annotations;
   const span = annotations instanceof Map ? (annotations.get("span") as unknown) : undefined;
   if (!(span instanceof Map)) return noSpan;
   const [names, ids] = [span.get("name"), span.get("ids")] as unknown[];
@@ -130,7 +130,7 @@ export function beginProgress(
     if (task === undefined) return null;
     tasks.push(task);
   }
-  const counted = needed(tasks, complete);
+  const counted = withDependencies(tasks, complete);
   for (const task of tasks) counted.add(task);
   const all = new Map<string, number>();
   const spanOf = bySpans ? new Map<TaskKey, string>() : null;
@@ -146,21 +146,21 @@ export function beginProgress(
     all.set(name, (all.get(name) ?? 0) + 1);
   }
   const remaining = new Set<TaskKey>();
-  for (const { key } of complete ? needed(tasks, false) : counted) remaining.add(key);
+  for (const { key } of complete ? withDependencies(tasks, false) : counted) remaining.add(key);
   const targets = new Set(keys);
   const total = counted.size;
   return { all, total, remaining, spanOf, spans, targets, status: null, error: null };
 }
 
 /** Returns the tasks and all their dependencies. Finished tasks are included only with `complete`. */
-function needed(tasks: readonly Task[], complete: boolean): Set<Task> {
+function withDependencies(tasks: readonly Task[], complete: boolean): Set<Task> {
   const found = new Set<Task>();
   const stack = [...tasks];
   for (let task = stack.pop(); task !== undefined; task = stack.pop()) {
     if (found.has(task) || (!complete && task.whoHas !== null)) continue;
     found.add(task);
     if (!complete && task.state === "erred") continue;
-    for (const dependency of each(task.dependencies)) stack.push(dependency);
+    for (const dependency of itemsOf(task.dependencies)) stack.push(dependency);
   }
   return found;
 }
@@ -172,7 +172,7 @@ export function followProgress(state: EngineState, progress: Progress): void {
   for (const key of remaining) {
     const task = state.tasks.get(key);
     if (task?.state === "erred") {
-      fail(progress, task.wire, task.rare?.blame?.rare?.exception ?? task.rare?.exception);
+      fail(progress, task.wire, task.extras?.blame?.extras?.exception ?? task.extras?.exception);
     } else if (task === undefined && targets.has(key)) {
       // A forgotten target was cancelled. Other tasks are forgotten normally after use.
       fail(progress, key, true);

@@ -9,13 +9,13 @@ import {
   wireKey,
 } from "@acme/protocol";
 import type { Task } from "../../engine/model.js";
-import { type RunEnd, refuse, reply, type TurnWith } from "../../engine/turn.js";
+import { type RunEnd, rejectRequest, reply, type TurnWith } from "../../engine/turn.js";
 import { coreLimits } from "../../limits.js";
-import { type Asked, type Extensions, hasRoomForName } from "../waiting.js";
+import { type Extensions, hasRoomForName, type PendingRequestOf } from "../waiting.js";
 
 type Turn = TurnWith<{
   extensions: Extensions;
-  collected: Collected;
+  collected: CollectedMetadata;
   taskStream: TaskStream | null;
 }>;
 
@@ -32,7 +32,7 @@ interface Kind extends Pick<Finished, "type" | "typename"> {
 }
 
 /** Fields that few runs have. */
-interface Rest {
+interface RunExtras {
   /** The run's time spans, or null in the usual case of a single plain span. */
   spans: readonly Span[] | null;
   metadata: unknown;
@@ -47,7 +47,7 @@ interface Part {
   startS: number[];
   stopS: number[];
   nbytes: number[];
-  rest: Map<number, Rest>;
+  extras: Map<number, RunExtras>;
 }
 
 /** Packed once the part is full, because separate strings take more memory than all other columns. */
@@ -79,9 +79,9 @@ export function recordRun(
   if (stream === null) return;
   const { startstops } = message;
   const span = usualSpan(startstops);
-  const rest = restOf(message, span === null ? startstops : null);
+  const rest = extrasOf(message, span === null ? startstops : null);
   const part = openPart(stream);
-  if (rest !== null) part.rest.set(part.length, rest);
+  if (rest !== null) part.extras.set(part.length, rest);
   part.length += 1;
   part.kinds.push(kindOf(stream, worker, span?.action ?? "", message));
   part.startS.push(span?.startS ?? 0);
@@ -104,12 +104,12 @@ function openPart(stream: TaskStream): Part {
   if (parts.length * taskStreamPart > taskStreamLength) parts.shift();
   const columns = { kinds: [], startS: [], stopS: [], nbytes: [] };
   const texts = { keys: [], stimuli: [] };
-  const part: Part = { length: 0, texts, ...columns, rest: new Map() };
+  const part: Part = { length: 0, texts, ...columns, extras: new Map() };
   parts.push(part);
   return part;
 }
 
-function restOf(message: RunEnd, spans: Rest["spans"]): Rest | null {
+function extrasOf(message: RunEnd, spans: RunExtras["spans"]): RunExtras | null {
   if (message.op === "task-erred") {
     const { exception_text, traceback_text } = message;
     return { spans, metadata: null, failure: { exception_text, traceback_text } };
@@ -161,7 +161,7 @@ function lastStop(startstops: readonly Span[]): number {
 function onWire(part: Part, texts: Texts, at: number): Record<string, unknown> {
   const key = wireKey(texts.keys[at] as TaskKey);
   const { worker, thread, status, action, type, typename } = part.kinds[at] as Kind;
-  const rest = part.rest.get(at);
+  const rest = part.extras.get(at);
   const span = new Map<string, unknown>([
     ["action", action],
     ["start", part.startS[at]],
@@ -189,7 +189,7 @@ export function runsIn(stream: TaskStream | null, query: StreamQuery): LongValue
   // Copy the list, because the stream may drop or add parts while the reply is encoded.
   const parts = [...stream.parts];
   const { taskStreamPart: size } = coreLimits;
-  const [first, end] = selected(stream, query);
+  const [first, end] = selectedRange(stream, query);
   const places = Array.from({ length: Math.max(0, end - first) }, (_, i) => first + i);
   let open: Part | undefined;
   let texts: Texts | undefined;
@@ -208,8 +208,8 @@ function textsOf({ texts }: Part): Texts {
 }
 
 /** Returns the range that a query selects, as indices into the retained runs. */
-function selected(stream: TaskStream, query: StreamQuery): [first: number, end: number] {
-  const kept = keptRuns(stream);
+function selectedRange(stream: TaskStream, query: StreamQuery): [first: number, end: number] {
+  const kept = retainedRuns(stream);
   const bounded = (place: number) => Math.min(Math.max(0, place), kept);
   if (query.startIndex !== undefined) {
     return [bounded(query.startIndex - (stream.index - kept)), kept];
@@ -223,7 +223,7 @@ function selected(stream: TaskStream, query: StreamQuery): [first: number, end: 
   return [bounded(start ?? 0), bounded(stop ?? kept)];
 }
 
-function keptRuns({ parts }: TaskStream): number {
+function retainedRuns({ parts }: TaskStream): number {
   const last = parts.at(-1);
   return last === undefined ? 0 : (parts.length - 1) * coreLimits.taskStreamPart + last.length;
 }
@@ -232,7 +232,7 @@ function keptRuns({ parts }: TaskStream): number {
 function firstStopping(stream: TaskStream, seconds: number): number {
   const { taskStreamPart: size } = coreLimits;
   let left = 0;
-  let right = keptRuns(stream);
+  let right = retainedRuns(stream);
   while (left < right) {
     const middle = (left + right) >> 1;
     const part = stream.parts[Math.floor(middle / size)] as Part;
@@ -243,7 +243,7 @@ function firstStopping(stream: TaskStream, seconds: number): number {
 }
 
 /** The metadata of tasks submitted while a collector was active. */
-export class Collected {
+export class CollectedMetadata {
   /** The number of collectors ever started, which is also the sequence number of the newest. */
   started = 0;
   /** Unfinished tasks, each with the value of `started` when it was submitted. */
@@ -254,7 +254,7 @@ export class Collected {
   metadata: Map<TaskKey, { readonly started: number; readonly metadata: unknown }> = new Map();
 }
 
-export function startCollecting(turn: Turn, asked: Asked<"start_task_metadata">): void {
+export function startCollecting(turn: Turn, asked: PendingRequestOf<"start_task_metadata">): void {
   if (!hasRoomForName(turn, asked)) return;
   const { collected, extensions } = turn.state;
   const { name } = asked.request;
@@ -264,13 +264,13 @@ export function startCollecting(turn: Turn, asked: Asked<"start_task_metadata">)
   reply(turn, asked.requestId, null);
 }
 
-export function stopCollecting(turn: Turn, asked: Asked<"stop_task_metadata">): void {
+export function stopCollecting(turn: Turn, asked: PendingRequestOf<"stop_task_metadata">): void {
   const { collected, extensions } = turn.state;
   const name = asked.request.name ?? "";
   const first = extensions.collectors.get(name);
   if (first === undefined) {
     const text = `Expected to find exactly one CollectTaskMetaDataPlugin with name ${name} but found 0.`;
-    refuse(turn, asked.requestId, text, "ValueError");
+    rejectRequest(turn, asked.requestId, text, "ValueError");
     return;
   }
   const ended = collected.ended.select((mark) => Math.abs(mark) >= first);
@@ -301,7 +301,7 @@ function stop({ state }: Turn, name: string): void {
   const [oldest = Number.POSITIVE_INFINITY] = collectors.values();
   if (oldest < gone) return;
   for (const [key, started] of awaited) if (started < oldest) awaited.delete(key);
-  ended.keep((mark) => Math.abs(mark) >= oldest);
+  ended.retainWhere((mark) => Math.abs(mark) >= oldest);
   for (const [key, recorded] of metadata) if (recorded.started < oldest) metadata.delete(key);
 }
 
@@ -322,7 +322,7 @@ export function collect({ state: { collected } }: Turn, task: Task): void {
   if (started === undefined) return;
   awaited.delete(task.key);
   ended.add(task.key, task.state === "erred" ? -started : started);
-  const recorded = task.rare?.metadata;
+  const recorded = task.extras?.metadata;
   if (recorded === undefined || recorded === null) metadata.delete(task.key);
   else metadata.set(task.key, { started, metadata: recorded });
 }
@@ -365,7 +365,7 @@ export class EndedTasks {
   }
 
   /** Removes the entries whose mark does not satisfy a predicate. */
-  keep(isKept: (mark: number) => boolean): void {
+  retainWhere(isKept: (mark: number) => boolean): void {
     const parts: EndedPart[] = [];
     this.length = 0;
     for (const part of this.parts) {

@@ -5,9 +5,9 @@ import type { LongRun } from "@acme/protocol/dashboard";
 import { codeOf, type Task, type TaskPrefix } from "../../engine/model.js";
 import type { EngineState } from "../../engine/state.js";
 import { coreLimits } from "../../limits.js";
-import { shown } from "../waiting.js";
+import { pythonStr } from "../waiting.js";
 import { type Activities, inputsOfCall } from "./activities.js";
-import { shortened } from "./failures.js";
+import { truncateMiddle } from "./failures.js";
 import type { Timeline } from "./timeline.js";
 
 type State = EngineState & { activities: Activities; timeline: Timeline };
@@ -44,7 +44,7 @@ export function longestRuns(state: State): LongRun[] {
     const { name, durationUs } = group.prefix;
     const call = run.call ?? callOfKey(key) ?? null;
     return {
-      key: shortened(shown(key), coreLimits.failureText),
+      key: truncateMiddle(pythonStr(key), coreLimits.failureText),
       function: name.slice(0, coreLimits.statusText),
       call,
       inputs: inputsOfCall(state.activities, mapOfKey(key), call),

@@ -2,7 +2,7 @@
 // compare those counts with the tasks after every step.
 import { expect, it } from "vitest";
 import { play } from "../../../scenarios/run.js";
-import { keepNotice, type Notice } from "../../engine/state.js";
+import { addNotice, type Notice } from "../../engine/state.js";
 import { coreLimits } from "../../limits.js";
 import { status } from "./status.js";
 
@@ -50,8 +50,8 @@ it("lists a limited number of log lines, latest first", () => {
   ]);
   const notices: Notice[] = [];
   for (let i = 0; i < 1000; i++) {
-    keepNotice(notices, { level: "info", event: "x", text: String(i) }, i);
-    expect(notices.length).toBeLessThanOrEqual(2 * coreLimits.noticesKept);
+    addNotice(notices, { level: "info", event: "x", text: String(i) }, i);
+    expect(notices.length).toBeLessThanOrEqual(2 * coreLimits.maxNotices);
   }
   expect(notices.at(-1)?.text).toBe("999");
 });

@@ -16,7 +16,7 @@ import { longestRuns, openTasks, timeLeftMs } from "./running.js";
 import type { Timeline } from "./timeline.js";
 
 /** The scheduler's address and service ports, supplied by its server. */
-export interface Whereabouts {
+export interface SchedulerAddress {
   address: string;
   services?: Record<string, number>;
 }
@@ -43,7 +43,7 @@ export function workerIdentity(worker: WorkerState): Map<string, unknown> {
 }
 
 /** Returns Dask's description of the cluster, with the first `workersListed` workers (−1 for all). */
-export function identity(state: EngineState, where: Whereabouts, workersListed = -1) {
+export function identity(state: EngineState, where: SchedulerAddress, workersListed = -1) {
   const workers = new Map<string, Map<string, unknown>>();
   let memory = 0;
   for (const worker of state.workers.values()) memory += worker.memoryLimitBytes ?? 0;
@@ -132,7 +132,7 @@ function functionsOf(state: State): Pick<Status, "functions" | "functionCount" |
       return {
         name: prefix.name.slice(0, coreLimits.statusText),
         states: byName(prefix.states),
-        made: ofMaps === undefined ? prefix.made : ofMaps.done + ofMaps.failed + open,
+        made: ofMaps === undefined ? prefix.created : ofMaps.done + ofMaps.failed + open,
         failed: (ofMaps ?? prefix).failed,
         open,
         durationMs: prefix.durationUs < 0 ? null : prefix.durationUs / 1000,
@@ -189,27 +189,27 @@ export function workerStatus(worker: WorkerState): WorkerStatus {
 }
 
 /** Address, name, status, seconds of work under way, bytes held. */
-type WorkerSightRow = [string, string, string, number, number];
+type WorkerSummaryRow = [string, string, string, number, number];
 
-export interface WorkerSights {
+export interface WorkerSummaries {
   /** Changes when a worker joins, leaves or changes status, but not when its load changes. */
   version: string;
   /** Null if the caller's version is still current. */
-  workers: WorkerSightRow[] | null;
+  workers: WorkerSummaryRow[] | null;
   /** A lower estimate of the shortest waiting task's duration, in seconds. */
   next_task: number;
 }
 
-export function workerSights(state: EngineState, since?: string): WorkerSights {
+export function workerSummaries(state: EngineState, since?: string): WorkerSummaries {
   const { id, incarnation } = state.settings;
   const version = `${id} ${incarnation} ${state.workersVersion}`;
   const next_task = nextTaskUs(state) / 1e6;
   if (since === version) return { version, workers: null, next_task };
-  const workers = Array.from(state.workers.values(), (worker): WorkerSightRow => {
+  const workers = Array.from(state.workers.values(), (worker): WorkerSummaryRow => {
     const { address, name, leaving, status, occupancyUs, heldBytes } = worker;
-    const { own, drain } = state.retiring.get(worker) ?? {};
+    const { isSelfInitiated, drain } = state.retiring.get(worker) ?? {};
     // `finishing`: the worker has been warned of the time limit of its job.
-    const now = own && drain ? "finishing" : leaving ? "closing_gracefully" : status;
+    const now = isSelfInitiated && drain ? "finishing" : leaving ? "closing_gracefully" : status;
     return [address, String(name), now, occupancyUs / 1e6, heldBytes];
   });
   return { version, workers, next_task };
@@ -218,8 +218,8 @@ export function workerSights(state: EngineState, since?: string): WorkerSights {
 /** Returns 0 if no task waits. A function without a finished task uses its running time so far. */
 function nextTaskUs({ prefixes }: EngineState): number {
   let shortestUs = Number.POSITIVE_INFINITY;
-  for (const { unplaced, durationUs, runningUs } of prefixes.values()) {
-    if ([...unplaced.values()].every((count) => count === 0)) continue;
+  for (const { unassigned, durationUs, runningUs } of prefixes.values()) {
+    if ([...unassigned.values()].every((count) => count === 0)) continue;
     shortestUs = Math.min(shortestUs, durationUs < 0 ? runningUs : durationUs);
   }
   return Number.isFinite(shortestUs) ? shortestUs : 0;

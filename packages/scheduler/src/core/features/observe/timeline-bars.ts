@@ -99,7 +99,7 @@ export class Bars {
   /** Adds a bar, and takes ownership of the object. A lane's bars must be added in time order. */
   add(bar: Bar): void {
     const last = this.growing[bar.lane];
-    if (last !== undefined && this.#areOne(last, bar)) {
+    if (last !== undefined && this.#shouldMerge(last, bar)) {
       join(last, bar);
       return;
     }
@@ -114,12 +114,12 @@ export class Bars {
    * merged only if they fit within `resolutionMs` together, so a lane has just a few bars per interval of
    * that length.
    */
-  #areOne(last: Bar, next: Bar): boolean {
+  #shouldMerge(last: Bar, next: Bar): boolean {
     const { resolutionMs } = this;
     if (next.startMs - last.stopMs >= resolutionMs) return false;
     if (next.busyMs >= resolutionMs * next.count) return false;
     if (last.busyMs >= resolutionMs * last.count) return false;
-    return isAlike(last, next) || next.stopMs - last.startMs < resolutionMs;
+    return isMergeable(last, next) || next.stopMs - last.startMs < resolutionMs;
   }
 }
 
@@ -131,7 +131,7 @@ export function openPart(parts: BarPart[]): BarPart {
 }
 
 /** Failed and successful runs can be merged, because the bar keeps a count of failures. */
-const isAlike = (a: Bar, b: Bar): boolean =>
+const isMergeable = (a: Bar, b: Bar): boolean =>
   a.function === b.function &&
   (a.kind === b.kind || (a.kind <= kindOf.failed && b.kind <= kindOf.failed));
 
@@ -170,7 +170,7 @@ export function coarserMs({ parts, resolutionMs }: Bars): number {
 const sampleOffsets = Array.from({ length: 8 }, (_, i) => (i * BarColumns.capacity) / 8);
 
 /** Rebuilds bars at a coarser resolution, a few parts at a time, while the source keeps growing. */
-export class Condensing {
+export class Compaction {
   readonly from: Bars;
   readonly to: Bars;
   /** Each lane's new index, or −1 if it is dropped. Null if all lanes are kept. */
@@ -186,18 +186,18 @@ export class Condensing {
   }
 
   /** Processes up to `parts` parts. Returns true when done, after which the source must not change. */
-  goOn(parts: number): boolean {
+  advance(parts: number): boolean {
     const { parts: all, growing } = this.from;
     const full = all.length - (all.at(-1)?.length === BarColumns.capacity ? 0 : 1);
     const end = Math.min(full, this.#next + parts);
-    for (; this.#next < end; this.#next++) this.#take((all[this.#next] as BarPart).bars());
+    for (; this.#next < end; this.#next++) this.#addBars((all[this.#next] as BarPart).bars());
     if (this.#next < full) return false;
-    this.#take(all[full]?.bars() ?? []);
-    this.#take(growing);
+    this.#addBars(all[full]?.bars() ?? []);
+    this.#addBars(growing);
     return true;
   }
 
-  #take(bars: Iterable<Bar | undefined>): void {
+  #addBars(bars: Iterable<Bar | undefined>): void {
     for (const bar of bars) {
       if (bar === undefined) continue;
       if (this.lanes !== null) bar.lane = this.lanes[bar.lane] as number;

@@ -12,7 +12,7 @@ import {
   timelinePartsPerAnswer,
 } from "@acme/protocol/dashboard";
 import type { EngineState } from "../../engine/state.js";
-import { placeOf, type Timeline } from "./timeline.js";
+import { functionIndexOf, type Timeline } from "./timeline.js";
 import { type Bar, type BarPart, kindOf, openPart } from "./timeline-bars.js";
 
 type State = EngineState & { readonly timeline: Timeline };
@@ -41,8 +41,8 @@ export function timelineOf(state: State, query: TimelineQuery = {}): TimelineVie
   return {
     ...frameOf(state),
     parts: parts.map((part, i) => partView(part, first + i)),
-    growing: packed(bars.growing),
-    spent: spentBy(state.timeline),
+    growing: packBars(bars.growing),
+    spent: timeSpentOf(state.timeline),
   };
 }
 
@@ -52,7 +52,12 @@ export function* timelineSince(state: State, sinceMs: number): Generator<undefin
   const { bars } = timeline;
   if (sinceMs <= settings.startedMs) {
     const parts = bars.parts.map(partView);
-    return { ...frameOf(state), parts, growing: packed(bars.growing), spent: spentBy(timeline) };
+    return {
+      ...frameOf(state),
+      parts,
+      growing: packBars(bars.growing),
+      spent: timeSpentOf(timeline),
+    };
   }
   const counts = timeline.counts.map(() => 0);
   const spentMs = timeline.counts.map(() => 0);
@@ -71,8 +76,8 @@ export function* timelineSince(state: State, sinceMs: number): Generator<undefin
     for (const bar of part.bars()) if (isMeant(bar)) openPart(parts).show(bar);
     yield;
   }
-  const growing = packed(bars.growing.filter(isMeant));
-  const spent = spentBy({ counts, spentMs });
+  const growing = packBars(bars.growing.filter(isMeant));
+  const spent = timeSpentOf({ counts, spentMs });
   return { ...frameOf(state), parts: parts.map(partView), growing, spent };
 }
 
@@ -87,7 +92,7 @@ function frameOf(state: State): Omit<TimelineView, "parts" | "growing" | "spent"
     functions: [...functions.keys()],
     submitters: submitters.map((place) => (place < 0 ? null : place)),
     lanes,
-    running: packed(runningBars(timeline, nowMs - settings.startedMs)),
+    running: packBars(runningBars(timeline, nowMs - settings.startedMs)),
     leftOut,
   };
 }
@@ -98,7 +103,7 @@ const partView = ({ length, columns }: BarPart, index: number): Parts[number] =>
   memory: columns.memory,
 });
 
-function packed(bars: Iterable<Bar | undefined>): Parts {
+function packBars(bars: Iterable<Bar | undefined>): Parts {
   const parts: BarPart[] = [];
   for (const bar of bars) if (bar !== undefined) openPart(parts).show(bar);
   return parts.map(partView);
@@ -112,14 +117,14 @@ function* runningBars(timeline: Timeline, untilMs: number): Generator<Bar> {
       if (processing?.worker.address !== address) continue;
       const stopMs = Math.max(startMs, untilMs);
       const kind = processing.longRunning ? kindOf.waiting : kindOf.compute;
-      const place = placeOf(timeline, group.prefix.name);
+      const place = functionIndexOf(timeline, group.prefix.name);
       const span = { startMs, stopMs, busyMs: stopMs - startMs };
       yield { lane, ...span, function: place, kind, count: 0, failed: 0, key };
     }
   }
 }
 
-function spentBy({ counts, spentMs }: Pick<Timeline, "counts" | "spentMs">): TimeSpent[] {
+function timeSpentOf({ counts, spentMs }: Pick<Timeline, "counts" | "spentMs">): TimeSpent[] {
   return counts.flatMap((count, i) => {
     if (count === 0) return [];
     const kind = barKinds[i % barKinds.length] as BarKind;

@@ -10,7 +10,7 @@ import { coreLimits } from "../../limits.js";
 import { newOutbox } from "../../outbox.js";
 import { openOf } from "../../policy/open-workers.js";
 import { newState, type SchedulerState } from "../table.js";
-import { endLanes, makeRoom, recordBars } from "./timeline.js";
+import { compactIfFull, endLanes, recordBars } from "./timeline.js";
 import { keyOfBar, type TimelineView, timelineOf, timelineSince } from "./timeline-view.js";
 
 const startedMs = 1_800_000_000_000;
@@ -193,7 +193,7 @@ it("fits any history in bounded space, merging bars incrementally", () => {
     stage.ran(`f${Math.floor(i / 1_000) % 3}-${i}`, atMs, atMs + 10, { link: 1 + (i % 20) });
     if (i % 100 !== 0) continue;
     const begun = process.cpuUsage();
-    makeRoom(stage.turn);
+    compactIfFull(stage.turn);
     const { user, system } = process.cpuUsage(begun);
     longestMs = Math.max(longestMs, (user + system) / 1_000);
   }
@@ -259,7 +259,7 @@ it("forgets the threads of workers that are long gone when there are too many", 
     ];
     recordBars(stage.turn, stage.task("f-1"), other, { op: "task-finished", startstops } as never);
     endLanes(stage.turn, other);
-    makeRoom(stage.turn);
+    compactIfFull(stage.turn);
   }
   expect(timeline.lanes.length).toBeLessThan(coreLimits.timelineLanes);
   expect(timeline.lanes.at(-1)?.worker).toBe(`tcp://10.9.9.9:${coreLimits.timelineLanes + 99}`);

@@ -7,7 +7,7 @@ import { getOrInsert } from "@acme/runtime/values";
 import type { Task, WorkerState } from "../../engine/model.js";
 import type { Heartbeat, RunEnd, TurnWith } from "../../engine/turn.js";
 import { coreLimits } from "../../limits.js";
-import { type Bar, Bars, Condensing, coarserMs, kindOf } from "./timeline-bars.js";
+import { type Bar, Bars, Compaction, coarserMs, kindOf } from "./timeline-bars.js";
 
 type Turn = TurnWith<{ timeline: Timeline }>;
 
@@ -15,7 +15,7 @@ export class Timeline {
   /** Incremented whenever the bars are rebuilt. */
   epoch = 0;
   bars = new Bars(coreLimits.timelineResolutionMs);
-  condensing: Condensing | null = null;
+  compaction: Compaction | null = null;
   lanes: TimelineLane[] = [];
   workers: Map<string, WorkerLanes> = new Map();
   functions: Map<string, number> = new Map();
@@ -51,7 +51,7 @@ class WorkerLanes {
   running: RunningTask[] = [];
   /** The current call of each map task, if the worker reports it. */
   calls: Heartbeat["calls"];
-  isGone = false;
+  hasLeft = false;
   readonly address: string;
 
   constructor(address: string) {
@@ -87,7 +87,7 @@ export function recordBars(turn: Turn, task: Task, worker: WorkerState, message:
     const bar = { lane: 0, startMs, stopMs, busyMs, function: place, kind, count: 1, failed, key };
     if (kind > kindOf.failed) add(timeline, lanes.moves, lanes, bar);
     else if (task.processing?.longRunning === true) {
-      addWaiting(timeline, lanes, bar, task.processing.leftSlotMs - settings.startedMs);
+      addWaiting(timeline, lanes, bar, task.processing.secededAtMs - settings.startedMs);
     } else add(timeline, lanes.threads, lanes, bar);
   }
 }
@@ -146,7 +146,7 @@ function newLane({ lanes }: Timeline, { address }: WorkerLanes, group: LaneGroup
 
 function lanesOf({ workers }: Timeline, { address, nthreads }: WorkerState): WorkerLanes {
   const lanes = getOrInsert(workers, address, () => new WorkerLanes(address));
-  lanes.isGone = false;
+  lanes.hasLeft = false;
   lanes.threads.most = Math.max(1, nthreads);
   return lanes;
 }
@@ -154,7 +154,7 @@ function lanesOf({ workers }: Timeline, { address, nthreads }: WorkerState): Wor
 const otherFunctions = "other functions";
 
 /** Returns the index of a function that has already been registered. */
-export const placeOf = ({ functions }: Timeline, prefix: string): number =>
+export const functionIndexOf = ({ functions }: Timeline, prefix: string): number =>
   functions.get(prefix) ?? (functions.get(otherFunctions) as number);
 
 /** Registers a function and returns its index. Functions beyond the limit share the last index. */
@@ -189,7 +189,7 @@ function clockErrorMs(startstops: RunEnd["startstops"], nowMs: number): number {
 }
 
 /** Assigns lanes to the running tasks in a heartbeat, so that long tasks are shown before they end. */
-export function noteRunning(
+export function recordRunning(
   turn: Turn,
   worker: WorkerState,
   { executing, calls }: Heartbeat,
@@ -211,7 +211,7 @@ export function noteRunning(
     if (task === undefined || processing?.worker !== worker || !(seconds >= 0)) continue;
     if (isInternalKey(task.key)) continue;
     const group = processing.longRunning ? lanes.waiting : lanes.threads;
-    const sinceMs = processing.longRunning ? processing.leftSlotMs : turn.nowMs - seconds * 1000;
+    const sinceMs = processing.longRunning ? processing.secededAtMs : turn.nowMs - seconds * 1000;
     const known = before.get(task);
     if (known !== undefined && group.lanes.includes(known.lane)) {
       lanes.running.push(known);
@@ -229,7 +229,7 @@ export function noteRunning(
 }
 
 /** Records which function submitted these tasks, so that users can see what it is waiting for. */
-export function noteSubmitter(
+export function recordSubmitter(
   turn: Turn,
   tasks: readonly Task[],
   submittedBy: TaskKey | null,
@@ -264,33 +264,33 @@ export function endLanes({ state, nowMs }: Turn, worker: WorkerState): void {
       add(timeline, lanes.waiting, lanes, { ...bar, kind: kindOf.waiting });
     else add(timeline, lanes.threads, lanes, { ...bar, kind: kindOf.failed });
   }
-  lanes.isGone = true;
+  lanes.hasLeft = true;
   lanes.running = [];
 }
 
 /** Merges bars when there are too many, spreading the work over several steps. */
-export function makeRoom({ state: { timeline } }: Turn): void {
-  const { bars, lanes, condensing } = timeline;
+export function compactIfFull({ state: { timeline } }: Turn): void {
+  const { bars, lanes, compaction } = timeline;
   const { timelineParts, timelineLanes } = coreLimits;
-  if (condensing === null) {
+  if (compaction === null) {
     if (bars.parts.length <= timelineParts && lanes.length < timelineLanes) return;
-    const kept = lanes.length < timelineLanes ? null : keptLanes(timeline);
+    const kept = lanes.length < timelineLanes ? null : renumberLanes(timeline);
     const isFull = bars.parts.length > timelineParts;
     if (!isFull && kept === null) return;
     const resolutionMs = isFull ? coarserMs(bars) : bars.resolutionMs;
-    timeline.condensing = new Condensing(bars, resolutionMs, kept);
+    timeline.compaction = new Compaction(bars, resolutionMs, kept);
     return;
   }
-  const isDone = condensing.goOn(coreLimits.timelinePartsPerStep);
-  const { to } = condensing;
+  const isDone = compaction.advance(coreLimits.timelinePartsPerStep);
+  const { to } = compaction;
   if (to.parts.length > timelineParts / 2) {
-    timeline.condensing = new Condensing(bars, to.resolutionMs * 2, condensing.lanes);
+    timeline.compaction = new Compaction(bars, to.resolutionMs * 2, compaction.lanes);
   } else if (isDone) {
     timeline.bars = to;
-    timeline.condensing = null;
+    timeline.compaction = null;
     timeline.epoch += 1;
-    timeline.leftOut += condensing.leftOut;
-    if (condensing.lanes !== null) renumber(timeline, condensing.lanes);
+    timeline.leftOut += compaction.leftOut;
+    if (compaction.lanes !== null) renumber(timeline, compaction.lanes);
   }
 }
 
@@ -298,8 +298,8 @@ export function makeRoom({ state: { timeline } }: Turn): void {
  * Renumbers the lanes, dropping those of the older half of the departed workers. Returns each lane's new
  * index (−1 if dropped), or null if no worker has departed.
  */
-function keptLanes({ workers, lanes }: Timeline): Int32Array | null {
-  const gone = [...workers.values()].filter(({ isGone }) => isGone);
+function renumberLanes({ workers, lanes }: Timeline): Int32Array | null {
+  const gone = [...workers.values()].filter(({ hasLeft }) => hasLeft);
   if (gone.length === 0) return null;
   const places = new Int32Array(lanes.length);
   for (const { threads, moves, waiting } of gone.slice(0, Math.ceil(gone.length / 2))) {
@@ -322,7 +322,7 @@ function renumber(timeline: Timeline, places: Int32Array): void {
     worker.running = worker.running.flatMap((one) =>
       isKept(one.lane) ? [{ ...one, lane: moved(one.lane) }] : [],
     );
-    if (worker.isGone && threads.lanes.length + waiting.lanes.length === 0) {
+    if (worker.hasLeft && threads.lanes.length + waiting.lanes.length === 0) {
       timeline.workers.delete(address);
     }
   }

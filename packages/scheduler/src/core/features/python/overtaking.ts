@@ -17,7 +17,7 @@ import type { CoreRequest, RequestId } from "../../events.js";
 import { coreLimits } from "../../limits.js";
 
 /** Retried tasks whose outcomes the client may have discarded. */
-interface Retried {
+interface RetriedTasks {
   readonly client: ClientState;
   readonly tasks: readonly Task[];
   atMs: number;
@@ -37,7 +37,7 @@ interface Answer extends Renewal {
 }
 
 export interface Overtaking {
-  retried: Retried[];
+  retried: RetriedTasks[];
   answers: Answer[];
   /** When the next entry of `retried` or `answers` is due. */
   overtakenMs: number;
@@ -62,7 +62,7 @@ export function retry(
     const pauseMs = coreLimits.resendMs;
     if (client.acme === 0) {
       state.retried.push({ client, tasks, atMs: turn.nowMs + pauseMs, pauseMs });
-      dueBy(turn, turn.nowMs + pauseMs);
+      scheduleBy(turn, turn.nowMs + pauseMs);
     }
   }
   reply(
@@ -72,12 +72,12 @@ export function retry(
   );
 }
 
-function dueBy({ state }: Turn, atMs: number): void {
+function scheduleBy({ state }: Turn, atMs: number): void {
   state.overtakenMs = Math.min(state.overtakenMs, atMs);
 }
 
 /** Resends outcomes with backoff, since they are not acknowledged. Returns false after the last time. */
-function reportRetried(turn: Turn, one: Retried): boolean {
+function reportRetried(turn: Turn, one: RetriedTasks): boolean {
   if (one.atMs > turn.nowMs) return true;
   for (const task of one.tasks) {
     if (has(task.whoWants, one.client)) report(turn, one.client, task);
@@ -98,9 +98,9 @@ export function renew(
     has(turn.state.tasks.get(key)?.whoWants ?? null, client),
   );
   if (wanted.length === 0) return undefined;
-  client.renewed ??= new Set();
-  for (const key of wanted) client.renewed.add(key);
-  return { client, keys: wanted, untilMs: turn.nowMs + coreLimits.releaseOnItsWayMs };
+  client.rescattered ??= new Set();
+  for (const key of wanted) client.rescattered.add(key);
+  return { client, keys: wanted, untilMs: turn.nowMs + coreLimits.releaseInFlightMs };
 }
 
 /** Returns when workers will have freed the just-released data of these keys, or 0 for no delay. */
@@ -113,14 +113,14 @@ export function freedBy(
   if (released == null) return 0;
   let lastMs = Number.NEGATIVE_INFINITY;
   for (const key of keys) lastMs = Math.max(lastMs, released.get(key) ?? lastMs);
-  const freedMs = lastMs + coreLimits.releaseOnItsWayMs;
+  const freedMs = lastMs + coreLimits.releaseInFlightMs;
   return freedMs > turn.nowMs ? freedMs : 0;
 }
 
 /** Stops ignoring releases of the renewed keys. */
 export function endRenewal({ client, keys }: Renewal): void {
-  for (const key of keys) client.renewed?.delete(key);
-  if (client.renewed?.size === 0) client.renewed = null;
+  for (const key of keys) client.rescattered?.delete(key);
+  if (client.rescattered?.size === 0) client.rescattered = null;
 }
 
 /** Replies to a scatter. For a renewal, the reply is delayed until the renewal ends. */
@@ -135,7 +135,7 @@ export function answerRenewed(
     return;
   }
   turn.state.answers.push({ ...renewal, requestId, value });
-  dueBy(turn, renewal.untilMs);
+  scheduleBy(turn, renewal.untilMs);
 }
 
 export function updateOvertaking(turn: Turn): void {
@@ -143,9 +143,9 @@ export function updateOvertaking(turn: Turn): void {
   if (state.overtakenMs <= turn.nowMs) {
     state.overtakenMs = Number.POSITIVE_INFINITY;
     state.retried = state.retried.filter((one) => reportRetried(turn, one));
-    for (const { atMs } of state.retried) dueBy(turn, atMs);
+    for (const { atMs } of state.retried) scheduleBy(turn, atMs);
     state.answers = state.answers.filter((one) => !answered(turn, one));
-    for (const { untilMs } of state.answers) dueBy(turn, untilMs);
+    for (const { untilMs } of state.answers) scheduleBy(turn, untilMs);
   }
   wakeBy(turn, state.overtakenMs);
 }

@@ -1,6 +1,6 @@
 // Stores pickled plugins by name, for Python workers and nannies that register later. shell/plugins.ts
 // sends them to those already connected. Corresponds to Dask's register_worker_plugin and related handlers.
-import { refuse, reply, type TurnWith } from "../../engine/turn.js";
+import { rejectRequest, reply, type TurnWith } from "../../engine/turn.js";
 import type { CoreRequest, RequestId } from "../../events.js";
 import { coreLimits } from "../../limits.js";
 
@@ -20,7 +20,7 @@ export function registerPlugin(turn: Turn, requestId: RequestId, request: Regist
   let bytes = plugin.byteLength;
   for (const one of [...workerPlugins.values(), ...nannyPlugins.values()]) bytes += one.byteLength;
   if (bytes > coreLimits.pluginBytes || plugins.size >= coreLimits.plugins) {
-    refuse(turn, requestId, tooMany, "MemoryError");
+    rejectRequest(turn, requestId, tooMany, "MemoryError");
     return;
   }
   // Copy the bytes, so that the received message is not retained.
@@ -40,5 +40,5 @@ export function unregisterPlugin(turn: Turn, requestId: RequestId, request: Unre
     return;
   }
   const text = `The ${isOfWorkers ? "worker" : "nanny"} plugin ${request.name} does not exist`;
-  refuse(turn, requestId, text, "ValueError");
+  rejectRequest(turn, requestId, text, "ValueError");
 }

@@ -13,30 +13,33 @@ import { processMemory } from "../data/memory.js";
 /** Represents the scheduler's Python helper process, in place of a worker. */
 export const helper = "helper";
 
-export interface Asked {
+export interface PythonAssignment {
   task: PythonWork;
   /** True to include the graph's large buffers, because an earlier attempt needed them. */
-  isWhole: boolean;
+  withBuffers: boolean;
   /** The process working on the question, or null if it is unassigned. */
-  doer: WorkerState | typeof helper | null;
+  assignee: WorkerState | typeof helper | null;
   /** The workers that failed to answer. A restarted worker counts as a new one. */
   failed: Set<WorkerState>;
 }
 
 interface Candidates {
-  readonly open: ReadonlyMap<number, Asked>;
+  readonly open: ReadonlyMap<number, PythonAssignment>;
   readonly workers: ReadonlyMap<string, ReadonlySet<WorkerState>>;
 }
 
 /** The open questions, grouped by the process working on them. */
-type AtWork = ReadonlyMap<unknown, readonly Asked[]>;
+type AtWork = ReadonlyMap<unknown, readonly PythonAssignment[]>;
 
 function atWork({ open }: Candidates): AtWork {
-  return groupBy(open.values(), ({ doer }): unknown => doer);
+  return groupBy(open.values(), ({ assignee }): unknown => assignee);
 }
 
 /** Returns the least busy worker that has not failed the question, preferring the client's Dask version. */
-export function leastBusy(pythonRequests: Candidates, request: Asked): WorkerState | null {
+export function leastBusy(
+  pythonRequests: Candidates,
+  request: PythonAssignment,
+): WorkerState | null {
   const { workers } = pythonRequests;
   const wanted = request.task.type === "unfold" ? request.task.dask : null;
   const same = wanted === null ? undefined : workers.get(wanted);
@@ -54,14 +57,14 @@ export function leastBusy(pythonRequests: Candidates, request: Asked): WorkerSta
 /** Compares only the first few candidates, which are the least recently asked. */
 function leastBusyOf(
   workers: Iterable<WorkerState>,
-  request: Asked,
+  request: PythonAssignment,
   busy: AtWork,
 ): WorkerState | null {
   let best: WorkerState | null = null;
   let looks = coreLimits.pythonRequestCandidates;
   const bytes = bytesFor(request);
   for (const worker of workers) {
-    if (request.failed.has(worker) || !hasRoom(worker, bytes, busy)) continue;
+    if (request.failed.has(worker) || !hasFreeMemory(worker, bytes, busy)) continue;
     if (worker.status !== "init" && (best === null || isBusier(best, worker, busy))) best = worker;
     looks -= 1;
     if (looks === 0) break;
@@ -75,54 +78,55 @@ function isBusier(one: WorkerState, other: WorkerState, busy: AtWork): boolean {
   return one.processing.size * other.nthreads > other.processing.size * one.nthreads;
 }
 
-/** Returns an idle worker with the same Dask version as `doer`, or null. */
-export function idleBeside(
+/** Returns an idle worker with the same Dask version as `assignee`, or null. */
+export function idleAlternative(
   pythonRequests: Candidates,
-  request: Asked,
-  doer: WorkerState,
+  request: PythonAssignment,
+  assignee: WorkerState,
 ): WorkerState | null {
-  const same = [...(pythonRequests.workers.get(doer.versions.dask ?? "") ?? [])];
+  const same = [...(pythonRequests.workers.get(assignee.versions.dask ?? "") ?? [])];
   const idle = same.filter(({ processing }) => processing.size === 0);
   return leastBusyOf(idle, request, atWork(pythonRequests));
 }
 
 /** Checks whether Python workers exist, but all have too low a memory limit for the question. */
-export function isTooLarge(pythonRequests: Candidates, request: Asked): boolean {
+export function isTooLarge(pythonRequests: Candidates, request: PythonAssignment): boolean {
   const bytes = bytesFor(request);
   for (const workers of pythonRequests.workers.values()) {
-    for (const worker of workers) if (couldTake(worker, bytes)) return false;
+    for (const worker of workers) if (couldFit(worker, bytes)) return false;
   }
   return pythonRequests.workers.size > 0;
 }
 
-export const bytesFor = ({ task, isWhole }: Asked): number =>
-  task.type === "unfold" ? graphBytes(task.message, isWhole) : 0;
+export const bytesFor = ({ task, withBuffers }: PythonAssignment): number =>
+  task.type === "unfold" ? graphBytes(task.message, withBuffers) : 0;
 
-/** Returns the bytes sent to materialize a graph. Large buffers count only with `isWhole`. */
-export function graphBytes({ expr_ser }: UpdateGraph, isWhole = false): number {
+/** Returns the bytes sent to materialize a graph. Large buffers count only with `withBuffers`. */
+export function graphBytes({ expr_ser }: UpdateGraph, withBuffers = false): number {
   let bytes = 0;
   for (const [at, { byteLength }] of (expr_ser?.frames ?? []).entries()) {
-    if (isWhole || at === 0 || byteLength <= smallFrameBytes) bytes += byteLength;
+    if (withBuffers || at === 0 || byteLength <= smallFrameBytes) bytes += byteLength;
   }
   return bytes;
 }
 
 /** Checks whether a worker has enough free memory now. Small graphs always fit. */
-function hasRoom(worker: WorkerState, bytes: number, busy: AtWork): boolean {
+function hasFreeMemory(worker: WorkerState, bytes: number, busy: AtWork): boolean {
   if (bytes <= coreLimits.smallGraphBytes) return true;
   const atHand = (busy.get(worker) ?? []).reduce((sum, request) => sum + bytesFor(request), 0);
-  return roomOf(worker) - processMemory(worker).process >= taken(bytes + atHand);
+  return memoryBudgetOf(worker) - processMemory(worker).process >= memoryNeeded(bytes + atHand);
 }
 
 /** Checks whether a worker would have enough memory if it were empty. */
-const couldTake = (worker: WorkerState, bytes: number): boolean =>
-  bytes <= coreLimits.smallGraphBytes || roomOf(worker) >= taken(bytes);
+const couldFit = (worker: WorkerState, bytes: number): boolean =>
+  bytes <= coreLimits.smallGraphBytes || memoryBudgetOf(worker) >= memoryNeeded(bytes);
 
-export const isLarge = (request: Asked): boolean => bytesFor(request) > coreLimits.smallGraphBytes;
+export const isLarge = (request: PythonAssignment): boolean =>
+  bytesFor(request) > coreLimits.smallGraphBytes;
 
-const taken = (bytes: number): number => bytes * coreLimits.materializeMemoryFactor;
+const memoryNeeded = (bytes: number): number => bytes * coreLimits.materializeMemoryFactor;
 
-function roomOf({ memoryLimitBytes }: WorkerState): number {
+function memoryBudgetOf({ memoryLimitBytes }: WorkerState): number {
   if (memoryLimitBytes === null || memoryLimitBytes === 0) return Number.POSITIVE_INFINITY;
   return memoryLimitBytes * coreLimits.materializeMemoryShare;
 }

@@ -12,16 +12,16 @@ import {
   type WireKey,
   workerNameOf,
 } from "@acme/protocol";
-import { applyPlan, refuseGraph } from "../../engine/apply-graph.js";
+import { applyPlan, rejectGraph } from "../../engine/apply-graph.js";
 import { undesire } from "../../engine/desires.js";
 import { lostTasks } from "../../engine/graph-order.js";
 import { submittedBy } from "../../engine/graph-plan.js";
-import { type ClientState, flag, type GraphPlan, rareOf, type Task } from "../../engine/model.js";
+import { type ClientState, extrasOf, flag, type GraphPlan, type Task } from "../../engine/model.js";
 import { PickledSpecs } from "../../engine/run-specs.js";
 import type { EngineState } from "../../engine/state.js";
 import { runTransitions } from "../../engine/transitions.js";
 import { log, stimulate, type TurnWith, toClient } from "../../engine/turn.js";
-import type { Annotations, Unfolded, UnfoldFailure, UpdateGraph } from "../../events.js";
+import type { Annotations, Materialized, MaterializeFailure, UpdateGraph } from "../../events.js";
 import { coreLimits } from "../../limits.js";
 import type { PythonWork } from "../../outbox.js";
 import { graphBytes } from "./python-candidates.js";
@@ -36,22 +36,22 @@ export function receivePythonGraph(turn: Turn, client: ClientState, message: Upd
     return;
   }
   const { id, dask } = client;
-  const behind = graphsBehind(client, message);
+  const batched = queuedGraphsAfter(client, message);
   const pythonRequestId = beginPythonRequest(turn, {
     type: "unfold",
     client: id,
     message,
-    behind,
+    batched,
     dask,
   });
   client.pending.unshift({ type: "blocked", by: pythonRequestId });
 }
 
 /** Collects queued graphs to batch with `first`, since a round trip costs more than a small graph. */
-function graphsBehind({ pending }: ClientState, first: UpdateGraph): UpdateGraph[] {
+function queuedGraphsAfter({ pending }: ClientState, first: UpdateGraph): UpdateGraph[] {
   const behind: UpdateGraph[] = [];
   let bytes = graphBytes(first);
-  for (const one of pending.slice(0, coreLimits.messagesBehind)) {
+  for (const one of pending.slice(0, coreLimits.batchLookahead)) {
     if (one.type !== "message" || one.message.op !== "update-graph") continue;
     const message: UpdateGraph = one.message;
     if (message.expr_ser === undefined || message.unfolded !== undefined) continue;
@@ -63,16 +63,16 @@ function graphsBehind({ pending }: ClientState, first: UpdateGraph): UpdateGraph
 }
 
 /** Cancels the materialization that a removed client was waiting for. */
-export function abandonUnfolding(turn: Turn, { pending: [head] }: ClientState): void {
+export function abandonMaterialize(turn: Turn, { pending: [head] }: ClientState): void {
   if (head?.type === "blocked") abandonPythonRequest(turn, head.by);
 }
 
 /** Applies a materialized graph or reports its error, and unblocks the client's queue. */
-export function materialized(
+export function onMaterialized(
   turn: Turn,
   pythonRequestId: number,
-  { client: id, message, behind }: Extract<PythonWork, { type: "unfold" }>,
-  [graph, ...further]: readonly [Unfolded, ...Unfolded[]],
+  { client: id, message, batched }: Extract<PythonWork, { type: "unfold" }>,
+  [graph, ...further]: readonly [Materialized, ...Materialized[]],
 ): void {
   const client = turn.state.clients.get(id);
   const head = client?.pending[0];
@@ -80,7 +80,7 @@ export function materialized(
   client.pending.shift();
   stimulate(turn, "update-graph");
   applyPythonGraph(turn, client, message, graph);
-  for (const [at, other] of behind.entries()) other.unfolded = further[at];
+  for (const [at, other] of batched.entries()) other.unfolded = further[at];
   turn.state.backlog.add(client);
 }
 
@@ -88,22 +88,22 @@ function applyPythonGraph(
   turn: Turn,
   client: ClientState,
   message: UpdateGraph,
-  graph: Unfolded,
+  graph: Materialized,
 ): void {
   if ("error" in graph) {
-    refusePythonGraph(turn, client, message, graph);
+    failPythonGraph(turn, client, message, graph);
     return;
   }
   const wanted = new Set(message.keys.map((key) => taskKey(key)));
   const { keyLength } = fieldLimits;
   if (graph.keys.some(({ length }) => length > keyLength)) {
     const why = `the key of one of its tasks has more than ${keyLength} characters`;
-    refuseGraph(turn, client, message.keys, why);
+    rejectGraph(turn, client, message.keys, why);
     return;
   }
   const actor = jsActorOf(graph, message, wanted);
   if (actor !== undefined) {
-    refuseGraph(
+    rejectGraph(
       turn,
       client,
       message.keys,
@@ -112,7 +112,7 @@ function applyPythonGraph(
     );
     return;
   }
-  const isDesired = askedFor(turn.state, graph, wanted);
+  const isDesired = markDesired(turn.state, graph, wanted);
   if (isDesired === null) {
     cancelAll(turn, client, message.keys, wanted);
     return;
@@ -137,7 +137,7 @@ function jsActorOf(
  * Marks a graph's desired tasks. Returns null if one can never be computed, in which case Dask cancels the
  * whole graph. Existing tasks keep their own dependencies, so they are never considered lost.
  */
-function askedFor(
+function markDesired(
   { tasks }: EngineState,
   graph: UnfoldedGraph,
   wanted: ReadonlySet<TaskKey>,
@@ -174,14 +174,14 @@ function cancelAll(
 }
 
 /** Fails a graph's keys. A Python exception is forwarded, as Dask's scheduler would have raised it. */
-function refusePythonGraph(
+function failPythonGraph(
   turn: Turn,
   client: ClientState,
   { keys }: UpdateGraph,
-  { error, exception, traceback = null }: UnfoldFailure,
+  { error, exception, traceback = null }: MaterializeFailure,
 ): void {
   if (exception === undefined) {
-    refuseGraph(turn, client, keys, error);
+    rejectGraph(turn, client, keys, error);
     return;
   }
   const text = `a graph could not be materialized: ${error}`;
@@ -203,7 +203,7 @@ interface Demands {
   readonly annotations: Annotations | null;
 }
 
-const none: Demands = {
+const defaultDemands: Demands = {
   constraint: { lang: "py" },
   inJs: { lang: "js" },
   retries: 0,
@@ -222,7 +222,7 @@ export function planPythonGraph(
   const demandOf = (index: number): Demands => {
     const set = annotationOf === null ? -1 : (annotationOf[index] as number);
     const annotations = sets[set];
-    if (annotations === undefined) return none;
+    if (annotations === undefined) return defaultDemands;
     demands[set] ??= demandsOf(annotations);
     return demands[set];
   };
@@ -251,7 +251,7 @@ export function planPythonGraph(
       if (isActor) task.flags |= flag.actor;
       if (constraint.workers?.length && constraint.allow_other_workers) task.flags |= flag.loose;
       if (producers?.[index] === 1) task.flags |= flag.dataProducer;
-      if (annotations !== null) rareOf(task).annotations = annotations;
+      if (annotations !== null) extrasOf(task).annotations = annotations;
     },
   };
 }

@@ -82,7 +82,7 @@ it("asks the helper first if it is preferred", () => {
     expect(asked(world.step(answered("2026.8.0")))).toEqual([null]);
     world.step({ type: "question-failed", pythonRequestId: 1, message: "it died" });
   }
-  expect(world.state.pythonRequests.open.get(1)?.doer).toMatchObject({ name: "w2" });
+  expect(world.state.pythonRequests.open.get(1)?.assignee).toMatchObject({ name: "w2" });
 });
 
 it("asks a worker where there is one, of the same release if possible", () => {
@@ -136,7 +136,7 @@ it("asks only workers with enough memory, counting large buffers if needed", () 
   world.worker(3, "2026.8.0", 5_000 * MiB);
   expect(asked(world.submit(4_000, 100 * MiB))).toEqual(["tcp://10.0.0.2:1"]);
   const whole = world.step({ type: "question-lacks", pythonRequestId: 1 });
-  expect(whole.pythonRequests).toMatchObject([{ at: "tcp://10.0.0.3:1", isWhole: true }]);
+  expect(whole.pythonRequests).toMatchObject([{ at: "tcp://10.0.0.3:1", withBuffers: true }]);
   const other = new World({ helper: null, isHelperFirst: false });
   other.worker(2, "2026.8.0", 500 * MiB);
   const [reported] = other.submit(100 * MiB).links.get(1) ?? [];
@@ -187,7 +187,7 @@ function withGraphs(...sizes: number[]) {
 
 const sent = ({ pythonRequests }: Outbox) =>
   pythonRequests
-    .flatMap(({ task }) => (task.type === "unfold" ? [task.message, ...task.behind] : []))
+    .flatMap(({ task }) => (task.type === "unfold" ? [task.message, ...task.batched] : []))
     .map(({ expr_ser }) => expr_ser?.frames[0]?.length);
 
 const refused = (pythonRequestId: number, ...errors: string[]) => {

@@ -8,30 +8,30 @@ import { getOrInsert } from "@acme/runtime/values";
 import type { WorkerState } from "../../engine/model.js";
 import { log, type TurnWith, wakeBy } from "../../engine/turn.js";
 import { heartbeatIntervalS } from "../../engine/workers.js";
-import type { FeatureEvent, Unfolded, UpdateGraph } from "../../events.js";
+import type { FeatureEvent, Materialized, UpdateGraph } from "../../events.js";
 import { coreLimits, type PythonSettings } from "../../limits.js";
 import type { PythonWork } from "../../outbox.js";
 import {
-  type Asked,
   bytesFor,
   helper,
-  idleBeside,
+  idleAlternative,
   isLarge,
   isTooLarge,
   leastBusy,
+  type PythonAssignment,
 } from "./python-candidates.js";
 
 type Turn = TurnWith<{ pythonRequests: PythonRequests }>;
 
-interface PythonRequest extends Asked {
+interface PythonRequest extends PythonAssignment {
   readonly id: number;
   /** When the question was last assigned. */
-  askedMs: number;
+  assignedMs: number;
   /** How often the question was reassigned from an unresponsive worker. */
   moves: number;
   helperFailures: number;
   /** Why the helper cannot load the graph's code, which leaves it to the workers. Otherwise null. */
-  helperLacks: string | null;
+  helperProblem: string | null;
   /** When the latest attempt failed. */
   failedAtMs: number;
   lastError: string;
@@ -52,7 +52,7 @@ class Helper {
   /** The error from the last version request, if it failed. */
   problem: string | null = null;
   /** The earliest time to retry the version request. */
-  askAtMs = 0;
+  retryAtMs = 0;
 
   constructor(name: string, isFirst: boolean) {
     this.name = name;
@@ -90,7 +90,7 @@ export class PythonRequests {
 }
 
 /** A question that could not be answered, with the error to report. */
-interface GivenUp {
+interface FailedRequest {
   readonly id: number;
   readonly task: PythonWork;
   readonly error: string;
@@ -103,12 +103,12 @@ export function beginPythonRequest(turn: Turn, task: PythonWork): number {
   const request: PythonRequest = {
     id: pythonRequests.next,
     task,
-    isWhole: false,
-    doer: null,
-    askedMs: 0,
+    withBuffers: false,
+    assignee: null,
+    assignedMs: 0,
     moves: 0,
     helperFailures: 0,
-    helperLacks: null,
+    helperProblem: null,
     failed: new Set(),
     failedAtMs: 0,
     lastError: "",
@@ -126,7 +126,7 @@ export function endPythonRequest(turn: Turn, id: number): PythonWork | null {
   if (request === undefined) return null;
   pythonRequests.open.delete(id);
   pythonRequests.waiting.delete(request);
-  request.doer = null;
+  request.assignee = null;
   return request.task;
 }
 
@@ -135,25 +135,28 @@ export function abandonPythonRequest(turn: Turn, id: number): void {
   if (endPythonRequest(turn, id) !== null) turn.out.abandoned.push(id);
 }
 
-type Failed = Extract<FeatureEvent, { type: "question-failed" }>;
+type FailedEvent = Extract<FeatureEvent, { type: "question-failed" }>;
 
 /** Records a failed attempt, and tries another process. */
-export function pythonRequestFailed(turn: Turn, { pythonRequestId: id, message }: Failed): void {
+export function pythonRequestFailed(
+  turn: Turn,
+  { pythonRequestId: id, message }: FailedEvent,
+): void {
   const request = turn.state.pythonRequests.open.get(id);
-  if (request === undefined || request.doer === null) return;
-  const { doer, task } = request;
-  request.doer = null;
+  if (request === undefined || request.assignee === null) return;
+  const { assignee, task } = request;
+  request.assignee = null;
   request.failedAtMs = turn.nowMs;
   request.lastError = message;
   // Any graph in the batch may have crashed Python. Stop batching them, so that such a graph cannot make
   // the graphs queued before it fail too.
-  for (const other of goAlone(request)) other.isSuspicious = true;
-  if (doer === helper) {
+  for (const other of unbatch(request)) other.isSuspicious = true;
+  if (assignee === helper) {
     request.helperFailures += 1;
     // The helper has died, so check again whether it can start.
     forgetHelper(turn.state.pythonRequests.helper);
-  } else request.failed.add(doer);
-  const name = doer === helper ? turn.state.pythonRequests.helper?.name : doer.address;
+  } else request.failed.add(assignee);
+  const name = assignee === helper ? turn.state.pythonRequests.helper?.name : assignee.address;
   const what = task.type === "unfold" ? "materialize a graph" : "plan a shuffle";
   const text = `${name} could not ${what}: ${message}`;
   const client = task.type === "unfold" ? { client: task.client } : {};
@@ -164,13 +167,13 @@ export function pythonRequestFailed(turn: Turn, { pythonRequestId: id, message }
 /** Retries a question with the graph's large buffers, which Python turned out to need. */
 export function retryWithBuffers(
   turn: Turn,
-  { pythonRequestId: id }: Pick<Failed, "pythonRequestId">,
+  { pythonRequestId: id }: Pick<FailedEvent, "pythonRequestId">,
 ): void {
   const request = turn.state.pythonRequests.open.get(id);
-  if (request === undefined || request.doer === null) return;
-  request.doer = null;
-  request.isWhole = true;
-  goAlone(request);
+  if (request === undefined || request.assignee === null) return;
+  request.assignee = null;
+  request.withBuffers = true;
+  unbatch(request);
   if (!assign(turn, request)) letWait(turn, request);
 }
 
@@ -178,21 +181,21 @@ export function retryWithBuffers(
  * Passes a graph on to the workers if the helper could not load its code. They may have a module that was
  * reloaded, or a folder that was added to their path. Returns false if the outcome is final.
  */
-export function retryOnWorker(turn: Turn, id: number, outcome: Unfolded): boolean {
+export function retryOnWorker(turn: Turn, id: number, outcome: Materialized): boolean {
   const request = turn.state.pythonRequests.open.get(id);
-  if (request?.doer !== helper || !("error" in outcome) || !outcome.lacksCode) return false;
-  request.doer = null;
-  request.helperLacks = outcome.error;
+  if (request?.assignee !== helper || !("error" in outcome) || !outcome.lacksCode) return false;
+  request.assignee = null;
+  request.helperProblem = outcome.error;
   if (!assign(turn, request)) letWait(turn, request);
   return true;
 }
 
 /** Removes the batched graphs from a question, and returns them. */
-function goAlone(request: PythonRequest): readonly UpdateGraph[] {
+function unbatch(request: PythonRequest): readonly UpdateGraph[] {
   const { task } = request;
   if (task.type !== "unfold") return [];
-  request.task = { ...task, behind: [] };
-  return task.behind;
+  request.task = { ...task, batched: [] };
+  return task.batched;
 }
 
 /** Records the helper's Dask version, or why the helper is unavailable. */
@@ -202,64 +205,70 @@ export function helperAnswered(
 ): void {
   const { pythonRequests } = turn.state;
   if (pythonRequests.helper === null) return;
-  const askAtMs = problem === null ? 0 : turn.nowMs + coreLimits.helperRetryMs;
-  Object.assign(pythonRequests.helper, { dask, problem, askAtMs, hasPendingRequest: false });
+  const retryAtMs = problem === null ? 0 : turn.nowMs + coreLimits.helperRetryMs;
+  Object.assign(pythonRequests.helper, {
+    dask,
+    problem,
+    retryAtMs,
+    hasPendingRequest: false,
+  });
   pythonRequests.nextAssignMs = 0;
 }
 
 /** Assigns waiting questions after a change or deadline. Returns those that were given up. */
-export function updatePythonRequests(turn: Turn): GivenUp[] {
+export function updatePythonRequests(turn: Turn): FailedRequest[] {
   const { pythonRequests } = turn.state;
   const known = pythonRequests.helper;
   // Start a preferred helper in advance, because that takes about a second.
-  if (known?.isFirst === true && known.dask === null && known.problem === null) askHelper(turn);
-  if (pythonRequests.open.size > pythonRequests.waiting.size) relieveSilent(turn);
+  if (known?.isFirst === true && known.dask === null && known.problem === null)
+    queryHelperVersion(turn);
+  if (pythonRequests.open.size > pythonRequests.waiting.size) reassignUnresponsive(turn);
   if (pythonRequests.waiting.size === 0) return [];
   if (pythonRequests.nextAssignMs > turn.nowMs && !turn.workersChanged) {
     wakeBy(turn, pythonRequests.nextAssignMs);
     return [];
   }
   pythonRequests.nextAssignMs = Number.POSITIVE_INFINITY;
-  const givenUp: GivenUp[] = [];
+  const givenUp: FailedRequest[] = [];
   for (const request of pythonRequests.waiting) {
     if (assign(turn, request)) {
       pythonRequests.waiting.delete(request);
       continue;
     }
-    const untilMs = waitsUntil(turn, request);
+    const untilMs = waitDeadline(turn, request);
     if (untilMs > turn.nowMs) {
       pythonRequests.nextAssignMs = Math.min(pythonRequests.nextAssignMs, untilMs);
       continue;
     }
     endPythonRequest(turn, request.id);
-    givenUp.push({ id: request.id, task: request.task, error: whyNot(turn, request) });
+    givenUp.push({ id: request.id, task: request.task, error: failureReason(turn, request) });
   }
   wakeBy(turn, pythonRequests.nextAssignMs);
   return givenUp;
 }
 
 /** Reassigns the questions of unresponsive workers. A task that holds the GIL can block one for hours. */
-function relieveSilent(turn: Turn): void {
+function reassignUnresponsive(turn: Turn): void {
   const { pythonRequests } = turn.state;
   if (turn.nowMs >= pythonRequests.nextListenMs) {
     pythonRequests.nextListenMs = turn.nowMs + heartbeatMs(turn);
-    for (const request of pythonRequests.open.values()) relieve(turn, request);
+    for (const request of pythonRequests.open.values()) reassign(turn, request);
   }
   wakeBy(turn, pythonRequests.nextListenMs);
 }
 
-function relieve(turn: Turn, request: PythonRequest): void {
-  const { doer, askedMs, moves } = request;
+function reassign(turn: Turn, request: PythonRequest): void {
+  const { assignee, assignedMs, moves } = request;
   // A worker without tasks is busy with the question itself, so moving the question would not help.
-  if (doer === null || doer === helper || doer.processing.size === 0) return;
-  const heartbeats = (turn.nowMs - Math.max(askedMs, doer.lastSeenMs)) / heartbeatMs(turn);
+  if (assignee === null || assignee === helper || assignee.processing.size === 0) return;
+  const heartbeats = (turn.nowMs - Math.max(assignedMs, assignee.lastSeenMs)) / heartbeatMs(turn);
   if (heartbeats < coreLimits.pythonRequestHeartbeats || moves >= coreLimits.pythonRequestMoves)
     return;
-  const idle = idleBeside(turn.state.pythonRequests, request, doer);
+  const idle = idleAlternative(turn.state.pythonRequests, request, assignee);
   if (idle === null) return;
   request.moves += 1;
   turn.out.abandoned.push(request.id);
-  hand(turn, request, idle);
+  assignTo(turn, request, idle);
 }
 
 const heartbeatMs = ({ state }: Turn): number => heartbeatIntervalS(state.workers.size) * 1000;
@@ -290,29 +299,29 @@ function letWait(turn: Turn, request: PythonRequest): void {
 }
 
 /** Returns the time until which an unassigned question should keep waiting. */
-function waitsUntil(turn: Turn, request: PythonRequest): number {
+function waitDeadline(turn: Turn, request: PythonRequest): number {
   const known = turn.state.pythonRequests.helper;
   if (request.task.type === "lay-out" || turn.state.settings.python === null) return turn.nowMs;
   if (known?.hasPendingRequest && mayHelp(request)) return Number.POSITIVE_INFINITY;
-  if (failuresOf(request) > 0) return waitsAfterFailure(turn, request);
+  if (failuresOf(request) > 0) return waitDeadlineAfterFailure(turn, request);
   if (isTooLarge(turn.state.pythonRequests, request)) return turn.nowMs;
   if (request.giveUpAtMs === Number.POSITIVE_INFINITY) {
     request.giveUpAtMs = turn.nowMs + coreLimits.pythonRequestWaitMs;
-    const text = `a Python client's graph is waiting. ${whyNot(turn, request)}`;
+    const text = `a Python client's graph is waiting. ${failureReason(turn, request)}`;
     log(turn, { level: "warn", event: "unfold-waits", text });
   }
   // Check earlier if the helper is due to be retried before the deadline.
-  const isHopeful = known !== null && known.problem !== null && known.askAtMs > turn.nowMs;
-  return isHopeful ? Math.min(known.askAtMs, request.giveUpAtMs) : request.giveUpAtMs;
+  const isHopeful = known !== null && known.problem !== null && known.retryAtMs > turn.nowMs;
+  return isHopeful ? Math.min(known.retryAtMs, request.giveUpAtMs) : request.giveUpAtMs;
 }
 
 /**
  * Returns how long a failed question keeps waiting. If a worker that failed it has crashed, there is time
  * for that worker to restart. Otherwise the wait is short, in case a crash has not been noticed yet.
  */
-function waitsAfterFailure(turn: Turn, request: PythonRequest): number {
+function waitDeadlineAfterFailure(turn: Turn, request: PythonRequest): number {
   const { failed, failedAtMs } = request;
-  if (failed.size === 0 || isTooRisky(turn, request)) return turn.nowMs;
+  if (failed.size === 0 || hasFailedTooOften(turn, request)) return turn.nowMs;
   for (const { link } of failed) if (link < 0) return failedAtMs + coreLimits.pythonRequestWaitMs;
   return failedAtMs + coreLimits.pythonRequestGraceMs;
 }
@@ -320,8 +329,8 @@ function waitsAfterFailure(turn: Turn, request: PythonRequest): number {
 const failuresOf = ({ failed, helperFailures }: PythonRequest): number =>
   failed.size + helperFailures;
 
-const mayHelp = ({ task, helperFailures, helperLacks }: PythonRequest): boolean =>
-  task.type === "unfold" && helperLacks === null && helperFailures < coreLimits.helperAttempts;
+const mayHelp = ({ task, helperFailures, helperProblem }: PythonRequest): boolean =>
+  task.type === "unfold" && helperProblem === null && helperFailures < coreLimits.helperAttempts;
 
 /** Assigns a question to the best available process. Returns false if there is none at present. */
 function assign(turn: Turn, request: PythonRequest): boolean {
@@ -329,29 +338,29 @@ function assign(turn: Turn, request: PythonRequest): boolean {
   if (settings.python === null) return false;
   // After a worker has failed, prefer the helper, which loses no results if it crashes too.
   const first = pythonRequests.helper?.isFirst === true || request.failed.size > 0;
-  if (first && helps(turn, request)) return hand(turn, request, helper);
+  if (first && helps(turn, request)) return assignTo(turn, request, helper);
   // Wait for a preferred helper that is still starting.
   if (first && pythonRequests.helper?.hasPendingRequest && mayHelp(request)) return false;
-  const worker = isTooRisky(turn, request) ? null : leastBusy(pythonRequests, request);
-  if (worker !== null) return hand(turn, request, worker);
-  return !first && helps(turn, request) && hand(turn, request, helper);
+  const worker = hasFailedTooOften(turn, request) ? null : leastBusy(pythonRequests, request);
+  if (worker !== null) return assignTo(turn, request, worker);
+  return !first && helps(turn, request) && assignTo(turn, request, helper);
 }
 
-function hand(turn: Turn, request: PythonRequest, doer: WorkerState | typeof helper): true {
-  request.doer = doer;
-  request.askedMs = turn.nowMs;
+function assignTo(turn: Turn, request: PythonRequest, assignee: WorkerState | typeof helper): true {
+  request.assignee = assignee;
+  request.assignedMs = turn.nowMs;
   wakeBy(turn, turn.nowMs + heartbeatMs(turn));
-  if (doer !== helper) {
-    const same = turn.state.pythonRequests.workers.get(doer.versions.dask ?? "");
-    same?.delete(doer);
-    same?.add(doer);
+  if (assignee !== helper) {
+    const same = turn.state.pythonRequests.workers.get(assignee.versions.dask ?? "");
+    same?.delete(assignee);
+    same?.add(assignee);
   }
-  const at = doer === helper ? null : doer.address;
+  const at = assignee === helper ? null : assignee.address;
   turn.out.pythonRequests.push({
     pythonRequestId: request.id,
     at,
     task: request.task,
-    isWhole: request.isWhole,
+    withBuffers: request.withBuffers,
   });
   return true;
 }
@@ -361,25 +370,25 @@ function helps(turn: Turn, request: PythonRequest): boolean {
   const known = turn.state.pythonRequests.helper;
   if (known === null || request.task.type !== "unfold" || !mayHelp(request)) return false;
   if (known.dask === null) {
-    askHelper(turn);
+    queryHelperVersion(turn);
     return false;
   }
   return request.task.dask === null || request.task.dask === known.dask;
 }
 
-function askHelper(turn: Turn): void {
+function queryHelperVersion(turn: Turn): void {
   const known = turn.state.pythonRequests.helper;
-  if (known === null || known.hasPendingRequest || known.askAtMs > turn.nowMs) return;
+  if (known === null || known.hasPendingRequest || known.retryAtMs > turn.nowMs) return;
   known.hasPendingRequest = true;
   known.problem = null;
   turn.out.asksHelper = true;
 }
 
 function forgetHelper(known: Helper | null): void {
-  if (known !== null) Object.assign(known, { dask: null, problem: null, askAtMs: 0 });
+  if (known !== null) Object.assign(known, { dask: null, problem: null, retryAtMs: 0 });
 }
 
-function whyNot({ state }: Turn, request: PythonRequest): string {
+function failureReason({ state }: Turn, request: PythonRequest): string {
   const { task, lastError } = request;
   const failures = failuresOf(request);
   if (task.type === "lay-out") {
@@ -388,11 +397,11 @@ function whyNot({ state }: Turn, request: PythonRequest): string {
   if (state.settings.python === null) {
     return "this scheduler was started without Python, which graphs of Python clients need";
   }
-  if (failures === 0 && request.helperLacks !== null) {
+  if (failures === 0 && request.helperProblem !== null) {
     const why = state.pythonRequests.workers.size > 0 ? "has enough memory for it" : "is connected";
     return (
       `The scheduler's Python cannot load the code of this graph, and no Python worker ${why}. ` +
-      `Start such a worker, or make the modules importable before the cluster starts. ${request.helperLacks}`
+      `Start such a worker, or make the modules importable before the cluster starts. ${request.helperProblem}`
     );
   }
   const hint =
@@ -422,7 +431,7 @@ function whyNot({ state }: Turn, request: PythonRequest): string {
 }
 
 /** Checks whether so many workers have failed on a question that no more should be risked. */
-function isTooRisky({ state }: Turn, request: PythonRequest): boolean {
+function hasFailedTooOften({ state }: Turn, request: PythonRequest): boolean {
   const allowed = Math.max(coreLimits.pythonRequestWorkers, state.settings.allowedFailures + 1);
   return request.failed.size >= (isLarge(request) ? 1 : allowed);
 }
@@ -431,7 +440,10 @@ function isTooRisky({ state }: Turn, request: PythonRequest): boolean {
 export function validatePythonRequests({ pythonRequests, workers, clients }: Turn["state"]): void {
   for (const request of pythonRequests.open.values()) {
     const waits = pythonRequests.waiting.has(request);
-    assert(waits === (request.doer === null), `question ${request.id} waits, or somebody is at it`);
+    assert(
+      waits === (request.assignee === null),
+      `question ${request.id} waits, or somebody is at it`,
+    );
   }
   for (const { id } of pythonRequests.waiting)
     assert(pythonRequests.open.has(id), "a lost question waits");

@@ -9,7 +9,7 @@ import {
   taskKey,
   type WorkerAddress,
 } from "@acme/protocol";
-import { each } from "../../engine/collections.js";
+import { itemsOf } from "../../engine/collections.js";
 import { flag, type Task } from "../../engine/model.js";
 import { Slab } from "../../engine/run-specs.js";
 import type { EngineState } from "../../engine/state.js";
@@ -45,7 +45,7 @@ interface ShufflePlan {
   /** The id of the layout request, or 0 while another shuffle with the same outputs is being planned. */
   planId: number;
   barrier: Task;
-  askers: { requestId: RequestId; worker: WorkerAddress }[];
+  waiters: { requestId: RequestId; worker: WorkerAddress }[];
 }
 
 export class Shuffles {
@@ -77,10 +77,10 @@ type GetOrCreate = Extract<CoreRequest, { op: "shuffle_get_or_create" }>;
 export function getShuffle(turn: Turn, requestId: RequestId, { id, worker }: Get): void {
   const shuffle = turn.state.shuffles.active.get(id);
   if (!turn.state.workers.has(worker as WorkerAddress)) {
-    turnDown(turn, requestId, `no worker ${worker} is registered`);
+    replyWithError(turn, requestId, `no worker ${worker} is registered`);
   } else if (shuffle === undefined) {
-    turnDown(turn, requestId, `there is no active shuffle ${id}`);
-  } else handOut(turn, shuffle, requestId, worker as WorkerAddress);
+    replyWithError(turn, requestId, `there is no active shuffle ${id}`);
+  } else replyWithRun(turn, shuffle, requestId, worker as WorkerAddress);
 }
 
 export function getOrCreateShuffle(turn: Turn, requestId: RequestId, request: GetOrCreate): void {
@@ -89,28 +89,28 @@ export function getOrCreateShuffle(turn: Turn, requestId: RequestId, request: Ge
   const worker = request.worker as WorkerAddress;
   const active = shuffles.active.get(id);
   if (!workers.has(worker)) {
-    turnDown(turn, requestId, `no worker ${worker} is registered`);
+    replyWithError(turn, requestId, `no worker ${worker} is registered`);
     return;
   }
   if (active !== undefined) {
-    handOut(turn, active, requestId, worker);
+    replyWithRun(turn, active, requestId, worker);
     return;
   }
   const barrier = barrierOf(turn.state, id);
-  const why = whyNot(turn, request, barrier);
+  const why = failureReason(turn, request, barrier);
   if (why !== null || barrier === undefined) {
-    turnDown(turn, requestId, why ?? "");
+    replyWithError(turn, requestId, why ?? "");
     return;
   }
   const known = shuffles.plans.get(id);
-  const plan = known ?? { id, planId: 0, barrier, askers: [] };
-  plan.askers.push({ requestId, worker });
+  const plan = known ?? { id, planId: 0, barrier, waiters: [] };
+  plan.waiters.push({ requestId, worker });
   if (known !== undefined) return;
   shuffles.plans.set(id, plan);
-  ask(turn, plan);
+  requestLayout(turn, plan);
 }
 
-function whyNot(turn: Turn, request: GetOrCreate, barrier: Task | undefined): string | null {
+function failureReason(turn: Turn, request: GetOrCreate, barrier: Task | undefined): string | null {
   const { shuffles, tasks } = turn.state;
   const { shuffle_id: id } = request;
   if (barrier === undefined) {
@@ -127,18 +127,23 @@ function whyNot(turn: Turn, request: GetOrCreate, barrier: Task | undefined): st
     : null;
 }
 
-function handOut(turn: Turn, shuffle: Shuffle, requestId: RequestId, worker: WorkerAddress): void {
+function replyWithRun(
+  turn: Turn,
+  shuffle: Shuffle,
+  requestId: RequestId,
+  worker: WorkerAddress,
+): void {
   shuffle.participants.add(worker);
   reply(turn, requestId, { status: "OK", run_spec: shuffle.runSpec });
 }
 
 /** Requests the layout, unless a shuffle with the same outputs is still being planned. */
-function ask(turn: Turn, plan: ShufflePlan): void {
+function requestLayout(turn: Turn, plan: ShufflePlan): void {
   const { shuffles } = turn.state;
   const { spec } = plan.barrier;
   plan.planId = 0;
   if (spec === null || spec instanceof Slab) {
-    giveUp(turn, plan, `the barrier task of shuffle ${plan.id} is not a Python task`);
+    failPlan(turn, plan, `the barrier task of shuffle ${plan.id} is not a Python task`);
     return;
   }
   const aligned: Uint8Array[] = [];
@@ -150,7 +155,7 @@ function ask(turn: Turn, plan: ShufflePlan): void {
   }
   const workers = workersFor(turn, plan.barrier);
   if (workers.length === 0) {
-    giveUp(turn, plan, `no worker may take the output of shuffle ${plan.id}`);
+    failPlan(turn, plan, `no worker may take the output of shuffle ${plan.id}`);
     return;
   }
   shuffles.runs += 1;
@@ -171,8 +176,8 @@ function ask(turn: Turn, plan: ShufflePlan): void {
 function partnersOf(barrier: Task): Set<string> {
   const partners = new Set<string>();
   const seen = new Set<Task>([barrier]);
-  for (const output of each(barrier.dependents)) {
-    for (const other of each(output.dependencies)) {
+  for (const output of itemsOf(barrier.dependents)) {
+    for (const other of itemsOf(output.dependencies)) {
       if (seen.has(other)) continue;
       seen.add(other);
       const id = shuffleOf(other.key);
@@ -202,14 +207,14 @@ export function shufflePlanned(
   if (plan === undefined) return;
   const barrier = barrierOf(state, plan.id);
   if (barrier === undefined) {
-    giveUp(turn, plan, `shuffle ${plan.id} is not wanted any more`);
+    failPlan(turn, plan, `shuffle ${plan.id} is not wanted any more`);
   } else if (plan.barrier !== barrier || isStale(turn, outcome)) {
     plan.barrier = barrier;
-    ask(turn, plan);
+    requestLayout(turn, plan);
   } else if ("error" in outcome) {
-    giveUp(turn, plan, `shuffle ${plan.id} could not be planned: ${outcome.error}`);
+    failPlan(turn, plan, `shuffle ${plan.id} could not be planned: ${outcome.error}`);
   } else activate(turn, plan, outcome);
-  askWaiting(turn);
+  requestWaitingLayouts(turn);
 }
 
 /** Checks whether a layout uses a worker that has left in the meantime. */
@@ -217,14 +222,14 @@ const isStale = ({ state }: Turn, outcome: PlacedShuffle | { error: string }): b
   "participants" in outcome &&
   outcome.participants.some((one) => !state.workers.has(one as WorkerAddress));
 
-function askWaiting(turn: Turn): void {
+function requestWaitingLayouts(turn: Turn): void {
   for (const plan of [...turn.state.shuffles.plans.values()])
-    if (plan.planId === 0) ask(turn, plan);
+    if (plan.planId === 0) requestLayout(turn, plan);
 }
 
-function giveUp(turn: Turn, plan: ShufflePlan, why: string): void {
+function failPlan(turn: Turn, plan: ShufflePlan, why: string): void {
   turn.state.shuffles.plans.delete(plan.id);
-  for (const { requestId } of plan.askers) turnDown(turn, requestId, why);
+  for (const { requestId } of plan.waiters) replyWithError(turn, requestId, why);
 }
 
 function activate(turn: Turn, plan: ShufflePlan, planned: PlacedShuffle): void {
@@ -243,16 +248,16 @@ function activate(turn: Turn, plan: ShufflePlan, planned: PlacedShuffle): void {
   shuffles.plans.delete(id);
   shuffles.active.set(id, shuffle);
   // Never queue output tasks as root tasks: their first attempt only finds out where they must run.
-  for (const output of each(barrier.dependents)) output.flags |= flag.neverRoot;
-  for (const { requestId, worker } of plan.askers) {
-    if (workers.has(worker)) handOut(turn, shuffle, requestId, worker);
-    else turnDown(turn, requestId, `no worker ${worker} is registered`);
+  for (const output of itemsOf(barrier.dependents)) output.flags |= flag.neverRoot;
+  for (const { requestId, worker } of plan.waiters) {
+    if (workers.has(worker)) replyWithRun(turn, shuffle, requestId, worker);
+    else replyWithError(turn, requestId, `no worker ${worker} is registered`);
   }
   const text = `shuffle ${id} begins on ${shuffle.participants.size} workers, run ${planId}`;
   log(turn, { level: "info", event: "shuffle-started", text });
 }
 
-export function turnDown(turn: AnyTurn, requestId: RequestId, message: string): void {
+export function replyWithError(turn: AnyTurn, requestId: RequestId, message: string): void {
   reply(turn, requestId, {
     status: "error",
     exception: plainErrorOf({ code: "P2P_CONSISTENCY", message }),

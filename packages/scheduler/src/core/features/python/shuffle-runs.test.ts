@@ -66,13 +66,13 @@ it("forwards the run spec unchanged", () => {
   expect(state.shuffles.active.get("s")?.runSpec).toBeInstanceOf(Pickled);
 });
 
-const behindAlias = "graph c1 python x t(x) shuffle-barrier-s(t) u(shuffle-barrier-s)";
+const aliasTarget = "graph c1 python x t(x) shuffle-barrier-s(t) u(shuffle-barrier-s)";
 
 it.each([
   ["runs", []],
   ["has ended", ["finish p1 x"]],
 ])("a transfer behind an alias that %s is recomputed for the next run", (_, more) => {
-  const begun = [`${behindAlias} want=u`, "shuffle-create s x p1", "plan 2 p1 p2", ...more];
+  const begun = [`${aliasTarget} want=u`, "shuffle-create s x p1", "plan 2 p1 p2", ...more];
   const before = after(...begun).tasks.get(taskKey("x"));
   const again = after(...begun, "lose p2").tasks.get(taskKey("x"));
   expect(again?.state).toBe("processing");
@@ -80,6 +80,6 @@ it.each([
 });
 
 it("an input that a client holds is not recomputed", () => {
-  const begun = [`${behindAlias} want=u,x`, "finish p1 x", "shuffle-create s t p1", "plan 2 p1 p2"];
+  const begun = [`${aliasTarget} want=u,x`, "finish p1 x", "shuffle-create s t p1", "plan 2 p1 p2"];
   expect(after(...begun, "lose p2").tasks.get(taskKey("x"))?.state).toBe("memory");
 });

@@ -3,7 +3,7 @@
 // barrier is still needed, the whole shuffle restarts. Corresponds to barrier, transition and
 // _restart_shuffle in Dask's shuffle plugin.
 import { taskKey, type WorkerAddress } from "@acme/protocol";
-import { each, sizeOf } from "../../engine/collections.js";
+import { itemsOf, sizeOf } from "../../engine/collections.js";
 import {
   flag,
   isSet,
@@ -18,7 +18,7 @@ import {
   announce,
   type Heartbeat,
   log,
-  refuse,
+  rejectRequest,
   reply,
   stimulate,
   type TurnWith,
@@ -28,10 +28,10 @@ import {
 import type { CoreRequest, RequestId } from "../../events.js";
 import { coreLimits } from "../../limits.js";
 import type { CallFailure } from "../../outbox.js";
-import { callFor, type ParkedBarrier, type Parking } from "../parked.js";
-import { type Shuffle, type Shuffles, shuffleOf, turnDown } from "./shuffle-layout.js";
+import { callFor, type ParkedBarrier, type ParkedState } from "../parked.js";
+import { replyWithError, type Shuffle, type Shuffles, shuffleOf } from "./shuffle-layout.js";
 
-type Turn = TurnWith<{ shuffles: Shuffles } & Parking>;
+type Turn = TurnWith<{ shuffles: Shuffles } & ParkedState>;
 
 /** Ends an active run when its barrier task is released, fails or is forgotten. */
 export function barrierMoved(turn: Turn, barrier: Task, from: TaskStateName): void {
@@ -75,7 +75,7 @@ export function reachBarrier(turn: Turn, requestId: RequestId, request: Barrier)
   const { id, run_id: runId, consistent } = request;
   const shuffle = turn.state.shuffles.active.get(id);
   if (shuffle === undefined || shuffle.runId !== runId) {
-    refuse(turn, requestId, `run ${runId} of shuffle ${id} is over`);
+    rejectRequest(turn, requestId, `run ${runId} of shuffle ${id} is over`);
     return;
   }
   if (!consistent) {
@@ -90,7 +90,7 @@ export function reachBarrier(turn: Turn, requestId: RequestId, request: Barrier)
     shuffle: id,
     runId,
     calls: new Map(),
-    again: [],
+    retryWorkers: [],
     failures: 0,
   };
   turn.state.parked.set(requestId, parked);
@@ -129,7 +129,7 @@ export function inputsDone(
       end(turn, parked, `worker ${address} left during shuffle ${parked.shuffle}`);
       return;
     }
-    parked.again.push(address);
+    parked.retryWorkers.push(address);
     parked.failures += 1;
     if (parked.failures > coreLimits.inputsDoneFailures) {
       end(turn, parked, `worker ${address} cannot be reached: ${failure.failure}`);
@@ -138,7 +138,7 @@ export function inputsDone(
     parked.deadlineMs = turn.nowMs + coreLimits.inputsDoneRetryMs;
     wakeBy(turn, parked.deadlineMs);
   }
-  if (parked.calls.size > 0 || parked.again.length > 0) return;
+  if (parked.calls.size > 0 || parked.retryWorkers.length > 0) return;
   turn.state.parked.delete(parked.requestId);
   reply(turn, parked.requestId, null);
 }
@@ -147,7 +147,7 @@ function end(turn: Turn, parked: ParkedBarrier, why: string): void {
   turn.state.parked.delete(parked.requestId);
   const text = `shuffle ${parked.shuffle}, run ${parked.runId}, did not pass its barrier: ${why}`;
   log(turn, { level: "warn", event: "shuffle-barrier-failed", text });
-  refuse(turn, parked.requestId, text);
+  rejectRequest(turn, parked.requestId, text);
 }
 
 /** Retries the unreachable participants once the delay has passed. */
@@ -156,19 +156,19 @@ export function updateBarrier(turn: Turn, parked: ParkedBarrier): void {
     wakeBy(turn, parked.deadlineMs);
     return;
   }
-  const { again } = parked;
-  parked.again = [];
+  const { retryWorkers } = parked;
+  parked.retryWorkers = [];
   parked.deadlineMs = Number.POSITIVE_INFINITY;
-  notifyParticipants(turn, parked, again);
+  notifyParticipants(turn, parked, retryWorkers);
 }
 
 /** Rejects the pending barrier requests of a run that has ended. */
-function refuseBarriers(turn: Turn, { id, runId }: Shuffle): void {
+function rejectBarriers(turn: Turn, { id, runId }: Shuffle): void {
   for (const parked of turn.state.parked.values()) {
     if (parked.kind !== "shuffle-barrier") continue;
     if (parked.shuffle !== id || parked.runId !== runId) continue;
     turn.state.parked.delete(parked.requestId);
-    refuse(turn, parked.requestId, `run ${runId} of shuffle ${id} is over`);
+    rejectRequest(turn, parked.requestId, `run ${runId} of shuffle ${id} is over`);
   }
 }
 
@@ -181,12 +181,12 @@ export function restrictTask(turn: Turn, requestId: RequestId, request: Restrict
   const shuffle = state.shuffles.active.get(id);
   if (shuffle === undefined || shuffle.runId !== runId) {
     const now = shuffle === undefined ? "none is active" : `run ${shuffle.runId} is active`;
-    turnDown(turn, requestId, `run ${runId} of shuffle ${id} is over: ${now}`);
+    replyWithError(turn, requestId, `run ${runId} of shuffle ${id} is over: ${now}`);
     return;
   }
   const task = state.tasks.get(taskKey(key));
   if (task === undefined || !state.workers.has(worker as WorkerAddress)) {
-    turnDown(turn, requestId, `the task or its worker ${worker} is gone`);
+    replyWithError(turn, requestId, `the task or its worker ${worker} is gone`);
     return;
   }
   pin(turn, shuffle, task, worker);
@@ -223,7 +223,7 @@ export function finishShuffles(turn: Turn): void {
     shuffles.ended = [];
     stimulate(turn, "shuffle-ended");
     for (const shuffle of ended) {
-      refuseBarriers(turn, shuffle);
+      rejectBarriers(turn, shuffle);
       unpin(turn, shuffle);
     }
     for (const shuffle of ended) conclude(turn, shuffle);
@@ -236,14 +236,14 @@ function conclude(turn: Turn, { id, runId, barrier }: Shuffle): void {
     return;
   }
   if (barrier.state === "forgotten" || !isNeeded(barrier)) return;
-  for (const output of each(barrier.dependents)) if (output.state === "erred") return;
+  for (const output of itemsOf(barrier.dependents)) if (output.state === "erred") return;
   const text = `shuffle ${id} starts again: run ${runId} was lost`;
   log(turn, { level: "warn", event: "shuffle-restarted", text });
-  for (const output of each(barrier.dependents)) recommend(turn, output, "released");
+  for (const output of itemsOf(barrier.dependents)) recommend(turn, output, "released");
   recommend(turn, barrier, "released");
-  for (const input of each(barrier.dependencies)) {
+  for (const input of itemsOf(barrier.dependencies)) {
     recommend(turn, input, "released");
-    const fused = behindAlias(input);
+    const fused = aliasTarget(input);
     if (fused !== null) recommend(turn, fused, "released");
   }
   runTransitions(turn);
@@ -254,15 +254,15 @@ function conclude(turn: Turn, { id, runId, barrier }: Shuffle): void {
  * fused task behind such an alias, or null. Only Python can identify aliases, so this guesses from the
  * graph's shape. A wrong guess only causes a needless recomputation.
  */
-function behindAlias({ dependencies }: Task): Task | null {
+function aliasTarget({ dependencies }: Task): Task | null {
   if (sizeOf(dependencies) !== 1) return null;
-  const [only] = each(dependencies);
+  const [only] = itemsOf(dependencies);
   if (only === undefined || only.spec === null || isSet(only, flag.lostDependencies)) return null;
   return only.whoWants === null && sizeOf(only.dependents) === 1 ? only : null;
 }
 
 /** Records shuffle progress from a heartbeat's `extensions`. */
-export function noteProgress(turn: Turn, worker: WorkerState, { extensions }: Heartbeat): void {
+export function recordProgress(turn: Turn, worker: WorkerState, { extensions }: Heartbeat): void {
   const { active } = turn.state.shuffles;
   if (active.size === 0 || !(extensions instanceof Map)) return;
   const shuffleState: unknown = extensions.get("shuffle");

@@ -18,16 +18,16 @@ import type { Shuffles } from "../python/shuffle-layout.js";
 import { isShuffling } from "../python/shuffle-runs.js";
 
 /** Clients' reports of work that they submit incrementally, by name, oldest first. */
-export type Remaining = Map<
+export type RemainingWork = Map<
   string,
   { prefix: string; lang: string; tasks: number; slots: number; untilMs: number }
 >;
 
 type Workers = readonly WorkerState[];
-export type Remembered = { shuffles: Shuffles; remaining: Remaining };
-type State = EngineState & Remembered;
+export type AdaptiveState = { shuffles: Shuffles; remaining: RemainingWork };
+type State = EngineState & AdaptiveState;
 type TargetState = State & { pythonRequests: PythonRequests };
-type Turn = TurnWith<Remembered>;
+type Turn = TurnWith<AdaptiveState>;
 type RemainingTasks = Extract<ClientToScheduler, { op: "remaining-tasks" }>;
 
 /** How workers are grouped. `job` groups the workers started by one job or command. */
@@ -44,17 +44,17 @@ export interface TargetOptions extends OwnWorkers {
 /** Returns the desired number of workers. */
 export function adaptiveTarget(state: TargetState, options: TargetOptions = {}): number {
   const { key, lang, jobs } = options;
-  const workers = speaking(staying(state), lang);
+  const workers = withLanguage(activeWorkers(state), lang);
   const own = inJobs(workers, jobs);
   // Double the number of workers if their memory is filling up.
-  const forData = isFillingUp(workers) ? own.length + workers.length : 0;
-  const target = Math.max(wantedForWork(state, { workers, own }, options), forData);
+  const forData = isLowOnMemory(workers) ? own.length + workers.length : 0;
+  const target = Math.max(workersForLoad(state, { workers, own }, options), forData);
   if (target >= own.length) return target;
   return own.length - workersToClose(state, { key, lang, jobs }).length;
 }
 
 /** Records a client's report. It expires quickly, so that a dead or hung client keeps no workers alive. */
-export function noteRemaining(
+export function recordRemaining(
   { state, nowMs }: Turn,
   { name, tasks, slots, lang = "js" }: RemainingTasks,
 ): void {
@@ -96,8 +96,8 @@ export interface CloseOptions extends OwnWorkers {
 
 /** Returns workers that can be closed, in whole groups, cheapest to close first. */
 export function workersToClose(state: State, options: CloseOptions = {}): WorkerState[] {
-  const all = staying(state);
-  const workers = speaking(all, options.lang);
+  const all = activeWorkers(state);
+  const workers = withLanguage(all, options.lang);
   const going = Math.max(0, options.n ?? 0);
   const { target: least = workers.length - going, minimum = 0 } = options;
   const isCounted = options.n !== undefined || options.target !== undefined;
@@ -107,14 +107,14 @@ export function workersToClose(state: State, options: CloseOptions = {}): Worker
     (group) => !group.workers.some((worker) => isShuffling(state, worker)),
   );
   const heldBytes = sum(workers, (worker) => worker.heldBytes);
-  const room = new Room(workers);
+  const room = new MemoryCapacity(workers);
   const closing: WorkerState[] = [];
   for (const group of groups) {
     if (!isCounted && group.isBusy) break;
-    const leaving = speaking(group.workers, options.lang);
+    const leaving = withLanguage(group.workers, options.lang);
     const left = workers.length - closing.length - leaving.length;
     if (left < minimum) break;
-    room.leave(leaving);
+    room.subtract(leaving);
     const hasRoom = memoryRatio !== null && room.has(memoryRatio * heldBytes);
     if (!hasRoom && !(isCounted && left >= least)) break;
     closing.push(...leaving);
@@ -123,13 +123,13 @@ export function workersToClose(state: State, options: CloseOptions = {}): Worker
 }
 
 /** Returns the workers that are not already leaving or retiring. */
-const staying = ({ workers, retiring }: State): WorkerState[] =>
+const activeWorkers = ({ workers, retiring }: State): WorkerState[] =>
   [...workers.values()].filter((worker) => !worker.leaving && !retiring.has(worker));
 
 /** Checks whether two languages match. Undefined matches any language. */
 const agree = (a: string | undefined, b: string | undefined): boolean => (a ?? b) === (b ?? a);
 
-const speaking = (workers: Workers, lang: OwnWorkers["lang"]): Workers =>
+const withLanguage = (workers: Workers, lang: OwnWorkers["lang"]): Workers =>
   workers.filter((worker) => agree(worker.lang, lang));
 
 function inJobs(workers: Workers, jobs: OwnWorkers["jobs"]): Workers {
@@ -138,7 +138,7 @@ function inJobs(workers: Workers, jobs: OwnWorkers["jobs"]): Workers {
   return workers.filter((worker) => names.has(groupName(worker, "job")));
 }
 
-function wantedForWork(
+function workersForLoad(
   state: TargetState,
   { workers, own }: { readonly workers: Workers; readonly own: Workers },
   { targetDurationMs = coreLimits.adaptiveTargetMs, nthreads, lang }: TargetOptions,
@@ -187,7 +187,7 @@ interface Work {
 function waitingWork(state: State, asked: OwnWorkers["lang"]): Work {
   const work = { tasks: 0, workUs: 0 };
   for (const prefix of state.prefixes.values()) {
-    for (const [lang, tasks] of prefix.unplaced) {
+    for (const [lang, tasks] of prefix.unassigned) {
       if (!agree(lang, asked)) continue;
       work.tasks += tasks;
       work.workUs += tasks * prefixDurationUs(prefix);
@@ -209,9 +209,9 @@ function placedWork(workers: Workers, own: ReadonlySet<WorkerState>): Work {
   return work;
 }
 
-function isFillingUp(workers: Workers): boolean {
+function isLowOnMemory(workers: Workers): boolean {
   const heldBytes = sum(workers, (worker) => worker.heldBytes);
-  return !new Room(workers).has(heldBytes / coreLimits.adaptiveMemoryShare);
+  return !new MemoryCapacity(workers).has(heldBytes / coreLimits.adaptiveMemoryShare);
 }
 
 interface Group {
@@ -224,7 +224,7 @@ interface Group {
 /** Groups workers, and sorts the groups with the cheapest to close first. */
 function groupsOf(workers: Workers, key: WorkerGrouping): Group[] {
   const groups: Group[] = [];
-  for (const group of grouped(workers, key)) {
+  for (const group of groupWorkers(workers, key)) {
     // Keep workers with seceded tasks, which may have submitted the work that other workers are doing.
     if (group.some(({ longRunning }) => longRunning > 0)) continue;
     groups.push({
@@ -236,7 +236,7 @@ function groupsOf(workers: Workers, key: WorkerGrouping): Group[] {
   return groups.sort((a, b) => Number(a.isBusy) - Number(b.isBusy) || a.costS - b.costS);
 }
 
-export function grouped(workers: Workers, key: WorkerGrouping): Iterable<Workers> {
+export function groupWorkers(workers: Workers, key: WorkerGrouping): Iterable<Workers> {
   return groupBy(workers, (worker) => groupName(worker, key)).values();
 }
 
@@ -245,7 +245,7 @@ function groupName(worker: WorkerState, key: WorkerGrouping): string {
 }
 
 /** The total memory capacity of a set of workers. It is infinite if any worker has no limit. */
-class Room {
+class MemoryCapacity {
   #limitBytes = 0;
   #unlimited = 0;
 
@@ -253,7 +253,7 @@ class Room {
     this.#count(workers, 1);
   }
 
-  leave(workers: Workers): void {
+  subtract(workers: Workers): void {
     this.#count(workers, -1);
   }
 

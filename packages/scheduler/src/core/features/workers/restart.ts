@@ -7,22 +7,22 @@ import { recommend } from "../../engine/task-states.js";
 import { runTransitions } from "../../engine/transitions.js";
 import {
   announce,
-  refuse,
+  rejectRequest,
   reply,
   stimulate,
   type TurnWith,
   toClient,
   toWorker,
 } from "../../engine/turn.js";
-import { isRunning, named } from "../../engine/valid-workers.js";
-import { expectLeave, removeWorker } from "../../engine/workers.js";
+import { isRunning, resolveWorkers } from "../../engine/valid-workers.js";
+import { markLeaving, removeWorker } from "../../engine/workers.js";
 import type { CoreRequest, RequestId } from "../../events.js";
 import { coreLimits } from "../../limits.js";
-import { callFor, mayPark, type ParkedRestart, type Parking } from "../parked.js";
-import { abandonUnfolding } from "../python/python-graphs.js";
+import { callFor, mayPark, type ParkedRestart, type ParkedState } from "../parked.js";
+import { abandonMaterialize } from "../python/python-graphs.js";
 import type { PythonRequests } from "../python/python-work.js";
 
-type Turn = TurnWith<Parking & { pythonRequests: PythonRequests }>;
+type Turn = TurnWith<ParkedState & { pythonRequests: PythonRequests }>;
 type Restart = Extract<CoreRequest, { op: "restart" }>;
 type RestartWorkers = Extract<CoreRequest, { op: "restart_workers" }>;
 
@@ -30,7 +30,7 @@ export function restart(turn: Turn, requestId: RequestId, request: Restart): voi
   if (!mayPark(turn, requestId)) return;
   const { state } = turn;
   stimulate(turn, "restart");
-  forgetEverything(turn);
+  clearAllTasks(turn);
   const message = { op: "restart" as const };
   for (const client of state.clients.values()) toClient(turn, client, message);
   const parked = park(turn, requestId, request);
@@ -42,23 +42,24 @@ export function restartWorkers(turn: Turn, requestId: RequestId, request: Restar
   stimulate(turn, "restart-workers");
   const { workers: all } = turn.state;
   const parked = park(turn, requestId, request);
-  const workers = request.workers === undefined ? all.values() : named(turn.state, request.workers);
+  const workers =
+    request.workers === undefined ? all.values() : resolveWorkers(turn.state, request.workers);
   for (const worker of [...workers]) replace(turn, parked, worker);
 }
 
 /** An acme worker only returns if it has a nanny. A Python worker may also be restarted externally. */
-const comesBack = ({ nanny, acme }: WorkerState): boolean => nanny !== null || acme === 0;
+const canRestart = ({ nanny, acme }: WorkerState): boolean => nanny !== null || acme === 0;
 
 function timeoutMs(seconds = 0): number {
   if (seconds <= 0) return coreLimits.callTimeoutMs;
   return Math.min(seconds * 1000, coreLimits.timeoutMaxMs);
 }
 
-function forgetEverything(turn: Turn): void {
+function clearAllTasks(turn: Turn): void {
   const { clients, backlog } = turn.state;
   for (const client of [...clients.values(), ...backlog]) {
     acknowledgePending(turn, client);
-    abandonUnfolding(turn, client);
+    abandonMaterialize(turn, client);
     client.pending = [];
     for (const one of client.hold === null ? [client] : [client, client.hold]) {
       for (const task of one.wants) undesire(turn, one, task);
@@ -84,14 +85,14 @@ function acknowledgePending(turn: Turn, client: ClientState): void {
 
 function park(turn: Turn, requestId: RequestId, request: Restart | RestartWorkers): ParkedRestart {
   const waitMs = timeoutMs(request.timeout);
-  const comingBack = [...turn.state.workers.values()].filter(comesBack);
+  const comingBack = [...turn.state.workers.values()].filter(canRestart);
   const parked: ParkedRestart = {
     kind: "restart",
     requestId,
     deadlineMs: turn.nowMs + waitMs,
     calls: new Map(),
     leaving: new Set(),
-    workersWanted: request.wait_for_workers === false ? 0 : comingBack.length,
+    expectedWorkers: request.wait_for_workers === false ? 0 : comingBack.length,
     outcome: new Map(),
     answersOutcome: request.op === "restart_workers",
     nannies: new Map(),
@@ -103,7 +104,7 @@ function park(turn: Turn, requestId: RequestId, request: Restart | RestartWorker
 }
 
 function replace(turn: Turn, parked: ParkedRestart, worker: WorkerState): void {
-  expectLeave(turn, worker);
+  markLeaving(turn, worker);
   if (worker.nanny === null) {
     toWorker(turn, worker, { op: "close", reason: "scheduler-restart" });
     removeWorker(turn, worker, { expected: true, reason: "restart, and it has no nanny" });
@@ -140,9 +141,9 @@ export function nannyAnswered(
 export function finishRestarts(turn: Turn): void {
   for (const parked of turn.state.parked.values()) {
     if (parked.kind !== "restart" || parked.calls.size > 0) continue;
-    if (parked.raises && refuseLate(turn, parked)) continue;
+    if (parked.raises && rejectIfTimedOut(turn, parked)) continue;
     for (const worker of parked.leaving) if (worker.link < 0) parked.leaving.delete(worker);
-    if (parked.leaving.size > 0 || runningCount(turn) < parked.workersWanted) continue;
+    if (parked.leaving.size > 0 || runningCount(turn) < parked.expectedWorkers) continue;
     turn.state.parked.delete(parked.requestId);
     announce(turn, ["all"], "restart-workers", { workers: [...parked.outcome.keys()] });
     reply(turn, parked.requestId, parked.answersOutcome ? parked.outcome : null);
@@ -150,7 +151,7 @@ export function finishRestarts(turn: Turn): void {
 }
 
 /** Rejects the restart and returns true if any nanny has timed out. */
-function refuseLate(
+function rejectIfTimedOut(
   turn: Turn,
   { requestId, outcome, nannies, timeoutMs }: ParkedRestart,
 ): boolean {
@@ -160,7 +161,7 @@ function refuseLate(
   const error =
     `${late.length}/${nannies.size} nanny worker(s) did not shut down within ` +
     `${timeoutMs / 1000}s: ${late.join(", ")}`;
-  refuse(turn, requestId, error, "TimeoutError");
+  rejectRequest(turn, requestId, error, "TimeoutError");
   return true;
 }
 
@@ -174,7 +175,8 @@ export function restartTimedOut(turn: Turn, parked: ParkedRestart): void {
     if (worker?.leaving === true) removeWorker(turn, worker, { expected: true, reason });
   }
   if (parked.raises) {
-    if (!refuseLate(turn, parked)) refuse(turn, requestId, notBack(turn, parked), "TimeoutError");
+    if (!rejectIfTimedOut(turn, parked))
+      rejectRequest(turn, requestId, notReconnectedText(turn, parked), "TimeoutError");
     return;
   }
   const back = new Set([...turn.state.workers.values()].map(({ nanny }) => nanny));
@@ -183,11 +185,14 @@ export function restartTimedOut(turn: Turn, parked: ParkedRestart): void {
 }
 
 /** Returns Dask's message for workers that did not reconnect. */
-function notBack(turn: Turn, { outcome, workersWanted, timeoutMs }: ParkedRestart): string {
+function notReconnectedText(
+  turn: Turn,
+  { outcome, expectedWorkers, timeoutMs }: ParkedRestart,
+): string {
   const removed = [...outcome.values()].filter((one) => one === "removed").length;
   const message =
     `Waited for ${outcome.size} worker(s) to reconnect after restarting but, after ` +
-    `${timeoutMs / 1000}s, ${workersWanted - runningCount(turn)} have not returned. ` +
+    `${timeoutMs / 1000}s, ${expectedWorkers - runningCount(turn)} have not returned. ` +
     "Consider a longer timeout, or `wait_for_workers=False`.";
   if (removed === 0) return message;
   return (

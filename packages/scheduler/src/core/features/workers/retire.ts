@@ -2,29 +2,29 @@
 // left.
 import { flag, isSet, type WorkerState } from "../../engine/model.js";
 import { requestSteal } from "../../engine/steal-requests.js";
-import { announce, refuse, reply, type TurnWith } from "../../engine/turn.js";
-import { named } from "../../engine/valid-workers.js";
+import { announce, rejectRequest, reply, type TurnWith } from "../../engine/turn.js";
+import { resolveWorkers } from "../../engine/valid-workers.js";
 import { beginRetirement } from "../../engine/workers.js";
 import type { CoreRequest, RequestId } from "../../events.js";
 import { coreLimits } from "../../limits.js";
 import { workerIdentity } from "../observe/status.js";
-import { mayPark, type ParkedRetire, type Parking } from "../parked.js";
-import { grouped, pickledKey, type Remembered, workersToClose } from "./adaptive.js";
+import { mayPark, type ParkedRetire, type ParkedState } from "../parked.js";
+import { type AdaptiveState, groupWorkers, pickledKey, workersToClose } from "./adaptive.js";
 
-type Turn = TurnWith<Parking & Remembered>;
+type Turn = TurnWith<ParkedState & AdaptiveState>;
 type RetireWorkers = Extract<CoreRequest, { op: "retire_workers" }>;
 
 export function retireWorkers(turn: Turn, requestId: RequestId, request: RetireWorkers): void {
   if (!mayPark(turn, requestId)) return;
   if (request.workers !== undefined && request.names !== undefined) {
-    refuse(turn, requestId, "names and workers are mutually exclusive", "TypeError");
+    rejectRequest(turn, requestId, "names and workers are mutually exclusive", "TypeError");
     return;
   }
   if (request.key instanceof Uint8Array) {
-    refuse(turn, requestId, pickledKey, "TypeError");
+    rejectRequest(turn, requestId, pickledKey, "TypeError");
     return;
   }
-  const workers = chosen(turn, request).filter((worker) => !holdsActor(worker));
+  const workers = chosen(turn, request).filter((worker) => !hostsActor(worker));
   if (workers.length === 0) {
     reply(turn, requestId, new Map());
     return;
@@ -40,11 +40,11 @@ export function retireWorkers(turn: Turn, requestId: RequestId, request: RetireW
   const close = request.close_workers ?? false;
   const remove = request.remove ?? true;
   const { drain = false, untaken = "stay" } = request;
-  const way = { close, remove, drain, untaken, own: false };
-  for (const together of grouped(workers, request.together ? "job" : "address")) {
-    for (const worker of together) {
-      beginRetirement(turn, worker, { ...way, together });
-      if (drain && worker.acme === 0) takeBackUnbegun(turn, worker);
+  const way = { close, remove, drain, untaken, isSelfInitiated: false };
+  for (const jobWorkers of groupWorkers(workers, request.together ? "job" : "address")) {
+    for (const worker of jobWorkers) {
+      beginRetirement(turn, worker, { ...way, jobWorkers });
+      if (drain && worker.acme === 0) reclaimUnstarted(turn, worker);
     }
   }
 }
@@ -54,7 +54,7 @@ export function retireWorkers(turn: Turn, requestId: RequestId, request: RetireW
  * uses a steal request with the same worker as the recipient. That worker accepts no tasks, so each task
  * that it gives up is scheduled elsewhere.
  */
-function takeBackUnbegun(turn: Turn, worker: WorkerState): void {
+function reclaimUnstarted(turn: Turn, worker: WorkerState): void {
   for (const task of worker.processing) {
     if (task.processing?.steal === null) requestSteal(turn, task, worker);
   }
@@ -75,15 +75,15 @@ export function workerRetired(turn: Turn, worker: WorkerState, inGoodOrder: bool
 
 function chosen(turn: Turn, request: RetireWorkers): WorkerState[] {
   const state = turn.state;
-  if (request.workers !== undefined) return named(state, request.workers);
-  if (request.names !== undefined) return named(state, request.names);
+  if (request.workers !== undefined) return resolveWorkers(state, request.workers);
+  if (request.names !== undefined) return resolveWorkers(state, request.names);
   const { memory_ratio: memoryRatio, n, target, minimum, key } = request;
   const grouping = key instanceof Uint8Array ? undefined : key;
   return workersToClose(state, { memoryRatio, n, target, minimum, key: grouping });
 }
 
 /** An actor's state cannot be moved. */
-function holdsActor(worker: WorkerState): boolean {
+function hostsActor(worker: WorkerState): boolean {
   for (const task of worker.hasWhat) if (isSet(task, flag.actor)) return true;
   return false;
 }
