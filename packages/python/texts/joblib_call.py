@@ -5,7 +5,7 @@ from __future__ import annotations
 import binascii
 import contextlib
 import traceback
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import Any
 
 from . import pickler
@@ -65,7 +65,24 @@ def _attach_pickle(error: BaseException) -> None:
         # The first frame is this file's.
         frames = error.__traceback__ and error.__traceback__.tb_next
         text = "".join(traceback.format_exception(type(error), error, frames))
-    with contextlib.suppress(Exception):
+    with contextlib.suppress(Exception), _without_origin(error):
         data = pickler.dumps((error, text[-TRACEBACK_CHARS:]))
         if len(data) <= EXCEPTION_BYTES:
             vars(error)["__acme_pickle__"] = binascii.b2a_base64(data).decode()
+
+
+@contextlib.contextmanager
+def _without_origin(error: BaseException) -> Iterator[None]:
+    """Once Dask is imported, an exception is pickled with its frames and causes. Those may be too
+    deep or hold a lock, and the text of the traceback has them anyway.
+    """
+    names = ("__traceback__", "__context__", "__cause__", "__suppress_context__")
+    saved = {name: getattr(error, name) for name in names}
+    for name in names[:-1]:
+        # Unlike setattr, this also works for a frozen dataclass.
+        BaseException.__setattr__(error, name, None)
+    try:
+        yield
+    finally:
+        for name, value in saved.items():
+            BaseException.__setattr__(error, name, value)

@@ -7,6 +7,7 @@ import os
 import signal
 import subprocess
 import sys
+import threading
 import time
 
 import joblib
@@ -137,6 +138,17 @@ def test_a_refusal_advises_a_seed(name, work):
         work()
     with block(), pytest.raises(acme_js.AcmeError, match=f"{name} has no seed.*random_state"):
         work()
+
+
+def test_an_exception_keeps_its_type_if_dask_would_pickle_its_cause():
+    def fail():
+        import distributed  # noqa: F401
+
+        raise KeyError("outer") from ValueError(threading.Lock())
+
+    with block(), pytest.raises(KeyError, match="outer") as raised:
+        joblib.Parallel(-1)([joblib.delayed(fail)()])
+    assert "ValueError: <unlocked" in str(raised.value.__cause__)
 
 
 SCRIPT = f"""
