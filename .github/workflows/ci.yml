@@ -16,8 +16,8 @@ concurrency:
 jobs:
   check:
     runs-on: ubuntu-latest
-    # .ci/run ends its tests after 50 minutes; lint and types follow.
-    timeout-minutes: 70
+    # .ci/run ends its tests after 40 minutes; lint and types follow.
+    timeout-minutes: 60
     container:
       # Debian with the oldest supported Node. The tests install Debian's packages and run as root.
       image: node:20.19-bookworm

@@ -1,0 +1,51 @@
+# The tests that take too long for every commit. Each external system gets a machine of its own,
+# since together they take longer than a job may run.
+name: Weekly
+
+on:
+  schedule:
+    - cron: "17 2 * * 6"
+  workflow_dispatch:
+
+permissions:
+  contents: read
+
+jobs:
+  commands:
+    runs-on: ubuntu-latest
+    outputs:
+      list: ${{ steps.list.outputs.commands }}
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - id: list
+        working-directory: e2e/systems
+        run: |
+          list=$(jq -cn '["soak tests"] + ($ARGS.positional | map("test:systems " + rtrimstr(".json")))' --args -- *.json)
+          echo "commands=$list" >> "$GITHUB_OUTPUT"
+
+  test:
+    name: pnpm ${{ matrix.command }}
+    needs: commands
+    runs-on: ubuntu-latest
+    timeout-minutes: 180
+    strategy:
+      fail-fast: false
+      matrix:
+        command: ${{ fromJSON(needs.commands.outputs.list) }}
+    # The same container as in ci.yml, for the reasons given there.
+    container:
+      image: node:20.19-bookworm
+      options: --privileged --init
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          persist-credentials: false
+      - run: git config --system --add safe.directory '*'
+      - run: apt-get update -qq && apt-get install -y -qq --no-install-recommends default-jre-headless
+      # Some tests install other versions of Python, or Apptainer, from conda-forge.
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          init-shell: none
+      - run: npx -y pnpm@10 ${{ matrix.command }}
