@@ -105,6 +105,7 @@ const soak = [
 /** What everybody does on SLURM, and one try of each other batch system. */
 const onSlurm = [
   "e2e/src/slurm/{allocation,cluster,doctor,sbatch,setup,takeover}.test.ts",
+  "e2e/src/slurm/{python-maps,wheel-with-node}.test.ts",
   "e2e/src/batch-systems/**/*.test.ts",
 ];
 

@@ -1,11 +1,13 @@
-// One brief try of the wheel, installed outside the checkout; from-git.test.ts and
-// wheel-commands.test.ts have the details.
+// The plain wheel, which pip builds from the repository's URL, and so from its last commit.
+// from-git.test.ts and wheel-commands.test.ts have the details.
 import { once } from "node:events";
 import { readdirSync, writeFileSync } from "node:fs";
+import { pathToFileURL } from "node:url";
 import { execa } from "execa";
 import { expect, it } from "vitest";
 import { TestFolder } from "../cluster-processes/processes.js";
-import { Installation, installingMs, pythonProject } from "./installed.js";
+import { repositoryRoot } from "../code-rules/repository.js";
+import { Installation, installingMs } from "./installed.js";
 
 const program = `
 import json, time, psutil
@@ -32,7 +34,8 @@ it("the wheel's command and LocalCluster compute, and a killed program leaves no
   using folder = new TestFolder();
   const installation = new Installation(folder.path);
   await installation.create(context);
-  await installation.pip("wheel", "--no-deps", "--wheel-dir", "wheels", pythonProject);
+  const url = `git+${pathToFileURL(repositoryRoot)}`;
+  await installation.pip("wheel", "--no-deps", "--wheel-dir", "wheels", url);
   const [wheel] = readdirSync(folder.file("wheels"));
   expect(wheel).toMatch(/-py3-none-any\.whl$/);
   await installation.pip("install", `wheels/${wheel}`);

@@ -1,10 +1,12 @@
-// The wheel that contains Node, installed with pip and with uv where the PATH has no Node, npm, git or compiler.
+// The wheel that contains Node, where the PATH has no Node, npm, git or compiler. CI installs it with pip,
+// and the soak with uv too.
 import { mkdirSync, mkdtempSync, readdirSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";
 import { expect, it } from "vitest";
-import { slurmFarm } from "../slurm/farm.js";
-import { Installation, installingMs, pythonProject } from "./installed.js";
+import { Installation, installingMs, pythonProject } from "../python/installed.js";
+import { isSoak } from "../soak-mode.js";
+import { slurmFarm } from "./farm.js";
 
 const program = `
 import os
@@ -39,11 +41,23 @@ it("runs maps here and on SLURM with its own Node", { timeout: installingMs }, a
   const ofUv = { UV_TOOL_DIR: join(cwd, "tools"), UV_TOOL_BIN_DIR: join(cwd, "tools/bin") };
   const env = { ...installation.env, ...ofUv, PATH: programsWithoutNode(cwd) };
   const run = (file: string, ...args: string[]) => execa(file, args, { cwd, env });
-  await run(installation.command("pip"), "install", "--no-compile", wheel, "uv");
-  await run(installation.command("uv"), "tool", "install", "--python", installation.python, wheel);
+  await run(installation.command("pip"), "install", "--no-compile", wheel);
+  const prefixes = ["venv"];
+  if (isSoak) {
+    await installation.pip("install", "uv");
+    await run(
+      installation.command("uv"),
+      "tool",
+      "install",
+      "--python",
+      installation.python,
+      wheel,
+    );
+    prefixes.push("tools");
+  }
 
   writeFileSync(join(cwd, "f.py"), program);
-  for (const prefix of ["venv", "tools"]) {
+  for (const prefix of prefixes) {
     const acme = join(cwd, prefix, "bin/acme");
     for (const [place, flags] of [
       ["here", ["--local"]],
