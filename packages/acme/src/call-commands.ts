@@ -59,10 +59,10 @@ export async function logCommand(
 }
 
 function outcomeText({ state, host, attempt = 1 }: CallOutcome, hasPrinted: boolean): string {
-  const where = `${host ? ` on ${host}` : ""}${attempt > 1 ? `, in attempt ${attempt}` : ""}`;
-  if (state === "failed") return `failed${where}:`;
+  const location = `${host ? ` on ${host}` : ""}${attempt > 1 ? `, in attempt ${attempt}` : ""}`;
+  if (state === "failed") return `failed${location}:`;
   const text = {
-    done: `succeeded${where}`,
+    done: `succeeded${location}`,
     pending: "has not ended yet (--follow waits for it)",
     missing: "did not end before its run stopped",
   }[state];

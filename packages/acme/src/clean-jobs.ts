@@ -45,8 +45,8 @@ export async function cleanJobs({
 
 function noJobs(cluster: string, all: readonly ListedJobs[]): string {
   const names = [...new Set(all.map((job) => job.cluster))].join(", ");
-  const there = names === "" ? "no cluster has any" : `clusters with jobs: ${names}`;
-  return `The cluster ${cluster} has no jobs in the queue; ${there}`;
+  const clustersText = names === "" ? "no cluster has any" : `clusters with jobs: ${names}`;
+  return `The cluster ${cluster} has no jobs in the queue; ${clustersText}`;
 }
 
 async function confirmCleanup(

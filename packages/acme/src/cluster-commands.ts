@@ -44,8 +44,8 @@ export async function statusCommand(
   else {
     print(statusText(numbers));
     process.stdout.write(`${link}\n`);
-    const way = wayToDashboard(dashboard);
-    if (way !== null) print(`${way}\n`);
+    const tunnelHint = wayToDashboard(dashboard);
+    if (tunnelHint !== null) print(`${tunnelHint}\n`);
   }
 }
 

@@ -8,8 +8,8 @@ export class NoSchedulerError extends AcmeError {
   readonly code = "NO_SCHEDULER";
   readonly cluster: string;
 
-  constructor(cluster: string, why: string) {
-    super(`${why}. Start it with: ${commandText("acme-scheduler")} --name ${cluster}`);
+  constructor(cluster: string, reason: string) {
+    super(`${reason}. Start it with: ${commandText("acme-scheduler")} --name ${cluster}`);
     this.cluster = cluster;
   }
 }
@@ -63,13 +63,13 @@ export class OutcomeJobError extends AcmeError {
   /** What sbatch said. */
   readonly complaint: string;
 
-  constructor(complaint: string, cause: unknown) {
+  constructor(stderr: string, cause: unknown) {
     super(
       `nothing was submitted, because the job that stands for the run under --parsable was refused: ` +
-        `${complaint}. Without --parsable, start the next step after --wait, or with --then`,
+        `${stderr}. Without --parsable, start the next step after --wait, or with --then`,
       { cause },
     );
-    this.complaint = complaint;
+    this.complaint = stderr;
   }
 }
 

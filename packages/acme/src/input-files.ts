@@ -30,8 +30,8 @@ export const matchesFile = (pattern: string): boolean =>
 
 function glob(pattern: string): string[] {
   const onlyDirectories = pattern.endsWith("/");
-  const how = { absolute: isAbsolute(pattern), onlyFiles: false, expandDirectories: false };
-  const names = tinyglobby().globSync(pattern, { ...how, onlyDirectories });
+  const globOptions = { absolute: isAbsolute(pattern), onlyFiles: false, expandDirectories: false };
+  const names = tinyglobby().globSync(pattern, { ...globOptions, onlyDirectories });
   // Spell the paths as a shell would, so that quoting a pattern does not change the inputs.
   const start = pattern.startsWith("./") ? "./" : "";
   return names.map((name) => start + (onlyDirectories ? name : name.replace(/\/$/, "")));

@@ -43,9 +43,9 @@ export async function extractRequests(
   const unused: InputColumn[] = [];
   for (const column of columns) {
     const { name, at, field, rows } = column;
-    const place = { at, field: rows && field };
+    const location = { at, field: rows && field };
     const isUsed =
-      inDeclared.has(name) || (await namesColumn(fn, name, place, flags.python ?? true));
+      inDeclared.has(name) || (await namesColumn(fn, name, location, flags.python ?? true));
     if (isUsed) continue;
     unused.push(column);
     if (!readsField(fn, name)) continue;
@@ -54,8 +54,10 @@ export async function extractRequests(
         `the parameter, as in ({ ${name}, ...row })`,
     );
   }
-  const gone = unused.flatMap(({ name, rows }) => (rows === undefined ? name : []));
-  const given = flags.inputs.filter(({ text }) => !gone.includes(text.split("=")[0]?.trim() ?? ""));
+  const removed = unused.flatMap(({ name, rows }) => (rows === undefined ? name : []));
+  const given = flags.inputs.filter(
+    ({ text }) => !removed.includes(text.split("=")[0]?.trim() ?? ""),
+  );
   return { inputs: withoutColumns(args, unused), given, perCall: options };
 }
 
@@ -100,12 +102,17 @@ function readRequests(flags: ClusterFlags, args: readonly unknown[], hint: strin
       options[option] = given;
       continue;
     }
-    const where = `${flag} '${given}'`;
-    const column = findColumn(args, name, (why) => new MapUsageError(`${where}: ${why}`), hint);
+    const locationText = `${flag} '${given}'`;
+    const column = findColumn(
+      args,
+      name,
+      (reason) => new MapUsageError(`${locationText}: ${reason}`),
+      hint,
+    );
     const rows = rowNumbers(column);
     const values = column.cells.map((cell, at) => {
-      const place = `${where}: row ${rows?.[at] ?? at + 1}`;
-      return cellValue(option, withPlainNumbers(cell), place);
+      const location = `${locationText}: row ${rows?.[at] ?? at + 1}`;
+      return cellValue(option, withPlainNumbers(cell), location);
     });
     options[option] = { values, column: name, rows } satisfies CallValues<unknown>;
     columns.set(name, column);
@@ -113,21 +120,21 @@ function readRequests(flags: ClusterFlags, args: readonly unknown[], hint: strin
   return { options: options as PerCallOptions<unknown[]>, columns: [...columns.values()] };
 }
 
-function cellValue(option: string, cell: unknown, place: string): unknown {
+function cellValue(option: string, cell: unknown, location: string): unknown {
   const text = String(cell ?? "").trim();
   if (text === "" || Number.isNaN(cell)) {
-    throw new MapUsageError(`${place} has no value in that column: give one for every row`);
+    throw new MapUsageError(`${location} has no value in that column: give one for every row`);
   }
   if (option === "memPerCall") return cell;
   if (option !== "timeLimitMs") return Number.isNaN(Number(text)) ? cell : Number(text);
   if (Number(text) > 0) return Number(text) * 1_000;
-  throw new MapUsageError(`${place} has ${text}: give seconds, above 0`);
+  throw new MapUsageError(`${location} has ${text}: give seconds, above 0`);
 }
 
 function findColumn(
   args: readonly unknown[],
   name: string,
-  refuse: (why: string) => Error,
+  refuse: (reason: string) => Error,
   hint: string,
 ): InputColumn {
   const lists = args.flatMap((arg, at) => {
@@ -147,8 +154,8 @@ function findColumn(
   const names = lists.flatMap(({ field, values: [first] }) =>
     isPlainObject(first) ? Object.keys(first) : (field ?? []),
   );
-  const there = names.length === 0 ? "" : `, only ${names.join(", ")}`;
-  throw refuse(`the inputs have no column ${name}${there}: ${hint}`);
+  const availableText = names.length === 0 ? "" : `, only ${names.join(", ")}`;
+  throw refuse(`the inputs have no column ${name}${availableText}: ${hint}`);
 }
 
 /** Returns each call's row number if calls share rows, as with `--grid`. Otherwise returns undefined. */

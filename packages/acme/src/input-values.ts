@@ -73,9 +73,9 @@ function warnOfPythonValues(words: readonly string[], { name, warn }: ValueRules
   const orText = `; --type ${name}=text keeps the text`;
   const constant = words.find(looksLikePythonConstant);
   if (constant !== undefined) {
-    const [meant, json] = /^n/i.test(constant) ? ["None", "null"] : booleanNames(constant);
+    const [pythonName, json] = /^n/i.test(constant) ? ["None", "null"] : booleanNames(constant);
     warn(
-      `${constant} arrives as the text '${constant}'. For Python's ${meant} write JSON's ${json}: ` +
+      `${constant} arrives as the text '${constant}'. For Python's ${pythonName} write JSON's ${json}: ` +
         `alone after --share, or in a list such as '[${json},"auto",5]' after --input${orText}`,
     );
   }
@@ -158,13 +158,13 @@ export function parseJson(
     const { message } = error as Error;
     const [, at] = /at position (\d+)/.exec(message) ?? [];
     const line = onlyLine ?? marked.slice(0, Number(at ?? 0)).split(/\r\n|\r|\n/).length;
-    const place = file !== undefined && (at ?? onlyLine) !== undefined ? `, line ${line},` : "";
-    const why = message.replace(/ (?:in JSON )?at position .*/s, "");
+    const location = file !== undefined && (at ?? onlyLine) !== undefined ? `, line ${line},` : "";
+    const reason = message.replace(/ (?:in JSON )?at position .*/s, "");
     const isPythonLiteral = /\b(?:None|True|False)\b|'/.test(
       json.replaceAll(stringsAndNumbers, ""),
     );
     const hint = isPythonLiteral ? ". JSON has null, true, false and double quotes" : "";
-    const text = `${file ?? json}${place} is not valid JSON: ${why}${hint}`;
+    const text = `${file ?? json}${location} is not valid JSON: ${reason}${hint}`;
     throw new MapUsageError(text, { cause: error });
   }
 }

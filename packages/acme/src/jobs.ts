@@ -116,8 +116,8 @@ function ownerOf(cluster: ListedCluster | undefined): Pick<ListedJobs, "owner" |
   if (cluster === undefined) return { owner: "gone", note: "" };
   const { state, note } = cluster;
   if (state === "alive") return { owner: "alive", note };
-  const isGone = state === "stale" || state === "no scheduler";
-  return { owner: isGone ? "gone" : "unknown", note };
+  const isMissing = state === "stale" || state === "no scheduler";
+  return { owner: isMissing ? "gone" : "unknown", note };
 }
 
 /** Formats the output of `acme jobs`. */

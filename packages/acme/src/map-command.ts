@@ -246,8 +246,8 @@ async function importExport(target: string): Promise<AnyFunction> {
   const found = name === "default" && typeof inner === "function" ? inner : module[name];
   if (typeof found === "function") return found as AnyFunction;
   const functions = Object.keys(module).filter((each) => typeof module[each] === "function");
-  const there = functions.length === 0 ? "no function at all" : functions.join(", ");
-  throw new MapUsageError(`${file} exports no function ${name}; it exports ${there}`);
+  const availableText = functions.length === 0 ? "no function at all" : functions.join(", ");
+  throw new MapUsageError(`${file} exports no function ${name}; it exports ${availableText}`);
 }
 
 function rejectShellScript(file: string): void {

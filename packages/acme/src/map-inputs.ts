@@ -207,9 +207,9 @@ function linesOf(text: string, { warn }: ValueRules): string[] {
   return lines;
 }
 
-const tooMany = (who: string, what: string): MapUsageError =>
+const tooMany = (label: string, what: string): MapUsageError =>
   new MapUsageError(
-    `${who} more than ${commandLimits.listValues} ${what}: split it into several maps, or let one ` +
+    `${label} more than ${commandLimits.listValues} ${what}: split it into several maps, or let one ` +
       "call do more",
   );
 
@@ -228,8 +228,8 @@ function readRange(text: string, rules: ValueRules): List {
     );
   }
   const places = Math.max(...words.map((word) => word.split(".")[1]?.length ?? 0));
-  const whole = (word: string) => Math.round(Number(word) * 10 ** places);
-  const [start, stop, by] = [...words.map(whole), 10 ** places] as [number, number, number];
+  const toInteger = (word: string) => Math.round(Number(word) * 10 ** places);
+  const [start, stop, by] = [...words.map(toInteger), 10 ** places] as [number, number, number];
   if (![start, stop].every(Number.isSafeInteger)) {
     throw new MapUsageError(`--input ${text} has too many digits for a range: list the values`);
   }
@@ -259,10 +259,10 @@ function zeroPad(numbers: readonly number[], model: string | undefined, rules: V
   return numbers;
 }
 
-function listIn(list: unknown, where: string, rules: ValueRules): List {
+function listIn(list: unknown, location: string, rules: ValueRules): List {
   if (Array.isArray(list)) return jsonValues(list, rules);
   throw new MapUsageError(
-    `--input ${where} is not a list: use --share to pass one value to all calls`,
+    `--input ${location} is not a list: use --share to pass one value to all calls`,
   );
 }
 

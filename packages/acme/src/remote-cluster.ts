@@ -53,8 +53,8 @@ export function parseRemoteCluster(text: string, mark: string, name: string): Re
   const part = (file: string): string => {
     const found = parts.get(file) ?? "";
     if (found.trim() !== "") return found;
-    const why = file === "scheduler.json" ? "it has no scheduler" : `its ${file} is missing`;
-    throw new TunnelError(`The cluster ${name} on that machine cannot be used: ${why}.`);
+    const reason = file === "scheduler.json" ? "it has no scheduler" : `its ${file} is missing`;
+    throw new TunnelError(`The cluster ${name} on that machine cannot be used: ${reason}.`);
   };
   return {
     certificates: { ca: part("ca.pem"), cert: part("cert.pem"), key: part("key.pem") },
@@ -68,8 +68,8 @@ function contactIn(text: string, name: string): Contact {
   try {
     return parseContact(text);
   } catch (cause) {
-    const why = (cause as Error).message;
-    throw new TunnelError(`The contact file of ${name} cannot be read: ${why}`, { cause });
+    const reason = (cause as Error).message;
+    throw new TunnelError(`The contact file of ${name} cannot be read: ${reason}`, { cause });
   }
 }
 

@@ -270,10 +270,10 @@ function shortText(value: unknown, fromPython = false): string {
 /** Formats the inputs that distinguish a call from the others, such as `" (subject: s03)"`. */
 function inputsText({ inputs, fromPython, fromScript }: RunDescription, index: number): string {
   if (fromScript) return "";
-  const own = Object.entries(inputs ?? {}).filter(([, values]) =>
+  const varying = Object.entries(inputs ?? {}).filter(([, values]) =>
     values.some((value) => value !== values[0]),
   );
-  const text = own
+  const text = varying
     .map(([name, values]) => `${name}: ${shortText(values[index], fromPython)}`)
     .join(", ");
   return text === "" || text.length > commandLimits.errorChars ? "" : ` (${text})`;
@@ -295,8 +295,8 @@ function failuresText(run: RunDescription): string {
     return `  ${call}: ${shortenEnd(error, errorChars)}${times}\n${lastOutputText(first.error)}`;
   });
   const more = failures.length - shown.flatMap(([, group]) => group).length;
-  const place = failuresFile === null ? "--json" : basename(failuresFile);
-  const rest = more > 0 ? `  and ${more} more, see ${place}\n` : "";
+  const location = failuresFile === null ? "--json" : basename(failuresFile);
+  const rest = more > 0 ? `  and ${more} more, see ${location}\n` : "";
   return `failures:\n${lines.join("")}${rest}`;
 }
 
@@ -342,8 +342,8 @@ function separateFilesText({ notHdf5, fields, computedBy }: RunDescription, word
     return `the container lacks ${lacking} of the results: readResults() reads all from the folder\n`;
   }
   if (notHdf5 === 0 || fields !== null) return "";
-  const how = computedBy === null ? `: ${commandText("acme")} results ${words} --consolidate` : "";
-  return `${notHdf5} results are objects, which --table shows; they are not in the container yet${how}\n`;
+  const hint = computedBy === null ? `: ${commandText("acme")} results ${words} --consolidate` : "";
+  return `${notHdf5} results are objects, which --table shows; they are not in the container yet${hint}\n`;
 }
 
 function resumeHint(run: RunDescription, words: string): string {
@@ -359,8 +359,8 @@ function resumeHint(run: RunDescription, words: string): string {
 }
 
 function repeatText({ detached }: RunDescription): string {
-  const how = detached?.leftOut ? " without --only" : "";
-  return `to compute the rest: repeat your ${commandText("acme")} sbatch command${how}\n`;
+  const hint = detached?.leftOut ? " without --only" : "";
+  return `to compute the rest: repeat your ${commandText("acme")} sbatch command${hint}\n`;
 }
 
 function inspectHint(run: RunDescription, words: string): string {

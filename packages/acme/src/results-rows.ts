@@ -122,11 +122,11 @@ function fitColumns(columns: readonly Column[], width: number): Column[] {
 
 /** Formats a cell. Errors are cut at the end; other text in the middle, since paths differ at the end. */
 function cellAt({ name, cells, isNumeric, width }: Column, at: number): string {
-  const whole = cells[at] ?? "";
-  let text = name === "error" ? cut(whole, width) : whole;
+  const fullText = cells[at] ?? "";
+  let text = name === "error" ? cut(fullText, width) : fullText;
   // A character may take two columns.
   for (let chars = width - 1; chars > 0 && widthOf(text) > width; chars--) {
-    text = shortenMiddle(whole, chars);
+    text = shortenMiddle(fullText, chars);
   }
   const padding = " ".repeat(Math.max(0, width - widthOf(text)));
   return isNumeric ? padding + text : text + padding;

@@ -98,8 +98,8 @@ function rejectEvaluation(script: string): void {
   }
 }
 
-function throwUnsafe(where: string, advice: string): never {
+function throwUnsafe(location: string, advice: string): never {
   throw new MapUsageError(
-    `--shell refuses a placeholder inside ${where}, where an input could become code: ${advice}`,
+    `--shell refuses a placeholder inside ${location}, where an input could become code: ${advice}`,
   );
 }

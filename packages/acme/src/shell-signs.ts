@@ -16,10 +16,10 @@ const perhaps = /^~(?:\/|$)|[=:]~\/|\*|[^-=<>]>[^=>]|;$/;
  */
 export function checkShellSigns(line: string, warn: (message: string) => void): void {
   // Mask quoted and escaped text, which is meant literally.
-  const bare = line.replaceAll(/\\[\s\S]|"(?:[^"\\]|\\[\s\S])*"|'[^']*'/g, (part) =>
+  const unquoted = line.replaceAll(/\\[\s\S]|"(?:[^"\\]|\\[\s\S])*"|'[^']*'/g, (part) =>
     "_".repeat(part.length),
   );
-  const words = [...bare.matchAll(/\S+/g)];
+  const words = [...unquoted.matchAll(/\S+/g)];
   const written = ({ index, 0: word }: RegExpExecArray) => line.slice(index, index + word.length);
   const isSure = (word: RegExpExecArray, at: number) =>
     // Allow a final `;`, which ends `find -exec`.

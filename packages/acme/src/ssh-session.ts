@@ -94,8 +94,8 @@ export class SshSession {
       );
     }
     const { originalMessage, exitCode = null } = await this.#process;
-    const why = originalMessage || `it ended with code ${exitCode}`;
-    throw new TunnelError(`ssh to ${this.#options.target} failed: ${why}.`);
+    const reason = originalMessage || `it ended with code ${exitCode}`;
+    throw new TunnelError(`ssh to ${this.#options.target} failed: ${reason}.`);
   }
 
   /**
@@ -105,17 +105,17 @@ export class SshSession {
    * @throws TunnelError
    */
   async forward(host: string, port: number): Promise<number> {
-    const there = `${urlHost(host)}:${port}`;
-    let why = "";
+    const remote = `${urlHost(host)}:${port}`;
+    let reason = "";
     for (let attempt = 0; attempt < commandLimits.portTries; attempt++) {
-      const here = await freePort(attempt === 0 ? port : 0);
-      const args = ["-O", "forward", "-L", `127.0.0.1:${here}:${there}`];
+      const localPort = await freePort(attempt === 0 ? port : 0);
+      const args = ["-O", "forward", "-L", `127.0.0.1:${localPort}:${remote}`];
       const words = [...this.#commonArgs(), ...args, "--", this.#options.target];
       const { failed, stderr, shortMessage } = await execa("ssh", words, { reject: false });
-      if (!failed) return here;
-      why = stderr.trim() || String(shortMessage);
+      if (!failed) return localPort;
+      reason = stderr.trim() || String(shortMessage);
     }
-    throw new TunnelError(`ssh cannot forward a port to ${there}: ${why}`);
+    throw new TunnelError(`ssh cannot forward a port to ${remote}: ${reason}`);
   }
 
   async close(): Promise<void> {

@@ -39,8 +39,8 @@ export async function topOnScreen(nameOrAddress: string, stop: AbortController):
   const { name, folder } = directory;
   let reader: DashboardReader | undefined = await DashboardReader.open(openRunningCluster(folder));
   let overview = await fetchOverview(name, reader);
-  let trouble = "";
-  const draw = () => screen.draw(screenLines(overview, trouble, screen.size));
+  let problem = "";
+  const draw = () => screen.draw(screenLines(overview, problem, screen.size));
   const { stdin: input, stdout: output } = process;
   const onQuit = () => stop.abort();
   const screen = new TerminalScreen({ input, output, onQuit, onResize: draw });
@@ -54,14 +54,14 @@ export async function topOnScreen(nameOrAddress: string, stop: AbortController):
         // Log in again after a failure, because the scheduler may have been restarted.
         reader ??= await DashboardReader.open(openRunningCluster(folder));
         overview = await fetchOverview(name, reader);
-        trouble = "";
+        problem = "";
         seenMs = performance.now();
       } catch (error) {
         if (isAcmeError(error, "CLUSTER_NOT_FOUND")) return `The cluster ${name} has ended.\n`;
-        const isOver = performance.now() - seenMs > commandLimits.topUnreachableMs;
-        if (!isAcmeError(error) || isOver) throw error;
+        const hasEnded = performance.now() - seenMs > commandLimits.topUnreachableMs;
+        if (!isAcmeError(error) || hasEnded) throw error;
         reader = undefined;
-        trouble = error.message;
+        problem = error.message;
       }
     }
     return "";
@@ -73,10 +73,10 @@ export async function topOnScreen(nameOrAddress: string, stop: AbortController):
 /** Returns the overview with a last line that shows how to quit, or the current error. */
 function screenLines(
   overview: Overview,
-  trouble: string,
+  problem: string,
   { columns, rows }: TerminalScreen["size"],
 ): string[] {
   const lines = overviewLines(overview, { columns, rows: rows - 1 });
-  const last = trouble === "" ? "press q to quit" : `showing old data: ${trouble}`;
+  const last = problem === "" ? "press q to quit" : `showing old data: ${problem}`;
   return [...lines, cut(visible(last), columns)];
 }

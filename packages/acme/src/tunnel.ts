@@ -60,10 +60,10 @@ async function forwardAll(
         `it with --host, or ${commandText("acme")} connect ${user}${contact.host} ${name}`,
     );
   }
-  const here = await session.forward(schedulerHost, port);
+  const localPort = await session.forward(schedulerHost, port);
   const { httpPort } = contact;
   const webHost = httpHostFrom(host, contact);
   const web =
     httpPort === null || webHost === null ? null : await session.forward(webHost, httpPort);
-  return { address: `${scheme}://127.0.0.1:${here}`, httpPort: web };
+  return { address: `${scheme}://127.0.0.1:${localPort}`, httpPort: web };
 }

@@ -101,11 +101,11 @@ export class Backend {
     checkOptions(["parallelism"], options);
     const { parallelism = this.#parts.parallelism } = options;
     if (parallelism !== undefined && !(Number.isSafeInteger(parallelism) && parallelism > 0)) {
-      const how = "backend.parallelize(items, { parallelism: 4 })";
+      const example = "backend.parallelize(items, { parallelism: 4 })";
       throw wrongArgument(
         "the option parallelism",
         parallelism,
-        `a count of at least 1, as in ${how}`,
+        `a count of at least 1, as in ${example}`,
       );
     }
     return new ParallelData([...items], parallelism);

@@ -32,8 +32,8 @@ export class RanksApartError extends AcmeError {
 export class BroadcastLostError extends AcmeError {
   readonly code = "BROADCAST_LOST";
 
-  constructor(name: string, why: string) {
-    super(`the broadcast value ${name} is not available: ${why}`);
+  constructor(name: string, reason: string) {
+    super(`the broadcast value ${name} is not available: ${reason}`);
   }
 }
 

@@ -133,8 +133,8 @@ interface ResolvedCluster {
 async function existingCluster(options: BackendOptions) {
   const { client, spark, parallelism: workers, host } = options;
   if (spark !== undefined) return connectTo(spark, { closesCluster: false });
-  const there = client ?? currentClient() ?? (await clientOfTask());
-  if (there !== undefined) return { client: there, close: async () => {} };
+  const existing = client ?? currentClient() ?? (await clientOfTask());
+  if (existing !== undefined) return { client: existing, close: async () => {} };
   const started = await clusterOfStarter({ workers, host, interface: options.interface });
   return started && connectTo(started.cluster, { closesCluster: true });
 }

@@ -31,10 +31,10 @@ export class ParallelData<T> {
   /** @internal Returns the values, computing them if necessary. After a failure, the next call retries. */
   values(): Promise<readonly T[]> {
     if (this.#computed === undefined) {
-      const made = this.#compute();
-      this.#computed = made;
-      made.catch(() => {
-        if (this.#computed === made) this.#computed = undefined;
+      const computed = this.#compute();
+      this.#computed = computed;
+      computed.catch(() => {
+        if (this.#computed === computed) this.#computed = undefined;
       });
     }
     return this.#computed;

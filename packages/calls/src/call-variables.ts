@@ -18,8 +18,8 @@ export function setCallVariables({ threads, gpus, isExact }: CallShare): () => v
   // By default a slot sees only its share of the worker's GPUs, even if its task has reserved them all.
   const all = env.ACME_WORKER_GPUS;
   if (all && (gpus ?? 0) >= all.split(",").length) values.push(["CUDA_VISIBLE_DEVICES", all]);
-  const own = gpus === 0 ? [] : runningTask()?.gpus?.slice(0, gpus);
-  if (isExact && own) values.push(["CUDA_VISIBLE_DEVICES", own.join(",")]);
+  const assignedGpus = gpus === 0 ? [] : runningTask()?.gpus?.slice(0, gpus);
+  if (isExact && assignedGpus) values.push(["CUDA_VISIBLE_DEVICES", assignedGpus.join(",")]);
   const wanted: Record<string, string> = Object.fromEntries(values);
   const before = Object.keys(wanted).map((name) => [name, env[name]] as const);
   Object.assign(env, wanted);

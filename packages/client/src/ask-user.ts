@@ -36,7 +36,7 @@ export async function askUser(question: Question): Promise<string> {
   expectKind(["waitMs of askUser()", waitMs], "count", right);
   const fallback = answers[0] as string;
   const terminal = createInterface({ input: process.stdin, output: process.stderr });
-  const late = AbortSignal.timeout(waitMs);
+  const timeout = AbortSignal.timeout(waitMs);
   const left = new AbortController();
   const interrupted = new InterruptedError("SIGINT");
   terminal.on("SIGINT", () => {
@@ -48,7 +48,7 @@ export async function askUser(question: Question): Promise<string> {
   });
   // No answer can arrive once the input has closed.
   terminal.on("close", () => left.abort());
-  const signal = AbortSignal.any([late, left.signal]);
+  const signal = AbortSignal.any([timeout, left.signal]);
   const seconds = Math.round(waitMs / 1000);
   const prompt = `${text} [${fallback}, chosen in ${seconds} s] `;
   try {

@@ -89,8 +89,8 @@ export class Client {
    */
   static async connect(target?: ConnectTarget, options: ConnectOptions = {}): Promise<Client> {
     checkConnectOptions(options);
-    const around = await clusterOfTask();
-    const given = target === undefined ? around && handleFor(around) : target;
+    const taskCluster = await clusterOfTask();
+    const given = target === undefined ? taskCluster && handleFor(taskCluster) : target;
     const known = given === undefined ? configuredAddress() : given;
     const fromStarter = given === undefined ? (await clusterOfStarter())?.cluster : undefined;
     const owned = fromStarter ?? (known === undefined ? await startLocalCluster() : undefined);
@@ -101,7 +101,7 @@ export class Client {
         ...options,
         security,
       });
-      const ownTask = contact.address === around?.address ? around.task : undefined;
+      const ownTask = contact.address === taskCluster?.address ? taskCluster.task : undefined;
       const found = { ...contact, ownTask, cluster: owned ?? handleOf(target) };
       const session = await Session.open({
         onLog: warnOnStandardError,

@@ -149,12 +149,12 @@ export async function startWith(
     return { cluster: await provider.start(wish), title, name };
   } catch (cause) {
     options.signal?.throwIfAborted();
-    const why = cause instanceof Error ? cause.message : String(cause);
-    const { shellMessage = why, pythonMessage = why } = isAcmeError(cause) ? cause : {};
+    const reason = cause instanceof Error ? cause.message : String(cause);
+    const { shellMessage = reason, pythonMessage = reason } = isAcmeError(cause) ? cause : {};
     const purpose = wish.neededBy === undefined ? "" : ` for ${wish.neededBy}`;
     throw new NoClusterError(
       (spell) =>
-        `no cluster of ${title} was started${purpose}: ${spell(why, shellMessage, pythonMessage)}`,
+        `no cluster of ${title} was started${purpose}: ${spell(reason, shellMessage, pythonMessage)}`,
       { cause },
     );
   }

@@ -95,8 +95,10 @@ export async function clientOfTask(setup?: string): Promise<Client | undefined> 
   setCurrentClient(client.unref());
   if (setup !== undefined && !announcedSetups.has(setup)) {
     announcedSetups.add(setup);
-    const where = `the cluster that runs it, ${client.schedulerAddress}`;
-    standardError.write(`${setup}: inside of a task this connects to ${where}; none is started\n`);
+    const location = `the cluster that runs it, ${client.schedulerAddress}`;
+    standardError.write(
+      `${setup}: inside of a task this connects to ${location}; none is started\n`,
+    );
   }
   return client;
 }
@@ -127,8 +129,8 @@ const setupNames = Object.keys({
  */
 export async function localClusterSetup(options: LocalSetupOptions = {}): Promise<Client> {
   checkOptions(setupNames, options);
-  const around = await clientOfTask("localClusterSetup");
-  if (around !== undefined) return around;
+  const taskClient = await clientOfTask("localClusterSetup");
+  if (taskClient !== undefined) return taskClient;
   const { nWorkers, memPerWorker } = options;
   const cluster = await LocalCluster.start({ nWorkers, memoryLimit: memPerWorker });
   try {

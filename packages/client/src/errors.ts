@@ -126,8 +126,8 @@ export class RegistrationError extends AcmeError {
   /** The address that was contacted. */
   readonly address: string;
 
-  constructor(address: string, why: string) {
-    super(`cannot register at ${address}: ${why}`);
+  constructor(address: string, reason: string) {
+    super(`cannot register at ${address}: ${reason}`);
     this.address = address;
   }
 }

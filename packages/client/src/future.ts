@@ -197,7 +197,7 @@ export class Future<T = unknown> extends RemoteValue {
    */
   result(options: WaitOptions = {}): Promise<T> {
     const what = () => `the result of ${this.describe()}`;
-    return limitedWait((ifGivenUp) => this.#result(options, ifGivenUp), what, options);
+    return limitedWait((onAbandon) => this.#result(options, onAbandon), what, options);
   }
 
   /**
@@ -207,13 +207,13 @@ export class Future<T = unknown> extends RemoteValue {
    */
   exception(options: WaitOptions = {}): Promise<Error | undefined> {
     const what = () => `the end of ${this.describe()}`;
-    return limitedWait((ifGivenUp) => this.#exception(options, ifGivenUp), what, options);
+    return limitedWait((onAbandon) => this.#exception(options, onAbandon), what, options);
   }
 
   /** Waits until the task is done, without fetching its value or throwing its error. */
   wait(options: WaitOptions = {}): Promise<void> {
     const what = () => `the end of ${this.describe()}`;
-    return limitedWait((ifGivenUp) => this.#waitUntilSettled(options, ifGivenUp), what, options);
+    return limitedWait((onAbandon) => this.#waitUntilSettled(options, onAbandon), what, options);
   }
 
   /** Cancels the task, unless others still need it. @param options - `force`: cancel it even then */
@@ -304,20 +304,20 @@ export class Future<T = unknown> extends RemoteValue {
     return this.#hold.submission.keys?.[this.#hold.index];
   }
 
-  async #result(options: WaitOptions, ifGivenUp: OnAbandon): Promise<T> {
+  async #result(options: WaitOptions, onAbandon: OnAbandon): Promise<T> {
     checkOptions(waitingNames, options);
     const record = this.record ?? (await this.whenRecorded());
     if (this.isReleased) throw new FutureUseError(`${record.key} was released`);
     const { session } = this.#hold;
     session.awaited(record, true);
-    ifGivenUp(() => {
+    onAbandon(() => {
       if (!record.isSettled) session.awaited(record, false);
     });
-    return (await openValue(await valueOfRecord(session, record, ifGivenUp))) as T;
+    return (await openValue(await valueOfRecord(session, record, onAbandon))) as T;
   }
 
-  async #exception(options: WaitOptions, ifGivenUp: OnAbandon): Promise<Error | undefined> {
-    await this.#waitUntilSettled(options, ifGivenUp);
+  async #exception(options: WaitOptions, onAbandon: OnAbandon): Promise<Error | undefined> {
+    await this.#waitUntilSettled(options, onAbandon);
     const { failure, hasFailed } = this.#hold.submission;
     if (hasFailed) return failure as Error;
     const { record } = this.#hold;
@@ -327,9 +327,9 @@ export class Future<T = unknown> extends RemoteValue {
     throw error;
   }
 
-  async #waitUntilSettled(options: WaitOptions, ifGivenUp: OnAbandon): Promise<void> {
+  async #waitUntilSettled(options: WaitOptions, onAbandon: OnAbandon): Promise<void> {
     checkOptions(waitingNames, options);
-    await new Promise<void>((resolve) => ifGivenUp(this.whenDone(resolve)));
+    await new Promise<void>((resolve) => onAbandon(this.whenDone(resolve)));
   }
 
   /**

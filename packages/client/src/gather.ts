@@ -24,7 +24,7 @@ export function gather<T>(
   nested: T,
   options: GatherOptions,
 ): Promise<Gathered<T, undefined>> {
-  const begin = (ifGivenUp: OnAbandon) => gatherNow(session, nested, options, ifGivenUp);
+  const begin = (onAbandon: OnAbandon) => gatherNow(session, nested, options, onAbandon);
   return limitedWait(begin, () => "gathering", options) as Promise<Gathered<T, undefined>>;
 }
 
@@ -32,7 +32,7 @@ async function gatherNow(
   session: Session,
   nested: unknown,
   options: GatherOptions,
-  ifGivenUp: OnAbandon,
+  onAbandon: OnAbandon,
 ): Promise<unknown> {
   checkOptions(gatherNames, options);
   const { errors = "raise" } = options;
@@ -54,7 +54,7 @@ async function gatherNow(
       throw error;
     },
   };
-  await collect(session, records, collector, ifGivenUp);
+  await collect(session, records, collector, onAbandon);
   return rebuild(nested, 0, (future) => values.get(future));
 
   function onFailed(error: unknown): undefined {

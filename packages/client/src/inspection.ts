@@ -131,22 +131,22 @@ export interface ClientHealth {
 export async function health(session: Session, options: CallOptions): Promise<ClientHealth> {
   checkOptions(waitingNames, options);
   const { isOpen, isConnected, pending } = session;
-  const nothing = { ok: false, workers: 0, threads: 0, waiting: null, pending };
-  if (!isOpen) return { ...nothing, state: "closed" };
-  if (!isConnected) return { ...nothing, state: "reconnecting" };
+  const emptyHealth = { ok: false, workers: 0, threads: 0, waiting: null, pending };
+  if (!isOpen) return { ...emptyHealth, state: "closed" };
+  if (!isConnected) return { ...emptyHealth, state: "reconnecting" };
   const limits = { ...options, timeoutMs: options.timeoutMs ?? clientLimits.healthMs };
   try {
     const identity = (await session.call({ op: "identity", n_workers: 0 }, limits)) as WireMap;
     const workers = Number(identity.get("n_workers"));
     const threads = Number(identity.get("total_threads"));
-    const own = identity.get("acme");
-    const waiting = own instanceof Map ? Number(own.get("waiting")) : null;
+    const acmeInfo = identity.get("acme");
+    const waiting = acmeInfo instanceof Map ? Number(acmeInfo.get("waiting")) : null;
     return { ok: workers > 0, state: "connected", workers, threads, waiting, pending };
   } catch (error) {
     options.signal?.throwIfAborted();
     if (!isAcmeError(error)) throw error;
-    if (!session.isOpen) return { ...nothing, state: "closed" };
-    return { ...nothing, state: session.isConnected ? "silent" : "reconnecting" };
+    if (!session.isOpen) return { ...emptyHealth, state: "closed" };
+    return { ...emptyHealth, state: session.isConnected ? "silent" : "reconnecting" };
   }
 }
 
@@ -215,18 +215,18 @@ export async function waitForWorkers(
   checkOptions(waitingNames, options);
   const { signal, timeoutMs } = options;
   const untilMs = performance.now() + (timeoutMs ?? Number.POSITIVE_INFINITY);
-  const ending = () => answeredBy(untilMs, signal);
+  const deadline = () => answeredBy(untilMs, signal);
   for (let polls = 1; ; polls++) {
-    const running = (await session.call({ op: "ncores_running" }, ending())) as WireMap;
+    const running = (await session.call({ op: "ncores_running" }, deadline())) as WireMap;
     if (running.size >= count) return;
-    const isLate = performance.now() >= untilMs;
-    if (isLate || polls % clientLimits.waitForWorkersWhyLooks === 0) {
-      const { coming, why, never } = await expectedWorkers(session, ending());
+    const hasTimedOut = performance.now() >= untilMs;
+    if (hasTimedOut || polls % clientLimits.waitForWorkersWhyLooks === 0) {
+      const { coming, why, never } = await expectedWorkers(session, deadline());
       if (never && running.size + coming < count) {
-        const here = `${running.size} of ${count} workers are connected`;
-        throw new WorkersNotStartedError(`${here}, and the others cannot start: ${why}`);
+        const connectedText = `${running.size} of ${count} workers are connected`;
+        throw new WorkersNotStartedError(`${connectedText}, and the others cannot start: ${why}`);
       }
-      if (isLate) {
+      if (hasTimedOut) {
         const what = `the arrival of ${count} workers (${running.size} connected${why && `; ${why}`})`;
         throw new WaitTimeoutError(what, timeoutMs as number);
       }
@@ -238,11 +238,11 @@ export async function waitForWorkers(
 /** Returns the pending workers that cluster managers have announced. Dask's scheduler reports none. */
 async function expectedWorkers(session: Session, options: CallOptions) {
   const identity = (await session.call({ op: "identity", n_workers: 0 }, options)) as WireMap;
-  const own = identity.get("acme");
-  const expected = own instanceof Map ? own.get("expected") : null;
+  const acmeInfo = identity.get("acme");
+  const expected = acmeInfo instanceof Map ? acmeInfo.get("expected") : null;
   const versions = expected instanceof Map ? expected : new Map();
-  const [coming, why, never] = ["coming", "why", "never"].map((name) => versions.get(name));
-  return { coming: Number(coming ?? 0), why: String(why ?? ""), never: never === true };
+  const [coming, reason, never] = ["coming", "why", "never"].map((name) => versions.get(name));
+  return { coming: Number(coming ?? 0), why: String(reason ?? ""), never: never === true };
 }
 
 /** Versions of all parts, in dask's shape. */

@@ -41,13 +41,13 @@ export function localSize(wish: ProvideOptions, machine: Machine): LocalClusterO
     ],
   ] as const;
   let fit = Number.POSITIVE_INFINITY;
-  for (const [needed, there, text, others] of amounts) {
+  for (const [needed, available, text, others] of amounts) {
     if (!needed) continue;
-    fit = Math.min(fit, Math.floor(there / needed));
+    fit = Math.min(fit, Math.floor(available / needed));
     if (fit > 0) continue;
     const which = wish.neededBy === undefined ? "" : `, too little for ${wish.neededBy}`;
     throw new NoClusterError(
-      `a call needs ${text(needed)}, and this machine has ${text(there)}${which}: ask for less${others} ` +
+      `a call needs ${text(needed)}, and this machine has ${text(available)}${which}: ask for less${others} ` +
         "or run the map where there is a batch system",
     );
   }

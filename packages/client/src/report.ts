@@ -47,8 +47,8 @@ async function assertWritable(path: string): Promise<void> {
   } catch (error) {
     throw new ReportError(path, `nothing can be written to the folder ${folder}`, error);
   }
-  const there = await stat(path).catch(() => undefined);
-  if (there?.isDirectory()) throw new ReportError(path, "there is a folder of that name");
+  const existing = await stat(path).catch(() => undefined);
+  if (existing?.isDirectory()) throw new ReportError(path, "there is a folder of that name");
 }
 
 interface Recording {
@@ -60,8 +60,8 @@ interface Recording {
 
 async function begin(session: Session, path: string, run: () => unknown): Promise<Recording> {
   const recording = { start: Date.now() / 1000, last_count: 0, code: String(run) };
-  const about = await queryScheduler(session, path, { op: "identity", n_workers: 0 });
-  if (about instanceof Map && about.has("acme")) {
+  const identity = await queryScheduler(session, path, { op: "identity", n_workers: 0 });
+  if (identity instanceof Map && identity.has("acme")) {
     const number = await queryScheduler(session, path, { op: "start_performance_report" });
     return { ...recording, last_count: Number(number) };
   }

@@ -154,8 +154,8 @@ export async function findContact(
       const locate = async () => (await lookUp(target, warn, security)).address;
       return { ...contact, timeoutMs: leftMs, locate };
     } catch (error) {
-      const mayCome = isAcmeError(error) && notStartedCodes.includes(error.code);
-      if (!mayCome || performance.now() >= untilMs) throw error;
+      const mayStartLater = isAcmeError(error) && notStartedCodes.includes(error.code);
+      if (!mayStartLater || performance.now() >= untilMs) throw error;
       await delay(clientLimits.contactPollMs, undefined, { signal });
     }
   }
@@ -241,8 +241,9 @@ async function atAddress(
   } catch (error) {
     if (!isAcmeError(error, "NO_CREDENTIALS")) throw error;
     // A task has its own cluster's credentials, even if no cluster directory lists that cluster.
-    const own = await clusterOfTask();
-    const security = own?.address === address ? own.security : configuredSecurity(warn);
+    const taskCluster = await clusterOfTask();
+    const security =
+      taskCluster?.address === address ? taskCluster.security : configuredSecurity(warn);
     if (security === undefined || !address.includes("://")) throw error;
     return { address, security, dashboard: unknown };
   }

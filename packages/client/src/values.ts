@@ -31,12 +31,12 @@ interface ValueSource {
 export function valueOfRecord(
   session: ValueSource,
   record: FutureRecord,
-  ifGivenUp: OnAbandon,
+  onAbandon: OnAbandon,
 ): Promise<DeliveredValue> {
   return new Promise((resolve, reject) => {
     const waiter = { value: resolve, failed: () => reject(failureOf(record)) };
     requestValue(session, record, waiter);
-    ifGivenUp(() => record.removeWaiters((one) => one === waiter));
+    onAbandon(() => record.removeWaiters((one) => one === waiter));
   });
 }
 
@@ -80,8 +80,10 @@ export function openValue({ value, isShared }: DeliveredValue): unknown {
 
 /** Decodes a Python result. Its arrays may be views of the received frames, unless those are shared. */
 function openPython(value: Serialized, isShared: boolean): unknown {
-  const own = value.frames.map((frame) => (!isShared && ownsBuffer(frame) ? frame : frame.slice()));
-  return readPython(new Serialized(value.header, own), inflate);
+  const ownedFrames = value.frames.map((frame) =>
+    !isShared && ownsBuffer(frame) ? frame : frame.slice(),
+  );
+  return readPython(new Serialized(value.header, ownedFrames), inflate);
 }
 
 /** Whether a frame needs no copy: it fills its whole buffer, and is too large to be cached in its future. */
@@ -110,7 +112,7 @@ export function collect(
   session: ValueSource,
   records: readonly FutureRecord[],
   collector: Collector,
-  ifGivenUp: OnAbandon,
+  onAbandon: OnAbandon,
 ): Promise<void> {
   if (records.length === 0) return Promise.resolve();
   return new Promise((resolve, reject) => {
@@ -139,7 +141,7 @@ export function collect(
     );
     if (unasked.length > 0) session.want(unasked);
     const isOurs = (waiter: ValueWaiter) => waiter instanceof ValueSlot && waiter.defer === later;
-    ifGivenUp(() => {
+    onAbandon(() => {
       for (const record of records) record.removeWaiters(isOurs);
     });
   });

@@ -150,10 +150,10 @@ export class CompletionOrder<F extends Future> implements AsyncIterableIterator<
       const value = this.#ready.pop();
       if (value !== undefined) return { done: false, value };
       if (this.#running === 0) return { done: true, value: undefined };
-      const ended = (ifGivenUp: OnAbandon) =>
+      const ended = (onAbandon: OnAbandon) =>
         new Promise<void>((resolve) => {
           this.#wakes.add(resolve);
-          ifGivenUp(() => this.#wakes.delete(resolve));
+          onAbandon(() => this.#wakes.delete(resolve));
         });
       await limitedWait(ended, () => "the end of another future", this.#options);
     }

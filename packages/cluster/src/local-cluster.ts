@@ -299,10 +299,10 @@ export class LocalCluster implements Cluster {
     const { retireGraceMs, retireExtraMs } = clusterLimits;
     for (const nanny of leaving) nanny.leave(retireGraceMs + retireExtraMs);
     const missing = Math.max(0, nWorkers - this.#nannies.length - spares.length);
-    const ahead = spares.splice(0).map((spare) => this.#startWorker({ spare }));
-    const startAfter = ahead.length === 0 ? undefined : firstOf(ahead);
+    const prestarted = spares.splice(0).map((spare) => this.#startWorker({ spare }));
+    const startAfter = prestarted.length === 0 ? undefined : firstOf(prestarted);
     const others = Array.from({ length: missing }, () => this.#startWorker({ startAfter }));
-    await Promise.all([...ahead, ...others]);
+    await Promise.all([...prestarted, ...others]);
     await Promise.all(leaving.map((nanny) => nanny.ended));
   }
 
@@ -340,8 +340,8 @@ export class LocalCluster implements Cluster {
   /** Closes the cluster if no worker could start, because its clients would otherwise wait forever. */
   #endIfWorkersCannotStart(): void {
     if (this.#hadWorker || this.#nannies.length > 0 || this.#python !== undefined) return;
-    const why = "no worker of the local cluster could start; see their errors on standard error";
-    this.#closing ??= this.#close(why);
+    const reason = "no worker of the local cluster could start; see their errors on standard error";
+    this.#closing ??= this.#close(reason);
   }
 
   /** Shuts down the whole cluster without handing over results. Closing the scheduler also closes its workers. */
@@ -376,9 +376,9 @@ displayAs(LocalCluster, ({ schedulerAddress, nWorkers, dashboardLink: link }) =>
 /** Resolves when the first worker is ready, or after `firstWorkerMs`. */
 function firstOf(starting: readonly Promise<NannyServer>[]): Promise<unknown> {
   // A nanny that cannot listen fails the whole start, and `#scale()` reports that error.
-  const ready = starting.map((nanny) => nanny.then((it) => it.ready).catch(() => {}));
-  const late = sleep(clusterLimits.firstWorkerMs, undefined, { ref: false });
-  return Promise.race([...ready, late]);
+  const ready = starting.map((nanny) => nanny.then((started) => started.ready).catch(() => {}));
+  const timeout = sleep(clusterLimits.firstWorkerMs, undefined, { ref: false });
+  return Promise.race([...ready, timeout]);
 }
 
 /** @throws LocalClusterError */

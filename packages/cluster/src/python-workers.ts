@@ -118,8 +118,8 @@ export class PythonWorkers {
     child.stderr.on("data", (text: string) => {
       this.#tail = (this.#tail + text).slice(-clusterLimits.pythonTailCharacters);
     });
-    const lack = await this.#checkRequirements(child);
-    if (lack !== undefined) throw new LocalClusterError(lack);
+    const problem = await this.#checkRequirements(child);
+    if (problem !== undefined) throw new LocalClusterError(problem);
     const ended = (code: number | null, signal: string | null) => {
       // Kill any workers that outlive the command, since nothing supervises them now.
       signalGroup(child?.pid, "SIGKILL");
@@ -145,13 +145,13 @@ export class PythonWorkers {
     return missingRequirement(line, this.#executable);
   }
 
-  async #ended(how: string, startedMs: number): Promise<void> {
+  async #ended(exitText: string, startedMs: number): Promise<void> {
     const isSteady = performance.now() - startedMs > clusterLimits.pythonStableMs;
     this.#restarts = isSteady ? 1 : this.#restarts + 1;
     if (this.#restarts > clusterLimits.pythonRestarts) {
       const output = this.#tail.trim();
       this.#giveUp(
-        `The Python workers ended ${this.#restarts} times (${how}) and are not restarted again. ${output}`,
+        `The Python workers ended ${this.#restarts} times (${exitText}) and are not restarted again. ${output}`,
       );
       return;
     }
@@ -160,9 +160,9 @@ export class PythonWorkers {
     await this.#start().catch((error: Error) => this.#giveUp(error.message));
   }
 
-  #giveUp(why: string): void {
-    this.failure = why;
-    process.emitWarning(why, "AcmeWarning");
+  #giveUp(reason: string): void {
+    this.failure = reason;
+    process.emitWarning(reason, "AcmeWarning");
   }
 }
 
@@ -184,15 +184,15 @@ function missingRequirement(line: string, executable: string): string | undefine
   const mend =
     `install it there with: ${installCommand(executable)}\n` +
     "or name another interpreter as python.executable";
-  const who = `${executable} (Python ${have.python})`;
+  const interpreter = `${executable} (Python ${have.python})`;
   const missing = ["dask", "distributed"].filter((name) => have[name] === null);
   if (missing.length > 0) {
-    return `Python workers need ${missing.join(" and ")}, which ${who} does not have: ${mend}`;
+    return `Python workers need ${missing.join(" and ")}, which ${interpreter} does not have: ${mend}`;
   }
   const { distributed } = have;
   if (typeof distributed !== "string" || !isOldDask(distributed)) return undefined;
   const oldest = `${oldestDask.join(".")} or newer, for which Python must be 3.10 or newer`;
-  return `${who} has distributed ${distributed}, and workers need ${oldest}: ${mend}`;
+  return `${interpreter} has distributed ${distributed}, and workers need ${oldest}: ${mend}`;
 }
 
 function workerArgs(options: PythonWorkersOptions, site: Site): string[] {
@@ -224,11 +224,11 @@ async function environmentOf({ schedulerAddress, security, localDirectory }: Sit
   const files =
     security === undefined ? undefined : { ca: file("ca"), cert: file("cert"), key: file("key") };
   const variables = daskEnvironment(schedulerAddress, files);
-  const own = {
+  const workerEnv = {
     // Show the output of tasks immediately.
     PYTHONUNBUFFERED: "1",
     // Allow tasks to start child processes. These are still killed with the command's process group.
     DASK_DISTRIBUTED__WORKER__DAEMON: "False",
   };
-  return { ...own, ...pythonFolderEnvironment(), ...Object.fromEntries(variables) };
+  return { ...workerEnv, ...pythonFolderEnvironment(), ...Object.fromEntries(variables) };
 }

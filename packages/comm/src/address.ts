@@ -28,10 +28,11 @@ export function parseAddress(address: string): Address {
   const rest = parts[2] as string;
   if (!schemes.includes(scheme)) throw new AddressError(address, `unknown scheme ${scheme}`);
   if (scheme === "inproc") return { scheme, host: rest, port: 0 };
-  const place = /^(?:\[([^\]]*)\]|([^:/[\]]*)):(\d{1,5})\/?$/.exec(rest);
-  const port = Number(place?.[3]);
-  if (place === null || port > 65_535) throw new AddressError(address, "host or port unreadable");
-  return { scheme: scheme as Scheme, host: place[1] ?? place[2] ?? "", port };
+  const hostAndPort = /^(?:\[([^\]]*)\]|([^:/[\]]*)):(\d{1,5})\/?$/.exec(rest);
+  const port = Number(hostAndPort?.[3]);
+  if (hostAndPort === null || port > 65_535)
+    throw new AddressError(address, "host or port unreadable");
+  return { scheme: scheme as Scheme, host: hostAndPort[1] ?? hostAndPort[2] ?? "", port };
 }
 
 /** Formats an address. IPv6 hosts get brackets, and IPv4-mapped IPv6 addresses become plain IPv4. */

@@ -97,8 +97,8 @@ class Attempt {
       return new ConnectError(this.#address, "the caller's signal aborted it", { cause: reason });
     }
     if (this.#timeout.signal.aborted) {
-      const why = `timed out after ${this.#timeoutMs} ms (${this.#explain(cause)})`;
-      return new ConnectError(this.#address, why, { cause });
+      const reason = `timed out after ${this.#timeoutMs} ms (${this.#explain(cause)})`;
+      return new ConnectError(this.#address, reason, { cause });
     }
     if (isAcmeError(cause)) return cause;
     const refused = tlsFailure(this.#address, cause);

@@ -16,10 +16,10 @@ abstract class AtAddressError extends AcmeError {
 export class AddressError extends AtAddressError {
   readonly code = "BAD_ADDRESS";
 
-  constructor(address: string, why: string) {
+  constructor(address: string, reason: string) {
     super(
       address,
-      `${why}: ${JSON.stringify(address)}. Write it as scheme://host:port, with one of the ` +
+      `${reason}: ${JSON.stringify(address)}. Write it as scheme://host:port, with one of the ` +
         "schemes tcp, tls, ws, wss, inproc",
     );
   }
@@ -29,8 +29,8 @@ export class AddressError extends AtAddressError {
 export class ConnectError extends AtAddressError {
   readonly code = "CONNECT_FAILED";
 
-  constructor(address: string, why: string, options?: { cause?: unknown }) {
-    super(address, `cannot connect to ${address}: ${why}`, options);
+  constructor(address: string, reason: string, options?: { cause?: unknown }) {
+    super(address, `cannot connect to ${address}: ${reason}`, options);
   }
 }
 
@@ -38,8 +38,8 @@ export class ConnectError extends AtAddressError {
 export class ListenError extends AtAddressError {
   readonly code = "LISTEN_FAILED";
 
-  constructor(address: string, why: string, options?: { cause?: unknown }) {
-    super(address, `cannot listen on ${address}: ${why}`, options);
+  constructor(address: string, reason: string, options?: { cause?: unknown }) {
+    super(address, `cannot listen on ${address}: ${reason}`, options);
   }
 }
 
@@ -64,10 +64,10 @@ export class HandshakeError extends AtAddressError {
 
   constructor(
     address: string,
-    why: string,
+    reason: string,
     options: { cause?: unknown; speaksOther?: boolean } = {},
   ) {
-    super(address, `handshake with ${address} failed: ${why}`, options);
+    super(address, `handshake with ${address} failed: ${reason}`, options);
     this.speaksOther = options.speaksOther ?? false;
   }
 }
@@ -76,8 +76,8 @@ export class HandshakeError extends AtAddressError {
 export class TlsRequiredError extends AtAddressError {
   readonly code = "TLS_REQUIRED";
 
-  constructor(address: string, why: string, options?: { cause?: unknown }) {
-    super(address, `${address}: ${why}`, options);
+  constructor(address: string, reason: string, options?: { cause?: unknown }) {
+    super(address, `${address}: ${reason}`, options);
   }
 }
 
@@ -94,8 +94,8 @@ export class TlsExpectedError extends AcmeError {
 export class TlsError extends AtAddressError {
   readonly code = "TLS_FAILED";
 
-  constructor(address: string, why: string, options?: { cause?: unknown }) {
-    super(address, `no TLS with ${address}: ${why}`, options);
+  constructor(address: string, reason: string, options?: { cause?: unknown }) {
+    super(address, `no TLS with ${address}: ${reason}`, options);
   }
 }
 

@@ -36,12 +36,12 @@ export async function shakeHands(
   address: string,
   { timeoutMs, explainDisconnect }: HandshakeOptions,
 ): Promise<boolean> {
-  const late = `no answer within ${timeoutMs} ms; is it a dask or acme address?`;
+  const timeoutText = `no answer within ${timeoutMs} ms; is it a dask or acme address?`;
   // Timers run before sockets are read, so poll once more: the answer may have arrived while we were
   // stalled.
   let finalPoll: NodeJS.Immediate | undefined;
   const timer = setTimeout(() => {
-    finalPoll = setImmediate(() => connection.abort(late));
+    finalPoll = setImmediate(() => connection.abort(timeoutText));
   }, timeoutMs);
   try {
     connection.send(localHandshake);
@@ -52,7 +52,7 @@ export async function shakeHands(
     if (isAcmeError(error.cause, "TLS_EXPECTED")) {
       throw new TlsRequiredError(address, error.reason, { cause: error });
     }
-    throw failure(error, address, error.reason === late ? undefined : explainDisconnect?.());
+    throw failure(error, address, error.reason === timeoutText ? undefined : explainDisconnect?.());
   } finally {
     clearTimeout(timer);
     clearImmediate(finalPoll);
@@ -62,8 +62,8 @@ export async function shakeHands(
 function failure(error: ConnectionClosedError, address: string, also?: string): HandshakeError {
   const speaksOther =
     isAcmeError(error.cause, "LIMIT_EXCEEDED") || isAcmeError(error.cause, "WIRE_FORMAT");
-  const why = speaksOther ? wrongProtocolText : error.reason;
-  const message = also === undefined ? why : `${why}; ${also}`;
+  const reason = speaksOther ? wrongProtocolText : error.reason;
+  const message = also === undefined ? reason : `${reason}; ${also}`;
   return new HandshakeError(address, message, { cause: error, speaksOther });
 }
 

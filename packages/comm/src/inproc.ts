@@ -14,11 +14,12 @@ let lastName = 0;
  */
 export function listenInproc(name: string, accept: Accept): string {
   lastName += 1;
-  const taken = name === "" || name === "0" ? `${process.pid}-${lastName}` : name;
-  const address = `inproc://${taken}`;
-  if (listeners.has(taken)) throw new ListenError(address, "this name is taken in this process");
-  listeners.set(taken, accept);
-  return taken;
+  const resolvedName = name === "" || name === "0" ? `${process.pid}-${lastName}` : name;
+  const address = `inproc://${resolvedName}`;
+  if (listeners.has(resolvedName))
+    throw new ListenError(address, "this name is taken in this process");
+  listeners.set(resolvedName, accept);
+  return resolvedName;
 }
 
 export function stopInproc(name: string): void {

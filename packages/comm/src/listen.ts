@@ -33,10 +33,10 @@ export async function listen(address: string, options: ListenOptions): Promise<L
   const accept = (transport: Transport): void => void acceptConnection(transport, options);
   if (parsed.scheme !== "inproc") return await listenServer(parsed, options, accept);
   const name = listenInproc(parsed.host, accept);
-  const taken = `inproc://${name}`;
+  const inprocAddress = `inproc://${name}`;
   return {
-    address: taken,
-    addresses: [taken],
+    address: inprocAddress,
+    addresses: [inprocAddress],
     unref: () => {},
     close: async () => stopInproc(name),
   };

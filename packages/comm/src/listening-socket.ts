@@ -82,9 +82,9 @@ function decrypt(scheme: Scheme, options: ListenOptions, next: OnSocket): OnSock
   const limits = { ...commLimits, ...options.limits };
   // Remember peer addresses, because a closed socket no longer reports them.
   const peers = new WeakMap<Socket, string>();
-  const refuse = (event: string, why: string, socket: Socket, error?: Error): void => {
+  const refuse = (event: string, reason: string, socket: Socket, error?: Error): void => {
     const peerAddress = peers.get(socket) ?? formatAddress(scheme, "unknown", 0);
-    const message = `refused ${peerAddress}: ${why}`;
+    const message = `refused ${peerAddress}: ${reason}`;
     options.onLog?.({ level: "warn", event, message, peerAddress, error });
   };
   const server = createTlsServer(
@@ -96,8 +96,8 @@ function decrypt(scheme: Scheme, options: ListenOptions, next: OnSocket): OnSock
     next,
   );
   server.on("tlsClientError", (error, socket) => {
-    const why = explainRefused(error, socket.authorizationError, options.security);
-    refuse("tls-failed", why, acceptedOf(socket), error);
+    const reason = explainRefused(error, socket.authorizationError, options.security);
+    refuse("tls-failed", reason, acceptedOf(socket), error);
     socket.destroy();
   });
   return (socket) => {

@@ -50,8 +50,11 @@ export async function outwardAddress(others: readonly string[]): Promise<string>
     const address = await addressTowards(host).catch(() => null);
     if (address !== null && !isLoopback(address)) return address;
   }
-  const own = Object.values(networkInterfaces()).flatMap((each) => each ?? []);
-  return own.find(({ family, internal }) => family === "IPv4" && !internal)?.address ?? "127.0.0.1";
+  const localAddresses = Object.values(networkInterfaces()).flatMap((each) => each ?? []);
+  return (
+    localAddresses.find(({ family, internal }) => family === "IPv4" && !internal)?.address ??
+    "127.0.0.1"
+  );
 }
 
 /** There is no such interface, or it has no IPv4 address. */

@@ -137,10 +137,10 @@ export class RpcPool {
         this.#orphanedAttempts.add(stop);
         timer ??= new Timer(() => stop.abort(error), this.#limits.poolLeftOverMs);
       });
-      const made = (connection: Connection) =>
+      const onConnected = (connection: Connection) =>
         deadline.error === undefined ? resolve(connection) : this.#free(address, connection);
       void this.#connect(address, stop.signal)
-        .then(made, reject)
+        .then(onConnected, reject)
         .finally(() => {
           timer?.clear();
           this.#orphanedAttempts.delete(stop);
@@ -242,8 +242,8 @@ class PoolSlots {
   /** Returns an idle connection to the address, or permission to open one. Waits if the pool is full. */
   acquire(address: string, deadline: CallDeadline): Slot | Promise<Slot> {
     if (this.#isClosed) throw poolClosed(address);
-    const kept = this.#acquireIdle(address);
-    if (kept !== undefined) return kept;
+    const reused = this.#acquireIdle(address);
+    if (reused !== undefined) return reused;
     if (this.#inUse >= this.#limits.poolConnections && !this.#evictIdle()) {
       return this.#wait(address, deadline);
     }
@@ -310,12 +310,12 @@ class PoolSlots {
 
   #acquireIdle(address: string): Connection | undefined {
     const idle = this.#idle.get(address) ?? [];
-    for (let kept = idle.pop(); kept !== undefined; kept = idle.pop()) {
-      if (kept.unreadCount === 0 && kept.isOpen) {
-        kept.ref();
-        return kept;
+    for (let reused = idle.pop(); reused !== undefined; reused = idle.pop()) {
+      if (reused.unreadCount === 0 && reused.isOpen) {
+        reused.ref();
+        return reused;
       }
-      kept.abort("the peer sent an unexpected message");
+      reused.abort("the peer sent an unexpected message");
     }
     return undefined;
   }

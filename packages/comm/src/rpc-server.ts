@@ -114,8 +114,8 @@ class RpcServer {
       turn.fail();
       // Do not log the timeout of a request that can be withdrawn. Such timeouts are routine for clients
       // that poll an empty queue.
-      const isLate = error instanceof RequestRefusedError && error.raises === "TimeoutError";
-      if (!isLate || turn.readAhead === undefined) this.#logFailure(request.op, error);
+      const isTimeout = error instanceof RequestRefusedError && error.raises === "TimeoutError";
+      if (!isTimeout || turn.readAhead === undefined) this.#logFailure(request.op, error);
       return errorReply(error, this.#encodeError);
     }
   }

@@ -54,10 +54,10 @@ export function readSecurity(
 
 function keyPermissionWarning(path: string): string | undefined {
   const found = statSync(path, { throwIfNoEntry: false });
-  const own = process.getuid?.();
+  const currentUid = process.getuid?.();
   // File modes are meaningless on systems without user ids, such as Windows.
-  if (found === undefined || own === undefined) return undefined;
-  const isOwn = found.uid === own;
+  if (found === undefined || currentUid === undefined) return undefined;
+  const isOwn = found.uid === currentUid;
   // Allow group access to another user's file, since an administrator may have shared it deliberately.
   if ((found.mode & (isOwn ? 0o077 : 0o007)) === 0) return undefined;
   const mode = (found.mode & 0o777).toString(8).padStart(3, "0");

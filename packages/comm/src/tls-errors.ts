@@ -26,8 +26,8 @@ const plaintextPeerCodes = new Set([
 
 /** Returns a `TlsError` if a client's TLS failure is permanent, and otherwise undefined. */
 export function tlsFailure(address: string, cause: unknown): TlsError | undefined {
-  const why = explainRefusal(cause);
-  return why === undefined ? undefined : new TlsError(address, why, { cause });
+  const reason = explainRefusal(cause);
+  return reason === undefined ? undefined : new TlsError(address, reason, { cause });
 }
 
 function explainRefusal(cause: unknown): string | undefined {
@@ -45,8 +45,9 @@ function explainRefusal(cause: unknown): string | undefined {
 
 /** Explains a disconnect right after the TLS handshake, which is how Node's servers reject a certificate. */
 export function explainDisconnect(security: Security | undefined): string {
-  const own = explainInvalidCertificate(security);
-  if (own !== undefined) return `it refuses our certificate, which ${own}`;
+  const certificateProblem = explainInvalidCertificate(security);
+  if (certificateProblem !== undefined)
+    return `it refuses our certificate, which ${certificateProblem}`;
   return (
     "it closed the connection, as happens with another cluster's certificate or a wrong clock; its " +
     "log says why"
@@ -84,8 +85,9 @@ export function explainRefused(
     return "it has no certificate: give it the credentials of this cluster";
   }
   if (code !== "ECONNRESET") return `${error.message.trim()}; is it a peer of this cluster?`;
-  const own = explainInvalidCertificate(security);
-  if (own !== undefined) return `it rejected our certificate, which ${own}`;
+  const certificateProblem = explainInvalidCertificate(security);
+  if (certificateProblem !== undefined)
+    return `it rejected our certificate, which ${certificateProblem}`;
   return (
     "it closed the connection, as happens if it has the credentials of another cluster, or its clock is " +
     "wrong"

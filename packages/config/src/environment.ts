@@ -132,9 +132,9 @@ const escapes: Readonly<Record<string, string>> = { n: "\n", t: "\t", r: "\r", "
 
 function unquote(text: string): string {
   const pattern = /\\(x[\da-f]{2}|u[\da-f]{4}|.)/gis;
-  return text.slice(1, -1).replaceAll(pattern, (whole, code: string) => {
+  return text.slice(1, -1).replaceAll(pattern, (match, code: string) => {
     if (code.length > 1) return String.fromCodePoint(Number.parseInt(code.slice(1), 16));
     if (code in escapes) return escapes[code]!;
-    return "\\\"'".includes(code) ? code : whole;
+    return "\\\"'".includes(code) ? code : match;
   });
 }

@@ -45,9 +45,9 @@ export class ConfigError extends Error {
   readonly variable: string | undefined;
 
   constructor(message: string, options: ConfigErrorOptions) {
-    const place = describeOrigin(options);
+    const location = describeOrigin(options);
     super(
-      place === undefined ? message : `${message} (${place})`,
+      location === undefined ? message : `${message} (${location})`,
       "cause" in options ? { cause: options.cause } : undefined,
     );
     this.name = "ConfigError";

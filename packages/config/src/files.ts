@@ -60,10 +60,10 @@ export function configLocations(
 }
 
 /** Reads all files of one location. Files whose names sort later take precedence. */
-export function readLocation(place: ConfigLocation): Tree {
+export function readLocation(location: ConfigLocation): Tree {
   const tree: Tree = new Map();
-  for (const file of listFiles(place)) {
-    const read = readText(file, place.required);
+  for (const file of listFiles(location)) {
+    const read = readText(file, location.required);
     if (read !== undefined) mergeInto(tree, parseConfigText(read.text, file, read.doubt));
   }
   return tree;

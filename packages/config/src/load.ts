@@ -36,7 +36,7 @@ export interface LoadConfigOptions {
 export function loadConfig(options: LoadConfigOptions = {}): Config {
   const { env = process.env, homeDir = homeFolder(), defaults = {}, overrides = {} } = options;
   const tree: Tree = treeOf(defaults);
-  for (const place of configLocations(env, homeDir)) mergeInto(tree, readLocation(place));
+  for (const location of configLocations(env, homeDir)) mergeInto(tree, readLocation(location));
   for (const prefix of ["DASK", "ACME"]) mergeInto(tree, environmentTree(env, prefix));
   mergeInto(tree, treeOf(overrides));
   return new Config(tree);

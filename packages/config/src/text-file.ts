@@ -84,8 +84,9 @@ function readWindows(bytes: Buffer, file: string): TextFile {
     );
   }
   const text = withWindowsSigns(latin);
-  const place = (text.split(lineEnd)[line - 1] as string).trim();
-  const shown = place.length > 60 ? /.{0,25}[\u0080-\uffff].{0,25}/.exec(place)?.[0] : place;
+  const lineText = (text.split(lineEnd)[line - 1] as string).trim();
+  const shown =
+    lineText.length > 60 ? /.{0,25}[\u0080-\uffff].{0,25}/.exec(lineText)?.[0] : lineText;
   const doubt =
     `${file} is not UTF-8 and was read as Windows-1252, so that line ${line} says ` +
     `${JSON.stringify(shown)}. If that is wrong, save the file as UTF-8`;

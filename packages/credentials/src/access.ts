@@ -143,11 +143,11 @@ export async function refuseUnlessEncrypted(addresses: readonly string[]): Promi
   const { describeOrigin, loadConfig } = await import("@acme/config");
   const config = loadConfig();
   if (!isRequired(config)) return;
-  const where = describeOrigin(config.origin(setting) ?? {});
+  const location = describeOrigin(config.origin(setting) ?? {});
   throw new TlsRequiredError(
     plain,
     `only encrypted connections are allowed by the setting ${setting}` +
-      `${where === undefined ? "" : ` (${where})`}. Start the scheduler without --insecure ` +
+      `${location === undefined ? "" : ` (${location})`}. Start the scheduler without --insecure ` +
       "(security: false) and use its tls:// address, or set this to False",
   );
 }

@@ -73,9 +73,9 @@ function objectId(dotted: string): Buffer {
 /** Encodes a time in whole seconds: as UTCTime before 2050, and as GeneralizedTime from then on. */
 function time(ms: number): Buffer {
   const text = `${new Date(ms).toISOString().slice(0, 19).replace(/[-:T]/g, "")}Z`;
-  const isLate = Number(text.slice(0, 4)) >= 2050;
-  const digits = Buffer.from(isLate ? text : text.slice(2));
-  return element(isLate ? tags.generalizedTime : tags.utcTime, digits);
+  const needsFullYear = Number(text.slice(0, 4)) >= 2050;
+  const digits = Buffer.from(needsFullYear ? text : text.slice(2));
+  return element(needsFullYear ? tags.generalizedTime : tags.utcTime, digits);
 }
 
 function base128(value: number): number[] {

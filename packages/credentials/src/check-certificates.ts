@@ -92,10 +92,10 @@ export function validityOf(
       untilMs: Math.min(...chain.map(({ validTo }) => Date.parse(validTo))),
     };
   } catch (cause) {
-    const why = (cause as Error).message;
+    const reason = (cause as Error).message;
     throw new CredentialsError(
       folder,
-      `The certificates ${where} cannot be used: ${why}. ${remedy}`,
+      `The certificates ${where} cannot be used: ${reason}. ${remedy}`,
       cause,
     );
   }

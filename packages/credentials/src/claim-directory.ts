@@ -108,18 +108,18 @@ function isUsable({ security, folder }: ClusterDirectory): boolean {
 async function assertSchedulerGone(contact: Contact, directory: ClusterDirectory): Promise<void> {
   const { name, files } = directory;
   const elsewhere = contact.host !== null && contact.host !== hostname();
-  const who = `process ${contact.pid ?? "?"}${elsewhere ? ` on ${contact.host}` : ""}`;
+  const owner = `process ${contact.pid ?? "?"}${elsewhere ? ` on ${contact.host}` : ""}`;
   const other = "give this one another name with --name";
   if (elsewhere && contact.addresses.every((address) => isLoopback(parseAddress(address).host))) {
     throw new ClusterNameError(
-      `The cluster ${name} belongs to a scheduler on another machine (${who}), and from here ` +
+      `The cluster ${name} belongs to a scheduler on another machine (${owner}), and from here ` +
         `it is unknown whether it still runs: ${other}, or, if it is gone, rm ${files.contact}`,
     );
   }
   const answers = await Promise.all(
     contact.addresses.map((address) => answerAt(address, directory, contact)),
   );
-  const holds = `The cluster ${name} has a scheduler already, at ${contact.address} (${who})`;
+  const holds = `The cluster ${name} has a scheduler already, at ${contact.address} (${owner})`;
   if (answers.includes("yes")) {
     throw new ClusterNameError(`${holds}: stop that one, or ${other}`);
   }

@@ -144,8 +144,8 @@ function readContact(path: string): Contact | null {
   try {
     return parseContact(text);
   } catch (cause) {
-    const why = `${path} is not a contact file: ${(cause as Error).message}`;
-    throw new ContactFileError(path, why, cause);
+    const reason = `${path} is not a contact file: ${(cause as Error).message}`;
+    throw new ContactFileError(path, reason, cause);
   }
 }
 

@@ -70,10 +70,10 @@ export function writeContactFile(
     else renameSync(temporary, path);
   } catch (cause) {
     const { code, message } = cause as NodeJS.ErrnoException;
-    const why = code === "EEXIST" ? "another scheduler wrote it first" : message;
+    const reason = code === "EEXIST" ? "another scheduler wrote it first" : message;
     throw new ContactFileError(
       path,
-      `Cannot write the contact file ${path}: ${why}. Does its folder exist?`,
+      `Cannot write the contact file ${path}: ${reason}. Does its folder exist?`,
       cause,
     );
   } finally {
@@ -123,10 +123,10 @@ export function readContactFile(path: string): Contact {
     return contact;
   } catch (cause) {
     if (cause instanceof LooseCredentialsError) throw cause;
-    const why = (cause as Error).message;
+    const reason = (cause as Error).message;
     throw new ContactFileError(
       path,
-      `Cannot find a scheduler through ${path}: ${why}. Is the scheduler running?`,
+      `Cannot find a scheduler through ${path}: ${reason}. Is the scheduler running?`,
       cause,
     );
   } finally {
@@ -140,13 +140,13 @@ export function readContactFile(path: string): Contact {
  * scheduler creates the file that way.
  */
 function checkWriter(path: string, { uid, mode }: Stats, address: string): void {
-  const own = process.getuid?.() ?? uid;
-  const isForeign = uid !== own && uid !== 0;
+  const currentUid = process.getuid?.() ?? uid;
+  const isForeign = uid !== currentUid && uid !== 0;
   if (!isForeign && (mode & 0o002) === 0) return;
-  const who = isForeign ? `user ${uid} wrote ${path}` : `everybody may write ${path}`;
+  const problem = isForeign ? `user ${uid} wrote ${path}` : `everybody may write ${path}`;
   throw new LooseCredentialsError(
     path,
-    `${who}, which names the unencrypted scheduler ${address}: it could run anything in your name. ` +
+    `${problem}, which names the unencrypted scheduler ${address}: it could run anything in your name. ` +
       "If you trust it, give its address instead of the file",
   );
 }

@@ -32,9 +32,9 @@ export function dashboardLink({ host, port }: HttpPlace, token?: string): string
 export function dashboardOf(contact: Contact, token: string): Dashboard | null {
   const { httpPort: port, host: machine } = contact;
   if (port === null) return null;
-  const own = hostname();
-  const host = httpHostFrom(own, contact);
-  if (host !== null) return { link: dashboardLink({ host, port }, token), machine: own };
+  const localHost = hostname();
+  const host = httpHostFrom(localHost, contact);
+  if (host !== null) return { link: dashboardLink({ host, port }, token), machine: localHost };
   return { link: dashboardLink({ host: null, port }, token), machine: machine as string };
 }
 
@@ -74,8 +74,8 @@ export function wayToDashboard(
   { link, machine }: Dashboard,
   environment: NodeJS.ProcessEnv = process.env,
 ): string | null {
-  const own = hostname();
-  const through = machine === own ? undefined : own;
+  const localHost = hostname();
+  const through = machine === localHost ? undefined : localHost;
   if (environment.SSH_CONNECTION !== undefined) {
     return `to open it on your own computer, run there: ${tunnelTo(link, machine, through)}`;
   }
@@ -93,8 +93,11 @@ export function dashboardLines(dashboard: Dashboard, cluster: string, isSeen: bo
   const { link } = dashboard;
   const page = link.replace(/\?.*/, "");
   const token = `${commandText("acme")} status ${cluster} prints the link with the token`;
-  const way = wayToDashboard(dashboard);
-  return [`dashboard: ${isSeen ? link : `${page} (${token})`}`, ...(way === null ? [] : [way])];
+  const tunnelHint = wayToDashboard(dashboard);
+  return [
+    `dashboard: ${isSeen ? link : `${page} (${token})`}`,
+    ...(tunnelHint === null ? [] : [tunnelHint]),
+  ];
 }
 
 function login(machine: string): string {

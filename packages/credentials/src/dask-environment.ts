@@ -47,13 +47,14 @@ const plainLink = "{scheme}://{host}:{port}/status";
  */
 export function daskDashboardLink(page: string | null, token: string): [string, string] {
   if (page === null) return [linkVariable, plainLink];
-  const own = `http://${page}/status`;
+  const statusLink = `http://${page}/status`;
   const query = `token=${encodeURIComponent(token)}`;
   const chosen = loadConfig().getString("distributed.dashboard.link", null);
   const [before, hadToken] = withoutToken(chosen ?? plainLink);
   // Keep a link that the user has configured, but replace one that we set earlier for another cluster.
-  const isOurs = before === plainLink || (hadToken && /^http:\/\/[^/]*\/status$/.test(before));
-  const link = isOurs ? own : before;
+  const wasSetByAcme =
+    before === plainLink || (hadToken && /^http:\/\/[^/]*\/status$/.test(before));
+  const link = wasSetByAcme ? statusLink : before;
   return [linkVariable, `${link}${link.includes("?") ? "&" : "?"}${query}`];
 }
 

@@ -8,8 +8,10 @@ export class ClusterNotFoundError extends AcmeError {
   readonly code = "CLUSTER_NOT_FOUND";
   readonly folder: string;
 
-  constructor(folder: string, why: string, cause?: unknown) {
-    super(`${why}. Clusters are made by ${commandText("acme-scheduler")} --name NAME`, { cause });
+  constructor(folder: string, reason: string, cause?: unknown) {
+    super(`${reason}. Clusters are made by ${commandText("acme-scheduler")} --name NAME`, {
+      cause,
+    });
     this.folder = folder;
   }
 }
@@ -19,8 +21,8 @@ export class LooseCredentialsError extends AcmeError {
   readonly code = "CREDENTIALS_LOOSE";
   readonly path: string;
 
-  constructor(path: string, why: string) {
-    super(why);
+  constructor(path: string, reason: string) {
+    super(reason);
     this.path = path;
   }
 }
@@ -30,8 +32,8 @@ export class CredentialsError extends AcmeError {
   readonly code = "CREDENTIALS_UNUSABLE";
   readonly folder: string;
 
-  constructor(folder: string, why: string, cause?: unknown) {
-    super(why, { cause });
+  constructor(folder: string, reason: string, cause?: unknown) {
+    super(reason, { cause });
     this.folder = folder;
   }
 }
@@ -46,8 +48,8 @@ export class ContactFileError extends AcmeError {
   readonly code = "CONTACT_FILE";
   readonly path: string;
 
-  constructor(path: string, why: string, cause?: unknown) {
-    super(why, { cause });
+  constructor(path: string, reason: string, cause?: unknown) {
+    super(reason, { cause });
     this.path = path;
   }
 }

@@ -121,11 +121,11 @@ function readAll(path: string, file: number): string {
 }
 
 function checkOwner(path: string, { uid }: Stats): void {
-  const own = process.getuid?.();
-  if (own === undefined || uid === own) return;
+  const currentUid = process.getuid?.();
+  if (currentUid === undefined || uid === currentUid) return;
   throw new LooseCredentialsError(
     path,
-    `${path} belongs to user ${uid}, not to you (user ${own}), so it is not used: ` +
+    `${path} belongs to user ${uid}, not to you (user ${currentUid}), so it is not used: ` +
       `start a cluster of your own with ${commandText("acme-scheduler")} --name NAME`,
   );
 }

@@ -72,10 +72,10 @@ async function removeIfOwned(path: string): Promise<void> {
     const { uid, mode } = await folder.stat();
     if (uid !== (process.getuid?.() ?? uid) || (mode & groupAndOtherWriteBits) !== 0) return;
     // Use the file descriptor, because another user could swap the path for a symlink to this user's data.
-    const held = `/proc/self/fd/${folder.fd}`;
-    const inside = existsSync(held) ? held : path;
-    for (const name of await readdir(inside)) {
-      await rm(join(inside, name), { recursive: true, force: true });
+    const fdPath = `/proc/self/fd/${folder.fd}`;
+    const safePath = existsSync(fdPath) ? fdPath : path;
+    for (const name of await readdir(safePath)) {
+      await rm(join(safePath, name), { recursive: true, force: true });
     }
   } finally {
     await folder.close();

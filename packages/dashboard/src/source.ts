@@ -45,8 +45,8 @@ const timeoutMs = 10_000;
 export function scheduler(): Source {
   const ended = new AbortController();
   let final: Details | undefined;
-  void awaitFinalState(tokenInAddress()).then((ending) => {
-    final = finalAnswers(ending);
+  void awaitFinalState(tokenInAddress()).then((finalState) => {
+    final = finalAnswers(finalState);
     ended.abort();
   });
   return {

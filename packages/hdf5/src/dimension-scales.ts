@@ -48,8 +48,8 @@ export class DimensionScales implements ScaleAddresses {
 
   /** Returns the address of a scale's header, writing the scale on first use. */
   addressOf(node: DatasetNode, context: FileContext): number {
-    const begun = getOrInsert(this.#pendingScales, node, () => this.#begin(node, context));
-    return begun.location.address;
+    const pending = getOrInsert(this.#pendingScales, node, () => this.#begin(node, context));
+    return pending.location.address;
   }
 
   /** @throws Hdf5Error if no scale has this name */
@@ -62,9 +62,9 @@ export class DimensionScales implements ScaleAddresses {
 
   /** Records that the dataset at `address` uses the scale for the given dimension. */
   refer(scale: DatasetNode, address: number, dimension: number): void {
-    const begun = this.#pendingScales.get(scale) as PendingScale;
-    const at = begun.referencesAt + REFERENCE_BYTES * begun.references++;
-    begun.header.set(new ByteWriter().u64(address).u32(dimension).u32(0).finish(), at);
+    const pending = this.#pendingScales.get(scale) as PendingScale;
+    const at = pending.referencesAt + REFERENCE_BYTES * pending.references++;
+    pending.header.set(new ByteWriter().u64(address).u32(dimension).u32(0).finish(), at);
   }
 
   finish(): void {
@@ -98,10 +98,15 @@ export class DimensionScales implements ScaleAddresses {
     header.add(MessageType.attribute, textAttribute("CLASS", "DIMENSION_SCALE"));
     header.add(MessageType.attribute, textAttribute("NAME", name));
     if (uses > 0) header.add(MessageType.attribute, referenceList(uses));
-    const whole = Buffer.from(header.finish());
-    const location = { address: context.body.appendShared(whole), bytes: whole.length };
-    const end = whole.length - ObjectHeader.checksumBytes;
-    return { header: whole, location, referencesAt: end - uses * REFERENCE_BYTES, references: 0 };
+    const headerBytes = Buffer.from(header.finish());
+    const location = { address: context.body.appendShared(headerBytes), bytes: headerBytes.length };
+    const end = headerBytes.length - ObjectHeader.checksumBytes;
+    return {
+      header: headerBytes,
+      location,
+      referencesAt: end - uses * REFERENCE_BYTES,
+      references: 0,
+    };
   }
 }
 

@@ -61,8 +61,8 @@ function bytesNow(part: Part): Uint8Array {
  */
 export function encodeParts(root: GroupNode, places?: Locations): Part[] {
   const scales = new DimensionScales(root);
-  const begun = (root.draft as FileDraft | undefined) ?? new FileDraft();
-  const context: FileContext = { ...begun.context, places, scales };
+  const draft = (root.draft as FileDraft | undefined) ?? new FileDraft();
+  const context: FileContext = { ...draft.context, places, scales };
   const { body } = context;
   const rootAddress = encodeMember("", root, context);
   scales.finish();
@@ -102,7 +102,8 @@ export class FileDraft {
   /** Encodes a group now, and returns a node to use as a member of the final tree. */
   add(node: FilledGroupNode): WrittenGroupNode {
     const context = { ...this.context, scales: noScales };
-    const encode = (one: GroupNode, own: FileContext) => encodeGroup("", one, own);
+    const encode = (one: GroupNode, localContext: FileContext) =>
+      encodeGroup("", one, localContext);
     return { type: "written-group", address: encodeFilledGroup(node, context, encode) };
   }
 }
@@ -131,7 +132,9 @@ function encodeMember(
       case "virtual-dataset":
         return encodeVirtualDataset(node, context);
       case "filled-group":
-        return encodeFilledGroup(node, context, (one, own) => encodeGroup(path, one, own));
+        return encodeFilledGroup(node, context, (one, localContext) =>
+          encodeGroup(path, one, localContext),
+        );
     }
   } catch (error) {
     throw withMember(error, path || "/");

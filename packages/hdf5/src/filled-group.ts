@@ -60,17 +60,17 @@ function withTexts(
   });
 }
 
-function putValue(bytes: Buffer, place: ValueLocation, value: NonNullable<FilledValue>): void {
-  const { address } = place;
+function putValue(bytes: Buffer, location: ValueLocation, value: NonNullable<FilledValue>): void {
+  const { address } = location;
   if (Array.isArray(value) && typeof value[0] !== "string") {
-    if (8 * value.length !== place.bytes) throw sizeError(8 * value.length, place);
+    if (8 * value.length !== location.bytes) throw sizeError(8 * value.length, location);
     for (let k = 0; k < value.length; k++) bytes.writeDoubleLE(value[k], address + 8 * k);
   } else if (!ArrayBuffer.isView(value)) {
     const texts = value as readonly string[];
-    bytes.set(fixedText(texts, `S${place.bytes / Math.max(1, texts.length)}`), address);
+    bytes.set(fixedText(texts, `S${location.bytes / Math.max(1, texts.length)}`), address);
   } else {
     const { buffer, byteOffset, byteLength } = value;
-    if (byteLength !== place.bytes) throw sizeError(byteLength, place);
+    if (byteLength !== location.bytes) throw sizeError(byteLength, location);
     bytes.set(new Uint8Array(buffer, byteOffset, byteLength), address);
   }
 }

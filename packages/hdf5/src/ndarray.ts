@@ -123,9 +123,9 @@ function fromView(view: NDArrayLike): NDArray {
   const given = view.stride ?? view.strides;
   const strides = given === undefined ? stridesOf(shape, "C") : Array.from(given);
   const layout = { shape, strides, offset: view.offset ?? 0, entries };
-  const whole = [layout.offset, ...strides].every(Number.isSafeInteger);
+  const areIntegers = [layout.offset, ...strides].every(Number.isSafeInteger);
   const [first, last] = viewRange(layout);
-  if (!whole || strides.length !== shape.length || first < 0 || last > data.length) {
+  if (!areIntegers || strides.length !== shape.length || first < 0 || last > data.length) {
     throw new Hdf5Error(
       "invalid-view",
       `an array of shape [${shape}], strides [${strides}] and offset ${layout.offset} reaches ` +

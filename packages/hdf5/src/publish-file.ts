@@ -404,12 +404,17 @@ function claimName(claim: Claim, calls: FileCalls): MaybePromise<boolean> {
 async function claimWithoutLink({ temporary, path }: Claim, error: unknown, calls: FileCalls) {
   // A network file system may fail a retransmitted request although the original succeeded. If the name
   // points to our inode, the link worked.
-  const ours = await calls.stat(temporary);
-  const there = await statIfExists(path, calls);
-  if (there !== undefined && ours.ino === there.ino && ours.dev === there.dev) return true;
+  const temporaryStats = await calls.stat(temporary);
+  const targetStats = await statIfExists(path, calls);
+  if (
+    targetStats !== undefined &&
+    temporaryStats.ino === targetStats.ino &&
+    temporaryStats.dev === targetStats.dev
+  )
+    return true;
   if (systemCodeOf(error) === "EEXIST") return false;
   if (!NO_HARD_LINKS.has(systemCodeOf(error) ?? "")) throw error;
-  if (there !== undefined) return false;
+  if (targetStats !== undefined) return false;
   await calls.rename(temporary, path);
   return true;
 }

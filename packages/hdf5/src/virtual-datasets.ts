@@ -62,9 +62,9 @@ function encodeMapping(sources: readonly VirtualSource[]): Uint8Array {
 
 function checkShapes(node: VirtualDatasetNode): void {
   const { shape, maxShape } = node;
-  const whole = shape.every((n) => Number.isSafeInteger(n) && n >= 0);
+  const isValid = shape.every((n) => Number.isSafeInteger(n) && n >= 0);
   const room = maxShape?.every((n, i) => n >= shape[i]!) ?? true;
-  if (whole && room && shape.length > 0 && (maxShape?.length ?? shape.length) === shape.length) {
+  if (isValid && room && shape.length > 0 && (maxShape?.length ?? shape.length) === shape.length) {
     return;
   }
   throw new Hdf5Error(
@@ -100,6 +100,6 @@ function checkSource(source: VirtualSource, node: VirtualDatasetNode): void {
 }
 
 function isRange(start: number, count: number): boolean {
-  const whole = Number.isSafeInteger(count) || count === Infinity;
-  return Number.isSafeInteger(start) && start >= 0 && whole && count >= 0;
+  const isValid = Number.isSafeInteger(count) || count === Infinity;
+  return Number.isSafeInteger(start) && start >= 0 && isValid && count >= 0;
 }

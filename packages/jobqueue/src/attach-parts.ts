@@ -29,13 +29,13 @@ export async function attachParts(
 ): Promise<ClusterParts> {
   const directory = openClusterDirectory(typeof contact === "string" ? contact : contact.folder);
   const marker = typeof contact === "string" ? markerIn(directory.folder) : markerOf(contact);
-  const taken = claimCluster(marker);
+  const claimed = claimCluster(marker);
   try {
-    const parts = await partsOf(system, taken.saved, directory);
-    taken.commit();
+    const parts = await partsOf(system, claimed.saved, directory);
+    claimed.commit();
     return parts;
   } catch (error) {
-    taken.restore();
+    claimed.restore();
     throw error;
   }
 }
@@ -64,9 +64,9 @@ async function partsOf(
     const adopted = await jobsOf(saved, driver, commands);
     watchdog.submitting();
     watchdog.submitted([...adopted.refs, ...(scheduler.ref === null ? [] : [scheduler.ref])]);
-    const place = isOwn ? markOwned(directory) : { ...directory, remove: () => {} };
+    const clusterDirectory = isOwn ? markOwned(directory) : { ...directory, remove: () => {} };
     const rest = { job, script, tag, watchdog, scheduler, ownLogs, options, adopted };
-    return { ...base, directory: place, ...rest };
+    return { ...base, directory: clusterDirectory, ...rest };
   } catch (error) {
     // Leave the jobs and the scheduler running.
     watchdog.dismiss();
@@ -92,12 +92,12 @@ async function jobsOf(
   commands: Commands,
 ): Promise<AdoptedJobs> {
   const known = new Set(refs.map(slotName));
-  const own = scheduler === null ? "" : slotName(scheduler);
+  const schedulerSlot = scheduler === null ? "" : slotName(scheduler);
   const statuses = await new QueuePoll(driver, commands).query(refs);
-  const ours = statuses.filter(({ ref, comment, state }) => {
+  const clusterJobs = statuses.filter(({ ref, comment, state }) => {
     const name = slotName(ref);
-    const isOurs = comment === contact.tag || known.has(name);
-    return isOurs && name !== own && state !== "ended";
+    const isClusterJob = comment === contact.tag || known.has(name);
+    return isClusterJob && name !== schedulerSlot && state !== "ended";
   });
-  return { wantedJobs, refs: ours.map(({ ref }) => ref) };
+  return { wantedJobs, refs: clusterJobs.map(({ ref }) => ref) };
 }

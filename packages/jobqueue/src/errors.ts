@@ -12,8 +12,8 @@ export class JobOptionError extends AcmeError {
   /** Name of the invalid option. */
   readonly option: string;
 
-  constructor(option: string, why: string, cause?: unknown) {
-    super((spell) => `${spell(option)}: ${why}`, { cause });
+  constructor(option: string, reason: string, cause?: unknown) {
+    super((spell) => `${spell(option)}: ${reason}`, { cause });
     this.option = option;
   }
 }
@@ -26,9 +26,9 @@ export class BatchOutputError extends AcmeError {
   /** The output that could not be parsed. */
   readonly output: string;
 
-  constructor(command: string, output: string, why: string) {
+  constructor(command: string, output: string, reason: string) {
     const shown = output.trim() === "" ? "nothing" : JSON.stringify(output.slice(0, 500));
-    super(`${command} printed output that cannot be parsed (${why}): ${shown}`);
+    super(`${command} printed output that cannot be parsed (${reason}): ${shown}`);
     this.command = command;
     this.output = output;
   }

@@ -364,20 +364,23 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
     }
     const { closeMs, closeExtraMs } = shellLimits;
     const drainMs = this.#reconciler.state.limits.drainMs + closeExtraMs;
-    const late = new AbortController();
-    new Timer(() => late.abort(), drain ? drainMs : closeMs).unref();
+    const timeout = new AbortController();
+    new Timer(() => timeout.abort(), drain ? drainMs : closeMs).unref();
     // Refresh the list of workers, so that newly connected ones are drained too.
     if (drain) await this.#reconciler.refreshLoad(0);
     const stopsWorkers = this.#parts.scheduler.place !== "elsewhere";
-    const gone = this.#reconciler.request({ type: "close", drain, stopsWorkers }, late.signal);
-    const isGone = gone.then(
+    const jobsEnded = this.#reconciler.request(
+      { type: "close", drain, stopsWorkers },
+      timeout.signal,
+    );
+    const isMissing = jobsEnded.then(
       () => true,
       () => false,
     );
-    if (drain) await isGone;
+    if (drain) await isMissing;
     // Closing the scheduler also stops its workers, so their jobs exit without being cancelled.
     const closed = await this.#closeScheduler();
-    if ((await isGone) && closed) this.#endWatch();
+    if ((await isMissing) && closed) this.#endWatch();
     else this.#delegateToWatchdog();
     this.#reconciler.stop();
     await this.#feed.close();

@@ -89,8 +89,8 @@ export class JobsOfMap implements BatchJobs {
     const { job, kept, options } = this.#parts;
     const { processes } = job;
     // Prefer the size that a detached run requested. A process that takes over may inherit fewer jobs.
-    const asked = (kept && options.nWorkers) ?? this.#cluster.nWorkers;
-    this.#bounds = { maximum: Math.max(asked, 1), ...this.#bounds, ...bounds };
+    const requested = (kept && options.nWorkers) ?? this.#cluster.nWorkers;
+    this.#bounds = { maximum: Math.max(requested, 1), ...this.#bounds, ...bounds };
     const { maximum: workers = 0 } = this.#bounds;
     // The maximum must allow at least one whole job, which may have a whole node's workers.
     const maximum = workers === 0 ? 0 : Math.max(workers, processes);
@@ -163,10 +163,10 @@ export class JobsOfMap implements BatchJobs {
   /** Returns the limit that ended a worker's job. Undefined if it ends for another reason, or does not end soon. */
   async endOf(worker: string): Promise<JobEnd | undefined> {
     const ended = this.#ends.get(this.#jobOfWorker.get(worker) ?? "")?.promise;
-    const late = new Promise<undefined>((resolve) => {
+    const timeout = new Promise<undefined>((resolve) => {
       setTimeout(() => resolve(undefined), shellLimits.jobEndMs).unref();
     });
-    const report = ended && (await Promise.race([ended, late]));
+    const report = ended && (await Promise.race([ended, timeout]));
     if (!report?.ref) return undefined;
     const { driver, job } = this.#parts;
     const { startMs, endMs } = report;

@@ -13,11 +13,11 @@ export function watchedPrologue(prologue: readonly string[], notes: string): str
   if (prologue.length === 0) return [];
   const write = `mkdir -p ${shellQuote(dirname(notes))} && echo "$*" >>${shellQuote(notes)}`;
   // Ignore failures inside functions and sourced files.
-  const place = `"\${BASH_SOURCE-}\${FUNCNAME-}"`;
-  const onError = `acme_code=$?; [ ${place} != "$acme_place" ] || acme_note $((LINENO - acme_top - 1)) $acme_code trap`;
+  const location = `"\${BASH_SOURCE-}\${FUNCNAME-}"`;
+  const onError = `acme_code=$?; [ ${location} != "$acme_place" ] || acme_note $((LINENO - acme_top - 1)) $acme_code trap`;
   return [
     `acme_note() { [ "$2" = 0 ] || { ${write}; } || true; }`,
-    `[ -z "\${BASH_VERSION-}" ] || { acme_top=$LINENO acme_place=${place}; trap '${onError}' ERR; }`,
+    `[ -z "\${BASH_VERSION-}" ] || { acme_top=$LINENO acme_place=${location}; trap '${onError}' ERR; }`,
     ...checkedLines(prologue),
     `[ -z "\${BASH_VERSION-}" ] || trap - ERR`,
   ];
@@ -34,9 +34,9 @@ const quotedOrComment = /\\.|'[^']*'|"(?:\\.|[^"\\])*"|(?:^|\s)#.*/g;
 const continues = /['"`\\]|<<|(?:\||&&)\s*$|(?:^|[\s;])(?:if|case|for|while|until|function)\s|\(\)/;
 
 function isCompleteCommand(line: string): boolean {
-  const bare = line.replaceAll(quotedOrComment, " ");
-  const isBalanced = bare.split(/[({]/).length === bare.split(/[)}]/).length;
-  return isBalanced && !continues.test(bare) && !/\$\{?(?:\?|PIPESTATUS)/.test(line);
+  const unquoted = line.replaceAll(quotedOrComment, " ");
+  const isBalanced = unquoted.split(/[({]/).length === unquoted.split(/[)}]/).length;
+  return isBalanced && !continues.test(unquoted) && !/\$\{?(?:\?|PIPESTATUS)/.test(line);
 }
 
 /** Commands whose exit code 1 means "no" rather than failure. */

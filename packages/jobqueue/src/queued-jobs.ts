@@ -48,15 +48,15 @@ const tagPattern = /^acme(-coordinator)?:(.+)$/;
  */
 export async function queuedJobs(): Promise<QueuedJobs[] | null> {
   const commands = new Commands();
-  const asked = await Promise.allSettled(
+  const results = await Promise.allSettled(
     taggedSystems.map((system) => querySystem(system, commands)),
   );
-  const there = asked.flatMap((one) => (one.status === "fulfilled" ? (one.value ?? []) : []));
+  const listed = results.flatMap((one) => (one.status === "fulfilled" ? (one.value ?? []) : []));
   // Report a failing batch system only if no other has jobs, since the user may not use it at all.
-  const failed = asked.find((one) => one.status === "rejected");
-  if (there.length === 0 && failed !== undefined) throw failed.reason;
-  const isNone = asked.every((one) => one.status === "fulfilled" && one.value === null);
-  return isNone ? null : there;
+  const failed = results.find((one) => one.status === "rejected");
+  if (listed.length === 0 && failed !== undefined) throw failed.reason;
+  const isNone = results.every((one) => one.status === "fulfilled" && one.value === null);
+  return isNone ? null : listed;
 }
 
 /** Cancels jobs returned by {@link queuedJobs}. @throws CommandError */
@@ -105,10 +105,10 @@ async function querySystem(system: BatchSystem, commands: Commands): Promise<Que
 
 /** Groups the elements of an array that have the same status. */
 export function groupJobs(system: BatchSystem, statuses: readonly JobStatus[]): QueuedJobs[] {
-  const ours = statuses.filter(
+  const tagged = statuses.filter(
     ({ state, comment }) => state !== "ended" && tagPattern.test(comment),
   );
-  const groups = groupBy(ours, ({ ref, word, reason, nodes, startMs, comment }) =>
+  const groups = groupBy(tagged, ({ ref, word, reason, nodes, startMs, comment }) =>
     JSON.stringify([ref.jobId, word, reason, nodes, startMs, comment]),
   );
   return [...groups.values()].map((group) => groupOf(system, group));

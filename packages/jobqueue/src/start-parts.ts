@@ -66,14 +66,14 @@ export async function startParts(
   system: BatchSystem,
   given: JobQueueOptions,
 ): Promise<ClusterParts> {
-  const place = given.scheduler ?? { in: "process" };
-  if (!("in" in place)) return externalSchedulerParts(system, given, place);
+  const location = given.scheduler ?? { in: "process" };
+  if (!("in" in location)) return externalSchedulerParts(system, given, location);
   const options = withSchedulerSettings(given, system, loadConfig());
   const commands = new Commands();
   const found = await localDriver(drivers[system], commands);
   const directory = createOwnedDirectory(system, options);
   const security = options.security === false ? undefined : directory.security;
-  const lasts = place.in === "job";
+  const lasts = location.in === "job";
   const tag = workersTag(directory.name);
   const run = detachedRunOf(options);
   const keeper = run?.keeper;
@@ -83,19 +83,19 @@ export async function startParts(
     const driver = siteDriver(found, job);
     watchdog ??= new Watchdog({ system, tag, folder: lasts ? directory.folder : null, job });
     const making = { driver, commands, directory, security, tag, watchdog, options };
-    const where = { tag, ...directory, address: null, launcher: keeper?.launcher };
+    const locationText = { tag, ...directory, address: null, launcher: keeper?.launcher };
     // Build the scripts first, so that options which the driver rejects fail before a scheduler is started.
     const { scriptWith, ...scripts } = scriptsOf(
       driver,
       run ? detachedJob(job) : job,
-      where,
+      locationText,
       options,
     );
     const poll = new QueuePoll(driver, commands);
     const queue = { driver, commands, poll, job, startGate: scripts.startGate };
     const kept = run && keeper && (await detachedParts(run, keeper, queue, scriptWith));
-    const scheduler = await (place.in === "job"
-      ? inJob(system, making, place)
+    const scheduler = await (location.in === "job"
+      ? inJob(system, making, location)
       : inProcess(making, keeper));
     return { ...making, ...scripts, job, ownLogs, scheduler, adopted: null, kept };
   } catch (error) {
@@ -119,18 +119,18 @@ async function inProcess(
   const { options, driver, commands, directory } = making;
   if (keeper?.coordinates === false) return noScheduler();
   // Inside a job, ignore the configured host, which refers to the login node.
-  const place = keeper?.ownJob === undefined ? options : { ...options, host: undefined };
-  return schedulerInProcess(await schedulerHost(place, driver, commands), options, directory);
+  const location = keeper?.ownJob === undefined ? options : { ...options, host: undefined };
+  return schedulerInProcess(await schedulerHost(location, driver, commands), options, directory);
 }
 
-async function inJob(system: BatchSystem, making: PartsContext, place: SchedulerInJob) {
+async function inJob(system: BatchSystem, making: PartsContext, location: SchedulerInJob) {
   const { options, driver, commands, directory, tag } = making;
-  const asked = schedulerJobOptions(jobOptionsOf(options), place);
-  const job = forScheduler(jobOf(system, asked, directory.name).job, place);
+  const schedulerOptions = schedulerJobOptions(jobOptionsOf(options), location);
+  const job = forScheduler(jobOf(system, schedulerOptions, directory.name).job, location);
   const towards = await schedulerHost(options, driver, commands);
   const entry = require.resolve("@acme/scheduler/cli");
-  const where = { entry, clusterFolder: directory.folder, reachableFrom: towards, driver };
-  const workerCommand = schedulerCommand(job, where, options);
+  const locationText = { entry, clusterFolder: directory.folder, reachableFrom: towards, driver };
+  const workerCommand = schedulerCommand(job, locationText, options);
   const script = driver.script(job, { tag, workerCommand });
   const startMs = options.startTimeoutMs;
   const onWaiting = (text: string) => {
@@ -142,9 +142,9 @@ async function inJob(system: BatchSystem, making: PartsContext, place: Scheduler
 async function externalSchedulerParts(
   system: BatchSystem,
   options: JobQueueOptions,
-  place: ExternalScheduler,
+  location: ExternalScheduler,
 ): Promise<ClusterParts> {
-  const access = accessTo(place);
+  const access = accessTo(location);
   const commands = new Commands();
   const found = await localDriver(drivers[system], commands);
   const { directory, tag } = externalClusterIdentity(access);
@@ -152,8 +152,8 @@ async function externalSchedulerParts(
   try {
     const { job, ownLogs } = jobOf(system, options, directory.name);
     const driver = siteDriver(found, job);
-    const where = { tag, ...directory, address: scheduler.address };
-    const { script, startGate } = scriptsOf(driver, job, where, options);
+    const location = { tag, ...directory, address: scheduler.address };
+    const { script, startGate } = scriptsOf(driver, job, location, options);
     const watchdog = new Watchdog({ system, tag, folder: null, job });
     const { security } = access;
     const rest = { watchdog, options, job, ownLogs, scheduler, script, startGate, adopted: null };
@@ -178,11 +178,11 @@ interface ScriptIdentity {
 function scriptsOf(
   driver: BatchDriver,
   job: ResolvedJob,
-  where: ScriptIdentity,
+  location: ScriptIdentity,
   options: JobQueueOptions,
 ) {
   const scriptFor = (directives: readonly string[]) =>
-    scriptOf(driver, { ...job, directives }, where);
+    scriptOf(driver, { ...job, directives }, location);
   const later = withoutStartConditions(driver.system, job.directives);
   const isDelayed = !isDeepStrictEqual(later, job.directives);
   const startGate = isDelayed ? new StartGate(options, scriptFor(later)) : undefined;
@@ -191,18 +191,18 @@ function scriptsOf(
   return { script: scriptFor(job.directives), startGate, scriptWith };
 }
 
-function scriptOf(driver: BatchDriver, job: ResolvedJob, where: ScriptIdentity) {
-  const { name, tag, folder, address, launcher } = where;
+function scriptOf(driver: BatchDriver, job: ResolvedJob, locationText: ScriptIdentity) {
+  const { name, tag, folder, address, launcher } = locationText;
   const { slotExpression, system } = driver;
   const entry = require.resolve("@acme/worker/cli");
-  const place = { entry, clusterFolder: folder, address, slotExpression };
-  const python = pythonCommand(job, { ...place, system });
+  const location = { entry, clusterFolder: folder, address, slotExpression };
+  const python = pythonCommand(job, { ...location, system });
   const prologue = watchedPrologue(job.prologue, prologueFailuresPath(name));
   if (python !== undefined) prologue.push(python);
   const command = [
     ...withoutArrayVariables(system, job, job.nodePath),
     ...(launcher === undefined ? [] : [launcherCommand(launcher, job, driver)]),
-    workerCommand(job, place),
+    workerCommand(job, location),
   ].join(" ");
   return driver.script({ ...job, prologue }, { tag, workerCommand: command });
 }

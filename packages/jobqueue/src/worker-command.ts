@@ -21,17 +21,17 @@ interface WorkerLaunch {
   readonly isOpen?: boolean | undefined;
 }
 
-export function workerCommand(job: ResolvedJob, place: WorkerLaunch): string {
+export function workerCommand(job: ResolvedJob, location: WorkerLaunch): string {
   const { processes, memoryBytes, nanny } = job;
   const memory = memoryBytes === null ? 0 : Math.floor(memoryBytes / processes);
-  const path = place.isOpen ? quoteOpen : shellQuote;
+  const path = location.isOpen ? quoteOpen : shellQuote;
   return [
     path(job.nodePath),
-    path(place.entry),
-    place.clusterFolder === null
-      ? shellQuote(place.address ?? "")
-      : `--cluster ${path(place.clusterFolder)}`,
-    `--name "${place.slotExpression}"`,
+    path(location.entry),
+    location.clusterFolder === null
+      ? shellQuote(location.address ?? "")
+      : `--cluster ${path(location.clusterFolder)}`,
+    `--name "${location.slotExpression}"`,
     `--nthreads ${threadsPerWorker(job)}`,
     `--memory-limit ${memory}`,
     ...(processes === 1 ? [] : [`--nworkers ${processes}`]),
@@ -60,13 +60,13 @@ function commonFlags(job: ResolvedJob): string[] {
  */
 export function pythonCommand(
   job: ResolvedJob,
-  place: Pick<WorkerLaunch, "clusterFolder" | "address" | "slotExpression"> & {
+  location: Pick<WorkerLaunch, "clusterFolder" | "address" | "slotExpression"> & {
     readonly system: BatchSystem;
   },
 ): string | undefined {
   const { python } = job;
   if (python === null) return undefined;
-  const { clusterFolder: folder, address, slotExpression } = place;
+  const { clusterFolder: folder, address, slotExpression } = location;
   const file = (name: string): string => join(folder ?? "", `${name}.pem`);
   const files = { ca: file("ca"), cert: file("cert"), key: file("key") };
   const variables = folder === null ? new Map<string, string>() : daskEnvironment("", files);
@@ -78,7 +78,7 @@ export function pythonCommand(
     // A job runs in the folder from which it was submitted.
     ...Object.entries(pythonFolderEnvironment()).map(([name, value]) => `${name}=${value}`),
     ...Array.from(variables, ([name, value]) => `${name}=${shellQuote(value)}`),
-    ...withoutArrayVariables(place.system, job, python.executable),
+    ...withoutArrayVariables(location.system, job, python.executable),
     ...[shellQuote(python.executable), "-m distributed.cli.dask_worker", scheduler],
     ...[`--name "${pythonWorkerPrefix}${slotExpression}"`, `--nworkers ${python.workers}`],
     // Even without a dashboard, a Dask worker serves unauthenticated metrics, so bind them to loopback.

@@ -59,9 +59,9 @@ export interface Communicator {
   /** Distributes the values that `root` passes, one to each rank. */
   scatter<T>(values: readonly T[] | undefined, root?: number): T;
   /** Combines the values of all ranks at `root`, typed arrays element-wise; other ranks get undefined. */
-  reduce<T>(value: T, how?: Reduction<T>, root?: number): T | undefined;
+  reduce<T>(value: T, reduction?: Reduction<T>, root?: number): T | undefined;
   /** Combines the values of all ranks like `reduce`, and returns the result on every rank. */
-  allreduce<T>(value: T, how?: Reduction<T>): T;
+  allreduce<T>(value: T, reduction?: Reduction<T>): T;
   /** Sends a value to one rank. May block until it is received. */
   send(value: unknown, to: number, tag?: number): void;
   /** Waits for a message; by default from any rank and with any tag. */
@@ -107,13 +107,13 @@ const solo: Communicator = Object.freeze<Communicator>({
     checkShares(values, 1);
     return copyIfArray(values[0] as T);
   },
-  reduce(value, how = "sum", root = 0) {
+  reduce(value, reduction = "sum", root = 0) {
     checkMember(root, 1);
-    checkReduction(value, how);
+    checkReduction(value, reduction);
     return copyIfArray(value);
   },
-  allreduce(value, how = "sum") {
-    checkReduction(value, how);
+  allreduce(value, reduction = "sum") {
+    checkReduction(value, reduction);
     return copyIfArray(value);
   },
   send: (_value, to) => rejectSelfRank(to),
@@ -155,16 +155,16 @@ export function checkShares<T>(
 const namedReductions: readonly unknown[] = ["sum", "prod", "min", "max"];
 
 /** @throws CommunicatorError if the reduction is unknown or does not support the value's type */
-export function checkReduction(value: unknown, how: unknown): void {
-  if (typeof how === "function") return;
-  if (!namedReductions.includes(how)) {
+export function checkReduction(value: unknown, reduction: unknown): void {
+  if (typeof reduction === "function") return;
+  if (!namedReductions.includes(reduction)) {
     throw new CommunicatorError(
-      `there is no reduction ${JSON.stringify(how)}: give "sum", "prod", "min", "max" or a function`,
+      `there is no reduction ${JSON.stringify(reduction)}: give "sum", "prod", "min", "max" or a function`,
     );
   }
   if (typeof value === "number" || isNumericArray(value)) return;
   throw new CommunicatorError(
-    `"${how}" is for numbers and typed arrays: for other values give a function of two of them`,
+    `"${reduction}" is for numbers and typed arrays: for other values give a function of two of them`,
   );
 }
 

@@ -8,13 +8,13 @@ type Floats = Float32Array | Float64Array;
 const signBit = 1 << 31;
 
 /** Converts a copy of the floats. NaN becomes the largest value for "max" and the smallest for "min". */
-export function toOrdered(floats: Floats, how: "min" | "max"): Int32Array | BigInt64Array {
+export function toOrdered(floats: Floats, reduction: "min" | "max"): Int32Array | BigInt64Array {
   const copy = new Uint8Array(floats.buffer, floats.byteOffset, floats.byteLength).slice();
   const words = new Int32Array(copy.buffer);
   const { width, high } = layout(floats.BYTES_PER_ELEMENT);
   for (let at = 0; at < floats.length; at++) {
     if (!Number.isNaN(floats[at])) continue;
-    words[at * width + high] = how === "max" ? ~signBit : -1;
+    words[at * width + high] = reduction === "max" ? ~signBit : -1;
   }
   flipNegatives(copy.buffer, floats.BYTES_PER_ELEMENT);
   return width === 1 ? words : new BigInt64Array(copy.buffer);

@@ -38,8 +38,8 @@ export interface PreparedLaunch {
 export async function prepareLaunch(launch: Launch): Promise<PreparedLaunch> {
   const { launcher, launcherArgs = [], ranks } = launch;
   const env = { ...launchEnvironment(launcher), ...launch.env };
-  const withOwn = (...own: string[]) => ({
-    args: [...own, "-n", `${ranks}`, ...launcherArgs],
+  const withOwn = (...extraArgs: string[]) => ({
+    args: [...extraArgs, "-n", `${ranks}`, ...launcherArgs],
     env,
   });
   // Kill the step if one rank dies, or the others would hang. `--exact` limits a team to its share of the

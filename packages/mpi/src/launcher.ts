@@ -86,10 +86,17 @@ export const prefersOpenMpi = ({ kind }: Launcher, env: Environment = process.en
 
 function knownLauncher(env: Environment): Launcher | null {
   for (const { kind, rank, size, localRanks } of sources) {
-    const place = { rank: count(env[rank]), size: count(env[size]) };
-    if (place.rank === undefined || place.size === undefined || place.rank >= place.size) continue;
-    const localRank = localRanks.map((name) => count(env[name])).find((it) => it !== undefined);
-    return { kind, rank: place.rank, size: place.size, localRank };
+    const position = { rank: count(env[rank]), size: count(env[size]) };
+    if (
+      position.rank === undefined ||
+      position.size === undefined ||
+      position.rank >= position.size
+    )
+      continue;
+    const localRank = localRanks
+      .map((name) => count(env[name]))
+      .find((value) => value !== undefined);
+    return { kind, rank: position.rank, size: position.size, localRank };
   }
   return null;
 }

@@ -117,8 +117,8 @@ export class MPICluster extends EventEmitter<MPIClusterEvents> implements Cluste
       };
       cluster = new MPICluster(plan, directory, scheduler);
       const { id, address, addresses, httpPort, httpHost } = scheduler;
-      const about = { id, address, addresses, httpPort, httpHost, folder };
-      writeContactFile(files.contact, about);
+      const contactInfo = { id, address, addresses, httpPort, httpHost, folder };
+      writeContactFile(files.contact, contactInfo);
       await cluster.#begin(teams);
       return cluster;
     } catch (error) {

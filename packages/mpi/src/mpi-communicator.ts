@@ -135,27 +135,27 @@ export class MpiCommunicator implements Communicator {
     return copyIfArray(shares[root] as T);
   }
 
-  reduce<T>(value: T, how: Reduction<T> = "sum", root = 0): T | undefined {
+  reduce<T>(value: T, reduction: Reduction<T> = "sum", root = 0): T | undefined {
     checkMember(root, this.size);
-    checkReduction(value, how);
-    if (typeof how === "function") {
+    checkReduction(value, reduction);
+    if (typeof reduction === "function") {
       const all = this.gather(value, root);
-      return all?.reduce((left, right) => how(left, right));
+      return all?.reduce((left, right) => reduction(left, right));
     }
     const { calls } = this.#process.mpi;
-    const reduced = this.#combine("reduce", value, how, (from, to, count, type, op) =>
+    const reduced = this.#combine("reduce", value, reduction, (from, to, count, type, op) =>
       calls.Reduce(from, to, count, type, op, root, this.#comm),
     );
     return this.rank === root ? reduced : undefined;
   }
 
-  allreduce<T>(value: T, how: Reduction<T> = "sum"): T {
-    checkReduction(value, how);
-    if (typeof how === "function") {
-      return this.allgather(value).reduce((left, right) => how(left, right));
+  allreduce<T>(value: T, reduction: Reduction<T> = "sum"): T {
+    checkReduction(value, reduction);
+    if (typeof reduction === "function") {
+      return this.allgather(value).reduce((left, right) => reduction(left, right));
     }
     const { calls } = this.#process.mpi;
-    return this.#combine("allreduce", value, how, (from, to, count, type, op) =>
+    return this.#combine("allreduce", value, reduction, (from, to, count, type, op) =>
       calls.Allreduce(from, to, count, type, op, this.#comm),
     );
   }
@@ -180,8 +180,8 @@ export class MpiCommunicator implements Communicator {
       );
     }
     const { anySource } = this.#process.mpi.abi;
-    const place = { from: from ?? anySource, tag: tag ?? anyTag, comm: this.#comm };
-    return this.#receive("recv", place) as Received<T>;
+    const envelope = { from: from ?? anySource, tag: tag ?? anyTag, comm: this.#comm };
+    return this.#receive("recv", envelope) as Received<T>;
   }
 
   barrier(): void {
@@ -206,19 +206,19 @@ export class MpiCommunicator implements Communicator {
   /** Creates a communicator of some members, ranked in the order of `ranks`. Only those members call this. */
   subgroup(ranks: readonly number[]): MpiCommunicator {
     const { mpi } = this.#process;
-    const [all, some, part] = [mpi.newHandle(), mpi.newHandle(), mpi.newHandle()];
+    const [all, subset, part] = [mpi.newHandle(), mpi.newHandle(), mpi.newHandle()];
     mpi.check(mpi.calls.Comm_group(this.#comm, all));
     const included = mpi.calls.Group_incl(
       Number(all[0]),
       ranks.length,
       Int32Array.from(ranks),
-      some,
+      subset,
     );
     mpi.check(included);
     this.#wait("the start of a call", 0, () =>
-      mpi.calls.Comm_create_group(this.#comm, Number(some[0]), 0, part),
+      mpi.calls.Comm_create_group(this.#comm, Number(subset[0]), 0, part),
     );
-    mpi.calls.Group_free(some);
+    mpi.calls.Group_free(subset);
     mpi.calls.Group_free(all);
     return new MpiCommunicator(this.#process, Number(part[0]));
   }
@@ -287,12 +287,12 @@ export class MpiCommunicator implements Communicator {
 
   #receive(
     operation: string,
-    place: { from: number; tag: number; comm: number },
+    envelope: { from: number; tag: number; comm: number },
   ): Received<unknown> {
     const { calls, abi } = this.#process.mpi;
-    let { from: source, tag } = place;
+    let { from: source, tag } = envelope;
     const take = (data: ArrayBufferView, bytes: number) =>
-      calls.Recv(data, bytes, abi.types.BYTE, source, tag, place.comm, this.#status);
+      calls.Recv(data, bytes, abi.types.BYTE, source, tag, envelope.comm, this.#status);
     this.#wait(operation, 0, () => take(this.#announcement, this.#announcement.byteLength));
     source = this.#status[abi.statusSource] as number;
     tag = this.#status[abi.statusTag] as number;
@@ -314,29 +314,31 @@ export class MpiCommunicator implements Communicator {
   }
 
   /** Runs a built-in reduction. A number is treated as an array of length 1. */
-  #combine<T>(operation: string, value: T, how: string, combine: Combine): T {
+  #combine<T>(operation: string, value: T, reduction: string, combine: Combine): T {
     const given = (typeof value === "number" ? Float64Array.of(value) : value) as NumericArray;
     const kind = typeof value === "number" ? -1 : kindOf(given);
-    this.#assertSameArguments(operation, [kind, given.length, how]);
+    this.#assertSameArguments(operation, [kind, given.length, reduction]);
     const isFloat = given instanceof Float64Array || given instanceof Float32Array;
     const result =
-      isFloat && (how === "min" || how === "max")
-        ? fromOrdered(this.#combineArray(operation, toOrdered(given, how), how, combine))
-        : this.#combineArray(operation, given, how, combine);
+      isFloat && (reduction === "min" || reduction === "max")
+        ? fromOrdered(
+            this.#combineArray(operation, toOrdered(given, reduction), reduction, combine),
+          )
+        : this.#combineArray(operation, given, reduction, combine);
     return (typeof value === "number" ? result[0] : result) as T;
   }
 
   #combineArray<A extends NumericArray>(
     operation: string,
     given: A,
-    how: string,
+    reduction: string,
     combine: Combine,
   ): A {
     const { abi } = this.#process.mpi;
     const kind = kindOf(given);
     const result = new arrayKinds[kind]![0](new ArrayBuffer(given.byteLength));
     const type = abi.types[arrayKinds[kind]![1]];
-    const op = abi.ops[how.toUpperCase() as OpName];
+    const op = abi.ops[reduction.toUpperCase() as OpName];
     const step = mpiLimits.pieceBytes / given.BYTES_PER_ELEMENT;
     for (let at = 0; at < given.length; at += step) {
       const from = given.subarray(at, at + step);
@@ -347,8 +349,11 @@ export class MpiCommunicator implements Communicator {
   }
 
   /** Checks that all members pass the same type, length and operator. MPI would silently corrupt data or hang. */
-  #assertSameArguments(operation: string, [kind, length, how]: [number, number, string]): void {
-    const facts = [kind, length, ["sum", "prod", "min", "max"].indexOf(how)];
+  #assertSameArguments(
+    operation: string,
+    [kind, length, reduction]: [number, number, string],
+  ): void {
+    const facts = [kind, length, ["sum", "prod", "min", "max"].indexOf(reduction)];
     // All members agree on a number if its maximum equals its minimum. One MAX reduction yields both, since
     // min(x) = -max(-x).
     const both = Float64Array.from([...facts, ...facts.map((detail) => -detail)]);
@@ -362,7 +367,7 @@ export class MpiCommunicator implements Communicator {
     const what = kinds ? "values of different types" : lengths ? "arrays of different lengths" : "";
     throw new CommunicatorError(
       `the members called ${operation} with ${what || "different reductions"}: this is member ` +
-        `${this.rank}, with ${kind < 0 ? "a number" : `${length} elements`} and "${how}"`,
+        `${this.rank}, with ${kind < 0 ? "a number" : `${length} elements`} and "${reduction}"`,
     );
   }
 

@@ -181,11 +181,11 @@ class Reader {
       hash = (Math.imul(hash, 31) + byte) | 0;
     }
     if (seen > 0x7f) return this.#longText(start, length);
-    const place = hash & (stringCache.length - 1);
-    const known = stringCache[place]!;
+    const slot = hash & (stringCache.length - 1);
+    const known = stringCache[slot]!;
     if (isTextOf(known, bytes, start, length)) return known;
     const text = shortAscii(bytes, start, length);
-    stringCache[place] = text;
+    stringCache[slot] = text;
     return text;
   }
 

@@ -42,11 +42,11 @@ export function packPart(values: readonly unknown[]): PackedPart {
   return write(values, (writer) => writer.part(values));
 }
 
-function write<T>(value: unknown, how: (writer: Writer) => T): T {
+function write<T>(value: unknown, action: (writer: Writer) => T): T {
   const writer = idle ?? new Writer();
   idle = undefined;
   try {
-    return how(writer);
+    return action(writer);
   } catch (error) {
     if (!(error instanceof UnsupportedValue)) throw error;
     const path = pathOf(error.culprit, value);

@@ -50,19 +50,19 @@ export function patchBytes(offsets: Uint32Array, bytes: Uint8Array): PatchedByte
 
 /** Reconstructs the string at index `at`. A string stored in full is returned as a view. */
 export function patchedBytes({ offsets, bytes, references }: PatchedBytes, at: number): Uint8Array {
-  const own = bytes.subarray(offsets[at], offsets[at + 1]);
+  const item = bytes.subarray(offsets[at], offsets[at + 1]);
   const like = references[at] as number;
-  if (like === at) return own;
-  const made = new Uint8Array(bytes.subarray(offsets[like], offsets[like + 1]));
-  let place = 0;
-  for (let i = 0; i < own.length; ) {
-    place += (own[i] as number) | ((own[i + 1] as number) << 8);
-    const fresh = (own[i + 2] as number) | ((own[i + 3] as number) << 8);
+  if (like === at) return item;
+  const patched = new Uint8Array(bytes.subarray(offsets[like], offsets[like + 1]));
+  let position = 0;
+  for (let i = 0; i < item.length; ) {
+    position += (item[i] as number) | ((item[i + 1] as number) << 8);
+    const fresh = (item[i + 2] as number) | ((item[i + 3] as number) << 8);
     i += patchHeadBytes;
-    for (const end = i + fresh; i < end; i++) made[place++] = own[i] as number;
+    for (const end = i + fresh; i < end; i++) patched[position++] = item[i] as number;
   }
-  assert(place <= made.length, "a patch ends within what it patches");
-  return made;
+  assert(position <= patched.length, "a patch ends within what it patches");
+  return patched;
 }
 
 /** Appends full strings and patches to a growing output buffer. */

@@ -130,7 +130,7 @@ export class LongValue {
 
   /** Returns all parts, generating any that were not encoded in advance. */
   all(): readonly WrittenPart[] {
-    for (let made = this.next(); made !== undefined; made = this.next()) this.keep(made);
+    for (let chunk = this.next(); chunk !== undefined; chunk = this.next()) this.keep(chunk);
     return this.#done;
   }
 }

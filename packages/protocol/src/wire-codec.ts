@@ -54,9 +54,9 @@ const documentSlot = new Uint8Array(0);
 
 function addPayload(value: object, frames: Uint8Array[]): Record<string, number> | undefined {
   if (!(value instanceof Serialized || value instanceof Pickled)) return undefined;
-  const place = frames.length;
+  const frameIndex = frames.length;
   frames.push(value.headerBytes, ...value.frames);
-  return value instanceof Serialized ? { __Serialized__: place } : { __Pickled__: place };
+  return value instanceof Serialized ? { __Serialized__: frameIndex } : { __Pickled__: frameIndex };
 }
 
 /**
@@ -91,21 +91,21 @@ export function decodeMessage(frames: readonly Uint8Array[], keepsFloats = false
   return unpackDocument(document, onTagged, keepsFloats) as WireValue;
 }
 
-function readPayload(place: unknown, frames: readonly Uint8Array[], nextFree: number) {
-  const header = typeof place === "number" ? frames[place] : undefined;
-  if (typeof place !== "number" || header === undefined || place < nextFree) {
-    const found = typeof place === "number" ? place : typeof place;
+function readPayload(frameIndex: unknown, frames: readonly Uint8Array[], nextFree: number) {
+  const header = typeof frameIndex === "number" ? frames[frameIndex] : undefined;
+  if (typeof frameIndex !== "number" || header === undefined || frameIndex < nextFree) {
+    const found = typeof frameIndex === "number" ? frameIndex : typeof frameIndex;
     throw new WireFormatError(
       `a placeholder points at frame ${found}; expected one of ${nextFree} to ${frames.length - 1}`,
     );
   }
-  const end = place + 1 + frameCountOf(header);
+  const end = frameIndex + 1 + frameCountOf(header);
   if (end > frames.length) {
     throw new WireFormatError(
-      `the payload at frame ${place} ends at ${end}, but the message has ${frames.length} frames`,
+      `the payload at frame ${frameIndex} ends at ${end}, but the message has ${frames.length} frames`,
     );
   }
-  return { header, frames: frames.slice(place + 1, end), end };
+  return { header, frames: frames.slice(frameIndex + 1, end), end };
 }
 
 function untag(map: Map<unknown, unknown>): unknown {
@@ -143,21 +143,21 @@ const depthMax = 4;
  */
 export function* packAhead(message: unknown): Generator<void> {
   for (const long of longValuesIn(message, 0)) {
-    for (let made = few(long); made.length > 0; made = few(long)) {
-      long.keep(written(made));
+    for (let items = few(long); items.length > 0; items = few(long)) {
+      long.keep(written(items));
       yield;
     }
   }
 }
 
 function few(long: LongValue): unknown[] {
-  const made: unknown[] = [];
-  while (made.length < valuesAtOnce) {
+  const items: unknown[] = [];
+  while (items.length < valuesAtOnce) {
     const next = long.next();
     if (next === undefined) break;
-    made.push(...next);
+    items.push(...next);
   }
-  return made;
+  return items;
 }
 
 /** Values with payloads stay unencoded, because their frame indices depend on the whole message. */

@@ -18,16 +18,16 @@ export class PythonCrashError extends AcmeError {
   /** The Python interpreter that was used. */
   readonly executable: string;
 
-  constructor(executable: string, why: string) {
-    super(`${executable} ${why}: ${adviceFor(why)}`);
+  constructor(executable: string, reason: string) {
+    super(`${executable} ${reason}: ${adviceFor(reason)}`);
     this.executable = executable;
   }
 }
 
-function adviceFor(why: string): string {
-  if (why.startsWith("cannot")) return "it must have that path on the workers' machines too";
-  if (why.includes("SIGKILL")) return "it has probably run out of memory; give workers more";
-  if (why.includes("(143)")) return "it was stopped with SIGTERM";
+function adviceFor(reason: string): string {
+  if (reason.startsWith("cannot")) return "it must have that path on the workers' machines too";
+  if (reason.includes("SIGKILL")) return "it has probably run out of memory; give workers more";
+  if (reason.includes("(143)")) return "it was stopped with SIGTERM";
   return "native code has crashed, or os._exit() was called; see the log of the call";
 }
 

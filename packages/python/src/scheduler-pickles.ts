@@ -156,19 +156,19 @@ export function spreadPlugin(plugin: Uint8Array): SpreadPlugin | null {
   const { state } = node;
   // Embed the original pickle, since it may contain a function that only Python can serialize.
   const whole = pyCall("pickle", "loads", plugin);
-  const made = (name: string, ...attributes: string[]): Uint8Array => {
+  const pickleCall = (name: string, ...attributes: string[]): Uint8Array => {
     const args = attributes.map((each): PickleNode => pyCall("builtins", "getattr", whole, each));
     return writePickle(new PyObject("call", pyGlobal(pluginModule, name), args)).bytes;
   };
   if (installs.some((name) => node.isMadeBy(pluginModule, name))) {
     return state.get("restart_workers") === true
-      ? { to: "nannies", plugin: made("_InstallNannyPlugin", "_install_fn", "name") }
-      : { to: "workers", plugin: made("_InstallWorkerPlugin", "_install_fn", "name") };
+      ? { to: "nannies", plugin: pickleCall("_InstallNannyPlugin", "_install_fn", "name") }
+      : { to: "workers", plugin: pickleCall("_InstallWorkerPlugin", "_install_fn", "name") };
   }
   if (!node.isMadeBy(pluginModule, "UploadDirectory") || state.get("mode") === "scheduler")
     return null;
   const parts = ["path", "data", "restart_workers", "update_path", "name"];
-  return { to: "nannies", plugin: made("_UploadDirectoryNannyPlugin", ...parts) };
+  return { to: "nannies", plugin: pickleCall("_UploadDirectoryNannyPlugin", ...parts) };
 }
 
 /**

@@ -48,8 +48,8 @@ function document(bytes: Uint8Array): ReadonlyMap<unknown, unknown> {
   throw malformedError("it is not a map");
 }
 
-function malformedError(why: string, cause?: unknown): PythonError {
-  return new PythonError("PYTHON_FAILED", `Python returned an invalid shuffle plan: ${why}`, {
+function malformedError(reason: string, cause?: unknown): PythonError {
+  return new PythonError("PYTHON_FAILED", `Python returned an invalid shuffle plan: ${reason}`, {
     cause,
   });
 }

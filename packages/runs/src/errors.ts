@@ -26,10 +26,10 @@ export class OutputFolderError extends AcmeError {
   /** Path of the folder. */
   readonly path: string;
 
-  constructor(path: string, why: string, cause: unknown) {
+  constructor(path: string, reason: string, cause: unknown) {
     super(
       (spell) =>
-        `Cannot make the folder ${path} for results: ${why}. Give another (${spell("outputDir")}).`,
+        `Cannot make the folder ${path} for results: ${reason}. Give another (${spell("outputDir")}).`,
       { cause },
     );
     this.path = path;
@@ -66,8 +66,8 @@ export class SerializedFileError extends AcmeError {
   /** Path of the file. */
   readonly path: string;
 
-  constructor(path: string, why: string, cause: unknown) {
-    super(`${path} cannot be read as a serialized result: ${why}`, { cause });
+  constructor(path: string, reason: string, cause: unknown) {
+    super(`${path} cannot be read as a serialized result: ${reason}`, { cause });
     this.path = path;
   }
 }
@@ -78,8 +78,8 @@ export class NoResultError extends AcmeError {
   /** Id of the call. */
   readonly call: number;
 
-  constructor(call: number, why: string, cause?: unknown, name = `call ${call}`) {
-    super(`there is no result of ${name}: ${why}`, { cause });
+  constructor(call: number, reason: string, cause?: unknown, name = `call ${call}`) {
+    super(`there is no result of ${name}: ${reason}`, { cause });
     this.call = call;
   }
 }
@@ -90,8 +90,8 @@ export class ResultValueError extends AcmeError {
   /** Number of the call (its `taskId`), which may differ from its position after an update of the run. */
   readonly index: number;
 
-  constructor(index: number, why: Wording, cause: unknown) {
-    super((spell) => `the result of call ${index} cannot be stored: ${worded(why, spell)}`, {
+  constructor(index: number, reason: Wording, cause: unknown) {
+    super((spell) => `the result of call ${index} cannot be stored: ${worded(reason, spell)}`, {
       cause,
     });
     this.index = index;
@@ -125,8 +125,8 @@ export class RunFolderLostError extends AcmeError {
   /** Path of the run folder. */
   readonly path: string;
 
-  constructor(path: string, why: string, cause?: unknown) {
-    super(`The folder of the run, ${path}, cannot be used any more: ${why}`, { cause });
+  constructor(path: string, reason: string, cause?: unknown) {
+    super(`The folder of the run, ${path}, cannot be used any more: ${reason}`, { cause });
     this.path = path;
   }
 }
@@ -152,8 +152,8 @@ export class NoRunError extends AcmeError {
   /** Path of the folder. */
   readonly path: string;
 
-  constructor(path: string, why: Wording, cause?: unknown) {
-    super((spell) => `${path}: ${worded(why, spell)}`, { cause });
+  constructor(path: string, reason: Wording, cause?: unknown) {
+    super((spell) => `${path}: ${worded(reason, spell)}`, { cause });
     this.path = path;
   }
 }

@@ -24,28 +24,32 @@ export interface CommandContext {
 export const wheelPrefixOf = (ownPath: string): string | undefined =>
   /^(.*)\/lib(?:64)?\/python[^/]*\/(?:site|dist)-packages\/acme_js\//.exec(ownPath)?.[1];
 
-export function commandFor(name: CommandName, place: CommandContext): string {
-  const onPath = findOnPath(name, place.searchPath);
-  const prefix = wheelPrefixOf(place.ownPath);
+export function commandFor(name: CommandName, context: CommandContext): string {
+  const onPath = findOnPath(name, context.searchPath);
+  const prefix = wheelPrefixOf(context.ownPath);
   const ofWheel = prefix && realPathOf(join(prefix, "bin", name));
   if (ofWheel) return onPath && realPathOf(onPath) === ofWheel ? name : shellQuote(ofWheel);
 
-  const script = findScript(name, place);
+  const script = findScript(name, context);
   // If this installation's script cannot be located, accept the script of any installation.
-  const isOurs = (command: string) => {
+  const isThisInstallation = (command: string) => {
     const started = scriptOf(command);
     return script === undefined ? basename(started ?? "") === `${name}.js` : started === script;
   };
-  if (onPath !== undefined && isOurs(onPath)) return name;
-  const modules = place.folder && projectModules(place.folder);
-  if (modules && existsSync(join(modules, "@acme/acme")) && isOurs(join(modules, ".bin", name))) {
+  if (onPath !== undefined && isThisInstallation(onPath)) return name;
+  const modules = context.folder && projectModules(context.folder);
+  if (
+    modules &&
+    existsSync(join(modules, "@acme/acme")) &&
+    isThisInstallation(join(modules, ".bin", name))
+  ) {
     // Pasted in another folder, `npx acme` would download an unrelated package.
     return name === "acme" ? "npx @acme/acme" : `npx --no-install ${name}`;
   }
   if (script === undefined) return name;
-  const node = findOnPath("node", place.searchPath);
-  const isSameNode = node !== undefined && realPathOf(node) === realPathOf(place.node);
-  return `${isSameNode ? "node" : shellQuote(place.node)} ${shellQuote(script)}`;
+  const node = findOnPath("node", context.searchPath);
+  const isSameNode = node !== undefined && realPathOf(node) === realPathOf(context.node);
+  return `${isSameNode ? "node" : shellQuote(context.node)} ${shellQuote(script)}`;
 }
 
 /** Searches the PATH without `node_modules/.bin`, which npx and package scripts add but the user's shell lacks. */

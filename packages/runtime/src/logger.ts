@@ -68,17 +68,17 @@ function toJsonData(fields: unknown): object {
  */
 export function lazyLogger(level: string, make: () => Logger): Logger {
   const lowest = level === "silent" ? levels.length : levels.indexOf(level as Level);
-  let made: Logger | undefined;
+  let logger: Logger | undefined;
   const log = (at: Level): Log => {
     if (levels.indexOf(at) < lowest) return () => {};
     return (...line: readonly unknown[]) => {
       try {
-        made ??= make();
+        logger ??= make();
       } catch {
         writePlainly(at, line);
         return;
       }
-      (made[at] as (...line: readonly unknown[]) => void)(...line);
+      (logger[at] as (...line: readonly unknown[]) => void)(...line);
     };
   };
   return {
@@ -104,7 +104,7 @@ function writePlainly(at: Level, line: readonly unknown[]): void {
 
 /** A logging library with pino's interface. */
 type LineWriter = ((options: object, destination: object) => Logger) & {
-  destination(place: object): Destination;
+  destination(bindings: object): Destination;
 };
 
 interface Destination {

@@ -97,17 +97,17 @@ export class ProcessTree {
     for (const parent of tree) {
       for (const [pid = 0, its] of rows) if (its === parent) tree.push(pid);
     }
-    const [own, ...others] = tree.map((pid) => ({ pid, bytes: bytesOf.get(pid) ?? 0 }));
-    const treeBytes = others.reduce((sum, { bytes }) => sum + bytes, own?.bytes ?? 0);
+    const [self, ...others] = tree.map((pid) => ({ pid, bytes: bytesOf.get(pid) ?? 0 }));
+    const treeBytes = others.reduce((sum, { bytes }) => sum + bytes, self?.bytes ?? 0);
     return {
       treeBytes,
-      ownBytes: own?.bytes ?? 0,
+      ownBytes: self?.bytes ?? 0,
       largest: others.sort((a, b) => b.bytes - a.bytes)[0],
     };
   }
 
   async #sum(bytesOf: (descendant: number) => Promise<number>): Promise<TreeMemory> {
-    const own = await residentBytes(this.#pid);
+    const self = await residentBytes(this.#pid);
     const descendants = await Promise.all(
       this.#descendants.map(async ({ pid, program }) => ({
         pid,
@@ -115,7 +115,7 @@ export class ProcessTree {
         bytes: await bytesOf(pid),
       })),
     );
-    const treeBytes = descendants.reduce((sum, { bytes }) => sum + bytes, own);
+    const treeBytes = descendants.reduce((sum, { bytes }) => sum + bytes, self);
     const programs = new Map<number, { pid: number; pool: number[]; bytes: number }>();
     for (const { pid, program, bytes } of descendants) {
       // The process has exited since the last search.
@@ -128,7 +128,7 @@ export class ProcessTree {
       }
     }
     const largest = [...programs.values()].sort((a, b) => b.bytes - a.bytes)[0];
-    return { treeBytes, ownBytes: own, largest };
+    return { treeBytes, ownBytes: self, largest };
   }
 }
 

@@ -196,25 +196,30 @@ function portOf(text: string): number {
 }
 
 /** Builds a listen address. A host may include a scheme and a port, which must agree with --port. */
-function addressOf(text: string, protocol: string, port: number, asked: readonly string[]): string {
+function addressOf(
+  text: string,
+  protocol: string,
+  port: number,
+  requested: readonly string[],
+): string {
   const uri = /^(?:([a-z]+):\/\/)?(.*)$/.exec(text) as RegExpExecArray;
   const scheme = uri[1] ?? protocol;
   const rest = uri[2] as string;
   if (rest.split(":").length > 2 && !rest.startsWith("[")) return `${scheme}://[${rest}]:${port}`;
-  const place = /^(\[[^\]]+\]|[^:[\]]*)(?::(\d{1,5}))?\/?$/.exec(rest);
-  if (place === null) {
+  const hostAndPort = /^(\[[^\]]+\]|[^:[\]]*)(?::(\d{1,5}))?\/?$/.exec(rest);
+  if (hostAndPort === null) {
     throw new ListenFlagsError(`--host: ${JSON.stringify(text)} is not a host, address or URI`);
   }
-  if (place[2] !== undefined && asked.length > 0 && Number(place[2]) !== port) {
+  if (hostAndPort[2] !== undefined && requested.length > 0 && Number(hostAndPort[2]) !== port) {
     throw new ListenFlagsError(`--host ${text} and --port ${port} name different ports`);
   }
   // As in dask `tcp://` alone means all interfaces.
-  return `${scheme}://${place[1]}:${place[2] ?? port}`;
+  return `${scheme}://${hostAndPort[1]}:${hostAndPort[2] ?? port}`;
 }
 
 /** @param cluster - name of the cluster whose directory has the token */
-export function httpLines(place: HttpAddress, cluster: string): string[] {
-  const link = dashboardLink(place);
+export function httpLines(hostAndPort: HttpAddress, cluster: string): string[] {
+  const link = dashboardLink(hostAndPort);
   const token = `${commandText("acme")} status ${cluster} prints the link with the token`;
   return [
     `Status page at: ${link} (${token})`,

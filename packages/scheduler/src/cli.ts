@@ -29,7 +29,7 @@ const mallocTrimEnv = { MALLOC_TRIM_THRESHOLD_: `${2 ** 17}` };
 
 function supervise(): void {
   const restarts = new Restarts();
-  const asked: TerminationSignal[] = [];
+  const receivedSignals: TerminationSignal[] = [];
   let life: SupervisedStart = { pid: process.pid };
   let pass: (signal: TerminationSignal) => void;
 
@@ -39,7 +39,7 @@ function supervise(): void {
     let listens = false;
     pass = (signal) => child.connected && child.send(signal);
     // Forward signals that arrived before this child existed, so that it can clean up and exit.
-    asked.forEach(pass);
+    receivedSignals.forEach(pass);
     child.on("message", (former: RestartState) => {
       // Node under `--watch` and preloaded modules use the channel too.
       if (former.place === undefined) return;
@@ -50,9 +50,9 @@ function supervise(): void {
     });
     child.on("exit", (code, signal) => {
       const wasFirst = life.former === undefined;
-      const isOver =
-        wasFirst || asked.length > 0 || terminationSignals.some((one) => one === signal);
-      if (isOver || (listens && code !== null)) endLike(code, signal);
+      const hasEnded =
+        wasFirst || receivedSignals.length > 0 || terminationSignals.some((one) => one === signal);
+      if (hasEnded || (listens && code !== null)) endLike(code, signal);
       else startAgain(signal ?? `it ended with code ${code}`);
     });
     child.on("error", ({ message }) => {
@@ -64,14 +64,14 @@ function supervise(): void {
     });
   };
 
-  const startAgain = (why: string) => {
+  const startAgain = (reason: string) => {
     const waitMs = restarts.next(performance.now());
     if (waitMs !== null) {
-      print(`WARNING: the scheduler crashed and is being restarted: ${why}`);
+      print(`WARNING: the scheduler crashed and is being restarted: ${reason}`);
       setTimeout(startOrWait, waitMs);
       return;
     }
-    print(`the scheduler died: ${why}; ${tooOften}`);
+    print(`the scheduler died: ${reason}; ${tooOften}`);
     process.exitCode = 1;
   };
 
@@ -88,7 +88,7 @@ function supervise(): void {
   const heedSignals = () => {
     for (const signal of terminationSignals) {
       process.on(signal, () => {
-        asked.push(signal);
+        receivedSignals.push(signal);
         pass(signal);
       });
     }

@@ -29,7 +29,7 @@ const noPython = "this scheduler runs no Python";
 const ownDashboardText = "this scheduler has its own dashboard";
 
 /** Unsupported Dask settings, each with its default and the reason why it has no effect. */
-const without = new Map<string, readonly [usual: unknown, why: string]>([
+const without = new Map<string, readonly [usual: unknown, reason: string]>([
   ["contact-address", [null, "set --host to the address that others are to use"]],
   ["default-data-size", ["1kiB", "workers report the size of each result"]],
   ["reuse-broadcast-comm", [true, "connections are always kept"]],
@@ -83,11 +83,11 @@ export function configuredSettings(
   warn: (text: string) => void,
 ): ConfiguredOptions {
   for (const [name, value] of flattenSettings(config.get(section, {}), "")) {
-    const [usual, why] = without.get(name) ?? [undefined, "this scheduler has no such setting"];
+    const [usual, reason] = without.get(name) ?? [undefined, "this scheduler has no such setting"];
     if (supportedSettings.has(name) || JSON.stringify(value) === JSON.stringify(usual)) continue;
-    const where = describeOrigin(config.origin(`${section}.${name}`) ?? {});
-    const place = where === undefined ? "" : ` (${where})`;
-    warn(`the setting ${section}.${name}${place} has no effect: ${why}`);
+    const locationText = describeOrigin(config.origin(`${section}.${name}`) ?? {});
+    const location = locationText === undefined ? "" : ` (${locationText})`;
+    warn(`the setting ${section}.${name}${location} has no effect: ${reason}`);
   }
   const path = (name: string) => `${section}.${name}`;
   /** Omits an option that is not configured, so that it keeps its default. Null would override that. */

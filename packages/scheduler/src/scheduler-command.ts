@@ -101,9 +101,9 @@ async function main(): Promise<void> {
   process.exitCode = error === undefined ? 0 : 1;
 }
 
-function warnOfChangedAddress(asked: readonly string[], addresses: readonly string[]): void {
+function warnOfChangedAddress(requested: readonly string[], addresses: readonly string[]): void {
   const portOf = (address: string | undefined) => /\d+$/.exec(address ?? "")?.[0];
-  for (const [at, address] of asked.entries()) {
+  for (const [at, address] of requested.entries()) {
     const [wanted, given] = [portOf(address), portOf(addresses[at])];
     if (wanted === "0" || wanted === given) continue;
     warn(`port ${wanted} is taken, so this scheduler has port ${given}; use --port to choose`);
@@ -128,11 +128,11 @@ function endWithInput(scheduler: SchedulerServer): void {
 }
 
 function signalHandlerFor(scheduler: SchedulerServer): (signal: TerminationSignal) => void {
-  const asked = new Set<TerminationSignal>();
+  const requested = new Set<TerminationSignal>();
   return (signal) => {
     // A repeated signal forces an immediate exit.
-    if (asked.has(signal)) process.exit(exitCodeOf[signal]);
-    asked.add(signal);
+    if (requested.has(signal)) process.exit(exitCodeOf[signal]);
+    requested.add(signal);
     // An external supervisor may restart the scheduler.
     void scheduler.close(`the scheduler received ${signal}`, { mayReturn: true });
   };
@@ -158,8 +158,8 @@ function announce(scheduler: SchedulerServer, cluster: SchedulersCluster, flags:
   const { schedulerFile } = flags;
   const { id, address, addresses, httpPort, httpHost } = scheduler;
   const { id: jobId = process.env.SLURM_JOB_ID, restarts } = jobOf(flags) ?? {};
-  const where = { id, address, addresses, httpPort, httpHost, pid: start.pid };
-  const source = { ...where, jobId, restarts };
+  const contactInfo = { id, address, addresses, httpPort, httpHost, pid: start.pid };
+  const source = { ...contactInfo, jobId, restarts };
   cluster.announce(source);
   const { name, folder } = cluster.directory;
   if (schedulerFile !== undefined) {

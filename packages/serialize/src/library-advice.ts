@@ -19,10 +19,10 @@ export function adviceFor(
   location: string | undefined,
 ): string | undefined {
   if (location !== undefined && !isInstalled(location)) return hint;
-  const own = path.findLastIndex((step) => isFunctionStep(step) && !isInstalled(step));
+  const lastUserStep = path.findLastIndex((step) => isFunctionStep(step) && !isInstalled(step));
   // The whole program may be an installed package.
-  if (own < 0 && isFunctionStep(path[0] ?? "")) return hint;
-  const below = path.slice(own + 1);
+  if (lastUserStep < 0 && isFunctionStep(path[0] ?? "")) return hint;
+  const below = path.slice(lastUserStep + 1);
   const isInLibrary = location !== undefined || below.some(isFunctionStep);
   const name = /^(?:captured variable|initialiser of) '(.+)'$/.exec(below[0] ?? "")?.[1];
   if (name === undefined) {

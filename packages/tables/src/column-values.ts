@@ -86,8 +86,8 @@ function readAs(type: ValueType, column: ColumnRef, reader: TableReader): unknow
     const value = convertText(cell, type, isPython);
     if (value !== undefined) return value;
     const written = JSON.stringify(rows[at]?.cells[column.at]);
-    const why = `${column.name} must be ${type === "int" ? "an" : "a"} ${type}, but is ${written}`;
-    throw new TableError(path, rows[at]?.line, why);
+    const reason = `${column.name} must be ${type === "int" ? "an" : "a"} ${type}, but is ${written}`;
+    throw new TableError(path, rows[at]?.line, reason);
   });
   if (type !== "text") warnOfThousands(column, reader);
   return values;
@@ -153,10 +153,10 @@ function pythonLiteralWarning(column: ColumnRef, reader: TableReader): string | 
   }
   const type = (["number", "boolean"] as const).find((each) => fitsType(each, column, reader));
   const isNone = /^n/i.test(constant);
-  let how = "to mix it with text, give the rows as JSON, which has null, true and false";
-  if (type !== undefined) how = `${typeAdvice(type, column, reader)}, which converts it`;
-  else if (isNone && !reader.isWorkbook) how = "for Python's None write n/a in the cell";
-  return `has ${constant}, which arrives as the text '${constant}'; ${how}; ${keep}`;
+  let hint = "to mix it with text, give the rows as JSON, which has null, true and false";
+  if (type !== undefined) hint = `${typeAdvice(type, column, reader)}, which converts it`;
+  else if (isNone && !reader.isWorkbook) hint = "for Python's None write n/a in the cell";
+  return `has ${constant}, which arrives as the text '${constant}'; ${hint}; ${keep}`;
 }
 
 /** Warns about numbers stored as text. They look almost the same in a spreadsheet, and imports often produce them. */
@@ -164,15 +164,16 @@ function warnOfNumbersAsText(column: ColumnRef, reader: TableReader): void {
   const doubt = reader.isPython ? pythonLiteralWarning(column, reader) : undefined;
   const given = writtenCells(column, reader).filter((cell) => !isMissingText(cell));
   // `007` and `1.10` are stored as text in order to keep their digits.
-  const isMeant = (cell: string) => /^\d+(?:\.\d+)?$/.test(cell) && String(Number(cell)) !== cell;
-  const areNumbers = given.length > 0 && given.every(looksLikeNumber) && !given.some(isMeant);
+  const isIntended = (cell: string) =>
+    /^\d+(?:\.\d+)?$/.test(cell) && String(Number(cell)) !== cell;
+  const areNumbers = given.length > 0 && given.every(looksLikeNumber) && !given.some(isIntended);
   if (doubt !== undefined) warn(column, doubt, reader);
   else if (areNumbers) {
-    const how = fitsType("number", column, reader)
+    const hint = fitsType("number", column, reader)
       ? typeAdvice("number", column, reader)
       : "convert the cells to numbers there";
     const what = `stays text, since the workbook stores ${given[0]} as text`;
-    warn(column, `${what}; ${how}; ${typeAdvice("text", column, reader)}`, reader);
+    warn(column, `${what}; ${hint}; ${typeAdvice("text", column, reader)}`, reader);
   }
 }
 
@@ -202,8 +203,8 @@ function warnOfTextColumn(column: ColumnRef, reader: TableReader): void {
   if (first === undefined || words.length > given.length / 2 || areIds) return;
   const advice =
     words.length > 0 ? mixedAdvice(column, reader) : ". Save it as plain numbers, such as -1250.5";
-  const where = `line ${first.line} says ${JSON.stringify(cellOf(first))}`;
-  warn(column, `stays text, though most of it is numbers: ${where}${advice}`, reader);
+  const location = `line ${first.line} says ${JSON.stringify(cellOf(first))}`;
+  warn(column, `stays text, though most of it is numbers: ${location}${advice}`, reader);
 }
 
 /**

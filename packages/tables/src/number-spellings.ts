@@ -11,10 +11,10 @@ export function withoutGrouping(cell: string): string {
 
 /** Converts `1.234,5` and `1 234,5` to `1234.5`. Returns other text unchanged. */
 export function withPoint(cell: string): string {
-  const bare = withoutGrouping(cell);
-  return /^[+-]?(?:\d+|[1-9]\d{0,2}(?:\.\d{3})+)(?:,\d+)?(?:[eE][+-]?\d+)?$/.test(bare)
-    ? bare.replaceAll(".", "").replace(",", ".")
-    : bare;
+  const stripped = withoutGrouping(cell);
+  return /^[+-]?(?:\d+|[1-9]\d{0,2}(?:\.\d{3})+)(?:,\d+)?(?:[eE][+-]?\d+)?$/.test(stripped)
+    ? stripped.replaceAll(".", "").replace(",", ".")
+    : stripped;
 }
 
 /** Also matches Indian grouping, as in `12,34,567`. */

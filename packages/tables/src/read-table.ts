@@ -148,22 +148,26 @@ function columnsOf(path: string, header: Line, rows: readonly Line[]): ColumnRef
   for (const { line: at, cells } of rows) {
     const isLonger = cells.slice(names.length).some((cell) => cell !== "");
     if (cells.length >= names.length && !isLonger) continue;
-    const why =
+    const reason =
       `${counted(cells.length, "value")}, where line ${line} names ` +
       `${counted(names.length, "column")}: ${names.join(", ")}`;
     const isUsualLength =
       rows.length > 1 && rows.slice(-2).every((row) => row.cells.length === cells.length);
     const isTitle =
       names[0]?.startsWith("#") || (isLonger && (places.length === 1 || isUsualLength));
-    throw new TableError(path, at, isTitle ? `${why}. Remove any lines above the header` : why);
+    throw new TableError(
+      path,
+      at,
+      isTitle ? `${reason}. Remove any lines above the header` : reason,
+    );
   }
   // A title above the table leaves all columns but the first without a name.
   const nameless = names.findIndex(
     (name, at) => at > 0 && name === "" && rows.some(({ cells }) => cells[at] !== ""),
   );
   if (nameless > 0) {
-    const why = `column ${nameless + 1} has values and no name: give it one, or remove any lines above the header`;
-    throw new TableError(path, line, why);
+    const reason = `column ${nameless + 1} has values and no name: give it one, or remove any lines above the header`;
+    throw new TableError(path, line, reason);
   }
   const twice = places.find(({ name, at }) => names.indexOf(name) !== at);
   if (twice !== undefined) {

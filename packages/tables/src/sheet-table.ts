@@ -63,10 +63,10 @@ function gridOf(given: readonly SheetCell[], file: string): Grid {
   const rows = sorted(given.map(({ row }) => row));
   const columns = sorted(given.map(({ column }) => column));
   if (rows.length * columns.length > tableLimits.sheetCells) {
-    const why =
+    const reason =
       `a sheet may have ${tableLimits.sheetCells} cells at most, but this one has values in ` +
       `${rows.length} rows and ${columns.length} columns: split it, or delete stray cells`;
-    throw new TableError(file, undefined, why);
+    throw new TableError(file, undefined, reason);
   }
   const cells = rows.map(() => new Array<SheetCell | undefined>(columns.length).fill(undefined));
   for (const cell of given) {
@@ -98,10 +98,10 @@ function fillMerged({ rows, columns, cells }: Grid, { merges }: Sheet, file: str
     const cell = cells[top]?.[left];
     if (cell?.row !== first.row || cell.column !== first.column) continue;
     if (top === 0 && right - left > 1) {
-      const why =
+      const reason =
         `the first row must name each column, but ${addressOf(first)}:${addressOf(last)} is merged: ` +
         "remove any rows above the header, or give each column a name of its own";
-      throw new TableError(file, first.row, why);
+      throw new TableError(file, first.row, reason);
     }
     filled += (bottom - top) * (right - left);
     if (filled > rows.length * columns.length) {
@@ -116,10 +116,10 @@ function rejectUnnamedColumns({ rows, cells }: Grid, file: string): void {
   const at = cells[0]?.indexOf(undefined, 1) ?? -1;
   const cell = at < 0 ? undefined : cells.find((row) => row[at] !== undefined)?.[at];
   if (cell === undefined) return;
-  const why =
+  const reason =
     `cell ${addressOf(cell)} has a value, but its column has no name: give it one, clear the cell, ` +
     "or remove any rows above the header";
-  throw new TableError(file, rows[0], why);
+  throw new TableError(file, rows[0], reason);
 }
 
 /** Reports formulas without a result and errors such as `#DIV/0!`, once per column and kind. */
@@ -130,13 +130,13 @@ function reportMissingValues(grid: Grid, sheet: Sheet, file: string, use: TableU
     if (hasValue(cell) || reported.has(`${cell.kind} ${cell.column}`)) continue;
     reported.add(`${cell.kind} ${cell.column}`);
     const name = names.get(cell.column);
-    const where = `cell ${addressOf(cell)}${name === undefined ? "" : ` (${name})`}`;
+    const location = `cell ${addressOf(cell)}${name === undefined ? "" : ` (${name})`}`;
     const isUsed = name !== undefined && use.usesColumn(name);
     if (cell.kind === "error") {
-      if (isUsed) use.onWarning(`${file}: ${where} shows ${cell.text}, which is read as empty`);
+      if (isUsed) use.onWarning(`${file}: ${location} shows ${cell.text}, which is read as empty`);
       continue;
     }
-    const what = `${where} has a formula without a stored value`;
+    const what = `${location} has a formula without a stored value`;
     const isInHeader = cell.row <= (grid.rows[0] ?? cell.row);
     if (isUsed || isInHeader) {
       const advice = "open the workbook in a spreadsheet program, recalculate it and save it";

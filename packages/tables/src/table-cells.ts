@@ -10,8 +10,8 @@ export class TableError extends AcmeError {
   /** Line number of the problem, starting at 1. */
   readonly line: number | undefined;
 
-  constructor(file: string, line: number | undefined, why: string, cause?: unknown) {
-    super(`${file}${line === undefined ? "" : `, line ${line}`}: ${why}`, { cause });
+  constructor(file: string, line: number | undefined, reason: string, cause?: unknown) {
+    super(`${file}${line === undefined ? "" : `, line ${line}`}: ${reason}`, { cause });
     this.file = file;
     this.line = line;
   }

@@ -18,13 +18,13 @@ export function openTableFile(path: string, onWarning: (message: string) => void
   const [, file = path, sheet] = (!existsSync(path) && /^(.+?\.xls[xm])#(.*)$/is.exec(path)) || [];
   if (statSync(file).size > tableLimits.fileBytes) {
     const limit = `${tableLimits.fileBytes / 2 ** 20} MiB`;
-    const why = `a table may have ${limit} at most: split it, or leave out columns that calls do not need`;
-    throw new TableError(path, undefined, why);
+    const reason = `a table may have ${limit} at most: split it, or leave out columns that calls do not need`;
+    throw new TableError(path, undefined, reason);
   }
   const bytes = readFileSync(file);
   const start = bytes.toString("latin1", 0, 100);
-  const [, why] = unsupportedFormats.find(([pattern]) => pattern.test(start)) ?? [];
-  if (why !== undefined) throw new TableError(path, undefined, why);
+  const [, cause] = unsupportedFormats.find(([pattern]) => pattern.test(start)) ?? [];
+  if (cause !== undefined) throw new TableError(path, undefined, cause);
   if (/\.xls[xm]$/i.test(file) || start.startsWith("PK\x03\x04")) {
     const found = readSheet(bytes, path, sheet);
     if (found.warning !== undefined) onWarning(`${path}: ${found.warning}`);
@@ -133,11 +133,11 @@ const quoted = /"(?:[^"]|"")*"/g;
 
 /** Detects the separator from the header, or from the whole file if the first line has none, as a title would. */
 function separatorOf(text: string): string {
-  const bare = text.replaceAll(quoted, "x").trim();
-  const [header = ""] = bare.split("\n", 1);
+  const stripped = text.replaceAll(quoted, "x").trim();
+  const [header = ""] = stripped.split("\n", 1);
   return (
     separators.find((each) => header.includes(each)) ??
-    separators.find((each) => bare.includes(each)) ??
+    separators.find((each) => stripped.includes(each)) ??
     ","
   );
 }
@@ -162,7 +162,7 @@ function parse(
       info: true,
       // csv-parse treats tabs as whitespace, so trimming would remove tab separators.
       trim: delimiter !== "\t",
-      cast: (cell, place) => read(place.quoting ? cell : cell.trim(), place),
+      cast: (cell, location) => read(location.quoting ? cell : cell.trim(), location),
       skip_empty_lines: true,
       relax_column_count: true,
       // Allow literal quotes, such as inch marks, inside unquoted cells.

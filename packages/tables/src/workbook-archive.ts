@@ -57,8 +57,8 @@ export function openArchive(bytes: Uint8Array, file: string): Archive {
   const read: PartReader = (part, visitor) => {
     if (sizeOf(part) > tableLimits.unpackedBytes) {
       const limit = `${tableLimits.unpackedBytes / 2 ** 20} MiB`;
-      const why = `a sheet may have ${limit} at most when unpacked: split it, or save it as CSV`;
-      throw new TableError(file, undefined, why);
+      const reason = `a sheet may have ${limit} at most when unpacked: split it, or save it as CSV`;
+      throw new TableError(file, undefined, reason);
     }
     const found = unzipSync(bytes, { filter: ({ name }) => keyOf(name) === keyOf(part) });
     const [xml] = Object.values(found);

@@ -49,12 +49,12 @@ export function readSheet(bytes: Uint8Array, file: string, name: string | undefi
     return { ...sheet, warning };
   } catch (cause) {
     if (cause instanceof TableError) throw cause;
-    const why = (cause as Error).message.split("\n")[0];
+    const reason = (cause as Error).message.split("\n")[0];
     const advice = "save it again as .xlsx without a password, or as CSV";
     throw new TableError(
       file,
       undefined,
-      `this workbook cannot be read (${why}): ${advice}`,
+      `this workbook cannot be read (${reason}): ${advice}`,
       cause,
     );
   }
@@ -135,8 +135,8 @@ function chooseSheet(sheets: readonly SheetEntry[], file: string, name?: string)
       : (sheets.find((each) => each.name === name) ??
         sheets.find((each) => folded(each.name) === folded(name)));
   if (found !== undefined) return found;
-  const why = name === undefined ? "no sheet is visible" : `no sheet is named "${name}"`;
-  throw new TableError(file, undefined, `${why}; ${sheetAdvice(sheets)}`);
+  const reason = name === undefined ? "no sheet is visible" : `no sheet is named "${name}"`;
+  throw new TableError(file, undefined, `${reason}; ${sheetAdvice(sheets)}`);
 }
 
 function sheetAdvice(sheets: readonly SheetEntry[]): string {
@@ -225,7 +225,7 @@ function readCells(book: Workbook, part: string): Sheet {
   const formulas: number[] = [];
   const collector = new TextCollector();
   // Addresses are optional: a row or cell without one follows the previous one.
-  let place: CellPosition = { row: 0, column: 0 };
+  let location: CellPosition = { row: 0, column: 0 };
   let stored: StoredCell | undefined;
   book.read(part, {
     open(element, attributes) {
@@ -236,11 +236,13 @@ function readCells(book: Workbook, part: string): Sheet {
       } else if (element === "c") {
         stored = { attributes: attributes(), hasFormula: false, hasValue: false };
         const { r: address } = stored.attributes;
-        place = address ? positionOf(address) : { row: place.row, column: place.column + 1 };
+        location = address
+          ? positionOf(address)
+          : { row: location.row, column: location.column + 1 };
       } else if (element === "row") {
-        const { r: row = place.row + 1, hidden } = attributes();
-        place = { row: Number(row), column: 0 };
-        if (isTrue(hidden)) hiddenRows.add(place.row);
+        const { r: row = location.row + 1, hidden } = attributes();
+        location = { row: Number(row), column: 0 };
+        if (isTrue(hidden)) hiddenRows.add(location.row);
       } else if (element === "mergeCell") {
         const [first = "", last = first] = (attributes().ref ?? "").split(":");
         merges.push([positionOf(first), positionOf(last)]);
@@ -253,7 +255,7 @@ function readCells(book: Workbook, part: string): Sheet {
       const { kind, text } = contentOf(stored, collector.take(), book);
       if (text !== "" || kind === "uncomputed") {
         if (stored.hasFormula) formulas.push(cells.length);
-        cells.push({ row: place.row, column: place.column, kind, text });
+        cells.push({ row: location.row, column: location.column, kind, text });
       }
       stored = undefined;
     },

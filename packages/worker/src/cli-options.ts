@@ -24,9 +24,9 @@ interface HostContext extends Machine {
 export function workersOf(
   flags: Flags,
   { address: scheduler, security, contactFile }: FoundScheduler,
-  here: HostContext,
+  context: HostContext,
 ): NanniedWorker[] {
-  const shape = workerShape(flags.nworkers, flags.nthreads, here);
+  const shape = workerShape(flags.nworkers, flags.nthreads, context);
   if (shape === null) {
     throw new UsageError(
       `--nworkers: ${JSON.stringify(flags.nworkers)} makes no workers; give a number, or auto`,
@@ -34,39 +34,39 @@ export function workersOf(
   }
   rejectConflicts(flags, shape.nworkers);
   const { nworkers } = shape;
-  const base = flags.name ?? here.name;
+  const base = flags.name ?? context.name;
   const shared = {
     scheduler,
     contactFile,
     contactAddress: flags.contactAddress,
     nthreads: shape.nthreads,
     memoryLimitBytes: valueOfFlag("--memory-limit", () =>
-      memoryLimitBytes(flags.memoryLimit, shape, here),
+      memoryLimitBytes(flags.memoryLimit, shape, context),
     ),
     localDirectory: flags.localDirectory ?? defaultWorkFolder(),
     resources: resourcesOf(flags.resources),
     nanny: null,
     security,
     logLevel: flags.logLevel,
-    validate: here.validate,
+    validate: context.validate,
     deathTimeoutMs: deathTimeoutMs(flags),
     finishesTasks: flags.finishTasks,
     leaveGraceMs: flags.lifetime === undefined ? undefined : shellLimits.lifetimeGraceMs,
   };
-  const place = listenPlace(flags, scheduler);
-  const gpus = gpusOf(flags, nworkers, here);
-  const taken = new Set<number>();
-  const deal = (flag: string, ports = "0") => assignPorts(flag, ports, nworkers, taken);
-  const workerPorts = deal("--worker-port", flags.workerPort ?? place.port);
+  const location = listenPlace(flags, scheduler);
+  const gpus = gpusOf(flags, nworkers, context);
+  const usedPorts = new Set<number>();
+  const deal = (flag: string, ports = "0") => assignPorts(flag, ports, nworkers, usedPorts);
+  const workerPorts = deal("--worker-port", flags.workerPort ?? location.port);
   const nannyPorts = deal("--nanny-port", flags.nannyPort);
   return workerPorts.map((ports, index) => ({
     worker: {
       ...shared,
       ...gpus?.[index],
       name: nworkers === 1 ? base : `${base}-${index}`,
-      listen: ports.map((port) => `${place.root}:${port}`),
+      listen: ports.map((port) => `${location.root}:${port}`),
     },
-    nannyListen: nannyPorts[index]!.map((port) => `${place.root}:${port}`),
+    nannyListen: nannyPorts[index]!.map((port) => `${location.root}:${port}`),
   }));
 }
 
@@ -180,8 +180,8 @@ function workerShape(
   { cores }: Machine,
 ): WorkerShape | null {
   if (nworkers === "auto") return splitCores(cores);
-  const asked = Number(nworkers);
-  const count = asked < 0 ? cores + 1 + asked : asked;
+  const requested = Number(nworkers);
+  const count = requested < 0 ? cores + 1 + requested : requested;
   if (!Number.isInteger(count) || count < 1 || nworkers.trim() === "") return null;
   return { nworkers: count, nthreads: nthreads ?? Math.max(1, Math.floor(cores / count)) };
 }
@@ -225,11 +225,16 @@ class PortsError extends AcmeError {
  * @returns each worker's ports, in the order to try them
  * @throws PortsError naming the flag
  */
-function assignPorts(flag: string, text: string, nworkers: number, taken: Set<number>): number[][] {
+function assignPorts(
+  flag: string,
+  text: string,
+  nworkers: number,
+  usedPorts: Set<number>,
+): number[][] {
   const range = portsOf(flag, text);
   if (range.length === 1 && range[0] === 0) return Array.from({ length: nworkers }, () => [0]);
-  const free = range.filter((port) => !taken.has(port));
-  for (const port of free) taken.add(port);
+  const free = range.filter((port) => !usedPorts.has(port));
+  for (const port of free) usedPorts.add(port);
   if (free.length < nworkers) {
     throw new PortsError(
       `${flag} ${text} leaves ${free.length} ports for ${nworkers} workers: give a range such as ` +

@@ -29,19 +29,19 @@ async function main(): Promise<number> {
   const flags = program.opts<Flags>();
   // Lets a map started in a task's subprocess detect that a worker is already using this job.
   if (process.env.SLURM_JOB_ID) process.env.ACME_WORKER_JOB = process.env.SLURM_JOB_ID;
-  const leave = new AbortController();
+  const shutdown = new AbortController();
   const ignoresHangup = isUnderNohup({ guess: true });
   let askedMs = 0;
   for (const [signal, exitCode] of Object.entries(signalExit)) {
     process.on(signal, () => {
       // A closing terminal may send SIGHUP twice.
-      if (signal === "SIGHUP" && (ignoresHangup || leave.signal.aborted)) return;
+      if (signal === "SIGHUP" && (ignoresHangup || shutdown.signal.aborted)) return;
       // A signal can arrive twice: from the batch system, and forwarded by the launcher of a detached run.
       const isEcho = signal !== "SIGINT" && performance.now() - askedMs < shellLimits.signalEchoMs;
       // A deliberate second signal exits immediately.
-      if (leave.signal.aborted && !isEcho) process.exit(exitCode);
+      if (shutdown.signal.aborted && !isEcho) process.exit(exitCode);
       askedMs ||= performance.now();
-      leave.abort(signal);
+      shutdown.abort(signal);
     });
   }
   writePidFile(flags.pidFile, process.pid);
@@ -54,26 +54,26 @@ async function main(): Promise<number> {
       security: readSecurity(flags, warn),
       protocol: flags.protocol,
       deathTimeoutMs: deathTimeoutMs(flags),
-      signal: leave.signal,
+      signal: shutdown.signal,
       print,
     });
   } catch (error) {
-    if (leave.signal.aborted) return exitCodes.asked;
+    if (shutdown.signal.aborted) return exitCodes.asked;
     throw error;
   }
   await refuseUnlessEncrypted([scheduler.address]);
   if (flags.host === "auto") flags.host = await localHostFor(scheduler.address);
   const warning = plaintextWarning(scheduler.address);
   if (warning !== undefined) warn(warning);
-  return run(flags, scheduler, leave);
+  return run(flags, scheduler, shutdown);
 }
 
 async function localHostFor(scheduler: string): Promise<string> {
   try {
     return await addressTowards(parseAddress(scheduler).host);
   } catch (cause) {
-    const why = (cause as Error).message;
-    throw new UsageError(`--host auto: no route to ${scheduler}: ${why}`, { cause });
+    const reason = (cause as Error).message;
+    throw new UsageError(`--host auto: no route to ${scheduler}: ${reason}`, { cause });
   }
 }
 
@@ -83,7 +83,7 @@ const warn = (text: string) => print(`WARNING: ${text}`);
 async function run(
   flags: Flags,
   scheduler: FoundScheduler,
-  leave: AbortController,
+  shutdown: AbortController,
 ): Promise<number> {
   const workers = workersOf(flags, scheduler, {
     cores: availableParallelism(),
@@ -96,17 +96,17 @@ async function run(
     workers.flatMap(({ worker, nannyListen }) => [worker.listen, nannyListen].flat()),
   );
   const ms = lifetimeMs(flags, Math.random());
-  if (ms !== null) new Timer(() => leave.abort("the lifetime is over"), ms).unref();
+  if (ms !== null) new Timer(() => shutdown.abort("the lifetime is over"), ms).unref();
   const warned = new AbortController();
   process.on(timeLimitWarning, () => warned.abort());
   const [first] = workers;
   if (!flags.nanny && first !== undefined) {
     const { gpus } = first.worker;
     if (gpus !== undefined) process.env.CUDA_VISIBLE_DEVICES = gpus.join(",");
-    return runWithoutNanny(first.worker, leave.signal, warned.signal);
+    return runWithoutNanny(first.worker, shutdown.signal, warned.signal);
   }
   const entry = createRequire(import.meta.url).resolve("@acme/worker/worker-process");
-  return runWithNannies({ workers, entry, signal: leave.signal, warning: warned.signal });
+  return runWithNannies({ workers, entry, signal: shutdown.signal, warning: warned.signal });
 }
 
 try {
@@ -123,22 +123,22 @@ try {
 /** Runs a worker without a nanny, and returns its exit code. */
 async function runWithoutNanny(
   options: WorkerServerOptions,
-  leave: AbortSignal,
+  shutdown: AbortSignal,
   warning: AbortSignal,
 ): Promise<number> {
   let worker: WorkerServer;
   try {
-    worker = await startWorker(options, { signal: leave });
+    worker = await startWorker(options, { signal: shutdown });
   } catch (error) {
-    if (leave.aborted) return exitCodes.asked;
+    if (shutdown.aborted) return exitCodes.asked;
     process.stderr.write(`${options.name}: ${(error as Error).message}\n`);
     return exitCodeOf(error);
   }
   const graceMs = options.leaveGraceMs ?? shellLimits.leaveGraceMs;
-  const go = () => worker.leave(graceMs, String(leave.reason));
+  const go = () => worker.leave(graceMs, String(shutdown.reason));
   for (const signal of Object.keys(signalExit)) process.on(signal, () => worker.signalled(signal));
-  leave.addEventListener("abort", go, { once: true });
-  if (leave.aborted) go();
+  shutdown.addEventListener("abort", go, { once: true });
+  if (shutdown.aborted) go();
   warning.addEventListener("abort", () => worker.leave(Number.POSITIVE_INFINITY, timeLimitWarning));
   const { exitCode, message } = await worker.ended;
   process.stderr.write(`Worker ${options.name} ended: ${message}\n`);

@@ -102,11 +102,11 @@ function orMissing(find: () => FoundScheduler): FoundScheduler | string {
   try {
     return find();
   } catch (error) {
-    const mayCome =
+    const mayStartLater =
       isAcmeError(error, "CLUSTER_NOT_FOUND") ||
       isAcmeError(error, "CONTACT_FILE") ||
       isAcmeError(error, "NO_CREDENTIALS");
-    if (mayCome) return error.message;
+    if (mayStartLater) return error.message;
     throw error;
   }
 }
@@ -125,8 +125,8 @@ async function addressIn(path: string): Promise<string | null> {
   try {
     file = JSON.parse(text);
   } catch (cause) {
-    const why = `--scheduler-file: ${path} is not valid JSON; is it a scheduler file?`;
-    throw new UsageError(why, { cause });
+    const reason = `--scheduler-file: ${path} is not valid JSON; is it a scheduler file?`;
+    throw new UsageError(reason, { cause });
   }
   if (typeof file?.address !== "string") {
     throw new UsageError(`--scheduler-file: ${path} names no address; is it a scheduler's file?`);

@@ -35,10 +35,10 @@ export function indexStates(
   plan: UpdatePlan | undefined,
   command: { readonly own: readonly number[]; readonly isOnly: boolean },
 ): IndexState[] {
-  const own = new Set(command.own);
+  const requested = new Set(command.own);
   return indices.map((index, at) => {
     const { id = at, isKept = false } = plan?.scriptCalls?.[at] ?? {};
-    const isInRange = own.has(index);
+    const isInRange = requested.has(index);
     const action = isKept ? "kept" : isInRange || !command.isOnly ? "computed" : "left out";
     return { index, id, isInRange, action };
   });
@@ -55,10 +55,10 @@ export function rejectRedoOutsideRange(
 ): void {
   const outside = states.find(({ id, isInRange }) => !isInRange && redo.includes(id));
   if (outside === undefined) return;
-  const meant = states.find(({ index, isInRange }) => isInRange && index === outside.id);
+  const intended = states.find(({ index, isInRange }) => isInRange && index === outside.id);
   throw new MapUsageError(
     `--redo takes call numbers, and call ${outside.id} is index ${outside.index}, which this command ` +
-      `leaves out: add it to --array${meant ? `, or give --redo ${meant.id} for index ${meant.index}` : ""}`,
+      `leaves out: add it to --array${intended ? `, or give --redo ${intended.id} for index ${intended.index}` : ""}`,
   );
 }
 
@@ -73,8 +73,8 @@ export function blockingChanges(
   done: ReadonlySet<number>,
   redo: readonly number[] = [],
 ): UpdatePlan["outdated"] {
-  const asked = new Set(redo);
-  const blocks = (id: number) => done.has(id) && !asked.has(id);
+  const toRedo = new Set(redo);
+  const blocks = (id: number) => done.has(id) && !toRedo.has(id);
   return outdated
     .map(({ reason, calls }) => ({ reason, calls: calls.filter(blocks) }))
     .filter(({ calls }) => calls.length > 0);

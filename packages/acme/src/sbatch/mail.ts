@@ -13,18 +13,18 @@ const hasMailType = (directives: Directives, types: RegExp): boolean =>
 const unsetVariables = String.raw`unset $(env | sed -n 's/^\(SBATCH_[A-Z0-9_]*\)=.*/\1/p')`;
 
 /** Returns a shell command that submits the empty job. */
-function mailJob(directives: Directives, jobName: string, ...own: string[]): string {
+function mailJob(directives: Directives, jobName: string, ...extraOptions: string[]): string {
   const submit = (names: readonly string[]) => {
     const given = names
       .filter((name) => directives.has(name))
       .map((name) => `--${name}=${directives.get(name)}`);
     const fixed = [`--job-name=${jobName}`, "--quiet", "--time=1", "--output=/dev/null"];
-    return ["sbatch", ...fixed, ...given, ...own].map(shellQuote).join(" ");
+    return ["sbatch", ...fixed, ...given, ...extraOptions].map(shellQuote).join(" ");
   };
   const anywhere = ["mail-user", "account", "clusters"];
   // The run's partition may refuse a job without GPUs.
-  const there = [...anywhere, "partition", "qos", "reservation", "constraint"];
-  return `(${unsetVariables}; ${submit(there)} || ${submit(anywhere)})`;
+  const inherited = [...anywhere, "partition", "qos", "reservation", "constraint"];
+  return `(${unsetVariables}; ${submit(inherited)} || ${submit(anywhere)})`;
 }
 
 /** Returns the shell command for the mail at the end of the run, or undefined if none is wanted. */

@@ -65,13 +65,13 @@ function optionSets(directives: Directives): string[][] {
       return value ? `--${name}=${value}` : [];
     });
   const anywhere = [...given("account", "clusters", "wckey"), ...endMailOptions(directives)];
-  const there = [...anywhere, ...given("partition", "qos", "constraint")];
+  const inherited = [...anywhere, ...given("partition", "qos", "constraint")];
   const memory = `--mem=${sbatchLimits.outcomeJobMib}M`;
   // A reservation comes last, because it may have ended when the job is due.
   const sets = [
-    [...there, memory],
+    [...inherited, memory],
     [...anywhere, memory],
-    [...there, ...given("reservation")],
+    [...inherited, ...given("reservation")],
     anywhere,
   ];
   return [...new Map(sets.map((set) => [set.join(), set])).values()];

@@ -19,8 +19,8 @@ const unsupportedOptions: Readonly<Record<string, string>> = {
 
 /** @throws MapUsageError */
 export function rejectUnsupportedDirectives(directives: Directives): void {
-  for (const [name, why] of Object.entries(unsupportedOptions)) {
-    if (directives.has(name)) throw new MapUsageError(`--${name} cannot be used: ${why}`);
+  for (const [name, reason] of Object.entries(unsupportedOptions)) {
+    if (directives.has(name)) throw new MapUsageError(`--${name} cannot be used: ${reason}`);
   }
   if (/aftercorr/i.test(directives.get("dependency") ?? "")) {
     throw new MapUsageError(

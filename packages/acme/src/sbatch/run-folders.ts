@@ -36,13 +36,13 @@ async function scriptRuns(): Promise<ScriptRun[]> {
 async function runsOf(script: string): Promise<ScriptRun[]> {
   const isPath = script !== basename(script) || statNow(script) !== undefined;
   const isScript = (word: string) => resolve(word) === resolve(script);
-  const isOurs = ({ folder, name, words }: ScriptRun) => {
+  const isSameScript = ({ folder, name, words }: ScriptRun) => {
     if (name !== basename(script)) return false;
     // The plain name is only given to a script in this folder, and it holds after the project has moved.
     if (basename(folder) === name) return isScript(name);
     return !isPath || words.some(isScript);
   };
-  return (await scriptRuns()).filter(isOurs);
+  return (await scriptRuns()).filter(isSameScript);
 }
 
 const formatRuns = (runs: readonly ScriptRun[]): string =>

@@ -367,8 +367,8 @@ class SbatchCommand {
   }
 
   get #shouldWait(): boolean {
-    const isAsked = this.#flags.wait === true || this.#submission.directives.has("wait");
-    return isAsked && this.#commandLine.waited === undefined;
+    const wasRequested = this.#flags.wait === true || this.#submission.directives.has("wait");
+    return wasRequested && this.#commandLine.waited === undefined;
   }
 
   /** Reports a submission. The size of its jobs takes one of the three lines, and the end of `--wait` another. */
@@ -399,15 +399,16 @@ function optionsOf(
   flags: SbatchFlags,
   outputDir: string,
 ): DetachOptions {
-  const place = flags.local ? localOptions(directives) : slurmOptions(directives);
+  const clusterOptions = flags.local ? localOptions(directives) : slurmOptions(directives);
   const atOnce =
-    array?.throttle && Math.min(array.throttle, place.nWorkers ?? Number.POSITIVE_INFINITY);
+    array?.throttle &&
+    Math.min(array.throttle, clusterOptions.nWorkers ?? Number.POSITIVE_INFINITY);
   // The partitions must be looked up on the cluster to which the jobs go. scontrol accepts only one.
   if (directives.has("clusters") && !hasSeveralClusters(directives))
     process.env.SLURM_CLUSTERS = directives.get("clusters");
   return definedOnly({
     ...optionsFromFlags(flags),
-    ...place,
+    ...clusterOptions,
     ...(atOnce && { nWorkers: atOnce, parallelism: atOnce }),
     // The command carries these itself.
     needs: undefined,

@@ -26,18 +26,18 @@ export interface SbatchFlags
  * @param bytes - the script as it was when the command was typed, if that was earlier
  */
 export function splitArguments(given: readonly string[], bytes?: Buffer) {
-  const own = acmeOptions().name("acme sbatch");
+  const parser = acmeOptions().name("acme sbatch");
   const words = [...given];
   const ownWords: string[] = [];
   const typed: Directives = new Map();
   while (words[0]?.startsWith("-") && words[0] !== "--") {
     const [flag, value] = words[0].split("=");
-    if (flag === "-h" || flag === "--help") own.help();
-    const option = own.options.find(({ long }) => long === flag);
+    if (flag === "-h" || flag === "--help") parser.help();
+    const option = parser.options.find(({ long }) => long === flag);
     if (option) ownWords.push(...words.splice(0, option.required && value === undefined ? 2 : 1));
     else parseOption(words, typed);
   }
-  const flags = own.parse(ownWords, { from: "user" }).opts<SbatchFlags>();
+  const flags = parser.parse(ownWords, { from: "user" }).opts<SbatchFlags>();
   rejectUnsupportedDirectives(typed);
   // A misspelt `--dry-run` or `--local` must not submit anything.
   const [unknown] =

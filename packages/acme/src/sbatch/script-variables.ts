@@ -70,10 +70,10 @@ function unassignedNames(scripts: readonly ScriptText[]): Set<string> {
   const starts = helpers.map(({ path }) => main.text.indexOf(basename(path)));
   const firstStart = Math.min(...starts.map((at) => (at < 0 ? main.text.length : at)));
   const ofHelpers = helpers.flatMap((helper, at) => {
-    const own = assignedIn(helper);
+    const assigned = assignedIn(helper);
     const start = (starts[at] ?? -1) < 0 ? firstStart : (starts[at] as number);
     return namesIn(helper.text).filter(
-      (name) => !own.has(name) && (ofMain.get(name) ?? start) >= start,
+      (name) => !assigned.has(name) && (ofMain.get(name) ?? start) >= start,
     );
   });
   return new Set([...namesIn(main.text).filter((name) => !ofMain.has(name)), ...ofHelpers]);

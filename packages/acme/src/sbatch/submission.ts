@@ -71,8 +71,8 @@ export function readSubmission(
     ...variables,
     ...numbered,
   };
-  const place = { path: resolve(path), folder, input: directives.get("input") };
-  const { files, texts } = readBatchScript(place, known);
+  const location = { path: resolve(path), folder, input: directives.get("input") };
+  const { files, texts } = readBatchScript(location, known);
   const code = texts.map((one) => one.text).join("\n");
   const shellCode = texts
     .flatMap((one, at) => (at === 0 || one.isShell ? one.text : []))
@@ -143,12 +143,12 @@ export function defaultFolder({ path, args, exports, directives }: Submission): 
     .join("_")
     .replaceAll(/[^\w.=-]+/g, "-")
     .slice(0, sbatchLimits.nameChars);
-  const where = [resolve(path), resolve(directives.get("chdir") ?? "")].map((one) =>
+  const location = [resolve(path), resolve(directives.get("chdir") ?? "")].map((one) =>
     one.replace(process.cwd(), "."),
   );
   const isPlain =
-    args.length + Object.keys(exports).length === 0 && where.join() === `./${readable},.`;
-  const digest = hash("sha256", JSON.stringify([where, args, exports])).slice(0, 6);
+    args.length + Object.keys(exports).length === 0 && location.join() === `./${readable},.`;
+  const digest = hash("sha256", JSON.stringify([location, args, exports])).slice(0, 6);
   return join(runsFolder, isPlain ? readable : `${readable}-${digest}`);
 }
 

@@ -47,8 +47,8 @@ export async function resumeMap(
 ): Promise<unknown> {
   const { owner } = await describeRun(folder, { name });
   if (owner !== null && !trust) {
-    const why = "resuming it executes their code; if you trust them, open it with trust=True";
-    throw new OtherUsersRunError(folder, owner, why);
+    const reason = "resuming it executes their code; if you trust them, open it with trust=True";
+    throw new OtherUsersRunError(folder, owner, reason);
   }
   process.chdir(await workingFolderOf(folder, { name }));
   const options: DetachOptions = { ...given, ...serveOptions };

@@ -28,8 +28,8 @@ export async function compute(
 ): Promise<number> {
   // Remove the launcher's variables. Otherwise an MPI program started by a model would try to join this
   // launch.
-  const kept = withoutLauncher(process.env);
-  for (const name of Object.keys(process.env)) if (!(name in kept)) delete process.env[name];
+  const environment = withoutLauncher(process.env);
+  for (const name of Object.keys(process.env)) if (!(name in environment)) delete process.env[name];
   const lastCall = new LastCall(claimWorkFolder(defaultWorkFolder(), "worker"));
   // Spawn the worker early, so that it loads its code while the other ranks start.
   const worker = spawnWorker(createRequire(import.meta.url).resolve("@acme/worker/worker-process"));
@@ -41,16 +41,16 @@ export async function compute(
   const ended = new Promise<number>((resolve) => {
     worker.once("exit", (code, signal) => resolve(exitCode(code, signal)));
   });
-  const asked = new Promise<number>((resolve) => {
+  const signalled = new Promise<number>((resolve) => {
     for (const signal of ["SIGINT", "SIGTERM"] as const) {
       process.once(signal, () => resolve(128 + constants.signals[signal]));
     }
   });
   // Batch systems may send SIGUSR1 before a job ends. Without a handler, Node would open its debugger.
   process.on("SIGUSR1", () => {});
-  const found = await Promise.race([findRankZero(rendezvous), asked, ended]);
+  const found = await Promise.race([findRankZero(rendezvous), signalled, ended]);
   if (typeof found === "number") return found;
-  const here =
+  const localHost =
     options.interface === undefined
       ? await addressTowards(parseAddress(found.address).host)
       : await interfaceAddress(options.interface);
@@ -58,7 +58,7 @@ export async function compute(
     type: "start",
     options: {
       security: found.security,
-      listen: formatAddress("tls", here, 0),
+      listen: formatAddress("tls", localHost, 0),
       name: String(rank),
       nthreads: 1,
       memoryLimitBytes: null,
@@ -72,17 +72,17 @@ export async function compute(
     },
   });
   send(worker, { type: "scheduler", address: found.address });
-  const code = await Promise.race([ended, asked]);
+  const code = await Promise.race([ended, signalled]);
   if (worker.exitCode === null && worker.signalCode === null) {
     worker.kill("SIGTERM");
     await Promise.race([ended, sleep(backendLimits.deathWordMs)]);
   } else if (code !== 0) {
     const call = lastCall.read();
     const doing = call === undefined ? "before its first call" : `and had begun ${call}`;
-    const why = worker.signalCode ?? `exit code ${worker.exitCode}`;
-    standardError.write(`acme: rank ${rank} died (${why}) ${doing}\n`);
+    const reason = worker.signalCode ?? `exit code ${worker.exitCode}`;
+    standardError.write(`acme: rank ${rank} died (${reason}) ${doing}\n`);
     // Launchers kill all ranks as soon as one fails. Wait, so that rank 0 can end the run cleanly first.
-    await Promise.race([asked, sleep(2 * backendLimits.deathWordMs)]);
+    await Promise.race([signalled, sleep(2 * backendLimits.deathWordMs)]);
   }
   return code;
 }
@@ -118,7 +118,7 @@ export async function runInTeam(
   };
   const team = Math.floor((rank - 1) / ranks);
   const isFirst = (rank - 1) % ranks === 0;
-  const place = {
+  const memberOptions = {
     launcher,
     team,
     ranks,
@@ -127,6 +127,6 @@ export async function runInTeam(
     security,
     host: host ?? null,
   };
-  await joinWorld({ ...place, onFailed });
+  await joinWorld({ ...memberOptions, onFailed });
   return new Promise<never>(() => {});
 }

@@ -111,8 +111,8 @@ async function firstAlive(
 
 /** Addresses under which other machines may reach this port. */
 export function outerAddresses(port: number): string[] {
-  const own = Object.values(networkInterfaces()).flatMap((each) => each ?? []);
-  return own
+  const localAddresses = Object.values(networkInterfaces()).flatMap((each) => each ?? []);
+  return localAddresses
     .filter(({ internal, address }) => !internal && !address.startsWith("fe80:"))
     .map(({ address }) => formatAddress("tls", address, port));
 }

@@ -40,36 +40,36 @@ export async function startRankZero(
   await assertContactFileFree(rendezvous);
   const directory = createPassingCluster("scheduler");
   const { security, folder } = directory;
-  const leave = () => {
+  const cleanUp = () => {
     cleanUpSync(path);
     directory.remove();
   };
   // Clean up even if the program never closes the backend. The other ranks exit when they lose the
   // scheduler.
-  process.once("exit", leave);
+  process.once("exit", cleanUp);
   const watch = new DeathWatch(options);
   const given = options.host ?? (options.interface && (await interfaceAddress(options.interface)));
   const listen = [`tls://${given ?? "0.0.0.0"}:0`];
   const scheduler = await hostScheduler({ listen, security, logLevel: "warn" }, watch.onLogRecord);
   const { id, httpPort } = scheduler;
   const port = Number(parseAddress(scheduler.address).port);
-  const own = given === undefined ? `tls://127.0.0.1:${port}` : scheduler.address;
-  const addresses = given === undefined ? [own, ...outerAddresses(port)] : [own];
-  const about = { id, address: own, addresses, httpPort, folder };
-  writeContactFile(path, { ...about, jobId: run });
+  const localAddress = given === undefined ? `tls://127.0.0.1:${port}` : scheduler.address;
+  const addresses = given === undefined ? [localAddress, ...outerAddresses(port)] : [localAddress];
+  const contactInfo = { id, address: localAddress, addresses, httpPort, folder };
+  writeContactFile(path, { ...contactInfo, jobId: run });
   const bystander = await initPassiveMpi(launcher, options);
   const close = async () => {
     watch.stop();
     const closing = scheduler.close("the program has ended");
     await Promise.race([closing, sleep(backendLimits.closeMs, undefined, { ref: false })]);
     await bystander?.finalize();
-    process.off("exit", leave);
-    leave();
+    process.off("exit", cleanUp);
+    cleanUp();
   };
   const waitForAllRanks = (client: Client, workers: number) =>
     awaitAllRanks(client, workers, rendezvous);
   return {
-    schedulerAddress: own,
+    schedulerAddress: localAddress,
     security,
     unref: () => scheduler.unref(),
     waitForAllRanks,

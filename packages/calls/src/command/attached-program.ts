@@ -54,10 +54,10 @@ export async function runAttachedProgram(
 
 /** Formats a call as a shell command. It uses a subshell, so pasting it does not change the user's directory. */
 function shellLine(
-  { folder, stdin, env: own }: Pick<ProgramCall, "folder" | "stdin" | "env">,
+  { folder, stdin, env: callEnv }: Pick<ProgramCall, "folder" | "stdin" | "env">,
   { program, args, env }: ProgramCommand,
 ): string {
-  const names = new Set([...threadVariables, ...Object.keys(own)]);
+  const names = new Set([...threadVariables, ...Object.keys(callEnv)]);
   const variables = [...names].flatMap((name) => (name in env ? `${name}=${env[name]}` : []));
   // `env` also keeps the shell from taking a builtin or an alias in place of the program.
   const line = ["env", ...variables, program, ...args].map(shellQuote).join(" ");

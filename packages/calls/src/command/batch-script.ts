@@ -87,7 +87,7 @@ export interface BatchScript extends ScriptJobShape {
  * Writes a copy of the script into a new temporary folder, and returns how to run it. The interpreter is
  * started explicitly, since the folder may be mounted with `noexec`.
  */
-export function prepareScript(script: BatchScript, args: readonly string[], own: Environment) {
+export function prepareScript(script: BatchScript, args: readonly string[], callEnv: Environment) {
   const copyFolder = mkdtempSync(join(tmpdir(), "acme-script-"));
   const copy = join(copyFolder, "slurm_script");
   const bytes = Buffer.from(script.bytes, "latin1");
@@ -96,22 +96,22 @@ export function prepareScript(script: BatchScript, args: readonly string[], own:
   const [, program = "", option] = /^#![ \t]*(\S+)[ \t]*(.*\S)?/.exec(bytes.toString()) ?? [];
   const scratch = join(copyFolder, "scratch");
   if (script.scratchVariables?.length) mkdirSync(scratch);
-  const env = environmentOf(script, own, scratch);
+  const env = environmentOf(script, callEnv, scratch);
   return { program, args: [...(option ? [option] : []), copy, ...args], env, copyFolder };
 }
 
-function environmentOf(script: BatchScript, own: Environment, scratch: string): Environment {
+function environmentOf(script: BatchScript, callEnv: Environment, scratch: string): Environment {
   const { [scriptJobVariable]: job, [scriptThreadsVariable]: threads, ...inherited } = process.env;
   const { always, inJob, locally } = script.variables;
-  if (job) return { ...inherited, ...inJob, ...parseScriptThreads(threads), ...always, ...own };
-  const ids = script.jobIdVariables.map((name) => [name, localJobId(script, own)]);
+  if (job) return { ...inherited, ...inJob, ...parseScriptThreads(threads), ...always, ...callEnv };
+  const ids = script.jobIdVariables.map((name) => [name, localJobId(script, callEnv)]);
   const folders = (script.scratchVariables ?? []).map((name) => [name, scratch]);
   return {
     ...inherited,
     ...locally,
     ...Object.fromEntries([...ids, ...folders]),
     ...always,
-    ...own,
+    ...callEnv,
   };
 }
 

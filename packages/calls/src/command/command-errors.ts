@@ -45,22 +45,22 @@ export class CommandFailedError extends AcmeError {
   /** Last part of the program's standard error. */
   readonly errorTail: string;
 
-  constructor(place: ProgramLocation, end: ProgramEnd, accepted: readonly number[]) {
+  constructor(location: ProgramLocation, end: ProgramEnd, accepted: readonly number[]) {
     const { exitCode, signal, errorTail, log } = end;
-    const how = (spell: Spelling) =>
+    const exitText = (spell: Spelling) =>
       signal === undefined
         ? `ended with exit code ${exitCode}, where ${accepted.join(" or ")} means success`
         : `was killed by ${signal}${signal === "SIGKILL" ? killedAdvice(spell) : ""}`;
     const tail = errorTail === "" ? "; its stderr is empty" : `; last output:\n${errorTail}`;
-    const whole = log === undefined ? "" : `\nfull log: ${log}`;
+    const logHint = log === undefined ? "" : `\nfull log: ${log}`;
     super(
       (spell) =>
-        `${locationText(place)} ${how(spell)}${errorTail === undefined ? "" : tail}${whole}`,
+        `${locationText(location)} ${exitText(spell)}${errorTail === undefined ? "" : tail}${logHint}`,
     );
-    this.program = place.program;
-    this.args = place.args;
-    this.host = place.host;
-    this.folder = place.folder;
+    this.program = location.program;
+    this.args = location.args;
+    this.host = location.host;
+    this.folder = location.folder;
     this.exitCode = exitCode;
     this.signal = signal;
     this.errorTail = errorTail ?? "";
@@ -77,8 +77,8 @@ export class CommandStartError extends AcmeError {
   /** Value of `PATH` on that host. */
   readonly path: string;
 
-  constructor({ program, host }: ProgramLocation, why: string, path: string) {
-    super(`${program} cannot be started on ${host}: ${why}`);
+  constructor({ program, host }: ProgramLocation, reason: string, path: string) {
+    super(`${program} cannot be started on ${host}: ${reason}`);
     this.program = program;
     this.host = host;
     this.path = path;
@@ -93,11 +93,11 @@ export class CommandTimeoutError extends AcmeError {
   /** Last part of the program's standard error. */
   readonly errorTail: string;
 
-  constructor(place: ProgramLocation, timeLimitMs: number, errorTail: string, flag?: string) {
+  constructor(location: ProgramLocation, timeLimitMs: number, errorTail: string, flag?: string) {
     const tail = errorTail === "" ? "" : `; last output:\n${errorTail}`;
     super(
       (spell) =>
-        `${locationText(place)} took longer than ${timeLimitMs} ms and was killed: raise ` +
+        `${locationText(location)} took longer than ${timeLimitMs} ms and was killed: raise ` +
         `${spell("timeLimitMs", flag)}, or check whether it hangs${tail}`,
     );
     this.timeLimitMs = timeLimitMs;
@@ -109,8 +109,8 @@ export class CommandTimeoutError extends AcmeError {
 export class CommandOutputError extends AcmeError {
   readonly code = "COMMAND_OUTPUT";
 
-  constructor(place: ProgramLocation, why: Wording, cause?: unknown) {
-    super((spell) => `${locationText(place)} ${worded(why, spell)}`, { cause });
+  constructor(location: ProgramLocation, reason: Wording, cause?: unknown) {
+    super((spell) => `${locationText(location)} ${worded(reason, spell)}`, { cause });
   }
 }
 

@@ -104,8 +104,8 @@ export function fillPatterns(templates: readonly Template[], call: CallPathConte
 export function filesOf({ path, glob }: FilePattern): string[] | undefined {
   if (existsNow(path)) return filesIn(path).sort();
   if (glob === undefined) return undefined;
-  const how = { absolute: true, onlyFiles: false, expandDirectories: false };
-  const found = tinyglobby().globSync(glob, how);
+  const globOptions = { absolute: true, onlyFiles: false, expandDirectories: false };
+  const found = tinyglobby().globSync(glob, globOptions);
   return found.length === 0 ? undefined : [...new Set(found.flatMap(filesIn))].sort();
 }
 
@@ -158,11 +158,11 @@ export function checkProducts(
   for (const [at, pattern] of products.entries()) {
     const now = stateOf(pattern);
     if (now !== undefined && (now === "" || now !== before[at])) continue;
-    const why =
+    const reason =
       now === undefined
         ? `which does not exist on ${hostname()}: check the call's log, or correct the path`
         : "which predates the call and may be incomplete: move it away, or let the call overwrite it";
-    const text = `the call ended without writing ${pattern.path}, ${why}`;
+    const text = `the call ended without writing ${pattern.path}, ${reason}`;
     throw new DeclaredFileError("makes", pattern.path, text);
   }
 }

@@ -51,7 +51,7 @@ export function recordScriptLog(taskId: number, paths: readonly string[]): () =>
 export function noteScriptKill(
   privateFolder: string,
   taskId: number,
-  place: string,
+  location: string,
   limit: keyof typeof killMessages,
 ): void {
   const path = recordsPath(privateFolder, taskId);
@@ -59,7 +59,7 @@ export function noteScriptKill(
     const record = (readTextNow(path) ?? "")
       .split("\n")
       .map((line) => orElse(() => JSON.parse(line) as LogRecord, undefined))
-      .findLast((one) => one?.places.includes(place));
+      .findLast((one) => one?.places.includes(location));
     const log = record?.paths.find((one) => statNow(one)?.isFile());
     if (record === undefined || log === undefined) return;
     appendFileSync(log, killMessages[limit]);

@@ -128,9 +128,9 @@ function startByLibc(prepared: SpawnSetup, start: ProgramStart): RunningProgram 
     const input = stdin === undefined ? undefined : pipe();
     const output = pipe();
     const errors = pipe();
-    const theirs = [input?.from ?? devNull, output.to, errors.to];
-    const pid = spawnFromPath(prepared, start, theirs);
-    for (const end of theirs.filter((each) => opened.delete(each))) libc.close(end);
+    const childFds = [input?.from ?? devNull, output.to, errors.to];
+    const pid = spawnFromPath(prepared, start, childFds);
+    for (const end of childFds.filter((each) => opened.delete(each))) libc.close(end);
     const sources: Source[] = [
       { end: errors.from, listener: onError },
       { end: output.from, listener: onOutput },

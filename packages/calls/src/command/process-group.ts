@@ -116,9 +116,9 @@ export class ProcessGroup {
    */
   async finish(exit?: Promise<void>): Promise<string[]> {
     const left = await this.#survivors(() => this.#stopped !== undefined, exit);
-    const isOurs = this.#stopped === undefined && left.length > 0;
-    await (isOurs ? this.stop() : this.#stopped);
-    return isOurs ? left : [];
+    const hasLeftovers = this.#stopped === undefined && left.length > 0;
+    await (hasLeftovers ? this.stop() : this.#stopped);
+    return hasLeftovers ? left : [];
   }
 
   /** Waits up to the grace period for the group to exit. Returns the names of the remaining processes. */

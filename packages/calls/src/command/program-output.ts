@@ -92,9 +92,9 @@ export class ProgramOutput {
 function openLog(call: ProgramCall, path: string): number {
   mkdirSync(dirname(path), { recursive: true });
   const log = openSync(path, "a");
-  const there = fstatSync(log);
+  const stats = fstatSync(log);
   // Only a regular file can contain earlier output; a pipe or terminal needs no separator.
-  if (there.isFile() && there.size > 0) {
+  if (stats.isFile() && stats.size > 0) {
     appendFileSync(log, `\n--- ${new Date().toISOString()} ${locationText(call)} ---\n`);
   }
   return log;

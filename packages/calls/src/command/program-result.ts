@@ -37,15 +37,15 @@ export function readResult(call: ProgramCall, end: ProgramEnd, written: Written)
   try {
     return readOutput(output, text);
   } catch (error) {
-    const why = `wrote output that is not valid ${output}: ${(error as Error).message}; ${abbreviate(text)}`;
-    throw new CommandOutputError(call, why, error);
+    const reason = `wrote output that is not valid ${output}: ${(error as Error).message}; ${abbreviate(text)}`;
+    throw new CommandOutputError(call, reason, error);
   }
 }
 
 /** @throws CommandStartError if the call's working directory does not exist */
-export function assertFolderExists(place: ProgramCall): void {
-  if (existsSync(place.folder)) return;
-  throw new CommandStartError(place, `there is no folder ${place.folder} there`, pathOf(place));
+export function assertFolderExists(call: ProgramCall): void {
+  if (existsSync(call.folder)) return;
+  throw new CommandStartError(call, `there is no folder ${call.folder} there`, pathOf(call));
 }
 
 function abbreviate(text: string): string {

@@ -173,8 +173,8 @@ export function fillCall(
   const fill = (template: Template | null) =>
     template === null ? undefined : fillText(template, inputs, builtins);
   const given = fill(spec.cwd);
-  const there = existsSync(spec.defaultCwd) ? spec.defaultCwd : process.cwd();
-  const folder = given === undefined ? there : resolve(there, given);
+  const baseFolder = existsSync(spec.defaultCwd) ? spec.defaultCwd : process.cwd();
+  const folder = given === undefined ? baseFolder : resolve(baseFolder, given);
   const log = fill(spec.log);
   return {
     spec,

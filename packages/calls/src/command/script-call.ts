@@ -132,9 +132,9 @@ export class ScriptCall {
     const appends = async () => script.appends ?? (this.#job !== undefined && queryFileAppend());
     try {
       for (const pattern of [output, error]) {
-        const place = logLocation(pattern, script, start);
-        if (place.path !== this.#logs[0]?.path)
-          this.#logs.push(await ScriptLog.open(place, appends));
+        const location = logLocation(pattern, script, start);
+        if (location.path !== this.#logs[0]?.path)
+          this.#logs.push(await ScriptLog.open(location, appends));
       }
       if (input !== undefined)
         this.#input = openSync(resolve(start.folder, expandLogName(input, script, start.env)), "r");
@@ -178,8 +178,8 @@ function rejectRequeue(call: ProgramCall, { taskId, attempt }: TaskContext): voi
     mkdirSync(join(dirname(notes), `call-${taskId}-${attempt}`));
   } catch (error) {
     if (systemCodeOf(error) !== "EEXIST") return;
-    const why =
+    const reason =
       "it was interrupted before, and has --no-requeue: check its files, then submit it again";
-    throw new CommandStartError(call, why, process.env.PATH ?? "");
+    throw new CommandStartError(call, reason, process.env.PATH ?? "");
   }
 }

@@ -31,10 +31,10 @@ export class ScriptLog {
   #copiedBytes: number;
 
   /** @param appends - asked only if the log has content, since the answer may take a query */
-  static async open(place: LogLocation, appends: () => Promise<boolean>): Promise<ScriptLog> {
-    const found = statNow(place.path);
+  static async open(location: LogLocation, appends: () => Promise<boolean>): Promise<ScriptLog> {
+    const found = statNow(location.path);
     const hasContent = found?.isFile() === true && found.size > 0;
-    return new ScriptLog(place, hasContent && !(await appends()));
+    return new ScriptLog(location, hasContent && !(await appends()));
   }
 
   private constructor({ path, oldPath }: LogLocation, replaces: boolean) {

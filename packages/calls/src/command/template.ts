@@ -44,11 +44,11 @@ export function readTemplate(word: string): Template {
       at += 1;
     } else {
       const end = char === "{" ? word.indexOf("}", at) : -1;
-      const place = end < 0 ? undefined : parsePlaceholder(word.slice(at + 1, end));
-      if (place === undefined) throw braceError(word);
+      const placeholder = end < 0 ? undefined : parsePlaceholder(word.slice(at + 1, end));
+      if (placeholder === undefined) throw braceError(word);
       if (text !== "") parts.push(text);
       text = "";
-      parts.push(place);
+      parts.push(placeholder);
       at = end;
     }
   }
@@ -143,11 +143,11 @@ const pathParts = new Map<string, (path: string) => string>([
 ]);
 
 function valueAt(
-  place: Placeholder,
+  placeholder: Placeholder,
   inputs: readonly unknown[],
   builtins?: BuiltinValues,
 ): unknown {
-  const { at, fields, text } = place;
+  const { at, fields, text } = placeholder;
   if (at !== null && at >= inputs.length) {
     throw new CommandInputError(`${text} asks for input ${at}, but there are ${inputs.length}`);
   }
@@ -183,7 +183,7 @@ function withField(name: string, inputs: readonly unknown[], builtins?: BuiltinV
   if (found !== undefined) return found;
   if (builtins !== undefined && isBuiltin(name) && builtins[name] !== undefined) return builtins;
   const names = inputs.flatMap((input) => (isPlainObject(input) ? Object.keys(input) : []));
-  const there =
+  const availableText =
     names.length > 0 ? `there are ${names.join(", ")}` : "inputs without names are {0}, {1}, …";
-  throw new CommandInputError(`{${name}}: no input has a field of that name; ${there}`);
+  throw new CommandInputError(`{${name}}: no input has a field of that name; ${availableText}`);
 }

@@ -45,8 +45,8 @@ export class UsageMeter {
 
   /** The parent is read first, so that a child that ends in between is not counted twice. */
   async #readCpuMs(): Promise<number | undefined> {
-    const own = this.#sampledPid === undefined ? undefined : processStat(this.#sampledPid);
-    return own && own.cpuMs + (await this.#tree.descendantsCpuMs());
+    const self = this.#sampledPid === undefined ? undefined : processStat(this.#sampledPid);
+    return self && self.cpuMs + (await this.#tree.descendantsCpuMs());
   }
 
   /**
@@ -55,19 +55,19 @@ export class UsageMeter {
    * @param own - the process's own figures; CPU time counts from its start, and includes children that have
    *   exited
    */
-  async stop(own: CallUsage = {}): Promise<CallUsage> {
+  async stop(self: CallUsage = {}): Promise<CallUsage> {
     clearTimeout(this.#timer);
     this.#timer = undefined;
     if (this.#usesSrun) return {};
-    const peakBytes = Math.max(this.#peakBytes, own.peakBytes ?? 0) || undefined;
-    if (own.cpuMs === undefined) return { cpuMs: this.#sampledMs, peakBytes };
+    const peakBytes = Math.max(this.#peakBytes, self.peakBytes ?? 0) || undefined;
+    if (self.cpuMs === undefined) return { cpuMs: this.#sampledMs, peakBytes };
     // Include running descendants, since a process pool may outlive the call. Very short calls skip this
     // slow search.
     if (this.#peakBytes > 0 || this.#descendantsMs > 0) {
       this.#descendantsMs = await this.#tree.descendantsCpuMs();
     }
     const before = this.#cpuMs;
-    this.#cpuMs = own.cpuMs + this.#descendantsMs;
+    this.#cpuMs = self.cpuMs + this.#descendantsMs;
     return { cpuMs: Math.max(0, this.#cpuMs - before), peakBytes };
   }
 }

@@ -13,26 +13,26 @@ import { CommandInputError, programLimits } from "./command-errors.js";
  * @param place - the placeholder, for error messages
  * @throws CommandInputError if the value cannot be represented as text
  */
-export function textOf(value: unknown, place: string): string {
-  const own = naturalText(value, place);
-  if (typeof own === "number") return numberText(own);
-  if (typeof own !== "string") return jsonText(own, place, 0);
-  if (own.includes("\0")) throw new CommandInputError(`${place} contains a NUL character`);
-  return own;
+export function textOf(value: unknown, location: string): string {
+  const natural = naturalText(value, location);
+  if (typeof natural === "number") return numberText(natural);
+  if (typeof natural !== "string") return jsonText(natural, location, 0);
+  if (natural.includes("\0")) throw new CommandInputError(`${location} contains a NUL character`);
+  return natural;
 }
 
 /** Formats a number, writing 1e21 rather than 1e+21, which fewer programs accept. */
 const numberText = (value: number): string => String(value).replace("e+", "e");
 
 /** Converts values with a natural text form, such as dates, URLs and decimal types. Returns others unchanged. */
-function naturalText(value: unknown, place: string): unknown {
+function naturalText(value: unknown, location: string): unknown {
   if (value instanceof URL) return value.protocol === "file:" ? fileURLToPath(value) : value.href;
   if (Buffer.isBuffer(value)) {
     if (isUtf8(value)) return value.toString();
-    throw new CommandInputError(`${place} is a binary Buffer: write a file, and give its path`);
+    throw new CommandInputError(`${location} is a binary Buffer: write a file, and give its path`);
   }
   if (value instanceof Date && Number.isNaN(value.getTime())) {
-    throw new CommandInputError(`${place} is an invalid date`);
+    throw new CommandInputError(`${location} is an invalid date`);
   }
   const { toJSON } = (value ?? {}) as { toJSON?: unknown };
   return typeof toJSON === "function" ? toJSON.call(value) : value;
@@ -42,29 +42,31 @@ function naturalText(value: unknown, place: string): unknown {
  * Like `JSON.stringify`, but throws for values that it would drop, and for infinity, which it would write
  * as null.
  */
-function jsonText(value: unknown, place: string, depth: number): string {
+function jsonText(value: unknown, location: string, depth: number): string {
   if (depth > programLimits.inputDepth) {
-    throw new CommandInputError(`${place} is circular or nested too deeply`);
+    throw new CommandInputError(`${location} is circular or nested too deeply`);
   }
-  const inside = (each: unknown): string => {
-    const own = naturalText(each, place);
-    if (own === undefined || own === null || Number.isNaN(own)) return "null";
-    return typeof own === "string" ? JSON.stringify(own) : jsonText(own, place, depth + 1);
+  const elementText = (each: unknown): string => {
+    const natural = naturalText(each, location);
+    if (natural === undefined || natural === null || Number.isNaN(natural)) return "null";
+    return typeof natural === "string"
+      ? JSON.stringify(natural)
+      : jsonText(natural, location, depth + 1);
   };
   if (typeof value === "bigint" || typeof value === "boolean") return String(value);
   const digits = isWholeFloat(value) ? floatText(value) : rawNumber(value);
   if (digits !== undefined) return digits;
   if (typeof value === "number" && Number.isFinite(value)) return numberText(value);
-  if (isList(value)) return `[${Array.from(value, inside).join(",")}]`;
+  if (isList(value)) return `[${Array.from(value, elementText).join(",")}]`;
   if (typeof value === "object" && value !== null) {
     const fields = Object.entries(value).filter(([, field]) => field !== undefined);
     if (fields.length > 0 || isPlainObject(value)) {
-      return `{${fields.map(([name, field]) => `${JSON.stringify(name)}:${inside(field)}`).join(",")}}`;
+      return `{${fields.map(([name, field]) => `${JSON.stringify(name)}:${elementText(field)}`).join(",")}}`;
     }
   }
   const what = depth === 0 ? "is" : "holds";
   throw new CommandInputError(
-    `${place} ${what} ${kindOf(value)}, which cannot be converted to text: ${conversionHint(value)}`,
+    `${location} ${what} ${kindOf(value)}, which cannot be converted to text: ${conversionHint(value)}`,
   );
 }
 

@@ -6,7 +6,7 @@ import type { BatchLimits, BatchSource } from "../task-context.js";
 import type { TaskWatch } from "./call-watch.js";
 import type { CurrentCall } from "./current-call.js";
 
-export type CallRow = readonly [index: number, ...own: unknown[]];
+export type CallRow = readonly [index: number, ...callArgs: unknown[]];
 
 /** What the calls of a task have in common. */
 export interface QueueRules {
@@ -32,9 +32,9 @@ export class QueuedCall {
   #stored: { readonly value: unknown } | undefined;
   #isPrepared = false;
 
-  constructor([index, ...own]: CallRow, rules: QueueRules) {
+  constructor([index, ...callArgs]: CallRow, rules: QueueRules) {
     this.context = rules.contextOf(index);
-    this.callArgs = own;
+    this.callArgs = callArgs;
     this.#rules = rules;
   }
 
@@ -48,9 +48,10 @@ export class QueuedCall {
     if (this.#isPrepared) return;
     const { layout, shared, declared, watch } = this.#rules;
     this.inputs = assembleArguments(layout, [...this.callArgs, ...shared]);
-    const place = { inputs: this.inputs, facts: this.context };
-    this.checkOutputs = declared && watchDeclared(declared, { ...place, folder: declared.folder });
-    this.context.files = watch?.begin(this.context.taskId, place, this.callArgs);
+    const pathContext = { inputs: this.inputs, facts: this.context };
+    this.checkOutputs =
+      declared && watchDeclared(declared, { ...pathContext, folder: declared.folder });
+    this.context.files = watch?.begin(this.context.taskId, pathContext, this.callArgs);
     this.#isPrepared = true;
   }
 }

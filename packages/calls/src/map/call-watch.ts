@@ -86,14 +86,14 @@ export class TaskWatch {
     );
   }
 
-  #pathsOf(call: CallPathContext, own: readonly unknown[]): Set<string> {
+  #pathsOf(call: CallPathContext, callFiles: readonly unknown[]): Set<string> {
     const { shared, command, needs } = this.#rules;
     const paths = new Set(shared);
     const line = command && commandLine(command, call);
-    const { values = command ? [] : own, folder = call.folder } = line ?? {};
+    const { values = command ? [] : callFiles, folder = call.folder } = line ?? {};
     // Watch missing paths too, because they may be outputs.
-    const isThere = (path: string) => paths.add(path) && statOf(path) !== undefined;
-    for (const value of values) filesNamedBy(value, folder, isThere);
+    const exists = (path: string) => paths.add(path) && statOf(path) !== undefined;
+    for (const value of values) filesNamedBy(value, folder, exists);
     const ofCommand = line ? fillPatterns(command?.files?.needs ?? [], { ...call, folder }) : [];
     for (const { path } of [...ofCommand, ...fillPatterns(needs, call)]) paths.add(path);
     return paths;
@@ -165,9 +165,11 @@ export class CallWatch implements CallFiles {
    */
   startInBatch(files: Set<string>): boolean {
     const snapshot = this.#before ?? this.#takeSnapshot();
-    const own = [...snapshot].flatMap(([path, stamp]) => (typeof stamp === "object" ? path : []));
-    if (own.some((path) => files.has(path))) return false;
-    for (const path of own) files.add(path);
+    const callFiles = [...snapshot].flatMap(([path, stamp]) =>
+      typeof stamp === "object" ? path : [],
+    );
+    if (callFiles.some((path) => files.has(path))) return false;
+    for (const path of callFiles) files.add(path);
     this.start(snapshot);
     return true;
   }
@@ -200,17 +202,17 @@ export class CallWatch implements CallFiles {
       ? nativeFiles(records, this.#rules)
       : { ...noNativeFiles, gaps: [observationOff] };
     this.#isFullyObserved = files.gaps.length === 0;
-    const own = files.wrote.filter((path) => !logs.includes(path));
+    const callFiles = files.wrote.filter((path) => !logs.includes(path));
     this.#reported = nonEmpty({
       reads: [...files.reads, ...files.rewritten],
-      wrote: [...new Set([...own, ...logs.filter((path) => !path.startsWith("/dev/"))])],
+      wrote: [...new Set([...callFiles, ...logs.filter((path) => !path.startsWith("/dev/"))])],
       changed: files.fresh,
       gaps: this.#task.newGaps(files.gaps),
     });
     // A first attempt without any file needs no record.
     const isRecorded = this.#rules.replaces || Object.keys(this.#reported).length > 0;
     if (isRecorded && this.#isFullyObserved) {
-      this.#reported = { ...this.#reported, fileCount: own.length };
+      this.#reported = { ...this.#reported, fileCount: callFiles.length };
     }
   }
 

@@ -11,7 +11,7 @@ type Caches = NonNullable<ObservedFiles["caches"]>;
 /** The argument values that distinguish a call from the others, as strings. */
 type InputTexts = ReadonlySet<string>;
 
-function inputTexts(own: readonly unknown[]): InputTexts {
+function inputTexts(callArgs: readonly unknown[]): InputTexts {
   const texts = new Set<string>();
   const add = (value: unknown, depth: number): void => {
     const isNumber = typeof value === "number" || typeof value === "bigint" || isWholeFloat(value);
@@ -22,7 +22,7 @@ function inputTexts(own: readonly unknown[]): InputTexts {
       for (const inner of Object.values(keys)) add(inner, depth + 1);
     }
   };
-  for (const value of own) add(value, 0);
+  for (const value of callArgs) add(value, 0);
   return texts;
 }
 
@@ -99,9 +99,13 @@ export class PersistentFiles {
   }
 
   /** Records the files that a call has opened, and returns all the files that it depends on. */
-  addCall(opened: readonly FileRead[], own: readonly unknown[], caches: Caches = []): CountedFiles {
+  addCall(
+    opened: readonly FileRead[],
+    callArgs: readonly unknown[],
+    caches: Caches = [],
+  ): CountedFiles {
     if (opened.length === 0 && this.#named.size === 0) return { reads: [], persistent: [] };
-    const texts = inputTexts(own);
+    const texts = inputTexts(callArgs);
     const files = opened.map((read) => this.#namedFile(read, texts));
     const paths = new Set(opened.map(([path]) => path));
     const earlier = [...texts]
@@ -135,12 +139,12 @@ export class PersistentFiles {
     opened: readonly FileRead[],
     inherited: readonly FileRead[],
   ): FileRead[] {
-    const held = getOrInsert(this.#cached, id, () => new Map<string, FileRead>());
-    const isExplained = hits <= inherited.filter(([path]) => held.has(path)).length;
-    const doubtful = isExplained ? [] : [...held.values()];
-    if (!isExplained) held.clear();
+    const cachedFiles = getOrInsert(this.#cached, id, () => new Map<string, FileRead>());
+    const isExplained = hits <= inherited.filter(([path]) => cachedFiles.has(path)).length;
+    const doubtful = isExplained ? [] : [...cachedFiles.values()];
+    if (!isExplained) cachedFiles.clear();
     const added = new Set(paths);
-    for (const read of opened) if (added.has(read[0])) held.set(read[0], read);
+    for (const read of opened) if (added.has(read[0])) cachedFiles.set(read[0], read);
     return doubtful;
   }
 
@@ -149,8 +153,9 @@ export class PersistentFiles {
     const near = path.startsWith(`${this.#cwd}/`) ? path.slice(this.#cwd.length + 1) : path;
     const values = [...texts].filter((text) => {
       // Strip the extension, so that the digit in `.h5` or `.mp3` does not match an input.
-      const place = text.includes(".") || text.startsWith("/") ? near : near.replace(/\.\w+$/, "");
-      return names(text.startsWith("/") ? path : place, text);
+      const location =
+        text.includes(".") || text.startsWith("/") ? near : near.replace(/\.\w+$/, "");
+      return names(text.startsWith("/") ? path : location, text);
     });
     return { read, values };
   }

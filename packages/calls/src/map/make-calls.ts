@@ -158,9 +158,9 @@ class TaskCalls {
         new CurrentCall(context, { index, attempt, timeLimitMs, mayHoldArrays }),
       remaining: () => this.#remaining(),
     });
-    const where = callLocation();
+    const location = callLocation();
     this.report = {
-      where,
+      where: location,
       durationsMs: [],
       usages: [],
       values: [],
@@ -322,11 +322,11 @@ class TaskCalls {
     const { failures, values } = this.report;
     // A program's error already includes the end of its output, so do not repeat it.
     const { errorTail } = (error ?? {}) as { errorTail?: string };
-    const own = errorTail && logTail.trimEnd().endsWith(errorTail) ? "" : logTail;
+    const uniqueTail = errorTail && logTail.trimEnd().endsWith(errorTail) ? "" : logTail;
     failures.push({
       at: values.length,
       error: this.#hold(encodeError(error).frames),
-      logTail: own,
+      logTail: uniqueTail,
     });
   }
 

@@ -134,12 +134,12 @@ class CallFiles {
     const left = [...this.#outputs].filter((path) => entryAt(path) !== undefined);
     // The removal of a folder is recorded, but not its creation.
     const folders = new Set([...this.#written].flatMap(ancestorsOf));
-    const gone = [...this.#removed].filter(
+    const deleted = [...this.#removed].filter(
       (path) => !this.#written.has(path) && !folders.has(path) && this.#isUsers(path),
     );
     const listed = (files: Map<string, FileStats>) =>
       [...files].map(([path, stats]) => ({ path, stats }));
-    const writes = [...new Set([...left, ...gone, ...rewritten.keys()])];
+    const writes = [...new Set([...left, ...deleted, ...rewritten.keys()])];
     return { reads: listed(reads), rewritten: listed(rewritten), writes };
   }
 

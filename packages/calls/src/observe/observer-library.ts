@@ -67,18 +67,18 @@ function findLibrary(): ObserverLibrary | string {
   // TMPDIR comes late, because it may be on a shared file system, and scripts empty it.
   const places = new Set(["/tmp", "/dev/shm", tmpdir()]);
   const name = libraryName();
-  let why = "there is no temporary folder for the library";
-  for (const place of places) {
-    const folder = privateFolderIn(place);
+  let reason = "there is no temporary folder for the library";
+  for (const location of places) {
+    const folder = privateFolderIn(location);
     if (folder === undefined) continue;
     const library = { path: join(folder, name), folder };
     const failure = existsSync(library.path) ? undefined : provide(library.path, name);
     removeAbandonedRecords(folder);
     // The next place may work if this one is full, or mounted `noexec`.
     if (failure === undefined && orElse(() => loads(library), false)) return library;
-    why = failure ?? "the library does not load";
+    reason = failure ?? "the library does not load";
   }
-  return why;
+  return reason;
 }
 
 const sourceFile = (name: string): string =>
@@ -103,8 +103,8 @@ function isPrivate(folder: string): boolean {
   return found.uid === process.geteuid?.() && (found.mode & 0o077) === 0;
 }
 
-function privateFolderIn(place: string): string | undefined {
-  const folder = resolve(place, `acme-observe-${process.geteuid?.()}`);
+function privateFolderIn(location: string): string | undefined {
+  const folder = resolve(location, `acme-observe-${process.geteuid?.()}`);
   // LD_PRELOAD has no way to quote these characters.
   if (/[\s:$]/.test(folder)) return undefined;
   orElse(() => mkdirSync(folder, { mode: 0o700 }), undefined);

@@ -36,13 +36,13 @@ export interface SpareSpec {
 /** Builds the request that the Python process receives for one call. */
 export function pythonCall(spec: PythonSpec, inputs: readonly unknown[], context: ProgramContext) {
   const last = inputs.at(-1);
-  const own = last instanceof KeywordArguments ? last.entries : undefined;
-  const given = own === undefined ? inputs : inputs.slice(0, -1);
+  const callKeywords = last instanceof KeywordArguments ? last.entries : undefined;
+  const given = callKeywords === undefined ? inputs : inputs.slice(0, -1);
   // For a pickled function, the last input refers to the pickled arguments, and the other inputs are only
   // labels.
   const args = "pickled" in spec.served ? given.slice(-1) : given;
   const environment = callEnvironment(context);
-  const keywords = { ...spec.keywords, ...own };
+  const keywords = { ...spec.keywords, ...callKeywords };
   return { args, keywords, environment, holdsArrays: context.holdArrays !== undefined };
 }
 

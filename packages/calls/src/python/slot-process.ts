@@ -58,9 +58,9 @@ async function withNewProcess<T>(spec: PythonSpec, context: ProgramContext, use:
   const startMs = performance.now();
   // Wait for the previous process to release its memory, GPU and open files.
   await retiring.get(spec.id);
-  for (const kept of [...idle.values()].reverse()) {
-    if (kept.isIdleFor(spec) && (await kept.passOn(spec, context, startMs)))
-      return kept.use(context, use);
+  for (const candidate of [...idle.values()].reverse()) {
+    if (candidate.isIdleFor(spec) && (await candidate.passOn(spec, context, startMs)))
+      return candidate.use(context, use);
   }
   const candidate = spare;
   spare = undefined;
@@ -293,13 +293,13 @@ class SlotProcess implements ObservedProcess {
   async #afterUse(signal: AbortSignal): Promise<void> {
     this.#python.release();
     const { batch } = this.#context;
-    const isOver = !this.#isLoaded || this.#python.hasEnded || signal.aborted;
-    const isAhead = !isOver && this.#python.hasMoreAnswers;
+    const hasEnded = !this.#isLoaded || this.#python.hasEnded || signal.aborted;
+    const isAhead = !hasEnded && this.#python.hasMoreAnswers;
     if (batch !== undefined) {
       batch.stop = isAhead ? this.#stopBatch : undefined;
-      batch.wasCutShort ||= isOver;
+      batch.wasCutShort ||= hasEnded;
     }
-    if (isOver) await this.#end();
+    if (hasEnded) await this.#end();
     else if (isAhead) idle.set(this.#spec.id, this);
     else if (this.#mustRetire) this.#retire();
     else this.#returnToPool();
@@ -440,13 +440,13 @@ class SlotProcess implements ObservedProcess {
     // A spare has nothing to finish.
     if (this.#preparing !== undefined) this.#python.kill();
     return this.#end(async () => {
-      const late = setTimeout(() => {
+      const timer = setTimeout(() => {
         if (this.#python.hasEnded) return;
         this.#context.write?.("acme: Python did not exit within the grace period and was killed\n");
         this.#python.kill();
       }, this.#graceMs);
       await this.#group?.finish(this.#python.ended);
-      clearTimeout(late);
+      clearTimeout(timer);
     });
   }
 

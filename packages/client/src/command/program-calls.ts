@@ -93,9 +93,9 @@ function rejectSharedLog(log: Template, cwd: Template, calls: MapCalls): void {
   if (areNumbered && places.some(isOwn)) return;
   const written = templateText(log);
   const better = written.replace(/(\.[^./{}]*)?$/, areNumbered ? ".{taskId}$1" : ".{0}$1");
-  const refuse = (who: string) => {
+  const refuse = (label: string) => {
     throw new ArgumentError(
-      `${who} write the log ${written} at once, and output would be lost: put a per-call ` +
+      `${label} write the log ${written} at once, and output would be lost: put a per-call ` +
         `placeholder in its name, as in ${better}`,
     );
   };

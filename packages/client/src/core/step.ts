@@ -162,7 +162,7 @@ function onDesired(turn: Turn, keys: readonly TaskKey[]): void {
 }
 
 function onReleased(turn: Turn, keys: readonly TaskKey[]): void {
-  const gone: TaskKey[] = [];
+  const releasedKeys: TaskKey[] = [];
   for (const key of keys) {
     const entry = turn.state.futures.get(key);
     assert(entry !== undefined, `released a key that nobody desires: ${key}`);
@@ -172,11 +172,11 @@ function onReleased(turn: Turn, keys: readonly TaskKey[]): void {
     turn.state.gatherAtMs.delete(key);
     if (entry.origin !== null) setOrigin(turn.state, entry, null);
     // Cancelled keys need no release message, because the scheduler has already released them.
-    if (entry.status !== "cancelled") gone.push(key);
+    if (entry.status !== "cancelled") releasedKeys.push(key);
   }
   const { link, closed, queuedReleases } = turn.state;
-  if (link === null && !closed) for (const key of gone) queuedReleases.push(key);
-  sendKeys(turn, "client-releases-keys", gone);
+  if (link === null && !closed) for (const key of releasedKeys) queuedReleases.push(key);
+  sendKeys(turn, "client-releases-keys", releasedKeys);
 }
 
 function onCancelled(turn: Turn, keys: readonly TaskKey[], force: boolean): void {
@@ -214,8 +214,8 @@ function markCancelled(turn: Turn, keys: Iterable<TaskKey>, reason: string, mess
 function sendCancelled(turn: Turn, keys: readonly TaskKey[], force: boolean): void {
   const most = clientLimits.keysPerMessage;
   for (let end = keys.length; end > 0; end -= most) {
-    const some = keys.slice(Math.max(0, end - most), end).map(wireKey);
-    turn.out.toScheduler.push({ op: "cancel-keys", keys: some, force });
+    const chunk = keys.slice(Math.max(0, end - most), end).map(wireKey);
+    turn.out.toScheduler.push({ op: "cancel-keys", keys: chunk, force });
   }
 }
 

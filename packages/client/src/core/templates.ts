@@ -16,10 +16,10 @@ export function addTemplates(state: ClientState, graph: NativeGraph): NativeGrap
   if (!graph.templates.some(isLarge)) return graph;
   const templates = graph.templates.map((template) => {
     if (!isLarge(template)) return template;
-    const kept = state.templates.get(template.id) ?? { body: template.body, graphs: 0, tasks: 0 };
-    kept.graphs += 1;
-    state.templates.set(template.id, kept);
-    return { ...template, body: kept.body };
+    const cached = state.templates.get(template.id) ?? { body: template.body, graphs: 0, tasks: 0 };
+    cached.graphs += 1;
+    state.templates.set(template.id, cached);
+    return { ...template, body: cached.body };
   });
   return { ...graph, templates };
 }
@@ -27,8 +27,8 @@ export function addTemplates(state: ClientState, graph: NativeGraph): NativeGrap
 /** Releases the templates of a graph that is being dropped. */
 export function dropTemplates(state: ClientState, { templates }: NativeGraph): void {
   for (const template of templates) {
-    const kept = isLarge(template) ? state.templates.get(template.id) : undefined;
-    if (kept !== undefined && --kept.graphs === 0) state.templates.delete(template.id);
+    const cached = isLarge(template) ? state.templates.get(template.id) : undefined;
+    if (cached !== undefined && --cached.graphs === 0) state.templates.delete(template.id);
   }
 }
 
@@ -44,14 +44,16 @@ export function omitSentTemplates(
   graph: NativeGraph,
   reusable: ReadonlySet<string>,
 ): NativeGraph {
-  const kept = graph.templates.map(({ id }) => (reusable.has(id) ? state.templates.get(id) : null));
+  const cached = graph.templates.map(({ id }) =>
+    reusable.has(id) ? state.templates.get(id) : null,
+  );
   const templates = graph.templates.map((one, at) =>
-    kept[at]?.tasks ? { ...one, body: null } : one,
+    cached[at]?.tasks ? { ...one, body: null } : one,
   );
   const { template_of: of } = graph;
   for (const [at, key] of graph.keys.entries()) {
     const entry = state.futures.get(taskKey(key));
-    const template = kept[typeof of === "number" ? of : (of[at] as number)];
+    const template = cached[typeof of === "number" ? of : (of[at] as number)];
     if (entry === undefined || !template) continue;
     entry.template = template;
     template.tasks += 1;

@@ -54,17 +54,17 @@ export async function packWhenNamed<C extends CallsToPack>(
   attempt: (calls: C, context: PackContext) => PackingAttempt | Promise<PackingAttempt>,
 ): Promise<PackedCalls> {
   let { snapshot } = context;
-  let taken = calls;
+  let current = calls;
   const name = (value: RemoteValue) => {
     const named = context.name(value);
     if (typeof named !== "string" && snapshot === undefined) {
       snapshot = new Snapshot((each) => each instanceof RemoteValue);
-      taken = snapshot.take(taken);
+      current = snapshot.take(current);
     }
     return named;
   };
   for (;;) {
-    const { waitFor, ...packed } = await attempt(taken, { ...context, name, snapshot });
+    const { waitFor, ...packed } = await attempt(current, { ...context, name, snapshot });
     if (waitFor.length === 0) return packed;
     await Promise.all(waitFor);
   }
@@ -78,7 +78,8 @@ async function packOnce(calls: CallsToPack, context: PackContext): Promise<Packi
     templateOf(calls, context),
   ]);
   const warnings = [...template.warnings];
-  for (const own of packedArgs) if (own.warnings.length > 0) warnings.push(...own.warnings);
+  for (const packed of packedArgs)
+    if (packed.warnings.length > 0) warnings.push(...packed.warnings);
   return { template, packedArgs, warnings, waitFor: [...names.waitFor, ...waitFor] };
 }
 

@@ -132,8 +132,8 @@ export function withCopiedBuffers<V extends PackedValue>(values: readonly V[]): 
   const copies = new StretchMap<Uint8Array>();
   return values.map((value) => {
     if (value.frames.length === 1) return value;
-    const copied = value.frames.map((frame, place) =>
-      place === 0 ? frame : copies.getOrCreate(frame, () => copyOf(frame)),
+    const copied = value.frames.map((frame, frameIndex) =>
+      frameIndex === 0 ? frame : copies.getOrCreate(frame, () => copyOf(frame)),
     );
     return { ...value, frames: copied };
   });

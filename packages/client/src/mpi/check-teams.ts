@@ -18,10 +18,10 @@ export async function checkTeams(session: Session, ranks: number | undefined): P
     );
     const largest = Math.max(0, ...sizes);
     if (workers.length === 0 || largest >= ranks) return;
-    const there = largest === 0 ? "there is none" : `the largest has ${largest}`;
+    const availableText = largest === 0 ? "there is none" : `the largest has ${largest}`;
     session.warnOnce(
       "no-team",
-      `calls on ${ranks} ranks wait for a team of as many MPI processes, and ${there}: start an MPICluster, ` +
+      `calls on ${ranks} ranks wait for a team of as many MPI processes, and ${availableText}: start an MPICluster, ` +
         "and connect this client to it",
     );
   } catch (error) {

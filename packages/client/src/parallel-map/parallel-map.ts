@@ -104,9 +104,9 @@ export class ParallelMap<const A extends readonly unknown[], R> {
     }
     const [first] = args;
     this.#fn = fn as (...args: never[]) => unknown;
-    const made = first instanceof PrebuiltInputs ? first : undefined;
-    this.#earlier = made?.earlier;
-    this.#inputs = made?.build() ?? zipInputs(this.#fn, args);
+    const prebuilt = first instanceof PrebuiltInputs ? first : undefined;
+    this.#earlier = prebuilt?.earlier;
+    this.#inputs = prebuilt?.build() ?? zipInputs(this.#fn, args);
   }
 
   /**
@@ -207,7 +207,7 @@ export class ParallelMap<const A extends readonly unknown[], R> {
   ): ParallelMap<A, R> {
     const Made = ParallelMap as unknown as new (
       fn: unknown,
-      made: PrebuiltInputs,
+      prebuilt: PrebuiltInputs,
     ) => ParallelMap<A, R>;
     return new Made(fn, new PrebuiltInputs(make, earlier));
   }
@@ -275,16 +275,16 @@ export class ParallelMap<const A extends readonly unknown[], R> {
     }
     const results: unknown[] = [];
     // Failed calls have null as their path, since JSON and other languages have no undefined.
-    const nothing = options.output === "memory" ? undefined : null;
-    const place = (index: number, result: unknown) => {
-      while (results.length < index) results.push(nothing);
+    const emptyResult = options.output === "memory" ? undefined : null;
+    const location = (index: number, result: unknown) => {
+      while (results.length < index) results.push(emptyResult);
       results[index] = result;
     };
     try {
       for await (const call of run) {
-        if (call.status === "failed") place(call.index, nothing);
-        else if ("path" in call) place(call.index, call.path);
-        else place(call.index, "value" in call ? call.value : undefined);
+        if (call.status === "failed") location(call.index, emptyResult);
+        else if ("path" in call) location(call.index, call.path);
+        else location(call.index, "value" in call ? call.value : undefined);
       }
     } catch (error) {
       throw error instanceof MapError ? error.withPartial(results) : error;
@@ -396,19 +396,19 @@ export class ParallelMap<const A extends readonly unknown[], R> {
   }
 
   /** Builds the map's definition from a snapshot of its current inputs and options. */
-  #plan(given: WithPerCall<ComputeMapOptions>, place?: ResumeContext) {
+  #plan(given: WithPerCall<ComputeMapOptions>, location?: ResumeContext) {
     const fn = this.#fn;
-    const taken = snapshotInputs(fn, this.#inputs);
+    const snapshot = snapshotInputs(fn, this.#inputs);
     const resumed =
-      this.#earlier && resumedOptions(this.#earlier.options, given, place, taken.requests);
+      this.#earlier && resumedOptions(this.#earlier.options, given, location, snapshot.requests);
     let split: ReturnType<typeof splitPerCall>;
     try {
-      split = splitPerCall(resumed?.options ?? given, taken);
+      split = splitPerCall(resumed?.options ?? given, snapshot);
     } catch (error) {
       throw adaptErrorToFrontend(error, given.advice);
     }
     const { options, requests } = split;
-    const inputs = { ...taken, requests };
+    const inputs = { ...snapshot, requests };
     const { client, signal, onProgress, ...data } = options;
     // Cached, since each job size may request the estimate.
     let estimate: Promise<MapEstimate> | undefined;

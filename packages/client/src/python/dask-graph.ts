@@ -37,17 +37,17 @@ interface Options {
 /** Returns each task's options as JSON. An intermediate task takes the options of a dependent. */
 function groupsOf(graph: NativeGraph): string[] {
   const count = graph.keys.length;
-  const own = graph.keys.map((_, index) => JSON.stringify(optionsOf(graph, index)));
-  if (new Set(own).size <= 1 || graph.desired === "all") return own;
+  const perTask = graph.keys.map((_, index) => JSON.stringify(optionsOf(graph, index)));
+  if (new Set(perTask).size <= 1 || graph.desired === "all") return perTask;
   const desired = new Set(graph.desired);
   const needs = dependenciesOf(graph);
   // Iterate backwards, because tasks come after their dependencies.
   for (let index = count - 1; index >= 0; index--) {
     for (const need of needs(index)) {
-      if (need < count && !desired.has(need)) own[need] = own[index] as string;
+      if (need < count && !desired.has(need)) perTask[need] = perTask[index] as string;
     }
   }
-  return own;
+  return perTask;
 }
 
 function optionsOf(graph: NativeGraph, index: number): Options {
@@ -73,11 +73,11 @@ function dependenciesOf(graph: NativeGraph): (index: number) => readonly number[
   return (index) => {
     const of = graph.template_of;
     const template = graph.templates[typeof of === "number" ? of : (of[index] as number)];
-    const own =
+    const perTask =
       offsets === undefined || indices === undefined
         ? []
         : indices.subarray(offsets[index], offsets[index + 1]);
-    return [...(template?.dependencies ?? []), ...own];
+    return [...(template?.dependencies ?? []), ...perTask];
   };
 }
 
@@ -131,9 +131,9 @@ function specOf(graph: NativeGraph, index: number): PickleNode {
   const offsets = new Uint32Array((items.frames[2 * slab] as Uint8Array).slice().buffer);
   const at = index % per;
   const item = (items.frames[2 * slab + 1] as Uint8Array).subarray(offsets[at], offsets[at + 1]);
-  const own = (bufferOf.get(index) ?? []).map((one) => buffers?.frames[one] as Uint8Array);
+  const perTask = (bufferOf.get(index) ?? []).map((one) => buffers?.frames[one] as Uint8Array);
   const pickle = Buffer.concat([head as Uint8Array, item, tail as Uint8Array]);
-  const memory = [...common, ...own];
+  const memory = [...common, ...perTask];
   if (memory.length === 0) return pyCall("pickle", "loads", pickle);
   const header = new Map<PickleNode, PickleNode>([
     ["serializer", "pickle"],

@@ -75,10 +75,10 @@ export async function findInterpreter(
   }
   const path = pathOf(given);
   if (path === undefined && mayBeRemote) return { executable: given === true ? "python3" : given };
-  const refuse = (why: string, cause?: unknown) =>
+  const refuse = (reason: string, cause?: unknown) =>
     new ArgumentError(
       (spell) =>
-        `${why}: activate an environment with Python 3.${oldestMinor} or newer, or name its ` +
+        `${reason}: activate an environment with Python 3.${oldestMinor} or newer, or name its ` +
         `interpreter with ${spell("python")}`,
       { cause },
     );
@@ -120,8 +120,8 @@ function usualInterpreters(): string[] {
   const { VIRTUAL_ENV, CONDA_PREFIX } = process.env;
   const onPath = ["python3", "python"];
   if (VIRTUAL_ENV) return [join(VIRTUAL_ENV, "bin", "python"), ...onPath];
-  const own = CONDA_PREFIX ? undefined : wheelInterpreter();
-  return own === undefined ? onPath : [own, ...onPath];
+  const wheelPython = CONDA_PREFIX ? undefined : wheelInterpreter();
+  return wheelPython === undefined ? onPath : [wheelPython, ...onPath];
 }
 
 /** Lists a command's possible paths. Symlinks are kept, because the path selects the virtual environment. */

@@ -36,8 +36,8 @@ class SourceReference extends RemoteValue {
 export const pythonPacker = (info: PythonFunctionInfo): Packer => ({
   pack(calls, context) {
     const target = (names: ReferenceNames) => names.refOf(new SourceReference(info)) as string;
-    return packWhenNamed({ ...calls, keywords: info.keywords }, context, (taken, attempt) =>
-      pickle({ ...taken, target, lang: "py" }, attempt),
+    return packWhenNamed({ ...calls, keywords: info.keywords }, context, (snapshot, attempt) =>
+      pickle({ ...snapshot, target, lang: "py" }, attempt),
     );
   },
   mpiUnsupportedReason: () => "ranks is for functions of JavaScript: Python has mpi4py of its own",
@@ -55,12 +55,12 @@ function pickle(calls: CallsToPickle, context: PackContext): PackingAttempt {
   const writer = new CallWriter({ target: target(names), shared, keywords }, names.refOf);
   const packedArgs = callArgs.map((args) => writer.item(args));
   const waitFor = [...names.waitFor];
-  const own = <V extends PackedValue>(values: readonly V[]) =>
+  const copyIfDeferred = <V extends PackedValue>(values: readonly V[]) =>
     waitFor.length > 0 ? values : withCopiedBuffers(values);
-  const [template] = own([{ ...writer.template, name: fn.name, lang }]);
+  const [template] = copyIfDeferred([{ ...writer.template, name: fn.name, lang }]);
   return {
     template: template as PackedTemplate,
-    packedArgs: own(packedArgs),
+    packedArgs: copyIfDeferred(packedArgs),
     warnings: [],
     waitFor,
   };
@@ -81,7 +81,7 @@ export const packByName: Pack = async (calls, context) => {
     );
   }
   const target = () => jsCallable({ module: named.url, export: named.name });
-  return packWhenNamed(calls, context, (taken, attempt) =>
-    pickle({ ...taken, target, keywords: {}, lang: "js" }, attempt),
+  return packWhenNamed(calls, context, (snapshot, attempt) =>
+    pickle({ ...snapshot, target, keywords: {}, lang: "js" }, attempt),
   );
 };

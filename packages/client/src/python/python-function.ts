@@ -64,11 +64,11 @@ export const modulesOf = new WeakMap<PythonTarget, readonly UsersModule[]>();
 export function pythonFromText<F extends AnyFunction = UntypedFunction>(
   source: PythonSource,
   path?: string,
-  place?: string,
+  location?: string,
 ): PythonFunction<F> {
   const target = { type: "source", source } as const;
   if (path !== undefined) files.set(target, path);
-  if (place !== undefined) displayPaths.set(target, place);
+  if (location !== undefined) displayPaths.set(target, location);
   return functionOf<F>({ target, keywords: {} });
 }
 
@@ -89,29 +89,35 @@ const dottedName = new RegExp(`^${identifier}(\\.${identifier})*$`);
  * await client.submit(norm.with({ ord: 1 }), [Float64Array.of(3, 4)]).result(); // 7
  * ```
  */
-export function python(where: string): PythonFunction;
+export function python(location: string): PythonFunction;
 /** Refers to a Python function, with an explicit TypeScript signature. */
-export function python<F extends AnyFunction>(where: string): PythonFunction<F>;
-export function python<F extends AnyFunction>(where: string): PythonFunction<F> {
-  expectKind(["the name of a Python function", where], "text", 'python("numpy.linalg:norm")');
-  const colon = where.lastIndexOf(":");
-  const place = where.slice(0, colon);
-  const name = where.slice(colon + 1);
+export function python<F extends AnyFunction>(location: string): PythonFunction<F>;
+export function python<F extends AnyFunction>(locationText: string): PythonFunction<F> {
+  expectKind(
+    ["the name of a Python function", locationText],
+    "text",
+    'python("numpy.linalg:norm")',
+  );
+  const colon = locationText.lastIndexOf(":");
+  const location = locationText.slice(0, colon);
+  const name = locationText.slice(colon + 1);
   if (colon < 1 || !dottedName.test(name)) {
     throw new ArgumentError(
-      `${JSON.stringify(where)} names no Python function: write "module:function", ` +
+      `${JSON.stringify(locationText)} names no Python function: write "module:function", ` +
         'or "./file.py:function"',
     );
   }
-  if (/[/\\]|\.py$/.test(place)) {
-    const path = place.startsWith("file:") ? fileURLToPath(place) : place;
-    const source = { text: readSource(path), filename: basename(place), name };
-    return pythonFromText<F>(source, resolve(path), place);
+  if (/[/\\]|\.py$/.test(location)) {
+    const path = location.startsWith("file:") ? fileURLToPath(location) : location;
+    const source = { text: readSource(path), filename: basename(location), name };
+    return pythonFromText<F>(source, resolve(path), location);
   }
-  if (!dottedName.test(place)) {
-    throw new ArgumentError(`${JSON.stringify(place)} is neither a Python module nor a .py file`);
+  if (!dottedName.test(location)) {
+    throw new ArgumentError(
+      `${JSON.stringify(location)} is neither a Python module nor a .py file`,
+    );
   }
-  return functionOf<F>({ target: { type: "module", module: place, name }, keywords: {} });
+  return functionOf<F>({ target: { type: "module", module: location, name }, keywords: {} });
 }
 
 /**

@@ -44,12 +44,12 @@ export class SessionSources {
     this.#timer ??= setInterval(() => this.#dropUnused(), clientLimits.pythonSourcesMs).unref();
     // Keyword arguments are sent with the calls, so they are not part of the cache key.
     const known = this.#keys.get(info.rules ?? info.target);
-    const held = known === undefined ? undefined : this.#cached.get(known);
-    if (known === undefined || held === undefined || !this.#isOnCluster(held)) {
+    const cached = known === undefined ? undefined : this.#cached.get(known);
+    if (known === undefined || cached === undefined || !this.#isOnCluster(cached)) {
       return this.#send(info);
     }
     this.#cached.delete(known);
-    this.#cached.set(known, held);
+    this.#cached.set(known, cached);
     return known;
   }
 
@@ -92,9 +92,9 @@ export class SessionSources {
     return key;
   }
 
-  #hold(key: TaskKey, held: CachedSource): void {
+  #hold(key: TaskKey, cached: CachedSource): void {
     const before = this.#cached.get(key)?.record ?? null;
-    this.#cached.set(key, held);
+    this.#cached.set(key, cached);
     if (before !== null) this.#owner.release(before);
     if (this.#cached.size <= clientLimits.pythonSources) return;
     const [oldest, forgotten] = this.#cached.entries().next().value as [TaskKey, CachedSource];

@@ -86,9 +86,9 @@ export class Queue<T extends SharedValue | Future = SharedValue | Future> extend
 
   #recordDecoder(session: Session): (record: unknown) => T {
     const { name } = this;
-    const taken = ({ key }: { key: WireKey }) =>
+    const confirm = ({ key }: { key: WireKey }) =>
       session.say({ op: "queue-future-release", name, key });
-    return (record) => openRecord(session, record, taken) as T;
+    return (record) => openRecord(session, record, confirm) as T;
   }
 
   #request(request: SchedulerCall, options?: WaitOptions): Promise<unknown> {

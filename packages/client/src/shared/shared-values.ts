@@ -98,7 +98,7 @@ export abstract class Shared {
     const { signal, timeoutMs } = options;
     const session = await this.connected();
     const endMs = performance.now() + (timeoutMs ?? Number.POSITIVE_INFINITY);
-    const ending = () => answeredBy(endMs, signal);
+    const deadline = () => answeredBy(endMs, signal);
     const what = `${request.op} of ${this.name}`;
     const closings = this.#closings;
     // A request that times out in the local queue is still sent, with a timeout of zero, because the
@@ -109,10 +109,10 @@ export abstract class Shared {
       // A queued request must not recreate an object that was closed in the meantime.
       const isWanted = introduction !== undefined && closings === this.#closings;
       if (isWanted)
-        await withDeadline(this.#introduce(session, introduction), () => what, ending());
+        await withDeadline(this.#introduce(session, introduction), () => what, deadline());
       const timeout = timeoutMs && Math.max(0, endMs - performance.now()) / 1000;
-      const how = { ...ending(), withdraw: withdrawableOps.has(request.op) };
-      return session.call({ name: this.name, timeout, ...request }, how, mayWait);
+      const callOptions = { ...deadline(), withdraw: withdrawableOps.has(request.op) };
+      return session.call({ name: this.name, timeout, ...request }, callOptions, mayWait);
     };
     try {
       // Retry after each reconnect.
@@ -200,19 +200,19 @@ function toPlainData(value: unknown): unknown {
 }
 
 /**
- * Returns the value or future in a reply. For a future, calls `taken` once this client holds its own
+ * Returns the value or future in a reply. For a future, calls `confirm` once this client holds its own
  * reference to the key.
  */
 export function openRecord(
   session: Session,
   record: unknown,
-  taken: (fields: { key: WireKey; token: string }) => void,
+  confirm: (fields: { key: WireKey; token: string }) => void,
 ): unknown {
   const fields = record as ReadonlyMap<string, unknown>;
   if (fields.get("type") !== "Future") return toPlainData(fields.get("value"));
   const key = fields.get("value") as WireKey;
   const submission = Submission.ofRecords(session.desire([taskKey(key)]));
-  taken({ key, token: String(fields.get("token") ?? "") });
+  confirm({ key, token: String(fields.get("token") ?? "") });
   return new Future(session, submission, 0);
 }
 
@@ -251,8 +251,8 @@ export class Variable<T extends SharedValue | Future = SharedValue | Future> ext
     const { name } = this;
     const session = await this.connected();
     const record = await this.ask({ op: "variable_get", client: session.id }, options);
-    return openRecord(session, record, (taken) => {
-      session.say({ op: "variable-future-received-confirm", name, ...taken });
+    return openRecord(session, record, (confirm) => {
+      session.say({ op: "variable-future-received-confirm", name, ...confirm });
     }) as T;
   }
 

@@ -78,8 +78,8 @@ export class FutureRecord {
     return isFirst;
   }
 
-  removeWaiters(isGone: (waiter: ValueWaiter) => boolean): void {
-    const left = this.#waiters.filter((waiter) => !isGone(waiter));
+  removeWaiters(isMissing: (waiter: ValueWaiter) => boolean): void {
+    const left = this.#waiters.filter((waiter) => !isMissing(waiter));
     this.#waiters = left.length === 0 ? noWaiters : left;
   }
 

@@ -61,8 +61,8 @@ export class SchedulerLink {
     this.#stream = new Stream(connection, {
       onBatch: (batch) => this.#receive(batch),
       onClose: (info) => {
-        const why = `the connection ended: ${info.reason}`;
-        this.#newcomer?.registered.reject(new RegistrationError(contact.address, why));
+        const reason = `the connection ended: ${info.reason}`;
+        this.#newcomer?.registered.reject(new RegistrationError(contact.address, reason));
         this.#onUnregistered?.(false);
         this.#client?.onClose(info, this.#closeReason);
       },
@@ -72,15 +72,22 @@ export class SchedulerLink {
   /** @throws ConnectError, HandshakeError, RegistrationError */
   static async open(options: LinkOptions): Promise<SchedulerLink> {
     const { address, security, timeoutMs, signal } = options;
-    const kept = await SchedulerLink.#reuseIdle(options);
-    if (kept !== undefined) return kept;
+    const idle = await SchedulerLink.#reuseIdle(options);
+    if (idle !== undefined) return idle;
     const limits = { queuedBytes: clientLimits.queuedBytes };
     const connection = await connect(address, { security, limits, timeoutMs, signal, retry: true });
     const identity = await queryIdentity(connection, options);
     const link = new SchedulerLink({ address, security }, connection, identity);
-    const own = identity.isDask ? { versions: {} } : { ...acmeRegistration(), columns: true };
+    const extraFields = identity.isDask
+      ? { versions: {} }
+      : { ...acmeRegistration(), columns: true };
     await link.#register(options, timeoutMs, () =>
-      connection.send({ op: "register-client", client: options.client, reply: false, ...own }),
+      connection.send({
+        op: "register-client",
+        client: options.client,
+        reply: false,
+        ...extraFields,
+      }),
     );
     return link;
   }
@@ -88,9 +95,9 @@ export class SchedulerLink {
   /** Reuses the idle connection. Returns undefined on any failure, leaving a new connection to report it. */
   static async #reuseIdle(options: LinkOptions): Promise<SchedulerLink | undefined> {
     const { address, security, client } = options;
-    const kept = SchedulerLink.#idleLink;
-    if (kept === undefined || !options.isOfTask || options.signal?.aborted) return undefined;
-    const { link, timer } = kept;
+    const idle = SchedulerLink.#idleLink;
+    if (idle === undefined || !options.isOfTask || options.signal?.aborted) return undefined;
+    const { link, timer } = idle;
     if (!isDeepStrictEqual(link.#contact, { address, security })) return undefined;
     SchedulerLink.#idleLink = undefined;
     timer.clear();
@@ -183,11 +190,11 @@ export class SchedulerLink {
   }
 
   static #closeIdle(): void {
-    const kept = SchedulerLink.#idleLink;
-    if (kept === undefined) return;
+    const idle = SchedulerLink.#idleLink;
+    if (idle === undefined) return;
     SchedulerLink.#idleLink = undefined;
-    kept.timer.clear();
-    void kept.link.#stream.close({ reason: "the idle connection expired" });
+    idle.timer.clear();
+    void idle.link.#stream.close({ reason: "the idle connection expired" });
   }
 
   abort(reason: string): void {
@@ -207,8 +214,8 @@ export class SchedulerLink {
     if (typeof warning === "string" && !this.isDask) options.onWarning(warning);
     const error = reply?.get("error") || (reply?.get("status") === "error" && reply.get("message"));
     if (error || reply?.get("op") !== "stream-start") {
-      const why = error ? String(error) : "its answer is not stream-start";
-      registered.reject(new RegistrationError(address, why));
+      const reason = error ? String(error) : "its answer is not stream-start";
+      registered.reject(new RegistrationError(address, reason));
     } else {
       this.#client = options;
       registered.resolve();

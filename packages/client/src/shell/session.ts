@@ -106,8 +106,8 @@ export class Session {
     }
     const submittingTask =
       options.ownTask === undefined ? null : wireKey(options.ownTask as TaskKey);
-    const who = { client: this.id, submittingTask };
-    this.#loop = new StepLoop(who, (out) => this.#execute(out));
+    const identity = { client: this.id, submittingTask };
+    this.#loop = new StepLoop(identity, (out) => this.#execute(out));
     this.graphs = new GraphQueue(this.#loop, this);
     this.sources = new SessionSources(this);
   }
@@ -248,17 +248,17 @@ export class Session {
    * @param because - the error that waiters receive; a CancelledError by default
    */
   giveUp(records: readonly FutureRecord[], because: Error | null = null): void {
-    const alone: TaskKey[] = [];
+    const exclusiveKeys: TaskKey[] = [];
     for (const record of records) {
       if (record.isReleased || record.status === "cancelled") continue;
       record.givenUp = because;
       if (this.#records.isOnlyReference(record)) {
-        alone.push(record.key);
+        exclusiveKeys.push(record.key);
         continue;
       }
       this.release(record);
     }
-    if (alone.length > 0) this.cancel(alone, false);
+    if (exclusiveKeys.length > 0) this.cancel(exclusiveKeys, false);
   }
 
   /** Warns of the same thing only once, however many calls it concerns. */

@@ -14,8 +14,8 @@ import {
 type KeysEvent = Extract<ClientEvent, { type: "desired" | "released" | "wanted" }>["type"];
 
 export class StepLoop extends TurnLoop<ClientEvent, ClientOutbox> {
-  constructor(who: Parameters<typeof newState>[0], carryOut: (out: ClientOutbox) => void) {
-    const state = newState(who);
+  constructor(identity: Parameters<typeof newState>[0], execute: (out: ClientOutbox) => void) {
+    const state = newState(identity);
     const validates = process.env.ACME_VALIDATE === "1";
     super({
       step: (events, nowMs) => {
@@ -24,7 +24,7 @@ export class StepLoop extends TurnLoop<ClientEvent, ClientOutbox> {
         if (validates) validate(state);
         return out;
       },
-      act: carryOut,
+      act: execute,
       // The connection keeps the process alive when needed, so the loop's timers need not.
       keepsAlive: false,
     });

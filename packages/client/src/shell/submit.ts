@@ -112,9 +112,9 @@ function cancelOnAbortOrTimeout(
     timer.unref();
     // Keep the time limit until the futures are released, since a lost result may have to be computed
     // again.
-    const isOver = (record: FutureRecord) => record.status === "cancelled";
+    const hasEnded = (record: FutureRecord) => record.status === "cancelled";
     void submission.done.then(() => {
-      whenAll(submission.records ?? [], isOver, () => timer.clear());
+      whenAll(submission.records ?? [], hasEnded, () => timer.clear());
     });
   }
   if (signal !== undefined) {
@@ -130,14 +130,14 @@ function cancelOnAbortOrTimeout(
 
 function whenAll(
   records: readonly FutureRecord[],
-  isOver: (record: FutureRecord) => boolean,
+  hasEnded: (record: FutureRecord) => boolean,
   callback: () => void,
 ): void {
-  const open = new Set(records.filter((record) => !isOver(record)));
+  const open = new Set(records.filter((record) => !hasEnded(record)));
   if (open.size === 0) callback();
   for (const record of open) {
     const stop = record.watch(() => {
-      if (!isOver(record)) return;
+      if (!hasEnded(record)) return;
       stop();
       open.delete(record);
       if (open.size === 0) callback();

@@ -88,15 +88,15 @@ export class WorkerPeers {
 
   /** Aborts requests to workers that the scheduler has removed. A dead machine never closes its connections. */
   async #abortRemovedPeers(): Promise<void> {
-    const asked = [...this.#inFlight.keys()];
-    if (asked.length === 0) {
+    const queried = [...this.#inFlight.keys()];
+    if (queried.length === 0) {
       clearInterval(this.#checkTimer);
       this.#checkTimer = undefined;
       return;
     }
     try {
-      const there = await this.#filterLive(asked);
-      for (const address of asked) if (!there.has(address)) this.#pool.forget(address);
+      const live = await this.#filterLive(queried);
+      for (const address of queried) if (!live.has(address)) this.#pool.forget(address);
     } catch (error) {
       if (!isAcmeError(error)) throw error;
     }
@@ -226,17 +226,17 @@ function batchesOf(
   sizes: WireMap,
   peers: WorkerPeers,
 ): ReadonlyMap<string, Batch[]> {
-  const asked = new Map<string, number>();
+  const queried = new Map<string, number>();
   const batches = new Map<string, Batch[]>();
   for (const [wire, addresses] of holders) {
     const near = [...(addresses as Iterable<string>)].filter((one) => peers.isReachable(one));
     const peer = near.reduce<string | undefined>((best, one) => {
       if (best === undefined) return one;
-      return (asked.get(one) ?? 0) < (asked.get(best) ?? 0) ? one : best;
+      return (queried.get(one) ?? 0) < (queried.get(best) ?? 0) ? one : best;
     }, undefined);
     if (peer === undefined) continue;
     const bytes = Number(sizes.get(wire) ?? 0);
-    asked.set(peer, (asked.get(peer) ?? 0) + bytes);
+    queried.set(peer, (queried.get(peer) ?? 0) + bytes);
     const ofPeer = getOrInsert(batches, peer, () => []);
     let last = ofPeer.at(-1);
     if (last === undefined || last.bytes + bytes > clientLimits.gatherBytes) {

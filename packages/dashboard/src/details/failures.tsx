@@ -34,9 +34,9 @@ export function FailuresView({ query }: { query: URLSearchParams }) {
   const [text, setText] = useState("");
   const [isLatestFirst, setLatestFirst] = useState(false);
   useFunctionColours(tasks.answer?.failures.map((one) => one.function));
-  const trouble = tasks.error ?? status.error;
+  const problem = tasks.error ?? status.error;
   if (tasks.answer === undefined || status.answer === undefined) {
-    return <p class={trouble ? "failed" : "soft"}>{trouble ?? "Loading…"}</p>;
+    return <p class={problem ? "failed" : "soft"}>{problem ?? "Loading…"}</p>;
   }
   const { maps } = status.answer;
   const all = incidentsOf(tasks.answer, maps);

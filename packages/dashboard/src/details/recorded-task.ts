@@ -3,15 +3,15 @@ import type { GraphView, RelatedTasks, TaskDetails } from "@acme/protocol/dashbo
 
 /** Returns undefined if the task is not in the graph, or if the graph is grouped by function. */
 export function taskInGraph(graph: GraphView, key: string | undefined): TaskDetails | undefined {
-  const place = graph.nodes.findIndex(({ name }) => name === key);
-  const node = graph.nodes[place];
+  const index = graph.nodes.findIndex(({ name }) => name === key);
+  const node = graph.nodes[index];
   if (graph.of !== "tasks" || node === undefined) return undefined;
   const stateOf = (at: number): string => {
     const states = Object.entries(graph.nodes[at]?.states ?? {});
     return states.find(([, count]) => count > 0)?.[0] ?? "";
   };
   const related = (side: 0 | 1): RelatedTasks => {
-    const others = graph.edges.flatMap((edge) => (edge[side] === place ? [edge[1 - side]] : []));
+    const others = graph.edges.flatMap((edge) => (edge[side] === index ? [edge[1 - side]] : []));
     const tasks = others.map((at = 0) => ({
       key: graph.nodes[at]?.name ?? "",
       state: stateOf(at),
@@ -21,7 +21,7 @@ export function taskInGraph(graph: GraphView, key: string | undefined): TaskDeta
   return {
     key: node.name,
     function: node.function,
-    state: stateOf(place),
+    state: stateOf(index),
     why: "This was its state when the report was written. Reports have details only for failed tasks.",
     workers: [],
     resultBytes: null,

@@ -20,8 +20,8 @@ import { State } from "./states.js";
 
 /** Shows the task `?key=…`. The query may instead identify a bar of the task stream, as for `task.json`. */
 export function TaskView({ query }: { query: URLSearchParams }) {
-  const asked = useAnswer("task.json", Object.fromEntries(query));
-  const key = asked.answer?.key;
+  const queryState = useAnswer("task.json", Object.fromEntries(query));
+  const key = queryState.answer?.key;
   // If the URL identifies a bar, replace it with the task's key. As the stream advances, the same bar
   // position may come to mean another task.
   useEffect(() => {
@@ -29,8 +29,8 @@ export function TaskView({ query }: { query: URLSearchParams }) {
   }, [key, query]);
   return (
     <div class="details">
-      {asked.answer === undefined ? <h1>{query.get("key") ?? "Task"}</h1> : null}
-      <Answer of={asked}>{(task) => <Task of={task} />}</Answer>
+      {queryState.answer === undefined ? <h1>{query.get("key") ?? "Task"}</h1> : null}
+      <Answer of={queryState}>{(task) => <Task of={task} />}</Answer>
     </div>
   );
 }

@@ -24,17 +24,17 @@ export function TimeChart({ title, history, column, format, most }: Line) {
   const { atMs } = history;
   const values = history.columns[column] ?? [];
   useEffect(() => {
-    const place = host.current as HTMLDivElement;
+    const target = host.current as HTMLDivElement;
     const style = { format, most, onPoint: setPointed };
-    const made = new uPlot(options(place.clientWidth, style), undefined, place);
-    plot.current = made;
+    const chart = new uPlot(options(target.clientWidth, style), undefined, target);
+    plot.current = chart;
     const sizes = new ResizeObserver(() => {
-      made.setSize({ width: place.clientWidth, height: heightPx });
+      chart.setSize({ width: target.clientWidth, height: heightPx });
     });
-    sizes.observe(place);
+    sizes.observe(target);
     return () => {
       sizes.disconnect();
-      made.destroy();
+      chart.destroy();
     };
   }, [format, most, isDark]);
   useEffect(() => {
@@ -53,7 +53,7 @@ export function TimeChart({ title, history, column, format, most }: Line) {
 }
 
 interface ChartStyle extends Pick<Line, "format" | "most"> {
-  readonly onPoint: (place: number | null) => void;
+  readonly onPoint: (target: number | null) => void;
 }
 
 function options(width: number, { format, most, onPoint }: ChartStyle): uPlot.Options {

@@ -10,12 +10,12 @@ import { TimeChart } from "./time-chart.js";
 /** Shows the worker `?address=…`. The optional `&at=…` scrolls the log to that time. */
 export function WorkerView({ query }: { query: URLSearchParams }) {
   const address = query.get("address") ?? "";
-  const asked = useAnswer("worker.json", { address }, 2000);
+  const queryState = useAnswer("worker.json", { address }, 2000);
   const at = query.get("at");
   return (
     <div class="details">
-      {asked.answer === undefined ? <h1>{address}</h1> : null}
-      <Answer of={asked}>
+      {queryState.answer === undefined ? <h1>{address}</h1> : null}
+      <Answer of={queryState}>
         {(worker) => <Worker of={worker} aroundMs={at === null ? undefined : Number(at)} />}
       </Answer>
     </div>

@@ -5,11 +5,11 @@ import { LogLines } from "./log-lines.js";
 
 export function EventsView() {
   const { isRecorded } = useQueryClient().source;
-  const asked = useAnswer("events.json", {}, 2000);
+  const queryState = useAnswer("events.json", {}, 2000);
   const { timeZone } = Intl.DateTimeFormat().resolvedOptions();
   return (
     <Panel title="Scheduler events" aside={`latest first, times in ${timeZone}`}>
-      <Answer of={asked}>
+      <Answer of={queryState}>
         {(events) =>
           events.length === 0 ? (
             <p class="soft">{isRecorded ? "No events were recorded." : "No events yet."}</p>

@@ -57,14 +57,14 @@ function Lines({ of: lines, aroundMs }: { of: readonly Notice[]; aroundMs: numbe
   useEffect(() => near.current?.scrollIntoView({ block: "center" }), [aroundMs]);
   if (lines.length === 0) return <p class="soft">No matching lines.</p>;
   // Find the last line written before `aroundMs`.
-  const place = aroundMs === undefined ? -1 : lines.findIndex(({ atMs }) => atMs <= aroundMs);
+  const index = aroundMs === undefined ? -1 : lines.findIndex(({ atMs }) => atMs <= aroundMs);
   return (
     <ol class="log">
       {lines.map(({ atMs, level, text }, i) => (
         <li
           key={`${lines.length - i}`}
-          ref={i === place ? near : null}
-          class={`${rankOf(level)} ${i === place ? "near" : ""}`}
+          ref={i === index ? near : null}
+          class={`${rankOf(level)} ${i === index ? "near" : ""}`}
         >
           <time title={atMs > 0 ? new Date(atMs).toString() : ""}>
             {atMs > 0 ? clock(atMs) : ""}

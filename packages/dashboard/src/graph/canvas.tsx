@@ -78,15 +78,15 @@ export function Canvas(props: {
         <div style={{ width: `${width * scale}px`, height: `${height * scale}px` }}>
           <div class="sheet" style={{ transform: `scale(${scale})` }}>
             <Lines of={graph} drawing={drawing} host={host} />
-            {graph.nodes.map((node, place) => (
+            {graph.nodes.map((node, index) => (
               <NodeBox
                 key={node.name}
                 of={node}
                 size={box}
-                at={drawing.nodes[place] as Point}
-                place={place}
+                at={drawing.nodes[index] as Point}
+                place={index}
                 link={linkOf(graph, node, chosen)}
-                hasSelfDependency={selfish.has(place)}
+                hasSelfDependency={selfish.has(index)}
               />
             ))}
           </div>
@@ -134,12 +134,12 @@ function useZoom(host: RefObject<HTMLElement | null>, { width, height }: Drawing
     sizes.observe(element);
     return () => sizes.disconnect();
   }, [host]);
-  const whole = Math.min(1, room.width / width, room.height / height);
-  const scale = chosen ?? Math.max(readableScale, whole);
+  const fitScale = Math.min(1, room.width / width, room.height / height);
+  const scale = chosen ?? Math.max(readableScale, fitScale);
   const zoom = (factor: number, at?: Point) => {
     const element = host.current as HTMLElement;
     const { x, y } = at ?? { x: element.clientWidth / 2, y: element.clientHeight / 2 };
-    const next = Math.min(2, Math.max(Math.min(whole, readableScale), scale * factor));
+    const next = Math.min(2, Math.max(Math.min(fitScale, readableScale), scale * factor));
     const ratio = next / scale;
     setChosen(next);
     requestAnimationFrame(() => {
@@ -161,15 +161,15 @@ function useZoom(host: RefObject<HTMLElement | null>, { width, height }: Drawing
     element.addEventListener("wheel", turn, { passive: false });
     return () => element.removeEventListener("wheel", turn);
   }, [host]);
-  return { scale, zoom, showAll: () => setChosen(whole) };
+  return { scale, zoom, showAll: () => setChosen(fitScale) };
 }
 
 /** Pans the drawing when the mouse drags its background. Touch scrolling works natively. */
 function useDragging(host: RefObject<HTMLElement | null>): void {
   useEffect(() => {
     const element = host.current as HTMLElement;
-    const over = new AbortController();
-    const { signal } = over;
+    const cleanup = new AbortController();
+    const { signal } = cleanup;
     const move = (event: PointerEvent) => {
       if (element.hasPointerCapture(event.pointerId)) {
         element.scrollBy(-event.movementX, -event.movementY);
@@ -185,7 +185,7 @@ function useDragging(host: RefObject<HTMLElement | null>): void {
     };
     element.addEventListener("pointerdown", hold, { signal });
     element.addEventListener("pointermove", move, { signal });
-    return () => over.abort();
+    return () => cleanup.abort();
   }, [host]);
 }
 
@@ -274,7 +274,9 @@ function Lines({ of: graph, drawing, host }: LinesProps) {
     }
     return [...paths];
   }, [drawing]);
-  const own = graph.edges.flatMap(([from, to], i) => (from === near || to === near ? [i] : []));
+  const activeEdges = graph.edges.flatMap(([from, to], i) =>
+    from === near || to === near ? [i] : [],
+  );
   return (
     <svg
       width={width}
@@ -285,7 +287,11 @@ function Lines({ of: graph, drawing, host }: LinesProps) {
       {paths.map(([wide, path]) => (
         <path key={wide} d={path} stroke-width={wide} />
       ))}
-      <path class="near" d={own.map((i) => curve(ways[i] ?? [])).join("")} stroke-width={2} />
+      <path
+        class="near"
+        d={activeEdges.map((i) => curve(ways[i] ?? [])).join("")}
+        stroke-width={2}
+      />
     </svg>
   );
 }
@@ -294,24 +300,24 @@ function Lines({ of: graph, drawing, host }: LinesProps) {
 function useActiveNode(host: RefObject<HTMLElement | null>): number {
   const [near, setNear] = useState(-1);
   useEffect(() => {
-    const over = new AbortController();
+    const cleanup = new AbortController();
     const onHover = ({ target }: Event) => {
       const box = (target as Element).closest<HTMLElement>("[data-place]");
       setNear(Number(box?.dataset.place ?? -1));
     };
     for (const name of ["mouseover", "focusin"]) {
-      host.current?.addEventListener(name, onHover, { signal: over.signal });
+      host.current?.addEventListener(name, onHover, { signal: cleanup.signal });
     }
-    return () => over.abort();
+    return () => cleanup.abort();
   }, [host]);
   return near;
 }
 
 /** Returns an SVG path through the points that is horizontal at each point. */
-const curve = (way: readonly Point[]): string =>
-  way
+const curve = (route: readonly Point[]): string =>
+  route
     .map(({ x, y }, i) => {
-      const before = way[i - 1];
+      const before = route[i - 1];
       if (before === undefined) return `M${x} ${y}`;
       const middle = (before.x + x) / 2;
       return `C${middle} ${before.y} ${middle} ${y} ${x} ${y}`;
@@ -347,16 +353,16 @@ function nextBox(nodes: readonly Point[], from: number, step: Point): number {
   const start = nodes[from] as Point;
   let best = from;
   let least = Number.POSITIVE_INFINITY;
-  for (const [place, { x, y }] of nodes.entries()) {
+  for (const [index, { x, y }] of nodes.entries()) {
     const ahead = (x - start.x) * step.x + (y - start.y) * step.y;
     const aside = Math.abs((x - start.x) * step.y) + Math.abs((y - start.y) * step.x);
     const distance = ahead + 3 * aside;
     if (ahead < 1 || distance >= least) continue;
-    best = place;
+    best = index;
     least = distance;
   }
   return best;
 }
 
-const focusBox = (host: RefObject<HTMLElement | null>, place: number): void =>
-  host.current?.querySelector<HTMLElement>(`[data-place="${place}"]`)?.focus();
+const focusBox = (host: RefObject<HTMLElement | null>, index: number): void =>
+  host.current?.querySelector<HTMLElement>(`[data-place="${index}"]`)?.focus();

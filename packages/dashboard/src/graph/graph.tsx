@@ -12,7 +12,7 @@ import { relativesOf } from "./layout.js";
 /** `?function=…` limits the graph to one function with its dependencies and dependents. */
 export function GraphView({ query }: { query: URLSearchParams }) {
   const chosen = query.get("function");
-  const asked = useRepeated({
+  const queryState = useRepeated({
     name: "graph",
     fetch: (source) => source.fetch("graph.json"),
     // Each request makes the scheduler scan all tasks, so poll large graphs less often: every 10 s for
@@ -20,7 +20,7 @@ export function GraphView({ query }: { query: URLSearchParams }) {
     pauseMs: ({ total }) => Math.min(60_000, Math.max(3000, total / 10)),
   });
   const status = useAnswer("status.json").answer;
-  const graph = asked.answer;
+  const graph = queryState.answer;
   const functions = graph?.of === "functions" ? status?.functions : undefined;
   // Redraw only after a change. Drawing hundreds of nodes every second would be too slow.
   const shown = useMemo(
@@ -28,7 +28,7 @@ export function GraphView({ query }: { query: URLSearchParams }) {
     [graph, functions, chosen],
   );
   useFunctionColours(graph?.nodes.map((node) => node.function));
-  return <Answer of={asked}>{({ nodes }) => (nodes.length === 0 ? <Empty /> : shown)}</Answer>;
+  return <Answer of={queryState}>{({ nodes }) => (nodes.length === 0 ? <Empty /> : shown)}</Answer>;
 }
 
 /** Updates the functions' task counts from the status, which is polled more often than the graph. */
@@ -128,12 +128,12 @@ function subgraphAround(graph: Graph, chosen: string | null): Graph {
   const places = nodes.flatMap((node, i) =>
     chosen === null || node.function === chosen ? [i] : [],
   );
-  const nameAt = (place: number) => nodes[place]?.name ?? "";
+  const nameAt = (index: number) => nodes[index]?.name ?? "";
   const kept = [...relativesOf(places, edges)].sort((a, b) => byName(nameAt(a), nameAt(b)));
   const moved = new Map(kept.map((old, now) => [old, now]));
   return {
     ...graph,
-    nodes: kept.map((place) => nodes[place] as GraphNode),
+    nodes: kept.map((index) => nodes[index] as GraphNode),
     edges: edges.flatMap(([from, to, tasks]) => {
       const [a, b] = [moved.get(from), moved.get(to)];
       return a === undefined || b === undefined ? [] : [[a, b, tasks] as const];

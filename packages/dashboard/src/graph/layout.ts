@@ -34,8 +34,8 @@ export interface LayoutRules {
 
 /** The layout of one connected component. */
 interface Piece extends Box {
-  readonly nodes: readonly (readonly [place: number, at: Point])[];
-  readonly edges: readonly (readonly [place: number, way: readonly Point[]])[];
+  readonly nodes: readonly (readonly [index: number, at: Point])[];
+  readonly edges: readonly (readonly [index: number, route: readonly Point[]])[];
 }
 
 export function layOut(nodeCount: number, edges: readonly Edge[], rules: LayoutRules): Drawing {
@@ -46,8 +46,8 @@ export function layOut(nodeCount: number, edges: readonly Edge[], rules: LayoutR
   for (const [i, piece] of pieces.entries()) {
     const corner = corners[i] as Point;
     const moved = ({ x, y }: Point) => ({ x: x + corner.x, y: y + corner.y });
-    for (const [place, at] of piece.nodes) nodes[place] = moved(at);
-    for (const [place, way] of piece.edges) ways[place] = way.map(moved);
+    for (const [index, at] of piece.nodes) nodes[index] = moved(at);
+    for (const [index, route] of piece.edges) ways[index] = route.map(moved);
   }
   return { ...size, nodes, edges: ways };
 }
@@ -71,8 +71,8 @@ function partsOf(nodeCount: number, edges: readonly Edge[]): Part[] {
     const root = rootOf(node);
     getOrInsert(parts, root, () => ({ nodes: [], edges: [] })).nodes.push(node);
   }
-  for (const [place, [from, to]] of edges.entries()) {
-    if (from !== to) parts.get(rootOf(from))?.edges.push(place);
+  for (const [index, [from, to]] of edges.entries()) {
+    if (from !== to) parts.get(rootOf(from))?.edges.push(index);
   }
   return [...parts.values()];
 }
@@ -92,8 +92,8 @@ function layOutPart(part: Part, edges: readonly Edge[], { box, space, shape }: L
     ranker: "tight-tree",
   } as never);
   for (const node of part.nodes) graph.setNode(String(node), { ...box } as never);
-  for (const place of decisive(part, edges)) {
-    const [from, to] = edges[place] as Edge;
+  for (const index of decisive(part, edges)) {
+    const [from, to] = edges[index] as Edge;
     graph.setEdge(String(from), String(to), {} as never);
   }
   layout(graph);
@@ -113,11 +113,11 @@ function layOutPart(part: Part, edges: readonly Edge[], { box, space, shape }: L
     width: moved({ x: width - box.width / 2, y: 0 }).x + box.width / 2,
     height,
     nodes: part.nodes.map((node) => [node, at(node)]),
-    edges: part.edges.map((place) => {
-      const [from, to] = (edges[place] as Edge).map(String) as [string, string];
+    edges: part.edges.map((index) => {
+      const [from, to] = (edges[index] as Edge).map(String) as [string, string];
       const ends = [at(from), at(to)] as const;
-      const way = graph.hasEdge(from, to) ? graph.edge(from, to).points.map(moved) : ends;
-      return [place, betweenSides(way, ends, box.width / 2)];
+      const route = graph.hasEdge(from, to) ? graph.edge(from, to).points.map(moved) : ends;
+      return [index, betweenSides(route, ends, box.width / 2)];
     }),
   };
 }
@@ -133,8 +133,8 @@ const mostEdges = 1000;
 function decisive({ nodes, edges: places }: Part, edges: readonly Edge[]): Iterable<number> {
   if (places.length <= mostEdges) return places;
   const needs = new Map(nodes.map((node) => [node, [] as number[]]));
-  for (const place of places) {
-    const [from, to] = edges[place] as Edge;
+  for (const index of places) {
+    const [from, to] = edges[index] as Edge;
     needs.get(to)?.push(from);
   }
   const depths = new Map<number, number>();
@@ -147,8 +147,8 @@ function decisive({ nodes, edges: places }: Part, edges: readonly Edge[]): Itera
     depths.set(node, depth);
     return depth;
   };
-  const gapOf = (place: number): number => {
-    const [from, to] = edges[place] as Edge;
+  const gapOf = (index: number): number => {
+    const [from, to] = edges[index] as Edge;
     return depthOf(to) - depthOf(from);
   };
   /**
@@ -157,27 +157,27 @@ function decisive({ nodes, edges: places }: Part, edges: readonly Edge[]): Itera
    */
   const shortest = (end: 0 | 1): number[] => {
     const known = new Map<number, number[]>();
-    for (const place of places) {
-      const box = (edges[place] as Edge)[end];
-      const some = known.get(box) ?? [];
-      const gap = gapOf(place) - gapOf(some[0] ?? place);
-      if (gap < 0 || some.length === 0) known.set(box, [place]);
-      else if (gap === 0) some.push(place);
+    for (const index of places) {
+      const box = (edges[index] as Edge)[end];
+      const candidates = known.get(box) ?? [];
+      const gap = gapOf(index) - gapOf(candidates[0] ?? index);
+      if (gap < 0 || candidates.length === 0) known.set(box, [index]);
+      else if (gap === 0) candidates.push(index);
     }
-    return [...known.values()].map((some, i) => some[i % some.length] as number);
+    return [...known.values()].map((candidates, i) => candidates[i % candidates.length] as number);
   };
   return new Set([...shortest(0), ...shortest(1)]);
 }
 
 /** Moves the ends of an edge to the middle of the boxes' sides. The library may attach them to corners. */
 function betweenSides(
-  way: readonly Point[],
+  route: readonly Point[],
   [from, to]: readonly [Point, Point],
   half: number,
 ): Point[] {
   const side = from.x < to.x ? half : -half;
   const start = { x: from.x + side, y: from.y };
-  return [start, ...way.slice(1, -1), { x: to.x - side, y: to.y }];
+  return [start, ...route.slice(1, -1), { x: to.x - side, y: to.y }];
 }
 
 /** Packs components into rows, tallest first, so that the drawing has roughly the page's aspect ratio. */

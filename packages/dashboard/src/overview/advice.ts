@@ -67,7 +67,7 @@ function* failures({ status, failures: known }: ClusterSnapshot): Generator<Advi
   const { tasks, calls } = failedIn(known, status.maps);
   if (tasks + calls === 0) return;
   const [kind] = kindsOf(incidentsOf(known, status.maps), status.maps);
-  const who = [
+  const subject = [
     ...(tasks > 0 ? [count(tasks, "task")] : []),
     ...(calls > 0 ? [count(calls, "map call", "map calls")] : []),
   ];
@@ -75,7 +75,7 @@ function* failures({ status, failures: known }: ClusterSnapshot): Generator<Advi
   const also = others > 0 ? `, and ${number(others)} that depend on them` : "";
   yield {
     tone: "failed",
-    problem: `${who.join(" and ")} failed${also}.`,
+    problem: `${subject.join(" and ")} failed${also}.`,
     action:
       kind === undefined
         ? ""

@@ -30,8 +30,8 @@ export function FunctionsTable({ status, bars, isCompact = false }: FunctionsPro
   const rows = [...live.map(rowOfLive), ...past.map(rowOfPast)];
   const shown = isCompact ? rows.slice(0, compactRows) : rows;
   if (rows.length === 0) return <p class="soft">No tasks yet.</p>;
-  const spent = bars?.runTimeByFunction() ?? new Map<string, number>();
-  const total = [...spent.values()].reduce((sum, ms) => sum + ms, 0);
+  const runTimes = bars?.runTimeByFunction() ?? new Map<string, number>();
+  const total = [...runTimes.values()].reduce((sum, ms) => sum + ms, 0);
   return (
     <>
       <table class={isCompact ? "brief" : ""}>
@@ -50,7 +50,7 @@ export function FunctionsTable({ status, bars, isCompact = false }: FunctionsPro
         <tbody>
           {shown.map((one) => (
             <Row key={one.name} one={one}>
-              {isCompact ? null : <TimeSpentCell ms={spent.get(one.name)} of={total} />}
+              {isCompact ? null : <TimeSpentCell ms={runTimes.get(one.name)} of={total} />}
             </Row>
           ))}
         </tbody>

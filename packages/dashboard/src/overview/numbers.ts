@@ -75,8 +75,8 @@ export function pastFunctions(
 ): readonly PastFunction[] {
   const live = new Set(functions.map(({ name }) => name));
   const past = timeline.functions.map((name) => ({ name, done: 0, failed: 0, spentMs: 0 }));
-  for (const { function: place, kind, count, ms } of timeline.spent) {
-    const one = past[place];
+  for (const { function: index, kind, count, ms } of timeline.spent) {
+    const one = past[index];
     if (one === undefined || (kind !== "compute" && kind !== "failed")) continue;
     one[kind === "compute" ? "done" : "failed"] += count;
     one.spentMs += ms;

@@ -15,9 +15,11 @@ import { Stream } from "./stream.js";
 import { Workers } from "./workers.js";
 
 export function Overview() {
-  const asked = useAnswer("status.json");
-  const { isFinal = false } = asked;
-  return <Answer of={asked}>{(status) => <OverviewContent {...{ status, isFinal }} />}</Answer>;
+  const queryState = useAnswer("status.json");
+  const { isFinal = false } = queryState;
+  return (
+    <Answer of={queryState}>{(status) => <OverviewContent {...{ status, isFinal }} />}</Answer>
+  );
 }
 
 interface ContentProps {

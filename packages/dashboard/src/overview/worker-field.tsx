@@ -26,9 +26,9 @@ function sizeOfCells(workers: number, width: number): number {
 }
 
 export function WorkerField({ workers, isTroubled }: FieldProps) {
-  const place = useRef<HTMLDivElement>(null);
+  const host = useRef<HTMLDivElement>(null);
   const canvas = useRef<HTMLCanvasElement>(null);
-  const width = useWidth(place);
+  const width = useWidth(host);
   const [pointed, setPointed] = useState<WorkerStatus | null>(null);
   useColours();
   const size = sizeOfCells(workers.length, width);
@@ -45,7 +45,7 @@ export function WorkerField({ workers, isTroubled }: FieldProps) {
   };
   return (
     <div class="field">
-      <div ref={place}>
+      <div ref={host}>
         <canvas
           ref={canvas}
           role="img"

@@ -44,8 +44,8 @@ export function Workers({ workers, atMs, bars }: WorkersProps) {
   }
   if (workers.length <= smallClusterWorkers) return <WorkersTable {...{ workers, atMs, bars }} />;
   const troubled = workers.flatMap((worker) => {
-    const trouble = problemOf(worker, atMs);
-    return trouble === null ? [] : [{ worker, trouble }];
+    const problem = problemOf(worker, atMs);
+    return problem === null ? [] : [{ worker, trouble: problem }];
   });
   return (
     <>
@@ -73,8 +73,8 @@ export function Workers({ workers, atMs, bars }: WorkersProps) {
 
 const pageSize = 100;
 
-const share = (part: number | null, whole: number | null): number =>
-  part === null || !whole ? 0 : part / whole;
+const share = (part: number | null, total: number | null): number =>
+  part === null || !total ? 0 : part / total;
 
 const headings: Record<string, string> = {
   "at work": "busy",
@@ -152,9 +152,9 @@ interface RowProps {
 function Row({ worker, atMs, threadsByFunction }: RowProps) {
   const { address, name, threads, cpuPercent, memoryBytes, memoryLimitBytes } = worker;
   const full = share(memoryBytes, memoryLimitBytes);
-  const trouble = problemOf(worker, atMs);
+  const problem = problemOf(worker, atMs);
   // Very short tasks are never reported as running, so a worker can be busy with no function to show.
-  const others = busyThreads(worker) > 0 ? "short tasks" : trouble === null ? "idle" : "";
+  const others = busyThreads(worker) > 0 ? "short tasks" : problem === null ? "idle" : "";
   const doing = [...(threadsByFunction ?? [])].map(([one, times]) =>
     times > 1 ? `${times} × ${one}` : one,
   );
@@ -177,7 +177,7 @@ function Row({ worker, atMs, threadsByFunction }: RowProps) {
       </td>
       <td>{bytes(worker.heldBytes)}</td>
       <td class="text does">
-        {trouble === null ? null : <span class="warn">{trouble} </span>}
+        {problem === null ? null : <span class="warn">{problem} </span>}
         <span title={doing.join(", ")}>{doing.join(", ") || others}</span>
       </td>
     </tr>

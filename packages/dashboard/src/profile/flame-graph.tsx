@@ -107,8 +107,8 @@ function neighbour(call: Call, key: string): Call | null | undefined {
   if (key === "ArrowUp") return call.parent;
   if (key === "ArrowDown") return call.children?.[0];
   const step = key === "ArrowLeft" ? -1 : key === "ArrowRight" ? 1 : 0;
-  const beside = call.parent?.children ?? [];
-  return step === 0 ? undefined : beside[beside.indexOf(call) + step];
+  const siblings = call.parent?.children ?? [];
+  return step === 0 ? undefined : siblings[siblings.indexOf(call) + step];
 }
 
 const idOf = ({ name, file, line }: ProfileNode): string => `${name} ${file}:${line}`;

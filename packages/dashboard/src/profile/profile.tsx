@@ -12,19 +12,19 @@ import { hottest } from "./hottest.js";
 /** `?function=…` and `?worker=…` choose what is sampled. */
 export function ProfileView({ query }: { query: URLSearchParams }) {
   const { isRecorded } = useQueryClient().source;
-  const asked = useAnswer("profile.json", Object.fromEntries(query), 2000);
+  const queryState = useAnswer("profile.json", Object.fromEntries(query), 2000);
   const status = useAnswer("status.json").answer;
   const [search, setSearch] = useState("");
   return (
     <Panel
       title="Time by function"
-      aside={asked.answer?.samples ? <SampleSummary of={asked.answer} /> : undefined}
+      aside={queryState.answer?.samples ? <SampleSummary of={queryState.answer} /> : undefined}
     >
       <div class="tools">
         {isRecorded || status === undefined ? null : <Choices query={query} status={status} />}
         <SearchField what="names and files" text={search} onChange={setSearch} />
       </div>
-      <Answer of={asked}>
+      <Answer of={queryState}>
         {(profile) =>
           profile.samples === 0 ? (
             <p>{isRecorded ? "No samples were taken." : noSamplesText(profile, status)}</p>

@@ -10,16 +10,16 @@ export function colourRange(values: readonly number[]) {
   const tenth = sorted.length < 5 ? 0 : Math.ceil((sorted.length - 1) / 10);
   const middle = sorted.slice(tenth, sorted.length - tenth);
   const isLog = isLogarithmic(sorted) && (middle.at(-1) ?? 0) >= 10 * (middle[0] ?? 0);
-  const place = isLog ? Math.log : Number;
-  const [low, high] = [place(middle[0] ?? 0), place(middle.at(-1) ?? 0)];
+  const transform = isLog ? Math.log : Number;
+  const [low, high] = [transform(middle[0] ?? 0), transform(middle.at(-1) ?? 0)];
   const reach = outlierSpreads * (high - low) || Number.POSITIVE_INFINITY;
   const usual = sorted.filter(
-    (value) => place(value) >= low - reach && place(value) <= high + reach,
+    (value) => transform(value) >= low - reach && transform(value) <= high + reach,
   );
   const domain: [number, number] = [usual[0] ?? 0, usual.at(-1) ?? 0];
   /** Returns a value's place on the scale, where the domain reaches from 0 to 1. */
   const shareOf = (value: number) =>
-    (place(value) - place(domain[0])) / (place(domain[1]) - place(domain[0]));
+    (transform(value) - transform(domain[0])) / (transform(domain[1]) - transform(domain[0]));
   return {
     type: isLog ? ("log" as const) : ("linear" as const),
     domain,

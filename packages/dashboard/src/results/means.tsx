@@ -158,17 +158,17 @@ function curvesChart(
   );
   const stroke = colour ? "colour" : "var(--done)";
   const marks = (second?.levels ?? [undefined]).flatMap((level, k, all) => {
-    const own = points.filter(({ at }) => second?.values[at] === level);
+    const levelPoints = points.filter(({ at }) => second?.values[at] === level);
     // Shift the curves a little, so that their intervals do not hide each other.
     const dx = 6 * (k - (all.length - 1) / 2);
-    const place = { x: "x", y: "value", dx };
+    const channels = { x: "x", y: "value", dx };
     return [
-      isNumeric ? Plot.line(own, { ...place, stroke, sort: "x" }) : null,
-      Plot.ruleX(own, { x: "x", y1: "low", y2: "high", dx, stroke, strokeWidth: 1.5 }),
-      Plot.dot(own, { ...place, fill: stroke, r: 3.5 }),
-      Plot.text(own, { ...place, ...starStyle, dx: dx + 9 }),
+      isNumeric ? Plot.line(levelPoints, { ...channels, stroke, sort: "x" }) : null,
+      Plot.ruleX(levelPoints, { x: "x", y1: "low", y2: "high", dx, stroke, strokeWidth: 1.5 }),
+      Plot.dot(levelPoints, { ...channels, fill: stroke, r: 3.5 }),
+      Plot.text(levelPoints, { ...channels, ...starStyle, dx: dx + 9 }),
       Plot.text(
-        own.filter(({ value }) => Number.isNaN(value)),
+        levelPoints.filter(({ value }) => Number.isNaN(value)),
         { x: "x", dx, frameAnchor: "bottom", ...starStyle },
       ),
     ];
@@ -203,7 +203,7 @@ function rowsChart(
   shown: readonly (Summary["settings"][number] & { readonly y: string })[],
   width: number,
 ): Plot.PlotOptions {
-  const place = { x: "value", y: "y" };
+  const channels = { x: "value", y: "y" };
   const chars = Math.min(
     Math.floor(width / 2 / charPx),
     Math.max(0, ...shown.map(({ y }) => y.length)),
@@ -219,13 +219,13 @@ function rowsChart(
     },
     marks: [
       Plot.ruleY(shown, { y: "y", x1: "low", x2: "high", stroke: "var(--done)" }),
-      Plot.dot(shown, { ...place, fill: "var(--done)", r: 3.5 }),
-      Plot.text(shown, { ...place, ...starStyle, dx: 9 }),
+      Plot.dot(shown, { ...channels, fill: "var(--done)", r: 3.5 }),
+      Plot.text(shown, { ...channels, ...starStyle, dx: 9 }),
       Plot.text(
         shown.filter(({ value }) => Number.isNaN(value)),
         { y: "y", frameAnchor: "left", ...starStyle },
       ),
-      Plot.tip(shown, Plot.pointer({ ...place, title: "title" })),
+      Plot.tip(shown, Plot.pointer({ ...channels, title: "title" })),
     ],
   };
 }

@@ -249,7 +249,7 @@ export function gridChart(
   const left = levelAxis(y.levels.map(String), plotPx, true);
   const bottom = levelAxis(x.levels.map(String), width - left.marginPx);
   const hasRoom = (width - left.marginPx) / x.levels.length > 50 && plotPx / y.levels.length > 16;
-  const place = { x: "x", y: "y" };
+  const channels = { x: "x", y: "y" };
   const { type, domain, shareOf, isClipped } = colourRange(filled.map(({ value }) => value));
   const empty = cells.filter(({ value, note }) => !Number.isFinite(value) && note !== "");
   const text = ({ value, note }: GridCell) => (hasRoom ? valueText(value) : "") + note;
@@ -278,19 +278,19 @@ export function gridChart(
       tickFormat: "~g",
     },
     marks: [
-      Plot.cell(filled, { ...place, fill: "value" }),
-      Plot.cell(empty, { ...place, fill: "var(--line)" }),
-      Plot.text(empty, { ...place, text: hasRoom ? "note" : () => "?" }),
-      Plot.text(filled.filter(isLight), { ...place, text, fill: "black" }),
+      Plot.cell(filled, { ...channels, fill: "value" }),
+      Plot.cell(empty, { ...channels, fill: "var(--line)" }),
+      Plot.text(empty, { ...channels, text: hasRoom ? "note" : () => "?" }),
+      Plot.text(filled.filter(isLight), { ...channels, text, fill: "black" }),
       Plot.text(
         filled.filter((cell) => !isLight(cell)),
-        { ...place, text, fill: "white" },
+        { ...channels, text, fill: "white" },
       ),
       Plot.dot(
         cells.filter((cell) => cell.hasFailed),
-        { ...place, symbol: "times", r: 5, stroke: "var(--failed)", strokeWidth: 2 },
+        { ...channels, symbol: "times", r: 5, stroke: "var(--failed)", strokeWidth: 2 },
       ),
-      Plot.tip(cells, Plot.pointer({ ...place, title: "title" })),
+      Plot.tip(cells, Plot.pointer({ ...channels, title: "title" })),
     ],
   };
 }

@@ -21,10 +21,10 @@ export function RowsTable({ run, rows, filter, onFilter, open }: Props) {
   const [names, setNames] = useState(() => usualColumns(run));
   const sorted = useMemo(() => sortRows(run, rows, order), [run, rows, order]);
   // Changing the filter or sort order returns to the first page.
-  const [place, setPlace] = useState({ of: sorted, from: 0 });
-  const from = place.of === sorted ? place.from : 0;
+  const [page, setPage] = useState({ of: sorted, from: 0 });
+  const from = page.of === sorted ? page.from : 0;
   const to = Math.min(from + pageRows, sorted.length);
-  const turn = (by: number) => () => setPlace({ of: sorted, from: from + by * pageRows });
+  const turn = (by: number) => () => setPage({ of: sorted, from: from + by * pageRows });
   // Put errors last, because they are wide and would push other columns out of sight.
   const columns = run.columns
     .filter(({ name }) => names.has(name))
@@ -133,7 +133,7 @@ const alignment = ({ numbers }: Column): string => (numbers === null ? "text" : 
 
 function Heads(props: { columns: readonly Column[]; order: Order; onOrder: (to: Order) => void }) {
   const { columns, order, onOrder } = props;
-  const way = order.descends ? "descending" : "ascending";
+  const direction = order.descends ? "descending" : "ascending";
   return (
     <thead>
       <tr>
@@ -145,7 +145,7 @@ function Heads(props: { columns: readonly Column[]; order: Order; onOrder: (to: 
             <th
               key={name}
               class={`${alignment(column)} ${role}`}
-              aria-sort={isSorted ? way : undefined}
+              aria-sort={isSorted ? direction : undefined}
             >
               <button type="button" onClick={sort}>
                 {name}

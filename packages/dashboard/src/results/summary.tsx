@@ -16,14 +16,17 @@ export function Summary({ run }: { run: Run }) {
   const all = done + failed + missing;
   const [usual, tone] = states[state] ?? [state, "failed"];
   const text = failed > 0 && failed === all ? "every call failed" : usual;
-  const made = new Date(madeMs).toLocaleString("en-GB", { dateStyle: "medium", timeStyle: "long" });
+  const createdText = new Date(madeMs).toLocaleString("en-GB", {
+    dateStyle: "medium",
+    timeStyle: "long",
+  });
   return (
     <section class="panel summary">
       <h1>
         {run.page.function}: <span class={tone}>{text}</span>
       </h1>
       <p class="soft">
-        {folder}, as of {made}
+        {folder}, as of {createdText}
       </p>
       <Meter
         label={`${done} of ${count(all, "call")} done, ${failed} failed`}

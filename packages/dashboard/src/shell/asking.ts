@@ -16,7 +16,7 @@ export interface QueryState<T> {
   readonly isFinal?: boolean;
 }
 
-type Listener = (asked: QueryState<never>) => void;
+type Listener = (queryState: QueryState<never>) => void;
 
 interface Query {
   queryState: QueryState<never>;
@@ -42,15 +42,15 @@ export class QueryClient {
   }
 
   /** Subscribes to a request, and returns a function that unsubscribes. */
-  watch<T>(repeated: PolledQuery<T>, listener: (asked: QueryState<T>) => void): () => void {
+  watch<T>(repeated: PolledQuery<T>, listener: (queryState: QueryState<T>) => void): () => void {
     const { source } = this;
     const { name } = repeated;
     let query = this.#queries.get(name);
     if (query === undefined) {
-      const notify = (asked: QueryState<T>) => {
+      const notify = (queryState: QueryState<T>) => {
         query = this.#queries.get(name);
         if (query === undefined) return;
-        query.queryState = asked as QueryState<never>;
+        query.queryState = queryState as QueryState<never>;
         for (const each of query.listeners) each(query.queryState);
       };
       const stop = repeat(source, repeated, notify);
@@ -76,27 +76,27 @@ const retryPauseMs = 1000;
 function repeat<T>(
   source: Source,
   { fetch, pauseMs }: PolledQuery<T>,
-  notify: (asked: QueryState<T>) => void,
+  notify: (queryState: QueryState<T>) => void,
 ): () => void {
-  let asked: QueryState<T> = {};
+  let queryState: QueryState<T> = {};
   let timer: ReturnType<typeof setTimeout> | undefined;
-  let isOver = false;
+  let hasEnded = false;
   const turn = async (): Promise<void> => {
     timer = undefined;
     const isFinal = source.ended?.aborted === true;
     let nextMs = retryPauseMs;
     try {
       const answer = await fetch(source);
-      asked = { answer };
+      queryState = { answer };
       nextMs = pauseMs(answer);
     } catch (error) {
-      const { failingSinceMs = Date.now(), ...before } = asked;
-      asked = { ...before, error: (error as Error).message, failingSinceMs };
+      const { failingSinceMs = Date.now(), ...before } = queryState;
+      queryState = { ...before, error: (error as Error).message, failingSinceMs };
     }
-    if (isOver) return;
+    if (hasEnded) return;
     // The scheduler shut down during the request, so ask again for the final state.
     if (!isFinal && source.ended?.aborted) return turn();
-    notify({ ...asked, isFinal });
+    notify({ ...queryState, isFinal });
     // Recorded and final data never change, so stop polling.
     if (source.isRecorded || isFinal) return;
     timer = setTimeout(turn, nextMs * (document.hidden ? hiddenFactor : 1));
@@ -111,7 +111,7 @@ function repeat<T>(
   document.addEventListener("visibilitychange", seen);
   void turn();
   return () => {
-    isOver = true;
+    hasEnded = true;
     clearTimeout(timer);
     source.ended?.removeEventListener("abort", askNow);
     document.removeEventListener("visibilitychange", seen);

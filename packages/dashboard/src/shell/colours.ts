@@ -11,7 +11,7 @@ const listeners = new Set<() => void>();
 export function registerFunctions(names: readonly string[]): void {
   if (names.length <= colourIndexes.size) return;
   colourIndexes.clear();
-  for (const [place, name] of names.entries()) colourIndexes.set(name, place);
+  for (const [index, name] of names.entries()) colourIndexes.set(name, index);
   for (const each of listeners) each();
 }
 
@@ -26,8 +26,8 @@ export const functionColours = (): readonly string[] => palettes[dark.matches ? 
 /** Returns a function's colour, or grey if it has not run yet. */
 function ofFunction(name: string): string {
   const colours = functionColours();
-  const place = colourIndexes.get(name);
-  return place === undefined ? "var(--waiting)" : (colours[place % colours.length] as string);
+  const index = colourIndexes.get(name);
+  return index === undefined ? "var(--waiting)" : (colours[index % colours.length] as string);
 }
 
 /** Returns the colours, and re-renders the component when they change. */

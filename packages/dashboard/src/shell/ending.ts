@@ -15,19 +15,19 @@ export function awaitFinalState(headers: Record<string, string>): Promise<Ending
     const url = new URL("end.json", location.href).href;
     const tabs = new BroadcastChannel(url);
     let hasEnded = false;
-    const end = (ending: Ending) => {
+    const end = (finalState: Ending) => {
       hasEnded = true;
       tabs.close();
-      resolve(ending);
+      resolve(finalState);
     };
     tabs.onmessage = ({ data }: MessageEvent<Ending>) => end(data);
     const wait = async () => {
       while (!hasEnded) {
-        const ending = await request(url, headers);
-        if (ending === undefined) await new Promise((wake) => setTimeout(wake, retryMs));
+        const finalState = await request(url, headers);
+        if (finalState === undefined) await new Promise((wake) => setTimeout(wake, retryMs));
         else if (!hasEnded) {
-          tabs.postMessage(ending);
-          end(ending);
+          tabs.postMessage(finalState);
+          end(finalState);
         }
       }
     };

@@ -47,9 +47,9 @@ const pair = ([a, unitOfA]: Amount, [b, unitOfB]: Amount): string =>
   `${a} ${unitOfA}${b > 0 ? ` ${b} ${unitOfB}` : ""}`;
 
 /** Formats a percentage, as in `37 %`. Never rounds to 0 % or 100 %. */
-export function percent(part: OptionalNumber, whole: OptionalNumber): string {
-  if (!isNumber(part) || !isNumber(whole) || whole <= 0) return noValue;
-  const share = (100 * part) / whole;
+export function percent(part: OptionalNumber, total: OptionalNumber): string {
+  if (!isNumber(part) || !isNumber(total) || total <= 0) return noValue;
+  const share = (100 * part) / total;
   if (share > 0 && share < 1) return "< 1 %";
   if (share > 99 && share < 100) return "99 %";
   return `${Math.round(share)} %`;

@@ -12,7 +12,7 @@ const colourDelayMs = 1500;
 
 /** Renders the page. The first of `views` is the default. */
 export function Shell({ views }: { views: readonly View[] }) {
-  const asked = useAnswer("status.json");
+  const queryState = useAnswer("status.json");
   const { main, details, close } = useRoutes(views);
   const [isHelpOpen, setHelpOpen] = useState(false);
   const named = views.filter(({ name }) => name !== undefined);
@@ -21,10 +21,10 @@ export function Shell({ views }: { views: readonly View[] }) {
     help: () => setHelpOpen((isOpen) => !isOpen),
     close: () => (isHelpOpen ? setHelpOpen(false) : close()),
   });
-  useTitle(asked);
-  const begun = asked.answer?.functions.filter(({ durationMs }) => durationMs !== null);
+  useTitle(queryState);
+  const started = queryState.answer?.functions.filter(({ durationMs }) => durationMs !== null);
   useFunctionColours(
-    begun?.map(({ name }) => name),
+    started?.map(({ name }) => name),
     colourDelayMs,
   );
   return (
@@ -45,7 +45,7 @@ export function Shell({ views }: { views: readonly View[] }) {
             </a>
           ))}
         </nav>
-        <ConnectionStatus queryState={asked} />
+        <ConnectionStatus queryState={queryState} />
         <button type="button" title="Keyboard shortcuts (?)" onClick={() => setHelpOpen(true)}>
           ?
         </button>
@@ -95,9 +95,9 @@ interface ActiveView {
 
 /** Tracks the current view and details drawer. Closing the drawer returns to the view that opened it. */
 function useRoutes(views: readonly View[]) {
-  const find = (place: Route, hash: string): ActiveView => {
-    const view = views.find(({ path }) => path === place.path) ?? (views[0] as View);
-    return { view, query: place.query, hash };
+  const find = (route: Route, hash: string): ActiveView => {
+    const view = views.find(({ path }) => path === route.path) ?? (views[0] as View);
+    return { view, query: route.query, hash };
   };
   const home = () => find({ path: "", query: new URLSearchParams() }, linkTo(""));
   const read = (before: ActiveView) => {

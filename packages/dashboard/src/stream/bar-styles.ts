@@ -58,7 +58,7 @@ export function currentStyles(): BarStyles {
       const style = reservedStyle(kind);
       return style === null ? -1 : colours.length + reservedStyles.indexOf(style);
     }),
-    ofFunction: (place) => place % colours.length,
+    ofFunction: (index) => index % colours.length,
   };
 }
 

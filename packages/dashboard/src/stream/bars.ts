@@ -127,9 +127,9 @@ export class StreamBars {
   runTimeByFunction(): Map<string, number> {
     const { functions, spent } = this.header;
     const sums = new Map<string, number>();
-    for (const { function: place, kind, ms } of spent) {
+    for (const { function: index, kind, ms } of spent) {
       if (kind !== "compute" && kind !== "failed") continue;
-      const name = functions[place] ?? "";
+      const name = functions[index] ?? "";
       sums.set(name, (sums.get(name) ?? 0) + ms);
     }
     return sums;
@@ -170,13 +170,13 @@ export class StreamBars {
 
   /** Counts the threads of a row that ran each function at the given time, highest count first. */
   busyAt({ rows, rowOfLane }: Rows, row: Row, ms: number): readonly (readonly [string, number])[] {
-    const place = rows.indexOf(row);
+    const index = rows.indexOf(row);
     const found = new Map<string, number>();
     for (const { columns, length } of this.pieces(ms, ms)) {
       for (let i = 0; i < length; i++) {
         const awayMs = ms - (columns.startMs[i] as number);
         if (awayMs < 0 || awayMs > (columns.durationMs[i] as number)) continue;
-        if (rowOfLane[columns.lane[i] as number] !== place) continue;
+        if (rowOfLane[columns.lane[i] as number] !== index) continue;
         const name = this.header.functions[columns.function[i] as number] ?? "";
         found.set(name, (found.get(name) ?? 0) + 1);
       }
@@ -186,10 +186,10 @@ export class StreamBars {
 
   #barOf({ columns, source }: Piece, i: number): Bar {
     const lane = columns.lane[i] as number;
-    const place: Record<string, number> =
+    const index: Record<string, number> =
       typeof source === "string" ? { [source]: lane } : { part: source.part, bar: i };
     const query = { epoch: String(this.#epoch) } as Record<string, string>;
-    for (const [name, value] of Object.entries(place)) query[name] = String(value);
+    for (const [name, value] of Object.entries(index)) query[name] = String(value);
     return {
       lane,
       startMs: columns.startMs[i] as number,

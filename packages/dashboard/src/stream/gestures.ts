@@ -21,16 +21,16 @@ export function useGestures(ref: RefObject<HTMLElement | null>, gestures: Gestur
   useEffect(() => {
     const element = ref.current;
     if (element === null) return;
-    const over = new AbortController();
-    listen(element, latest, over.signal);
-    return () => over.abort();
+    const cleanup = new AbortController();
+    listen(element, latest, cleanup.signal);
+    return () => cleanup.abort();
   }, [ref]);
 }
 
 function listen(element: HTMLElement, latest: { current: Gestures }, signal: AbortSignal): void {
-  const held = new Map<number, number>();
+  const pointers = new Map<number, number>();
   let movedPixels = 0;
-  const place = (event: MouseEvent) => {
+  const positionOf = (event: MouseEvent) => {
     const { left, top } = element.getBoundingClientRect();
     return { x: event.clientX - left, y: event.clientY - top };
   };
@@ -42,18 +42,18 @@ function listen(element: HTMLElement, latest: { current: Gestures }, signal: Abo
   on("pointerdown", (event: PointerEvent) => {
     if (event.button !== 0) return;
     element.setPointerCapture(event.pointerId);
-    if (held.size === 0) movedPixels = 0;
-    held.set(event.pointerId, place(event).x);
+    if (pointers.size === 0) movedPixels = 0;
+    pointers.set(event.pointerId, positionOf(event).x);
   });
   on("pointermove", (event: PointerEvent) => {
-    const at = place(event);
-    const before = held.get(event.pointerId);
+    const at = positionOf(event);
+    const before = pointers.get(event.pointerId);
     if (before === undefined) return latest.current.point(at);
-    held.set(event.pointerId, at.x);
+    pointers.set(event.pointerId, at.x);
     movedPixels += Math.abs(at.x - before);
     if (movedPixels < clickPixels) return;
     latest.current.point(null);
-    const others = [...held].filter(([id]) => id !== event.pointerId);
+    const others = [...pointers].filter(([id]) => id !== event.pointerId);
     const other = others[0]?.[1];
     if (other === undefined) latest.current.pan(before - at.x);
     else if (Math.abs(before - other) > 1) {
@@ -61,18 +61,18 @@ function listen(element: HTMLElement, latest: { current: Gestures }, signal: Abo
     }
   });
   on("pointerup", (event: PointerEvent) => {
-    if (held.delete(event.pointerId) && held.size === 0 && movedPixels < clickPixels) {
-      latest.current.click(place(event));
+    if (pointers.delete(event.pointerId) && pointers.size === 0 && movedPixels < clickPixels) {
+      latest.current.click(positionOf(event));
     }
   });
   on("pointercancel pointerleave", (event: PointerEvent) => {
-    held.delete(event.pointerId);
+    pointers.delete(event.pointerId);
     latest.current.point(null);
   });
   on("wheel", (event: WheelEvent) => {
     const isSideways = event.shiftKey || Math.abs(event.deltaX) > Math.abs(event.deltaY);
     if (event.ctrlKey || event.metaKey) {
-      latest.current.zoom(Math.exp(-event.deltaY / 200), place(event).x);
+      latest.current.zoom(Math.exp(-event.deltaY / 200), positionOf(event).x);
     } else if (isSideways) latest.current.pan(event.deltaX || event.deltaY);
     else return;
     event.preventDefault();

@@ -16,19 +16,19 @@ const labels: Readonly<Record<ReservedStyle, string>> = {
 const most = 6;
 
 export function Legend({ bars }: { bars: StreamBars }) {
-  const spent = [...bars.runTimeByFunction()].sort(([, a], [, b]) => b - a);
-  const total = spent.reduce((sum, [, ms]) => sum + ms, 0);
+  const runTimes = [...bars.runTimeByFunction()].sort(([, a], [, b]) => b - a);
+  const total = runTimes.reduce((sum, [, ms]) => sum + ms, 0);
   const kinds = new Set(
     bars.header.spent.map(({ kind }: { kind: BarKind }) => reservedStyle(kind)),
   );
   return (
     <span class="looks">
-      {spent.slice(0, most).map(([name, ms]) => (
+      {runTimes.slice(0, most).map(([name, ms]) => (
         <span key={name}>
           <FunctionName name={name} /> {percent(ms, total)}
         </span>
       ))}
-      {spent.length > most ? <span>+ {spent.length - most}</span> : null}
+      {runTimes.length > most ? <span>+ {runTimes.length - most}</span> : null}
       {reservedStyles
         .filter((name) => kinds.has(name))
         .map((name) => (

@@ -86,13 +86,13 @@ export class Picture {
   ): void {
     const { functions } = bars.header;
     const styles = this.#styles as BarStyles;
-    for (const { function: place, row, from, to } of wide) {
+    for (const { function: index, row, from, to } of wide) {
       const { top, height, threads } = rows.rows[row] as Row;
-      const name = functions[place];
+      const name = functions[index];
       if (height < 11 || threads > 1 || name === undefined) continue;
       const letters = Math.floor(((to - from) / across - 8) / charWidth);
       if (letters < 3) continue;
-      context.fillStyle = isLight(styles.tiles[64 * styles.ofFunction(place)] as number)
+      context.fillStyle = isLight(styles.tiles[64 * styles.ofFunction(index)] as number)
         ? "#000000"
         : "#ffffff";
       const text = name.length > letters ? `${name.slice(0, letters - 1)}…` : name;

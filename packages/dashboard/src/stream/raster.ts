@@ -15,7 +15,7 @@ export interface BarStyles {
   /** The look for each of `barKinds`, or −1 to use the function's look. */
   readonly ofKind: Int8Array;
   /** Returns the look for an index into `Timeline.functions`. */
-  ofFunction(place: number): number;
+  ofFunction(index: number): number;
 }
 
 export interface Frame {
@@ -105,9 +105,9 @@ export class Raster {
       const from = ((startMs[i] as number) - fromMs) * perMs;
       const span = (durationMs[i] as number) * perMs;
       if (!(row >= 0) || from >= width || from + span < 0) continue;
-      const place = columns.function[i] as number;
+      const index = columns.function[i] as number;
       const special = styles.ofKind[kind[i] as number] as number;
-      const style = special < 0 ? styles.ofFunction(place) : special;
+      const style = special < 0 ? styles.ofFunction(index) : special;
       this.#used[style] = 1;
       const at = style * (width + 1) * rowCount + row;
       const share = span > 0 ? Math.min(1, (busyMs[i] as number) / (durationMs[i] as number)) : 1;
@@ -128,7 +128,7 @@ export class Raster {
       steps[first] = (steps[first] as number) + share;
       steps[last] = (steps[last] as number) - share;
       if (special < 0 && right - left > wideFrom * across && wide.length < mostWide) {
-        wide.push({ function: place, row, from: left, to: right });
+        wide.push({ function: index, row, from: left, to: right });
       }
     }
     return joined;

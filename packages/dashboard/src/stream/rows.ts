@@ -47,7 +47,9 @@ export function arrange(
   const workers = [...byWorker];
   const isThread = (lane: number) => (lanes[lane] as TimelineLane).thread >= 0;
   const weigh = (lane: number) => (isThread(lane) ? 1 : slimShare);
-  const weight = workers.flatMap(([, own]) => own).reduce((sum, lane) => sum + weigh(lane), 0);
+  const weight = workers
+    .flatMap(([, workerLanes]) => workerLanes)
+    .reduce((sum, lane) => sum + weigh(lane), 0);
   const most = Math.floor(room / leastHeight);
   if (weight <= most) return rowPerLane(lanes, workers, room / weight);
   const workersPerRow = Math.ceil(workers.length / most);
@@ -58,11 +60,11 @@ export function arrange(
   const height = heightOf(room / groups.length);
   const rowOfLane = new Int32Array(lanes.length).fill(-1);
   const rows = groups.map((group, i): Row => {
-    const threads = group.flatMap(([, own]) => own.filter(isThread));
+    const threads = group.flatMap(([, workerLanes]) => workerLanes.filter(isThread));
     for (const lane of threads) rowOfLane[lane] = i;
     const addresses = group.map(([address]) => address);
-    const place = { top: i * (height + 1), height };
-    return { workers: addresses, threads: threads.length, lane: -1, thread: -1, ...place };
+    const box = { top: i * (height + 1), height };
+    return { workers: addresses, threads: threads.length, lane: -1, thread: -1, ...box };
   });
   return { rows, rowOfLane, height: rows.length * (height + 1), workersPerRow };
 }
@@ -89,11 +91,11 @@ function rowPerLane(
   const rows: Row[] = [];
   const rowOfLane = new Int32Array(lanes.length).fill(-1);
   let top = 0;
-  for (const [address, own] of workers) {
+  for (const [address, workerLanes] of workers) {
     const threadOf = (lane: number) => (lanes[lane] as TimelineLane).thread;
     // Order the lanes: threads by number, then transfers, then waiting tasks.
     const rank = (lane: number) => (threadOf(lane) < 0 ? 1e9 - threadOf(lane) : threadOf(lane));
-    for (const lane of [...own].sort((a, b) => rank(a) - rank(b))) {
+    for (const lane of [...workerLanes].sort((a, b) => rank(a) - rank(b))) {
       const thread = threadOf(lane);
       const height = heightOf(thread < 0 ? room * slimShare : room);
       rowOfLane[lane] = rows.length;

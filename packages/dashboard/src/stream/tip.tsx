@@ -26,13 +26,13 @@ const tipWidth = 340;
 export function StreamTip({ hovered, bars, rows, nameOf, width }: TipProps) {
   const { x, y, row, bar, atMs } = hovered;
   const [first = ""] = row.workers;
-  const place = {
+  const position = {
     left: `${Math.max(0, Math.min(x + 12, width - tipWidth))}px`,
     top: `${y + 16}px`,
   };
   if (row.lane < 0) {
     return (
-      <div class="tip" style={place}>
+      <div class="tip" style={position}>
         <Busy of={bars.busyAt(rows, row, atMs)} row={row} />
         <p class="soft">
           {row.workers.length === 1
@@ -44,7 +44,7 @@ export function StreamTip({ hovered, bars, rows, nameOf, width }: TipProps) {
     );
   }
   return (
-    <div class="tip" style={place}>
+    <div class="tip" style={position}>
       {bar === null ? <p>Nothing ran here.</p> : <Run bar={bar} bars={bars} />}
       <p class="soft">
         {nameOf(first)}

@@ -59,7 +59,7 @@ export class AllocationCluster implements ClusterHandle {
     const nodes = placement.map((workers, at) =>
       this.#keepRunning(workers, at).catch((error: Error) => error.message),
     );
-    void Promise.all(nodes).then(([why]) => this.#fail(`no worker is left: ${why}`));
+    void Promise.all(nodes).then(([reason]) => this.#fail(`no worker is left: ${reason}`));
     void parts.scheduler.ended.then(({ reason }) => this.#fail(`the scheduler ended: ${reason}`));
   }
 
@@ -112,17 +112,17 @@ export class AllocationCluster implements ClusterHandle {
       const step = new NodeStep(command, log);
       if (this.#isUnrefed) step.unref();
       this.#steps.add(step);
-      const how = await step.ended;
+      const exitText = await step.ended;
       this.#steps.delete(step);
       // Pause before restarting. If the time limit ended the step, this process is about to be signalled
       // too.
       await sleep(restartPauseMs, undefined, { signal });
-      const over = await this.#parts.endReason();
-      if (over !== undefined) return over;
+      const endReason = await this.#parts.endReason();
+      if (endReason !== undefined) return endReason;
       signal.throwIfAborted();
       this.#keepsLogs = true;
       if (performance.now() - startMs > stableMs) ends = 1;
-      const what = `the workers on ${name} ended (${how})`;
+      const what = `the workers on ${name} ended (${exitText})`;
       if (ends === 1) this.#parts.warn(`${what} and are started again; see ${log}`);
       if (ends <= restarts) continue;
       this.#parts.warn(`${name} is no longer used: its workers ended ${ends} times in a row`);
@@ -148,8 +148,8 @@ export class AllocationCluster implements ClusterHandle {
     const entry = createRequire(import.meta.url).resolve("@acme/worker/cli");
     // Include the process id in the name, since the node's previous workers may still be registered.
     const slotExpression = `${node.name}-$$`;
-    const place = { entry, clusterFolder: directory.folder, address: null, slotExpression };
-    const context = { tag: directory.name, workerCommand: workerCommand(job, place) };
+    const location = { entry, clusterFolder: directory.folder, address: null, slotExpression };
+    const context = { tag: directory.name, workerCommand: workerCommand(job, location) };
     const path = join(directory.folder, `${node.name}.sh`);
     const lines = [job.shebang, ...stepLines(workers), ...shellLines(job, context), ""];
     writeFileSync(path, lines.join("\n"), { mode: 0o600 });
@@ -157,10 +157,10 @@ export class AllocationCluster implements ClusterHandle {
     return [...job.shebang.replace(/^#!/, "").trim().split(/\s+/), path];
   }
 
-  #fail(why: string): void {
+  #fail(reason: string): void {
     if (this.#closed.signal.aborted) return;
-    this.failure ??= why;
-    this.#failed.resolve(why);
+    this.failure ??= reason;
+    this.#failed.resolve(reason);
   }
 
   async #close(): Promise<void> {

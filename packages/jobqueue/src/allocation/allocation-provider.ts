@@ -41,10 +41,10 @@ export const allocationProvider: ClusterProvider = {
     const count = placement.reduce((sum, workers) => sum + workers.count, 0);
     const line = new StatusLine("acme", wish.isQuiet ? { write: () => true } : standardError);
     const used = placement.length === nodes.length ? "" : `${placement.length} of `;
-    const where = `${used}the ${counted(nodes.length, "node")} of allocation ${jobId}`;
+    const location = `${used}the ${counted(nodes.length, "node")} of allocation ${jobId}`;
     const warning = fewerWorkersWarning(sized, wish);
     if (warning !== undefined) line.print(`warning: ${warning}`);
-    line.print(`starting ${counted(count, "worker")} on ${where}`);
+    line.print(`starting ${counted(count, "worker")} on ${location}`);
     const cluster = await startCluster(placement, wish, endReasonQuery(jobId, commands));
     try {
       await awaitWorkers(cluster, count, wish);
@@ -147,7 +147,7 @@ async function awaitWorkers(
         throw error;
       },
     );
-  const failed = cluster.failed.then((why) => Promise.reject(new AllocationError(why)));
+  const failed = cluster.failed.then((reason) => Promise.reject(new AllocationError(reason)));
   try {
     const timeoutMs = setupTimeout === undefined ? firstWorkerMs : setupTimeout * 1_000;
     if (!(await Promise.race([arrive(1, timeoutMs), failed]))) {

@@ -48,8 +48,8 @@ export class NodeStep {
     this.#srun.ref();
     this.#srun.stdin?.end();
     for (const signal of ["SIGTERM", "SIGKILL"] as const) {
-      const late = sleep(allocationLimits.stepEndMs, undefined, { ref: false });
-      if ((await Promise.race([this.ended, late])) !== undefined) return;
+      const timeout = sleep(allocationLimits.stepEndMs, undefined, { ref: false });
+      if ((await Promise.race([this.ended, timeout])) !== undefined) return;
       this.#srun.kill(signal);
     }
     await this.ended;

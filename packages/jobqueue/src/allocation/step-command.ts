@@ -36,9 +36,9 @@ export function stepCommand(
 }
 
 /** Derives the environment of a step's command from the environment of this process. */
-export const stepEnvironment = (command: Command, own: Environment): Environment => ({
-  ...environmentOf(command, own),
-  ...enclosingArrayVariables(own),
+export const stepEnvironment = (command: Command, stepEnv: Environment): Environment => ({
+  ...environmentOf(command, stepEnv),
+  ...enclosingArrayVariables(stepEnv),
   // With `OOMKillStep`, one call that exceeds its memory would end all workers of the node. Unlike the
   // option `--oom-kill-step`, the variable is harmless for releases that do not know it.
   SLURM_OOM_KILL_STEP: "0",

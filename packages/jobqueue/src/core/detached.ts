@@ -93,8 +93,8 @@ export function forgetPause(detached: DetachedState): void {
 /** Whether the run would have no job in the queue if the running ones were lost. */
 export function lacksStandby(state: ReconcileState, detached: DetachedState): boolean {
   if (!detached.keepsStandby) return false;
-  const own = coordinatorSlot(state);
-  if (own !== undefined && !countsTowardTarget(own)) return false;
+  const coordinator = coordinatorSlot(state);
+  if (coordinator !== undefined && !countsTowardTarget(coordinator)) return false;
   return !someSlot(state.slots, isWaiting);
 }
 
@@ -112,13 +112,13 @@ const isWaitingForTask = (slot: Slot): boolean => isWaiting(slot) && !slot.isSta
 
 /** Returns the jobs to cancel because the coordinator's own job is ending. */
 export function jobsBlockingSuccessor(state: ReconcileState, detached: DetachedState): Slot[] {
-  const own = coordinatorSlot(state);
-  if (own === undefined) return [];
+  const coordinator = coordinatorSlot(state);
+  if (coordinator === undefined) return [];
   const slots = [...state.slots.values()];
   const standbys = slots.filter((slot) => slot.isStandby && slot.leaveReason === null);
   // The standby is not needed: other jobs have all the work, and one of them will become the coordinator.
-  if (own.leaveReason === "idle" || own.leaveReason === "unwanted") return standbys;
-  if (!countsTowardTarget(own)) {
+  if (coordinator.leaveReason === "idle" || coordinator.leaveReason === "unwanted") return standbys;
+  if (!countsTowardTarget(coordinator)) {
     const places = countSlots(state.slots, countsTowardTarget);
     if (places > 0 && places >= neededJobs(state)) return standbys;
     for (const standby of standbys) standby.isStandby = false;
@@ -129,7 +129,7 @@ export function jobsBlockingSuccessor(state: ReconcileState, detached: DetachedS
   if (detached.isSupervised || state.quota === null || slots.length < state.quota) return [];
   const isLast = slots.every((slot) => slot.expiring || slot.isNearLimit);
   if (!isLast || slots.some(({ phase }) => phase === "cancelling")) return [];
-  return slots.filter((slot) => slot !== own).slice(0, 1);
+  return slots.filter((slot) => slot !== coordinator).slice(0, 1);
 }
 
 /** Records the mark and description of a job that has ended. */
@@ -150,12 +150,12 @@ export function recordAccepted(detached: DetachedState): void {
 export function retryLater(
   turn: Turn,
   detached: DetachedState,
-  why: SubmitFailure,
+  reason: SubmitFailure,
   text: string,
 ): void {
   const { state, out, nowMs } = turn;
   const { limits } = state;
-  const kind = ({ busy: "unanswered", "too-many": "quota", refused: "refused" } as const)[why];
+  const kind = ({ busy: "unanswered", "too-many": "quota", refused: "refused" } as const)[reason];
   const isNew = detached.obstacle?.kind !== kind;
   detached.refusals = isNew ? 1 : detached.refusals + 1;
   const longestMs = kind === "refused" ? limits.refusedPauseMaxMs : limits.retryPauseMaxMs;

@@ -17,18 +17,18 @@ import {
 export function recordEnd(
   turn: Turn,
   name: string,
-  ending: string,
+  endText: string,
   level: EndGroup["level"],
 ): void {
-  getOrInsert(turn.endings, ending, () => ({ level, names: [] })).names.push(name);
+  getOrInsert(turn.endings, endText, () => ({ level, names: [] })).names.push(name);
 }
 
 /** Logs the jobs that ended in this step, ahead of any messages about the consequences. */
 export function logEndedJobs({ endings, out }: Turn): void {
-  const lines = [...endings].flatMap(([ending, { level, names }]) =>
+  const lines = [...endings].flatMap(([endText, { level, names }]) =>
     names.length <= maxSeparateLines
-      ? names.map((name) => ({ level, text: `job ${name} ended: ${ending}` }))
-      : [{ level, text: `${names.length} jobs ended: ${ending} (${abbreviateNames(names)})` }],
+      ? names.map((name) => ({ level, text: `job ${name} ended: ${endText}` }))
+      : [{ level, text: `${names.length} jobs ended: ${endText} (${abbreviateNames(names)})` }],
   );
   out.log.unshift(...lines);
 }

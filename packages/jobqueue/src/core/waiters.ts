@@ -6,14 +6,14 @@ import { countRegistered, type ReconcileState, slotName, type Turn, type Waiter 
 export function answerWaiters(turn: Turn): void {
   const { state, out } = turn;
   if (state.waiters.length === 0) return;
-  const here = countRegistered(state);
+  const connected = countRegistered(state);
   state.waiters = state.waiters.filter((waiter) => {
     const { requestId } = waiter;
-    if (here >= waiter.workers) {
+    if (connected >= waiter.workers) {
       out.replies.push({ requestId, type: "done" });
       return false;
     }
-    const message = waitFailure(turn, waiter, here);
+    const message = waitFailure(turn, waiter, connected);
     if (message === null) return true;
     out.replies.push({ requestId, type: "failed", code: "WORKERS_NOT_STARTED", message });
     return false;
@@ -21,8 +21,8 @@ export function answerWaiters(turn: Turn): void {
 }
 
 /** Returns why a wait has failed, or null if the workers may still arrive. */
-function waitFailure({ state, nowMs }: Turn, { workers, deadlineMs }: Waiter, here: number) {
-  const counted = `${here} of ${workers} workers are connected`;
+function waitFailure({ state, nowMs }: Turn, { workers, deadlineMs }: Waiter, connected: number) {
+  const counted = `${connected} of ${workers} workers are connected`;
   // Wait for the failed jobs' output, which is quick to read and improves the message.
   if (state.isBroken && state.tails.size > 0 && nowMs < deadlineMs) return null;
   const obstacle = obstacleOf(state);
@@ -61,24 +61,26 @@ export function reportForecast({ state, out }: Turn): void {
 }
 
 function forecastOf(state: ReconcileState): Forecast {
-  const here = countRegistered(state);
+  const connected = countRegistered(state);
   const wanted = state.wantedJobs * state.processes;
-  const isComplete = here >= wanted && !state.isBroken;
+  const isComplete = connected >= wanted && !state.isBroken;
   if (state.closing !== null || isComplete) return { coming: 0, why: "", never: false };
   const obstacle = obstacleOf(state);
-  if (obstacle === null) return { coming: wanted - here, why: waitingFor(state), never: false };
+  if (obstacle === null)
+    return { coming: wanted - connected, why: waitingFor(state), never: false };
   const { possible, why } = obstacle;
-  return { coming: Math.max(0, possible - here), why, never: true };
+  return { coming: Math.max(0, possible - connected), why, never: true };
 }
 
 function waitingFor(state: ReconcileState): string {
   const reasons = new Map<string, number>();
   for (const { phase, status } of state.slots.values()) {
     if (phase === "up") continue;
-    const why = status === null ? phase : `${status.word}${status.reason && ` ${status.reason}`}`;
-    reasons.set(why, (reasons.get(why) ?? 0) + 1);
+    const reason =
+      status === null ? phase : `${status.word}${status.reason && ` ${status.reason}`}`;
+    reasons.set(reason, (reasons.get(reason) ?? 0) + 1);
   }
-  const parts = Array.from(reasons, ([why, count]) => `${count} × ${why}`);
+  const parts = Array.from(reasons, ([reason, count]) => `${count} × ${reason}`);
   return parts.length === 0 ? "No jobs are in the queue." : `In the queue: ${parts.join(", ")}.`;
 }
 

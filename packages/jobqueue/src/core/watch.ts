@@ -249,13 +249,13 @@ function onJobEnded(turn: Turn, slot: Slot, outcome: BatchOutcome | "lost" | nul
     return;
   }
   if (slot.leaveReason !== null) return;
-  const ending = story(slot, outcome);
+  const endText = story(slot, outcome);
   // Workers that get the warning signal may exit before they are asked to.
   const mayExit = slot.phase === "up" || (slot.phase === "silent" && slot.isNearLimit);
   const isDone = mayExit && outcome === "completed";
-  recordEnd(turn, nameOf(slot), ending, isDone ? "info" : "warn");
+  recordEnd(turn, nameOf(slot), endText, isDone ? "info" : "warn");
   if (isDone || isBlameless(slot, outcome)) return;
-  fail(turn, slot, `job ${nameOf(slot)} ended: ${ending}`);
+  fail(turn, slot, `job ${nameOf(slot)} ended: ${endText}`);
 }
 
 function story({ status, phase }: Slot, outcome: BatchOutcome | "lost" | null): string {
@@ -265,9 +265,9 @@ function story({ status, phase }: Slot, outcome: BatchOutcome | "lost" | null): 
       : status?.exitCode != null
         ? `, exit code ${status.exitCode}`
         : "";
-  const why = status?.reason ? ` (${status.reason})` : "";
+  const reason = status?.reason ? ` (${status.reason})` : "";
   const when = phase === "queued" || phase === "starting" ? " before its workers connected" : "";
-  return `${outcome ?? "unknown to the queue"}${why}${exit}${when}`;
+  return `${outcome ?? "unknown to the queue"}${reason}${exit}${when}`;
 }
 
 // Updates each slot from the scheduler's list of workers.

@@ -43,18 +43,19 @@ export function takeoverOf(
 ): Takeover {
   const { coordinates, ownJob, predecessor, runName } = keeper;
   const tag = workersTag(cluster);
-  const ours = new Map(
+  const recorded = new Map(
     records.filter((job) => job.tag === tag).map((job) => [slotName(job.ref), job]),
   );
   const left = statuses?.filter(
-    ({ ref, comment, state }) => state !== "ended" && (comment === tag || ours.has(slotName(ref))),
+    ({ ref, comment, state }) =>
+      state !== "ended" && (comment === tag || recorded.has(slotName(ref))),
   );
-  const found = (left ?? [...ours.values()]).map(({ ref }): AdoptedJob => {
-    const { mark, after } = ours.get(slotName(ref)) ?? {};
+  const found = (left ?? [...recorded.values()]).map(({ ref }): AdoptedJob => {
+    const { mark, after } = recorded.get(slotName(ref)) ?? {};
     return { ref, mark, isStandby: after !== undefined && after === ownJob?.name };
   });
   const names = new Set(found.map(({ ref }) => slotName(ref)));
-  const endedJobMarks = [...ours].flatMap(([name, { mark }]) =>
+  const endedJobMarks = [...recorded].flatMap(([name, { mark }]) =>
     names.has(name) ? [] : (mark ?? []),
   );
   const canSubmitFromJob = ownJob === undefined || records.some(({ isFromJob }) => isFromJob);
@@ -75,14 +76,14 @@ export function takeoverOf(
       coordinates,
       ownJob: ownJob?.name ?? null,
       previousJob: predecessor?.job,
-      hasEarlierJobs: ours.size > 0,
+      hasEarlierJobs: recorded.size > 0,
       quota: keeper.earlierQuota?.(cluster),
       keepsStandby:
         ownJob !== undefined && (ownJob.hasWorker ? names.has(ownJob.name) : cluster === runName),
-      isRefusalFinal: canSubmitFromJob && ours.size === 0 && found.length === 0,
+      isRefusalFinal: canSubmitFromJob && recorded.size === 0 && found.length === 0,
       endedCalls: keeper.endedCalls(),
       lastUsedRound: endedJobMarks.reduce<DetachedOptions["lastUsedRound"]>(laterMark, null),
-      lastEnd: lastEndOf(ours, statuses ?? []),
+      lastEnd: lastEndOf(recorded, statuses ?? []),
     },
   };
 }
@@ -93,16 +94,21 @@ export function hasAnyStarted(
   records: readonly RecordedJob[],
   statuses: readonly JobStatus[],
 ): boolean {
-  const ours = records.filter(({ tag }) => tag === workersTag(cluster));
-  const names = new Set(ours.map(({ ref }) => slotName(ref)));
+  const recorded = records.filter(({ tag }) => tag === workersTag(cluster));
+  const names = new Set(recorded.map(({ ref }) => slotName(ref)));
   const hasRun = ({ state, outcome }: JobStatus) =>
     state === "running" || (outcome !== null && outcome !== "cancelled");
   return statuses.some((status) => names.has(slotName(status.ref)) && hasRun(status));
 }
 
-function lastEndOf(ours: ReadonlyMap<string, RecordedJob>, statuses: readonly JobStatus[]): string {
-  const submittedMs = ({ ref }: JobStatus) => ours.get(slotName(ref))?.mark?.atMs ?? 0;
-  const ended = statuses.filter(({ ref, state }) => state === "ended" && ours.has(slotName(ref)));
+function lastEndOf(
+  recorded: ReadonlyMap<string, RecordedJob>,
+  statuses: readonly JobStatus[],
+): string {
+  const submittedMs = ({ ref }: JobStatus) => recorded.get(slotName(ref))?.mark?.atMs ?? 0;
+  const ended = statuses.filter(
+    ({ ref, state }) => state === "ended" && recorded.has(slotName(ref)),
+  );
   const last = ended.sort((a, b) => submittedMs(a) - submittedMs(b)).at(-1);
   if (last === undefined) return "the last job has left the queue";
   const code = last.exitCode ? `, exit code ${last.exitCode}` : "";

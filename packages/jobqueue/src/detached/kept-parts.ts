@@ -74,16 +74,16 @@ export async function detachedParts(
 ): Promise<DetachedParts> {
   const records = recordedJobs(folder);
   const refs = records.map(({ ref }) => ref);
-  const asked = records.length === 0 ? Promise.resolve([]) : poll.query(refs);
+  const queried = records.length === 0 ? Promise.resolve([]) : poll.query(refs);
   // A coordinator must be able to use the existing jobs even if compute nodes cannot query the queue.
-  const statuses = await (keeper.coordinates ? asked.catch(() => undefined) : asked);
+  const statuses = await (keeper.coordinates ? queried.catch(() => undefined) : queried);
   const takeover = takeoverOf(name, keeper, records, statuses);
   if (keeper.ownJob?.hasWorker || hasAnyStarted(name, records, statuses ?? [])) startGate?.open();
   const ownName = keeper.ownJob?.name;
-  const own = [...refs, ...takeover.found.map(({ ref }) => ref)].find(
+  const coordinatorJob = [...refs, ...takeover.found.map(({ ref }) => ref)].find(
     (ref) => slotName(ref) === ownName,
   );
-  const waits = own && driver.after?.(own);
+  const waits = coordinatorJob && driver.after?.(coordinatorJob);
   const facts = {
     tag: workersTag(name),
     mayCoordinate: keeper.launcher !== undefined,

@@ -43,9 +43,9 @@ export class OutcomeJobs {
 
   listed(statuses: readonly JobStatus[]): Promise<void> {
     return this.#forEach(async (job) => {
-      const ours = new Set(recordedJobs(this.#run.folder).map(({ ref }) => ref.jobId));
+      const recorded = new Set(recordedJobs(this.#run.folder).map(({ ref }) => ref.jobId));
       const ofRun = statuses.filter(
-        ({ ref, comment }) => ours.has(ref.jobId) || comment.includes(this.#run.name),
+        ({ ref, comment }) => recorded.has(ref.jobId) || comment.includes(this.#run.name),
       );
       this.#live = new Set(ofRun.flatMap(({ ref, state }) => (state === "ended" ? [] : ref.jobId)));
       const status = statuses.find(({ ref }) => ref.jobId === job.ref.jobId);

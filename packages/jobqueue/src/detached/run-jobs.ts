@@ -46,8 +46,11 @@ export class BatchRunJobs implements RunJobs {
     const { launcher, memoryBytes: memory, partition, walltime, account, jobOptions } = candidate;
     const { jobOf } = await import("../start-parts.js");
     const queue = partition === "auto" ? undefined : partition;
-    const own = { in: "job", jobName: "acme-coordinator", memory } as const;
-    const options = schedulerJobOptions(definedOnly({ queue, walltime, account }), own);
+    const coordinatorOptions = { in: "job", jobName: "acme-coordinator", memory } as const;
+    const options = schedulerJobOptions(
+      definedOnly({ queue, walltime, account }),
+      coordinatorOptions,
+    );
     const { job } = jobOf(this.#system, options, this.#run.name);
     const driver = siteDriver(await this.#driver(), job);
     const directives = [...job.directives, ...[jobOptions ?? []].flat()];

@@ -231,7 +231,7 @@ function statusOf(job: Fields): JobStatus {
   const { state, outcome } = meaningOf(job, code, restarts);
   const startS = state === "pending" || state === "held" ? null : numberOf(job.JobCurrentStartDate);
   const limitS = numberOf(job.AllowedExecuteDuration);
-  const isOver = code === completed;
+  const hasEnded = code === completed;
   return {
     ref: { jobId: String(job.ClusterId), index: numberOf(job.ProcId) },
     state,
@@ -240,8 +240,8 @@ function statusOf(job: Fields): JobStatus {
     reason: code === held ? textOf(job.HoldReason) : "",
     isHopeless: state === "held" && holdCode !== byUser,
     isPreempted: false,
-    exitCode: isOver ? numberOf(job.ExitCode) : null,
-    signal: isOver ? numberOf(job.ExitSignal) : null,
+    exitCode: hasEnded ? numberOf(job.ExitCode) : null,
+    signal: hasEnded ? numberOf(job.ExitSignal) : null,
     nodes: textOf(job.RemoteHost).replace(/^.*@/, ""),
     startMs: startS === null ? null : startS * 1000,
     endMs: startS === null || limitS === null ? null : (startS + limitS) * 1000,

@@ -43,8 +43,8 @@ export const local: BatchDriver = {
   script(job, context) {
     const { logDirectory, prologue } = job;
     const output = logDirectory === null ? "/dev/null" : `${shellQuote(logDirectory)}/$$.out`;
-    const own = { ...job, directives: [], prologue: [`exec >${output} 2>&1`, ...prologue] };
-    return scriptText({ prefix: "#", directives: [], job: own, context });
+    const localJob = { ...job, directives: [], prologue: [`exec >${output} 2>&1`, ...prologue] };
+    return scriptText({ prefix: "#", directives: [], job: localJob, context });
   },
 
   submit: (script, count) => ({

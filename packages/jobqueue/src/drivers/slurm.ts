@@ -69,8 +69,8 @@ export const slurm: BatchDriver = {
 
   cancel: (refs) =>
     [...new Set(refs.map(({ cluster }) => cluster))].map((cluster) => {
-      const there = refs.filter((ref) => ref.cluster === cluster);
-      const argv = ["scancel", ...clustersOf(there), ...rangeNames(there, "_")];
+      const clusterRefs = refs.filter((ref) => ref.cluster === cluster);
+      const argv = ["scancel", ...clustersOf(clusterRefs), ...rangeNames(clusterRefs, "_")];
       return { argv, unset: ["SCANCEL_*"] };
     }),
 
@@ -129,9 +129,9 @@ const noMemory =
 
 /** Returns an error that reads like a rejected array, so that the caller retries with fewer jobs per submission. */
 function arrayRejectedError(): CommandError {
-  const why = "job arrays are not allowed";
+  const reason = "job arrays are not allowed";
   const failure = { exitCode: null, transient: false, isMissing: false };
-  return new CommandError({ argv: ["sbatch"], ...failure, stderr: why, why });
+  return new CommandError({ argv: ["sbatch"], ...failure, stderr: reason, why: reason });
 }
 
 /** Converts a script for a non-array job, naming the job and its log like element 0 of an array. */

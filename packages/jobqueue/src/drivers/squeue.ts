@@ -26,8 +26,8 @@ function parseAnswer(stdout: string): JobStatus[] {
 // If the controller is unreachable, `squeue --json` still succeeds, with errors and an empty job list.
 function noAnswer(errors: readonly unknown[]): CommandError {
   const [{ description, error, source }] = errors as [Fields];
-  const why = [description, error, source].map(textOf).filter((text) => text !== "");
-  const failure = { exitCode: 0, stderr: why.join("; "), transient: true, isMissing: false };
+  const reason = [description, error, source].map(textOf).filter((text) => text !== "");
+  const failure = { exitCode: 0, stderr: reason.join("; "), transient: true, isMissing: false };
   return new CommandError({ argv: ["squeue", "--json"], ...failure, why: failure.stderr });
 }
 
@@ -273,12 +273,12 @@ const permanentReasons: ReadonlyMap<string, string> = new Map([
 function adviceFor(reason: string): string | undefined {
   const known = permanentReasons.get(reason);
   if (known !== undefined) return known;
-  const [, who, limit, what = "", minutes, each] =
+  const [, scope, limit, what = "", minutes, each] =
     /^(Assoc|QOS)(Max|Min)([A-Za-z]+?)(Minutes)?(?:Per(Job|Node)(?:Limit)?|NotSatisfied)?$/.exec(
       reason,
     ) ?? [];
-  if (who === undefined) return undefined;
-  const giver = who === "Assoc" ? "your account" : "the quality of service";
+  if (scope === undefined) return undefined;
+  const giver = scope === "Assoc" ? "your account" : "the quality of service";
   if (limit === "Min") return `${giver} does not accept jobs this small (${what})`;
   // Per-user and per-account limits are temporary, since they free up when other jobs end.
   if (each === undefined) return undefined;

@@ -25,7 +25,7 @@ export function checkClusterOptions(options: JobQueueOptions): void {
 }
 
 function isSchedulerLocation(scheduler: unknown): boolean {
-  const place = Object(scheduler) as Record<string, unknown>;
-  if ("in" in place) return place.in === "process" || place.in === "job";
-  return typeof (place.address ?? place.contact) === "string";
+  const location = Object(scheduler) as Record<string, unknown>;
+  if ("in" in location) return location.in === "process" || location.in === "job";
+  return typeof (location.address ?? location.contact) === "string";
 }

@@ -94,9 +94,9 @@ const optionNames = [...Object.keys(clusterOptionNames), ...Object.keys(jobSetti
 export function resolveJob(options: JobOptions, context: ResolveContext): ResolvedJob {
   const unknown = unknownOption(options, optionNames);
   if (unknown !== undefined) {
-    const meant = namesInSetups.get(unknown.name);
-    const why = meant === undefined ? unknown.why : `here it is called ${meant}`;
-    throw new JobOptionError(unknown.name, why);
+    const suggestion = namesInSetups.get(unknown.name);
+    const reason = suggestion === undefined ? unknown.why : `here it is called ${suggestion}`;
+    throw new JobOptionError(unknown.name, reason);
   }
   const find = (name: keyof JobOptions): Setting => lookUp(name, options, context);
   const cores = wholeNumber(find("cores"), 1);

@@ -20,8 +20,8 @@ export function withSchedulerSettings(
   if (options.host !== undefined || options.schedulerInterface !== undefined) return settled;
   const host = optionalText(find("scheduler-options.host"));
   if (host !== null) return { ...settled, host };
-  const own = optionalText(find("scheduler-options.interface"));
-  if (own !== null) return { ...settled, schedulerInterface: own };
+  const schedulerInterface = optionalText(find("scheduler-options.interface"));
+  if (schedulerInterface !== null) return { ...settled, schedulerInterface };
   return {
     ...settled,
     interface: options.interface ?? optionalText(find("interface")) ?? undefined,

@@ -54,12 +54,12 @@ async function start(role: SchedulerRole, directory: PassingCluster): Promise<Sc
     logLevel: options.logLevel ?? "warn",
   });
   const { id, address, addresses, httpPort, httpHost } = scheduler;
-  const about = { id, address, addresses, httpPort, httpHost, folder };
+  const contactInfo = { id, address, addresses, httpPort, httpHost, folder };
   try {
     // Write the cluster directory's copy first, since processes read it as soon as they find the file at
     // `path`.
     for (const file of [files.contact, path]) {
-      writeContactFile(file, { ...about, ...identityOf(world) });
+      writeContactFile(file, { ...contactInfo, ...identityOf(world) });
     }
     return scheduler;
   } catch (error) {
@@ -74,14 +74,14 @@ async function waitForEnd(
   security: Security,
 ): Promise<number> {
   const { signal, hasClient, print, options, world } = role;
-  const asked = new Promise<"asked">((resolve) => {
+  const aborted = new Promise<"asked">((resolve) => {
     signal.addEventListener("abort", () => resolve("asked"), { once: true });
     if (signal.aborted) resolve("asked");
   });
   const { timeoutMs = runnerDefaults.timeoutMs } = options;
   const watch = new WorldWatch(scheduler, security, { nWorkers: world.nWorkers, timeoutMs });
   try {
-    const ends = [scheduler.ended, asked, ...(hasClient ? [watch.waitForEnd()] : [])];
+    const ends = [scheduler.ended, aborted, ...(hasClient ? [watch.waitForEnd()] : [])];
     const end = await Promise.race(ends);
     if (end === "asked") return hasClient ? 143 : 0;
     if (end === "over") return 0;

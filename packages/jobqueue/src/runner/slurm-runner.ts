@@ -100,16 +100,16 @@ class Run {
 
   /** Runs the scheduler or worker role, and returns the process's exit code. */
   async runServiceRole(hasClient: boolean): Promise<number> {
-    const leave = new AbortController();
+    const shutdown = new AbortController();
     for (const signal of ["SIGINT", "SIGTERM", "SIGUSR2"] as const) {
-      process.on(signal, () => leave.abort());
+      process.on(signal, () => shutdown.abort());
     }
     try {
       if (this.#world.role === "worker") {
         return await runWorker(await this.#awaitContact(), this.#world, this.#options);
       }
       const { runScheduler } = await import("./scheduler-role.js");
-      const { signal } = leave;
+      const { signal } = shutdown;
       const fixed = { world: this.#world, options: this.#options, path: this.#path };
       return await runScheduler({
         ...fixed,

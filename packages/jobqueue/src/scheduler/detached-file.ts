@@ -102,18 +102,18 @@ interface ClaimedCluster {
 
 /** Claims a state file. @throws DetachError if another process has claimed it, or it does not exist */
 export function claimCluster(marker: string): ClaimedCluster {
-  const mine = `${marker}.${randomUUID()}.taken`;
+  const claimPath = `${marker}.${randomUUID()}.taken`;
   try {
-    renameSync(marker, mine);
+    renameSync(marker, claimPath);
   } catch (cause) {
     throw new DetachError(
       `No detached cluster is left at ${marker}: it has been attached to, or closed`,
       { cause },
     );
   }
-  const saved = JSON.parse(readFileSync(mine, "utf8")) as SavedCluster;
-  const restore = () => renameSync(mine, marker);
-  if (saved.format === 1) return { saved, restore, commit: () => void cleanUpSync(mine) };
+  const saved = JSON.parse(readFileSync(claimPath, "utf8")) as SavedCluster;
+  const restore = () => renameSync(claimPath, marker);
+  if (saved.format === 1) return { saved, restore, commit: () => void cleanUpSync(claimPath) };
   restore();
   throw new DetachError(`${marker} was written by another version of acme: attach with that one`);
 }
@@ -126,8 +126,8 @@ export function contactOf({ scheduler, directory, driver, tag }: ClusterParts): 
     throw new DetachError(`The scheduler would end with this process: ${instead}`);
   }
   if (folder === null) {
-    const why = "its scheduler has no directory in which to save its state";
-    throw new DetachError(`The cluster cannot be detached: ${why}`);
+    const reason = "its scheduler has no directory in which to save its state";
+    throw new DetachError(`The cluster cannot be detached: ${reason}`);
   }
   return { system: driver.system, name, folder, address: scheduler.address, tag };
 }

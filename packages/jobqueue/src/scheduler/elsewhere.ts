@@ -12,9 +12,9 @@ import { SchedulerWatch } from "./scheduler-watch.js";
 export type ExternalScheduler = { readonly address: string } | { readonly contact: string };
 
 /** @throws NoCredentialsError, ContactFileError; the errors of `openClusterDirectory` */
-export function accessTo(place: ExternalScheduler): Access {
-  if ("address" in place) return accessByAddress(place.address);
-  const { contact } = place;
+export function accessTo(location: ExternalScheduler): Access {
+  if ("address" in location) return accessByAddress(location.address);
+  const { contact } = location;
   const isFile = existsSync(contact) && statSync(contact).isFile();
   return isFile ? accessByFile(contact) : accessByName(contact);
 }

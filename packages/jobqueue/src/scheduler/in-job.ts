@@ -137,11 +137,11 @@ async function rejectImpossibleJob(parts: SchedulerJobParts, ref: JobRef, status
   }
 }
 
-async function startFailure({ driver, job }: SchedulerJobParts, ref: JobRef, why: string) {
+async function startFailure({ driver, job }: SchedulerJobParts, ref: JobRef, reason: string) {
   const tail = await readTail(driver.logFile(job, ref), shellLimits.tailBytes);
   const output = tail === "" ? "" : `\n${tail}`;
   return new SchedulerJobError(
-    `The scheduler did not start in job ${slotName(ref)}: ${why}${output}`,
+    `The scheduler did not start in job ${slotName(ref)}: ${reason}${output}`,
   );
 }
 

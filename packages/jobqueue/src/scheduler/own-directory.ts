@@ -35,8 +35,8 @@ export function createOwnedDirectory(
   const certificates = given as Certificates | undefined;
   const kept = detachedRunOf(options)?.name;
   if (kept !== undefined) {
-    const isThere = listClusters().includes(kept);
-    return markOwned(isThere ? openClusterDirectory(kept) : createClusterDirectory(kept));
+    const exists = listClusters().includes(kept);
+    return markOwned(exists ? openClusterDirectory(kept) : createClusterDirectory(kept));
   }
   if (scheduler === undefined || !("in" in scheduler) || scheduler.in === "process") {
     return createPassingCluster("jobqueue", { certificates });

@@ -11,10 +11,10 @@ import type { SchedulerHandle } from "./scheduler-option.js";
 /** @throws SchedulerStartError, ContactFileError, TlsRequiredError */
 export async function schedulerInProcess(
   host: string,
-  { schedulerPort = 0, logLevel = "warn", security: asked }: JobQueueOptions,
+  { schedulerPort = 0, logLevel = "warn", security: requested }: JobQueueOptions,
   { security, files, folder, token }: OwnedDirectory,
 ): Promise<SchedulerHandle> {
-  const isPlain = asked === false;
+  const isPlain = requested === false;
   const listen = [formatAddress(isPlain ? "tcp" : "tls", host, schedulerPort)];
   await refuseUnlessEncrypted(listen);
   const scheduler = await hostScheduler({
@@ -36,6 +36,6 @@ export async function schedulerInProcess(
   const close = (reason?: string) => scheduler.close(reason);
   const unref = () => scheduler.unref();
   const link = httpPort === null ? null : dashboardLink({ host: httpHost, port: httpPort }, token);
-  const where = { place: "process", address, dashboardLink: link, ref: null } as const;
-  return { ...where, ended, unref, close, release: close };
+  const location = { place: "process", address, dashboardLink: link, ref: null } as const;
+  return { ...location, ended, unref, close, release: close };
 }

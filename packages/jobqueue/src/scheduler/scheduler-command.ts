@@ -17,12 +17,12 @@ interface SchedulerLaunch {
 
 export function schedulerCommand(
   job: ResolvedJob,
-  place: SchedulerLaunch,
+  location: SchedulerLaunch,
   { schedulerInterface, schedulerPort = 0, security, scheduler, logLevel }: JobQueueOptions,
 ): string {
-  const { entry, clusterFolder, reachableFrom, driver } = place;
+  const { entry, clusterFolder, reachableFrom, driver } = location;
   const { idleTimeout } = scheduler as SchedulerInJob;
-  const where =
+  const locationText =
     schedulerInterface === undefined
       ? `--towards ${shellQuote(reachableFrom)}`
       : `--interface ${shellQuote(schedulerInterface)}`;
@@ -32,7 +32,7 @@ export function schedulerCommand(
     `--name ${shellQuote(clusterFolder)}`,
     // Replace any previous scheduler, whose job is near its time limit.
     "--take-over",
-    where,
+    locationText,
     `--port ${schedulerPort}`,
     "--dashboard-address 127.0.0.1:0",
     `--job "${driver.slotExpression}"`,
@@ -45,8 +45,8 @@ export function schedulerCommand(
 }
 
 /** Returns the options for a small job in the workers' queue. Options given for the scheduler take precedence. */
-export function schedulerJobOptions(workers: JobOptions, place: SchedulerInJob): JobOptions {
-  const { in: _in, name: _name, idleTimeout: _idle, ...own } = place;
+export function schedulerJobOptions(workers: JobOptions, location: SchedulerInJob): JobOptions {
+  const { in: _in, name: _name, idleTimeout: _idle, ...jobOptions } = location;
   return {
     ...workers,
     cores: 1,
@@ -56,12 +56,12 @@ export function schedulerJobOptions(workers: JobOptions, place: SchedulerInJob):
     processes: 1,
     jobName: "acme-scheduler",
     requeue: false,
-    ...own,
+    ...jobOptions,
   };
 }
 
 /** Removes the time limit and `jobMemory` inherited from the workers. The scheduler must outlive their jobs. */
-export function forScheduler(job: ResolvedJob, place: SchedulerInJob): ResolvedJob {
-  const limit = place.walltime === undefined ? { walltime: null, walltimeMs: null } : {};
-  return { ...job, ...limit, jobMemory: place.jobMemory ?? null };
+export function forScheduler(job: ResolvedJob, location: SchedulerInJob): ResolvedJob {
+  const limit = location.walltime === undefined ? { walltime: null, walltimeMs: null } : {};
+  return { ...job, ...limit, jobMemory: location.jobMemory ?? null };
 }

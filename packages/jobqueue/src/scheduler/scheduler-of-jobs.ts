@@ -48,9 +48,9 @@ export class SchedulerOfJobs implements SchedulerHandle {
   /** The replacement that is pending or starting while the current scheduler still runs. */
   #successor: { readonly ref: JobRef; readonly ready: Promise<SchedulerWatch> } | null = null;
 
-  constructor(place: SchedulerContext, life: SchedulerInstance, next: NextScheduler | null) {
-    this.#context = place;
-    this.#poll = new QueuePoll(place.driver, place.commands);
+  constructor(location: SchedulerContext, life: SchedulerInstance, next: NextScheduler | null) {
+    this.#context = location;
+    this.#poll = new QueuePoll(location.driver, location.commands);
     this.next = next;
     this.#instance = life;
     this.#address = this.#follow(life);

@@ -34,10 +34,13 @@ const ofSlurmGpus = [
 const ofPbsArray = ["PBS_ARRAY_INDEX", "PBS_ARRAY_ID", "PBS_ARRAYID", "MOAB_JOBARRAY*"];
 
 /** Derives a command's environment from that of this process. */
-export function environmentOf({ submitsTo, unset = [] }: Command, own: Environment): Environment {
-  const all = submitsTo === undefined ? { ...own, ...querySettings } : own;
+export function environmentOf(
+  { submitsTo, unset = [] }: Command,
+  overrides: Environment,
+): Environment {
+  const all = submitsTo === undefined ? { ...overrides, ...querySettings } : overrides;
   const isHidden = (name: string) =>
-    matches(name, unset) || (submitsTo === "queue" && isOfEnclosingJob(name, own));
+    matches(name, unset) || (submitsTo === "queue" && isOfEnclosingJob(name, overrides));
   return Object.fromEntries(Object.entries(all).filter(([name]) => !isHidden(name)));
 }
 

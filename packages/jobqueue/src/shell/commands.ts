@@ -88,19 +88,15 @@ async function executeAs(command: Command, timeout: number): Promise<string> {
   });
   const { stderr, stdout, timedOut, exitCode = null, code } = result;
   // Some commands print their errors to stdout.
-  const complaint = stderr.trim() === "" ? stdout : stderr;
-  if (
-    !result.failed ||
-    isIgnorableError(stderr, forgives) ||
-    isIgnorableError(complaint, forgives)
-  ) {
+  const refusal = stderr.trim() === "" ? stdout : stderr;
+  if (!result.failed || isIgnorableError(stderr, forgives) || isIgnorableError(refusal, forgives)) {
     return command.answersOnStderr ? stderr : stdout;
   }
   const output = stderr.trim() || stdout.trim().slice(0, 1_000);
-  const how = exitCode === null ? "it was ended" : `exit code ${exitCode}`;
-  let why = output === "" ? how : `${how}: ${output}`;
-  if (code === "ENOENT") why = "there is no such command on this machine";
-  if (timedOut) why = `no answer within ${timeout / 1000} s`;
+  const exitText = exitCode === null ? "it was ended" : `exit code ${exitCode}`;
+  let reason = output === "" ? exitText : `${exitText}: ${output}`;
+  if (code === "ENOENT") reason = "there is no such command on this machine";
+  if (timedOut) reason = `no answer within ${timeout / 1000} s`;
   // SIGHUP is transient: under nohup, closing the terminal kills the running command but not this process.
   const transient = timedOut || result.signal === "SIGHUP" || isTransient(stderr);
   const isRefused = !transient && exitCode !== null;
@@ -108,7 +104,7 @@ async function executeAs(command: Command, timeout: number): Promise<string> {
     (isRefused && command.onRefusal?.(`${stdout}\n${stderr}`)) || {};
   if (warning !== undefined) standardError.write(`acme: warning: ${warning}\n`);
   if (instead !== undefined) return execute({ ...command, ...instead }, timeout);
-  if (advice !== undefined) why += `\n${advice}`;
+  if (advice !== undefined) reason += `\n${advice}`;
   // Omit execa's error as the cause. Its page of fields would bury the batch system's message.
   throw new CommandError({
     argv,
@@ -117,7 +113,7 @@ async function executeAs(command: Command, timeout: number): Promise<string> {
     transient,
     isMissing: code === "ENOENT",
     timedOut: timedOut || /timed out/i.test(output),
-    why,
+    why: reason,
   });
 }
 

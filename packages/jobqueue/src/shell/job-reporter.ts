@@ -20,9 +20,9 @@ export class JobReporter {
   #timer: NodeJS.Timeout | undefined;
   #lastReport = "";
 
-  constructor(feed: Pick<WorkerFeed, "reportJobs">, about: ReportedJobs) {
+  constructor(feed: Pick<WorkerFeed, "reportJobs">, source: ReportedJobs) {
     this.#feed = feed;
-    this.#source = about;
+    this.#source = source;
   }
 
   /** Schedules a check for changes. */

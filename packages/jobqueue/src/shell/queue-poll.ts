@@ -35,8 +35,9 @@ export class QueuePoll {
     const statuses = withClusters(refs, await this.#queryStates(refs));
     await this.#onAnswer?.(statuses);
     if (this.#driver.prospects === undefined) return statuses;
-    const ours = new Set(refs.map(slotName));
-    const waits = ({ ref, state }: JobStatus) => state === "pending" && ours.has(slotName(ref));
+    const slotNames = new Set(refs.map(slotName));
+    const waits = ({ ref, state }: JobStatus) =>
+      state === "pending" && slotNames.has(slotName(ref));
     const first = statuses.find(waits);
     const reason = first === undefined ? null : await this.#checkFeasibility(first.ref);
     if (reason === null) return statuses;
@@ -94,10 +95,10 @@ export class QueuePoll {
     return narrower.isNeeded(release) ? narrower : this.#driver;
   }
 
-  async #queryWith(way: Poll, refs: readonly JobRef[]): Promise<JobStatus[]> {
-    const command = way.poll(refs);
+  async #queryWith(method: Poll, refs: readonly JobRef[]): Promise<JobStatus[]> {
+    const command = method.poll(refs);
     const answer = await sharedQuery(command.argv, () => this.#commands.run(command));
-    return way.parsePoll(answer, Date.now());
+    return method.parsePoll(answer, Date.now());
   }
 }
 

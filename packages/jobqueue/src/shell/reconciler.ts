@@ -135,16 +135,16 @@ export class Reconciler {
     if (signal?.aborted) return Promise.reject(signal.reason);
     const requestId = this.#requests;
     this.#requests += 1;
-    const gone = () => {
+    const onAbort = () => {
       this.#pendingRequests.get(requestId)?.reject(signal?.reason);
       this.#pendingRequests.delete(requestId);
       this.#loop.post({ type: "request-gone", requestId });
     };
-    signal?.addEventListener("abort", gone, { once: true });
+    signal?.addEventListener("abort", onAbort, { once: true });
     const answered = deferred();
     this.#pendingRequests.set(requestId, answered);
     this.#loop.post({ ...request, requestId } as ReconcileEvent);
-    return answered.promise.finally(() => signal?.removeEventListener("abort", gone));
+    return answered.promise.finally(() => signal?.removeEventListener("abort", onAbort));
   }
 
   /** Refreshes the workers' load before scaling down to `jobs`, since it determines which jobs are retired. */
@@ -243,12 +243,12 @@ export class Reconciler {
       kept?.submitted(refs, jobs);
       this.#loop.post({ type: "submitted", submission, refs });
     } catch (error) {
-      const why = failureOf(error);
+      const reason = failureOf(error);
       // After a `busy` failure the jobs may still appear, so the watchdog must keep expecting them.
-      if (why !== "busy") watchdog.submitted([]);
-      if (why === "refused") this.#submitFailure = error;
+      if (reason !== "busy") watchdog.submitted([]);
+      if (reason === "refused") this.#submitFailure = error;
       const { message } = error as Error;
-      this.#loop.post({ type: "submit-failed", submission, why, message });
+      this.#loop.post({ type: "submit-failed", submission, why: reason, message });
     }
   }
 
@@ -312,12 +312,12 @@ export class Reconciler {
     const jobs = view.refs(this.#state).map(slotName);
     const python = expectedPython(job);
     const ofPython = { lang: "py", ...(python?.areNamed && { jobs }) };
-    const asked = Promise.all([
+    const targets = Promise.all([
       feed.fetchTarget(targetDurationMs, threadsPerWorker(job), { lang: "js", jobs }),
       python === null ? 0 : feed.fetchTarget(targetDurationMs, python.threadsPerWorker, ofPython),
     ]);
     // If the scheduler is too busy to answer, keep the current size.
-    const [workers, pythonWorkers] = await asked.catch(() => [null, 0] as const);
+    const [workers, pythonWorkers] = await targets.catch(() => [null, 0] as const);
     this.#loop.post({ type: "wished", workers, pythonWorkers });
   }
 

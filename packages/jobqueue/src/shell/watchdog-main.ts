@@ -63,16 +63,18 @@ async function clearQueue(known: BatchDriver, legacy: Legacy): Promise<void> {
   while (since() < shellLimits.watchdogGiveUpMs) {
     const left = await alive(poll, legacy).catch(() => null);
     if (left !== null && left.length > 0) await cancel(left, driver, commands);
-    const mayCome = legacy.pendingSubmissions > 0 && since() < shellLimits.watchdogLateJobsMs;
-    if (left !== null && left.length === 0 && !mayCome) return;
+    const mayAppear = legacy.pendingSubmissions > 0 && since() < shellLimits.watchdogLateJobsMs;
+    if (left !== null && left.length === 0 && !mayAppear) return;
     await sleep(shellLimits.watchdogPollMs);
   }
 }
 
 async function alive(poll: QueuePoll, { tag, refs }: Legacy): Promise<JobRef[]> {
   const statuses = await poll.query([...refs.values()]);
-  const ours = statuses.filter(({ ref, comment }) => comment === tag || refs.has(slotName(ref)));
-  return ours.filter(({ state }) => state !== "ended").map(({ ref }) => ref);
+  const clusterJobs = statuses.filter(
+    ({ ref, comment }) => comment === tag || refs.has(slotName(ref)),
+  );
+  return clusterJobs.filter(({ state }) => state !== "ended").map(({ ref }) => ref);
 }
 
 /** Cancels jobs, ignoring errors, since the next poll shows whether it worked. */

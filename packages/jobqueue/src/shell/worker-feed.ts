@@ -52,20 +52,24 @@ export class WorkerFeed {
   }
 
   /** Returns how many workers with `nthreads` threads would finish the current work in `targetDurationMs`. */
-  async fetchTarget(targetDurationMs: number, nthreads: number, own: OwnWorkers): Promise<number> {
+  async fetchTarget(
+    targetDurationMs: number,
+    nthreads: number,
+    filter: OwnWorkers,
+  ): Promise<number> {
     const request = {
       op: "adaptive_target",
       target_duration: targetDurationMs / 1000,
       key: "job",
       nthreads,
-      ...own,
+      ...filter,
     };
     return Number(await this.#call(request));
   }
 
   /** Returns the addresses of up to `n` workers that the scheduler can best spare, in whole jobs. */
-  async workersToRetire(n: number, own: OwnWorkers): Promise<string[]> {
-    const request = { op: "workers_to_close", n, key: "job", attribute: "address", ...own };
+  async workersToRetire(n: number, filter: OwnWorkers): Promise<string[]> {
+    const request = { op: "workers_to_close", n, key: "job", attribute: "address", ...filter };
     return ((await this.#call(request)) as unknown[]).map(String);
   }
 
@@ -80,22 +84,24 @@ export class WorkerFeed {
     workers: readonly string[],
     { timeoutMs, orphanResults }: RetireOptions,
   ): Promise<{ readonly staying: readonly string[]; readonly lost: readonly string[] }> {
-    const way = {
+    const retireOptions = {
       close_workers: true,
       remove: true,
       drain: true,
       untaken: orphanResults,
       together: true,
     };
-    const request = { op: "retire_workers", workers, ...way };
+    const request = { op: "retire_workers", workers, ...retireOptions };
     const retired = (await this.#call(request, timeoutMs)) as WireMap;
     const rest = workers.filter((address) => !retired.has(address));
     if (rest.length === 0) return { staying: [], lost: [] };
     // The reply also omits workers that have disappeared in the meantime.
     const bySlot = await this.fetchWorkers();
-    const here = new Set([...bySlot.values()].flatMap((all) => all.map(({ address }) => address)));
-    const staying = rest.filter((address) => here.has(address));
-    return { staying, lost: rest.filter((address) => !here.has(address)) };
+    const connected = new Set(
+      [...bySlot.values()].flatMap((all) => all.map(({ address }) => address)),
+    );
+    const staying = rest.filter((address) => connected.has(address));
+    return { staying, lost: rest.filter((address) => !connected.has(address)) };
   }
 
   /** Sends the forecast for clients that wait for workers. Ignores errors, as Dask and older schedulers reject it. */
@@ -135,8 +141,8 @@ function bySlotOf(rows: readonly Row[]): Map<string, WorkerView[]> {
   for (const [address, name, status, occupancyS, storedBytes] of rows) {
     const slot = jobOfWorker(name);
     const isPython = name.startsWith(pythonWorkerPrefix);
-    const sight = { address, status, occupancyS, storedBytes, isPython };
-    addTo(bySlot, slot, sight);
+    const view = { address, status, occupancyS, storedBytes, isPython };
+    addTo(bySlot, slot, view);
   }
   return bySlot;
 }

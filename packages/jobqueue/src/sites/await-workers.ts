@@ -79,8 +79,8 @@ async function handleLateWorkers(
   if (prompt === null && ready === 0 && keepsWaiting) return "keep";
   line.end();
   if (prompt === null && ready === 0) {
-    const why = others === "" ? "" : ` (${others})`;
-    const message = `No worker started within ${Math.round(timeoutMs / 1000)} s${why}`;
+    const reason = others === "" ? "" : ` (${others})`;
+    const message = `No worker started within ${Math.round(timeoutMs / 1000)} s${reason}`;
     throw new WorkersNotStartedError(
       `${message}: wait longer with timeout, or choose another partition`,
     );

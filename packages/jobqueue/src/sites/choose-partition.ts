@@ -41,8 +41,8 @@ function smallestSufficient(all: readonly Partition[], choice: PartitionChoice):
   const best = enough[0];
   if (best !== undefined) return best.partition;
   const most = Math.max(...sized.map(({ size }) => size - marginMib));
-  const why = `a worker needs ${needMib} MiB, and no partition has more than ${most} MiB for one`;
-  throw new JobOptionError("partition", why);
+  const reason = `a worker needs ${needMib} MiB, and no partition has more than ${most} MiB for one`;
+  throw new JobOptionError("partition", reason);
 }
 
 /** Returns the most memory that one worker can get in a partition, in MiB. */

@@ -141,10 +141,14 @@ function onWholeNodes(setup: Setup, demand: Demand, request: JobRequest, context
     processes: workers,
     nWorkers: filling.nodes * workers,
   };
-  const where = `${counted(filling.nodes, "whole node")}${partitionText(context)}`;
+  const location = `${counted(filling.nodes, "whole node")}${partitionText(context)}`;
   const each = `${workerText(cores, eachMib, setup)} each`;
-  const kept = coordinatorMib === 0 ? "" : `, leaving ${coordinatorMib} MiB for the coordinator`;
-  return { options, text: `${where}, with ${counted(workers, "worker")} per node: ${each}${kept}` };
+  const reserveText =
+    coordinatorMib === 0 ? "" : `, leaving ${coordinatorMib} MiB for the coordinator`;
+  return {
+    options,
+    text: `${location}, with ${counted(workers, "worker")} per node: ${each}${reserveText}`,
+  };
 }
 
 function workerText(cores: number, memoryMib: number | null, { cluster }: Setup): string {

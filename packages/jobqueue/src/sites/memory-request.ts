@@ -77,15 +77,18 @@ export function resolveRequest(options: MemoryRequestOptions, limits: PartitionL
   if (memoryMib === null || most === null || memoryMib <= most) {
     return { memoryMib, cores, warnings: [] };
   }
-  const where = `partition ${limits.partition.name}`;
+  const location = `partition ${limits.partition.name}`;
   if (options.isForOneCall && requested !== null) {
-    const why = `a call and its worker need ${memoryMib} MiB, and a job in ${where} can have ${most} MiB`;
+    const reason = `a call and its worker need ${memoryMib} MiB, and a job in ${location} can have ${most} MiB`;
     const { call } = options;
     const mostForCall = most - memoryMib + (call?.memoryMib ?? 0);
     const less = call && mostForCall > 0 ? ` (${atMostText(mostForCall, call.spell)} fits)` : "";
-    throw new JobOptionError("partition", `${why}: ask for less, or name another partition${less}`);
+    throw new JobOptionError(
+      "partition",
+      `${reason}: ask for less, or name another partition${less}`,
+    );
   }
-  const warning = `${where} does not allow ${memoryMib} MiB for ${counted(cores, "core")}: using ${most} MiB`;
+  const warning = `${location} does not allow ${memoryMib} MiB for ${counted(cores, "core")}: using ${most} MiB`;
   return { memoryMib: most, cores, warnings: requested === null ? [] : [warning] };
 }
 

@@ -71,13 +71,13 @@ function addedMemoryWarning(
 }
 
 function overLimitWarning(
-  asked: number,
+  requested: number,
   limit: AccountingLimit | undefined,
   textOf: (amount: number) => string,
 ): string | undefined {
-  if (limit === undefined || asked <= limit.amount) return undefined;
+  if (limit === undefined || requested <= limit.amount) return undefined;
   return (
-    `each job needs ${textOf(asked)}, and ${limit.owner} allows ${textOf(limit.amount)} ${limit.scope}: ` +
+    `each job needs ${textOf(requested)}, and ${limit.owner} allows ${textOf(limit.amount)} ${limit.scope}: ` +
     "no job can start under this limit, so ask for less"
   );
 }

@@ -94,17 +94,24 @@ function sizeScriptJobs({ setup, shape, context }: ScriptJobs, extras: Extras): 
   const { nWorkers, cluster } = setup;
   const { callLimitMs, jobLimitMs: longestMs } = timesOf(setup, shape, context);
   const jobLimitMs = extras.time ? longestMs : callLimitMs;
-  const asked = scriptRequest(setup, shape, context.skip);
+  const requested = scriptRequest(setup, shape, context.skip);
   const memory = extras.memory ? addedMemory(setup, shape, context) : undefined;
-  const own = cluster.jobExtraDirectives ?? [];
-  const ofMemory = memory ? [memory.directive] : asked.jobExtraDirectives.slice(own.length);
+  const extraDirectives = cluster.jobExtraDirectives ?? [];
+  const ofMemory = memory
+    ? [memory.directive]
+    : requested.jobExtraDirectives.slice(extraDirectives.length);
   // One call's OOM must not kill the worker, and a coordinator beside it. Releases without `OOMKillStep`
   // reject this option.
-  const guardsOom = context.endsJobsOnOom && !own.some((line) => line.includes("--oom-kill-step"));
+  const guardsOom =
+    context.endsJobsOnOom && !extraDirectives.some((line) => line.includes("--oom-kill-step"));
   const options = {
-    ...{ ...asked, nWorkers },
+    ...{ ...requested, nWorkers },
     ...(jobLimitMs > callLimitMs && { walltime: jobLimitMs / 1_000 }),
-    jobExtraDirectives: [...(guardsOom ? ["--oom-kill-step=0"] : []), ...own, ...ofMemory],
+    jobExtraDirectives: [
+      ...(guardsOom ? ["--oom-kill-step=0"] : []),
+      ...extraDirectives,
+      ...ofMemory,
+    ],
     jobScriptPrologue: [
       exportScriptJob(callLimitMs, jobLimitMs),
       ...(memory ? [memory.prologue] : []),

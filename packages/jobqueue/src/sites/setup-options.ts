@@ -170,7 +170,7 @@ const setupOptionNames = [
 ] as const satisfies readonly (keyof SetupOptions)[];
 
 const replacementNames: ReadonlyMap<string, string> = new Map(
-  Array.from(namesInSetups, ([here, ofClusters]) => [ofClusters, here]),
+  Array.from(namesInSetups, ([setupName, ofClusters]) => [ofClusters, setupName]),
 );
 
 const all = [...setupOptionNames, ...Object.keys(clusterOptionNames), ...Object.keys(jobSettings)];
@@ -186,6 +186,9 @@ function rejectUnknownOptions(options: object): void {
   const unknown = unknownOption(options, known);
   if (unknown === undefined) return;
   const { name, why } = unknown;
-  const meant = replacementNames.get(name);
-  throw new JobOptionError(name, meant === undefined ? why : `here it is called ${meant}`);
+  const suggestion = replacementNames.get(name);
+  throw new JobOptionError(
+    name,
+    suggestion === undefined ? why : `here it is called ${suggestion}`,
+  );
 }

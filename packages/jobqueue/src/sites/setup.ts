@@ -42,8 +42,8 @@ import { type SubmissionTest, testSubmission } from "./test-submission.js";
 /** @throws the errors listed at {@link defineSite} */
 export async function setUpSite(options: SetupOptions, site: Site): Promise<Client> {
   const setup = readSetup(options, site);
-  const around = await clientOfTask(site.name);
-  if (around !== undefined) return around;
+  const taskClient = await clientOfTask(site.name);
+  if (taskClient !== undefined) return taskClient;
   const line = new StatusLine(site.name, standardError);
   const existing = site.isForgiving ? await healthyClient() : undefined;
   if (existing !== undefined) {
@@ -123,12 +123,12 @@ async function healthyClient(): Promise<Client | undefined> {
 }
 
 async function withoutSlurm(setup: Setup, site: Site, line: StatusLine): Promise<Client> {
-  const isAsked = (setup.interactive ?? true) && hasTerminal();
+  const wasRequested = (setup.interactive ?? true) && hasTerminal();
   const text = "There is no SLURM here. Start workers on this machine instead, [y]es or [n]o?";
   const question = { text, answers: ["n", "y"], waitMs: setup.answerMs };
-  if (!site.isForgiving || (isAsked && (await askUser(question)) === "n")) {
-    const why = "There is no SLURM on this machine: sinfo is not installed";
-    throw new JobClusterError((spell) => `${why}; ${withoutBatchSystem(spell)}`);
+  if (!site.isForgiving || (wasRequested && (await askUser(question)) === "n")) {
+    const reason = "There is no SLURM on this machine: sinfo is not installed";
+    throw new JobClusterError((spell) => `${reason}; ${withoutBatchSystem(spell)}`);
   }
   line.print("there is no SLURM on this machine: starting workers here instead");
   return connectClient(await LocalCluster.start({}), line);
@@ -143,19 +143,19 @@ async function startOn(
   const { script } = setup;
   const test: SubmissionTest = (options) =>
     testSubmission({ ...setup.cluster, ...options }, commands);
-  const asked = script ? scriptRequest(setup, script, configured.skip) : workerRequest(setup);
+  const requested = script ? scriptRequest(setup, script, configured.skip) : workerRequest(setup);
   const { partition, queue, isGuess, answer, warning } = await placeJobs(setup, site, {
     partitions,
     listAll: async () => (await listPartitions(commands, true)) ?? [],
     configured: configured.queue,
-    test: () => test(asked),
+    test: () => test(requested),
   });
-  const place = definedOnly({ queue });
+  const location = definedOnly({ queue });
   const context = { ...(await sizingContext(setup, partition, commands)), isGuess };
   const { options, text, warnings } = script
     ? await fitScriptJobs(
         { setup, shape: script, context: { ...context, ...configured, partitions } },
-        (options) => test({ ...options, ...place }),
+        (options) => test({ ...options, ...location }),
         answer,
       )
     : sizeJobs(setup, { ...context, memFromQos: site.memFromQos });
@@ -165,7 +165,7 @@ async function startOn(
     ...(await localSiteOptions(site, new Date())),
     ...setup.cluster,
     ...options,
-    ...place,
+    ...location,
     nWorkers: setup.startsEmpty ? undefined : options.nWorkers,
     // `startWorkers` prints the log through the status line instead.
     logLevel: "silent",

@@ -35,7 +35,7 @@ export const slurmProvider: ClusterProvider = {
     }
     const argv = ["sinfo", "--noheader", "--format=%P"];
     // Wait for a busy controller instead of falling back, since this machine may be a login node.
-    const late = setTimeout(
+    const timer = setTimeout(
       () => line.print("waiting for SLURM to answer"),
       shellLimits.slowAnswerMs,
     );
@@ -46,19 +46,19 @@ export const slurmProvider: ClusterProvider = {
       if (!(error instanceof CommandError)) throw error;
       // SLURM exists but is busy. If it stays busy, the start fails with SLURM's own message.
       if (error.timedOut) return true;
-      const [why] = error.message.split("\n");
+      const [reason] = error.message.split("\n");
       // A user who gives job options wants compute nodes, so do not fall back to what is probably a login
       // node.
       if ((partition ?? walltime ?? account ?? jobOptions) !== undefined && !hasNoSystem(error)) {
         const text: Wording = (spell) =>
-          `SLURM does not answer (${why}), so no job can go to ${partition ?? "its queue"}: try again later, or ` +
+          `SLURM does not answer (${reason}), so no job can go to ${partition ?? "its queue"}: try again later, or ` +
           `give ${spell("local: true", "--local")} to compute on this machine`;
         throw new JobClusterError(text, { cause: error });
       }
-      warnControllerDown(line, why);
+      warnControllerDown(line, reason);
       return false;
     } finally {
-      clearTimeout(late);
+      clearTimeout(timer);
     }
   },
 
@@ -111,8 +111,10 @@ export function siteOf(host: string): Site {
   return knownSites.find(({ hostNames }) => hostNames?.test(host)) ?? genericSite;
 }
 
-const warnControllerDown = (line: StatusLine, why = "") =>
-  line.print(`SLURM's commands are installed, but it does not answer (${why}): using this machine`);
+const warnControllerDown = (line: StatusLine, reason = "") =>
+  line.print(
+    `SLURM's commands are installed, but it does not answer (${reason}): using this machine`,
+  );
 
 const lineFor = (isQuiet: boolean): StatusLine =>
   new StatusLine("acme", isQuiet ? { write: () => true } : standardError);

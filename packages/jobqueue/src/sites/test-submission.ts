@@ -26,10 +26,10 @@ export async function testSubmission(
 ): Promise<TestAnswer> {
   // The job never runs, so its paths do not matter.
   const paths = { nodePath: "", logDirectory: "", homeDir: "" };
-  const asked = resolveJob(options, { system: "slurm", config: loadConfig(), ...paths });
+  const requested = resolveJob(options, { system: "slurm", config: loadConfig(), ...paths });
   // SLURM may have forgotten the job that a dependency names.
-  const directives = withoutStartConditions("slurm", asked.directives);
-  const job = { ...asked, directives, logDirectory: null };
+  const directives = withoutStartConditions("slurm", requested.directives);
+  const job = { ...requested, directives, logDirectory: null };
   const driver = slurm.forSite?.(job) ?? slurm;
   const script = driver.script(job, { tag: "acme-test", workerCommand: "true" });
   try {
@@ -49,8 +49,8 @@ const asTest = (command: Command): Command => ({
   ...command,
   argv: [...command.argv, "--test-only"],
   answersOnStderr: true,
-  onRefusal: (complaint) => {
-    const { instead } = command.onRefusal?.(complaint) ?? {};
+  onRefusal: (stderr) => {
+    const { instead } = command.onRefusal?.(stderr) ?? {};
     return { instead: instead && asTest(instead) };
   },
 });

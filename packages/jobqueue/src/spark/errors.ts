@@ -7,9 +7,9 @@ export class SparkStartError extends AcmeError {
   /** Path of Spark's log; null if Spark writes to the program's output. */
   readonly log: string | null;
 
-  constructor(why: string, log: string | null, cause?: unknown) {
+  constructor(reason: string, log: string | null, cause?: unknown) {
     const more = log === null ? "" : `; Spark's full output is in ${log}`;
-    super(`Spark was not started: ${why}${more}`, { cause });
+    super(`Spark was not started: ${reason}${more}`, { cause });
     this.log = log;
   }
 }

@@ -83,9 +83,9 @@ async function launchSpark(options: SparkOptions, log: string): Promise<SparkApp
     cleanUpSync(folder);
     const close = async () => {
       session.close();
-      const late = setTimeout(() => child.kill("SIGKILL"), sparkLimits.stopMs);
+      const timer = setTimeout(() => child.kill("SIGKILL"), sparkLimits.stopMs);
       await ended;
-      clearTimeout(late);
+      clearTimeout(timer);
     };
     const unref = () => {
       session.unref();
@@ -123,8 +123,8 @@ export function submitArguments({ master, conf = {} }: SparkOptions, control: st
 
 async function firstAnswer(control: string, ended: Promise<string>, log: string) {
   let end: string | undefined;
-  void ended.then((how) => {
-    end = how;
+  void ended.then((exitText) => {
+    end = exitText;
   });
   while (end === undefined) {
     const session = await SparkSession.connect(control).catch(() => null);

@@ -57,8 +57,8 @@ export class SparkCluster extends JobQueueCluster {
 
   /** Not supported, because Spark tasks end with their driver. @throws DetachError always */
   override detach(): Promise<ClusterContact> {
-    const why = "A cluster on Spark ends with its program, and cannot be detached";
-    return Promise.reject(new DetachError(why));
+    const reason = "A cluster on Spark ends with its program, and cannot be detached";
+    return Promise.reject(new DetachError(reason));
   }
 
   /** Lets the process exit while the cluster is running, which cancels its jobs. */

@@ -109,7 +109,7 @@ function answerAfterExit([what = "", ...ids]: readonly string[]): string {
   return ids.map((id) => JSON.stringify({ id, state: "ended", error })).join("\n");
 }
 
-function failure([what = ""]: readonly string[], why: string): CommandError {
-  const rest = { exitCode: null, stderr: why, transient: false, isMissing: false };
-  return new CommandError({ argv: ["Spark", what], why, ...rest });
+function failure([what = ""]: readonly string[], reason: string): CommandError {
+  const rest = { exitCode: null, stderr: reason, transient: false, isMissing: false };
+  return new CommandError({ argv: ["Spark", what], why: reason, ...rest });
 }

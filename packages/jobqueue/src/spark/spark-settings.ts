@@ -36,7 +36,7 @@ export function sparkSettings(
   const { conf = {}, master = given["spark.master"] ?? "" } = options;
   const executors = nWorkers(options, given);
   const usual = Object.entries(usualSettings(master)).filter(([name]) => !(name in given));
-  const asked = Object.entries(conf).map(([name, value]) => [name, String(value)] as const);
+  const requested = Object.entries(conf).map(([name, value]) => [name, String(value)] as const);
   return {
     ...Object.fromEntries(usual),
     ...(options.master === undefined ? {} : { "spark.master": options.master }),
@@ -57,7 +57,7 @@ export function sparkSettings(
     "spark.speculation": "false",
     // We shuffle nothing, and a site's shuffle service may not support encryption.
     "spark.shuffle.service.enabled": "false",
-    ...Object.fromEntries(asked),
+    ...Object.fromEntries(requested),
   };
 }
 
@@ -103,11 +103,11 @@ function virtualMemorySettings(job: ResolvedJob, options: SparkOptions, given: S
     "yarn.scheduler.maximum-allocation-mb": largestMib = "8192",
   } = given;
   if (isChecked.trim().toLowerCase() === "false") return {};
-  const own = options.memory === undefined ? {} : memorySettings(job, "yarn");
-  const all: Record<string, unknown> = { ...given, ...own, ...options.conf };
+  const memoryConf = options.memory === undefined ? {} : memorySettings(job, "yarn");
+  const all: Record<string, unknown> = { ...given, ...memoryConf, ...options.conf };
   const overhead = (role: string, usualHeap: string, otherMib: number): SparkSettings => {
     const name = `spark.${role}.memoryOverhead`;
-    if (!(name in own) && (name in all || `${name}Factor` in all)) return {};
+    if (!(name in memoryConf) && (name in all || `${name}Factor` in all)) return {};
     const heapMib = mibOf(String(all[`spark.${role}.memory`] ?? usualHeap));
     const neededMib = (heapMib + reservedMib.java + otherMib) / Number(ratio);
     const mib = Math.ceil(Math.min(neededMib, Number(largestMib)) - heapMib);

@@ -32,14 +32,14 @@ export interface SparkParts extends ClusterParts {
 }
 
 /** @throws SparkStartError, JobOptionError, SchedulerStartError, InterfaceError, CredentialsError */
-export async function startSparkParts(asked: SparkOptions): Promise<SparkParts> {
-  const options = withSchedulerSettings(jobQueueOptionsOf(asked), "spark", loadConfig());
+export async function startSparkParts(requested: SparkOptions): Promise<SparkParts> {
+  const options = withSchedulerSettings(jobQueueOptionsOf(requested), "spark", loadConfig());
   const directory = createOwnedDirectory("spark", options);
   const logs = join(clustersFolder(), "..", "logs", directory.name);
   makeFolder(logs);
   let application: SparkApplication | undefined;
   try {
-    application = await openSpark(asked, join(logs, "spark.log"));
+    application = await openSpark(requested, join(logs, "spark.log"));
     const { given } = await application.session.hello;
     const { job } = jobOf("spark", { ...sizeFrom(given), ...options }, directory.name);
     const host = await schedulerHost(options, spark, application.session);
@@ -48,11 +48,11 @@ export async function startSparkParts(asked: SparkOptions): Promise<SparkParts> 
     try {
       applicationId = await openContext(application, {
         log: application.isOwn ? null : application.log,
-        settings: sparkSettings(job, asked, given),
-        archive: asked.archive ?? null,
+        settings: sparkSettings(job, requested, given),
+        archive: requested.archive ?? null,
         logs: job.logDirectory,
         ...workerPaths(job, directory),
-        isNodeGiven: asked.nodePath !== undefined,
+        isNodeGiven: requested.nodePath !== undefined,
       });
     } catch (error) {
       await scheduler.close("Spark was not started");
@@ -75,7 +75,7 @@ export async function startSparkParts(asked: SparkOptions): Promise<SparkParts> 
       adopted: null,
       application,
       applicationId,
-      nWorkers: nWorkers(asked, given),
+      nWorkers: nWorkers(requested, given),
     };
   } catch (error) {
     await application?.close();
@@ -130,10 +130,15 @@ function workerPaths({ nodePath: node }: ResolvedJob, { files }: OwnedDirectory)
 }
 
 function scriptOf(job: ResolvedJob, tag: string): string {
-  const { nodePath, localDirectory, ...place } = sparkPaths;
-  const there = { ...job, nodePath, localDirectory: job.localDirectory ?? localDirectory };
+  const { nodePath, localDirectory, ...location } = sparkPaths;
+  const remoteJob = { ...job, nodePath, localDirectory: job.localDirectory ?? localDirectory };
   const { slotExpression } = spark;
-  const command = workerCommand(there, { ...place, address: null, slotExpression, isOpen: true });
+  const command = workerCommand(remoteJob, {
+    ...location,
+    address: null,
+    slotExpression,
+    isOpen: true,
+  });
   return spark.script(job, { tag, workerCommand: command });
 }
 

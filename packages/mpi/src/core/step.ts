@@ -119,8 +119,8 @@ export function step(
   if (state.broken === null) {
     for (const id of state.calls.keys()) if (!start(state, id, nowMs, out)) break;
   } else {
-    const how: CallOutcome = { type: "lost", reason: state.broken };
-    for (const call of state.calls.keys()) out.settled.push({ call, how });
+    const outcome: CallOutcome = { type: "lost", reason: state.broken };
+    for (const call of state.calls.keys()) out.settled.push({ call, how: outcome });
     state.calls.clear();
     out.broken = state.broken;
   }
@@ -182,9 +182,9 @@ function abortMembers(
 function checkCall(state: TeamState, id: CallId, call: Call, nowMs: number, out: TeamOutbox): void {
   const { members, ended, failed } = call;
   if (members.length === 0) return;
-  const settle = (how: CallOutcome) => {
+  const settle = (outcome: CallOutcome) => {
     state.calls.delete(id);
-    out.settled.push({ call: id, how });
+    out.settled.push({ call: id, how: outcome });
   };
   const open = members.filter((member) => !ended.has(member));
   if (open.length === 0) {
@@ -195,9 +195,9 @@ function checkCall(state: TeamState, id: CallId, call: Call, nowMs: number, out:
         : { type: "threw", member: failed },
     );
   } else if (nowMs >= call.deadlineMs) {
-    const who = failed === null ? "the call was cancelled" : `member ${failed} has failed`;
-    settle(failed === null ? { type: "lost", reason: who } : { type: "threw", member: failed });
-    breakTeam(state, `${who}, and member ${open[0]} does not end`);
+    const cause = failed === null ? "the call was cancelled" : `member ${failed} has failed`;
+    settle(failed === null ? { type: "lost", reason: cause } : { type: "threw", member: failed });
+    breakTeam(state, `${cause}, and member ${open[0]} does not end`);
   } else if (nowMs >= stuckAt(state, open)) {
     const reason = open
       .map((member) => `member ${member} in ${state.members[member]?.waiting?.operation}`)

@@ -49,12 +49,12 @@ export class LaunchedTeam {
       });
       launcher.once("close", (code, signal) => {
         clearTimeout(this.#killTimer);
-        const how =
+        const exitText =
           signal === null ? `its launcher ended with exit code ${code}` : `it received ${signal}`;
-        if (this.isReady) this.#end.resolve(how);
+        if (this.isReady) this.#end.resolve(exitText);
         // Members that are still starting leave by killing themselves, which launchers report as a crash.
         else if (!this.#isWanted) this.#end.resolve("it was no longer wanted before it was ready");
-        else this.#end.resolve(`${how}\n${this.#tail.trim()}`);
+        else this.#end.resolve(`${exitText}\n${this.#tail.trim()}`);
         resolve();
       });
     });

@@ -185,16 +185,16 @@ class TeamLead {
     }
   }
 
-  #settle(id: number, how: CallOutcome): void {
+  #settle(id: number, outcome: CallOutcome): void {
     const teamCall = this.#teamCalls.get(id);
     if (teamCall === undefined) return;
     this.#teamCalls.delete(id);
     const { call } = teamCall.request;
-    if (how.type === "stuck" || how.type === "lost") {
-      send(teamCall.caller, { op: how.type, call, reason: how.reason });
+    if (outcome.type === "stuck" || outcome.type === "lost") {
+      send(teamCall.caller, { op: outcome.type, call, reason: outcome.reason });
     } else {
-      const value = teamCall.values.get(how.member) as Serialized;
-      send(teamCall.caller, { op: how.type, call, value });
+      const value = teamCall.values.get(outcome.member) as Serialized;
+      send(teamCall.caller, { op: outcome.type, call, value });
     }
   }
 }
@@ -229,8 +229,8 @@ export class FirstMember {
   static async start(parts: FirstMemberParts): Promise<FirstMember> {
     const first = new FirstMember(parts);
     const { scheme, host } = parseAddress(parts.scheduler);
-    const own = parts.options.host ?? (await addressTowards(host));
-    const listen = formatAddress(scheme, own, 0);
+    const localHost = parts.options.host ?? (await addressTowards(host));
+    const listen = formatAddress(scheme, localHost, 0);
     const { size, security, onBroken } = parts;
     first.#lead = await TeamLead.start({
       size,
@@ -264,8 +264,9 @@ export class FirstMember {
     const { defaultWorkFolder, startNanny } = await import("@acme/worker/nanny");
     const entry = import.meta.resolve("@acme/worker/worker-process");
     // Hide the launcher's variables from tasks, which are not MPI ranks. MPI has already read them.
-    const kept = withoutLauncher(process.env);
-    for (const name of Object.keys(process.env)) if (!(name in kept)) delete process.env[name];
+    const environment = withoutLauncher(process.env);
+    for (const name of Object.keys(process.env))
+      if (!(name in environment)) delete process.env[name];
     Object.assign(process.env, {
       [teamVariable]: this.address,
       [launcherVariable]: options.launcher,

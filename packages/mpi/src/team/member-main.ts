@@ -39,7 +39,7 @@ function fail(message: string): void {
 }
 
 async function startFirst(size: number, { address, security }: Access): Promise<FirstMember> {
-  const late = setTimeout(() => {
+  const timer = setTimeout(() => {
     const seconds = mpiLimits.startMs / 1_000;
     fail(`${options.name} was not ready within ${seconds} s: does MPI start on all its machines?`);
   }, mpiLimits.startMs);
@@ -49,7 +49,7 @@ async function startFirst(size: number, { address, security }: Access): Promise<
     security,
     options,
     onReady: () => {
-      clearTimeout(late);
+      clearTimeout(timer);
       report({ ready: true });
     },
     onBroken: (reason) => {
@@ -63,18 +63,18 @@ async function startFirst(size: number, { address, security }: Access): Promise<
 }
 
 /** Retires the team when the cluster writes a line to the launcher's standard input, or closes it. */
-function retireWithLauncher(leave: (graceMs: number) => void): void {
-  let isAsked = false;
+function retireWithLauncher(retire: (graceMs: number) => void): void {
+  let wasRequested = false;
   createInterface({ input: process.stdin })
     .on("line", () => {
-      isAsked = true;
-      leave(mpiLimits.retireMs);
+      wasRequested = true;
+      retire(mpiLimits.retireMs);
     })
     .on("close", () => {
       // End of input without a line means that the cluster has closed or died.
-      if (!isAsked) leave(mpiLimits.closeMs);
+      if (!wasRequested) retire(mpiLimits.closeMs);
     });
-  process.on("SIGTERM", () => leave(mpiLimits.brokenRetireMs));
+  process.on("SIGTERM", () => retire(mpiLimits.brokenRetireMs));
 }
 
 main().catch((error: Error) => fail(error.message));

@@ -115,8 +115,8 @@ function end(current: ActiveCall, failed: boolean, frames: readonly Uint8Array[]
   const { call } = current.order;
   if (frames === null) post({ type: "ended", call, failed, frames });
   else {
-    const [alone, given] = prepareCopy(frames);
-    post({ type: "ended", call, failed, frames: alone }, given);
+    const [detachedFrames, given] = prepareCopy(frames);
+    post({ type: "ended", call, failed, frames: detachedFrames }, given);
   }
 }
 

@@ -99,9 +99,9 @@ export const allowedMs = (bytes: number): number => bytes / mpiLimits.slowBytesP
 
 /** Prepares frames for transfer to another thread, copying those that are views of a larger buffer. */
 export function prepareTransfer(frames: readonly Uint8Array[]): [Uint8Array[], ArrayBuffer[]] {
-  const alone = frames.map(ownedBytes);
-  const buffers = new Set(alone.map(({ buffer }) => buffer));
-  return [alone, [...buffers].filter((buffer) => buffer instanceof ArrayBuffer)];
+  const detachedFrames = frames.map(ownedBytes);
+  const buffers = new Set(detachedFrames.map(({ buffer }) => buffer));
+  return [detachedFrames, [...buffers].filter((buffer) => buffer instanceof ArrayBuffer)];
 }
 
 /**
@@ -111,8 +111,11 @@ export function prepareTransfer(frames: readonly Uint8Array[]): [Uint8Array[], A
  */
 export function prepareCopy(frames: readonly Uint8Array[]): [Uint8Array[], ArrayBuffer[]] {
   const isLarge = ({ byteLength }: Uint8Array) => byteLength > mpiLimits.clonedBytes;
-  const alone = frames.map((frame) =>
+  const detachedFrames = frames.map((frame) =>
     isLarge(frame) || frame.byteLength < frame.buffer.byteLength ? new Uint8Array(frame) : frame,
   );
-  return [alone, alone.filter(isLarge).map(({ buffer }) => buffer as ArrayBuffer)];
+  return [
+    detachedFrames,
+    detachedFrames.filter(isLarge).map(({ buffer }) => buffer as ArrayBuffer),
+  ];
 }

@@ -67,8 +67,8 @@ export class NonMember {
   /** @param onFailed - called if MPI fails to start in this process */
   constructor(launcher: Launcher, onFailed: (message: string) => void) {
     const waiting = new WaitingCell().memory;
-    const nothing = { team: null, address: null, cluster: { address: "" } };
-    this.#thread = startMpiThread({ ...dataOf(launcher), ...nothing, waiting });
+    const emptyContext = { team: null, address: null, cluster: { address: "" } };
+    this.#thread = startMpiThread({ ...dataOf(launcher), ...emptyContext, waiting });
     this.#finalized = new Promise((resolve) => {
       this.#thread.on("message", (message: FromThread) => {
         if (message.type === "failed") onFailed(message.message);
@@ -83,10 +83,10 @@ export class NonMember {
   async finalize(): Promise<void> {
     this.#thread.postMessage({ type: "leave" } satisfies ToThread);
     let timer: NodeJS.Timeout | undefined;
-    const late = new Promise<void>((resolve) => {
+    const timeout = new Promise<void>((resolve) => {
       timer = setTimeout(resolve, mpiLimits.endMs);
     });
-    await Promise.race([this.#finalized, late]);
+    await Promise.race([this.#finalized, timeout]);
     clearTimeout(timer);
   }
 }

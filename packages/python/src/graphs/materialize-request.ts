@@ -142,10 +142,10 @@ export function thinGraph(folded: Serialized): Serialized {
   if (folded.header.get("serializer") !== "pickle" || folded.header.has("compression")) {
     return folded;
   }
-  const taken = extractBuffers(pickle, folded.frames.length);
-  if (taken === null || taken.long.length === 0) return folded;
-  const thin = Buffer.concat(taken.rest);
-  return new Serialized(folded.header, [thin, ...buffers, ...taken.long]);
+  const extracted = extractBuffers(pickle, folded.frames.length);
+  if (extracted === null || extracted.long.length === 0) return folded;
+  const thin = Buffer.concat(extracted.rest);
+  return new Serialized(folded.header, [thin, ...buffers, ...extracted.long]);
 }
 
 function extractBuffers(pickle: Uint8Array, firstNumber: number) {

@@ -233,11 +233,11 @@ function importsOf(tree: PickleNode): { names: Set<string>; mayFail: boolean } {
     seen.add(node);
     if (node instanceof PyGlobal) names.add(nameOf(node));
     else if (node instanceof PyObject) {
-      const { callable, args, kwargs, state: own, items, entries } = node;
+      const { callable, args, kwargs, state: objectState, items, entries } = node;
       const name = callableName(node);
       if (name === null) mayFail = true;
       else names.add(name);
-      open.push(callable, ...args, kwargs, own, items, entries);
+      open.push(callable, ...args, kwargs, objectState, items, entries);
     } else if (node instanceof Map) open.push(...node.keys(), ...node.values());
     else if (node instanceof PyTuple || node instanceof PyFrozenSet) open.push(...node.items);
     else if (Array.isArray(node) || node instanceof Set) open.push(...node);

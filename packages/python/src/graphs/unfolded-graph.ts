@@ -70,15 +70,15 @@ export class UnfoldedReader {
       this.#token = Number(first.get("token"));
       pieces.shift();
     }
-    const about = document(pieces[0]);
-    this.#addSlab(about, pieces.slice(1));
-    if (about.get("done") !== true) return { token: this.#token };
+    const header = document(pieces[0]);
+    this.#addSlab(header, pieces.slice(1));
+    if (header.get("done") !== true) return { token: this.#token };
     const { keys } = this.#columns;
     if (this.#tasks !== keys.length) throw malformedError("it has more keys than run specs");
     return { ...this.#columns, slabs: this.#slabs };
   }
 
-  #addSlab(about: Document, [offsetBytes, bytes, ...fresh]: Uint8Array[]): void {
+  #addSlab(header: Document, [offsetBytes, bytes, ...fresh]: Uint8Array[]): void {
     if (offsetBytes === undefined || bytes === undefined)
       throw malformedError("a slab lacks pieces");
     const offsets = toUint32Array(offsetBytes);
@@ -92,7 +92,7 @@ export class UnfoldedReader {
     }
     // Copy the buffers, so that a long-lived task does not keep the whole answer in memory.
     this.#buffers.push(...fresh.map(copyBytes));
-    const buffers = this.#buffersOf(about.get("buffers_of"));
+    const buffers = this.#buffersOf(header.get("buffers_of"));
     this.#slabs.push({ ...patchBytes(offsets, bytes), buffers });
     this.#tasks += count;
   }
@@ -101,8 +101,8 @@ export class UnfoldedReader {
     if (!(wanted instanceof Map) || wanted.size === 0) return null;
     const found = new Map<number, Uint8Array[]>();
     for (const [at, places] of wanted as Map<number, unknown[]>) {
-      const buffers = places.map((place) =>
-        Array.isArray(place) ? this.#partOf(place) : this.#buffers[place as number],
+      const buffers = places.map((location) =>
+        Array.isArray(location) ? this.#partOf(location) : this.#buffers[location as number],
       );
       if (buffers.includes(undefined)) throw malformedError("a buffer is missing");
       found.set(Number(at), buffers as Uint8Array[]);
@@ -200,8 +200,8 @@ function failureOf(from: Document): UnfoldFailure {
   };
 }
 
-function malformedError(why: string, cause?: unknown): PythonError {
-  return new PythonError("PYTHON_FAILED", `Python returned an invalid graph: ${why}`, {
+function malformedError(reason: string, cause?: unknown): PythonError {
+  return new PythonError("PYTHON_FAILED", `Python returned an invalid graph: ${reason}`, {
     cause,
   });
 }

@@ -336,8 +336,8 @@ function writeInteger(sink: ByteSink, value: bigint): void {
 
 /** Writes a string. Lone surrogates are encoded as with Python's `surrogatepass`. */
 function writeText(sink: ByteSink, text: string): void {
-  const loose = /\p{Surrogate}/u.test(text) ? encodeWithSurrogates(text) : undefined;
-  const length = loose?.length ?? Buffer.byteLength(text, "utf8");
+  const surrogateBytes = /\p{Surrogate}/u.test(text) ? encodeWithSurrogates(text) : undefined;
+  const length = surrogateBytes?.length ?? Buffer.byteLength(text, "utf8");
   if (length < 0x100) {
     sink.u8(op.SHORT_BINUNICODE);
     sink.u8(length);
@@ -348,8 +348,8 @@ function writeText(sink: ByteSink, text: string): void {
     sink.u8(op.BINUNICODE8);
     sink.u64(length);
   }
-  if (loose === undefined) sink.text(text, length);
-  else sink.bytes(loose);
+  if (surrogateBytes === undefined) sink.text(text, length);
+  else sink.bytes(surrogateBytes);
 }
 
 function writeBytes(sink: ByteSink, bytes: Uint8Array): void {
@@ -431,10 +431,10 @@ class ByteSink {
 
   /** Returns a copy of the bytes written since the last call. */
   take(): Uint8Array {
-    const taken = new Uint8Array(this.#length);
-    taken.set(this.#bytes.subarray(0, this.#length));
+    const output = new Uint8Array(this.#length);
+    output.set(this.#bytes.subarray(0, this.#length));
     this.#length = 0;
-    return taken;
+    return output;
   }
 
   #advance(count: number): number {

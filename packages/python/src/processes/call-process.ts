@@ -175,8 +175,8 @@ export class CallProcess {
         this.#wake();
       },
       memoryFor: () => this.#memory.shift(),
-      onEnd: (why) => {
-        this.#end ??= why;
+      onEnd: (reason) => {
+        this.#end ??= reason;
         this.#resolveEnded();
         this.#wake();
       },

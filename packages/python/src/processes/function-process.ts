@@ -56,7 +56,7 @@ export class FunctionProcess {
       executable,
       role: "scheduler-functions",
       onAnswer: (answer) => this.#onReply(splitPieces(answer)),
-      onEnd: (why) => this.#onEnd(why),
+      onEnd: (reason) => this.#onEnd(reason),
     });
     const timer = setTimeout(() => {
       this.#child.kill();
@@ -114,16 +114,16 @@ export class FunctionProcess {
     waiting?.resolve(pieces);
   }
 
-  #onEnd(why: string): void {
+  #onEnd(reason: string): void {
     this.#hasEnded = true;
     this.#end.resolve();
-    const error = this.#failure(why);
+    const error = this.#failure(reason);
     for (const one of this.#waiting.values()) one.reject(error);
     this.#waiting.clear();
   }
 
-  #failure(why: string): PythonError {
-    const message = `${this.#options.executable}, which runs functions beside the scheduler, ${why}`;
+  #failure(reason: string): PythonError {
+    const message = `${this.#options.executable}, which runs functions beside the scheduler, ${reason}`;
     return new PythonError("PYTHON_UNAVAILABLE", message);
   }
 }

@@ -20,7 +20,7 @@ interface ChildOptions {
   /** Returns a buffer for the next answer, or undefined to allocate one. */
   readonly memoryFor?: (() => Uint8Array | undefined) | undefined;
   /** Called when the child fails to start, exits or sends malformed data. May be called more than once. */
-  readonly onEnd: (why: string) => void;
+  readonly onEnd: (reason: string) => void;
   /** Receives the child's stderr, which is otherwise inherited. */
   readonly onStderr?: ((bytes: Buffer) => void) | undefined;
 }
@@ -35,9 +35,9 @@ export class PythonChild {
     const { executable, role, env, group, onAnswer, memoryFor, onEnd, onStderr } = options;
     const args = pythonArguments(role);
     const errors = onStderr === undefined ? "inherit" : "pipe";
-    const place = group && { ...group, detached: !options.isAttached };
+    const spawnOptions = group && { ...group, detached: !options.isAttached };
     const stdio = ["pipe", "pipe", errors, ...(options.isAttached ? [0, 1] : [])] as const;
-    this.#child = spawn(executable, args, { ...place, stdio: [...stdio], env }) as Child;
+    this.#child = spawn(executable, args, { ...spawnOptions, stdio: [...stdio], env }) as Child;
     const reader = new AnswerReader(onAnswer, memoryFor);
     this.#child.stdout.on("data", (bytes: Buffer) => {
       try {
@@ -51,8 +51,8 @@ export class PythonChild {
     this.#child.stdin.on("error", () => {});
     this.#child.on("error", ({ message }) => onEnd(`cannot be started: ${message}`));
     // Do not wait for "close" with user code, whose subprocesses may keep the streams open.
-    const ending = group === undefined ? "close" : "exit";
-    this.#child.on(ending, (code, signal) => onEnd(`has ended (${signal ?? code})`));
+    const endEvent = group === undefined ? "close" : "exit";
+    this.#child.on(endEvent, (code, signal) => onEnd(`has ended (${signal ?? code})`));
   }
 
   get pid(): number | undefined {
@@ -113,10 +113,10 @@ export class AnswerReader {
   }
 
   #readHead(bytes: Uint8Array): number {
-    const taken = Math.min(8 - this.#headBytes, bytes.byteLength);
-    this.#head.set(bytes.subarray(0, taken), this.#headBytes);
-    this.#headBytes += taken;
-    if (this.#headBytes < 8) return taken;
+    const copied = Math.min(8 - this.#headBytes, bytes.byteLength);
+    this.#head.set(bytes.subarray(0, copied), this.#headBytes);
+    this.#headBytes += copied;
+    if (this.#headBytes < 8) return copied;
     const size = Number(this.#head.readBigUInt64LE());
     const memory = this.#memoryFor?.();
     if (size > pythonLimits.answerBytes || (memory !== undefined && memory.length !== size)) {
@@ -126,15 +126,15 @@ export class AnswerReader {
     this.#filled = 0;
     this.#answer = memory ?? new Uint8Array(size);
     if (size === 0) this.#finish(this.#answer);
-    return taken;
+    return copied;
   }
 
   #readBody(bytes: Uint8Array, answer: Uint8Array): number {
-    const taken = Math.min(answer.byteLength - this.#filled, bytes.byteLength);
-    answer.set(bytes.subarray(0, taken), this.#filled);
-    this.#filled += taken;
+    const copied = Math.min(answer.byteLength - this.#filled, bytes.byteLength);
+    answer.set(bytes.subarray(0, copied), this.#filled);
+    this.#filled += copied;
     if (this.#filled === answer.byteLength) this.#finish(answer);
-    return taken;
+    return copied;
   }
 
   #finish(answer: Uint8Array): void {
@@ -179,6 +179,6 @@ export function headOfPieces(pieces: readonly Uint8Array[]): Uint8Array {
   return head;
 }
 
-function malformedError(why: string): PythonError {
-  return new PythonError("PYTHON_FAILED", `Python's answer cannot be read: ${why}`);
+function malformedError(reason: string): PythonError {
+  return new PythonError("PYTHON_FAILED", `Python's answer cannot be read: ${reason}`);
 }

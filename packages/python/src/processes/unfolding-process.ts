@@ -93,14 +93,14 @@ export class PythonHelper {
 
   async #requestFrom(helper: PythonProcess, request: HelperRequest, signal?: AbortSignal) {
     if (signal?.aborted) throw new PythonError("PYTHON_UNAVAILABLE", "the request was cancelled");
-    const leave = () => {
+    const onAbort = () => {
       if (helper.pendingRequests === 1) this.#stop(helper);
     };
-    signal?.addEventListener("abort", leave, { once: true });
+    signal?.addEventListener("abort", onAbort, { once: true });
     try {
       return await helper.request(request);
     } finally {
-      signal?.removeEventListener("abort", leave);
+      signal?.removeEventListener("abort", onAbort);
       this.#stopIfRetired(helper);
     }
   }
@@ -165,7 +165,7 @@ export class PythonProcess {
       role: "dask-graphs",
       env: { ...process.env, PYTHONPATH: pathOf(importFrom) },
       onAnswer: (answer) => this.#waiting.shift()?.resolve(answer),
-      onEnd: (why) => this.#onEnd(why),
+      onEnd: (reason) => this.#onEnd(reason),
       onStderr: (bytes) => {
         this.#stderrTail = (this.#stderrTail + bytes.toString()).slice(
           -pythonLimits.stderrTailChars,
@@ -187,9 +187,9 @@ export class PythonProcess {
 
   /** Queues a request. @throws PythonError if the process ends before answering */
   request(request: HelperRequest): Promise<Uint8Array> {
-    const { frames, ...about } = { frames: [], ...request };
+    const { frames, ...header } = { frames: [], ...request };
     const answer = this.#next(pythonLimits.helperAnswerMs);
-    this.#child.write([...encodeMessage(about), ...frames]);
+    this.#child.write([...encodeMessage(header), ...frames]);
     return answer;
   }
 
@@ -210,16 +210,16 @@ export class PythonProcess {
     return answer.promise.finally(() => clearTimeout(timer));
   }
 
-  #onEnd(why: string): void {
+  #onEnd(reason: string): void {
     this.#hasEnded = true;
-    const error = this.#failure(why);
+    const error = this.#failure(reason);
     for (const one of this.#waiting.splice(0)) one.reject(error);
   }
 
-  #failure(why: string): PythonError {
+  #failure(reason: string): PythonError {
     const lastLine = this.#stderrTail.trim().split("\n").at(-1) ?? "";
     const output = lastLine === "" ? "" : `; it said: ${lastLine}`;
-    const message = `the helper process ${this.#executable} ${why}${output}`;
+    const message = `the helper process ${this.#executable} ${reason}${output}`;
     return new PythonError("PYTHON_UNAVAILABLE", message);
   }
 }
@@ -235,7 +235,7 @@ function pathOf(importFrom: readonly string[]): string {
 
 function versionsOf(hello: Uint8Array): PythonVersions {
   const [first = new Uint8Array(0)] = splitPieces(hello);
-  const about = decodeMessage([first]);
-  const versions = about instanceof Map ? about.get("versions") : undefined;
+  const header = decodeMessage([first]);
+  const versions = header instanceof Map ? header.get("versions") : undefined;
   return versions instanceof Map ? (versions as unknown as PythonVersions) : new Map();
 }

@@ -16,7 +16,7 @@ export interface SpecSurroundings {
   /** Loads a function. */
   load(reference: JsReference): Promise<(...args: unknown[]) => unknown>;
   /** Converts a literal value. @throws if JavaScript cannot represent it */
-  value(node: PickleNode, place: SpecPath | null): unknown;
+  value(node: PickleNode, path: SpecPath | null): unknown;
 }
 
 /**
@@ -62,8 +62,8 @@ class Evaluation {
       case "call":
         return this.#call(spec);
       case "fused": {
-        const inside = new Evaluation(this.#context, spec.tasks);
-        return inside.#ref(spec.output);
+        const nested = new Evaluation(this.#context, spec.tasks);
+        return nested.#ref(spec.output);
       }
     }
   }
@@ -123,22 +123,22 @@ const emptyPayload = new Serialized({ serializer: "pickle", writeable: [] });
  * @param place - the node's location in the run spec
  * @param runSpec - the original pickled run spec
  */
-export function readSpecValue(node: PickleNode, place: SpecPath | null, runSpec: Pickled): unknown {
+export function readSpecValue(node: PickleNode, path: SpecPath | null, runSpec: Pickled): unknown {
   if (typeof node !== "object" || node === null) return node;
   const reader = new ValueReader(emptyPayload);
   const value = reader.read(node);
   if (!reader.foundHandle) return value;
   // Refer to the original pickle. Re-pickling the node would lose calls made only for their side effects.
   const whole = new PythonObject("dask._task_spec.GraphNode", runSpec, []);
-  const { bytes, buffers } = writePickle(partOf(place, whole as never), pickleOptions);
+  const { bytes, buffers } = writePickle(partOf(path, whole as never), pickleOptions);
   const writeable = buffers.map(() => true);
   const payload = new Serialized({ serializer: "pickle", writeable }, [bytes, ...buffers]);
   return new ValueReader(payload).read(node);
 }
 
-function partOf(place: SpecPath | null, whole: PickleNode): PickleNode {
-  if (place === null) return whole;
-  const { of, attribute, item } = place;
+function partOf(path: SpecPath | null, whole: PickleNode): PickleNode {
+  if (path === null) return whole;
+  const { of, attribute, item } = path;
   let part = partOf(of, whole);
   if (attribute !== "") {
     const getter = new PyObject("call", pyGlobal("operator", "attrgetter"), [attribute]);

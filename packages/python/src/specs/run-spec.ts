@@ -83,13 +83,13 @@ class SpecReader {
   callsJs = false;
   callsPython: string | undefined;
 
-  read(node: PickleNode, place: SpecPath | null, depth: number): Spec {
+  read(node: PickleNode, path: SpecPath | null, depth: number): Spec {
     if (depth > pickleLimits.depth) {
       throw new RunSpecError(`a run spec is nested more than ${pickleLimits.depth} deep`);
     }
     const { maker } = node instanceof PyObject ? node : {};
     if (!(node instanceof PyObject) || maker?.module !== specModule) {
-      return { type: "value", node, place };
+      return { type: "value", node, place: path };
     }
     switch (maker.name) {
       case "TaskRef":
@@ -100,18 +100,18 @@ class SpecReader {
         return {
           type: "value",
           node: argument(node, 1),
-          place: { of: place, attribute: "value" },
+          place: { of: path, attribute: "value" },
         };
       case "Task":
-        return this.#task(node, place, depth + 1);
+        return this.#task(node, path, depth + 1);
       case "List":
       case "Tuple":
       case "Set": {
         const { args } = fieldsOf(node, containerState);
-        return { type: containers[maker.name], items: this.#items(args, place, depth + 1) };
+        return { type: containers[maker.name], items: this.#items(args, path, depth + 1) };
       }
       case "Dict":
-        return this.#dict(fieldsOf(node, containerState).args, place, depth + 1);
+        return this.#dict(fieldsOf(node, containerState).args, path, depth + 1);
       default:
         throw new RunSpecError(`dask's ${maker.name} is not known here`);
     }
@@ -122,8 +122,8 @@ class SpecReader {
     return args.map((node, item) => this.read(node, { of, attribute: "args", item }, depth));
   }
 
-  #dict(args: readonly PickleNode[], place: SpecPath | null, depth: number): Spec {
-    const items = this.#items(args, place, depth);
+  #dict(args: readonly PickleNode[], path: SpecPath | null, depth: number): Spec {
+    const items = this.#items(args, path, depth);
     const entries: [Spec, Spec][] = [];
     for (let i = 0; i + 1 < items.length; i += 2) entries.push([items[i]!, items[i + 1]!]);
     return { type: "dict", entries };
@@ -159,15 +159,15 @@ class SpecReader {
     const tasks = new Map<TaskKey, Spec>();
     const first: SpecPath = { of, attribute: "args", item: 0 };
     for (const [key, task] of inner) {
-      const place: SpecPath = { of: first, attribute: "", item: key };
-      tasks.set(keyOfNode(key), this.read(task, place, depth));
+      const path: SpecPath = { of: first, attribute: "", item: key };
+      tasks.set(keyOfNode(key), this.read(task, path, depth));
     }
     for (const [index, key] of keys.items.entries()) {
       const value = values[index];
       // Skip inputs that refer to other tasks. They have the same key inside and outside the fused task, so
       // they would look like self-references.
-      const place: SpecPath = { of, attribute: "args", item: index + 3 };
-      const spec = value === undefined ? undefined : this.read(value, place, depth);
+      const path: SpecPath = { of, attribute: "args", item: index + 3 };
+      const spec = value === undefined ? undefined : this.read(value, path, depth);
       if (spec !== undefined && spec.type !== "ref") tasks.set(keyOfNode(key), spec);
     }
     return { type: "fused", tasks, output: keyOfNode(output) };

@@ -84,10 +84,10 @@ export class CallWriter {
    * @param own - its own arguments
    * @throws PythonValueError for arguments that have no form in Python
    */
-  item(own: readonly unknown[]): WrittenCall {
+  item(callArgs: readonly unknown[]): WrittenCall {
     this.#refs = new Set();
     this.#writer.rollback();
-    const args = [...own.map((each) => this.#argument(each, 0)), ...this.#shared];
+    const args = [...callArgs.map((each) => this.#argument(each, 0)), ...this.#shared];
     const last = args.at(-1);
     const hasOwn = last instanceof KeywordArguments;
     if (hasOwn) args.pop();

@@ -85,8 +85,14 @@ function arrayOf(memory: ArrayMemory): ArrayData | PythonArray | undefined {
   if (sizeOf(shape) * itemBytesOf(dtype) !== bytes.byteLength) throw sizeMismatchError(memory);
   if (kind === undefined) return { data: textsIn({ ...memory, bytes }), shape, dtype: "str" };
   const entryBytes = itemBytesOf(dtype) / kind.entries;
-  const own = dtype.startsWith(">") ? swapBytes(bytes, entryBytes) : aligned(bytes, entryBytes);
-  const data = new kind.of(own.buffer as ArrayBuffer, own.byteOffset, own.length / entryBytes);
+  const littleEndian = dtype.startsWith(">")
+    ? swapBytes(bytes, entryBytes)
+    : aligned(bytes, entryBytes);
+  const data = new kind.of(
+    littleEndian.buffer as ArrayBuffer,
+    littleEndian.byteOffset,
+    littleEndian.length / entryBytes,
+  );
   if (kind.isIdentifiedByClass && shape.length === 1) return data;
   const array = { data, shape, dtype: kind.name };
   return isFortran ? { ...array, strides: stridesOf(shape, "F") } : array;

@@ -92,17 +92,17 @@ export class PythonException extends RemoteError {
 
 /** Approximates Python's `str(exception)`. */
 function messageOf({ name, args }: ExceptionDetails): string {
-  const [what, where] = args;
-  if (syntaxErrors.has(name) && Array.isArray(where)) {
-    const line = typeof where[3] === "string" ? `: ${where[3].trim()}` : "";
-    return `${textOf(what)} (${where[0]}, line ${where[1]})${line}`;
+  const [what, locationText] = args;
+  if (syntaxErrors.has(name) && Array.isArray(locationText)) {
+    const line = typeof locationText[3] === "string" ? `: ${locationText[3].trim()}` : "";
+    return `${textOf(what)} (${locationText[0]}, line ${locationText[1]})${line}`;
   }
   if (args.length === 1) return name === "KeyError" ? pythonRepr(args[0]) : textOf(args[0]);
   const [errno, reason, file] = args;
   const isOs = typeof errno === "number" && typeof reason === "string" && args.length <= 5;
   if (isOs && osErrors.has(name)) {
-    const place = file === undefined || file === null ? "" : `: ${pythonRepr(file)}`;
-    return `[Errno ${errno}] ${reason}${place}`;
+    const location = file === undefined || file === null ? "" : `: ${pythonRepr(file)}`;
+    return `[Errno ${errno}] ${reason}${location}`;
   }
   return args.length === 0 ? "" : `(${args.map(pythonRepr).join(", ")})`;
 }
@@ -376,8 +376,12 @@ function noWorker(fields: PayloadHeader): Uint8Array {
   if (workers.length === 0 && resources.size === 0) {
     return pickledException("distributed.scheduler", "NoWorkerError", [key, timeout]);
   }
-  const asked = [new Set<string>(), new Set(workers), resources];
-  return pickledException("distributed.scheduler", "NoValidWorkerError", [key, ...asked, timeout]);
+  const restrictions = [new Set<string>(), new Set(workers), resources];
+  return pickledException("distributed.scheduler", "NoValidWorkerError", [
+    key,
+    ...restrictions,
+    timeout,
+  ]);
 }
 
 /** Converts a wire key to Python's form, in which arrays are tuples. */
@@ -401,6 +405,6 @@ function lastWorker(address: string): PyObject {
   ];
   // The constructor is keyword-only, and a pickle can pass keywords only through `functools.partial`.
   const state = PyTuple.of(kind, PyTuple.of(), new Map<PickleNode, PickleNode>(named), null);
-  const made = new PyObject("call", pyGlobal("functools", "partial"), [kind], { state });
-  return new PyObject("call", made, []);
+  const partial = new PyObject("call", pyGlobal("functools", "partial"), [kind], { state });
+  return new PyObject("call", partial, []);
 }

@@ -117,8 +117,8 @@ export class EarlyGroups {
   /** Encodes a small result. Returns false if the result is too large. */
   add(index: number, result: WrittenResult): boolean {
     if (result.small === undefined || result.small.arrays.length > patternMembersMax) return false;
-    const made = this.#components.buildMember(index, smallResult(result)) as FilledGroupNode;
-    this.#groups.set(index, this.draft.add(made));
+    const member = this.#components.buildMember(index, smallResult(result)) as FilledGroupNode;
+    this.#groups.set(index, this.draft.add(member));
     return true;
   }
 
@@ -150,15 +150,15 @@ class Components {
     const from = this.#content.layout === null ? 0 : 1;
     const arrays = from === 0 ? result.arrays : result.arrays.slice(from);
     if (from > 0 && arrays.length === 0 && result.apart === undefined) return undefined;
-    const kept = arrays.map((array) => array.cached);
+    const cached = arrays.map((array) => array.cached);
     if (
       arrays.length > patternMembersMax ||
-      kept.includes(undefined) ||
+      cached.includes(undefined) ||
       result.apart !== undefined
     ) {
       return this.#group(index, { ...result, arrays });
     }
-    return this.#byPattern(index, { ...result, arrays }, kept as readonly CachedElements[]);
+    return this.#byPattern(index, { ...result, arrays }, cached as readonly CachedElements[]);
   }
 
   #byPattern(index: number, result: DiskResult, arrays: readonly CachedElements[]): Member {

@@ -201,9 +201,9 @@ async function containerTree(
   };
   const isComplete = !completed.includes(0);
   const whole = isComplete ? { [completeAttribute]: 1n } : {};
-  const where = holds ? whole : { results_are_in: linksText(content, members.has("result_0")) };
+  const location = holds ? whole : { results_are_in: linksText(content, members.has("result_0")) };
   const draft = holds ? content.early?.draft : undefined;
-  const tree = file({ draft, members, attributes: { ...attributes, ...where, ...named } });
+  const tree = file({ draft, members, attributes: { ...attributes, ...location, ...named } });
   return { tree, isComplete };
 }
 
@@ -274,11 +274,11 @@ function linkedCall(content: ContainerContent, i: number): Member | undefined {
   const source = sourceOf(content, i);
   if (layout === null) return externalLink(source, "/");
   if (outputs === undefined || outputs < 2) return undefined;
-  const apart = separateOutputs(results?.[i]?.apart);
-  const count = outputs + Object.keys(apart).length;
+  const separateFiles = separateOutputs(results?.[i]?.apart);
+  const count = outputs + Object.keys(separateFiles).length;
   const names = Array.from({ length: count - 1 }, (_, k) => `result_${k + 1}`);
   const links = names
-    .filter((name) => !Object.hasOwn(apart, name))
+    .filter((name) => !Object.hasOwn(separateFiles, name))
     .map((name): [string, Member] => [name, externalLink(source, `/${name}`)]);
   return group({ members: new Map(links) });
 }
@@ -343,7 +343,7 @@ export function ownAttributes(
   { count }: Pick<CallInputs, "count">,
   { attributes = {}, resultDims, units }: ContainerOptions,
 ): Attributes {
-  const own: Attributes = {
+  const baseAttributes: Attributes = {
     function: fn.name || "anonymous",
     n_inputs: BigInt(Number.isFinite(count) ? count : 0),
     started: new Date().toISOString(),
@@ -352,10 +352,13 @@ export function ownAttributes(
     ...(resultDims === undefined ? {} : { result_dims: resultDims }),
     ...(units === undefined ? {} : { result_units: units }),
   };
-  const isTaken = (name: string) => Object.hasOwn(own, name) || reservedAttributes.includes(name);
-  const taken = Object.keys(attributes).filter(isTaken);
-  if (taken.length === 0) return { ...own, ...attributes };
-  throw new ArgumentError(`attributes: ${taken.join(", ")} is written by acme, use another name`);
+  const isTaken = (name: string) =>
+    Object.hasOwn(baseAttributes, name) || reservedAttributes.includes(name);
+  const reservedInUse = Object.keys(attributes).filter(isTaken);
+  if (reservedInUse.length === 0) return { ...baseAttributes, ...attributes };
+  throw new ArgumentError(
+    `attributes: ${reservedInUse.join(", ")} is written by acme, use another name`,
+  );
 }
 
 /**
@@ -377,8 +380,8 @@ function nameDimensions(
   if (layout !== null && whole !== undefined && "shape" in whole) {
     for (const [at, name] of names.entries()) sizes.set(name, whole.shape[at] as number);
     const { result_units: units } = attributes;
-    const own = units === undefined ? {} : { attributes: { units } };
-    members.set("result_0", { ...whole, dimensions: names, ...own } as Member);
+    const baseAttributes = units === undefined ? {} : { attributes: { units } };
+    members.set("result_0", { ...whole, dimensions: names, ...baseAttributes } as Member);
   }
   for (const [name, length] of sizes) {
     const indexes = Int32Array.from({ length }, (_, i) => (name === call ? taskIdAt(calls, i) : i));

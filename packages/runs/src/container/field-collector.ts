@@ -218,14 +218,14 @@ class FieldCollector {
    * already, because another call's tuple contained `None`.
    */
   *singleOutputs(results: readonly (WrittenResult | undefined)[]): Generator<[number, Output[]]> {
-    const begun = [...this.#columns.values()]
+    const started = [...this.#columns.values()]
       .filter(({ path, cells }) => path.length === 1 && cells.every((c) => typeof c !== "object"))
       .flatMap(({ path }) => path.filter((name) => /^result_\d+$/.test(name)));
     const wanted = (result: WrittenResult | undefined) =>
-      result === undefined || (result.names === undefined && begun.length === 0)
+      result === undefined || (result.names === undefined && started.length === 0)
         ? []
         : outputsOf(result).filter(
-            ({ field, dataset }) => field !== dataset || begun.includes(field),
+            ({ field, dataset }) => field !== dataset || started.includes(field),
           );
     const arrays = new Set<string>();
     for (const result of results) {
@@ -284,9 +284,9 @@ class FieldCollector {
     return cell;
   }
 
-  #arrayCell(array: NDArray, place: FieldSource): Cell | typeof unstorable {
+  #arrayCell(array: NDArray, source: FieldSource): Cell | typeof unstorable {
     const { data, shape, dtype } = array;
-    const { file, stored, index } = place;
+    const { file, stored, index } = source;
     if (dtype === "str") return this.#cacheText({ texts: array }, data.join("").length);
     const isTyped = ArrayBuffer.isView(data);
     const bytes = isTyped ? data.byteLength : sizeOf(shape) * Number(dtype.slice(1));

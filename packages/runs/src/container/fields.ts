@@ -24,12 +24,12 @@ export const keyOf = (path: readonly string[]): string => JSON.stringify(path);
  */
 export function fieldsOf(value: unknown, path: readonly string[] = []): Field[] {
   const fields: Field[] = [];
-  const add = (one: unknown, at: readonly string[], around: readonly unknown[]): void => {
-    const isOpen = around.length < resultLimits.fieldDepth && !around.includes(one);
+  const add = (one: unknown, at: readonly string[], ancestors: readonly unknown[]): void => {
+    const isOpen = ancestors.length < resultLimits.fieldDepth && !ancestors.includes(one);
     const entries = isOpen && isRecord(one) ? Object.entries(one) : [];
     if (entries.length === 0 || entries.length > resultLimits.fields) {
       fields.push({ path: at, value: one });
-    } else for (const [name, inner] of entries) add(inner, [...at, name], [...around, one]);
+    } else for (const [name, inner] of entries) add(inner, [...at, name], [...ancestors, one]);
   };
   add(value, path, []);
   return fields;
@@ -79,14 +79,14 @@ export function fieldNames(
   nameOf: (path: Field["path"]) => string = (path) => path.join("."),
 ): string[] {
   const isOwn = (path: Field["path"]) => path.length === 1 && nameOf(path) === path[0];
-  const taken = new Set(paths.filter(isOwn).map(nameOf));
-  return paths.map((path) => (isOwn(path) ? nameOf(path) : reserveName(nameOf(path), taken)));
+  const usedNames = new Set(paths.filter(isOwn).map(nameOf));
+  return paths.map((path) => (isOwn(path) ? nameOf(path) : reserveName(nameOf(path), usedNames)));
 }
 
 /** Reserves and returns an unused name: `wanted`, with `_2`, `_3`, … appended if necessary. */
-export function reserveName(wanted: string, taken: Set<string>): string {
+export function reserveName(wanted: string, usedNames: Set<string>): string {
   let name = wanted;
-  for (let n = 2; taken.has(name); n++) name = `${wanted}_${n}`;
-  taken.add(name);
+  for (let n = 2; usedNames.has(name); n++) name = `${wanted}_${n}`;
+  usedNames.add(name);
   return name;
 }

@@ -87,8 +87,8 @@ export class ContainerResults {
   /** The shapes of the arrays of a call; none if its result is an object. */
   async shapesAt(at: number): Promise<(readonly number[])[]> {
     const { stacked } = await this.readers();
-    const own = (await this.#datasetsAt(at)).map(({ shape }) => shape);
-    return stacked ? [stacked.shapeAt(at), ...own] : own;
+    const shapes = (await this.#datasetsAt(at)).map(({ shape }) => shape);
+    return stacked ? [stacked.shapeAt(at), ...shapes] : shapes;
   }
 
   /**

@@ -101,8 +101,8 @@ export class Fingerprints {
     const { observations, table } = this.#files;
     const { named = [], reads = [] } = observations.of(id, revision) ?? {};
     // The table lacks a list that an earlier job of a pipeline has created after the submission.
-    const isLate = ([path, version, how]: FileRead) =>
-      how === "native" &&
+    const isLate = ([path, version, readKind]: FileRead) =>
+      readKind === "native" &&
       !wasAbsent(version) &&
       groupNaming(path, groups)?.kind === "code" &&
       !hasSameSizeAndTime(version, table.at(path, revision));
@@ -208,14 +208,15 @@ export class Fingerprints {
 
   /** @param isNamed - whether an argument names the file, in which case the user cannot ignore it */
   #hasChanged(
-    [path, version, how]: FileRead,
+    [path, version, readKind]: FileRead,
     { revision }: ObservedCall,
     isNamed?: (path: string) => boolean,
   ): boolean {
     const { observations, present, isIgnored, code } = this.#files;
     if (this.outputs.isScratch(path) || (isIgnored(path) && !isNamed?.(path))) return false;
-    if (how !== undefined && (code?.has(path) || this.#hasOnlyNewMode(path, version))) return false;
-    if (how === "rewritten") {
+    if (readKind !== undefined && (code?.has(path) || this.#hasOnlyNewMode(path, version)))
+      return false;
+    if (readKind === "rewritten") {
       // A table that several calls update is an output. So is a file that was deleted after its use.
       const isOutput = observations.sharedOutputs.has(path) || !present.get(path);
       return !isOutput && this.#differs(path, version);
@@ -299,7 +300,7 @@ export class Fingerprints {
 const differsOnlyInMode = (before: FileStamp, now: FileStamp | undefined): boolean =>
   before.ctimeMs !== now?.ctimeMs && isUntouched({ ...before, ctimeMs: undefined }, now);
 
-const isNativeRead = ([, , how]: FileRead): boolean => how !== undefined;
+const isNativeRead = ([, , readKind]: FileRead): boolean => readKind !== undefined;
 
 const groupNaming = (path: string, groups: readonly FileGroup[]): FileGroup | undefined =>
   groups.find(({ kind, files }) => kind !== "folder" && files.includes(path));

@@ -72,26 +72,26 @@ export function matchCalls(
   for (const { id, key } of [...present, ...moved, ...before.removed].reverse()) {
     addTo(waiting, key, id);
   }
-  const taken = new Set<number>();
+  const matched = new Set<number>();
   const added = new Set<number>();
   const take = (key: string | undefined) => {
     const stack = (key !== undefined && waiting.get(key)) || [];
-    while (taken.has(stack.at(-1) as number)) stack.pop();
+    while (matched.has(stack.at(-1) as number)) stack.pop();
     return stack.pop();
   };
   const ids = keys.map((key, at) => {
     const id = take(key) ?? take(formerKeys[at]) ?? earlier.length + added.size;
-    (id < earlier.length ? taken : added).add(id);
+    (id < earlier.length ? matched : added).add(id);
     return id;
   });
-  const back = before.removed.filter(({ id }) => taken.has(id));
+  const restored = before.removed.filter(({ id }) => matched.has(id));
   const firstChanged = ids.findIndex((id, at) => id !== present[at]?.id);
   return {
     ids,
-    removed: earlier.filter(({ id }) => !taken.has(id)),
+    removed: earlier.filter(({ id }) => !matched.has(id)),
     added,
-    returned: new Map(back.map(({ id, revision: last }) => [id, last])),
-    dropped: present.filter(({ id }) => !taken.has(id)).map(({ id }) => id),
+    returned: new Map(restored.map(({ id, revision: last }) => [id, last])),
+    dropped: present.filter(({ id }) => !matched.has(id)).map(({ id }) => id),
     firstChanged: firstChanged < 0 ? undefined : firstChanged,
   };
 }

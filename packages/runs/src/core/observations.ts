@@ -99,7 +99,7 @@ export class Observations {
       if (getOrInsert(this.#firstWriters, path, () => i) !== i) this.sharedOutputs.add(path);
     }
     for (const gap of line.gaps ?? []) getOrInsert(this.gaps, revision, () => new Set()).add(gap);
-    for (const [path, , how] of line.reads ?? []) if (how) this.opened.add(path);
+    for (const [path, , readKind] of line.reads ?? []) if (readKind) this.opened.add(path);
     for (const path of appeared) this.appeared.add(path);
     for (const path of changed) this.#addChange(path, line);
     this.#addCode(line);

@@ -5,7 +5,11 @@ import type { FileStamp } from "./file-versions.js";
  * A file that was read, and its version at that moment. `native` means that only the preloaded library saw
  * it. So does `rewritten`, but the call then changed or removed the file, and the version is the one it left.
  */
-export type FileRead = readonly [path: string, version: FileStamp, how?: "native" | "rewritten"];
+export type FileRead = readonly [
+  path: string,
+  version: FileStamp,
+  readKind?: "native" | "rewritten",
+];
 
 /** Says what was not observed and why, as in `srun starts programs elsewhere`. */
 export type ObservationGap = string;

@@ -8,9 +8,9 @@ import type { CallsByReason, CallsName, Plan } from "./plan-types.js";
 /** Summarizes a plan, as in `200 kept, 40 new, 1 outdated (data/sub-07.nii changed)`. */
 export function planText({ kept, added, unfinished, removed, outdated }: Plan): string {
   const count = [...outdated.values()].reduce((sum, ids) => sum + ids.length, 0);
-  const why = count === 0 ? "" : ` (${firstOf([...outdated.keys()], "; ")})`;
+  const reason = count === 0 ? "" : ` (${firstOf([...outdated.keys()], "; ")})`;
   return [
-    `${kept} kept, ${added} new, ${count} outdated${why}`,
+    `${kept} kept, ${added} new, ${count} outdated${reason}`,
     ...(unfinished === 0 ? [] : [`${unfinished} unfinished`]),
     ...(removed === 0 ? [] : [`${removed} removed (results stay until tidy)`]),
   ].join(", ");
@@ -21,7 +21,7 @@ export const numberedCalls: CallsName = (ids) =>
 
 /** Formats each reason with its calls, as in `data/sub-07.nii changed: call 7`. */
 export const reasonTexts = (outdated: CallsByReason, named = numberedCalls): string[] =>
-  [...outdated].map(([why, ids]) => `${why}: ${named(ids)}`);
+  [...outdated].map(([reason, ids]) => `${reason}: ${named(ids)}`);
 
 export function firstOf(
   all: readonly (string | number)[],
@@ -39,7 +39,7 @@ export function firstOf(
  * @param isCode - whether only the code differs
  */
 export function updateText(reader: Frontend, isCode: boolean): string {
-  const [update, plan, accept, place] =
+  const [update, plan, accept, location] =
     isInShell(reader) || reader === "python"
       ? ["--update", "--dry-run", "--accept-new-code", "--output-dir"].map((flag) =>
           spellingFor(reader)(flag),
@@ -54,5 +54,5 @@ export function updateText(reader: Frontend, isCode: boolean): string {
   const keeping = isCode ? `${accept} to keep them and compute the rest with this version, ` : "";
   // In Python, suggest updating first, because a notebook cell is usually rerun after an edit.
   const ways = reader === "python" ? updating + keeping : keeping + updating;
-  return `Give ${ways}or another ${place} to start from scratch.`;
+  return `Give ${ways}or another ${location} to start from scratch.`;
 }

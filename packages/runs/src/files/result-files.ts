@@ -123,9 +123,9 @@ export class ResultFiles {
   #heldBytes = 0;
   readonly #host = hostname();
 
-  constructor(place: StorePlace, batch?: FileBatch) {
-    const { fsync } = place.origin;
-    this.#location = place;
+  constructor(location: StorePlace, batch?: FileBatch) {
+    const { fsync } = location.origin;
+    this.#location = location;
     this.takesHeldArrays = batch === undefined;
     this.#batch = batch ?? new PublishBatch({ syncs: fsync, syncsFolders: fsync });
   }
@@ -345,20 +345,20 @@ const typesAttribute = "python_types";
  * @throws Hdf5Error for values that HDF5 cannot hold
  */
 function resultParts(
-  place: StorePlace,
+  location: StorePlace,
   index: number,
   outputs: readonly (NDArray | undefined)[],
   facts: OutputInfo,
 ): readonly Uint8Array[] {
-  const { origin, layout } = place;
+  const { origin, layout } = location;
   const arrays = outputs as readonly NDArray[];
   const isAlike = facts.apart.length === 0 && arrays.every(({ data }) => ArrayBuffer.isView(data));
-  if (!isAlike) return encodeFile(resultTree(place, index, outputs, facts));
+  if (!isAlike) return encodeFile(resultTree(location, index, outputs, facts));
   const forms = arrays.map(({ dtype, shape }) => `${dtype}[${shape}]`);
   const kind = [...forms, ...facts.names, facts.types?.recipe].join();
   let pattern = patterns.get(origin);
   if (pattern?.kind !== kind) {
-    pattern = { kind, stencil: new Stencil(resultTree(place, index, arrays, facts)) };
+    pattern = { kind, stencil: new Stencil(resultTree(location, index, arrays, facts)) };
     patterns.set(origin, pattern);
   }
   const numbers = arrays.map(({ data }) => data as TypedArray);
@@ -378,8 +378,13 @@ function resultTree(
     const copiedTo = k === 0 ? offsetInStack(layout, index, array) : 0;
     members.set(`result_${k}`, dataset(array, { copiedTo }));
   }
-  const own = { task_id: BigInt(index), host: hostname(), run_id: runId, code_hash: codeHash };
-  return file({ members, attributes: { ...own, ...outputAttributes(facts) } });
+  const callAttributes = {
+    task_id: BigInt(index),
+    host: hostname(),
+    run_id: runId,
+    code_hash: codeHash,
+  };
+  return file({ members, attributes: { ...callAttributes, ...outputAttributes(facts) } });
 }
 
 /** Describes a result file. Undefined if it is missing, truncated, not written by acme, or from another run. */
@@ -483,9 +488,9 @@ async function serializeValue(index: number, value: unknown): Promise<Uint8Array
 
 /** Returns a test for files that hold only `undefined`, as from a call that writes its own output. */
 export async function holdsNothing(): Promise<(file: FileSum) => boolean> {
-  const nothing = Buffer.concat(await serializeValue(0, undefined));
-  const sum = crc32(nothing);
-  return (file) => file.crc32 === sum && file.bytes === nothing.byteLength;
+  const emptyPayload = Buffer.concat(await serializeValue(0, undefined));
+  const sum = crc32(emptyPayload);
+  return (file) => file.crc32 === sum && file.bytes === emptyPayload.byteLength;
 }
 
 interface FileSum {

@@ -102,8 +102,8 @@ export interface ResultLayout {
  *   integers
  */
 export function resultLayout(shape: ResultShape, dtype: string | null): ResultLayout {
-  const wrong = (why: string) =>
-    new ArgumentError((spell) => `${spell("resultShape")} ${shapeText(shape)}: ${why}`);
+  const wrong = (reason: string) =>
+    new ArgumentError((spell) => `${spell("resultShape")} ${shapeText(shape)}: ${reason}`);
   if (!Array.isArray(shape))
     throw new ArgumentError((spell) => `${spell("resultShape")} is not a list of dimensions`);
   const stackAt = shape.indexOf(null);
@@ -125,9 +125,9 @@ const reservedNames = /^(?:completed|inputs|result_\d+(?:_lengths)?|comp_\d+)$/;
 
 /** @throws ArgumentError unless each dimension has a valid, unique name */
 export function checkDims(names: readonly string[], shape: ResultShape | undefined): void {
-  const wrong = (why: Wording) =>
+  const wrong = (reason: Wording) =>
     new ArgumentError(
-      (spell) => `${spell("resultDims")} ${JSON.stringify(names)}: ${worded(why, spell)}`,
+      (spell) => `${spell("resultDims")} ${JSON.stringify(names)}: ${worded(reason, spell)}`,
     );
   if (!Array.isArray(names) || names.length !== shape?.length) {
     throw wrong((spell) => `give a name for each dimension of ${spell("resultShape")}`);

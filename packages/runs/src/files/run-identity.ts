@@ -25,6 +25,6 @@ export function runAt({ run, runId }: RunIdentity): "same" | "other" | "none" {
 export function assertSameRun(identity: RunIdentity): void {
   const found = runAt(identity);
   if (found === "same") return;
-  const why = `it was deleted or moved${found === "other" ? ", and holds another run now" : ""}`;
-  throw new RunFolderLostError(dirname(identity.run), why);
+  const reason = `it was deleted or moved${found === "other" ? ", and holds another run now" : ""}`;
+  throw new RunFolderLostError(dirname(identity.run), reason);
 }

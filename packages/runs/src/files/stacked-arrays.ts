@@ -199,23 +199,23 @@ function* interleavedBlocks(sources: ElementSources, plan: Plan) {
     outer,
     Math.max(1, Math.floor(storageLimits.stackBytes / (count * rowBytes))),
   );
-  const own = new Uint8Array(rows * rowBytes);
+  const block = new Uint8Array(rows * rowBytes);
   const out = new Uint8Array(rows * count * rowBytes);
   // Copy in a loop: if calls are the last dimension, a row is one element, for which `set` is too slow.
   const Unit = rowBytes % 4 === 0 ? Uint32Array : Uint8Array;
-  const given = new Unit(own.buffer);
+  const given = new Unit(block.buffer);
   const target = new Unit(out.buffer);
   const width = rowBytes / Unit.BYTES_PER_ELEMENT;
   for (let from = 0; from < outer; from += rows) {
-    const taken = Math.min(rows, outer - from);
+    const rowCount = Math.min(rows, outer - from);
     for (let i = 0; i < count; i++) {
-      paddedReader(sources[i], plan)(from * rowBytes, own.subarray(0, taken * rowBytes));
-      for (let row = 0, at = 0; row < taken; row++) {
+      paddedReader(sources[i], plan)(from * rowBytes, block.subarray(0, rowCount * rowBytes));
+      for (let row = 0, at = 0; row < rowCount; row++) {
         const start = (row * count + i) * width;
         for (let k = 0; k < width; k++) target[start + k] = given[at++] as number;
       }
     }
-    yield out.subarray(0, taken * count * rowBytes);
+    yield out.subarray(0, rowCount * count * rowBytes);
   }
 }
 

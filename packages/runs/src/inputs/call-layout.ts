@@ -33,8 +33,8 @@ export function assembleArguments(layout: CallLayout, values: readonly unknown[]
   return layout.arguments.map((source) => {
     if (source.from === "own") return values[source.at];
     if (source.from === "shared") return shared(source.at);
-    const own = source.own.map(([field, at]) => [field, values[at]]);
-    return { ...(shared(source.at) as object), ...Object.fromEntries(own) };
+    const perCall = source.own.map(([field, at]) => [field, values[at]]);
+    return { ...(shared(source.at) as object), ...Object.fromEntries(perCall) };
   });
 }
 

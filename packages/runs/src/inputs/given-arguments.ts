@@ -115,8 +115,8 @@ function commonFields(values: readonly unknown[]): readonly string[] | undefined
 }
 
 function fieldsOf(source: ArgumentSource, { columns, shared }: CallInputs, i: number): object {
-  const own = source.from === "fields" ? source.own : [];
-  const fields = own.map(([field, at]) => [field, columns[at]?.values?.[i]]);
+  const perCall = source.from === "fields" ? source.own : [];
+  const fields = perCall.map(([field, at]) => [field, columns[at]?.values?.[i]]);
   return { ...(shared[source.at] as object), ...Object.fromEntries(fields) };
 }
 

@@ -71,12 +71,12 @@ export function headLength(header: Buffer): number | undefined {
 /** Decodes a record's header and notes. Returns undefined if they are damaged. */
 export function decodeHead(
   head: Buffer,
-  place: { readonly runId: string; readonly pack: string },
+  location: { readonly runId: string; readonly pack: string },
   start: number,
 ): PackRecord | undefined {
-  if (head.readUInt32LE(field.headCrc) !== headCrc(head, place.runId, start)) return undefined;
+  if (head.readUInt32LE(field.headCrc) !== headCrc(head, location.runId, start)) return undefined;
   return {
-    pack: place.pack,
+    pack: location.pack,
     at: start + head.length,
     notesBytes: head.length - headerBytes,
     id: head.readUInt32LE(field.id),

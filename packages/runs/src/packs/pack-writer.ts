@@ -45,8 +45,8 @@ export class PackWriter {
   #fd: number | undefined;
   #closing: NodeJS.Timeout | undefined;
 
-  constructor(place: PackFolder) {
-    this.#location = place;
+  constructor(location: PackFolder) {
+    this.#location = location;
   }
 
   /**
@@ -175,9 +175,9 @@ export class PackWriter {
 const writers = new Map<string, PackWriter>();
 
 /** Returns the writer that all tasks of a run share on this thread. */
-export function threadWriter(place: PackFolder): PackWriter {
-  const key = `${place.runId} ${place.folder}`;
-  const writer = writers.get(key) ?? new PackWriter(place);
+export function threadWriter(location: PackFolder): PackWriter {
+  const key = `${location.runId} ${location.folder}`;
+  const writer = writers.get(key) ?? new PackWriter(location);
   writers.delete(key);
   writers.set(key, writer);
   if (writers.size > packLimits.writersKept) writers.delete(writers.keys().next().value as string);

@@ -14,8 +14,8 @@ export interface LogPacks extends PackFolder {
 }
 
 /** Returns the log destination in `folder`, or undefined unless the run is packed. */
-export function logPacksOf(place: StorePlace, folder: string): LogPacks | undefined {
-  const { kind, name, origin, revision = 0 } = place;
+export function logPacksOf(location: StorePlace, folder: string): LogPacks | undefined {
+  const { kind, name, origin, revision = 0 } = location;
   return kind === "packed" ? { folder, name, runId: origin.runId, revision } : undefined;
 }
 
@@ -63,10 +63,10 @@ export class PackedLogs {
     this.#folder = folder;
   }
 
-  static async read(place: PackFolder, packs: readonly string[]): Promise<PackedLogs> {
-    const logs = new PackedLogs(place.folder);
+  static async read(location: PackFolder, packs: readonly string[]): Promise<PackedLogs> {
+    const logs = new PackedLogs(location.folder);
     const take = (record: PackRecord) => addTo(logs.#byCall, record.id, record);
-    for (const pack of packs) await scanPack(place, pack, take);
+    for (const pack of packs) await scanPack(location, pack, take);
     return logs;
   }
 

@@ -101,9 +101,9 @@ export class PackedResults {
   readonly #files: ResultFiles;
   #ids: number[] = [];
 
-  constructor(place: StorePlace) {
-    this.#location = place;
-    this.#files = new ResultFiles(place, this.#memory);
+  constructor(location: StorePlace) {
+    this.#location = location;
+    this.#files = new ResultFiles(location, this.#memory);
   }
 
   /** @throws ResultShapeError, ResultValueError, Hdf5Error */

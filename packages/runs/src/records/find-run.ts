@@ -39,8 +39,8 @@ export async function findRun(dir: string, { name }: WhichRun = {}): Promise<Sto
   const folder = givenFolder(dir);
   const runs: StoredRun[] = [];
   for (const guest of functionsIn(folder)) {
-    const place = guest === undefined ? { name: "" } : { name: guest, isGuest: true };
-    const run = await readRunFile(runPaths(folder, place).run);
+    const location = guest === undefined ? { name: "" } : { name: guest, isGuest: true };
+    const run = await readRunFile(runPaths(folder, location).run);
     if (run !== undefined) runs.push(await knownRun(run, folder, guest !== undefined));
   }
   const names = runs.map(({ run }) => run.name).join(", ");
@@ -57,8 +57,11 @@ export async function findRun(dir: string, { name }: WhichRun = {}): Promise<Sto
           : "there is no such folder",
       );
     }
-    const there = names === "" ? "" : ` of ${name}, only of ${names}`;
-    throw new NoRunError(folder, `holds no run${there}: give the folder that has .acme in it`);
+    const availableText = names === "" ? "" : ` of ${name}, only of ${names}`;
+    throw new NoRunError(
+      folder,
+      `holds no run${availableText}: give the folder that has .acme in it`,
+    );
   }
   if (wanted.length === 1) return found;
   // Show both spellings, because the caller may be either a program or the command line.

@@ -120,12 +120,12 @@ export class Journal {
    */
   static async open(path: string, owner?: JournalOwner): Promise<Journal> {
     const isCopied = owner?.hasDisplaced === true && existsNow(path);
-    const own = isCopied ? `${path}.own` : path;
-    if (isCopied) await copyFile(path, own);
-    const handle = await open(own, "a");
+    const writePath = isCopied ? `${path}.own` : path;
+    if (isCopied) await copyFile(path, writePath);
+    const handle = await open(writePath, "a");
     if (isCopied) {
       await handle.sync();
-      await rename(own, path);
+      await rename(writePath, path);
     }
     return new Journal(path, handle, (await handle.stat()).size === 0, owner);
   }

@@ -79,10 +79,10 @@ function relocateLine(
 export async function mergeObservations(
   owner: Ownership,
   { observed }: RunPaths,
-  own: readonly ObservedLine[],
+  ownerLines: readonly ObservedLine[],
 ): Promise<void> {
   const names = (await namesIn(observed)).filter((name) => name !== mergedFileName).sort();
-  if (names.length + own.length === 0) return;
+  if (names.length + ownerLines.length === 0) return;
   makeSubfolder(observed);
   const taken: string[] = [];
   const all = await open(join(observed, mergedFileName), "a");
@@ -95,7 +95,7 @@ export async function mergeObservations(
       await all.appendFile(`\n${textOf(path)}`);
       taken.push(path);
     }
-    await all.appendFile(own.map((line) => `\n${JSON.stringify(line)}\n`).join(""));
+    await all.appendFile(ownerLines.map((line) => `\n${JSON.stringify(line)}\n`).join(""));
     await all.sync();
   } finally {
     await all.close();

@@ -22,12 +22,12 @@ export const placeOf = (cwd: string, folder: string): RunLocation => ({
 /** The working directory of a run that is resumed from its folder, which may have moved. */
 export function workingFolder(before: RunLocation | undefined, folder: string): string {
   if (before === undefined) return process.cwd();
-  const isThere = existsSync(before.cwd);
+  const exists = existsSync(before.cwd);
   const now = placeOf(before.cwd, folder);
-  if (now.folder === before.folder) return isThere ? before.cwd : process.cwd();
-  const beside = resolve(now.folder, relative(before.folder, before.cwd));
-  if (!existsSync(beside)) return isThere ? before.cwd : process.cwd();
-  return !isThere || isCopy(beside, before.cwd, now.folder) ? beside : before.cwd;
+  if (now.folder === before.folder) return exists ? before.cwd : process.cwd();
+  const movedCwd = resolve(now.folder, relative(before.folder, before.cwd));
+  if (!existsSync(movedCwd)) return exists ? before.cwd : process.cwd();
+  return !exists || isCopy(movedCwd, before.cwd, now.folder) ? movedCwd : before.cwd;
 }
 
 /**

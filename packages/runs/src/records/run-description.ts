@@ -23,7 +23,7 @@ import { isCount } from "./run-trust.js";
 export async function knownRun(run: RunFile, folder: string, isGuest: boolean): Promise<StoredRun> {
   const { name, output: kind, revision } = run;
   const paths = runPaths(folder, { name, kind, isGuest, revision });
-  const place = run.place ?? (await originalLocation(paths));
+  const location = run.place ?? (await originalLocation(paths));
   let calls: CallList = { removed: [] };
   try {
     calls = (await decodeValue(readFrames(paths.calls), { onlyData: true })) as CallList;
@@ -35,7 +35,7 @@ export async function knownRun(run: RunFile, folder: string, isGuest: boolean): 
   if (![...(calls.ids ?? []), ...calls.removed.map(({ id }) => id)].every(isCount)) {
     throw new NoRunError(paths.calls, "is damaged: the number of a call is not valid");
   }
-  return describedRun({ ...run, place }, folder, isGuest, calls);
+  return describedRun({ ...run, place: location }, folder, isGuest, calls);
 }
 
 /** Builds a run's description from records in memory, which may not have been written yet. */
@@ -70,8 +70,8 @@ export async function readRunFile(path: string): Promise<RunFile | undefined> {
     );
   }
   if (!isReadableSchema(run.schema)) {
-    const why = `was written by a newer version (schema ${run.schema}): use that one`;
-    throw new NoRunError(path, why);
+    const reason = `was written by a newer version (schema ${run.schema}): use that one`;
+    throw new NoRunError(path, reason);
   }
   // These values become parts of paths, and must not lead out of the folder.
   const isHash = (hash: unknown) => hash === undefined || isFileName(hash);
@@ -119,10 +119,10 @@ export async function recordedName(
 export async function writeRunFile(
   path: string,
   run: RunFile,
-  how: Pick<PublishOptions, "replace" | "after" | "guard">,
+  options: Pick<PublishOptions, "replace" | "after" | "guard">,
 ): Promise<boolean> {
   const content = Buffer.from(`${JSON.stringify(run, null, 2)}\n`);
-  return (await publishRecord(path, [content], how)).published;
+  return (await publishRecord(path, [content], options)).published;
 }
 
 /** Whether the results are stored in the container instead of per-call files. */

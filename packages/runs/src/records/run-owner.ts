@@ -76,20 +76,20 @@ export class OwnerToken {
   static async claim(folder: string, { job, endedJob }: ClaimingJob = {}): Promise<OwnerToken> {
     const started = new Date().toISOString();
     const birth = birthOf(process.pid);
-    const place = { host: hostname(), pid: process.pid, pidNamespace: ownPidNamespace() };
-    const token = { id: randomUUID(), ...place, started, birth, released: false, job };
+    const location = { host: hostname(), pid: process.pid, pidNamespace: ownPidNamespace() };
+    const token = { id: randomUUID(), ...location, started, birth, released: false, job };
     for (let tries = 1; tries <= recordLimits.claims; tries++) {
       const numbers = await numbersIn(folder);
       const newest = numbers.at(-1) ?? 0;
       const before = newest > 0 ? await assertOwnerGone(folder, newest, { endedJob }) : "ended";
-      const mine = new OwnerToken(folder, newest + 1, token);
-      mine.hasDisplaced = before === "silent";
-      if (!(await mine.#publish())) continue;
+      const claimed = new OwnerToken(folder, newest + 1, token);
+      claimed.hasDisplaced = before === "silent";
+      if (!(await claimed.#publish())) continue;
       // Start the heartbeat now, because opening a large run may take longer than the heartbeat timeout.
-      const beat = () => mine.refresh().catch(() => {});
+      const beat = () => claimed.refresh().catch(() => {});
       const everyMs = job === undefined ? recordLimits.heartbeatMs : recordLimits.jobHeartbeatMs;
-      mine.#heartbeat = setInterval(beat, everyMs).unref();
-      return mine;
+      claimed.#heartbeat = setInterval(beat, everyMs).unref();
+      return claimed;
     }
     throw new RunFolderLostError(
       folder,
@@ -144,9 +144,9 @@ export class OwnerToken {
   readonly refuseUnlessHeld = (): void => {
     const state = this.check();
     if (state === "held") return;
-    const why =
+    const reason =
       state === "taken" ? "another process has taken the run over" : "it was deleted or moved";
-    throw new RunFolderLostError(this.#folder, why);
+    throw new RunFolderLostError(this.#folder, reason);
   };
 
   /**
@@ -209,8 +209,8 @@ export class OwnerToken {
       const file = openSync(tokenPath(this.#folder, this.#number), "r+");
       try {
         if (!this.#isOwn(readFileSync(file, "utf8"))) {
-          const why = "it was deleted or moved, and holds another run now";
-          throw new RunFolderLostError(this.#folder, why);
+          const reason = "it was deleted or moved, and holds another run now";
+          throw new RunFolderLostError(this.#folder, reason);
         }
         const bytes = this.#bytes(released);
         writeSync(file, bytes, 0, bytes.length, 0);
@@ -219,9 +219,9 @@ export class OwnerToken {
       }
     } catch (error) {
       if (!isGone(error)) throw error;
-      const isThere = (await numbersIn(this.#folder).catch(() => [])).length > 0;
-      const why = isThere ? "another process has taken the run over" : "it was deleted or moved";
-      throw new RunFolderLostError(this.#folder, why, error);
+      const exists = (await numbersIn(this.#folder).catch(() => [])).length > 0;
+      const reason = exists ? "another process has taken the run over" : "it was deleted or moved";
+      throw new RunFolderLostError(this.#folder, reason, error);
     }
   }
 

@@ -67,8 +67,8 @@ export interface RunPathOptions {
   readonly revision?: number | undefined;
 }
 
-export function runPaths(folder: string, place: RunPathOptions): RunPaths {
-  const { name, kind, isGuest, revision = 0 } = place;
+export function runPaths(folder: string, location: RunPathOptions): RunPaths {
+  const { name, kind, isGuest, revision = 0 } = location;
   const ofRevision = (title: string) =>
     join(records, `${title}${revision ? `-${revision}` : ""}.msgpack`);
   const main = mainRecords(folder);
@@ -201,8 +201,8 @@ async function createNamedFolder(outputDir: string): Promise<string> {
     await access(folder, constants.W_OK);
     return folder;
   } catch (error) {
-    const why = error instanceof Error ? error.message : String(error);
-    throw new OutputFolderError(folder, why, error);
+    const reason = error instanceof Error ? error.message : String(error);
+    throw new OutputFolderError(folder, reason, error);
   }
 }
 

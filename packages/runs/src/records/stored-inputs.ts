@@ -81,9 +81,9 @@ export async function readInputs(
   const reason = isTooLarge
     ? "were too large to be kept"
     : "came from an iterator and were not stored";
-  const why: Wording = (spell) =>
+  const cause: Wording = (spell) =>
     `its inputs ${reason}: make the map again, with the same ${spell("outputDir")}`;
-  if (!run.inputs.stored) throw new NoRunError(paths.run, why);
+  if (!run.inputs.stored) throw new NoRunError(paths.run, cause);
   let document: InputsDocument;
   const futures: string[] = [];
   const resolveRef = (key: string) => futures.push(key);
@@ -91,8 +91,8 @@ export async function readInputs(
     const frames = readFrames(paths.inputs);
     if (hashFrames(frames) !== run.inputs.sha256) throw new Error("the checksum is wrong");
     const moved = relocate(frames, from, move);
-    const here = reload ? withCurrentModules(moved) : moved;
-    document = (await decodeValue(here, { skipsCode, resolveRef })) as InputsDocument;
+    const current = reload ? withCurrentModules(moved) : moved;
+    document = (await decodeValue(current, { skipsCode, resolveRef })) as InputsDocument;
   } catch (error) {
     throw new NoRunError(paths.inputs, `cannot be read: ${(error as Error).message}`, error);
   }

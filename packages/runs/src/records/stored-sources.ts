@@ -29,8 +29,8 @@ export function readSource(path: string): Source | undefined {
 
 /** Stores the modules that are not stored yet. */
 export async function storeSources(paths: RunPaths, sources: readonly Source[]): Promise<void> {
-  const there = new Set(await namesIn(paths.sources));
-  const missing = sources.filter(({ sha256 }) => !there.has(sha256));
+  const existing = new Set(await namesIn(paths.sources));
+  const missing = sources.filter(({ sha256 }) => !existing.has(sha256));
   if (missing.length > 0) makeSubfolder(paths.sources);
   await forEachFile(missing, async ({ sha256, bytes }) => {
     await publishBytes(join(paths.sources, sha256), [bytes]);

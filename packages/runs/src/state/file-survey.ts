@@ -50,11 +50,11 @@ export class FileSurvey {
   }
 
   /** Hashes the files whose stamps have changed but not their size. Call it before a plan is made. */
-  async hashDoubtful(hashElsewhere: HashFiles | undefined): Promise<void> {
+  async hashDoubtful(hashOnWorkers: HashFiles | undefined): Promise<void> {
     const isDoubtful = (path: string) =>
       this.#table.mayHaveContentOf(path, this.present.get(path) as FileStamp);
     const large = await this.#hashSmall(this.#unhashed().filter(isDoubtful));
-    if (hashElsewhere !== undefined) await this.#hashLarge(large, hashElsewhere);
+    if (hashOnWorkers !== undefined) await this.#hashLarge(large, hashOnWorkers);
   }
 
   /**
@@ -67,8 +67,8 @@ export class FileSurvey {
     return this.#hashSmall(this.#unhashed().filter(counts));
   }
 
-  hashOnWorkers(paths: readonly string[], hashElsewhere: HashFiles): Promise<void> {
-    return this.#hashLarge(paths, hashElsewhere);
+  hashOnWorkers(paths: readonly string[], hashOnWorkers: HashFiles): Promise<void> {
+    return this.#hashLarge(paths, hashOnWorkers);
   }
 
   #unhashed(): string[] {
@@ -89,12 +89,12 @@ export class FileSurvey {
     return large;
   }
 
-  async #hashLarge(paths: readonly string[], hashElsewhere: HashFiles): Promise<void> {
-    const stamps = paths.length === 0 ? [] : await hashElsewhere(paths);
+  async #hashLarge(paths: readonly string[], hashOnWorkers: HashFiles): Promise<void> {
+    const stamps = paths.length === 0 ? [] : await hashOnWorkers(paths);
     for (const [at, path] of paths.entries()) {
       const now = this.present.get(path);
-      const there = stamps[at];
-      if (now && there && isUntouched(there, now)) this.#recordHash(path, there.sha256);
+      const current = stamps[at];
+      if (now && current && isUntouched(current, now)) this.#recordHash(path, current.sha256);
     }
   }
 

@@ -28,14 +28,14 @@ export class PackListing {
     numbers: number,
   ): Promise<PackListing> {
     const listing = new PackListing(paths.payload);
-    const place = { folder: paths.payload, name: paths.name, runId: run.runId };
+    const location = { folder: paths.payload, name: paths.name, runId: run.runId };
     const take = (record: PackRecord) => {
       if (record.id >= numbers || record.revision > (run.revision ?? 0)) return;
       addTo(listing.#byCall, record.id, record);
       listing.end = Math.max(listing.end, record.id + 1);
     };
     for (const pack of packs)
-      listing.#modifiedMs.set(pack, (await scanPack(place, pack, take)) ?? 0);
+      listing.#modifiedMs.set(pack, (await scanPack(location, pack, take)) ?? 0);
     return listing;
   }
 

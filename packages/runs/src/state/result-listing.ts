@@ -68,8 +68,8 @@ export class ResultListing {
   fileOf(id: number, expected?: string): string | undefined {
     const forms = this.#forms[id] ?? 0;
     if (forms === 0) return undefined;
-    const there = resultForms.filter((_, bit) => forms & (1 << bit));
-    const files = there.map((form) => payloadFile(this.#name, id, form));
+    const existing = resultForms.filter((_, bit) => forms & (1 << bit));
+    const files = existing.map((form) => payloadFile(this.#name, id, form));
     return files.find((file) => file === expected) ?? files[0];
   }
 

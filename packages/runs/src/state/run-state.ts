@@ -370,11 +370,11 @@ export class RunState {
     if (at === undefined || isVoid || (done && done.shapes === undefined)) return undefined;
     // The container cannot replace a pack record that holds objects as well as arrays.
     if (this.#isPacked && done?.apart !== undefined) return undefined;
-    const held = await this.held();
-    if (!held?.holds(at)) return undefined;
+    const containerResults = await this.held();
+    if (!containerResults?.holds(at)) return undefined;
     const { folder } = this.payload;
     if (done !== undefined) return this.#resultOf(done, "container", folder);
-    const shapes = await held.shapesAt(at);
+    const shapes = await containerResults.shapesAt(at);
     if (shapes.length === 0) return undefined;
     const revision = await this.#revisionOfUnknown(call);
     const apart = this.payload.partsOf(id);
@@ -395,7 +395,7 @@ export class RunState {
     return (code.findLast((one) => (one.revision ?? 0) <= revision) ?? code[0])?.sha256 ?? "";
   }
 
-  #resultOf(entry: DoneEntry, place: StoredResult["place"], folder: string): StoredResult {
+  #resultOf(entry: DoneEntry, location: StoredResult["place"], folder: string): StoredResult {
     const { file, bytes, crc32, shapes, dtype, apart, names, types, t: endedMs } = entry;
     const revision = this.#revisionOf(entry);
     const codeHash = entry.code || this.#codeOf(revision);
@@ -410,7 +410,7 @@ export class RunState {
       ...(names && { names }),
       ...(types && { types }),
     };
-    return { written, revision, codeHash, endedMs, place, folder, entry };
+    return { written, revision, codeHash, endedMs, place: location, folder, entry };
   }
 }
 

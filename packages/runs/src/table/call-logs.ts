@@ -9,9 +9,9 @@ import type { StoredRun } from "../records/run-file.js";
 
 /** The logs of a packed run, and the packs that they are in. */
 export async function packedLogsOf({ run, paths }: StoredRun) {
-  const place = { folder: paths.logs, name: paths.name, runId: run.runId };
+  const location = { folder: paths.logs, name: paths.name, runId: run.runId };
   const packs = (await namesIn(paths.logs)).filter((file) => isPackOf(paths.name, file));
-  return { place, packs, logs: await PackedLogs.read(place, packs) };
+  return { place: location, packs, logs: await PackedLogs.read(location, packs) };
 }
 
 /**

@@ -23,11 +23,11 @@ export function columnNames(inputs: Paths, made: readonly string[]): string[] {
   ];
   const needsPrefix = (name: string) => name === "" || collides(name);
   const plain = new Set(wanted.map(({ name }) => name).filter((name) => !needsPrefix(name)));
-  const taken = new Set([...fixed, ...plain]);
+  const usedNames = new Set([...fixed, ...plain]);
   return wanted.map(({ name, prefix }) => {
     // The first column with a name keeps it unchanged.
     if (plain.delete(name)) return name;
-    return reserveName(needsPrefix(name) ? prefix + name : name, taken);
+    return reserveName(needsPrefix(name) ? prefix + name : name, usedNames);
   });
 }
 
@@ -45,11 +45,11 @@ export function namesWithExtras(
     inputs.filter((_, k) => !isExtra[k]),
     made.filter((_, k) => !isExtra[inputs.length + k]),
   );
-  const taken = new Set([callColumn, ...statusColumns, ...regular]);
+  const usedNames = new Set([callColumn, ...statusColumns, ...regular]);
   return [...inputs.map((path) => path.join(".")), ...made].map((name, k) => {
     if (!isExtra[k]) return regular.shift() as string;
     const prefix = k < inputs.length ? "input_" : "result_";
-    return reserveName(name === "" || taken.has(name) ? prefix + name : name, taken);
+    return reserveName(name === "" || usedNames.has(name) ? prefix + name : name, usedNames);
   });
 }
 

@@ -28,11 +28,11 @@ export async function openTable(state: RunState, calls?: readonly CallState[]): 
   return { state, table, warnings, runWarnings };
 }
 
-function unshownText(names: readonly string[], where = ""): string {
+function unshownText(names: readonly string[], location = ""): string {
   const more = names.length > resultLimits.columnsTold ? ", …" : "";
   const listed = names.slice(0, resultLimits.columnsTold).join(", ") + more;
-  const why = "it shows only single numbers, texts and times; the results are complete";
-  return `the table leaves out ${listed}${where}: ${why}`;
+  const reason = "it shows only single numbers, texts and times; the results are complete";
+  return `the table leaves out ${listed}${location}: ${reason}`;
 }
 
 const withoutInputs =

@@ -20,9 +20,9 @@ export async function finishedCall(
   const [call] = (await state.callsAt([at], { checksSinceMs: -1, blocking: true })) as [CallState];
   if (call.result !== undefined) return call;
   const { id, failure, broken } = call;
-  const lack = broken ? "its file is damaged: resume the run" : "resume the run";
-  const why = failure === undefined ? lack : `it failed with ${failure.error}`;
-  throw new NoResultError(id, why, undefined, callName({ index: at, taskId: id }, isPython));
+  const problem = broken ? "its file is damaged: resume the run" : "resume the run";
+  const reason = failure === undefined ? problem : `it failed with ${failure.error}`;
+  throw new NoResultError(id, reason, undefined, callName({ index: at, taskId: id }, isPython));
 }
 
 /** Returns the shapes of a result's array outputs, by name. */
@@ -47,9 +47,9 @@ export async function arraysOf(
   content?: Buffer,
 ): Promise<Map<string, NDArray>> {
   const stored = result as StoredResult;
-  const held = stored.place === "container" ? await state.held() : undefined;
-  const arrays = await (held
-    ? held.arraysAt(at as number, names)
+  const containerResults = stored.place === "container" ? await state.held() : undefined;
+  const arrays = await (containerResults
+    ? containerResults.arraysAt(at as number, names)
     : arraysInFile(stored, names, content));
   if (arrays.size === names.length) return arrays;
   throw new Error(`the result of call ${id} is damaged`);

@@ -198,19 +198,19 @@ export class TableRows {
   }
 
   #cache(at: number, fields: readonly TableField[]): void {
-    const kept = fields.map((field) =>
+    const cached = fields.map((field) =>
       isSmall(field.value) ? field : { path: field.path, isOmitted: true as const },
     );
-    this.#cachedFieldCount += kept.length;
-    if (kept.length > 0 && this.#cachedFieldCount <= resultLimits.fieldsKept)
-      this.#cached.set(at, kept);
+    this.#cachedFieldCount += cached.length;
+    if (cached.length > 0 && this.#cachedFieldCount <= resultLimits.fieldsKept)
+      this.#cached.set(at, cached);
   }
 
   /** Returns a call's cached fields, or undefined if its file has to be read again. */
   #cachedFieldsAt(at: number): TableField[] | undefined {
-    const kept = this.#cached.get(at);
+    const cached = this.#cached.get(at);
     const isNeeded = (one: CachedField) => "isOmitted" in one && this.#results.has(keyOf(one.path));
-    return kept?.some(isNeeded) ? undefined : kept?.filter((one) => "value" in one);
+    return cached?.some(isNeeded) ? undefined : cached?.filter((one) => "value" in one);
   }
 
   #objectFields({ folder, written }: StoredResult, content?: Buffer): TableField[] {
@@ -280,8 +280,8 @@ export class TableRows {
     );
     const put = (fields: readonly TableField[], places: ColumnIndexes) => {
       for (const field of fields) {
-        const place = places.get(keyOf(field.path));
-        if (place !== undefined) cells[place] = cellOf(isExact ? exactValue(field) : field.value);
+        const index = places.get(keyOf(field.path));
+        if (index !== undefined) cells[index] = cellOf(isExact ? exactValue(field) : field.value);
       }
     };
     cells[0] = id;

@@ -33,17 +33,19 @@ export async function acceptPlan(owner: Ownership, records: PlanRecords): Promis
   const isRevised = run.revision !== before.run.revision;
   // `run.json` is written concurrently but published last, and its folder sync covers the other files too.
   const guard = owner.refuseUnlessHeld;
-  const how = { replace: true, syncsFolder: false, guard };
+  const options = { replace: true, syncsFolder: false, guard };
   const writing = [
-    writeFrames(codePath(paths, code.hash), code.frames, how),
+    writeFrames(codePath(paths, code.hash), code.frames, options),
     storeSources(paths, sources),
     files.save(paths.files),
   ];
   if ((isNew || isRevised) && run.inputs.stored) {
-    writing.push(writeFrames(paths.inputs, inputs.frames, how));
+    writing.push(writeFrames(paths.inputs, inputs.frames, options));
   }
   if (isRevised || (isNew && calls.keys !== undefined)) {
-    writing.push(encodeValue(calls).then(({ frames }) => writeFrames(paths.calls, frames, how)));
+    writing.push(
+      encodeValue(calls).then(({ frames }) => writeFrames(paths.calls, frames, options)),
+    );
   }
   const written = Promise.all(writing);
   const isSame = isDeepStrictEqual(JSON.parse(JSON.stringify(run)), before.run);

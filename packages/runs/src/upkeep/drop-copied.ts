@@ -69,14 +69,14 @@ function neededRecord(state: RunState, { id, at, newest }: CallState): NewRecord
 
 /** Writes the pack that replaces the old ones. Until those are deleted, records exist twice. */
 async function writePack(
-  place: PackFolder,
+  location: PackFolder,
   calls: readonly CallState[],
   recordOf: (call: CallState) => NewRecord | undefined,
 ): Promise<void> {
-  const writer = new PackWriter(place);
+  const writer = new PackWriter(location);
   for (let from = 0; from < calls.length; from += resultLimits.callsAtOnce) {
-    const some = calls.slice(from, from + resultLimits.callsAtOnce);
-    const records = some.flatMap((call) => recordOf(call) ?? []);
+    const chunk = calls.slice(from, from + resultLimits.callsAtOnce);
+    const records = chunk.flatMap((call) => recordOf(call) ?? []);
     if (records.length > 0) await writer.publish(records, { syncs: true });
     await nextTurn();
   }

@@ -19,10 +19,10 @@ export async function removeTemporaries(
   folder: string,
   of?: readonly string[],
 ): Promise<void> {
-  const ours = of?.map((path) => `.${basename(path)}.`);
+  const prefixes = of?.map((path) => `.${basename(path)}.`);
   for (const name of await namesIn(folder)) {
     if (!isTemporaryName(name)) continue;
-    if (ours === undefined || ours.some((start) => name.startsWith(start))) {
+    if (prefixes === undefined || prefixes.some((start) => name.startsWith(start))) {
       await owner.delete(join(folder, name));
     }
   }

@@ -70,8 +70,10 @@ export async function securedContent(
   const { storedRun, count } = state;
   const { run, rules, paths } = storedRun;
   const journal = await Journal.open(paths.journal, owner);
-  const how = { owner, restores: true, removes: "nothing" } as const;
-  const secured = await secureResults(state, calls, journal, how).finally(() => journal.close());
+  const options = { owner, restores: true, removes: "nothing" } as const;
+  const secured = await secureResults(state, calls, journal, options).finally(() =>
+    journal.close(),
+  );
   const usages = new UsageColumns();
   for (const { id, result } of calls) if (result) usages.set(id, result.entry);
   const kept = (await decodeValue(readFrames(paths.attributes), { onlyData: true })) as Attributes;
@@ -226,8 +228,8 @@ export async function tidyRun(state: RunState, owner: Ownership): Promise<number
     );
   }
   await ((await state.held())?.isWhole ? addFields(state, owner) : copyIntoContainer(state, owner));
-  const how = { replace: true, guard: owner.refuseUnlessHeld };
-  if (!isInContainer(run)) await writeRunFile(paths.run, { ...run, tidied: true }, how);
+  const options = { replace: true, guard: owner.refuseUnlessHeld };
+  if (!isInContainer(run)) await writeRunFile(paths.run, { ...run, tidied: true }, options);
   await removeStaging(owner, state);
   return dropCopied(owner, state.storedRun, { withRemoved: true });
 }

@@ -34,10 +34,10 @@ export async function secureResults(
 ): Promise<Map<number, StoredResult>> {
   const { paths } = state.storedRun;
   const results = new Map<number, StoredResult>();
-  const inside = restores ? calls.filter(({ newest }) => newest?.place === "container") : [];
+  const inContainer = restores ? calls.filter(({ newest }) => newest?.place === "container") : [];
   owner.refuseUnlessHeld();
-  if (inside.length > 0) makeSubfolder(paths.payload);
-  const restored = inside.length === 0 ? undefined : await unpackContainer(state, inside);
+  if (inContainer.length > 0) makeSubfolder(paths.payload);
+  const restored = inContainer.length === 0 ? undefined : await unpackContainer(state, inContainer);
   let isChanged = false;
   for (const { id, newest, entry: older } of calls) {
     if (newest === undefined) continue;
@@ -116,15 +116,15 @@ export async function onlyInContainer(state: RunState, calls: readonly CallState
   const lost = calls.filter(({ at, newest, entry }) => at !== undefined && !newest && entry);
   const summary = lost.length === 0 ? undefined : await inspectFile(paths.container, []);
   if (summary?.attributes.get("run_id") !== run.runId) return [];
-  const held = await state.held();
+  const containerResults = await state.held();
   const hasFields = fieldsIn(summary) !== undefined;
-  const hasArrays = held === undefined && !summary.attributes.has("results_are_in");
+  const hasArrays = containerResults === undefined && !summary.attributes.has("results_are_in");
   const pending = new Set(state.storedRun.calls.pending);
   // An earlier plan's container cannot hold the result of a call that was still pending when the current
   // plan was accepted.
   const isInside = ({ id, at, entry }: CallState) =>
     entry?.shapes
       ? hasArrays && !pending.has(id)
-      : hasFields && (held?.shows(at as number) ?? true);
+      : hasFields && (containerResults?.shows(at as number) ?? true);
   return lost.filter(isInside).map(({ id }) => id);
 }

@@ -36,8 +36,8 @@ export async function unpackContainer(
   const byPosition = new Map(calls.map((call) => [call.at as number, call]));
   const groups = await inspectGroups?.([...byPosition.keys()].map((at) => `comp_${at}`));
   const written = new Map<number, WrittenResult>();
-  const place = { folder: paths.payload, name: paths.name, runId: run.runId };
-  const pack = run.output === "packed" ? new PackWriter(place) : undefined;
+  const location = { folder: paths.payload, name: paths.name, runId: run.runId };
+  const pack = run.output === "packed" ? new PackWriter(location) : undefined;
   for (const part of partsOf([...byPosition.keys()], stacked?.callsAtOnce ?? calls.length)) {
     const firsts = stacked?.read(part);
     const restore = async (at: number) => {
@@ -53,8 +53,11 @@ export async function unpackContainer(
         members.set(summary.name, copy as Member);
       }
       const host = entry?.host ?? "";
-      const own = { task_id: BigInt(id), host, run_id: run.runId, code_hash: codeHash };
-      const tree = file({ members, attributes: { ...own, ...outputAttributes(result) } });
+      const callAttributes = { task_id: BigInt(id), host, run_id: run.runId, code_hash: codeHash };
+      const tree = file({
+        members,
+        attributes: { ...callAttributes, ...outputAttributes(result) },
+      });
       if (pack) return void written.set(id, appendResult(pack, id, newest as StoredResult, tree));
       const path = join(paths.payload, result.file);
       const { bytes, crc32 } = await publishFile(path, tree, { replace: true, syncsFolder: false });

@@ -91,10 +91,10 @@ export async function verify(target: RunTarget, which: WhichRun = {}): Promise<V
 
 const restorable = "only the container has this result: resuming the run writes the file again";
 
-const problem = (kind: VerifyProblem["problem"], path: string, why: string) => ({
+const problem = (kind: VerifyProblem["problem"], path: string, reason: string) => ({
   path,
   problem: kind,
-  text: `${path}: ${why}`,
+  text: `${path}: ${reason}`,
 });
 
 function problemOf({ path, problem: kind, bytes, packed }: BrokenFile): VerifyProblem {
@@ -104,10 +104,10 @@ function problemOf({ path, problem: kind, bytes, packed }: BrokenFile): VerifyPr
       path,
       `its record ${packed} is damaged: keep the pack, and resume the run`,
     );
-  const why = {
+  const reason = {
     size: `${statOf(path)?.size} bytes, ${bytes} were written`,
     checksum: "its content has changed since it was written",
     structure: "it is truncated or damaged",
   };
-  return problem(kind, path, `${why[kind]}: delete it, and resume the run`);
+  return problem(kind, path, `${reason[kind]}: delete it, and resume the run`);
 }

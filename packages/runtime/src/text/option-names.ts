@@ -24,12 +24,12 @@ export function unknownOption(
   const names = typeof options === "object" && options !== null ? Object.keys(options) : [];
   const name = names.find((each) => !known.includes(each));
   if (!isPlain(options) && (names.length === 0 || name !== undefined)) {
-    const why = `they are ${kindOf(options)}, not an object of options; there are ${known.join(", ")}`;
-    return { name: "options", why };
+    const reason = `they are ${kindOf(options)}, not an object of options; there are ${known.join(", ")}`;
+    return { name: "options", why: reason };
   }
   if (name === undefined) return undefined;
-  const meant = nearest(name, known);
-  const guess = meant === undefined ? "" : `, perhaps ${meant}`;
+  const suggestion = nearest(name, known);
+  const guess = suggestion === undefined ? "" : `, perhaps ${suggestion}`;
   return { name, why: `there is no such option${guess}; there are ${known.join(", ")}` };
 }
 

@@ -22,9 +22,9 @@ export function getOrInsert<K, V>(
 ): V {
   const known = map.get(key);
   if (known !== undefined) return known;
-  const made = make();
-  map.set(key, made);
-  return made;
+  const created = make();
+  map.set(key, created);
+  return created;
 }
 
 export const totalBytes = (blocks: readonly Uint8Array[]): number =>

@@ -105,8 +105,8 @@ export function nbytes(
   keys?: readonly WireKey[],
   summary = false,
 ): Map<string, number> | LongValue {
-  const asked = keys && new Set(keys.map((key) => state.tasks.get(taskKey(key))));
-  const found = measured(asked ?? state.tasks.values());
+  const requested = keys && new Set(keys.map((key) => state.tasks.get(taskKey(key))));
+  const found = measured(requested ?? state.tasks.values());
   // A task may be released while the reply is being encoded, so clamp its size to 0.
   if (!summary)
     return LongValue.map(found, (task) => [wireKey(task.key), Math.max(0, task.nbytes)]);
@@ -183,8 +183,8 @@ export function taskPrefixStates(state: SchedulerState): Map<string, Record<stri
 /** Tasks that failed, latest first. */
 export function failures(state: SchedulerState, withCalls = false): Failures {
   const { count, latest } = state.failures;
-  const own = latest.filter(({ key }) => isUsersTask(key)).slice(-coreLimits.maxFailures);
-  const tasks = { count, failures: own.reverse(), callCount: state.outcomes.failedCalls };
+  const userTasks = latest.filter(({ key }) => isUsersTask(key)).slice(-coreLimits.maxFailures);
+  const tasks = { count, failures: userTasks.reverse(), callCount: state.outcomes.failedCalls };
   if (!withCalls) return tasks;
   const calls = Array.from(state.activities.maps, ([map, known]) => {
     return { map, failures: [...known.failures.values()] };

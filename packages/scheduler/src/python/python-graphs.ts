@@ -160,9 +160,9 @@ export class PythonGraphs implements PythonSide {
 
 async function readOn(message: Message, firstAnswer: Uint8Array, ask: SendRequest) {
   const reader = new UnfoldedReader(message.expr_ser?.frames);
-  let taken = reader.take(firstAnswer);
-  while ("token" in taken) taken = reader.take(await ask(taken));
-  return taken;
+  let parsed = reader.take(firstAnswer);
+  while ("token" in parsed) parsed = reader.take(await ask(parsed));
+  return parsed;
 }
 
 // The functions and classes that Python has imported successfully. A worker drops its connection if it

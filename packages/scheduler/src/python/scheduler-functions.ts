@@ -100,10 +100,10 @@ export class SchedulerFunctions implements PythonFunctions {
       const later = await this.#startOne(await this.#candidates(), problems);
       if (later !== undefined) return later;
     }
-    const why = problems.join("; ");
+    const reason = problems.join("; ");
     throw new PythonError(
       "PYTHON_UNAVAILABLE",
-      `No Python beside the scheduler can run functions: ${why}. Name one that has what your ` +
+      `No Python beside the scheduler can run functions: ${reason}. Name one that has what your ` +
         "program imports: acme-scheduler --python EXECUTABLE",
     );
   }
@@ -148,11 +148,11 @@ export class SchedulerFunctions implements PythonFunctions {
     const { host } = new URL(this.#parts.about().address.replace(/^\w+:/, "http:"));
     const isNear = (address: string) => Number(address.includes(`//${host.split(":")[0]}:`));
     const workers = [...this.#parts.pythonWorkers()].sort((a, b) => isNear(b) - isNear(a));
-    const asked = workers
+    const probes = workers
       .slice(0, materializeLimits.probedWorkers)
       .map((one) => this.#pythonOf(one));
     const found = new Map<string, Candidate>();
-    for (const one of await Promise.all(asked)) if (one !== null) found.set(one.executable, one);
+    for (const one of await Promise.all(probes)) if (one !== null) found.set(one.executable, one);
     return [...found.values(), { executable: fallback }];
   }
 

@@ -168,8 +168,8 @@ export class Chaos {
 
   answer(name: string, staff: SimulatedWorker, key: string): void {
     staff.stealing.delete(key);
-    const isThere = staff.running.has(key);
-    const state = isThere ? (this.below(2) === 0 ? "ready" : "executing") : "nil";
+    const exists = staff.running.has(key);
+    const state = exists ? (this.below(2) === 0 ? "ready" : "executing") : "nil";
     if (state === "ready") staff.running.delete(key);
     this.send(`steal-response ${name} ${key} ${state}`);
   }

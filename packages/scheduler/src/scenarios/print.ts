@@ -26,12 +26,12 @@ export function printOutbox(out: Outbox, names: ReadonlyMap<number, string>): st
     lines.push(`call ${callId} ${shorten(address)}: ${what}`);
   }
   for (const { pythonRequestId, at, task } of out.pythonRequests) {
-    const where = `question ${pythonRequestId} at ${shorten(at ?? "helper")}`;
-    if (task.type === "unfold") lines.push(`${where}: unfold for ${task.client}`);
+    const location = `question ${pythonRequestId} at ${shorten(at ?? "helper")}`;
+    if (task.type === "unfold") lines.push(`${location}: unfold for ${task.client}`);
     else {
       const { planId, workers, aligned } = task.plan;
       const among = workers.map(shorten).join(" ");
-      lines.push(`${where}: plan ${planId}: ${among} aligned with ${aligned.length}`);
+      lines.push(`${location}: plan ${planId}: ${among} aligned with ${aligned.length}`);
     }
   }
   for (const pythonRequestId of out.abandoned) lines.push(`abandon question ${pythonRequestId}`);

@@ -60,9 +60,15 @@ export const requestCommands: Record<string, Handler> = {
     sendRequest(world, { op: "set_resources", worker: addressOf(worker), resources });
   },
   "expect-workers"(world, { words: [cluster = "", coming], options }) {
-    const why = options.get("why")?.replaceAll("_", " ") ?? "";
+    const reason = options.get("why")?.replaceAll("_", " ") ?? "";
     const never = options.get("never") === "yes";
-    sendRequest(world, { op: "expect_workers", cluster, coming: Number(coming), why, never });
+    sendRequest(world, {
+      op: "expect_workers",
+      cluster,
+      coming: Number(coming),
+      why: reason,
+      never,
+    });
   },
   "running-jobs"(world, { words: jobs, options }) {
     const job = options.get("job");

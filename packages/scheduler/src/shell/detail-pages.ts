@@ -88,7 +88,7 @@ async function detailsOf(shell: Shell, worker: Worker): Promise<WorkerDetails> {
 }
 
 /** Fetches a worker's log, or returns null if the worker does not respond. */
-async function logOf({ pool }: Shell, address: string, isOurs: boolean): Promise<Notice[] | null> {
+async function logOf({ pool }: Shell, address: string, isAcme: boolean): Promise<Notice[] | null> {
   const { pageLogLines: n, pageAnswerMs: timeoutMs } = shellLimits;
   try {
     const request = { op: "get_logs", n };
@@ -97,7 +97,7 @@ async function logOf({ pool }: Shell, address: string, isOurs: boolean): Promise
       ? lines
           .slice(-n)
           .reverse()
-          .flatMap((one) => line(one, isOurs))
+          .flatMap((one) => line(one, isAcme))
       : [];
   } catch {
     return null;
@@ -136,11 +136,11 @@ export async function profileOf(shell: Shell, query: ProfileQuery): Promise<Prof
   const { profileWorkers, pageAnswerMs: timeoutMs } = shellLimits;
   const all = only === null ? [...state.workers.keys()] : [workerAddress(only)];
   const every = Math.ceil(all.length / profileWorkers);
-  const asked = all.filter((_, i) => i % every === 0);
+  const sampled = all.filter((_, i) => i % every === 0);
   const request = { op: "profile", key, start, stop: null };
   const answers = await Promise.all(
     // Skip workers that do not respond or do not profile.
-    asked.map((address) => pool.call(address, request, { timeoutMs }).catch(() => null)),
+    sampled.map((address) => pool.call(address, request, { timeoutMs }).catch(() => null)),
   );
   const trees = answers.filter((one) => one instanceof Map && one.has("children"));
   const root = profileNode(mergeProfiles(trees));
@@ -150,14 +150,14 @@ export async function profileOf(shell: Shell, query: ProfileQuery): Promise<Prof
 /** Collects the data for a performance report, including logs and profiles from workers. */
 export async function recordNow(
   shell: ShellContext,
-  about: Pick<Recording, "title" | "startMs" | "code">,
+  header: Pick<Recording, "title" | "startMs" | "code">,
 ): Promise<Recording> {
   const { state, counters } = shell;
   const { busyMs, longestStepMs } = counters;
-  const some = [...state.workers.values()].slice(0, shellLimits.reportWorkers);
+  const sample = [...state.workers.values()].slice(0, shellLimits.reportWorkers);
   const [workers, profile] = await Promise.all([
-    Promise.all(some.map((worker) => detailsOf(shell, worker))),
-    profileOf(shell, { start: about.startMs / 1000 }),
+    Promise.all(sample.map((worker) => detailsOf(shell, worker))),
+    profileOf(shell, { start: header.startMs / 1000 }),
   ]);
-  return recordingOf(state, { ...about, loop: { busyMs, longestStepMs }, workers, profile });
+  return recordingOf(state, { ...header, loop: { busyMs, longestStepMs }, workers, profile });
 }

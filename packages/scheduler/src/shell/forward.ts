@@ -33,11 +33,11 @@ export function workersThatAnswer(
   { workers, hosts, nanny = false }: WorkerSelection,
 ): Recipients {
   const recipients = new Map<string, string | null>();
-  const asked = new Set<string>();
+  const requested = new Set<string>();
   const add = (name: string, worker: { address: string; nanny: string | null }): void => {
     const address = nanny ? worker.nanny : worker.address;
-    if (address === null || asked.has(address)) return;
-    asked.add(address);
+    if (address === null || requested.has(address)) return;
+    requested.add(address);
     recipients.set(name, address);
   };
   for (const name of workers ?? []) {

@@ -149,8 +149,8 @@ class GatherOperation {
 
   async #getData({ peer, keys }: Batch): Promise<Answer> {
     const { pool, signal, serializers } = this.#options;
-    const asked = { op: "get_data", keys: keys.map(wireKey), who: null };
-    const request = serializers === undefined ? asked : { ...asked, serializers };
+    const requested = { op: "get_data", keys: keys.map(wireKey), who: null };
+    const request = serializers === undefined ? requested : { ...requested, serializers };
     try {
       const stallMs = this.#limits.transferStallMs;
       const reply = await pool.call(peer, request, { stallMs, acknowledge: true, signal });

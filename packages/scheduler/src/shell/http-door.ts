@@ -26,7 +26,7 @@ class HttpListenError extends AcmeError {
 /** The lazily loaded HTTP server, which takes over the listening socket. */
 export interface HttpHandler {
   /** Takes over a listener. Once this resolves, new connections go directly to this server. */
-  listen(where: Server): Promise<void>;
+  listen(server: Server): Promise<void>;
   /** Accepts a connection that arrived before the takeover. */
   accept(socket: Socket): void;
   close(isFinal?: boolean): Promise<void>;
@@ -43,34 +43,34 @@ export interface HttpListenerOptions {
 
 /** @throws HttpAddressError, HttpListenError */
 export async function listenForHttp(options: HttpListenerOptions): Promise<HttpServer> {
-  const place = parseHttpAddress(options.address);
-  if (!isLoopback(place.host)) {
+  const location = parseHttpAddress(options.address);
+  if (!isLoopback(location.host)) {
     options.onWarning(
       `HTTP on ${options.address} is plain text: eavesdroppers can read the token. ` +
         "Listen on 127.0.0.1 and come through `ssh -L` instead.",
     );
   }
   try {
-    return await listenAt(place, options);
+    return await listenAt(location, options);
   } catch (error) {
     if (!(error instanceof HttpListenError) || !error.portTaken) throw error;
     options.onWarning(`${error.message} Serving it on a free port instead.`);
-    return listenAt({ ...place, port: 0 }, options);
+    return listenAt({ ...location, port: 0 }, options);
   }
 }
 
-function listenAt(place: HttpAddress, options: HttpListenerOptions): Promise<HttpServer> {
+function listenAt(location: HttpAddress, options: HttpListenerOptions): Promise<HttpServer> {
   const door = createServer({ allowHalfOpen: true, noDelay: true, pauseOnConnect: true });
   let answering: Promise<HttpHandler> | undefined;
   const takeOver = async () => {
-    const made = await options.loadHandler(place.host);
-    await made.listen(door);
-    return made;
+    const handler = await options.loadHandler(location.host);
+    await handler.listen(door);
+    return handler;
   };
   door.on("connection", (socket) => {
     answering ??= takeOver();
     answering.then(
-      (made) => made.accept(socket),
+      (handler) => handler.accept(socket),
       (error) => {
         socket.destroy();
         options.onWarning(`The HTTP server could not be loaded: ${String(error)}`);
@@ -78,13 +78,13 @@ function listenAt(place: HttpAddress, options: HttpListenerOptions): Promise<Htt
     );
   });
   const close = async (isFinal?: boolean) => {
-    const made = await answering?.catch(() => undefined);
-    if (made !== undefined) await made.close(isFinal);
+    const handler = await answering?.catch(() => undefined);
+    if (handler !== undefined) await handler.close(isFinal);
     else await new Promise((resolve) => door.close(resolve));
   };
   return new Promise((resolve, reject) => {
     door.on("error", (cause) => reject(new HttpListenError(options.address, cause)));
-    door.listen({ ...place, exclusive: true }, () => {
+    door.listen({ ...location, exclusive: true }, () => {
       const { address: host, port } = door.address() as AddressInfo;
       resolve({ host, port, close });
     });

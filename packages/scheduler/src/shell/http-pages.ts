@@ -88,15 +88,15 @@ function json(make: (query: URLSearchParams) => object | Promise<object>): Page 
       const known = answers.get(queryText);
       if (known !== undefined) return known;
       const begunMs = performance.now();
-      const made = answer(query);
-      answers.set(queryText, made);
+      const content = answer(query);
+      answers.set(queryText, content);
       const forget = () => {
         const { statusAgeMs, statusAgeMaxMs, answerShare } = shellLimits;
         const ageMs = Math.max(statusAgeMs, (performance.now() - begunMs) / answerShare);
         setTimeout(() => answers.delete(queryText), Math.min(ageMs, statusAgeMaxMs)).unref();
       };
-      made.then(forget, forget);
-      return made;
+      content.then(forget, forget);
+      return content;
     },
   };
 }

@@ -29,10 +29,10 @@ export function answerHttp({ host, token, pages, ending }: HttpOptions): HttpHan
     respond(request, new Answer(response), { access, pages, endRequests });
   });
   return {
-    listen: (where) =>
+    listen: (location) =>
       new Promise((resolve, reject) => {
         server.once("error", reject);
-        server.listen(where, resolve);
+        server.listen(location, resolve);
       }),
     accept: (socket) => void server.emit("connection", socket.resume()),
     async close(isFinal) {
@@ -96,10 +96,10 @@ function respond(request: IncomingMessage, answer: Answer, site: Site): void {
 
 /** Splits a URL. Dask tools append paths to the whole link, as in `/status?token=…/json/counts.json`. */
 function targetOf(url: string): { path: string; search: string } {
-  const [place = "", query = ""] = url.split("?", 2);
+  const [location = "", query = ""] = url.split("?", 2);
   const appended = /^(.*\btoken=[\w-]+)(\/[^&]+)$/.exec(query);
   if (appended !== null) return { path: appended[2] as string, search: appended[1] as string };
-  return { path: place === "/" ? "/status" : place, search: query };
+  return { path: location === "/" ? "/status" : location, search: query };
 }
 
 async function show(
@@ -109,15 +109,15 @@ async function show(
   answer: Answer,
 ): Promise<void> {
   try {
-    const made = await page.body(query);
-    const whole = typeof made === "string" ? Buffer.from(made) : made;
+    const content = await page.body(query);
+    const bytes = typeof content === "string" ? Buffer.from(content) : content;
     const headers = { "content-type": page.contentType, vary: "accept-encoding" };
     const security = page.isFramed ? framedHeaders : securityHeaders;
     const acceptsGzip = /\bgzip\b/.test(String(request.headers["accept-encoding"]));
-    if (acceptsGzip && whole.length > shellLimits.gzipBytes) {
+    if (acceptsGzip && bytes.length > shellLimits.gzipBytes) {
       const encoded = { ...headers, "content-encoding": "gzip" };
-      answer.send(200, await gzipped(whole), encoded, security);
-    } else answer.send(200, whole, headers, security);
+      answer.send(200, await gzipped(bytes), encoded, security);
+    } else answer.send(200, bytes, headers, security);
   } catch (error) {
     const status = error instanceof QueryError ? 400 : 500;
     answer.text(status, `${error instanceof Error ? error.message : String(error)}\n`);

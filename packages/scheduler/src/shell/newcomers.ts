@@ -22,14 +22,14 @@ export class Uploads {
   add(name: string, file: UploadedFile): void {
     this.drop(name);
     // Copy the bytes, so that the received message is not retained.
-    const kept = { ...file, data: file.data.slice() };
-    this.#files.set(name, kept);
-    this.#bytes += kept.data.byteLength;
+    const copy = { ...file, data: file.data.slice() };
+    this.#files.set(name, copy);
+    this.#bytes += copy.data.byteLength;
     for (const oldest of this.#files.keys()) {
       if (this.#bytes <= shellLimits.uploadBytes || oldest === name) break;
       this.drop(oldest);
     }
-    for (const onFile of this.#onFile) onFile(kept);
+    for (const onFile of this.#onFile) onFile(copy);
   }
 
   /** Removes a file, and returns whether it existed. */

@@ -109,12 +109,12 @@ async function callStack(
   { signal }: RpcContext,
 ): Promise<RpcReply> {
   const { pool } = shell;
-  const asked =
+  const requested =
     keys === undefined
       ? new Map(pythonWorkers(shell).map((address) => [address, null] as const))
       : view.runningOf(shell.state, keys);
   const answers = await Promise.all(
-    [...asked].map(async ([address, ofWorker]) => {
+    [...requested].map(async ([address, ofWorker]) => {
       const request = { op: "call_stack", keys: ofWorker };
       const one = new Map([[address, address]]);
       return [...(await broadcast(request, one, { pool, signal, onError: "ignore" }))];

@@ -58,8 +58,8 @@ export function profileNode(tree: Tree): ProfileNode {
 }
 
 function nodeOf(tree: Tree, least: number): ProfileNode {
-  const about = tree.get("description");
-  const field = (name: string) => (about instanceof Map ? about.get(name) : undefined);
+  const description = tree.get("description");
+  const field = (name: string) => (description instanceof Map ? description.get(name) : undefined);
   const below = tree.get("children") as Map<unknown, Tree>;
   const children = [...below.values()].filter((child) => Number(child.get("count")) >= least);
   return {

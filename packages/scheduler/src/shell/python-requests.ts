@@ -52,12 +52,12 @@ export class PythonRequests {
     try {
       if (task.type === "unfold") {
         const messages = [task.message, ...task.batched];
-        const [graph, ...behind] = await python.unfold(
+        const [graph, ...batched] = await python.unfold(
           { messages, at, isWhole: withBuffers },
           signal,
         );
         if (graph === undefined) return { type: "question-lacks", pythonRequestId };
-        return { type: "materialized", pythonRequestId, graph, behind };
+        return { type: "materialized", pythonRequestId, graph, behind: batched };
       }
       const layout = await python.layOut(task.plan, at as WorkerAddress, signal);
       return { type: "shuffle-planned", pythonRequestId, layout };

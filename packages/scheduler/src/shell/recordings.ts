@@ -19,8 +19,8 @@ export class Recordings {
   /** Starts a recording, and returns its id once profiling is on. It ends if the connection closes. */
   async begin({ signal }: RpcContext): Promise<number> {
     if (this.#startMs.size >= shellLimits.recordings) {
-      const why = `${shellLimits.recordings} performance reports are being recorded already`;
-      throw new PythonNamedError("RuntimeError", why);
+      const reason = `${shellLimits.recordings} performance reports are being recorded already`;
+      throw new PythonNamedError("RuntimeError", reason);
     }
     this.#last += 1;
     const recording = this.#last;

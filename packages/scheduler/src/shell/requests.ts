@@ -45,8 +45,8 @@ export function requestHandlers(shell: ShellContext): Map<string, RpcHandler> {
   const table: { [O in Op]: Handler<O> } = {
     ...operationHandlers(shell),
     identity: (r, c) => {
-      const where = addressInfoFor(shell, c);
-      const { acme, ...identity } = view.identity(state, where, r.n_workers);
+      const location = addressInfoFor(shell, c);
+      const { acme, ...identity } = view.identity(state, location, r.n_workers);
       return c.connection.isAcmePeer ? { ...identity, acme } : identity;
     },
     "register-client": (r, c) => registerClient(shell, r, c),
@@ -116,8 +116,8 @@ function withPythonHandlers(
   handlers: Map<string, RpcHandler>,
 ): Map<string, RpcHandler> {
   for (const op of blockedOps) {
-    const why = "explicitly disallowed in Scheduler, possibly due to security concerns";
-    const message = `The '${op}' handler has been ${why}.`;
+    const reason = "explicitly disallowed in Scheduler, possibly due to security concerns";
+    const message = `The '${op}' handler has been ${reason}.`;
     handlers.set(op, () => {
       throw new PythonNamedError("ValueError", message);
     });
@@ -147,9 +147,9 @@ function answerKeyQuery(
 
 /** Reports port 0 to Dask clients if there is no dashboard, because their repr fails without one. */
 function addressInfoFor(shell: ShellContext, { connection }: RpcContext): view.SchedulerAddress {
-  const where = shell.addressInfo();
-  if (connection.isAcmePeer || where.services?.dashboard !== undefined) return where;
-  return { ...where, services: { ...where.services, dashboard: 0 } };
+  const location = shell.addressInfo();
+  if (connection.isAcmePeer || location.services?.dashboard !== undefined) return location;
+  return { ...location, services: { ...location.services, dashboard: 0 } };
 }
 
 function typed(handle: Handler<Op>): RpcHandler {
@@ -175,7 +175,8 @@ async function gatherReply(
     pool: shell.pool,
     holders: (key) => view.holdersOf(shell.state, key) as never,
     nbytes: (key) => view.bytesOf(shell.state, key),
-    onMissing: (address, gone) => shell.post({ type: "missing-data", address, keys: gone }),
+    onMissing: (address, missingKeys) =>
+      shell.post({ type: "missing-data", address, keys: missingKeys }),
     signal: context.signal,
   });
   if (missing.length > 0) return { status: "error", keys: missing.map(wireKey) };

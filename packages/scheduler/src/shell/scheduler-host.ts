@@ -60,9 +60,9 @@ export async function hostScheduler(
 ): Promise<HostedScheduler> {
   const useless: string[] = [];
   const options = withSettings(given, (text) => useless.push(text));
-  const start = (again?: SchedulerServerOptions) => {
-    const core = again === undefined ? options.core : { ...options.core, succeeds: true };
-    return startThread({ ...options, ...again, core }, onLog);
+  const start = (restart?: SchedulerServerOptions) => {
+    const core = restart === undefined ? options.core : { ...options.core, succeeds: true };
+    return startThread({ ...options, ...restart, core }, onLog);
   };
   const first = await start();
   if (useless.length > 0) {
@@ -89,7 +89,7 @@ export async function hostScheduler(
   };
 }
 
-type Restart = (place: SchedulerServerOptions) => Promise<RunningThread>;
+type Restart = (location: SchedulerServerOptions) => Promise<RunningThread>;
 
 interface RunningThread {
   readonly thread: Worker;
@@ -111,17 +111,17 @@ function startThread(
   });
   return new Promise((resolve, reject) => {
     const { promise: ended, resolve: end } = deferred<SchedulerEnd>();
-    let isOver = false;
-    const over = (what: SchedulerEnd) => {
-      if (isOver) return;
-      isOver = true;
+    let hasEnded = false;
+    const finish = (what: SchedulerEnd) => {
+      if (hasEnded) return;
+      hasEnded = true;
       // Terminate the thread, so that its open handles cannot keep the process alive.
       void thread.terminate().then(() => end(what));
     };
     const fail = (cause: unknown) => {
-      const why = cause instanceof Error ? cause.message : String(cause);
-      reject(new SchedulerStartError(`The scheduler did not start: ${why}`, { cause }));
-      over({ reason: `its thread failed: ${why}`, error: cause });
+      const reason = cause instanceof Error ? cause.message : String(cause);
+      reject(new SchedulerStartError(`The scheduler did not start: ${reason}`, { cause }));
+      finish({ reason: `its thread failed: ${reason}`, error: cause });
     };
     thread.on("error", fail);
     thread.on("exit", (code) => fail(new Error(`its thread ended with code ${code}`)));
@@ -130,7 +130,7 @@ function startThread(
       else if (message.type === "start-failed") fail(message.error);
       else if (message.type === "listening") resolve({ thread, listening: message, ended });
       // Ignore other messages, because `node --watch` and preloaded modules also use this port.
-      else if (message.type === "ended") over(endOf(message));
+      else if (message.type === "ended") finish(endOf(message));
     });
   });
 }
@@ -153,14 +153,14 @@ class RestartingScheduler {
   #closing: ToSchedulerThread | undefined;
   #keepsAlive = true;
 
-  constructor(first: RunningThread, again: Restart | null) {
+  constructor(first: RunningThread, restart: Restart | null) {
     this.#now = first;
-    this.#restart = again;
+    this.#restart = restart;
     this.ended = this.#live(first);
   }
 
-  async close(how: ToSchedulerThread): Promise<void> {
-    this.#closing ??= how;
+  async close(message: ToSchedulerThread): Promise<void> {
+    this.#closing ??= message;
     this.#now?.thread.ref();
     this.#now?.thread.postMessage(this.#closing);
     await this.ended;

@@ -209,8 +209,8 @@ class RunningScheduler implements SchedulerServer {
     });
     const workerPlugins = this.#python?.workerPlugins ?? new Map();
     const python = this.#python?.settings ?? null;
-    const own = { id: this.id, startedMs, versions, workerPlugins, python };
-    this.#state = newState({ ...own, ...options.core });
+    const identity = { id: this.id, startedMs, versions, workerPlugins, python };
+    this.#state = newState({ ...identity, ...options.core });
     this.#workerWatch = new WorkerWatch(this.#state, () => this.#addressInfo());
     this.#loop = new TurnLoop({
       step: (events, nowMs) => this.#step(events, nowMs),
@@ -256,8 +256,8 @@ class RunningScheduler implements SchedulerServer {
 
   get place(): SchedulerEndpoints {
     const given = this.#listeners.map(({ address }) => address.replace(/^.*:/, ":"));
-    const { listen: asked = [anyLocalPort] } = this.#options;
-    const listen = asked.map((address, at) => address.replace(/:\d+\/?$/, given[at] as string));
+    const { listen: requested = [anyLocalPort] } = this.#options;
+    const listen = requested.map((address, at) => address.replace(/:\d+\/?$/, given[at] as string));
     const httpAddress = this.#http ? `${urlHost(this.#http.host)}:${this.#http.port}` : null;
     return { listen, httpAddress, movesIfTaken: false };
   }
@@ -331,8 +331,13 @@ class RunningScheduler implements SchedulerServer {
           import("./http.js"),
           import("./http-pages.js"),
         ]);
-        const ending = () => finalStateOf(shell);
-        return answerHttp({ host, token: this.httpToken, pages: httpPages(shell), ending });
+        const finalState = () => finalStateOf(shell);
+        return answerHttp({
+          host,
+          token: this.httpToken,
+          pages: httpPages(shell),
+          ending: finalState,
+        });
       },
       onWarning: (message) => this.#logger.warn(message),
     });

@@ -92,19 +92,19 @@ export async function park(
   return (await answer) as RpcReply;
 }
 
-/** Cancels a request if its caller disconnects. `over` is called on cancellation or on the reply. */
+/** Cancels a request if its caller disconnects. `onDone` is called on cancellation or on the reply. */
 export function cancelOnDisconnect(
   shell: ShellContext,
   requestId: number,
   { signal }: RpcContext,
-  over: () => void = () => {},
+  onDone: () => void = () => {},
 ): void {
   const onGone = () => {
     if (shell.replies.forget(requestId)) shell.post({ type: "request-gone", requestId });
   };
   shell.replies.onSettled(requestId, () => {
     signal.removeEventListener("abort", onGone);
-    over();
+    onDone();
   });
   if (signal.aborted) onGone();
   else signal.addEventListener("abort", onGone, { once: true });

@@ -66,10 +66,10 @@ export async function encodeTemplate(
   const [packed, classes] = await Promise.all([packing, registering]);
   const ofPacked = ofItems.get(packed) ?? new Map<string, EncodedTemplate>();
   const key = classes.length === 0 ? items : `${items}${hashFrames(classes.flat())}`;
-  const made =
+  const encoded =
     ofPacked.get(key) ?? joinParts(packed, await encodeShared(template.args, options), classes);
-  ofItems.set(packed, ofPacked.set(key, made));
-  return made;
+  ofItems.set(packed, ofPacked.set(key, encoded));
+  return encoded;
 }
 
 /** Cached templates. Only a stateless function yields the same `PackedFunction` twice, so reuse is safe. */

@@ -68,14 +68,14 @@ export class Snapshot {
 
   /** Returns a deep copy that preserves shared references within the value. */
   take<T>(value: T): T {
-    let taken = this.#copyAll(value);
-    if (taken !== undefined) return taken.copy as T;
+    let copied = this.#copyAll(value);
+    if (copied !== undefined) return copied.copy as T;
     // Too many functions were reached, probably through a library instance. Retry without copying such
     // instances.
     void findingLarge(async () => {
-      taken = this.#copyAll(value);
+      copied = this.#copyAll(value);
     });
-    return (taken ?? { copy: value }).copy as T;
+    return (copied ?? { copy: value }).copy as T;
   }
 
   /** Returns undefined if the value contains too many functions. */

@@ -82,8 +82,8 @@ function resolveName(name: string, query: CaptureQuery): void {
 }
 
 /** True for a parameter of the function that vite puts around a module. */
-function isViteParameter({ kind, node }: Declaration, around: readonly AnyNode[]): boolean {
-  const wrapper = around.find(isFunction);
+function isViteParameter({ kind, node }: Declaration, ancestors: readonly AnyNode[]): boolean {
+  const wrapper = ancestors.find(isFunction);
   if (kind !== "parameter" || !wrapper?.params.includes(node as never)) return false;
   return wrapper.params.some(
     (parameter) => parameter.type === "Identifier" && parameter.name === "__vite_ssr_import__",

@@ -91,17 +91,17 @@ interface ExamineContext {
 function examine(
   target: object,
   path: readonly string[],
-  how: ExamineContext,
+  mode: ExamineContext,
 ): MaybePromise<Description> {
   const inspected = inspectFunction(target);
   if (inspected.bound !== undefined) {
     const description = { kind: "bound", ...inspected.bound } as const;
-    how.sendings.record(description);
-    return mapCaptures(description, how.keep);
+    mode.sendings.record(description);
+    return mapCaptures(description, mode.keep);
   }
   const located = locateFunction(target, inspected);
   if (located !== undefined && !located.url.startsWith("node:")) {
-    return describeScripted(target, { located, path }, how);
+    return describeScripted(target, { located, path }, mode);
   }
   throw new FunctionShipError("NATIVE_CODE", {
     what: `function '${functionName(target)}' is native code, or node's own, and no global or node: module has it`,
@@ -155,8 +155,8 @@ function describeSource(target: object, { located, path }: ReachedFunction): Des
     });
   }
   const name = functionName(target);
-  const here = [...path, `function '${name || "<anonymous>"}' (${location})`];
-  const code = sourceCode({ located, path: here }, name, target);
+  const currentPath = [...path, `function '${name || "<anonymous>"}' (${location})`];
+  const code = sourceCode({ located, path: currentPath }, name, target);
   const { record, captures } = code;
   return { kind: "source", record, located, captures, warnings: sourceWarnings(located, code) };
 }

@@ -413,7 +413,7 @@ export class FreeVariables {
     }
   }
 
-  #use(node: Identifier, context: Context, how: "whole" | "member" | "typeof" = "whole"): void {
+  #use(node: Identifier, context: Context, mode: "whole" | "member" | "typeof" = "whole"): void {
     const { name, start, end } = node;
     if (context.scope.declares(name)) return;
     if (name === "arguments") {
@@ -422,9 +422,9 @@ export class FreeVariables {
     }
     this.names.add(name);
     addTo(this.uses, name, { start, end, shorthand: this.#shorthands.has(node) });
-    if (how !== "member") this.#wholeUses.add(name);
+    if (mode !== "member") this.#wholeUses.add(name);
     // Inside `with`, an undeclared name is assumed to be a property of the object.
-    if (how !== "typeof" && !context.inWith) this.#plainUses.add(name);
+    if (mode !== "typeof" && !context.inWith) this.#plainUses.add(name);
     if (context.eager) this.eager.add(name);
   }
 }

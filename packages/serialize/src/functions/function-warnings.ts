@@ -202,8 +202,8 @@ function programOf(path: string): Program | undefined {
 
 function functionOf(binding: Declaration | undefined) {
   const node = binding?.node;
-  const made = node?.type === "VariableDeclarator" ? node.init : node;
-  return made && (isFunction(made) || isClass(made)) ? made : undefined;
+  const initializer = node?.type === "VariableDeclarator" ? node.init : node;
+  return initializer && (isFunction(initializer) || isClass(initializer)) ? initializer : undefined;
 }
 
 function isChanged({ program, name, value, fields }: Use): boolean {

@@ -56,10 +56,10 @@ function fromStatement(
   if (statement?.type !== "ImportDeclaration") return undefined;
   const specifier = resolveSpecifier(String(statement.source.value), moduleUrl);
   // Load JSON modules with require(), which needs no import attributes.
-  const how = statement.attributes.some(({ value }) => value.value === "json")
+  const mode = statement.attributes.some(({ value }) => value.value === "json")
     ? ({ kind: "require", interop: "default" } as const)
     : ({ kind: "import", interop: "none" } as const);
-  const record = { local, specifier, ...how };
+  const record = { local, specifier, ...mode };
   if (node.type === "ImportNamespaceSpecifier") return { ...record, path: [] };
   if (node.type === "ImportDefaultSpecifier") return { ...record, path: ["default"] };
   if (node.type !== "ImportSpecifier") return undefined;
@@ -183,9 +183,9 @@ function staysExported(path: readonly string[], located: LocatedFunction): boole
 }
 
 /** Whether a function is immediately invoked at the top level, like tsx's module wrapper. */
-function isWrapper(around: readonly AnyNode[], at: number): boolean {
-  const [, statement, call] = around;
-  const isCalled = call?.type === "CallExpression" && call.callee === around[at];
+function isWrapper(ancestors: readonly AnyNode[], at: number): boolean {
+  const [, statement, call] = ancestors;
+  const isCalled = call?.type === "CallExpression" && call.callee === ancestors[at];
   return isCalled && statement?.type === "ExpressionStatement";
 }
 

@@ -137,7 +137,7 @@ function sizeWarning(
   if (bytes <= serializeLimits.captureWarnBytes) return undefined;
   const largest = largestCapture(functions, bytes);
   const description = largest?.description ?? functions[0]?.description;
-  const where = largest === undefined ? "" : `, the largest part in ${largest.text}`;
+  const locationText = largest === undefined ? "" : `, the largest part in ${largest.text}`;
   const location = description?.kind === "source" ? description.located.location : undefined;
   const size = `${(bytes / 2 ** 20).toFixed(1)} MiB`;
   const advice =
@@ -145,12 +145,12 @@ function sizeWarning(
   if (bytes > serializeLimits.captureMaxBytes) {
     const limit = serializeLimits.captureMaxBytes / 2 ** 20;
     throw new FunctionShipError("CAPTURE_SIZE", {
-      what: `function '${name || "anonymous"}' has captured ${size} of data${where}; the limit is ${limit} MiB`,
+      what: `function '${name || "anonymous"}' has captured ${size} of data${locationText}; the limit is ${limit} MiB`,
       hint: advice,
       location,
     });
   }
-  const message = `function '${name || "anonymous"}' has captured ${size} of data${where}: ${advice}`;
+  const message = `function '${name || "anonymous"}' has captured ${size} of data${locationText}: ${advice}`;
   return { code: "LARGE_CAPTURE", message, location };
 }
 
@@ -191,8 +191,8 @@ function earlierWithSameCode(fn: object): Earlier | undefined {
 /** Returns the key for `ofCode`: the function's location and name. Undefined for a closure marked by `task()`. */
 function codeOf(fn: object): string | undefined {
   if (taskChoice(fn) !== undefined) return undefined;
-  const place = codeLocationKey(fn);
-  return place === undefined ? undefined : `${place} ${functionName(fn)}`;
+  const location = codeLocationKey(fn);
+  return location === undefined ? undefined : `${location} ${functionName(fn)}`;
 }
 
 /** How the task function, or a function that it captures, is serialized. */

@@ -81,13 +81,13 @@ export function assertUnmodified(
 ): void {
   const { around, script } = reached.located;
   if (around[0] !== undefined && !isChanged(around[0], name)) return;
-  const made = script.source.slice(start, end).replace(/\s+/g, " ");
+  const sourceText = script.source.slice(start, end).replace(/\s+/g, " ");
   throw unsendableError(
     reached,
     "CAPTURE_SIZE",
     `it uses '${name}', which holds more than ${serializeLimits.capturedFunctions} functions, and ` +
       "which the program may have changed since it was made",
-    `make it once per worker, with all its changes: const ${name} = perWorker(() => ${made}), ` +
+    `make it once per worker, with all its changes: const ${name} = perWorker(() => ${sourceText}), ` +
       `and write ${name}() for it in the function`,
   );
 }
@@ -105,16 +105,16 @@ function isChanged(program: AnyNode, name: string): boolean {
   return answer;
 }
 
-function changes(node: AnyNode, name: string, around: readonly AnyNode[]): boolean {
-  if (node.type === "Identifier" && node.name === name) return changesAt(node, around);
-  const inner = [...around, node];
+function changes(node: AnyNode, name: string, ancestors: readonly AnyNode[]): boolean {
+  if (node.type === "Identifier" && node.name === name) return changesAt(node, ancestors);
+  const inner = [...ancestors, node];
   return childrenOf(node).some((child) => changes(child, name, inner));
 }
 
-function changesAt(identifier: AnyNode, around: readonly AnyNode[]): boolean {
+function changesAt(identifier: AnyNode, ancestors: readonly AnyNode[]): boolean {
   let at = identifier;
-  for (let index = around.length - 1; index >= 0; index--) {
-    const parent = around[index] as AnyNode;
+  for (let index = ancestors.length - 1; index >= 0; index--) {
+    const parent = ancestors[index] as AnyNode;
     switch (parent.type) {
       case "MemberExpression":
         if (parent.object !== at) return at === identifier && parent.computed;

@@ -248,15 +248,15 @@ function originalLines(located: LocatedFunction, parsed: ParsedFunction): Replac
   const start = originalPosition(script, place);
   if (start === undefined) return [];
   const spaces: Replacement[] = [];
-  const here = { ...place };
+  const currentPath = { ...place };
   const at = { ...start };
   let copied = 0;
   for (const [position, mayBreak] of whitespacePositions(parsed)) {
     const passed = text.slice(copied, position);
-    advance(here, passed);
+    advance(currentPath, passed);
     advance(at, passed);
     copied = position;
-    const wanted = originalPosition(script, here);
+    const wanted = originalPosition(script, currentPath);
     const space = wanted === undefined ? "" : spaceTo(at, wanted, mayBreak);
     if (space === "") continue;
     const offset = position + parsed.offset;

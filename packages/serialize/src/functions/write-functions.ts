@@ -151,9 +151,9 @@ function withIdentity(
   });
   const received = receivedIdentity(target);
   if (received !== undefined) return identified(received);
-  const place = `${record.url}:${record.line}:${record.column}`;
+  const location = `${record.url}:${record.line}:${record.column}`;
   return whenReady(identityOf(target, walk), (version) =>
-    identified(version === null ? null : localIdentity(target, place, version)),
+    identified(version === null ? null : localIdentity(target, location, version)),
   );
 }
 
@@ -233,34 +233,34 @@ function writeSource(
 ): void {
   const { record, located } = description;
   const name = functionName(target) || "<anonymous>";
-  const here = [...path, { phrase: `function '${name}' (${located.location})` }];
+  const currentPath = [...path, { phrase: `function '${name}' (${located.location})` }];
   const captured: unknown[] = [];
   const node: unknown[] = [mark, tag.source, record, captured, null, null];
   encoder.fill(index, node);
-  writeCaptures(encoder, captured, description, here);
+  writeCaptures(encoder, captured, description, currentPath);
   // For a class, send only the current static fields. Its methods are part of the source.
   const own = ownEntries(target, (key) => intrinsicKeys.has(key));
   const shipped = record.isClass ? own.filter(({ enumerable }) => enumerable) : own;
-  node[4] = writeBag(encoder, shipped, here);
-  node[5] = writePrototype(encoder, target, record.isClass, here);
+  node[4] = writeBag(encoder, shipped, currentPath);
+  node[5] = writePrototype(encoder, target, record.isClass, currentPath);
 }
 
 function writeCaptures(
   encoder: GraphEncoder,
   captured: unknown[],
   { captures, located }: Pick<SourceDescription, "captures" | "located">,
-  here: readonly Step[],
+  currentPath: readonly Step[],
 ): void {
   for (const { name, value, shared, label } of captures.values) {
     const at = captured.push(name, null) - 1;
     const phrase = label === undefined ? `captured variable '${name}'` : `its '${label}'`;
     const held = shared === undefined ? value : sharedHolder(encoder, shared, value);
-    encoder.put(captured as never, at, held, [...here, { phrase }]);
+    encoder.put(captured as never, at, held, [...currentPath, { phrase }]);
   }
   for (const { name, initialiser } of captures.recreated) {
-    const path = [...here, { phrase: `initialiser of '${name}'` }];
-    const made = located.script.source.slice(initialiser.start, initialiser.end);
-    const inside = { ...located, text: `() => (${made}\n)` };
+    const path = [...currentPath, { phrase: `initialiser of '${name}'` }];
+    const initializerText = located.script.source.slice(initialiser.start, initialiser.end);
+    const inside = { ...located, text: `() => (${initializerText}\n)` };
     const code = sourceCode({ located: inside, path: describePath(path) }, "");
     const inner: unknown[] = [];
     const source = [mark, tag.source, code.record, inner, null, null];
@@ -282,7 +282,7 @@ function writePrototype(
   encoder: GraphEncoder,
   target: object,
   isClass: boolean,
-  here: readonly Step[],
+  currentPath: readonly Step[],
 ): unknown {
   const prototype: unknown = Object.getOwnPropertyDescriptor(target, "prototype")?.value;
   if (typeof prototype !== "object" || prototype === null) return null;
@@ -291,9 +291,9 @@ function writePrototype(
   const parent = isClass ? undefined : parentOf(target, prototype);
   if (entries.length === 0 && parent === undefined) return null;
   const node: unknown[] = [null, null];
-  node[0] = writeBag(encoder, entries, here);
+  node[0] = writeBag(encoder, entries, currentPath);
   if (parent !== undefined) {
-    encoder.put(node as never, 1, parent, [...here, { phrase: "its prototype" }]);
+    encoder.put(node as never, 1, parent, [...currentPath, { phrase: "its prototype" }]);
   }
   return node;
 }
@@ -315,11 +315,11 @@ function parentOf(target: object, prototype: object): Inheritance | undefined {
 function writeBag(
   encoder: GraphEncoder,
   entries: readonly OwnEntry[],
-  here: readonly Step[],
+  currentPath: readonly Step[],
 ): unknown {
   if (entries.length === 0) return null;
   const holder: Container = {};
-  encoder.walkBy(here, () => {
+  encoder.walkBy(currentPath, () => {
     holder.bag = encodeBag(encoder, entries, 0);
   });
   return holder.bag;

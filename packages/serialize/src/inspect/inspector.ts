@@ -424,9 +424,10 @@ function queryV8<T>(fn: object, query: (v8: Natives) => T): T | undefined {
 function compileNatives(): Natives | undefined {
   try {
     const made = withNativesSyntax(() => {
-      const place = "return %FunctionGetScriptId(fn) + ':' + %FunctionGetScriptSourcePosition(fn)";
+      const location =
+        "return %FunctionGetScriptId(fn) + ':' + %FunctionGetScriptSourcePosition(fn)";
       const asks = {
-        place: new Function("fn", place),
+        place: new Function("fn", location),
         source: new Function("fn", "return %FunctionGetScriptSource(fn)"),
       } as unknown as Natives;
       // Call both now, because V8 compiles lazily, and check them against a known function.

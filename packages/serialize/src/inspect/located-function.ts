@@ -59,7 +59,8 @@ export function locateFunction(
   const start = textStart(script.source, text, offset);
   const { line, column } = positionOf(script.source, start);
   const program = parseScript(script);
-  const around = program === undefined ? [] : outside(enclosingNodes(program, offset), start, text);
+  const ancestors =
+    program === undefined ? [] : outside(enclosingNodes(program, offset), start, text);
   return {
     text,
     script,
@@ -68,8 +69,8 @@ export function locateFunction(
     place: { line: line + firstLine, column },
     location: locationText(script, position),
     scopes,
-    around,
-    strict: script.isModule || strictAt(around),
+    around: ancestors,
+    strict: script.isModule || strictAt(ancestors),
   };
 }
 
@@ -109,9 +110,9 @@ function positionOf(source: string, offset: number): Position {
 const maps = new WeakMap<LoadedScript, SourceMap | undefined>();
 
 /** Maps a position to the original source, if the script has an inline source map. */
-export function originalPosition(script: LoadedScript, place: Position): Position | undefined {
+export function originalPosition(script: LoadedScript, location: Position): Position | undefined {
   if (!maps.has(script)) maps.set(script, inlineMap(script.sourceMapUrl));
-  const entry: unknown = maps.get(script)?.findEntry(place.line, place.column);
+  const entry: unknown = maps.get(script)?.findEntry(location.line, location.column);
   const { originalLine: line, originalColumn: column } = (entry ?? {}) as {
     originalLine?: number;
     originalColumn?: number;
@@ -131,8 +132,8 @@ function inlineMap(url: string): SourceMap | undefined {
   }
 }
 
-function locationText(script: LoadedScript, place: Position): string {
-  const shown = originalPosition(script, place) ?? place;
+function locationText(script: LoadedScript, location: Position): string {
+  const shown = originalPosition(script, location) ?? location;
   const file = filePath(scriptUrl(script.url)) ?? (script.url || "<eval>");
   return `${file}:${shown.line + 1}:${shown.column + 1}`;
 }

@@ -77,8 +77,8 @@ function understand(
   const member = memberOf(expression);
   if (member === undefined) return undefined;
   const key = { node: member.key as AnyNode, computed: member.computed };
-  const where = member.kind === "get" ? "getter" : member.kind === "set" ? "setter" : place;
-  return { node: member.value, place: where, key, offset };
+  const location = member.kind === "get" ? "getter" : member.kind === "set" ? "setter" : place;
+  return { node: member.value, place: location, key, offset };
 }
 
 function memberOf(
@@ -162,18 +162,18 @@ export function enclosingNodes(program: Program, offset: number): AnyNode[] {
 }
 
 /** The declaration a name refers to at the innermost of these nodes. */
-export function findBinding(around: readonly AnyNode[], name: string): Declaration | undefined {
-  for (let index = around.length - 1; index >= 0; index--) {
-    const node = around[index] as AnyNode;
-    const found = declarationsOf(node, strictAt(around.slice(0, index + 1))).get(name);
+export function findBinding(ancestors: readonly AnyNode[], name: string): Declaration | undefined {
+  for (let index = ancestors.length - 1; index >= 0; index--) {
+    const node = ancestors[index] as AnyNode;
+    const found = declarationsOf(node, strictAt(ancestors.slice(0, index + 1))).get(name);
     if (found !== undefined) return found;
   }
   return undefined;
 }
 
 /** Whether code inside these nodes is strict, because of a module, a class or a "use strict" directive. */
-export function strictAt(around: readonly AnyNode[]): boolean {
-  return around.some((node) => {
+export function strictAt(ancestors: readonly AnyNode[]): boolean {
+  return ancestors.some((node) => {
     if (isClass(node)) return true;
     if (node.type === "Program") return node.sourceType === "module" || hasUseStrict(node.body);
     return isFunction(node) && node.body.type === "BlockStatement" && hasUseStrict(node.body.body);

@@ -132,10 +132,10 @@ async function load(
     hasFutures = true;
     return resolveRef?.(key);
   };
-  const made = await decodeValue(frames, { resolveRef: resolveRef && noting });
-  if (typeof made === "function") {
-    if (hasFutures) withFutures.add(made as LoadedFunction);
-    return made as LoadedFunction;
+  const created = await decodeValue(frames, { resolveRef: resolveRef && noting });
+  if (typeof created === "function") {
+    if (hasFutures) withFutures.add(created as LoadedFunction);
+    return created as LoadedFunction;
   }
   throw new FunctionShipError("NOT_CALLABLE", {
     what: "the received task function is not a function",

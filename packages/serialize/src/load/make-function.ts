@@ -78,45 +78,45 @@ function makeSource(decoder: GraphDecoder, index: number, node: unknown[]): unkn
     });
   };
   if (!record.isClass) {
-    const made = withName(instance.make(), record.name);
+    const created = withName(instance.make(), record.name);
     decoder.deferFill(() => {
       setAll(() => true);
-      complete(decoder, made as object, node);
+      complete(decoder, created as object, node);
     });
-    return made;
+    return created;
   }
   const eager = new Set(record.eager);
   return decoder.evaluate(index, () => {
     setAll((name) => eager.has(name));
     decoder.drain();
-    const made = withName(instance.make(), record.name);
+    const created = withName(instance.make(), record.name);
     if (record.classId !== null)
-      rememberReceived(made as object, record.classId, totalBytes(decoder.frames));
+      rememberReceived(created as object, record.classId, totalBytes(decoder.frames));
     decoder.deferFill(() => {
       setAll((name) => !eager.has(name));
-      complete(decoder, made as object, node);
+      complete(decoder, created as object, node);
     });
-    return made;
+    return created;
   });
 }
 
-function withName(made: unknown, name: string): unknown {
-  if ((made as { name: unknown }).name !== name) {
-    Object.defineProperty(made, "name", { value: name, configurable: true });
+function withName(created: unknown, name: string): unknown {
+  if ((created as { name: unknown }).name !== name) {
+    Object.defineProperty(created, "name", { value: name, configurable: true });
   }
-  return made;
+  return created;
 }
 
 /** Restores a function's own properties and its prototype. */
-function complete(decoder: GraphDecoder, made: object, node: readonly unknown[]): void {
-  if (node[4] !== null) fillBag(decoder, made, node[4]);
+function complete(decoder: GraphDecoder, created: object, node: readonly unknown[]): void {
+  if (node[4] !== null) fillBag(decoder, created, node[4]);
   if (node[5] === null) return;
   const [bag, parent] = node[5] as readonly unknown[];
-  const prototype = (made as { prototype: object }).prototype;
+  const prototype = (created as { prototype: object }).prototype;
   if (parent !== null) {
     const { base, statics, parent: other = null } = decoder.decode(parent) as Inheritance;
     Object.setPrototypeOf(prototype, base === undefined ? other : base.prototype);
-    if (base !== undefined && statics) Object.setPrototypeOf(made, base);
+    if (base !== undefined && statics) Object.setPrototypeOf(created, base);
   }
   if (bag !== null) fillBag(decoder, prototype, bag);
 }

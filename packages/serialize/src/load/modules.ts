@@ -56,11 +56,11 @@ export function isReady(record: ReferenceRecord): boolean {
 /** Loads a reference's module after checking that it matches the sender's version. */
 export async function loadReference(record: ReferenceRecord): Promise<void> {
   const { url, sha256, name } = record;
-  const here = localUrl(url);
-  const path = filePath(here);
+  const local = localUrl(url);
+  const path = filePath(local);
   if (path !== undefined && !isLoadable(path)) throw notFoundError(url, url, undefined);
   if (path !== undefined && sha256 !== null) {
-    checkVersion(here, sha256, `function '${name}' cannot be loaded`);
+    checkVersion(local, sha256, `function '${name}' cannot be loaded`);
   }
   if (definingModule(record) === undefined) await loadModule(referredModule(record), url);
 }
@@ -81,9 +81,9 @@ export async function loadModule(use: ModuleUse, parentUrl: string): Promise<voi
  * worker runs from an archive, acme's own location is used.
  */
 function importBaseUrl(parentUrl: string): string {
-  const here = localUrl(parentUrl);
-  const path = filePath(here);
-  return path === undefined || isLoadable(path) ? here : import.meta.url;
+  const local = localUrl(parentUrl);
+  const path = filePath(local);
+  return path === undefined || isLoadable(path) ? local : import.meta.url;
 }
 
 async function withTypeScript(
@@ -125,8 +125,8 @@ function moduleError(specifier: string, parentUrl: string, cause: unknown): Func
   const { code } = (cause ?? {}) as { code?: unknown };
   if (code === "ERR_MODULE_NOT_FOUND" || code === "MODULE_NOT_FOUND") {
     const path = filePath(localUrl(specifier));
-    const isThere = path !== undefined && isLoadable(path);
-    return isThere
+    const exists = path !== undefined && isLoadable(path);
+    return exists
       ? missingImportError(specifier, cause as Error)
       : notFoundError(specifier, parentUrl, cause);
   }

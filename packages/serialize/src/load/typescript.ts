@@ -99,12 +99,12 @@ export function needsTypeScript(error: unknown): boolean {
 /** The error that names the remedy when TypeScript cannot be loaded. */
 export function noTypeScript(url: string, cause: unknown): FunctionShipError {
   const code = (cause as { code?: unknown } | undefined)?.code;
-  const why =
+  const reason =
     code === "ERR_UNSUPPORTED_TYPESCRIPT_SYNTAX"
       ? "it uses syntax that cannot be stripped, such as enum or namespace"
       : `node ${process.versions.node} cannot import it by itself`;
   return new FunctionShipError("TYPESCRIPT_SUPPORT", {
-    what: `the TypeScript module ${url} cannot be loaded: ${why}`,
+    what: `the TypeScript module ${url} cannot be loaded: ${reason}`,
     hint: "install tsx where the worker runs (npm install tsx), or ship compiled JavaScript",
     cause,
   });

@@ -17,11 +17,11 @@ export function localUrl(url: string): string {
   if (known !== undefined) return known;
   const path = filePath(url);
   if (path === undefined || isLoadable(path)) return url;
-  const place = candidatePaths(path).find((each) => existsSync(each));
-  if (place === undefined) return url;
-  const here = pathToFileURL(place).href;
-  localUrls.set(url, here);
-  return here;
+  const candidate = candidatePaths(path).find((each) => existsSync(each));
+  if (candidate === undefined) return url;
+  const local = pathToFileURL(candidate).href;
+  localUrls.set(url, local);
+  return local;
 }
 
 /**

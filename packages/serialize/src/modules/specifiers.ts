@@ -67,9 +67,9 @@ function fromProjectRoot(specifier: string, moduleUrl: string): string {
 
 function existingFile(path: string): string | undefined {
   if (isFile(path)) return path;
-  for (const [ending, other] of rewrites) {
-    if (!path.endsWith(ending)) continue;
-    const candidate = `${path.slice(0, path.length - ending.length)}${other}`;
+  for (const [extension, other] of rewrites) {
+    if (!path.endsWith(extension)) continue;
+    const candidate = `${path.slice(0, path.length - extension.length)}${other}`;
     if (isFile(candidate)) return candidate;
   }
   return undefined;

@@ -22,8 +22,8 @@ export class BufferCollector {
   readonly #ranges = new Map<ArrayBufferLike, Range[]>();
 
   /** @param own - may replace a large segment of the user's memory with a copy */
-  constructor(own: (bytes: Uint8Array) => Uint8Array = (bytes) => bytes) {
-    this.#copyBytes = own;
+  constructor(copyBytes: (bytes: Uint8Array) => Uint8Array = (bytes) => bytes) {
+    this.#copyBytes = copyBytes;
   }
 
   /** Records that a node refers to a range of `buffer`. `layOut` fills in the node's segment and offset. */

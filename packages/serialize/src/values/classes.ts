@@ -67,9 +67,13 @@ function validateRegistration(
   if (typeof kind !== "function" || typeof kind.prototype !== "object") {
     throw wrongArgument("the first argument of registerClass()", kind, `a class, as in ${right}`);
   }
-  for (const way of ["encode", "decode"] as const) {
-    if (typeof encoding?.[way] === "function") continue;
-    throw wrongArgument(`${way} of registerClass()`, encoding?.[way], `a function, as in ${right}`);
+  for (const method of ["encode", "decode"] as const) {
+    if (typeof encoding?.[method] === "function") continue;
+    throw wrongArgument(
+      `${method} of registerClass()`,
+      encoding?.[method],
+      `a function, as in ${right}`,
+    );
   }
 }
 
@@ -118,8 +122,8 @@ export function knownClass(identity: string): object | undefined {
  * Returns and records the identity of a class defined in this process. It consists of a stable origin and
  * `version`, a hash of the class and its current state.
  */
-export function localIdentity(target: object, place: string, version: string): string {
-  const identity = `${originOf(target, place)} ${version}`;
+export function localIdentity(target: object, location: string, version: string): string {
+  const identity = `${originOf(target, location)} ${version}`;
   if (localClasses.get(identity)?.deref() !== target)
     localClasses.set(identity, new WeakRef(target));
   return identity;
@@ -146,13 +150,13 @@ const originIn = (identity: string): string => identity.slice(0, identity.lastIn
 const origins = new WeakMap<object, string>();
 const classesAt = new Map<string, number>();
 
-function originOf(target: object, place: string): string {
+function originOf(target: object, location: string): string {
   let origin = origins.get(target);
   if (origin === undefined) {
     // A class expression inside a function, such as a mixin, creates many classes at one location.
-    const count = classesAt.get(place) ?? 0;
-    classesAt.set(place, count + 1);
-    origin = `${place}#${count}`;
+    const count = classesAt.get(location) ?? 0;
+    classesAt.set(location, count + 1);
+    origin = `${location}#${count}`;
     origins.set(target, origin);
   }
   return origin;

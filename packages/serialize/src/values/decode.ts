@@ -57,7 +57,7 @@ export class GraphDecoder {
   readonly #functions: ReadonlySet<number>;
   readonly #values: unknown[];
   readonly #queue: (() => void)[] = [];
-  readonly #evaluating = new Map<number, ((made: unknown) => void)[]>();
+  readonly #evaluating = new Map<number, ((created: unknown) => void)[]>();
 
   constructor(
     document: GraphDocument,
@@ -119,7 +119,7 @@ export class GraphDecoder {
 
   /** Evaluates a class. References to it are resolved when the evaluation finishes. */
   evaluate(index: number, make: () => unknown): unknown {
-    const waiters: ((made: unknown) => void)[] = [];
+    const waiters: ((created: unknown) => void)[] = [];
     this.#evaluating.set(index, waiters);
     const made = make();
     this.#evaluating.delete(index);
@@ -128,7 +128,7 @@ export class GraphDecoder {
     return made;
   }
 
-  #waiting(node: DocumentNode): ((made: unknown) => void)[] | undefined {
+  #waiting(node: DocumentNode): ((created: unknown) => void)[] | undefined {
     if (this.#evaluating.size === 0 || !Array.isArray(node)) return undefined;
     if (node[0] !== mark || node[1] !== tag.ref) return undefined;
     return this.#evaluating.get(node[2]);
@@ -156,9 +156,9 @@ export class GraphDecoder {
   }
 
   #function(index: number, node: unknown[]): unknown {
-    const made = this.#makeFunction(this, index, node);
-    this.#values[index] = made;
-    return made;
+    const created = this.#makeFunction(this, index, node);
+    this.#values[index] = created;
+    return created;
   }
 
   #complete(container: Container): void {
@@ -287,9 +287,9 @@ export function follow(start: unknown, path: readonly string[]): unknown {
 
 function openCustom(decoder: GraphDecoder, decode: DocumentNode, data: DocumentNode): PartialValue {
   const make = decoder.decode(decode) as (data: unknown) => unknown;
-  const taken = decoder.decode(data);
+  const decoded = decoder.decode(data);
   decoder.drain();
-  return { value: make(taken) };
+  return { value: make(decoded) };
 }
 
 function resolveRemote(decoder: GraphDecoder, key: string): unknown {
@@ -376,9 +376,9 @@ function openInstance(
   prototype: DocumentNode,
   bag: DocumentNode,
 ): PartialValue {
-  const made = decoder.existing(prototype);
-  if (typeof made === "function") {
-    const value = Object.create(made.prototype as object);
+  const created = decoder.existing(prototype);
+  if (typeof created === "function") {
+    const value = Object.create(created.prototype as object);
     return { value, fill: () => fillBag(decoder, value, bag) };
   }
   const value = {};
@@ -392,8 +392,8 @@ function fillInstance(
   bag: DocumentNode,
 ): void {
   if (prototype !== null) {
-    decoder.assign(prototype, (made) => {
-      const parent = typeof made === "function" ? made.prototype : made;
+    decoder.assign(prototype, (created) => {
+      const parent = typeof created === "function" ? created.prototype : created;
       Object.setPrototypeOf(value, parent as object | null);
     });
   }

@@ -268,9 +268,9 @@ export function unpackHeader(frame: Uint8Array): unknown {
   return unpack(frame, "its header");
 }
 
-export function badDocument(why: string, cause?: unknown): FunctionShipError {
+export function badDocument(reason: string, cause?: unknown): FunctionShipError {
   return new FunctionShipError("BAD_DOCUMENT", {
-    what: `the received value cannot be read: ${why}`,
+    what: `the received value cannot be read: ${reason}`,
     hint: "check that both ends run the same version of @acme/serialize",
     cause,
   });

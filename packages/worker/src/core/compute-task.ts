@@ -110,11 +110,11 @@ function setComputation(core: Core, task: Task, message: ComputeTask): void {
   const slots = isWide ? Math.min(Math.ceil(wide), core.state.options.nthreads) : 1;
   const constraint = constraintText(resources, slots);
   const isolate = native?.isolate === true;
-  const asked = annotationOf(message.annotations, "executor");
+  const requested = annotationOf(message.annotations, "executor");
   task.computation = {
     runSpec,
     template,
-    executor: isolate || asked === "process" ? "process" : "thread",
+    executor: isolate || requested === "process" ? "process" : "thread",
     isolate,
     slots,
     resources: constraint === null || resources?.size === 0 ? null : resources,

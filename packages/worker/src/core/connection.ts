@@ -14,7 +14,7 @@ export function onConnected(core: Core, event: Extract<WorkerEvent, { type: "con
   const { state } = core;
   if (event.link <= state.lastLink) return;
   if (state.link !== null) dropUnstarted(core);
-  const again = state.lastLink >= 0;
+  const isReconnect = state.lastLink >= 0;
   if (state.unloggedLoss !== null) {
     log(core, "warn", "Reconnected after losing the scheduler", { reason: state.unloggedLoss });
     state.unloggedLoss = null;
@@ -34,7 +34,8 @@ export function onConnected(core: Core, event: Extract<WorkerEvent, { type: "con
   state.heartbeatSentAtMs = null;
   state.clusterWorkers = event.workers ?? 0;
   // Dask's scheduler does not adopt the tasks of a reconnecting worker, so free them all.
-  if (again && !event.acme) for (const task of [...state.tasks.values()]) freeTask(core, task);
+  if (isReconnect && !event.acme)
+    for (const task of [...state.tasks.values()]) freeTask(core, task);
   announceUnreported(core);
 }
 

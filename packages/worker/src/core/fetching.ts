@@ -145,9 +145,9 @@ function failPeer(core: Core, peer: Peer): void {
 
 /** Adds holders of a key. If the scheduler wrongly lists this worker, it is corrected. */
 export function addHolders(core: Core, task: Task, holders: readonly string[]): void {
-  const own = core.state.options.address;
+  const localAddress = core.state.options.address;
   for (const address of holders as readonly WorkerAddress[]) {
-    if (address === own) {
+    if (address === localAddress) {
       denyReplica(core, task);
       continue;
     }
@@ -192,9 +192,9 @@ export function refreshMissing(core: Core): void {
   const { state } = core;
   if (state.missing.size === 0 || state.link === null) return;
   const due = core.nowMs >= state.refreshAtMs;
-  const asked = due ? state.missing : state.unqueried;
-  if (asked.size === 0) return;
-  const keys = [...asked].map((task) => task.wire);
+  const requested = due ? state.missing : state.unqueried;
+  if (requested.size === 0) return;
+  const keys = [...requested].map((task) => task.wire);
   send(core, { op: "request-refresh-who-has", keys, stimulus_id: core.stimulusId });
   state.unqueried.clear();
   if (due) state.refreshAtMs = core.nowMs + state.limits.refreshWhoHasMs;

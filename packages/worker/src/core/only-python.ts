@@ -20,8 +20,8 @@ export function holdForPythonWorker(core: Core, task: Task): boolean {
   const { state, nowMs } = core;
   const { limits, pythonRounds, options } = state;
   const { computation } = task;
-  const isMeant = state.acme || computation?.resources?.has(ourResource) === true;
-  if (computation === null || isMeant || options.resources.has("LANG-py")) return false;
+  const isIntended = state.acme || computation?.resources?.has(ourResource) === true;
+  if (computation === null || isIntended || options.resources.has("LANG-py")) return false;
   const rounds = pythonRounds.get(task.key) ?? 0;
   if (rounds >= limits.pythonRounds) {
     pythonRounds.delete(task.key);

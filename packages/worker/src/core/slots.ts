@@ -152,7 +152,7 @@ const expectedMsOf = ({ executor, slots, template }: Computation): number | null
 /** Returns the slot where a task would start first, or null if the task must wait. */
 function chooseSlot(core: Core, task: Task): SlotState | null {
   const computation = task.computation!;
-  const alone = computation.executor === "process" || computation.slots > 1;
+  const isExclusive = computation.executor === "process" || computation.slots > 1;
   const expectedMs = expectedMsOf(computation);
   let best: SlotState | null = null;
   let idle = 0;
@@ -166,7 +166,7 @@ function chooseSlot(core: Core, task: Task): SlotState | null {
         best = slot;
     }
   }
-  return idle < computation.slots && alone ? null : best;
+  return idle < computation.slots && isExclusive ? null : best;
 }
 
 /** Estimates when a busy slot will finish its executions. */

@@ -17,11 +17,11 @@ export function memoryMeasured(core: Core, processBytes: number): void {
   state.processBytes = processBytes;
   if (limit === null) return;
   const { targetFraction, spillFraction, pauseFraction } = state.limits;
-  const over = processBytes > limit * spillFraction;
-  state.processExcessBytes = over
+  const isOverLimit = processBytes > limit * spillFraction;
+  state.processExcessBytes = isOverLimit
     ? Math.max(0, processBytes - limit * targetFraction - state.spillingBytes)
     : 0;
-  if (over) core.out.collectGarbage = true;
+  if (isOverLimit) core.out.collectGarbage = true;
   const pause = processBytes > limit * pauseFraction;
   if (pause !== state.pausedFor.has("memory")) {
     const message = pause ? "Paused: memory is nearly full" : "Memory is below the pause limit";

@@ -225,20 +225,20 @@ export function recordTransition(
   story: Story,
   task: Pick<Task, "key" | "state">,
   to: TaskState,
-  why: Stimulus,
+  reason: Stimulus,
 ) {
   const old = story.entries[story.written % story.size];
   story.written += 1;
   const { key, state: from } = task;
   if (old === undefined) {
-    story.entries.push({ atMs: why.nowMs, key, from, to, cause: why.cause });
+    story.entries.push({ atMs: reason.nowMs, key, from, to, cause: reason.cause });
     return;
   }
-  old.atMs = why.nowMs;
+  old.atMs = reason.nowMs;
   old.key = key;
   old.from = from;
   old.to = to;
-  old.cause = why.cause;
+  old.cause = reason.cause;
 }
 
 type Stimulus = { readonly nowMs: number; readonly cause: string };
@@ -274,9 +274,9 @@ export function obtainTask(core: Core, wire: WireKey): Task {
   const key: TaskKey = taskKey(wire);
   let task = core.state.tasks.get(key);
   if (task === undefined) {
-    const own = ownKey(key);
-    task = new Task(own, wireKey(own));
-    core.state.tasks.set(own, task);
+    const ownedKey = ownKey(key);
+    task = new Task(ownedKey, wireKey(ownedKey));
+    core.state.tasks.set(ownedKey, task);
   }
   return task;
 }

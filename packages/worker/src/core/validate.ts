@@ -80,14 +80,17 @@ function validateLinks(task: Task): void {
   for (const dependent of task.dependents ?? []) {
     assert(dependent.dependencies.includes(task), `${dependent.key} knows its input ${task.key}`);
   }
-  const away = task.dependencies.filter((input) => input.state !== "memory").length;
+  const notInMemory = task.dependencies.filter((input) => input.state !== "memory").length;
   if (task.state === "waiting") {
-    assert(task.waitingOn === away && away > 0, `${task.key} counts what it waits for`);
+    assert(
+      task.waitingOn === notInMemory && notInMemory > 0,
+      `${task.key} counts what it waits for`,
+    );
   } else {
     assert(task.waitingOn === 0, `${task.key} waits for nothing`);
   }
   if (task.state === "ready" || task.state === "constrained") {
-    assert(away === 0, `the inputs of ${task.key} are in memory`);
+    assert(notInMemory === 0, `the inputs of ${task.key} are in memory`);
   }
 }
 
@@ -233,8 +236,8 @@ function validateValues(state: WorkerState): void {
     assert(state.idle.has(task) === idle, `${task.key} is idle when nobody needs it`);
     const inFile = idle && task.inFile;
     assert(state.idleInFile.has(task) === inFile, `${task.key} is known to need no writing`);
-    const away = task.location === "disk" || task.location === "loading";
-    assert(!away || task.inFile, `${task.key} is away only into a file`);
+    const notInMemory = task.location === "disk" || task.location === "loading";
+    assert(!notInMemory || task.inFile, `${task.key} is away only into a file`);
     assert(!task.inFile || task.location !== "spilling", `${task.key} is written once`);
     const comes = task.location === "loading" || task.location === "spilling";
     assert(task.waiters === null || task.waiters.size === 0 || comes, "only coming is awaited");
@@ -254,13 +257,13 @@ function validateLoading(task: Task): void {
 
 function validateSums(state: WorkerState): void {
   const held = [...state.tasks.values()].filter(({ location }) => location !== null);
-  const away = held.filter(({ location }) => location === "disk");
+  const notInMemory = held.filter(({ location }) => location === "disk");
   const spilling = held.filter(({ location }) => location === "spilling");
   const bytes = (tasks: readonly Task[]) => tasks.reduce((sum, { nbytes }) => sum + nbytes, 0);
   const disk = held.reduce((sum, { inFile, diskBytes }) => sum + (inFile ? diskBytes : 0), 0);
-  assert(state.memoryBytes === bytes(held) - bytes(away), "bytes in memory are summed");
+  assert(state.memoryBytes === bytes(held) - bytes(notInMemory), "bytes in memory are summed");
   assert(state.diskBytes === disk, "bytes on disk are summed");
-  assert(state.spilledBytes === bytes(away), "bytes away from memory are summed");
+  assert(state.spilledBytes === bytes(notInMemory), "bytes away from memory are summed");
   assert(state.spilling === spilling.length, "spills are counted");
   assert(state.spillingBytes === bytes(spilling), "bytes being spilled are summed");
   assert(state.spilling <= state.limits.spillsAtOnce, "spills are bounded");

@@ -29,7 +29,7 @@ export interface Finding {
 
 const finding =
   (verdict: Finding["verdict"]) =>
-  (about: string, text: string, advice = ""): Finding => ({ about, verdict, text, advice });
+  (topic: string, text: string, advice = ""): Finding => ({ about: topic, verdict, text, advice });
 export const ok = finding("ok");
 export const warn = finding("warn");
 export const fail = finding("fail");
@@ -91,8 +91,8 @@ function entryFinding(): Finding {
     for (const path of paths) accessSync(path, constants.R_OK);
     return ok("acme", `${packageVersion} at ${paths[0]}`);
   } catch (error) {
-    const why = (error as Error).message;
-    return fail("acme", why, "install it again, in a folder that this machine can read");
+    const reason = (error as Error).message;
+    return fail("acme", reason, "install it again, in a folder that this machine can read");
   }
 }
 
@@ -110,13 +110,13 @@ export function libraryFinding(version: string | undefined): Finding {
 
 /** Checks the open file limit. Node has already raised it to the hard limit, as it does in workers. */
 export function openFilesFinding(limit: number | string | undefined): Finding {
-  const about = "open files";
-  if (limit === undefined) return warn(about, "unknown", "see `ulimit -n`: 4096 is plenty");
+  const topic = "open files";
+  if (limit === undefined) return warn(topic, "unknown", "see `ulimit -n`: 4096 is plenty");
   const count = Number(limit);
-  if (Number.isNaN(count) || count >= doctorLimits.openFiles) return ok(about, `up to ${limit}`);
+  if (Number.isNaN(count) || count >= doctorLimits.openFiles) return ok(topic, `up to ${limit}`);
   const advice = "raise the hard limit (`ulimit -Hn`, or LimitNOFILE of the batch system's daemon)";
   const verdict = count < doctorLimits.openFilesLeast ? fail : warn;
-  return verdict(about, `at most ${count}: each connection to a worker or client uses one`, advice);
+  return verdict(topic, `at most ${count}: each connection to a worker or client uses one`, advice);
 }
 
 function machineFinding(): Finding {
@@ -125,7 +125,7 @@ function machineFinding(): Finding {
 }
 
 async function spaceFinding(folder: string): Promise<Finding> {
-  const about = "temporary";
+  const topic = "temporary";
   const advice = "name another folder with --local-directory";
   try {
     claimWorkFolder(folder, "worker");
@@ -133,15 +133,15 @@ async function spaceFinding(folder: string): Promise<Finding> {
     const { bavail, bsize, type } = await statfs(folder);
     const gib = (bavail * bsize) / 2 ** 30;
     const text = `${gib.toFixed(1)} GiB free in ${folder} (${kindOf(type)})`;
-    if (gib < doctorLimits.spaceGib) return warn(about, text, `${advice}, or make room`);
+    if (gib < doctorLimits.spaceGib) return warn(topic, text, `${advice}, or make room`);
     if (sharedFileSystems.has(type))
-      return warn(about, text, `${advice}: workers are slow on a shared one`);
-    if (type === tmpfs) return warn(about, text, `${advice}: this one is in RAM (tmpfs)`);
-    return ok(about, text);
+      return warn(topic, text, `${advice}: workers are slow on a shared one`);
+    if (type === tmpfs) return warn(topic, text, `${advice}: this one is in RAM (tmpfs)`);
+    return ok(topic, text);
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
     if (code === undefined && !(error instanceof WorkFolderError)) throw error;
-    return fail(about, message, advice);
+    return fail(topic, message, advice);
   }
 }
 
@@ -181,9 +181,9 @@ export function batchFinding(env: Readonly<Record<string, string | undefined>>):
 export async function checkConnection({ address, security }: FoundScheduler): Promise<Finding[]> {
   const { host } = parseAddress(address);
   const name = await nameFinding("scheduler", host);
-  const own = await checkHostName();
-  if (name.verdict === "fail") return [name, own];
-  const findings = [name, own, await addressFinding(host)];
+  const hostFinding = await checkHostName();
+  if (name.verdict === "fail") return [name, hostFinding];
+  const findings = [name, hostFinding, await addressFinding(host)];
   const certificate = certificateFinding(security?.cert, Date.now());
   if (certificate !== null) findings.push(certificate);
   const reach = await reachFinding(address, security);
@@ -193,13 +193,13 @@ export async function checkConnection({ address, security }: FoundScheduler): Pr
 }
 
 /** Checks that a host name resolves. */
-async function nameFinding(about: string, host: string): Promise<Finding> {
-  if (isIP(host) !== 0) return ok(about, `${host}, an IP address, so no DNS is needed`);
+async function nameFinding(topic: string, host: string): Promise<Finding> {
+  if (isIP(host) !== 0) return ok(topic, `${host}, an IP address, so no DNS is needed`);
   try {
-    return ok(about, `${host} is ${(await lookup(host)).address}`);
+    return ok(topic, `${host} is ${(await lookup(host)).address}`);
   } catch (error) {
     const advice = "start the scheduler with --host and an address that all machines can reach";
-    return fail(about, `cannot resolve ${host}: ${(error as Error).message}`, advice);
+    return fail(topic, `cannot resolve ${host}: ${(error as Error).message}`, advice);
   }
 }
 
@@ -218,14 +218,14 @@ async function checkHostName(): Promise<Finding> {
 
 /** Checks the address that `--host auto` would advertise to other workers. */
 async function addressFinding(host: string): Promise<Finding> {
-  const about = "own address";
+  const topic = "own address";
   try {
     const address = await addressTowards(host);
     const text = `${address} (${interfaceOf(address)}), which routes to the scheduler`;
-    return ok(about, `${text}; all: ${allAddresses()}`);
+    return ok(topic, `${text}; all: ${allAddresses()}`);
   } catch (error) {
-    const why = `no route to ${host}: ${(error as Error).message}; there are ${allAddresses()}`;
-    return fail(about, why, "the scheduler must listen on a network that this machine is in");
+    const reason = `no route to ${host}: ${(error as Error).message}; there are ${allAddresses()}`;
+    return fail(topic, reason, "the scheduler must listen on a network that this machine is in");
   }
 }
 
@@ -247,32 +247,35 @@ const allAddresses = (): string =>
 /** Checks the certificate's validity period. Returns null for an unencrypted cluster. */
 export function certificateFinding(pem: string | undefined, nowMs: number): Finding | null {
   if (pem === undefined) return null;
-  const about = "certificate";
+  const topic = "certificate";
   const { validFrom, validTo } = new X509Certificate(pem);
   const [fromMs, untilMs] = [Date.parse(validFrom), Date.parse(validTo)];
   const iso = (ms: number) => new Date(ms).toISOString();
   if (nowMs < fromMs) {
     const text = `valid from ${iso(fromMs)} on, and here it is ${iso(nowMs)}`;
-    return fail(about, text, "set the clock of this machine, or of the one where it was made");
+    return fail(topic, text, "set the clock of this machine, or of the one where it was made");
   }
-  const again = "start the scheduler again, so that it makes new ones";
-  if (nowMs > untilMs) return fail(about, `expired at ${iso(untilMs)}`, again);
+  const restartHint = "start the scheduler again, so that it makes new ones";
+  if (nowMs > untilMs) return fail(topic, `expired at ${iso(untilMs)}`, restartHint);
   const text = `valid until ${iso(untilMs)}`;
   const days = (untilMs - nowMs) / 86_400_000;
-  return days < doctorLimits.certificateDays ? warn(about, text, again) : ok(about, text);
+  return days < doctorLimits.certificateDays ? warn(topic, text, restartHint) : ok(topic, text);
 }
 
 async function reachFinding(address: string, security: Security | undefined): Promise<Finding> {
-  const about = "connection";
+  const topic = "connection";
   const startMs = performance.now();
   try {
     const connection = await connect(address, { security, timeoutMs: doctorLimits.connectMs });
     await connection.close({ reason: "the doctor only asked" });
-    const how = address.startsWith("tls") || address.startsWith("wss") ? "encrypted" : "plaintext";
-    return ok(about, `${address} answers in ${Math.round(performance.now() - startMs)} ms, ${how}`);
+    const hint = address.startsWith("tls") || address.startsWith("wss") ? "encrypted" : "plaintext";
+    return ok(
+      topic,
+      `${address} answers in ${Math.round(performance.now() - startMs)} ms, ${hint}`,
+    );
   } catch (error) {
     if (!isAcmeError(error)) throw error;
-    return fail(about, error.message, adviceFor(error));
+    return fail(topic, error.message, adviceFor(error));
   }
 }
 
@@ -317,9 +320,10 @@ async function peerFindings(address: string, security: Security | undefined): Pr
 
 type Nested = ReadonlyMap<string, unknown>;
 
-function versionFinding(theirs: string): Finding {
-  if (theirs === packageVersion) return ok("versions", `${theirs}, here and at the scheduler`);
-  const text = `${packageVersion} here, ${theirs} at the scheduler`;
+function versionFinding(peerVersion: string): Finding {
+  if (peerVersion === packageVersion)
+    return ok("versions", `${peerVersion}, here and at the scheduler`);
+  const text = `${packageVersion} here, ${peerVersion} at the scheduler`;
   return warn("versions", text, "install the same version in both places");
 }
 

@@ -66,9 +66,9 @@ async function checkScheduler(
   { schedulerFile, cluster = process.env.ACME_CLUSTER }: DoctorFlags,
 ): Promise<Finding[]> {
   if (address === undefined && schedulerFile === undefined && cluster === undefined) {
-    const how =
+    const hint =
       "give --cluster NAME, an address, or --scheduler-file to check the connection to one";
-    return [ok("scheduler", `not checked: ${how}`)];
+    return [ok("scheduler", `not checked: ${hint}`)];
   }
   const folders = await sharedFindings(schedulerFile, cluster);
   try {

@@ -223,8 +223,8 @@ export class Executors {
   /** Picks unused GPUs. The core enforces the `GPU` resource, so enough are free unless tasks share devices. */
   #freeGpus({ gpus: count }: ExecuteInstruction): string[] | undefined {
     if (!count || !Number.isInteger(count)) return undefined;
-    const taken = [...this.#executions.values()].flatMap(({ gpus }) => gpus ?? []);
-    const free = this.#options.gpus?.filter((device) => !taken.includes(device)) ?? [];
+    const inUse = [...this.#executions.values()].flatMap(({ gpus }) => gpus ?? []);
+    const free = this.#options.gpus?.filter((device) => !inUse.includes(device)) ?? [];
     return free.length < count ? undefined : free.slice(0, count);
   }
 

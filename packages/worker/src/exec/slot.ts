@@ -281,10 +281,10 @@ export class Slot implements ExecutorOwner {
     this.#thread = this.#adopt(new ThreadExecutor(this.#context, name, this.#environment));
   }
 
-  #restartThread(gone: Executor, { executorName, description }: ExecutorExit): void {
+  #restartThread(exited: Executor, { executorName, description }: ExecutorExit): void {
     if (this.#isClosing) return;
     const fields = { slot: this.number, who: executorName, what: description };
-    if (gone.hasStarted) {
+    if (exited.hasStarted) {
       this.#context.logger?.warn(fields, "An executor exited and is being replaced");
       this.#startThread();
       return;

@@ -24,7 +24,7 @@ async function translate({
   try {
     return toFrames(writePython(await decodeValue(frames, { copyBuffers: false })));
   } catch (error) {
-    const why = error instanceof Error ? error.message : String(error);
-    return { problem: `the value of task ${key} cannot be sent to Python: ${why}` };
+    const reason = error instanceof Error ? error.message : String(error);
+    return { problem: `the value of task ${key} cannot be sent to Python: ${reason}` };
   }
 }

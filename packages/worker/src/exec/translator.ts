@@ -43,16 +43,18 @@ export class Translator {
   async forPython(
     values: ReadonlyMap<TaskKey, StoredValue>,
   ): Promise<ReadonlyMap<TaskKey, StoredValue>> {
-    const ours = [...values].filter(([, value]) => value instanceof Serialized && value.isAcme);
-    if (ours.length === 0) return values;
+    const acmeValues = [...values].filter(
+      ([, value]) => value instanceof Serialized && value.isAcme,
+    );
+    if (acmeValues.length === 0) return values;
     const replies = await this.#request(
-      ours.map(([key, { frames }]) => ({
+      acmeValues.map(([key, { frames }]) => ({
         key,
         frames: frames.map((frame) => (frame.byteLength < sharedBytes ? frame : shareFrame(frame))),
       })),
     );
     const all = new Map(values);
-    for (const [index, [key]] of ours.entries()) {
+    for (const [index, [key]] of acmeValues.entries()) {
       const problem = `it could not be converted for Python: ${(replies as Error).message}`;
       all.set(key, payloadFor(replies instanceof Error ? { problem } : replies[index]!));
     }

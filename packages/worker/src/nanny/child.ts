@@ -164,6 +164,6 @@ const defaults = Object.fromEntries(threadVariables.map((name) => [name, "1"]));
  *
  * @param own - the nanny's environment, which overrides the defaults
  */
-export function childEnvironment(own: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
-  return { ...defaults, ...own, ...mallocVariables(own) };
+export function childEnvironment(extraEnv: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
+  return { ...defaults, ...extraEnv, ...mallocVariables(extraEnv) };
 }

@@ -221,15 +221,15 @@ export class FakeShell {
   }
 
   #storedEvent(): WorkerEvent | null {
-    for (const [key, place] of this.store) {
+    for (const [key, location] of this.store) {
       // Keep spill failures rare, because they pause the worker and would leave little else tested.
-      const ok = this.#random.chance(place === "spilling" ? 0.97 : 0.8);
-      if (place === "spilling") {
+      const ok = this.#random.chance(location === "spilling" ? 0.97 : 0.8);
+      if (location === "spilling") {
         this.store.set(key, ok ? "disk" : "memory");
         if (ok) this.spilled.add(key);
         return { type: "spilled", key, bytes: 10, ok };
       }
-      if (place === "loading") {
+      if (location === "loading") {
         this.store.set(key, "memory");
         return { type: "loaded", key, ok };
       }

@@ -71,8 +71,9 @@ function start(run: Run, command: Command): string[] {
 function taskLines(state: WorkerState): string[] {
   const tasks = [...state.tasks.values()];
   const lines = tasks.map((task) => {
-    const place = task.location === null || task.location === "memory" ? "" : ` (${task.location})`;
-    return `${task.key} ${task.state}${place}`;
+    const location =
+      task.location === null || task.location === "memory" ? "" : ` (${task.location})`;
+    return `${task.key} ${task.state}${location}`;
   });
   return lines.length > 0 ? lines.sort() : ["none"];
 }

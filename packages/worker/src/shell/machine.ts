@@ -10,9 +10,9 @@ export class WorkFolderError extends AcmeError {
   readonly code = "WORK_FOLDER";
   readonly path: string;
 
-  constructor(path: string, why: string, cause?: unknown) {
+  constructor(path: string, reason: string, cause?: unknown) {
     const advice = "Name another one with --local-directory, the option localDirectory, or TMPDIR";
-    super(`Cannot use the folder ${path}: ${why}. ${advice}.`, { cause });
+    super(`Cannot use the folder ${path}: ${reason}. ${advice}.`, { cause });
     this.path = path;
   }
 }

@@ -21,10 +21,10 @@ const ourMark = "ACME_MALLOC_DEFAULT";
 const hugePages = "glibc.malloc.hugetlb=1";
 
 /** Returns the malloc variables to add to a worker's environment. Empty if the user has tuned malloc. */
-export function mallocVariables(own: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
-  if (own.MALLOC_TRIM_THRESHOLD_ !== undefined) return {};
+export function mallocVariables(extraEnv: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
+  if (extraEnv.MALLOC_TRIM_THRESHOLD_ !== undefined) return {};
   const threshold = { MALLOC_TRIM_THRESHOLD_: `${mallocLimits.minTrimThresholdBytes}` };
-  if (own.GLIBC_TUNABLES !== undefined) return { ...threshold, [ourMark]: "threshold" };
+  if (extraEnv.GLIBC_TUNABLES !== undefined) return { ...threshold, [ourMark]: "threshold" };
   return { ...threshold, GLIBC_TUNABLES: hugePages, [ourMark]: "both" };
 }
 

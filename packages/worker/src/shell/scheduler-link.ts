@@ -300,8 +300,8 @@ async function answerWithin(connection: Connection, timeoutMs: number): Promise<
 function checkRegistration(reply: WireValue, address: string): WireMap {
   if (reply instanceof Map && reply.get("status") === "OK") return reply;
   const message = reply instanceof Map ? reply.get("message") : undefined;
-  const why = typeof message === "string" ? message : "it gave no reason";
-  throw new RegistrationError(`The scheduler at ${address} refused this worker: ${why}`);
+  const reason = typeof message === "string" ? message : "it gave no reason";
+  throw new RegistrationError(`The scheduler at ${address} refused this worker: ${reason}`);
 }
 
 /** Returns the exit code for a startup error. Rethrows errors that indicate a bug. */

@@ -35,8 +35,8 @@ class SpillError extends AcmeError {
   readonly path: string;
 
   constructor(action: "write" | "read", path: string, cause: unknown) {
-    const why = cause instanceof Error ? cause.message : String(cause);
-    super(`Cannot ${action} a spilled value at ${path}: ${why}. ${adviceFor(action, cause)}`, {
+    const reason = cause instanceof Error ? cause.message : String(cause);
+    super(`Cannot ${action} a spilled value at ${path}: ${reason}. ${adviceFor(action, cause)}`, {
       cause,
     });
     this.path = path;

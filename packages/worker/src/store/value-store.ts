@@ -117,8 +117,8 @@ export class ValueStore {
       const value = this.get(key);
       if (value !== undefined) values.set(key, value);
     }
-    const over = () => this.#options.onEvent({ type: "served", requestId });
-    this.#options.serve(requestId, values).then(over, over);
+    const onServed = () => this.#options.onEvent({ type: "served", requestId });
+    this.#options.serve(requestId, values).then(onServed, onServed);
   }
 
   async #spill(entry: Entry): Promise<void> {

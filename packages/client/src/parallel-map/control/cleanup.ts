@@ -100,9 +100,9 @@ export async function removeOldRunFolders(
     const count = (await namesIn(resolve("."))).filter(isRunFolderName).length;
     if (count <= storageLimits.runFoldersTold) return [];
     const others = { shell: "rm -r", sbatch: "rm -r", python: "cleanup_threshold_days" };
-    const how =
+    const optionName =
       frontend && frontend !== "program" ? others[frontend] : "cleanupThresholdDays, or cleanup(),";
-    return [`${count} run folders ACME_… are here: ${how} removes them`];
+    return [`${count} run folders ACME_… are here: ${optionName} removes them`];
   }
   const { removed, kept } = await cleanup({ olderThanDays });
   const notes = [];

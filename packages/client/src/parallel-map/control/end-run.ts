@@ -88,7 +88,7 @@ export async function endRun(given: Submission, end: RunEnd, ender: Ender = {}):
   await (job === undefined ? cancelled : cancelled?.catch((error: Error) => warn(given, error)));
   await release?.().catch(() => {});
   const run = isFolderIntact(given) ? given : handle?.relocatedRun();
-  const place = run ?? handle?.recordsLocation;
+  const location = run ?? handle?.recordsLocation;
   // A node may be unable to follow a renamed folder, as on FUSE. The submitting machine may still find it.
   if (job !== undefined && run === undefined && (await isOwned(given.kept.folder))) return;
   // A full disk or a command that cannot start must not keep the run from ending.
@@ -97,14 +97,14 @@ export async function endRun(given: Submission, end: RunEnd, ender: Ender = {}):
     ? await conclude(given, run, end).catch((error: Error) => warn(given, error))
     : undefined;
   try {
-    if (place !== undefined && read(place, "")?.id === given.id) {
-      await freeReserve(place);
-      await write(place, "-end", end).catch(async (error: unknown) => {
+    if (location !== undefined && read(location, "")?.id === given.id) {
+      await freeReserve(location);
+      await write(location, "-end", end).catch(async (error: unknown) => {
         if (!report || systemCodeOf(error) !== "disk-full") throw error;
         // The report used the last free space. Delete it: unlike the outcome, it can be written again
         // later.
         await cleanUp(report);
-        await write(place, "-end", end);
+        await write(location, "-end", end);
       });
     }
   } finally {

@@ -41,13 +41,13 @@ export type SubmissionOutcome =
 /** @internal Returns the outcome of the submission for which a job stands. Ends the run if it has died. */
 export async function submissionOutcome(folder: string, jobId: string): Promise<SubmissionOutcome> {
   const paths = await pathsIn(folder);
-  const isOurs = ({ outcomeJob }: { readonly outcomeJob?: string | undefined }) =>
+  const isThisSubmission = ({ outcomeJob }: { readonly outcomeJob?: string | undefined }) =>
     outcomeJob?.split(";")[0] === jobId;
   // A submission moves from the waiting ones to the current one, and then to the earlier ones. So look in
   // that order.
-  const isWaiting = waitingFor(paths).some(isOurs);
+  const isWaiting = waitingFor(paths).some(isThisSubmission);
   const run = submissionIn(paths);
-  const isCurrent = run !== undefined && isOurs(run);
+  const isCurrent = run !== undefined && isThisSubmission(run);
   if (!isWaiting && !isCurrent) {
     const cause = "its submission was refused or cancelled, or the run was replaced";
     return readJson<RunEnd>(earlierEndPath(paths, jobId)) ?? { state: "died", cause };

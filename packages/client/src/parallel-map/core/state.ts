@@ -224,8 +224,8 @@ export class Queue<T> {
   }
 
   /** Returns the item at the given offset from the front. */
-  at(place: number): T | undefined {
-    return this.#items[this.#head + place];
+  at(position: number): T | undefined {
+    return this.#items[this.#head + position];
   }
 
   /** Removes and returns up to `count` items from the front. */

@@ -450,9 +450,9 @@ function callsPerTask(state: MapState): number {
   const callsIn = (ms: number) => ms / Math.max(typicalMs, Number.MIN_VALUE);
   const slots = slotsFor(state);
   const left = state.waiting.length;
-  const begun = state.finishedAttempts + state.sent;
-  const worthwhile = Math.min(callsIn(minBatchMs), ((begun + left) * minBatchShareMax) / slots);
-  const minBatch = Math.max(worthwhile, (begun * minBatchShare) / slots);
+  const started = state.finishedAttempts + state.sent;
+  const worthwhile = Math.min(callsIn(minBatchMs), ((started + left) * minBatchShareMax) / slots);
+  const minBatch = Math.max(worthwhile, (started * minBatchShare) / slots);
   const bounds = [
     taskCalls,
     callsIn(taskMs),

@@ -24,11 +24,11 @@ async function load(): Promise<typeof import("../index.js")> {
 
 if (role === "supervisor") await (await load()).supervise(run);
 else {
-  const place: CoordinatorOrigin = JSON.parse(words[0] ?? "{}");
+  const origin: CoordinatorOrigin = JSON.parse(words[0] ?? "{}");
   // Claim the run before loading the package, since most claims fail.
   const { claimRun } = await import("./claim-run.js");
   const listJobs = async () => (await load()).listRunJobs(run);
-  const owner = (await claimRun(run, place, listJobs)) ?? process.exit(exitCodes["not-owner"]);
-  await (await load()).coordinate(run, owner, place);
+  const owner = (await claimRun(run, origin, listJobs)) ?? process.exit(exitCodes["not-owner"]);
+  await (await load()).coordinate(run, owner, origin);
 }
 process.exit(0);

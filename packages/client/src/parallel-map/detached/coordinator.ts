@@ -42,8 +42,8 @@ export const listRunJobs = async (run: Request): Promise<readonly RunJob[]> =>
 export const coordinate = (
   run: Request,
   owner: Ownership,
-  place: CoordinatorOrigin,
-): Promise<void> => new RunCoordinator(run, owner, place).coordinate();
+  origin: CoordinatorOrigin,
+): Promise<void> => new RunCoordinator(run, owner, origin).coordinate();
 
 class RunCoordinator {
   readonly #run: Request;
@@ -62,10 +62,10 @@ class RunCoordinator {
   #hasWorker = true;
   #isSupervised = false;
 
-  constructor(run: Request, owner: Ownership, place: CoordinatorOrigin) {
+  constructor(run: Request, owner: Ownership, origin: CoordinatorOrigin) {
     this.#run = run;
     this.#owner = owner;
-    this.#origin = place;
+    this.#origin = origin;
     this.#handle = new FolderHandle(run);
     this.#progress = new ProgressRecord(run, () => this.#exitIfDisplaced());
     this.#before = read(run, "-state") ?? {};
@@ -200,10 +200,10 @@ class RunCoordinator {
    * Exits without ending the run. Workers continue their calls, and the next coordinator adopts them as
    * after a crash.
    */
-  async #exitAndHandOver(why: string): Promise<void> {
+  async #exitAndHandOver(reason: string): Promise<void> {
     if (this.#isHandingOver) return;
     this.#isHandingOver = true;
-    print(`${why}: leaving the run to the next coordinator`);
+    print(`${reason}: leaving the run to the next coordinator`);
     const journalWritten = sleep(2 * recordLimits.manifestBatchMs);
     await Promise.allSettled([this.#progress.flush(), journalWritten]);
     process.exit(exitCodes.left);

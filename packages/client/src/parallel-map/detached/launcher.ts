@@ -146,11 +146,11 @@ class Launcher {
   }
 
   #startCoordinator(cause: StartCause): void {
-    const place: CoordinatorOrigin = {
+    const origin: CoordinatorOrigin = {
       job: { name: this.#job, hasWorker: this.#state.hasWorker },
       cause,
     };
-    const argv = [coordinatorProgram(), this.#run.kept.folder, "process", JSON.stringify(place)];
+    const argv = [coordinatorProgram(), this.#run.kept.folder, "process", JSON.stringify(origin)];
     const log = openLog(logOf(this.#run));
     // The coordinator learns that the worker or this launcher has exited when its stdin closes.
     this.#coordinator = spawn(process.execPath, argv, { stdio: ["pipe", log ?? 2, log ?? 2] });

@@ -74,18 +74,18 @@ type Print = (text: string) => unknown;
  */
 export async function detachRun(
   given: MapDefinition,
-  asked: DetachOnlyOptions,
+  requested: DetachOnlyOptions,
   isResumed: boolean,
 ): Promise<DetachedRun> {
-  assertDetachable(given, asked);
+  assertDetachable(given, requested);
   const withPython = { ...given.options, python: given.options.python ?? true };
   const options = {
     ...given.options,
     python: await interpreterOf({ ...given, options: withPython }),
   };
-  const definition = { ...given, options, only: asked.script?.only };
+  const definition = { ...given, options, only: requested.script?.only };
   const isShown = (text: string) =>
-    options.progress !== false && (asked.script === undefined || text.startsWith("WARNING"));
+    options.progress !== false && (requested.script === undefined || text.startsWith("WARNING"));
   const print: Print = (text) => isShown(text) && standardError.write(`acme: ${text}\n`);
   const folder = await RunSession.open(definition);
   // As in an attached run, `--quiet` does not hide these warnings.
@@ -94,12 +94,12 @@ export async function detachRun(
   }
   let submitted: SubmittedRun;
   try {
-    const { options: own, note } = isResumed
-      ? await withEarlierOptions(folder.paths, asked, options.advice)
-      : { options: asked, note: undefined };
+    const { options: detachOptions, note } = isResumed
+      ? await withEarlierOptions(folder.paths, requested, options.advice)
+      : { options: requested, note: undefined };
     for (const text of [...startLines(definition, folder), ...(note ? [note] : [])]) print(text);
     await folder.checkRestorable();
-    submitted = await submit(definition, folder, own, print);
+    submitted = await submit(definition, folder, detachOptions, print);
   } catch (error) {
     await folder.discard();
     throw error;
@@ -142,9 +142,12 @@ function startLines({ fn, inputs, options, note }: MapDefinition, folder: RunSes
   ];
 }
 
-function assertDetachable({ inputs, options }: MapDefinition, own: DetachOnlyOptions): void {
+function assertDetachable(
+  { inputs, options }: MapDefinition,
+  detachOptions: DetachOnlyOptions,
+): void {
   const { client, signal, onProgress, stopClient, output = "files", resume } = options;
-  const { coordinator = "job", thenCommand = "" } = own;
+  const { coordinator = "job", thenCommand = "" } = detachOptions;
   const problems = [
     [client ?? stopClient, "starts a cluster of its own: give no other"],
     [signal ?? onProgress, "outlives this process: use cancelRun() and describeRun()"],
@@ -154,8 +157,8 @@ function assertDetachable({ inputs, options }: MapDefinition, own: DetachOnlyOpt
     [coordinator !== "job" && coordinator !== "here", 'needs "job" or "here" as its coordinator'],
     [typeof thenCommand !== "string", "needs a string as thenCommand"],
   ] as const;
-  const [, why] = problems.find(([isSo]) => isSo) ?? [];
-  if (why !== undefined) throw new ArgumentError(`a detached run ${why}`);
+  const [, reason] = problems.find(([isSo]) => isSo) ?? [];
+  if (reason !== undefined) throw new ArgumentError(`a detached run ${reason}`);
 }
 
 interface SubmittedRun {
@@ -170,7 +173,7 @@ interface SubmittedRun {
 async function submit(
   definition: MapDefinition,
   folder: RunSession,
-  own: DetachOnlyOptions,
+  detachOptions: DetachOnlyOptions,
   print: Print,
 ): Promise<SubmittedRun> {
   let memoryEstimate: Promise<number | undefined> | undefined;
@@ -198,9 +201,9 @@ async function submit(
         });
   await trial?.close();
   for (const note of clusterNotes(definition.options, trial)) print(note);
-  const run = submissionOf(folder, provider?.name, own);
+  const run = submissionOf(folder, provider?.name, detachOptions);
   const request = {
-    ...requestOf(run, definition, folder, own),
+    ...requestOf(run, definition, folder, detachOptions),
     module: provider?.detaching?.module,
   };
   await mkdir(run.kept.folder, { recursive: true, mode: 0o700 });
@@ -220,7 +223,7 @@ async function submit(
     const facts = { jobs: jobs.length, memoryEstimate: await memoryEstimate };
     await writeJson(requestPath(run.kept.folder), { ...request, ...facts });
     await folder.accept();
-    await storeDetachOptions(folder.paths, own);
+    await storeDetachOptions(folder.paths, detachOptions);
     await reserveDiskSpace(run);
     if (!(await write(run, "", run))) throw new RunDetachedError(run.folder, "waiting");
     await token.release();

@@ -59,17 +59,17 @@ const hasEnded = (run: Request): boolean =>
 
 async function restartCoordinators(run: Request, handle: FolderHandle): Promise<void> {
   for (
-    let place: CoordinatorOrigin = {}, crashes = 0;
+    let origin: CoordinatorOrigin = {}, crashes = 0;
     !hasEnded(run);
     await sleep(detachLimits.pollMs)
   ) {
     const due = pendingOutcome(run);
     if (due !== undefined) return endRun(run, due, { handle });
     const before = await heartbeatOf(run.records);
-    const argv = [coordinatorProgram(), run.kept.folder, "process", JSON.stringify(place)];
+    const argv = [coordinatorProgram(), run.kept.folder, "process", JSON.stringify(origin)];
     const [code, signal] = await once(spawn(process.execPath, argv, { stdio: "inherit" }), "exit");
     if (code === exitCodes["not-owner"]) continue;
-    place = code === exitCodes.left ? {} : { cause: "crashed" };
+    origin = code === exitCodes.left ? {} : { cause: "crashed" };
     if (code === exitCodes.left) continue;
     print(`the coordinator ended with ${signal ?? `exit code ${code}`}`);
     // Count the crashes that happen before a coordinator owns the run, since it cannot record those itself.
@@ -92,9 +92,9 @@ async function superviseJobs(run: Request, jobs: RunJobs, handle: FolderHandle):
   // List the jobs once now, so that they are remembered even if their records are deleted.
   await jobs.list().catch(() => {});
   for (; !orUndefined(() => hasEnded(run)); await sleep(detachLimits.pollMs)) {
-    const sight = await readView(run).catch(() => undefined);
+    const view = await readView(run).catch(() => undefined);
     const out = new SupervisorOutbox();
-    stepSupervisor(state, [...(sight ? [sight] : []), ...events.splice(0)], Date.now(), out);
+    stepSupervisor(state, [...(view ? [view] : []), ...events.splice(0)], Date.now(), out);
     if (out.obstacle !== undefined)
       await writeJson(obstaclePath(run), out.obstacle).catch(() => {});
     if (out.list) {

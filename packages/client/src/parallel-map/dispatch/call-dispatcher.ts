@@ -129,19 +129,19 @@ export class CallDispatcher {
   get warnedText(): string | undefined {
     const { options } = this.#definition;
     const folder = this.#folder;
-    const howToRead = (id: number) =>
+    const readHint = (id: number) =>
       folder === undefined
         ? showWarningsHint(options)
         : warningsLogHint(id, folder.paths.folder, options.advice, folder.nameInFolder);
     const { total, done, failed } = this.#report;
     const calls = Number.isFinite(total) ? total : done + failed;
-    return this.#warned.text(calls, howToRead, options.advice === "python");
+    return this.#warned.text(calls, readHint, options.advice === "python");
   }
 
   /** Returns the arguments of the call with this number, or undefined if the call is not in flight. */
   argumentsOf(taskId: number): ShownArguments | undefined {
-    const ownArgs = this.#callArgs.get(this.#folder?.calls.ids?.indexOf(taskId) ?? taskId);
-    return ownArgs && shownArgumentsOf(this.#definition, ownArgs);
+    const callArgs = this.#callArgs.get(this.#folder?.calls.ids?.indexOf(taskId) ?? taskId);
+    return callArgs && shownArgumentsOf(this.#definition, callArgs);
   }
 
   /** Delivers the results of earlier sessions without running any call. */
@@ -325,8 +325,11 @@ export class CallDispatcher {
 
   #warnOfMissingLanguage(language: string | null): void {
     const worker = language === null ? "worker" : `${language} worker`;
-    const own = spellingFor(this.#definition.options.advice)("python: true", "--python python3");
-    const other = language === "Python" ? `; with ${own} acme's own workers run them` : "";
+    const optionText = spellingFor(this.#definition.options.advice)(
+      "python: true",
+      "--python python3",
+    );
+    const other = language === "Python" ? `; with ${optionText} acme's own workers run them` : "";
     const text = `there is no ${worker} yet: the calls wait for the first one${other}`;
     this.#printer.print(text, "WARNING");
   }
@@ -385,11 +388,11 @@ export class CallDispatcher {
     const indexes: number[] = [];
     const ends: StoredOutcome[] = [];
     const grown: { index: number; attempts: number; size: JobSize }[] = [];
-    for (const ownArgs of calls) {
+    for (const callArgs of calls) {
       const index = this.#nextIndex++;
       if (this.#folder?.skipped.has(index)) continue;
       const value = this.#folder?.done.get(index);
-      this.#callArgs.set(index, ownArgs);
+      this.#callArgs.set(index, callArgs);
       const before = value === undefined ? this.#folder?.earlierFailure(index) : undefined;
       if (value !== undefined) ends.push({ index, payload: { value } });
       else if (before && "error" in before) ends.push({ index, status: "failed", payload: before });
@@ -424,11 +427,11 @@ export class CallDispatcher {
 
   /** Removes and returns the per-call arguments of a finished call. */
   #releaseArgs(index: number): CallArgs | undefined {
-    const ownArgs = this.#callArgs.get(index);
+    const callArgs = this.#callArgs.get(index);
     this.#callArgs.delete(index);
-    if (ownArgs !== undefined)
-      this.#folder?.recordArguments(index, () => allArguments(this.#definition.inputs, ownArgs));
-    return ownArgs;
+    if (callArgs !== undefined)
+      this.#folder?.recordArguments(index, () => allArguments(this.#definition.inputs, callArgs));
+    return callArgs;
   }
 
   #countWarnings(index: number, warned: unknown): void {
@@ -438,9 +441,9 @@ export class CallDispatcher {
   }
 
   #recordFailure({ index, attempts, payload }: Outcome): object {
-    const ownArgs = this.#releaseArgs(index);
+    const callArgs = this.#releaseArgs(index);
     const { error } = payload as FailedCall;
-    const shown = ownArgs ? shownArgumentsOf(this.#definition, ownArgs, error) : { args: [] };
+    const shown = callArgs ? shownArgumentsOf(this.#definition, callArgs, error) : { args: [] };
     const number = this.#folder && otherTaskId(this.#folder.calls, index);
     const failure: MapFailure = {
       index,

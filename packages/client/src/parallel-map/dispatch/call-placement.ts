@@ -45,8 +45,11 @@ export function placeCall(
   const total = first.resources[localResources.memory];
   if (total !== undefined) {
     const memory = Math.min(total, roundUpBytes(memoryBytes));
-    const own = { [localResources.calls]: 1, ...(memory && { [localResources.memory]: memory }) };
-    return { slots, memoryBytes: undefined, resources: { ...resources, ...own } };
+    const localNeeds = {
+      [localResources.calls]: 1,
+      ...(memory && { [localResources.memory]: memory }),
+    };
+    return { slots, memoryBytes: undefined, resources: { ...resources, ...localNeeds } };
   }
   const shares = fitting.map((one) => Math.ceil((memoryBytes / one.memoryBytes) * one.slots));
   const least = Math.min(...fitting.map((one) => one.memoryBytes));
@@ -108,12 +111,12 @@ async function firstShapes({
 }: PlacementContext): Promise<WorkerShape[]> {
   // Submit a dummy task, or an adaptive cluster would never start a worker.
   const probe = client.submit(() => null, [], { key: internalKey(`probe-${task.prefix}`) });
-  const late = setTimeout(onWaiting, dispatchLimits.noWorkersMs);
+  const timer = setTimeout(onWaiting, dispatchLimits.noWorkersMs);
   try {
     await client.waitForWorkers(1, { signal });
     return await shapesOf(client);
   } finally {
-    clearTimeout(late);
+    clearTimeout(timer);
     probe.release();
   }
 }

@@ -72,13 +72,13 @@ export function jobGroups(
   );
   const groups = classes.map(({ request, indexes: members }, at): JobGroup => {
     const indexes = left[at] as number[];
-    const own = {
+    const groupOptions = {
       ...clusterRequestFor(request, indexes.length),
       neededBy: neededBy(requests, members),
     };
     const mostWorkers = nWorkers && Math.max(1, lasting[at] as number);
-    const shared = { ...own, workers: shares[at], mostWorkers, isOneOfSeveral: true };
-    const clusterRequest = classes.length === 1 ? own : shared;
+    const shared = { ...groupOptions, workers: shares[at], mostWorkers, isOneOfSeveral: true };
+    const clusterRequest = classes.length === 1 ? groupOptions : shared;
     if (at > 0) return { suffix: `-size${at + 1}`, clusterRequest, request, indexes };
     return {
       suffix: "",
@@ -102,14 +102,14 @@ function firstShares(
   return coordinator ? calls.map(() => 0) : shareWorkers(options.nWorkers, calls);
 }
 
-/** Returns the options of a cluster for `calls` calls. `own` overrides the map's options. */
+/** Returns the options of a cluster for `calls` calls. `groupOptions` overrides the map's options. */
 export function groupClusterRequest(
   { fn, options, startCondition }: MapDefinition,
-  own: MapDefinition["options"],
+  groupOptions: MapDefinition["options"],
   calls: number,
   estimateMemory: ProvideOptions["estimateMemory"],
 ): ProvideOptions {
-  const wish = clusterRequestOf({ ...options, ...own }, calls, estimateMemory);
+  const wish = clusterRequestOf({ ...options, ...groupOptions }, calls, estimateMemory);
   const { script, ranks } = commandSpec(fn) ?? {};
   return {
     ...wish,

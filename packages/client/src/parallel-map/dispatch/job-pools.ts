@@ -136,10 +136,10 @@ export class JobPools {
     if (definition.coordinator === undefined) return;
     for (const job of jobs.withoutWorkers) {
       const ids = begunCalls(begunCallsFolder(definition.coordinator.kept.folder, job));
-      const begun = batches.filter(({ indexes }) =>
+      const started = batches.filter(({ indexes }) =>
         indexes.some((at) => ids.includes(task.idOf(at))),
       );
-      const keys = begun.map((batch) => keyOf(task, batch));
+      const keys = started.map((batch) => keyOf(task, batch));
       if (keys.length > 0) await jobs.reserve(job, keys);
     }
   }
@@ -152,8 +152,13 @@ export class JobPools {
     const group = this.#groupOf(batch);
     const { memoryBytes, walltimeS: walltime = definition.options.walltime } = batch.size ?? {};
     const memory = memoryBytes && { memPerCall: memoryBytes, memPerWorker: undefined };
-    const own = { ...group.request, ...memory, walltime };
-    const sized = groupClusterRequest(definition, own, batches.length, definition.estimateMemory);
+    const poolRequest = { ...group.request, ...memory, walltime };
+    const sized = groupClusterRequest(
+      definition,
+      poolRequest,
+      batches.length,
+      definition.estimateMemory,
+    );
     // If `nWorkers` is set, the pool starts empty and waits for another pool to release a worker.
     const clusterRequest = { ...sized, workers: nWorkers && 0, isOneOfSeveral: true };
     // Release idle jobs, since the retried calls may be the only work for hours.
@@ -227,9 +232,9 @@ export class JobPools {
 
   /** Resolves only if the cluster gives up before it has had a worker. */
   async #failureOf({ jobs }: Pool, { neededBy }: ProvideOptions): Promise<Error> {
-    const why = await jobs.failedStart;
+    const reason = await jobs.failedStart;
     return new NoClusterError(
-      `no job could be started${neededBy ? ` for ${neededBy}` : ""}: ${why}`,
+      `no job could be started${neededBy ? ` for ${neededBy}` : ""}: ${reason}`,
     );
   }
 

@@ -38,8 +38,8 @@ export function keepJobs(cluster: StartedCluster, request: ProvideOptions): void
 
 /** @internal Cancels the jobs that the last map has kept, if any. */
 export async function endKeptJobs(): Promise<void> {
-  const ending = idleCluster;
+  const cluster = idleCluster;
   idleCluster = undefined;
-  clearTimeout(ending?.timer);
-  await ending?.client.close();
+  clearTimeout(cluster?.timer);
+  await cluster?.client.close();
 }

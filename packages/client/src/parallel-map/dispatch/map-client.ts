@@ -87,25 +87,25 @@ export async function prestartWorkers(
  * Calls `use` with a client, and afterwards closes the client or keeps it, as `stopClient` specifies.
  *
  * @param use - `origin` describes the client for messages, `isOwn` is set if its cluster was started for
- *   the map, and `leave` releases the client early
+ *   the map, and `release` releases the client early
  * @throws NoClusterError, ConnectError if no cluster is available
  */
 export async function withClient<T>(
   options: MapClientOptions,
-  use: (client: Client, from: ClientOrigin, leave: () => Promise<void>) => Promise<T>,
+  use: (client: Client, from: ClientOrigin, release: () => Promise<void>) => Promise<T>,
 ): Promise<T> {
   const { stopClient = "auto" } = options;
   const found = options.client ?? (options.local ? undefined : currentClient());
   const isOwn = found === undefined;
   const { clusterRequest, definition, signal } = options;
   const keepsJobs = isOwn && definition?.options.keepsJobs && !clusterRequest.isOneOfSeveral;
-  const kept = keepsJobs ? await reuseIdleJobs(clusterRequest) : undefined;
+  const reused = keepsJobs ? await reuseIdleJobs(clusterRequest) : undefined;
   const { client, workers, ...from }: OwnedClient = isOwn
-    ? ((kept && { ...kept, isOwn }) ?? (await startOwnedClient(options)))
+    ? ((reused && { ...reused, isOwn }) ?? (await startOwnedClient(options)))
     : { client: found, origin: originOf(options) };
   if (keepsJobs) client.session.cluster?.batchJobs?.keepIdle(clusterRequest, dispatchLimits.warmMs);
   let left: Promise<void> | undefined;
-  const leave = () => {
+  const release = () => {
     left ??= (async () => {
       if (stopClient === true || (isOwn && stopClient === "auto")) await client.close();
       else if (isOwn) setCurrentClient(client.unref());
@@ -113,13 +113,13 @@ export async function withClient<T>(
     return left;
   };
   try {
-    return await use(client, from, leave);
+    return await use(client, from, release);
   } finally {
     const mayStay = stopClient === "auto" && left === undefined && !signal?.aborted;
     if (workers && definition && pickledOf(definition.fn) && mayStay)
       await workers.release(spareFor(definition));
     else if (keepsJobs && mayStay) keepJobs({ client, origin: from.origin }, clusterRequest);
-    else await leave();
+    else await release();
   }
 }
 

@@ -19,8 +19,8 @@ export function submittedScripts(
 ): SubmittedScripts | undefined {
   const { scripts = [], lookedMs = 0 } = record.watched ?? {};
   const makes = [readDeclared(options), commandSpec(fn)?.files].flatMap((one) => one?.makes ?? []);
-  const made = new Set(makes.map((template) => resolve(cwd, template.join(""))));
-  const files = scripts.filter(([path]) => !made.has(path));
+  const outputs = new Set(makes.map((template) => resolve(cwd, template.join(""))));
+  const files = scripts.filter(([path]) => !outputs.has(path));
   return isHere || files.length === 0 ? undefined : { files, cwd, lookedMs, waitMs: waitMs() };
 }
 

@@ -155,10 +155,10 @@ export class FolderNotSharedError extends AcmeError {
   /** Hosts that cannot write to the folder. */
   readonly hosts: readonly string[];
 
-  constructor(path: string, hosts: readonly string[], why: string) {
+  constructor(path: string, hosts: readonly string[], reason: string) {
     super(
       (spell) =>
-        `workers on ${hosts.join(", ")} cannot write results to ${path} (${why}): give an ${spell("outputDir")} ` +
+        `workers on ${hosts.join(", ")} cannot write results to ${path} (${reason}): give an ${spell("outputDir")} ` +
         `on a file system that all nodes share, such as your home folder, or ` +
         `${spell('`output: "memory"`', "--output memory")}.`,
     );

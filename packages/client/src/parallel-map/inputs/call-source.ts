@@ -93,11 +93,11 @@ export class CallSource {
     let bytes = 0;
     while (this.#requestedCount > 0) {
       const next = this.#next();
-      const ownArgs = next instanceof Promise ? await next : next;
-      if (ownArgs === undefined) return onChunk({ ...chunk, isLast: true });
-      const size = this.#sizes.of(ownArgs);
+      const callArgs = next instanceof Promise ? await next : next;
+      if (callArgs === undefined) return onChunk({ ...chunk, isLast: true });
+      const size = this.#sizes.of(callArgs);
       chunk.sizes.push(size);
-      chunk.calls.push(ownArgs);
+      chunk.calls.push(callArgs);
       bytes += size?.newBytes ?? 0;
       const pulled = bytes < inputLimits.lotBytes ? 1 : this.#requestedCount;
       chunk.pulled += pulled;

@@ -35,12 +35,12 @@ export function snapshotInputs(fn: AnyFunction, inputs: Inputs): Inputs {
   const isOpen = ({ values }: Column) => Array.isArray(values) && values.some(isChangeable);
   const open = inputs.columns.map((column) => (isOpen(column) ? column.values : undefined));
   const captured = pythonInfoOf(fn) === undefined ? fn : undefined;
-  const taken = snapshot.take({ open, shared: inputs.shared, captured });
+  const copied = snapshot.take({ open, shared: inputs.shared, captured });
   const columns = inputs.columns.map((column, at) => {
-    const values = taken.open[at];
+    const values = copied.open[at];
     return values === undefined ? column : { ...column, values, isOwn: values !== column.values };
   });
-  return makeInputs({ ...inputs, columns, shared: taken.shared, snapshot });
+  return makeInputs({ ...inputs, columns, shared: copied.shared, snapshot });
 }
 
 /**
@@ -162,17 +162,17 @@ class InputReader {
 
   #readFields(name: string, options: Record<string, unknown>): ArgumentSource {
     const rest: Record<string, unknown> = {};
-    const own: [string, number][] = [];
+    const perCall: [string, number][] = [];
     for (const [field, value] of Object.entries(options)) {
       if (value instanceof Each) {
-        own.push([field, this.#spread(`${name}.${field}`, value)]);
+        perCall.push([field, this.#spread(`${name}.${field}`, value)]);
       } else {
         rest[field] = value instanceof Shared ? value.value : value;
       }
     }
     const others = Object.keys(rest);
     if (others.length > 0) this.#notes.push(`${name}.{${others.join(", ")}}: same for all calls`);
-    return { from: "fields", at: this.#shared.push(rest) - 1, own };
+    return { from: "fields", at: this.#shared.push(rest) - 1, own: perCall };
   }
 
   #spread(name: string, { values, lazy }: Omit<Column, "name">): number {

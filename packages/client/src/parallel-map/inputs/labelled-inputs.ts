@@ -14,18 +14,22 @@ export function labelledInputs(count: number, given: readonly MappedArgument[]):
   const columns: Column[] = [];
   const shared: unknown[] = [];
   const sharedByName: [string, unknown][] = [];
-  const own: [string, number][] = [];
+  const perCall: [string, number][] = [];
   const isShown = ({ labels, references }: MappedArgument) => labels.length >= references.length;
   const sources = given.flatMap((argument): ArgumentSource[] => {
     const { name, isShared, labels, references } = argument;
     if (isShared) sharedByName.push([name, references[0]]);
     else if (references.length >= labels.length)
-      own.push([name, columns.push({ name, values: references }) - 1]);
+      perCall.push([name, columns.push({ name, values: references }) - 1]);
     if (!isShown(argument)) return [];
     if (isShared) return [{ from: "shared", at: shared.push(labelOf(labels[0])) - 1 }];
     return [{ from: "own", at: columns.push({ name, values: labels.map(labelOf) }) - 1 }];
   });
-  sources.push({ from: "fields", at: shared.push(Object.fromEntries(sharedByName)) - 1, own });
+  sources.push({
+    from: "fields",
+    at: shared.push(Object.fromEntries(sharedByName)) - 1,
+    own: perCall,
+  });
   const notes = given.filter(isShown).map(({ name, isShared, labels, references }) => {
     if (references.length < labels.length) return `${name}: only in the table`;
     return `${name}: ${isShared ? "same for all calls" : `one per call (${count})`}`;

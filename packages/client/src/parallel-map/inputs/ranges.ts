@@ -26,10 +26,10 @@ export function range(start: number, stop?: number, step = 1): number[] {
 }
 
 /** Builds the array with a loop, since `Array.from` takes minutes for tens of millions of entries. */
-function numbers(who: string, length: number, numberAt: (i: number) => number): number[] {
+function numbers(caller: string, length: number, numberAt: (i: number) => number): number[] {
   if (length > inputLimits.rangeLength) {
     throw new ArgumentError(
-      `${who}() would make ${length} numbers, more than ${inputLimits.rangeLength}: give a generator ` +
+      `${caller}() would make ${length} numbers, more than ${inputLimits.rangeLength}: give a generator ` +
         "that makes them one by one to each()",
     );
   }

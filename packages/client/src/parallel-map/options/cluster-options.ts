@@ -147,11 +147,11 @@ export function clusterNotes(
   found?: string,
 ): string[] {
   const spell = spellingFor(options.advice);
-  const ignored = (names: readonly string[], why: string) => {
+  const ignored = (names: readonly string[], reason: string) => {
     const given = names
       .filter((name) => Reflect.get(options, name) !== undefined)
       .map((name) => spell(name));
-    return given.length === 0 ? [] : [`ignored, since ${why}: ${given.join(", ")}`];
+    return given.length === 0 ? [] : [`ignored, since ${reason}: ${given.join(", ")}`];
   };
   if (found !== undefined) return ignored(ownedClusterOptions, `${found} has its workers already`);
   const notes = cluster instanceof LocalCluster ? ignored(ofJobs, "there are no batch jobs") : [];

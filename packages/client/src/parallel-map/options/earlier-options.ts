@@ -64,9 +64,9 @@ export interface ResumeContext {
  * Returns the earlier options that still apply. Drops the job submission options if the run will use an
  * allocation, and `allocation` otherwise.
  */
-function suitable(earlier: SpecifiedOptions, given: SpecifiedOptions, place: ResumeContext) {
+function suitable(earlier: SpecifiedOptions, given: SpecifiedOptions, context: ResumeContext) {
   const describesJobs = ofSubmission.some((name) => given[name] !== undefined);
-  const staysInside = earlier.allocation === true && place.inAllocation && !describesJobs;
+  const staysInside = earlier.allocation === true && context.inAllocation && !describesJobs;
   return without(earlier, (given.allocation ?? staysInside) ? ofSubmission : ["allocation"]);
 }
 
@@ -79,12 +79,12 @@ function suitable(earlier: SpecifiedOptions, given: SpecifiedOptions, place: Res
 export function resumedOptions(
   recorded: ComputeMapOptions,
   given: SpecifiedOptions,
-  place: ResumeContext = { inAllocation: Boolean(process.env.SLURM_JOB_ID) },
+  context: ResumeContext = { inAllocation: Boolean(process.env.SLURM_JOB_ID) },
   requests?: CallRequests,
 ): { readonly options: SpecifiedOptions; readonly note: string | undefined } {
   const earlier = override(recorded, { ...requests } as unknown as SpecifiedOptions);
   const hasCluster = !given.local && (given.client ?? currentClient()) !== undefined;
-  const base = hasCluster ? without(earlier, ofCluster) : suitable(earlier, given, place);
+  const base = hasCluster ? without(earlier, ofCluster) : suitable(earlier, given, context);
   const options = override(base, given);
   const names = storedOptionNames.filter(
     (name) => given[name] === undefined && options[name] !== undefined,

@@ -91,9 +91,9 @@ function valuesOf(name: PerCallName, fn: OfArguments, inputs: Inputs): CallValue
     try {
       return fn(...callArguments(inputs, index));
     } catch (cause) {
-      const why = cause instanceof Error ? cause.message : inspect(cause);
+      const reason = cause instanceof Error ? cause.message : inspect(cause);
       throw new ArgumentError(
-        `the function given as ${name} threw for call ${index} (${why}): it gets the arguments of each ` +
+        `the function given as ${name} threw for call ${index} (${reason}): it gets the arguments of each ` +
           `call, and must return ${checkOfValues(name).expected}`,
         { cause },
       );

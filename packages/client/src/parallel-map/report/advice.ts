@@ -83,8 +83,8 @@ export function showWarningsHint(options: {
   readonly progress?: boolean | undefined;
   readonly advice?: Frontend;
 }): string {
-  const why = "this map keeps no logs: to read the warnings, run it with";
-  if (options.advice === "shell") return `${why} --output files`;
+  const reason = "this map keeps no logs: to read the warnings, run it with";
+  if (options.advice === "shell") return `${reason} --output files`;
   const turnedOn = (name: string) =>
     options.advice === "python" ? `${name}=True` : `${name}: true`;
   const lacking = [
@@ -92,7 +92,7 @@ export function showWarningsHint(options: {
     ...(options.progress === false ? [turnedOn("progress")] : []),
   ];
   if (lacking.length === 0) return "the warnings are in the output of the calls, above";
-  return `${why} ${lacking.join(" and ")}`;
+  return `${reason} ${lacking.join(" and ")}`;
 }
 
 /** Returns instructions for checking, awaiting and cancelling a detached run. `name` is as for {@link resumeHint}. */
@@ -132,12 +132,12 @@ const linkReasons: Readonly<Record<LinkReason, string>> = {
  *
  * @param lacksView - true if the stacked array requested with `resultShape` could not be created
  */
-export function linksText(paths: RunPaths, why: LinkReason, lacksView = false): string {
+export function linksText(paths: RunPaths, reason: LinkReason, lacksView = false): string {
   const view =
     `. Read comp_<i>/result_0: an array result_0 over texts, or over more than ${storageLimits.viewFiles} ` +
     "files, needs a copy, as a view would silently show NaN once a reader cannot open more files";
   return (
-    `${paths.container} holds only links, ${linkReasons[why]}: keep ${paths.payloadName}/ beside it, or ` +
+    `${paths.container} holds only links, ${linkReasons[reason]}: keep ${paths.payloadName}/ beside it, or ` +
     `copy the results in with ${commandText("acme")} results ${asTyped(paths.folder)} --consolidate` +
     (lacksView ? view : "")
   );
@@ -164,11 +164,11 @@ export function storedFunctionText(fn: (...args: never[]) => unknown, frontend?:
 
 /** Warns that results are reused although their inputs could not be fully compared. */
 export function uncomparedText(results: number, frontend?: Frontend): string {
-  const place = spellingFor(frontend)("outputDir");
+  const optionName = spellingFor(frontend)("outputDir");
   return (
     `using ${counted(results, "result")} of an earlier run again; inputs that are read only once ` +
     "are compared as far as they were recorded, and their files not at all: " +
-    `if those have changed, give another ${place}`
+    `if those have changed, give another ${optionName}`
   );
 }
 
@@ -193,15 +193,18 @@ export function adaptErrorToFrontend<T>(error: T, frontend: Frontend): T {
     pythonMessage,
     stack,
   }: Partial<AcmeError> = Object(error);
-  const own = {
+  const frontendMessage = {
     program: undefined,
     shell: shellMessage,
     sbatch: sbatchMessage,
     python: pythonMessage,
   }[frontend ?? "program"];
-  if (own === undefined) return error;
+  if (frontendMessage === undefined) return error;
   // Update the stack too, or the old message would be printed below the new one.
-  const fields = { message: own, stack: stack?.replace(message, () => own) };
+  const fields = {
+    message: frontendMessage,
+    stack: stack?.replace(message, () => frontendMessage),
+  };
   return Object.assign(error as T & object, fields);
 }
 
@@ -211,13 +214,13 @@ export function summaryText(
   { done, resumed, failed }: Readonly<Record<"done" | "resumed" | "failed", number>>,
   path: string,
 ): string {
-  const where = shortPath(path);
+  const location = shortPath(path);
   if (resumed > 0 && done === resumed && failed === 0) {
     const all = done === 1 ? "the result already exists" : `all ${done} results already exist`;
-    return `${all} in ${where}`;
+    return `${all} in ${location}`;
   }
   const computed = `computed ${counted(done - resumed, "call")} of ${name}`;
-  return `${computed}${keptText(resumed)}; results are in ${where}`;
+  return `${computed}${keptText(resumed)}; results are in ${location}`;
 }
 
 export const keptText = (results: number): string =>

@@ -26,8 +26,11 @@ export class CallUsages extends UsageColumns {
     const peaks = Float64Array.from(this.peakBytes.filter((bytes) => bytes > 0)).sort();
     const most = peaks.at(-1);
     const { memoryBytes: requested, slots: cpus = 1 } = taskResources(options);
-    const isAsked = this.#inJobs || requested !== undefined || cpus > 1;
-    if (most === undefined || !(isAsked || this.ms.some((ms) => ms >= messageLimits.advisedMs)))
+    const wasRequested = this.#inJobs || requested !== undefined || cpus > 1;
+    if (
+      most === undefined ||
+      !(wasRequested || this.ms.some((ms) => ms >= messageLimits.advisedMs))
+    )
       return;
     const spell = spellingFor(options.advice);
     const next = this.#nextBytes(most, requested);

@@ -34,9 +34,10 @@ export interface FailedRun {
 /** Formats a summary, one full example for each of the first few kinds of failure, and the next steps. */
 export function failureText({ name, count, failures, failedIndexes, ...run }: FailedRun): string {
   const { done, resultsContainer, resumeHint, isPython } = run;
-  const where = resultsContainer === undefined ? "" : `; container: ${resultsContainer}`;
+  const locationText = resultsContainer === undefined ? "" : `; container: ${resultsContainer}`;
   const others = done + failedIndexes.length === count ? "the other " : "";
-  const kept = done === 0 ? "" : ` (${others}${done} ${done === 1 ? "is" : "are"} done${where})`;
+  const kept =
+    done === 0 ? "" : ` (${others}${done} ${done === 1 ? "is" : "are"} done${locationText})`;
   const first = groupByKind(failures).map(([kind, group]) => {
     return { group, count: run.failuresOfKind?.get(kind) ?? group.length };
   });
@@ -44,8 +45,8 @@ export function failureText({ name, count, failures, failedIndexes, ...run }: Fa
     ({ group, count }) => describe(name, group[0], isPython) + timesText(group, count, isPython),
   );
   const more = failedIndexes.length - first.reduce((sum, { count }) => sum + count, 0);
-  const place = run.failuresFile ?? "failures and failedIndexes";
-  const rest = more > 0 ? [`… and ${more} more: see ${place}`] : [];
+  const location = run.failuresFile ?? "failures and failedIndexes";
+  const rest = more > 0 ? [`… and ${more} more: see ${location}`] : [];
   const head = `${failedIndexes.length} of ${counted(count, "call")} of ${name} failed${kept}`;
   const example = first[0]?.group[0];
   const debug = example && run.debugHint?.(example);
@@ -120,8 +121,8 @@ function describe(name: string, failure: MapFailure, isPython?: boolean): string
   const { error, attempts, worker, host, jobId, logTail } = failure;
   const tries = attempts > 1 ? `${attempts} attempts` : "";
   const job = jobId === "" ? "" : `job ${jobId}`;
-  const place = worker === "" ? "" : `on ${host}`;
-  const facts = [tries, place, job].filter((detail) => detail !== "").join(", ");
+  const location = worker === "" ? "" : `on ${host}`;
+  const facts = [tries, location, job].filter((detail) => detail !== "").join(", ");
   const log = logTail === "" ? "" : `\n  last output:\n${indent(indent(logTail.trimEnd()))}`;
   const head = `${callName(failure, isPython)}, ${callText(name, failure)}${facts === "" ? "" : ` ${facts}`}:`;
   return `${head}\n${indent(stackText(error))}${log}`;
@@ -138,8 +139,10 @@ export function stackText(error: Error, maxLines: number = messageLimits.stackLi
   if (isAcmeError(error) || /^(?:COMMAND_|PYTHON_CRASHED)/.test(String(code))) return head;
   const lines = (stack.includes(error.message) ? stack : `${head}\n${stack}`).split("\n");
   // The frames that called the function are the same for every call and do not help its author.
-  const ours = lines.findIndex((line) => ourFrame.test(line));
-  return lines.slice(0, Math.min(ours < 0 ? lines.length : ours, maxLines)).join("\n");
+  const firstInternalFrame = lines.findIndex((line) => ourFrame.test(line));
+  return lines
+    .slice(0, Math.min(firstInternalFrame < 0 ? lines.length : firstInternalFrame, maxLines))
+    .join("\n");
 }
 
 const ourFunctions =

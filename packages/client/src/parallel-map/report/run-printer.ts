@@ -124,8 +124,8 @@ export class RunPrinter {
         return bytes;
       } catch (error) {
         // This is only a warning, since the function may need something that exists only on compute nodes.
-        const [why] = (error instanceof Error ? error.message : String(error)).split("\n");
-        this.print(`calls cannot be tried here (${why})`, "WARNING");
+        const [reason] = (error instanceof Error ? error.message : String(error)).split("\n");
+        this.print(`calls cannot be tried here (${reason})`, "WARNING");
         return undefined;
       }
     };

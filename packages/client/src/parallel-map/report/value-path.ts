@@ -20,19 +20,19 @@ function describePath(path: readonly string[], fn: AnyFunction, inputs: Inputs):
   // The user's function is bound into the task as the `fn` field of its first argument.
   if (first === "bound argument 0" && second === ".fn") return path.slice(2);
   const shared = (at: string) => {
-    const place = inputs.layout.arguments.findIndex((source) => {
+    const position = inputs.layout.arguments.findIndex((source) => {
       return source.from !== "own" && source.at === Number(at);
     });
-    return argumentName(fn, place);
+    return argumentName(fn, position);
   };
-  const own = (at: number) => inputs.columns[at]?.name ?? `argument ${at + 1}`;
+  const columnName = (at: number) => inputs.columns[at]?.name ?? `argument ${at + 1}`;
   const words = first
     .replace(/^argument ([1-9]\d*)$/, (_, at: string) => shared(String(Number(at) - 1)))
     .replace(/^\.shared\[(\d+)\]/, (_, at: string) => shared(at))
-    .replace(/^\.columns\[(\d+)\]/, (_, at: string) => own(Number(at)))
+    .replace(/^\.columns\[(\d+)\]/, (_, at: string) => columnName(Number(at)))
     .replace(
       /^\[0\]\.rows\[\d+\]\[(\d+)\]/,
-      (_, at: string) => `an entry of ${own(Number(at) - 1)}`,
+      (_, at: string) => `an entry of ${columnName(Number(at) - 1)}`,
     )
     .replace(/^\.values\[\d+\]/, "what it returned");
   return words === first ? path : [words, ...path.slice(1)];

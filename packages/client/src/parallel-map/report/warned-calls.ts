@@ -43,9 +43,9 @@ export class WarnedCalls {
   /**
    * Returns a line such as `3 of 40 calls warned: UserWarning (calls 0, 4, 7); …`, or undefined if no call warned.
    *
-   * @param howToRead - says where the warnings of the call with the given number can be read
+   * @param readHint - says where the warnings of the call with the given number can be read
    */
-  text(total: number, howToRead: (id: number) => string, isPython = false): string | undefined {
+  text(total: number, readHint: (id: number) => string, isPython = false): string | undefined {
     const all = [...this.#categories].sort(
       ([a, x], [b, y]) => y.count - x.count || (a < b ? -1 : 1),
     );
@@ -56,7 +56,7 @@ export class WarnedCalls {
       .map(([name, { first, count }]) => `${name} (${callsText(first, count, isPython)})`);
     if (all.length > shown.length) shown.push(`and ${all.length - shown.length} more`);
     const head = `${this.#count} of ${counted(total, "call")} warned`;
-    return `${head}: ${shown.join(", ")}; ${howToRead(example.taskId ?? example.index)}`;
+    return `${head}: ${shown.join(", ")}; ${readHint(example.taskId ?? example.index)}`;
   }
 }
 

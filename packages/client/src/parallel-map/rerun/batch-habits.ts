@@ -139,10 +139,10 @@ function indexWarning({ name, variable }: Use, isProgram: boolean, frontend: Fro
 }
 
 function jobWarning({ name, variable }: Use, isProgram: boolean): string {
-  const own = isProgram ? "pass {taskId} to the program and add it" : "add the call's input";
+  const hint = isProgram ? "pass {taskId} to the program and add it" : "add the call's input";
   return (
     `${name} reads ${variable}, but calls share jobs, also at the same time: if it names a file or a ` +
-    `scratch folder, ${own} to that name`
+    `scratch folder, ${hint} to that name`
   );
 }
 

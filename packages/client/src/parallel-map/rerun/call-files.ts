@@ -68,8 +68,11 @@ export function callFilesOf(
     const { values = spec ? [] : row, folder = cwd, log } = line ?? {};
     const patterns = (kind: "needs" | "makes") => {
       try {
-        const own = line && spec?.files ? fillPatterns(spec.files[kind], { ...call, folder }) : [];
-        return declared === undefined ? own : [...own, ...fillPatterns(declared[kind], call)];
+        const programPatterns =
+          line && spec?.files ? fillPatterns(spec.files[kind], { ...call, folder }) : [];
+        return declared === undefined
+          ? programPatterns
+          : [...programPatterns, ...fillPatterns(declared[kind], call)];
       } catch (cause) {
         if (!(cause instanceof CommandInputError)) throw cause;
         throw new ArgumentError(`${kind}, call ${taskId}: ${cause.message}`, { cause });

@@ -74,10 +74,10 @@ export async function compareInputs(
   const before = run.inputs.stored ? await restoreInputs(storedRun) : undefined;
   const earlierKeys = before === undefined ? calls.keys : await callKeys(before);
   if (earlierKeys === undefined || inputs.isLazy) {
-    const why = "calls cannot be matched where inputs are not stored or come from a generator";
+    const reason = "calls cannot be matched where inputs are not stored or come from a generator";
     throw new InputsChangedError(
       paths.folder,
-      `${isOtherCount ? counts : "their checksum differs"}; ${why}`,
+      `${isOtherCount ? counts : "their checksum differs"}; ${reason}`,
     );
   }
   const movedKeys = before && move && (await callKeys(await restoreInputs(storedRun, { move })));

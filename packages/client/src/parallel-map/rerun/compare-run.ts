@@ -108,7 +108,7 @@ export async function compareRun(given: ComparisonInput): Promise<Comparison> {
   const isDecided = updates || acceptNewCode;
   const ofRun = { storedRun, pickled, cwd: map.cwd, record, survey: files.survey, isDecided };
   const code = await compareCode({ code: given.code, files: ofCode, ...ofRun });
-  const asked: DesiredState = {
+  const requested: DesiredState = {
     ...files.ofMap,
     count: map.inputs.isLazy ? 0 : map.inputs.count,
     calls,
@@ -129,7 +129,7 @@ export async function compareRun(given: ComparisonInput): Promise<Comparison> {
     hasNoFileTable: record.isFirst,
   };
   const planWith = (other: Partial<DesiredState>) =>
-    plan({ ...stored, results }, { ...asked, ...other });
+    plan({ ...stored, results }, { ...requested, ...other });
   const planned = planWith({});
   return {
     plan: planned,
@@ -141,8 +141,8 @@ export async function compareRun(given: ComparisonInput): Promise<Comparison> {
     lookedMs,
     results,
     refusal: updates ? undefined : refusalOf(given, { calls, code, plan: planned }, planWith),
-    planWithout: (lists) => planWith({ groupsAt: withoutLists(asked.groupsAt, lists) }),
-    planFor: (checked) => plan({ ...stored, results: newestOf(checked) }, asked),
+    planWithout: (lists) => planWith({ groupsAt: withoutLists(requested.groupsAt, lists) }),
+    planFor: (checked) => plan({ ...stored, results: newestOf(checked) }, requested),
   };
 }
 
@@ -165,11 +165,11 @@ function callsToRedo({ map, redoesAll }: ComparisonInput, calls: InputsCompariso
   const unknown = [...new Set(redo)].filter((id) => !all.has(id));
   if (unknown.length === 0) return redoesAll ? all : new Set(redo);
   const at = arrayIndicesOf(map)?.indexOf(unknown[0] as number) ?? -1;
-  const meant =
+  const hint =
     at < 0
       ? ""
       : `: --redo takes call numbers, and index ${unknown[0]} is call ${taskIdAt(calls, at)}`;
-  throw new ArgumentError(`there is no call ${firstOf(unknown, ", ")} to compute again${meant}`);
+  throw new ArgumentError(`there is no call ${firstOf(unknown, ", ")} to compute again${hint}`);
 }
 
 /** Returns the error that blocks a plain resume, if any. Changed code is allowed if there are no valid results. */

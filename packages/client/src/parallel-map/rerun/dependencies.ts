@@ -62,14 +62,14 @@ const isRewritten = (before: FileVersion, now: FileVersion): boolean =>
 
 /** Returns the files and folders that a shell would list, except run folders. */
 function globMatches(folder: string, pattern: string): string[] {
-  const how = {
+  const globOptions = {
     cwd: folder,
     onlyFiles: false,
     onlyDirectories: pattern.endsWith("/"),
     expandDirectories: false,
   };
   return tinyglobby()
-    .globSync(pattern, how)
+    .globSync(pattern, globOptions)
     .filter((name) => !(name.endsWith("/") && statOf(join(folder, name, ".acme"))));
 }
 
@@ -129,9 +129,9 @@ export class Dependencies {
       const id = taskIdAt(calls, at);
       const call = filesAt(at, id);
       const needs = call.needs.map((pattern) => this.#neededGroup(pattern, needed.of(pattern, id)));
-      const own = [...needs, ...this.#namedGroups(call)];
-      if (own.length > 0) this.#perCall.set(at, own);
-      for (const group of own) this.uses.set(group, (this.uses.get(group) ?? 0) + 1);
+      const callGroups = [...needs, ...this.#namedGroups(call)];
+      if (callGroups.length > 0) this.#perCall.set(at, callGroups);
+      for (const group of callGroups) this.uses.set(group, (this.uses.get(group) ?? 0) + 1);
       if (call.makes.length > 0) this.products.set(at, call.makes);
       // File access is synchronous, so yield regularly to let Ctrl-C be handled.
       if (at % rerunLimits.filesPerTurn === 0) await nextTurn();
@@ -140,8 +140,8 @@ export class Dependencies {
   }
 
   readonly groupsAt = (at: number): readonly FileGroup[] => {
-    const own = this.#perCall.get(at);
-    return own === undefined ? this.#shared : [...own, ...this.#shared];
+    const callGroups = this.#perCall.get(at);
+    return callGroups === undefined ? this.#shared : [...callGroups, ...this.#shared];
   };
 
   /** Merges individual files into one group, which is compared once for all calls. */

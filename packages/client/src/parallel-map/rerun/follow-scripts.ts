@@ -120,7 +120,7 @@ export class ScriptFollower {
     const language = mention.language ?? scope.language;
     const endings = ["", ...(languages[language].endings ?? [])];
     const path = this.#pathsOf(mention.name, scope)
-      .flatMap((one) => endings.map((ending) => one + ending))
+      .flatMap((one) => endings.map((extension) => one + extension))
       .find(isFile);
     if (path === undefined || !this.#isBelowLimit || isInstalled(path, this.#cwd)) return;
     // Skip compiled programs, which the script may build itself, and JSON files, which are data.

@@ -42,8 +42,8 @@ export function mentionedFiles(
   const written = new Set<string>();
   for (const script of scripts) {
     const { words, outputs, entered } = readWords(script, variables);
-    const own = entered.map((name) => resolve(cwd, name)).filter(isFolder);
-    const places = [...new Set([...folders, ...own])];
+    const enteredFolders = entered.map((name) => resolve(cwd, name)).filter(isFolder);
+    const places = [...new Set([...folders, ...enteredFolders])];
     for (const path of lookup.filesOf(outputs, places)) written.add(path);
     for (const path of lookup.filesOf(words, [...places, dirname(script.path)])) found.add(path);
   }

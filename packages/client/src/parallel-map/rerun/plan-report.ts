@@ -147,13 +147,13 @@ function watchedBy(map: MapInFolder, { codeFiles, files }: Comparison): string[]
   const spec = commandSpec(map.fn);
   const isObservedProgram = spec !== undefined && (opened > 0 || !unobservableReason(map.options));
   const ownCode = spec === undefined || spec.script ? "code" : "the command line";
-  const some = (count: number, what: string) => (count === 0 ? [] : [counted(count, what)]);
+  const countIfAny = (count: number, what: string) => (count === 0 ? [] : [counted(count, what)]);
   return [
     "arguments",
     ofCode === 0 ? ownCode : `code with ${counted(ofCode, "file")}`,
-    ...some(filesOf("named"), "input file"),
-    ...some(groups.filter(({ kind }) => kind === "folder").length, "input folder"),
-    ...some(filesOf("needed"), "needed file"),
+    ...countIfAny(filesOf("named"), "input file"),
+    ...countIfAny(groups.filter(({ kind }) => kind === "folder").length, "input folder"),
+    ...countIfAny(filesOf("needed"), "needed file"),
     ...(isObservedPython(map) ? [`files that Python opens (${opened} so far)`] : []),
     ...(isObservedProgram ? [`files that the program opens (${opened} so far)`] : []),
   ];

@@ -35,14 +35,15 @@ export function pythonCodeFiles(target: PythonTarget): Record<"scripts" | "modul
  * Dask's workers.
  */
 function neighboursByText(target: PythonTarget): UsersModule[] {
-  const own = sourceFile(target);
+  const mainFile = sourceFile(target);
   const searched = ["", ...(process.env.PYTHONPATH ?? "").split(delimiter)].map((one) =>
     resolve(one),
   );
-  const folders = own === undefined ? searched : [dirname(own), ...searched];
-  const files = target.type === "module" ? moduleFiles(target.module, folders) : [own ?? []].flat();
+  const folders = mainFile === undefined ? searched : [dirname(mainFile), ...searched];
+  const files =
+    target.type === "module" ? moduleFiles(target.module, folders) : [mainFile ?? []].flat();
   const follower = new ScriptFollower(process.cwd(), folders, ({ action }) => action === "imports");
-  const others = [...follower.follow(files).found].filter((path) => path !== own);
+  const others = [...follower.follow(files).found].filter((path) => path !== mainFile);
   return others.map((path) => ({ path, isNeighbour: true }));
 }
 

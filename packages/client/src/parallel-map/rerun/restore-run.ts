@@ -55,10 +55,10 @@ export interface RestoredMap {
 
 async function storedFunction(
   storedRun: StoredRun,
-  how: Parameters<typeof restoreFunction>[1],
+  options: Parameters<typeof restoreFunction>[1],
 ): Promise<RestoredMap["fn"]> {
   const { run, paths } = storedRun;
-  const fn = await restoreFunction(storedRun, how).catch((error: unknown) => {
+  const fn = await restoreFunction(storedRun, options).catch((error: unknown) => {
     if (error instanceof FunctionShipError) throw error;
     throw new NoRunError(paths.folder, "its function cannot be read", error);
   });
@@ -131,9 +131,9 @@ export async function workingFolderOf(dir: string, which: WhichRun = {}): Promis
  */
 export async function restoreInputs(
   storedRun: StoredRun,
-  how: InputsReading = {},
+  options: InputsReading = {},
 ): Promise<Inputs> {
-  const { columns, ...rest } = await readInputs(storedRun, { ...how, from: import.meta.url });
+  const { columns, ...rest } = await readInputs(storedRun, { ...options, from: import.meta.url });
   const named = columns.map(({ values }, at) => ({ name: `argument ${at + 1}`, values }));
   return makeInputs({ ...rest, columns: named });
 }

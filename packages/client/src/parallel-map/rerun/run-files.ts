@@ -149,9 +149,9 @@ function lostOutputs(
   for (let at = 0; map.options.resume?.needsOutputs && at < map.inputs.count; at++) {
     const id = taskIdAt(calls, at);
     const { files = [] } = observations.of(id, results.get(id)?.revision ?? -1) ?? {};
-    const own = files.filter((path) => !observations.commonOutputs.has(path));
-    const first = own.find((path) => !isIgnored(path));
-    if (first === undefined || own.some(existsNow)) continue;
+    const callFiles = files.filter((path) => !observations.commonOutputs.has(path));
+    const first = callFiles.find((path) => !isIgnored(path));
+    if (first === undefined || callFiles.some(existsNow)) continue;
     lost.set(at, `${displayPath(first, map.cwd)} is missing`);
   }
   return lost;
@@ -207,10 +207,12 @@ function productsOfReturning(
     const id = taskIdAt(calls, at);
     const result = calls.returned.has(id) ? results.get(id) : undefined;
     if (result === undefined) continue;
-    const made = (dependencies.products.get(at) ?? []).flatMap((pattern) => filesOf(pattern) ?? []);
-    products.set(at, made);
+    const outputs = (dependencies.products.get(at) ?? []).flatMap(
+      (pattern) => filesOf(pattern) ?? [],
+    );
+    products.set(at, outputs);
     const written = observations.of(id, result.revision)?.outputs ?? [];
-    for (const path of [...made, ...written]) survey.lookAt(path);
+    for (const path of [...outputs, ...written]) survey.lookAt(path);
   }
   return products;
 }

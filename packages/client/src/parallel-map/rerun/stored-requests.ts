@@ -45,8 +45,8 @@ export function storedRequests(storedRun: StoredRun): CallRequests | undefined {
     const stored: StoredRequests = JSON.parse(readFileSync(pathOf(storedRun), "utf8"));
     return stored.inputs === storedRun.run.inputs.sha256 ? stored.requests : undefined;
   } catch (cause) {
-    const why = "the resources of its calls cannot be read; run the map's own command again";
-    throw new NoRunError(pathOf(storedRun), why, cause);
+    const reason = "the resources of its calls cannot be read; run the map's own command again";
+    throw new NoRunError(pathOf(storedRun), reason, cause);
   }
 }
 

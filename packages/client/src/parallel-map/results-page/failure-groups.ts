@@ -23,9 +23,9 @@ export function rowsByCause(table: PageTable): number[][] {
  * Removes call-specific details from an error. Keeps the first line and the last, where programs usually
  * state the problem.
  */
-function causeOf(error: string, own: readonly (Cell | undefined)[]): string {
+function causeOf(error: string, failedValues: readonly (Cell | undefined)[]): string {
   let text = error;
-  for (const value of own) {
+  for (const value of failedValues) {
     if (typeof value !== "string" || numberIn(value) !== undefined || value === "") continue;
     const pattern = value.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&");
     text = text.replace(new RegExp(`(?<![a-zA-Z0-9])${pattern}(?![a-zA-Z0-9])`, "g"), "#");
@@ -102,19 +102,20 @@ function conditionOf(
   rows: readonly number[],
   ended: readonly number[],
 ): Condition | undefined {
-  const own = new Set(rows.map((row) => values[row]));
+  const failedValues = new Set(rows.map((row) => values[row]));
   const listed = {
-    text: `${name} = ${[...own].slice(0, reportLimits.commonValues).map(inputText).join(" or ")}`,
-    matches: (row: number) => own.has(values[row]),
-    fittedParameters: own.size,
-    isOneValue: own.size === 1,
+    text: `${name} = ${[...failedValues].slice(0, reportLimits.commonValues).map(inputText).join(" or ")}`,
+    matches: (row: number) => failedValues.has(values[row]),
+    fittedParameters: failedValues.size,
+    isOneValue: failedValues.size === 1,
   };
-  if (own.size === 1) return listed;
+  if (failedValues.size === 1) return listed;
   const numberAt = (row: number) => numberIn(values[row]) ?? Number.NaN;
   const [least, most] = rangeOf(rows.map(numberAt));
   const inRange = (row: number) => numberAt(row) >= least && numberAt(row) <= most;
   const hasGaps = !(least < most) || ended.some((row) => inRange(row) && !listed.matches(row));
-  if (hasGaps && own.size <= reportLimits.commonValues && own.size < rows.length) return listed;
+  if (hasGaps && failedValues.size <= reportLimits.commonValues && failedValues.size < rows.length)
+    return listed;
   if (!(least < most)) return undefined;
   const [lowest, highest] = rangeOf(ended.map(numberAt).filter((one) => !Number.isNaN(one)));
   if (most === highest)

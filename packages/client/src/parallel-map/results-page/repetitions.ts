@@ -14,9 +14,9 @@ const numberOf = (cell: Cell | undefined) =>
 
 export function repetitionsOf(table: PageTable): Repetitions | undefined {
   const varying = table.varyingColumns("input");
-  const over = varying.filter(countsRepetitions);
-  if (over.length === 0 && varying.length > 0) return undefined;
-  const inputs = varying.filter((column) => !over.includes(column));
+  const repetitionColumns = varying.filter(countsRepetitions);
+  if (repetitionColumns.length === 0 && varying.length > 0) return undefined;
+  const inputs = varying.filter((column) => !repetitionColumns.includes(column));
   const keyOf = (row: number) => JSON.stringify(inputs.map(({ values }) => values[row]));
   const settings = [...groupBy([...table.standardColumn("call").keys()], keyOf).values()];
   // In a random search, each setting has a seed of its own.
@@ -26,7 +26,7 @@ export function repetitionsOf(table: PageTable): Repetitions | undefined {
       role === "result" && values.every((cell) => cell === null || numberOf(cell) !== undefined),
   );
   return {
-    over: over.map(({ name }) => name),
+    over: repetitionColumns.map(({ name }) => name),
     inputs: inputs.map((column) => ({
       ...column,
       values: settings.map(([row]) => column.values[row] ?? null),

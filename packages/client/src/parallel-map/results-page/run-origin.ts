@@ -54,8 +54,8 @@ const privateFlags = /^--(?:prologue|then|export)$/;
 
 /** The command as it was typed, without the values of environment variables. */
 export function commandLine([node = "", script = "", ...args]: readonly string[]): string {
-  const isOurs = /(?:^|\/)acme(?:\.js)?$/.test(script);
-  if (isOurs && args[0] === "serve") return "acme_js, from Python";
+  const isAcmeCommand = /(?:^|\/)acme(?:\.js)?$/.test(script);
+  if (isAcmeCommand && args[0] === "serve") return "acme_js, from Python";
   const words = args.map((word, at) => {
     const [flag = ""] = word.split("=", 1);
     if (privateFlags.test(args[at - 1] ?? "")) return "…";
@@ -69,7 +69,7 @@ export function commandLine([node = "", script = "", ...args]: readonly string[]
       .replace(/^([A-Z_][A-Z\d_]+=)\S+(?=\s)/, "$1…");
     return shortenEnd(hidden, reportLimits.errorChars);
   });
-  const program = isOurs ? ["acme"] : [node.replace(/.*\//, ""), script];
+  const program = isAcmeCommand ? ["acme"] : [node.replace(/.*\//, ""), script];
   return [...program, ...words].filter(Boolean).map(shellQuote).join(" ");
 }
 
@@ -83,7 +83,7 @@ export async function requestsOf(
   rows: readonly number[],
 ): Promise<ResultsPage["requests"]> {
   const options = await earlierOptions(storedRun.paths);
-  const own = orElse(() => storedRequests(storedRun), undefined);
+  const requests = orElse(() => storedRequests(storedRun), undefined);
   const ofRows = (values: readonly number[] | undefined, unit = 1) =>
     values && rows.map((row) => (values[row] ?? 0) / unit);
   const { timeLimitMs, memPerWorker, walltime } = options;
@@ -91,11 +91,11 @@ export async function requestsOf(
     all.flatMap(([what, amount]) => (amount ? { what, amount } : []))[0];
   return definedOnly({
     seconds: first(
-      ["time limit", ofRows(own?.timeLimitMs?.values, 1_000) ?? (timeLimitMs ?? 0) / 1_000],
+      ["time limit", ofRows(requests?.timeLimitMs?.values, 1_000) ?? (timeLimitMs ?? 0) / 1_000],
       ["walltime of a job", walltimeSeconds(walltime)],
     ),
     bytes: first(
-      ["requested", ofRows(own?.memPerCall?.values) ?? taskResources(options).memoryBytes],
+      ["requested", ofRows(requests?.memPerCall?.values) ?? taskResources(options).memoryBytes],
       ["memory of a worker", orElse(() => (memPerWorker ? parseBytes(memPerWorker) : 0), 0)],
     ),
   }) as ResultsPage["requests"];

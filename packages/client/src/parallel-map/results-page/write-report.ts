@@ -82,10 +82,11 @@ export async function writeReportOf(
 const mark = '<meta name="generator" content="acme results">';
 
 async function assertOverwritable(path: string): Promise<void> {
-  const [folder, there] = [dirname(path), path].map(statOf);
+  const [folder, existing] = [dirname(path), path].map(statOf);
   if (!folder?.isDirectory()) throw new ReportError(path, `there is no folder ${dirname(path)}`);
-  if (there === undefined || (there.isFile() && there.size === 0)) return;
-  if (!there.isFile()) throw new ReportError(path, "that is not a file; name one, as report.html");
+  if (existing === undefined || (existing.isFile() && existing.size === 0)) return;
+  if (!existing.isFile())
+    throw new ReportError(path, "that is not a file; name one, as report.html");
   const file = await open(path).catch((error: Error) => {
     throw new ReportError(path, `${error.message}. Name another file`, error);
   });

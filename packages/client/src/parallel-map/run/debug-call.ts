@@ -101,10 +101,10 @@ function assertDebuggable(storedRun: StoredRun): void {
   const { run, paths } = storedRun;
   const owner = otherAuthorOf(storedRun);
   if (owner !== undefined) {
-    const why =
+    const reason =
       "debugging a call would execute their code with your permissions. If you trust them, copy " +
       "the folder and debug the copy";
-    throw new OtherUsersRunError(paths.folder, owner, why);
+    throw new OtherUsersRunError(paths.folder, owner, reason);
   }
   if (run.inputs.stored) return;
   throw new NoRunError(
@@ -163,8 +163,8 @@ async function attachedRunner(run: RestoredMap, options: DebugOptions): Promise<
   const { tell, handOverTerminal } = options;
   const [facts, program] = [pythonInfoOf(run.fn), commandSpec(run.fn)];
   if (options.inspect && (facts ?? program) !== undefined) {
-    const way = facts ? "in Python, use breakpoint()" : "a program's command line is printed";
-    throw new ArgumentError(`--inspect is for JavaScript functions: leave it out; ${way}`);
+    const hint = facts ? "in Python, use breakpoint()" : "a program's command line is printed";
+    throw new ArgumentError(`--inspect is for JavaScript functions: leave it out; ${hint}`);
   }
   if (options.python !== undefined && facts === undefined) {
     throw new ArgumentError("--python is for runs of a Python function: leave it out");

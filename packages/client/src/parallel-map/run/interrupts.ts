@@ -33,11 +33,11 @@ export function handleInterrupts(interrupt: Interrupt): () => void {
 
 function listen(): () => void {
   const isFree = (name: SignalName) => process.listenerCount(name) === 0;
-  const isOurs = isFree("SIGINT") && isFree("SIGTERM");
+  const hasNoOtherListener = isFree("SIGINT") && isFree("SIGTERM");
   const listeners = new Map<SignalName, (name: SignalName) => void>();
-  if (isOurs) listeners.set("SIGINT", onSignal).set("SIGTERM", onSignal);
+  if (hasNoOtherListener) listeners.set("SIGINT", onSignal).set("SIGTERM", onSignal);
   if (isUnderNohup()) listeners.set("SIGHUP", () => {});
-  else if (isOurs && isFree("SIGHUP")) listeners.set("SIGHUP", onSignal);
+  else if (hasNoOtherListener && isFree("SIGHUP")) listeners.set("SIGHUP", onSignal);
   for (const [name, listener] of listeners) process.on(name, listener);
   return () => {
     for (const [name, listener] of listeners) process.off(name, listener);

@@ -384,37 +384,40 @@ export class MapRun<R, O extends Output = "files">
       clusterRequest: { ...clusterRequest, kept, batchSystem },
       signal: stop,
     };
-    const own = { definition: this.#definition, started: await this.#prestarted };
+    const startOptions = { definition: this.#definition, started: await this.#prestarted };
     this.#prestarted = undefined;
-    await withClient({ ...cluster, ...own }, async (client, { origin, isOwn }, release) => {
-      const scheduler = client.schedulerAddress;
-      const { cluster: handle } = client.session;
-      // Do not manage the jobs of a cluster that stays open, since it may get more work later.
-      if (isOwn && options.stopClient !== false) calls.ownJobs = handle?.batchJobs;
-      const notes = [
-        ...[...this.#storage.notes, ...(this.#session?.notes ?? [])],
-        ...clusterNotes(options, handle, isOwn ? undefined : origin),
-        ...commandWarnings(fn, inputs.count),
-      ];
-      await coordinator?.onBegin(client.session.dashboard);
-      const inJobs = handle?.batchJobs !== undefined;
-      this.#printer.begin(inputs, {
-        location: origin,
-        cluster: client.session,
-        inJobs,
-        notes,
-        storedResults,
-      });
-      await this.#runCalls(calls, { origin, scheduler, client, release }, stop);
-    });
+    await withClient(
+      { ...cluster, ...startOptions },
+      async (client, { origin, isOwn }, release) => {
+        const scheduler = client.schedulerAddress;
+        const { cluster: handle } = client.session;
+        // Do not manage the jobs of a cluster that stays open, since it may get more work later.
+        if (isOwn && options.stopClient !== false) calls.ownJobs = handle?.batchJobs;
+        const notes = [
+          ...[...this.#storage.notes, ...(this.#session?.notes ?? [])],
+          ...clusterNotes(options, handle, isOwn ? undefined : origin),
+          ...commandWarnings(fn, inputs.count),
+        ];
+        await coordinator?.onBegin(client.session.dashboard);
+        const inJobs = handle?.batchJobs !== undefined;
+        this.#printer.begin(inputs, {
+          location: origin,
+          cluster: client.session,
+          inJobs,
+          notes,
+          storedResults,
+        });
+        await this.#runCalls(calls, { origin, scheduler, client, release }, stop);
+      },
+    );
   }
 
-  async #runCalls(calls: CallDispatcher, place: ClusterLease, stop: AbortSignal): Promise<void> {
-    const { client, release, ...where } = place;
+  async #runCalls(calls: CallDispatcher, lease: ClusterLease, stop: AbortSignal): Promise<void> {
+    const { client, release, ...location } = lease;
     const folder = this.#session;
     const stopOrLost = folder === undefined ? stop : AbortSignal.any([stop, folder.lost]);
     this.#report.begin();
-    await folder?.begin(where, client);
+    await folder?.begin(location, client);
     const run = { name: this.#name, report: this.#report, calls, folder };
     const reporter = client && new MapReporter(client.session, run);
     let end: MapEnd | undefined;

@@ -12,8 +12,8 @@ export class OutcomeQueue<T> {
     this.#wake();
   }
 
-  end(how: { readonly error?: unknown }): void {
-    this.#ended = how;
+  end(outcome: { readonly error?: unknown }): void {
+    this.#ended = outcome;
     this.#wake();
   }
 

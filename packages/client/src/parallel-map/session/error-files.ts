@@ -49,8 +49,8 @@ export class ErrorFiles {
     this.#then(async () => {
       const text = `${JSON.stringify(record, null, 2)}\n`;
       makeSubfolder(this.#paths.errors);
-      const how = { replace: true, syncsFile: false };
-      await publishBytes(this.#path(index), [Buffer.from(text)], how);
+      const options = { replace: true, syncsFile: false };
+      await publishBytes(this.#path(index), [Buffer.from(text)], options);
     });
   }
 
@@ -65,8 +65,8 @@ export class ErrorFiles {
     warned,
   }: FailedEntry) {
     const [name = "Error", ...words] = text.split(": ");
-    const kept = readJson<Partial<Record<string, string>>>(this.#path(i));
-    const { code, pythonType, stack = text, logTail = "" } = kept ?? {};
+    const stored = readJson<Partial<Record<string, string>>>(this.#path(i));
+    const { code, pythonType, stack = text, logTail = "" } = stored ?? {};
     const fields = { name, stack, ...(code && { code }), ...(pythonType && { pythonType }) };
     const error = Object.assign(new Error(words.join(": ")), fields);
     return { error, attempts: attempt, worker, host, jobId: job, logTail, warned };

@@ -22,8 +22,8 @@ export interface FolderViews {
 export async function checkFolderAccess(client: Client, sign: FolderSign): Promise<FolderViews> {
   const { workers } = await client.schedulerInfo();
   // Dask's workers write no results and cannot run the check.
-  const asked = onePerHost(Object.entries(workers).filter(([, { lang }]) => lang === "js"));
-  const futures = asked.map((address) => {
+  const probed = onePerHost(Object.entries(workers).filter(([, { lang }]) => lang === "js"));
+  const futures = probed.map((address) => {
     return client.submit(viewFolder, [sign], {
       workers: [address],
       priority: 1_000,

@@ -169,13 +169,13 @@ async function isContainerCurrent(map: MapOnDisk, state: RunState): Promise<bool
 /** Releases a run whose session failed to start, and deletes the run if that session created it. */
 export async function discardRun(
   { owner, storedRun: { paths }, isNew }: OwnedRun,
-  how: { readonly withContainer: boolean },
+  options: { readonly withContainer: boolean },
 ): Promise<void> {
   // The folder may hold another run by now.
   if (owner.check() !== "held") return owner.abandon();
   if (!isNew) return owner.release();
   await owner.delete(paths.provenance);
-  if (how.withContainer) await owner.delete(paths.container);
+  if (options.withContainer) await owner.delete(paths.container);
   // Keep the folders if another process has put files there in the meantime.
   if (paths.payload !== paths.folder) await cleanUpIfEmpty(paths.payload);
   await removeRecords(owner, paths);

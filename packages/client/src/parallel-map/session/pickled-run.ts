@@ -44,8 +44,11 @@ export async function variablesOfCalls(
   let calls = storedRun?.calls;
   if (storedRun !== undefined && map !== undefined) {
     const inputs = labelledInputs(count, map.arguments);
-    const asked = { fn: pickledFunction(map), inputs, options: {} };
-    calls = await compareInputs(asked, await encodeInputs(inputs), { storedRun, move: undefined });
+    const definition = { fn: pickledFunction(map), inputs, options: {} };
+    calls = await compareInputs(definition, await encodeInputs(inputs), {
+      storedRun,
+      move: undefined,
+    });
   }
   const runSeed = storedRun?.run.seed ?? request.seed;
   return Array.from({ length: count }, (_, position) => {

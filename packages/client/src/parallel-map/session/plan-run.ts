@@ -89,12 +89,12 @@ export async function packMap({ fn, inputs }: MapOnDisk): Promise<PackedMap> {
 
 /** Reports what an update would do, without changing anything. */
 export async function previewPlan(
-  asked: MapDefinition,
+  definition: MapDefinition,
   hashOnWorkers: HashFiles,
 ): Promise<PlanReport> {
   // Without `outputDir` there is no run to compare with, so use a folder that does not exist.
-  const folder = givenFolder(asked.options.outputDir ?? `ACME_${randomUUID()}`);
-  const map = { ...(await mapOnDisk(asked, hashOnWorkers)), folder };
+  const folder = givenFolder(definition.options.outputDir ?? `ACME_${randomUUID()}`);
+  const map = { ...(await mapOnDisk(definition, hashOnWorkers)), folder };
   const packed = await packMap(map);
   const { paths, isGuest } = await runPathsIn(map);
   const run = (await readRunFile(paths.run)) ?? newRun(map, packed.inputs);
@@ -191,18 +191,18 @@ function changedStorageOptions(
     return { ...storedRules(rules), seed: options.seed ?? seed };
   }
   if ((now.output === "packed") !== (output === "packed")) {
-    const [how, step] = output === "packed" ? ["with", "add"] : ["without", "leave out"];
+    const [preposition, step] = output === "packed" ? ["with", "add"] : ["without", "leave out"];
     throw new ArgumentError(
       (spell) =>
-        `the run in ${paths.folder} was begun ${how} ${spell('output: "packed"', "--pack")}: ${step} ` +
+        `the run in ${paths.folder} was begun ${preposition} ${spell('output: "packed"', "--pack")}: ${step} ` +
         `that option to continue it, or give another folder (${spell("outputDir")})`,
     );
   }
-  const why: Wording = (spell) =>
+  const reason: Wording = (spell) =>
     isSame
       ? `the seed was ${seed}, not ${options.seed}`
       : `output, ${spell("resultShape")} or ${spell("resultDtype")} has changed`;
-  throw new InputsChangedError(paths.folder, why);
+  throw new InputsChangedError(paths.folder, reason);
 }
 
 const ignoredBy = ({ options }: MapOnDisk, run: RunFile): readonly string[] | undefined =>

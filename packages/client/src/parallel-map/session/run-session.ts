@@ -124,11 +124,17 @@ export class RunSession {
     const codeHash = code.at(-1)?.sha256 ?? "";
     this.origin = { runId, codeHash, fsync: map.options.fsync ?? fsync, seed };
     const inputs = argumentColumns(map.inputs);
-    const taken = inputs === undefined ? new TakenArguments(map.inputs, setup.taken) : undefined;
+    const consumed = inputs === undefined ? new TakenArguments(map.inputs, setup.taken) : undefined;
     const { usages, done } = this;
     this.#columns = inputs;
-    this.#consumedArguments = taken;
-    this.container = new SessionContainer(map, run, { attributes, usages, done, taken, inputs });
+    this.#consumedArguments = consumed;
+    this.container = new SessionContainer(map, run, {
+      attributes,
+      usages,
+      done,
+      taken: consumed,
+      inputs,
+    });
   }
 
   /**
@@ -144,29 +150,29 @@ export class RunSession {
   ): Promise<RunSession> {
     const { outputDir, cleanupThresholdDays, advice } = definition.options;
     const named = await mapOnDisk(definition, hashOnWorkers);
-    const own = ownAttributes(definition.fn, definition.inputs, definition.options);
+    const runAttributes = ownAttributes(definition.fn, definition.inputs, definition.options);
     const notes =
       outputDir === undefined ? await removeOldRunFolders(cleanupThresholdDays, advice) : [];
     // A coordinator's folder exists, unless the user has just moved or deleted it.
     const isExisting = definition.coordinator !== undefined && outputDir !== undefined;
-    const place = isExisting ? givenFolder(outputDir) : await makeRunFolder(outputDir);
-    const map = { ...named, folder: place };
+    const location = isExisting ? givenFolder(outputDir) : await makeRunFolder(outputDir);
+    const map = { ...named, folder: location };
     const start = sessionStart(definition.coordinator?.command);
     const git = gitStateOf(start.folder);
     let run: OwnedRun | undefined;
     let folder: RunSession | undefined;
     try {
       run = await openRun(map);
-      folder = new RunSession(await readSessionSetup(map, run, { start, git, own }));
+      folder = new RunSession(await readSessionSetup(map, run, { start, git, own: runAttributes }));
       folder.notes = notes;
       // Store a new run at once: it has no results to lose, and can then be inspected while it waits for a
       // cluster.
       if (run.isNew) await folder.accept();
-      if (holdsSeveral(place)) folder.nameInFolder = folder.paths.name;
+      if (holdsSeveral(location)) folder.nameInFolder = folder.paths.name;
       return folder;
     } catch (error) {
       // If the run could not be opened, leave its files alone, since another process may own them.
-      if (run === undefined) await removeIfEmpty(place);
+      if (run === undefined) await removeIfEmpty(location);
       else await (folder?.discard() ?? discardRun(run, { withContainer: false }));
       throw error;
     }
@@ -276,8 +282,8 @@ export class RunSession {
     const { rules, run: file, paths } = this.#run.storedRun;
     const { origin } = this;
     const run = { run: paths.run, runId: origin.runId };
-    const place = { name: paths.name, payload: paths.written };
-    return { ...place, ...rules, origin, revision: file.revision, run };
+    const location = { name: paths.name, payload: paths.written };
+    return { ...location, ...rules, origin, revision: file.revision, run };
   }
 
   /**
@@ -287,9 +293,9 @@ export class RunSession {
    * @param client - the client whose workers are checked for access to the folder
    * @throws FolderNotSharedError; OutputExistsError if another process has created the container meanwhile
    */
-  async begin(where: SessionLocation, client?: Client): Promise<void> {
+  async begin(location: SessionLocation, client?: Client): Promise<void> {
     const { session, paths, isNew } = this;
-    this.#location = where;
+    this.#location = location;
     // A tidied run has no payload folder until the plan is accepted.
     const payload = existsSync(paths.payload) ? paths.payload : paths.folder;
     const sign = { run: paths.run, runId: this.origin.runId, payload };
@@ -420,15 +426,15 @@ export class RunSession {
    * Records warnings about files that changed during the calls, and deletes an old container that is no
    * longer needed.
    */
-  async #reviewFiles(how: { readonly waits: boolean }): Promise<void> {
+  async #reviewFiles(options: { readonly waits: boolean }): Promise<void> {
     const { storedRun, kept } = this.#run;
-    const made = {
+    const provenance = {
       revision: storedRun.run.revision ?? 0,
       codeHash: this.origin.codeHash,
       endedMs: 0,
     };
-    const results = new Map([...this.done.keys()].map((at) => [at, kept.get(at) ?? made]));
-    const warnings = await this.files.end(results, how);
+    const results = new Map([...this.done.keys()].map((at) => [at, kept.get(at) ?? provenance]));
+    const warnings = await this.files.end(results, options);
     if (warnings === undefined) await this.files.save();
     else this.#runFile.replaceWarnings("files", warnings);
     const loss = await dropKeptContainer(this.#run, this.#accepted?.keptContainer, this.done);

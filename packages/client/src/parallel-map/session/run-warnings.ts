@@ -143,8 +143,9 @@ export class RunFileWriter {
   }
 
   #write(): Promise<unknown> {
-    const how = { replace: true, guard: this.#owner.refuseUnlessHeld };
-    const write = () => this.#owner.check() === "held" && writeRunFile(this.#path, this.run, how);
+    const options = { replace: true, guard: this.#owner.refuseUnlessHeld };
+    const write = () =>
+      this.#owner.check() === "held" && writeRunFile(this.#path, this.run, options);
     const writing = this.#writing.then(write);
     this.#writing = writing.catch(() => undefined);
     return writing;

@@ -218,8 +218,8 @@ export class SessionFiles {
     );
     // Skip hashing after Ctrl-C. The next plan hashes the files that are still unchanged.
     if (waits) await survey.hashRest((path) => read.has(path));
-    const made = [...dependencies.products].flatMap(([at, all]) => (results.has(at) ? all : []));
-    for (const pattern of new Map(made.map((one) => [one.path, one])).values()) {
+    const outputs = [...dependencies.products].flatMap(([at, all]) => (results.has(at) ? all : []));
+    for (const pattern of new Map(outputs.map((one) => [one.path, one])).values()) {
       const found = filesOf(pattern) ?? [];
       if (found[0] !== pattern.path) this.record.products.set(pattern.path, found.length);
     }

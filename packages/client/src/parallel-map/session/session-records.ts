@@ -14,19 +14,19 @@ import type { SessionSetup } from "./session-setup.js";
 export function doneEntry(
   call: { readonly id: number; readonly codeHash: string; readonly revision: number },
   written: WrittenResult,
-  { ms, ...where }: CallMetadata,
+  { ms, ...location }: CallMetadata,
 ) {
   const { codeHash, isRows, small, content, packed, ...result } = written;
   const { id: i, revision } = call;
   const code = codeHash ?? call.codeHash;
-  return { state: "done", i, ...result, t: Date.now(), ...where, code, revision, ms } as const;
+  return { state: "done", i, ...result, t: Date.now(), ...location, code, revision, ms } as const;
 }
 
 export function failedEntry(failure: MapFailure, codeHash: string): FailedEntry {
   const { index, taskId: i = index, error, worker, host, jobId: job, durationMs: ms } = failure;
-  const why = { error: `${error.name}: ${error.message}`, t: Date.now() };
-  const where = { attempt: failure.attempts, worker, host, job, code: codeHash, ms };
-  return { state: "failed", i, ...why, ...where, warned: failure.warned };
+  const reason = { error: `${error.name}: ${error.message}`, t: Date.now() };
+  const location = { attempt: failure.attempts, worker, host, job, code: codeHash, ms };
+  return { state: "failed", i, ...reason, ...location, warned: failure.warned };
 }
 
 type ProvenanceRecord = Parameters<typeof writeProvenance>[1];

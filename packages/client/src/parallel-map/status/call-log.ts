@@ -49,20 +49,20 @@ export async function readCallLog(
   { name, follow = false, onOutput, onWaiting }: CallLogOptions,
 ): Promise<CallOutcome> {
   let storedRun = await findRun(folder, { name });
-  const isUnderWay = runWatch();
+  const isInProgress = runWatch();
   let shown = "";
   for (let polls = 1; ; polls++) {
     const startMs = performance.now();
     // Read the run's state, then the call's state, then the log. In this order no output is missed if the
     // run or the call ends in between.
-    const mayGoOn = await isUnderWay(storedRun);
+    const mayGoOn = await isInProgress(storedRun);
     const state = await RunState.load(storedRun);
     const [call] = (await state.callsAt([positionOfCall(storedRun, id)])) as [CallState];
     const hasCallEnded = call.result !== undefined || hasFailedForGood(state, id);
     const isLast = !follow || !mayGoOn || hasCallEnded;
-    const whole = await logReader(storedRun)(id);
+    const fullLog = await logReader(storedRun)(id);
     // Hold back a multi-byte character that is only partly written.
-    const text = isLast ? whole : whole.replace(/\ufffd$/, "");
+    const text = isLast ? fullLog : fullLog.replace(/\ufffd$/, "");
     // The log may have shrunk, since tidying a packed run drops the output of earlier revisions.
     const added = text.startsWith(shown) ? text.slice(shown.length) : text;
     if (added !== "") onOutput(added);
@@ -128,8 +128,8 @@ type StoredError = Pick<FailureRecord["error"], "name" | "message" | "stack">;
  */
 function errorOf({ paths }: StoredRun, { i: id, error: text }: FailedEntry): string {
   const isSame = (error?: StoredError) => `${error?.name}: ${error?.message}` === text;
-  const own = orElse(() => readJson<StoredError>(errorFilePath(paths, id)), undefined);
-  if (isSame(own)) return stackText(own as StoredError, Number.POSITIVE_INFINITY);
+  const storedError = orElse(() => readJson<StoredError>(errorFilePath(paths, id)), undefined);
+  if (isSame(storedError)) return stackText(storedError as StoredError, Number.POSITIVE_INFINITY);
   const listed = orElse(() => {
     const all = readJson<{ failures: FailureRecord[] }>(paths.failures)?.failures;
     return all?.find(({ index, taskId = index }) => taskId === id)?.error;

@@ -156,7 +156,7 @@ export async function describeCalls(
   const counts = { warned, calls, done: results.length, failed: failures.length };
   const submitted = submissionIn(paths);
   const owner = submitted ? submitted.otherOwner : otherAuthorOf(storedRun);
-  const held = await inspectFile(paths.container, ["result_0"]);
+  const contents = await inspectFile(paths.container, ["result_0"]);
   const { count } = state;
   const given = await givenArguments(storedRun, count);
   const lost = all.filter(({ entry, newest }) => entry !== undefined && newest === undefined);
@@ -176,18 +176,18 @@ export async function describeCalls(
     ofEarlierCode: countOfEarlierCode(results, storedRun),
     ...timesOf(all, callAt),
     notHdf5: output === "files" || output === "packed" ? objects.length : 0,
-    fields: fieldsIn(held) ?? null,
+    fields: fieldsIn(contents) ?? null,
     // Checking an owner on another machine needs write access, so this may fail in a read-only folder.
     computedBy: (await ownerOf(paths.records, { mayWrite: !owner }).catch(() => undefined)) ?? null,
     detached: submitted
       ? await statusOf(submitted, { ended, missing: (calls ?? 0) - ended })
       : null,
     advice: await adviceOf(state, all, indices, frontend),
-    bytes: inFiles.reduce((sum, { written }) => sum + written.bytes, held?.bytes ?? 0),
-    container: held === undefined ? null : paths.container,
-    holdsResults: held === undefined ? null : !refersToFiles(held),
-    lost: held && refersToFiles(held) ? lost.length : 0,
-    shape: held?.datasets.find((one) => one.name === "result_0")?.shape ?? null,
+    bytes: inFiles.reduce((sum, { written }) => sum + written.bytes, contents?.bytes ?? 0),
+    container: contents === undefined ? null : paths.container,
+    holdsResults: contents === undefined ? null : !refersToFiles(contents),
+    lost: contents && refersToFiles(contents) ? lost.length : 0,
+    shape: contents?.datasets.find((one) => one.name === "result_0")?.shape ?? null,
     failures,
     failuresFile: existsSync(paths.failures) ? paths.failures : null,
     inputs: given
@@ -241,8 +241,8 @@ export function warnedLines(
   const all = new WarnedCalls();
   for (const call of warned) all.add(call);
   const name = holdsSeveral(paths.folder) ? paths.name : undefined;
-  const howToRead = (id: number) => warningsLogHint(id, paths.folder, frontend, name);
-  return [all.text(calls ?? done + failed, howToRead, frontend === "python") ?? []].flat();
+  const readHint = (id: number) => warningsLogHint(id, paths.folder, frontend, name);
+  return [all.text(calls ?? done + failed, readHint, frontend === "python") ?? []].flat();
 }
 
 function countOfEarlierCode(results: readonly StoredResult[], { run }: StoredRun): number {

@@ -6,9 +6,9 @@ import type { StoredRun } from "@acme/runs";
 export function positionOfCall({ run, calls, paths }: StoredRun, id: number): number {
   const position = calls.ids?.indexOf(id) ?? id;
   if (position >= 0 && position < (run.count ?? Number.POSITIVE_INFINITY)) return position;
-  const why = calls.removed.some((one) => one.id === id)
+  const reason = calls.removed.some((one) => one.id === id)
     ? `an update has removed call ${id} from the run in ${paths.folder}`
     : `the run in ${paths.folder} has no call ${id}`;
   const range = calls.ids === undefined && run.count ? `, from 0 to ${run.count - 1}` : "";
-  throw new ArgumentError(`${why}: give a number from the column call of its table${range}`);
+  throw new ArgumentError(`${reason}: give a number from the column call of its table${range}`);
 }

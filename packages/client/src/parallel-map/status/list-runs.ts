@@ -89,14 +89,14 @@ async function newestOf(entries: IndexedRun[], limit: number): Promise<ListedRun
 
 async function listedRun(entry: IndexedRun): Promise<ListedRun | undefined> {
   const { folder, name, started } = entry;
-  const place = { folder, function: entry.function, name };
+  const location = { folder, function: entry.function, name };
   try {
     const storedRun = await runOf(entry);
-    return storedRun && { ...place, ...(await inspectRun(storedRun)), started };
+    return storedRun && { ...location, ...(await inspectRun(storedRun)), started };
   } catch (error) {
     const counts = { calls: null, done: null, failed: null };
     const cause = (error as Error).message;
-    return { ...place, state: "unknown", cause, isDetached: false, ...counts, started };
+    return { ...location, state: "unknown", cause, isDetached: false, ...counts, started };
   }
 }
 

@@ -80,9 +80,9 @@ export class PythonReader {
     const { executes, recipe, pickle } = await values.at(position);
     const owner = which.trust ? undefined : (author ?? otherOwnerOf([executes ?? []].flat()));
     if (owner !== undefined && executes !== undefined) {
-      const why =
+      const reason =
         "reading this result executes their code; if you trust them, open it with trust=True";
-      throw new OtherUsersRunError(which.folder, owner, why);
+      throw new OtherUsersRunError(which.folder, owner, reason);
     }
     return { pickle: await pickle(), recipe, isTrusted: owner === undefined };
   }

@@ -139,11 +139,11 @@ export async function writeJson(path: string, value: unknown, replace = true): P
  * `submissionIn`.
  */
 export function read<P extends keyof Contents>(
-  place: RecordsLocation,
+  location: RecordsLocation,
   part: P,
 ): Contents[P] | undefined {
   try {
-    return readJson<Contents[P]>(pathOf(place, part)) ?? undefined;
+    return readJson<Contents[P]>(pathOf(location, part)) ?? undefined;
   } catch (error) {
     if (error instanceof SyntaxError) return undefined;
     throw error;
@@ -152,39 +152,39 @@ export function read<P extends keyof Contents>(
 
 /** Writes a record. Only `-state` is overwritten; for other records, returns false if the file already exists. */
 export const write = <P extends keyof Contents>(
-  place: RecordsLocation,
+  location: RecordsLocation,
   part: P,
   value: Contents[P],
-) => writeJson(pathOf(place, part), value, part === "-state");
+) => writeJson(pathOf(location, part), value, part === "-state");
 
 const reservePath = ({ records }: RecordsLocation): string => join(records, "detached-reserve");
 
 /** Reserves disk space and an inode, so that the run's outcome can be recorded even if the disk or quota is full. */
-export async function reserveDiskSpace(place: RecordsLocation): Promise<void> {
+export async function reserveDiskSpace(location: RecordsLocation): Promise<void> {
   const { publishBytes } = await import("@acme/hdf5");
   // Use random bytes, since zeros take no space on a compressing file system.
-  await publishBytes(reservePath(place), [randomBytes(detachLimits.reserveBytes)], {
+  await publishBytes(reservePath(location), [randomBytes(detachLimits.reserveBytes)], {
     replace: true,
   });
 }
 
-export const freeReserve = (place: RecordsLocation): Promise<boolean> =>
-  cleanUp(reservePath(place));
+export const freeReserve = (location: RecordsLocation): Promise<boolean> =>
+  cleanUp(reservePath(location));
 
 /** The file that keeps the outcome of an earlier submission for its outcome job. */
 export const earlierEndPath = ({ records }: RecordsLocation, outcomeJob: string): string =>
   join(records, `outcome-${Number.parseInt(outcomeJob, 10)}.json`);
 
 /** Removes the records of a finished detached submission, so that the run can be continued. */
-export async function forgetDetached(owner: Ownership, place: RecordsLocation): Promise<void> {
-  const [job, end] = [read(place, "")?.outcomeJob, read(place, "-end")];
+export async function forgetDetached(owner: Ownership, location: RecordsLocation): Promise<void> {
+  const [job, end] = [read(location, "")?.outcomeJob, read(location, "-end")];
   // The job may still be in the queue.
-  if (job !== undefined && end !== undefined) await writeJson(earlierEndPath(place, job), end);
+  if (job !== undefined && end !== undefined) await writeJson(earlierEndPath(location, job), end);
   for (const part of ["", "-state", "-end", "-cancel", "-then"] as const) {
     owner.refuseUnlessHeld();
-    removeFileSync(pathOf(place, part));
+    removeFileSync(pathOf(location, part));
   }
-  await owner.delete(reservePath(place));
+  await owner.delete(reservePath(location));
 }
 
 export const requestPath = (folder: string): string => join(folder, "request.json");

@@ -14,9 +14,11 @@ import { messageLimits } from "../report/limits.js";
  * can be forged.
  */
 export function otherOwnerOf(files: readonly string[]): string | undefined {
-  const own = process.getuid?.();
-  if (own === undefined) return undefined;
-  const uid = files.map((file) => entryAt(file)?.uid ?? own).find((one) => one !== own);
+  const currentUid = process.getuid?.();
+  if (currentUid === undefined) return undefined;
+  const uid = files
+    .map((file) => entryAt(file)?.uid ?? currentUid)
+    .find((one) => one !== currentUid);
   if (uid === undefined) return undefined;
   try {
     // Node knows only its own user, and /etc/passwd lacks the users of a directory service.

@@ -36,8 +36,8 @@ export async function indexRun({ run, paths }: Pick<StoredRun, "run" | "paths">)
       started,
     };
     // Name the file after the run's location, so that it replaces any earlier entry for that location.
-    const place = JSON.stringify([await realpath(paths.folder), name]);
-    const file = `${createHash("sha256").update(place).digest("hex").slice(0, 24)}.json`;
+    const location = JSON.stringify([await realpath(paths.folder), name]);
+    const file = `${createHash("sha256").update(location).digest("hex").slice(0, 24)}.json`;
     await mkdir(index, { recursive: true, mode: 0o700 });
     const bytes = Buffer.from(JSON.stringify(entry));
     await publishBytes(join(index, file), [bytes], { replace: true, syncsFile: false });

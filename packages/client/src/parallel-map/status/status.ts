@@ -130,9 +130,11 @@ async function inspectRun(
   const beat = hasOwner ? await heartbeatOf(run.records) : undefined;
   // Check the heartbeat too, since the queue shows a job as running for minutes after its node was lost.
   const isSilent = Date.now() - (beat?.atMs ?? 0) > detachLimits.heartbeatGapMs;
-  const own = isSilent ? undefined : able.find((job) => job.name === state.job && isAtWork(job));
+  const coordinatorJob = isSilent
+    ? undefined
+    : able.find((job) => job.name === state.job && isAtWork(job));
   // Version 0.2.0 did not record which job coordinates.
-  const hasCoordinator = isProcess || own !== undefined || (isRunning && !run.inAnyJob);
+  const hasCoordinator = isProcess || coordinatorJob !== undefined || (isRunning && !run.inAnyJob);
   const progress = progressOf(run);
   const obstacle = obstacleOf(run, hasCoordinator ? progress : undefined);
   const facts = {
@@ -152,7 +154,7 @@ async function inspectRun(
     waitingFor: wait,
     coordinator: isProcess
       ? processText(run, state)
-      : jobText(run, run.inAnyJob ? own : able.find(isAlive), state, progress),
+      : jobText(run, run.inAnyJob ? coordinatorJob : able.find(isAlive), state, progress),
     jobs: workers.map((job) => (isStandby(job) ? `${job.text}, as a standby` : job.text)),
     secondsLeft: wait ? undefined : secondsLeftOf(progress, counts, workers),
     dashboard: hasCoordinator
@@ -229,12 +231,12 @@ function secondsLeftOf(
 async function causeOf(run: Submission, state: CoordinatorState, jobs: RunJob[] | undefined) {
   const last = jobs?.toSorted((a, b) => (a.submittedMs ?? 0) - (b.submittedMs ?? 0)).at(-1);
   const process = `its background process on ${run.host} is gone`;
-  const gone = last
+  const lastJobText = last
     ? `its last job, ${last.name}, is ${last.text}`
     : "its jobs have left the queue";
   const unseen = state.host === undefined && last !== undefined && /FAILED/.test(last.text);
   const advice = unseen ? ": compute nodes must see Node, the run folder and ACME_HOME" : "";
-  return `${jobs ? `${gone}, and ` : ""}${process}${advice}${await lastErrorOutput(run, state)}`;
+  return `${jobs ? `${lastJobText}, and ` : ""}${process}${advice}${await lastErrorOutput(run, state)}`;
 }
 
 /** The coordinator's last error, or else the end of its output. */

@@ -43,8 +43,8 @@ export function submissionIn(paths: RunPaths): VerifiedSubmission | undefined {
   const request = readJson<Request>(requestPath(kept.folder));
   // Prefer the private record, or a forged folder could claim the jobs and files of another of this user's
   // runs.
-  const { id, batchSystem, inJob, inAnyJob, host, records: place } = request ?? stored;
-  const isHere = isSamePath(place, records);
+  const { id, batchSystem, inJob, inAnyJob, host, records: location } = request ?? stored;
+  const isHere = isSamePath(location, records);
   const { outcomeJob, startsWaiting, leftOut } = request ?? stored;
   const facts = { batchSystem, inJob, inAnyJob, host, outcomeJob, startsWaiting, leftOut };
   const run = { id, kept, folder, records, name, ...facts };

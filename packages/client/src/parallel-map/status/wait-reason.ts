@@ -116,9 +116,9 @@ function waitForObstacle(
   nowMs: number,
 ): RunWait {
   const seconds = Math.max(0, Math.round(((retryAtMs ?? 0) - nowMs) / 1_000));
-  const again = retryAtMs === null ? "" : `, trying again in ${formatClock(seconds)}`;
+  const retryText = retryAtMs === null ? "" : `, trying again in ${formatClock(seconds)}`;
   const wait = (reason: RunWait["reason"], what: string, advice: string): RunWait => {
-    return { reason, text: `${what}${again}: ${text}`, since: iso(sinceMs), advice };
+    return { reason, text: `${what}${retryText}: ${text}`, since: iso(sinceMs), advice };
   };
   switch (kind) {
     case "quota":

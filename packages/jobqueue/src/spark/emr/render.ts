@@ -23,13 +23,13 @@ export function emrRender(
   const program = resolve(flags.program);
   const folder = dirname(program);
   const archive = resolve(flags.archive);
-  const own = relative(folder, resolve(output ?? "/"));
+  const relativeOutput = relative(folder, resolve(output ?? "/"));
   const scripts = emrScripts({
     ...rest,
     folder,
     program: basename(program),
     archive,
-    scripts: own.startsWith("..") ? null : own,
+    scripts: relativeOutput.startsWith("..") ? null : relativeOutput,
   });
   if (!existsSync(program)) tell(`There is no ${program} yet.\n`);
   if (!existsSync(archive)) {

@@ -95,10 +95,10 @@ async function write(archive: string, entries: readonly PackedEntry[]): Promise<
   } catch (cause) {
     await cleanUp(part);
     const { message } = cause as Error;
-    const why = isOutOfSpace(cause)
+    const reason = isOutOfSpace(cause)
       ? `the disk or quota of ${dirname(resolve(archive))} is full`
       : message;
-    throw new PackError(`${archive} could not be written: ${why}`, { cause });
+    throw new PackError(`${archive} could not be written: ${reason}`, { cause });
   }
 }
 

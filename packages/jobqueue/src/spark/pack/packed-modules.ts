@@ -87,23 +87,27 @@ export function* packedModules(
     yield { path, linkTo: posix.relative(posix.dirname(path), places.of(target)) };
   }
   // Following links adds more roots during the iteration.
-  for (const [root, place] of places.roots) yield* entriesOf(root, place, places);
+  for (const [root, archivePath] of places.roots) yield* entriesOf(root, archivePath, places);
 }
 
-function* entriesOf(folder: string, place: string, places: ArchivePaths): Generator<PackedEntry> {
+function* entriesOf(
+  folder: string,
+  archivePath: string,
+  places: ArchivePaths,
+): Generator<PackedEntry> {
   for (const entry of readdirSync(folder, { withFileTypes: true })) {
     if (excludedFiles.test(entry.name)) continue;
     const file = join(folder, entry.name);
-    const path = `${place}/${entry.name}`;
+    const path = `${archivePath}/${entry.name}`;
     if (entry.isSymbolicLink()) {
       if (!existsSync(file)) continue;
       const target = places.of(realpathSync(file));
-      yield { path, linkTo: posix.relative(place, target) };
+      yield { path, linkTo: posix.relative(archivePath, target) };
     } else if (entry.isFile()) yield { path, file };
     else if (entry.isDirectory()) {
       const other = places.roots.get(file);
       if (other === undefined) yield* entriesOf(file, path, places);
-      else yield { path, linkTo: posix.relative(place, other) };
+      else yield { path, linkTo: posix.relative(archivePath, other) };
     }
   }
 }
@@ -123,8 +127,8 @@ class ArchivePaths {
     const roots = [...this.roots].filter(([root]) => `${target}${sep}`.startsWith(`${root}${sep}`));
     const nearest = roots.sort(([one], [other]) => other.length - one.length)[0];
     if (nearest !== undefined) {
-      const [root, place] = nearest;
-      return posix.join(place, relative(root, target).split(sep).join("/"));
+      const [root, archivePath] = nearest;
+      return posix.join(archivePath, relative(root, target).split(sep).join("/"));
     }
     const root = rootOf(target);
     const parent = dirname(root);

@@ -139,8 +139,8 @@ export function checkNode(file: string, facts: NodeInfo): PackedNode {
       : special.length > 0
         ? `it needs ${special.join(", ")}, which came with it`
         : null;
-  const where = glibc === undefined ? "" : ` with glibc ${glibc} or newer`;
-  return { file, description: `${name} for ${arch} machines${where}`, warning, isAbiCompatible };
+  const location = glibc === undefined ? "" : ` with glibc ${glibc} or newer`;
+  return { file, description: `${name} for ${arch} machines${location}`, warning, isAbiCompatible };
 }
 
 /** Reads the architecture from an ELF header. Returns null if the file is not an ELF binary. */

@@ -135,10 +135,10 @@ function acknowledge(turn: Turn, client: ClientState, sequence: number): void {
 
 function apply(turn: Turn, client: ClientState, plan: GraphPlan): void {
   const inputs = plan.externals.map((key) => findTask(turn, key));
-  const isThere = (key: TaskKey) =>
+  const exists = (key: TaskKey) =>
     turn.state.tasks.get(key) !== undefined ||
     (plan.isResubmitted === true && isRecovered(turn, key));
-  const lost = lostTasks(plan, isThere);
+  const lost = lostTasks(plan, exists);
   const { tasks, isNew } = createTasks(turn, plan, lost);
   connect(turn, plan, tasks, isNew);
   start(turn, client, plan, tasks);
@@ -158,9 +158,9 @@ export function rejectGraph(
   turn: Turn,
   client: ClientState,
   keys: UpdateGraph["keys"],
-  why: string,
+  reason: string,
 ): void {
-  const text = `The graph update was refused: ${why}. None of its tasks will run.`;
+  const text = `The graph update was refused: ${reason}. None of its tasks will run.`;
   log(turn, { level: "warn", event: "graph-refused", text, client: client.id });
   const exception = badGraphError(text);
   for (const key of keys) {
@@ -214,10 +214,10 @@ function createTasks(turn: Turn, plan: GraphPlan, lost: Uint8Array | null): Crea
       constraint = internConstraint(state, spec);
       constraints.set(spec, constraint);
     }
-    const own = isSmall ? ownKey(key) : key;
-    const task = createTask(state, own, finder.groupOf(own), constraint);
-    const place = rank[i] as number;
-    task.order = first === null ? base + place : first + place * nestedStep(total);
+    const ownedKey = isSmall ? ownKey(key) : key;
+    const task = createTask(state, ownedKey, finder.groupOf(ownedKey), constraint);
+    const position = rank[i] as number;
+    task.order = first === null ? base + position : first + position * nestedStep(total);
     plan.fill(task, i);
     if (parent !== undefined) nest(task, parent);
     if (state.recovery.recovered.size > 0) attachRecovered(turn, task, plan.isResubmitted === true);
@@ -316,7 +316,8 @@ function start(
     desire(client, task);
     wanted.push(task);
   }
-  for (const hear of turn.state.features.tasksDesired) hear(turn, wanted, plan.submittedBy ?? null);
+  for (const listener of turn.state.features.tasksDesired)
+    listener(turn, wanted, plan.submittedBy ?? null);
   const held = plan.part?.held.flatMap((index) => tasks[index] ?? []) ?? [];
   if (client.hold !== null) for (const task of held) desire(client.hold, task);
   if (plan.isResubmitted === true) restoreFailures(turn, tasks);

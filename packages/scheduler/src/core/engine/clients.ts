@@ -102,7 +102,7 @@ function removeClient(turn: Turn, client: ClientState, reason: string): void {
   if (client.link >= 0) state.clientOfLink.delete(client.link);
   client.link = -1;
   state.clients.delete(client.id);
-  for (const hear of state.features.clientRemoved) hear(turn, client);
+  for (const listener of state.features.clientRemoved) listener(turn, client);
   client.pending = [];
   const text = `client ${client.id} is gone: ${reason}`;
   log(turn, { level: "info", event: "client-removed", text, client: client.id });
@@ -303,8 +303,8 @@ function cancelKeys(turn: Turn, client: ClientState, message: CancelKeys): void 
   for (let task = stack.pop(); task !== undefined; task = stack.pop()) {
     if (seen.has(task)) continue;
     seen.add(task);
-    const own = sizeOf(task.whoWants) === 1 && has(task.whoWants, client);
-    const dies = force || own || task.whoWants === null;
+    const isOnlyClient = sizeOf(task.whoWants) === 1 && has(task.whoWants, client);
+    const dies = force || isOnlyClient || task.whoWants === null;
     if (dies) for (const dependent of copyOf(task.dependents)) stack.push(dependent);
     for (const wanter of force ? copyOf(task.whoWants) : [client]) {
       if (!has(task.whoWants, wanter)) continue;
@@ -320,7 +320,7 @@ function releaseAndReport(
   turn: Turn,
   client: ClientState,
   keys: readonly WireKey[],
-  { reason, msg, keys: asked }: CancelKeys,
+  { reason, msg, keys: requested }: CancelKeys,
   byWhom: ClientState,
 ): void {
   if (keys.length === 0) return;
@@ -331,7 +331,7 @@ function releaseAndReport(
   runTransitions(turn);
   // A Dask client cancels its futures before it sends the request. Echoing those keys would cancel any
   // futures that it has since created for them, because a pure function gets the same key each time.
-  const known = new Set(client === byWhom && client.acme === 0 ? asked.map(taskKey) : []);
+  const known = new Set(client === byWhom && client.acme === 0 ? requested.map(taskKey) : []);
   const unknownKeys = keys.filter((wire) => !known.has(taskKey(wire)));
   if (unknownKeys.length === 0) return;
   toClient(turn, client, {
@@ -476,8 +476,8 @@ function fire(turn: Turn, client: ClientId, keys: Iterable<TaskKey>): boolean {
   if (client !== fireAndForget) return false;
   for (const key of keys) {
     const task = turn.state.tasks.get(key);
-    const isOver = task === undefined || task.state === "memory" || task.state === "erred";
-    if (!isOver) retainFor(turn, fireAndForget, task);
+    const hasEnded = task === undefined || task.state === "memory" || task.state === "erred";
+    if (!hasEnded) retainFor(turn, fireAndForget, task);
   }
   return true;
 }

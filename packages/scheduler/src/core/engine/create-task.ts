@@ -54,9 +54,9 @@ export function createTask(
 /** Creates a task for a value that is already in memory, such as scattered data. */
 export function bornInMemory(turn: Turn, key: TaskKey): Task {
   const { state } = turn;
-  const own = ownKey(key);
-  const group = new GroupFinder(state).groupOf(own);
-  const task = createTask(state, own, group, internConstraint(state, {}));
+  const ownedKey = ownKey(key);
+  const group = new GroupFinder(state).groupOf(ownedKey);
+  const task = createTask(state, ownedKey, group, internConstraint(state, {}));
   task.order = state.nextOrder;
   state.nextOrder += 1;
   changeState(state, task, "memory");

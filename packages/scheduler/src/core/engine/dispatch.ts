@@ -34,9 +34,9 @@ export function dispatch(turn: Turn, task: Task, worker: WorkerState): void {
 
 /** Adds a task to a worker's load and sends it there, at dispatch or after a steal. */
 export function sendCompute(turn: Turn, task: Task, worker: WorkerState): void {
-  const alone = isSet(task, flag.suspect);
-  const isolated = alone && canIsolate(task, worker);
-  if (alone && !isolated) worker.reservedFor = task;
+  const isSuspect = isSet(task, flag.suspect);
+  const isolated = isSuspect && canIsolate(task, worker);
+  if (isSuspect && !isolated) worker.reservedFor = task;
   beginProcessing(turn, task, worker, isolated);
   sendComputeTask(turn, task, worker);
 }
@@ -53,15 +53,15 @@ export function sendComputeTask(turn: Turn, task: Task, worker: WorkerState): vo
 const canIsolate = (task: Task, worker: WorkerState): boolean => worker.acme > 0 && isNative(task);
 
 function computeMessage(turn: Turn, task: Task, worker: WorkerState): ComputeTask {
-  const some = task.dependencies !== null;
+  const hasDependencies = task.dependencies !== null;
   const message: ComputeTask = {
     op: "compute-task",
     key: task.wire,
     run_id: task.runId,
     priority: [-task.userPriority, task.order],
     stimulus_id: turn.stimulus,
-    who_has: some ? holders(turn, task, worker) : noDependencies,
-    nbytes: some ? sizes(task) : noDependencies,
+    who_has: hasDependencies ? holders(turn, task, worker) : noDependencies,
+    nbytes: hasDependencies ? sizes(task) : noDependencies,
     run_spec: runSpec(turn, task, worker),
     resource_restrictions: task.constraint.spec.resources ?? null,
     actor: isSet(task, flag.actor),

@@ -53,11 +53,16 @@ export function actorLost(task: Task): Serialized {
 }
 
 /** A dependency cannot be transferred to a worker that may run the task. */
-export function transferFailed(task: Task, input: Task, to: WorkerState, why: string): Serialized {
+export function transferFailed(
+  task: Task,
+  input: Task,
+  to: WorkerState,
+  reason: string,
+): Serialized {
   const from = firstOf(input.whoHas)?.address;
   const message =
     `Task ${show(task)} cannot run: its input ${show(input)} could not be sent from ${from} to ` +
-    `${to.address}: ${why}. Return a value that can be serialized and check that the workers ` +
+    `${to.address}: ${reason}. Return a value that can be serialized and check that the workers ` +
     "reach each other (see their logs), or make and use the value on one worker (`workers`).";
   return schedulerError("TRANSFER_FAILED", message, { key: show(task), input: show(input) });
 }

@@ -33,14 +33,14 @@ export function pinnedWorker(state: EngineState, task: Task): WorkerState | null
  * Handles a Python worker's report that a transfer raised an exception. The worker blames every value in
  * the batch, so a first report never fails a task.
  */
-export function transferRaised(turn: Turn, worker: WorkerState, input: Task, why: string): void {
+export function transferRaised(turn: Turn, worker: WorkerState, input: Task, reason: string): void {
   // Ignore a follow-up error. After an unreadable reply, Python reuses the connection while the holder
   // still expects an acknowledgement, so the next request always fails.
-  const counts = !why.startsWith("AssertionError({'op': 'get_data'");
+  const counts = !reason.startsWith("AssertionError({'op': 'get_data'");
   const isFinal = counts && isSet(input, flag.pinned);
   for (const task of waitingFor(input, worker)) {
     if (counts) input.flags |= flag.pinned;
-    if (isFinal && pinnedWorker(turn.state, task) === null) fail(turn, task, input, why);
+    if (isFinal && pinnedWorker(turn.state, task) === null) fail(turn, task, input, reason);
     else reassign(turn, task);
   }
 }
@@ -89,11 +89,11 @@ function reassign(turn: Turn, task: Task): void {
   recommend(turn, task, "released");
 }
 
-function fail(turn: Turn, task: Task, input: Task, why: string): void {
+function fail(turn: Turn, task: Task, input: Task, reason: string): void {
   const { worker } = task.processing as Processing;
   const rare = extrasOf(task);
   rare.blame = task;
-  rare.exception = transferFailed(task, input, worker, why);
+  rare.exception = transferFailed(task, input, worker, reason);
   rare.exceptionText = String(rare.exception.header.get("message"));
   task.flags &= ~flag.suspect;
   log(turn, { level: "warn", event: "transfer-failed", text: rare.exceptionText, key: task.key });

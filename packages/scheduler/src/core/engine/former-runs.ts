@@ -32,8 +32,8 @@ export function adoptRunningTasks(
 /** Checks whether the task was sent to another worker, or has ended. */
 function isAssignedElsewhere({ state }: Turn, task: Task | undefined): boolean {
   if (task === undefined) return false;
-  const isOver = task.state === "memory" || task.state === "erred";
-  return isOver || task.state === "processing" || state.sentAhead.has(task);
+  const hasEnded = task.state === "memory" || task.state === "erred";
+  return hasEnded || task.state === "processing" || state.sentAhead.has(task);
 }
 
 /**

@@ -54,7 +54,7 @@ function sortRows(
   counts: Uint32Array,
   missing: Uint32Array,
 ): Inner | null {
-  const back = transpose(size, { offsets, indices }, counts);
+  const reversed = transpose(size, { offsets, indices }, counts);
   const need = new Uint32Array(size);
   const earliest = new Uint32Array(size);
   const innerOffsets = new Uint32Array(size + 1);
@@ -77,8 +77,12 @@ function sortRows(
     }
     earliest[task] = first;
     need[task] = sortByNeed(innerIndices.subarray(start, end), need);
-    for (let at = back.offsets[task] as number; at < (back.offsets[task + 1] as number); at++) {
-      const dependent = back.indices[at] as number;
+    for (
+      let at = reversed.offsets[task] as number;
+      at < (reversed.offsets[task + 1] as number);
+      at++
+    ) {
+      const dependent = reversed.indices[at] as number;
       missing[dependent] = (missing[dependent] as number) - 1;
       if (missing[dependent] === 0) order.push(dependent);
     }
@@ -107,9 +111,9 @@ function outputsByEarliest(size: number, counts: Uint32Array, earliest: Uint32Ar
   for (let i = 0; i < size; i++) {
     if (counts[i + 1] !== 0) continue;
     const first = earliest[i] as number;
-    const place = places[first] as number;
-    outputs[place] = i;
-    places[first] = place + 1;
+    const position = places[first] as number;
+    outputs[position] = i;
+    places[first] = position + 1;
   }
   return outputs;
 }
@@ -141,9 +145,9 @@ function transpose(size: number, rows: DependencyRows, counts: Uint32Array): Dep
     for (let at = rows.offsets[i] as number; at < (rows.offsets[i + 1] as number); at++) {
       const dependency = rows.indices[at] as number;
       if (dependency >= needed) continue;
-      const place = next[dependency] as number;
-      indices[place] = i;
-      next[dependency] = place + 1;
+      const position = next[dependency] as number;
+      indices[position] = i;
+      next[dependency] = position + 1;
     }
   }
   return { offsets, indices };
@@ -200,11 +204,15 @@ export function lostTasks(plan: Plan, isKnown: (key: TaskKey) => boolean): Uint8
   if (missing.length === 0) return null;
   const counts = new Uint32Array(n + externals.length + 1);
   for (const index of rows.indices) counts[index + 1] = (counts[index + 1] as number) + 1;
-  const back = transpose(n, rows, counts);
+  const reversed = transpose(n, rows, counts);
   const lost = new Uint8Array(n);
   for (let index = missing.pop(); index !== undefined; index = missing.pop()) {
-    for (let at = back.offsets[index] as number; at < (back.offsets[index + 1] as number); at++) {
-      const task = back.indices[at] as number;
+    for (
+      let at = reversed.offsets[index] as number;
+      at < (reversed.offsets[index + 1] as number);
+      at++
+    ) {
+      const task = reversed.indices[at] as number;
       if (lost[task] === 1 || isKnown(keys[task] as TaskKey)) continue;
       lost[task] = 1;
       missing.push(task);

@@ -201,14 +201,14 @@ export function cutGraph(plan: GraphPlan): GraphCut | null {
   const isDesired = new Uint8Array(n);
   if (plan.desired === "all") isDesired.fill(1);
   else for (const index of plan.desired) isDesired[index] = 1;
-  const indexAt = (place: number) => (all === null ? place : (all[place] as number));
+  const indexAt = (position: number) => (all === null ? position : (all[position] as number));
   const isNeeded = neededFor(plan, isDesired, indexAt);
   if (isNeeded === null) return null;
   const inOrder = new Uint32Array(n);
   const positionOf = new Uint32Array(n).fill(nowhere);
   let count = 0;
-  for (let place = 0; place < n; place++) {
-    const index = indexAt(place);
+  for (let position = 0; position < n; position++) {
+    const index = indexAt(position);
     if (isNeeded[index] === 0) continue;
     positionOf[index] = count;
     inOrder[count] = index;
@@ -230,18 +230,19 @@ export function cutGraph(plan: GraphPlan): GraphCut | null {
 function neededFor(
   { keys, externals, rows, ranks }: GraphPlan,
   isDesired: Uint8Array,
-  indexAt: (place: number) => number,
+  indexAt: (position: number) => number,
 ): Uint8Array | null {
   if (rows === null) return isDesired;
   const n = keys.length;
   const isNeeded = new Uint8Array(n + externals.length);
   isNeeded.set(isDesired);
-  for (let place = n - 1; place >= 0; place--) {
-    const index = indexAt(place);
+  for (let position = n - 1; position >= 0; position--) {
+    const index = indexAt(position);
     if (isNeeded[index] === 0) continue;
     for (let at = rows.offsets[index] as number; at < (rows.offsets[index + 1] as number); at++) {
       const needed = rows.indices[at] as number;
-      if (needed < n && (ranks === null ? needed : (ranks[needed] as number)) >= place) return null;
+      if (needed < n && (ranks === null ? needed : (ranks[needed] as number)) >= position)
+        return null;
       isNeeded[needed] = 1;
     }
   }
@@ -266,12 +267,12 @@ function lastUses(
 ): Uint32Array | null {
   if (rows === null) return null;
   const last = new Uint32Array(order.length);
-  for (let place = 0; place < last.length; place++) last[place] = place;
-  for (let place = 0; place < order.length; place++) {
-    const index = order[place] as number;
+  for (let position = 0; position < last.length; position++) last[position] = position;
+  for (let position = 0; position < order.length; position++) {
+    const index = order[position] as number;
     for (let at = rows.offsets[index] as number; at < (rows.offsets[index + 1] as number); at++) {
       const needed = positionOf[rows.indices[at] as number];
-      if (needed !== undefined) last[needed] = place;
+      if (needed !== undefined) last[needed] = position;
     }
   }
   return last;
@@ -280,7 +281,7 @@ function lastUses(
 /** Returns the plan for positions `from` to `to`. Tasks of earlier parts become external keys. */
 export function partOf(cut: GraphCut, from: number, to: number): GraphPlan {
   const { plan, order, isDesired, lastUse } = cut;
-  const indexAt = (place: number) => order[from + place] as number;
+  const indexAt = (position: number) => order[from + position] as number;
   const keys = Array.from({ length: to - from }, (_, at) => plan.keys[indexAt(at)] as TaskKey);
   const desired: number[] = [];
   const held: number[] = [];
@@ -319,14 +320,16 @@ function rowsOf(
   };
   const offsets = new Uint32Array(to - from + 1);
   const indices: number[] = [];
-  for (let place = from; place < to; place++) {
-    const index = order[place] as number;
+  for (let position = from; position < to; position++) {
+    const index = order[position] as number;
     for (let at = rows.offsets[index] as number; at < (rows.offsets[index + 1] as number); at++) {
       const needed = rows.indices[at] as number;
-      const there = positionOf[needed] ?? nowhere;
-      indices.push(there >= from && there < to ? there - from : outside(needed));
+      const neededPosition = positionOf[needed] ?? nowhere;
+      indices.push(
+        neededPosition >= from && neededPosition < to ? neededPosition - from : outside(needed),
+      );
     }
-    offsets[place - from + 1] = indices.length;
+    offsets[position - from + 1] = indices.length;
   }
   return { externals, rows: { offsets, indices: Uint32Array.from(indices) } };
 }

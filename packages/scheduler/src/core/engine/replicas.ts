@@ -70,9 +70,9 @@ function recordRescue(turn: Turn, task: Task): void {
   const retiring = turn.state.retiring;
   let safe = false;
   for (const worker of itemsOf(task.whoHas)) if (!retiring.has(worker)) safe = true;
-  const keeper = safe || sizeOf(task.whoHas) === 0 ? null : firstOf(task.whoHas);
+  const holder = safe || sizeOf(task.whoHas) === 0 ? null : firstOf(task.whoHas);
   for (const [worker, retirement] of retiring) {
-    if (worker !== keeper) retirement.rescues.delete(task);
+    if (worker !== holder) retirement.rescues.delete(task);
     else if (!retirement.rescues.has(task)) {
       retirement.rescues.set(task, { requestedMs: 0 });
     }

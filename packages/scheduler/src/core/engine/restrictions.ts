@@ -68,7 +68,7 @@ export function warnOfMissingLanguages(turn: Turn): void {
   const { state, nowMs } = turn;
   for (const constraint of state.queued) watchUnsatisfied(turn, constraint);
   if (state.unsatisfied.size === 0) return;
-  const why = noWorkersReason(state);
+  const reason = noWorkersReason(state);
   for (const [constraint, wait] of state.unsatisfied) {
     const isEmpty = constraint.queue.size === 0 && constraint.unrunnable.size === 0;
     if (isEmpty || validWorkers(state, constraint).size > 0) {
@@ -76,13 +76,13 @@ export function warnOfMissingLanguages(turn: Turn): void {
       continue;
     }
     // With no workers at all, skip the warning: they are still starting, or the problem is obvious.
-    const mayCome = state.workers.size === 0 && why === null;
-    if (mayCome) wait.checkMs = nowMs + coreLimits.noWorkerWarningMs;
+    const mayStartLater = state.workers.size === 0 && reason === null;
+    if (mayStartLater) wait.checkMs = nowMs + coreLimits.noWorkerWarningMs;
     else if (nowMs >= wait.checkMs) {
       wait.checkMs = nowMs + coreLimits.noWorkerWarningMs;
-      warnClients(turn, constraint, wait.warnedClients, why);
+      warnClients(turn, constraint, wait.warnedClients, reason);
     }
-    if (!mayCome) wakeBy(turn, wait.checkMs);
+    if (!mayStartLater) wakeBy(turn, wait.checkMs);
   }
 }
 
@@ -101,12 +101,12 @@ function warnClients(
   turn: Turn,
   constraint: Constraint,
   informed: Set<ClientState>,
-  why: string | null,
+  reason: string | null,
 ): void {
   const { workers } = turn.state;
   const { lang } = constraint.spec;
   for (const worker of workers.values()) if (worker.lang === lang) return;
-  const [name, how] = startWorkerHints[lang ?? ""] ?? [String(lang), "start one"];
+  const [name, hint] = startWorkerHints[lang ?? ""] ?? [String(lang), "start one"];
   let examined = 0;
   for (const tasks of [constraint.unrunnable.keys(), queuedTasks(constraint.queue)]) {
     for (const task of tasks) {
@@ -116,9 +116,9 @@ function warnClients(
         if (informed.has(client)) continue;
         informed.add(client);
         const text =
-          why !== null
-            ? `${task.key} waits for a worker, and none will come: ${why}`
-            : `${task.key} waits for a ${name} worker, but none is connected: ${how}`;
+          reason !== null
+            ? `${task.key} waits for a worker, and none will come: ${reason}`
+            : `${task.key} waits for a ${name} worker, but none is connected: ${hint}`;
         log(turn, { level: "info", event: "no-worker", text, client: client.id });
         // Both Dask and acme clients print the events of the topic "warn".
         toClient(turn, client, { op: "event", topic: "warn", event: [turn.nowMs / 1000, text] });
@@ -128,7 +128,7 @@ function warnClients(
 }
 
 /** How to get workers, by language. */
-const startWorkerHints: Readonly<Record<string, readonly [name: string, how: string]>> = {
+const startWorkerHints: Readonly<Record<string, readonly [name: string, hint: string]>> = {
   js: [
     "JavaScript",
     "start one with `acme-worker` and the scheduler's address, " +

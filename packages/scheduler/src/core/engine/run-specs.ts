@@ -153,7 +153,7 @@ function copySparseViews(buffers: Map<number, readonly Uint8Array[]>): void {
   for (const [{ byteLength }, views] of viewsOf) {
     const most = Math.min(byteLength * coreLimits.compactedShare, coreLimits.copiedViewsBytes);
     if (bytesOf([...views.values()]) > most) continue;
-    for (const [place, view] of views) views.set(place, new Uint8Array(view));
+    for (const [position, view] of views) views.set(position, new Uint8Array(view));
   }
   const kept = (frame: Uint8Array) => viewsOf.get(frame.buffer)?.get(positionOf(frame)) ?? frame;
   for (const [item, frames] of buffers) buffers.set(item, frames.map(kept));

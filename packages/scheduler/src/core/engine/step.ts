@@ -61,7 +61,7 @@ export function step(
   flushFreed(turn);
   steal(turn);
   sendAhead(turn);
-  for (const hear of state.features.stepEnded) hear(turn);
+  for (const listener of state.features.stepEnded) listener(turn);
   if (turn.touched !== null) checkTouched(turn);
 }
 
@@ -122,7 +122,7 @@ function handle(turn: Turn, event: SchedulerEvent): void {
 
 function passTime(turn: Turn): void {
   const { features } = turn.state;
-  for (const hear of features.timePassed) hear(turn);
+  for (const listener of features.timePassed) listener(turn);
   processBacklog(turn);
   removeExpiredClients(turn);
   dropRecovered(turn);
@@ -132,7 +132,7 @@ function passTime(turn: Turn): void {
   releaseReserved(turn);
   retire(turn);
   failUnrunnable(turn);
-  for (const hear of features.beforePlacing) hear(turn);
+  for (const listener of features.beforePlacing) listener(turn);
 }
 
 function checkTouched(turn: Turn): void {

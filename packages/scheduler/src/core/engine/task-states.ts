@@ -79,7 +79,7 @@ export function enter(turn: Turn, task: Task, to: TaskStateName): void {
   recordCause(story, turn.stimulus, turn.nowMs);
   changeState(turn.state, task, to);
   touch(turn, task);
-  for (const hear of turn.state.features.taskMoved) hear(turn, task, from);
+  for (const listener of turn.state.features.taskMoved) listener(turn, task, from);
 }
 
 /** Marks a task as changed in this step. */

@@ -332,11 +332,11 @@ function toErred(turn: Turn, task: Task): void {
 }
 
 function toForgotten(turn: Turn, task: Task): void {
-  const held = task.state === "memory";
+  const wasInMemory = task.state === "memory";
   for (const worker of itemsOf(task.whoHas)) freeKey(turn, worker, task.key);
   removeAllReplicas(turn, task);
   enter(turn, task, "forgotten");
-  for (const dependent of itemsOf(task.dependents)) forgetFor(turn, dependent, task, held);
+  for (const dependent of itemsOf(task.dependents)) forgetFor(turn, dependent, task, wasInMemory);
   task.dependents = null;
   for (const dependency of itemsOf(task.dependencies)) {
     dependency.dependents = withoutItem(dependency.dependents, task);
@@ -358,10 +358,10 @@ function toForgotten(turn: Turn, task: Task): void {
   dropTask(turn.state, task);
 }
 
-function forgetFor(turn: Turn, dependent: Task, task: Task, held: boolean): void {
+function forgetFor(turn: Turn, dependent: Task, task: Task, wasInMemory: boolean): void {
   dependent.flags |= flag.lostDependencies;
   dependent.dependencies = withoutItem(dependent.dependencies, task);
-  if (dependent.state === "waiting" && !held) dependent.waitingOn -= 1;
+  if (dependent.state === "waiting" && !wasInMemory) dependent.waitingOn -= 1;
   if (isActive(dependent.state)) task.waiters -= 1;
   if (dependent.state !== "memory" && dependent.state !== "erred") {
     recommend(turn, dependent, "forgotten");

@@ -32,15 +32,15 @@ function textAt(versions: unknown, group: string, name: string): string | null {
  */
 export function refusal(
   state: EngineState,
-  who: "worker" | "client",
+  role: "worker" | "client",
   peer: { readonly acme: number; readonly versions: PeerVersions },
 ): string | null {
-  if (peer.acme === 0) return tooOld(who, peer.versions.dask ?? null);
+  if (peer.acme === 0) return tooOld(role, peer.versions.dask ?? null);
   if (peer.acme === acmeProtocol) return null;
-  const theirs = release(peer.versions.acme);
-  const ours = release(state.settings.versions?.acme ?? null);
+  const peerVersion = release(peer.versions.acme);
+  const localVersion = release(state.settings.versions?.acme ?? null);
   return (
-    `this ${who} ${theirs} speaks version ${peer.acme} of acme's protocol, the scheduler ${ours} ` +
+    `this ${role} ${peerVersion} speaks version ${peer.acme} of acme's protocol, the scheduler ${localVersion} ` +
     `version ${acmeProtocol}: install the same release of acme for both`
   );
 }
@@ -49,10 +49,10 @@ const release = (version: string | null): string => (version === null ? "" : `(a
 
 /** Returns the version warning for a worker, or null if there is none. */
 export function workerWarning(turn: Turn, { versions, acme, name }: WorkerState): string | null {
-  const own = turn.state.settings.versions;
+  const local = turn.state.settings.versions;
   if (acme === 0) return packageWarning(turn.state, versions.packages, "This Worker");
-  if (own === null) return null;
-  const difference = differenceOf(versions, own, "the scheduler");
+  if (local === null) return null;
+  const difference = differenceOf(versions, local, "the scheduler");
   if (difference === null) return null;
   const seen = turn.state.loggedVersions;
   if (!seen.has(difference)) {
@@ -65,15 +65,15 @@ export function workerWarning(turn: Turn, { versions, acme, name }: WorkerState)
 
 /** Returns the version warning for a client, comparing it with both the scheduler and the workers. */
 export function clientWarning(state: EngineState, versions: PeerVersions): string | null {
-  const own = state.settings.versions;
-  if (own === null) return null;
+  const local = state.settings.versions;
+  if (local === null) return null;
   const found = new Map<string, number>();
   for (const worker of state.workers.values()) {
     if (worker.acme === 0) continue;
     const difference = differenceOf(versions, worker.versions, "%");
     if (difference !== null) found.set(difference, (found.get(difference) ?? 0) + 1);
   }
-  const ofScheduler = differenceOf(versions, own, "the scheduler");
+  const ofScheduler = differenceOf(versions, local, "the scheduler");
   const parts = ofScheduler === null ? [] : [ofScheduler];
   for (const [text, count] of found) {
     parts.push(text.replaceAll("%", count === 1 ? "a worker" : `${count} workers`));
@@ -96,10 +96,10 @@ function differenceOf(peer: PeerVersions, other: PeerVersions, others: string): 
 const majorOf = (version: string | null): string | null => version?.split(".")[0] ?? null;
 
 /** Returns an error message if a peer's Dask version is too old, and null otherwise. */
-function tooOld(who: "worker" | "client", dask: string | null): string | null {
+function tooOld(role: "worker" | "client", dask: string | null): string | null {
   if (dask === null || !isOldDask(dask)) return null;
   return (
-    `this ${who} runs dask ${dask}, whose graphs this scheduler cannot read: it supports the ` +
+    `this ${role} runs dask ${dask}, whose graphs this scheduler cannot read: it supports the ` +
     `protocol of ${oldestDask.join(".")} and later. Install a newer dask and distributed`
   );
 }
@@ -131,12 +131,14 @@ export function packageWarning(
   }
   const rows: string[][] = [];
   for (const each of [...source.keys()].sort()) {
-    const own = versionIn(source, each);
-    const theirs = [...new Set(workers.map((one) => versionIn(one, each)))];
-    if (theirs.every((one) => one === own)) continue;
+    const local = versionIn(source, each);
+    const peerVersion = [...new Set(workers.map((one) => versionIn(one, each)))];
+    if (peerVersion.every((one) => one === local)) continue;
     const column =
-      theirs.length === 1 ? (theirs[0] as string) : `{${theirs.map(quoted).join(", ")}}`;
-    rows.push([each, own, versionIn(shared, each), column]);
+      peerVersion.length === 1
+        ? (peerVersion[0] as string)
+        : `{${peerVersion.map(quoted).join(", ")}}`;
+    rows.push([each, local, versionIn(shared, each), column]);
   }
   if (rows.length === 0) return null;
   const table = tableOf(["Package", name, "Scheduler", "Workers"], rows);

@@ -74,15 +74,16 @@ function taskFinished(turn: Turn, worker: WorkerState, message: Message<"task-fi
     freeKey(turn, worker, key);
     return;
   }
-  const mine = task.processing !== null && task.processing.worker === worker;
+  const isOnThisWorker = task.processing !== null && task.processing.worker === worker;
   if (task.state === "memory" && task.runId === message.run_id) {
     addReplica(turn, task, worker);
     return;
   }
-  if (task.state === "processing" && mine && task.runId === message.run_id) {
-    for (const hear of turn.state.features.runEnded) hear(turn, task, worker, message, true);
+  if (task.state === "processing" && isOnThisWorker && task.runId === message.run_id) {
+    for (const listener of turn.state.features.runEnded)
+      listener(turn, task, worker, message, true);
     toMemory(turn, task, worker, message);
-  } else if (task.state === "processing" && mine) {
+  } else if (task.state === "processing" && isOnThisWorker) {
     recommend(turn, task, "released");
   } else {
     if (task.state === "waiting") countLateFinish(turn, task);
@@ -112,7 +113,8 @@ function taskErred(turn: Turn, worker: WorkerState, message: Message<"task-erred
   } else if (task.processing?.worker !== worker) return;
   else if (task.runId !== message.run_id) recommend(turn, task, "released");
   else if (message.died === true) {
-    for (const hear of turn.state.features.runEnded) hear(turn, task, worker, message, false);
+    for (const listener of turn.state.features.runEnded)
+      listener(turn, task, worker, message, false);
     executorDied(turn, task, worker, { death: message.death, message: message.exception_text });
   } else onTaskErred(turn, worker, task, message);
   runTransitions(turn);
@@ -137,7 +139,8 @@ function onTaskErred(
 ): void {
   task.flags &= ~flag.suspect;
   const isLast = task.retries === 0;
-  for (const hear of turn.state.features.runEnded) hear(turn, task, worker, message, isLast);
+  for (const listener of turn.state.features.runEnded)
+    listener(turn, task, worker, message, isLast);
   if (!isLast) {
     task.retries -= 1;
     transition(turn, task, "waiting");
@@ -243,7 +246,7 @@ export function heartbeat(turn: Turn, requestId: RequestId, request: Heartbeat):
   }
   worker.lastSeenMs = turn.nowMs;
   worker.metrics = request.metrics;
-  for (const hear of state.features.workerBeat) hear(turn, worker, request);
+  for (const listener of state.features.workerBeat) listener(turn, worker, request);
   const executing = new Set<Task>();
   for (const [wire, seconds] of request.executing ?? []) {
     const task = state.tasks.get(taskKey(wire));
@@ -297,11 +300,11 @@ export function probeUnresponsive(turn: Turn): void {
 }
 
 /** Removes a worker whose probe failed, unless it has sent a message since the probe began. */
-export function unreachable(turn: Turn, link: Link, why: string): void {
+export function unreachable(turn: Turn, link: Link, cause: string): void {
   const worker = turn.state.workerOfLink.get(link);
   if (worker === undefined || worker.lastSeenMs > worker.probedMs) return;
   const seconds = Math.round((turn.nowMs - worker.lastSeenMs) / 1000);
-  const reason = `no heartbeat for ${seconds} s, and its machine cannot be reached: ${why}`;
+  const reason = `no heartbeat for ${seconds} s, and its machine cannot be reached: ${cause}`;
   removeWorker(turn, worker, { expected: false, reason });
 }
 

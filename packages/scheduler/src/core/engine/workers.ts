@@ -46,7 +46,7 @@ export function registerWorker(turn: Turn, event: RegisteredEvent): void {
   state.workerOfLink.set(link, worker);
   state.aliases.set(String(worker.name), worker);
   state.totalThreads += worker.nthreads;
-  for (const hear of state.features.workerAdded) hear(turn, worker);
+  for (const listener of state.features.workerAdded) listener(turn, worker);
   invalidateValidWorkers(turn, worker);
   const warning = workerWarning(turn, worker);
   reply(turn, requestId, {
@@ -220,7 +220,7 @@ export function removeWorker(turn: Turn, worker: WorkerState, removal: Removal):
     workerName: String(worker.name),
     tasks: lost.slice(0, 3).map(({ key }) => key),
   });
-  for (const hear of state.features.workerRemoved) hear(turn, worker);
+  for (const listener of state.features.workerRemoved) listener(turn, worker);
   for (const task of lost) {
     if (expected) recommend(turn, task, "released");
     else workerDied(turn, task, worker, lost.length === 1);
@@ -252,25 +252,25 @@ type RetirementOptions = Pick<
   "close" | "remove" | "drain" | "untaken" | "isSelfInitiated" | "jobWorkers"
 >;
 
-export function beginRetirement(turn: Turn, worker: WorkerState, way: RetirementOptions): void {
+export function beginRetirement(turn: Turn, worker: WorkerState, options: RetirementOptions): void {
   const known = turn.state.retiring.get(worker);
   if (known !== undefined) {
-    known.close ||= way.close;
-    known.remove ||= way.remove;
-    known.untaken = way.untaken;
+    known.close ||= options.close;
+    known.remove ||= options.remove;
+    known.untaken = options.untaken;
     return;
   }
   worker.status = "closing_gracefully";
   invalidateValidWorkers(turn, worker);
   const rescues: Retirement["rescues"] = new Map();
-  turn.state.retiring.set(worker, { worker, rescues, ...way });
+  turn.state.retiring.set(worker, { worker, rescues, ...options });
   for (const task of worker.hasWhat) {
     if (isUnique(turn, task)) rescues.set(task, { requestedMs: 0 });
   }
-  if (way.isSelfInitiated) return;
+  if (options.isSelfInitiated) return;
   // These options are used for a job near its time limit, whose workers must never resume work. Tell the
   // worker, so that it keeps draining even if the scheduler is restarted or replaced.
-  const isFinal = way.drain && way.untaken === "wait" && worker.acme > 0;
+  const isFinal = options.drain && options.untaken === "wait" && worker.acme > 0;
   toWorker(turn, worker, {
     op: "worker-status-change",
     status: "closing_gracefully",
@@ -377,7 +377,7 @@ function finishRetirement(
 }
 
 function reportRetired(turn: Turn, worker: WorkerState, inGoodOrder: boolean): void {
-  for (const hear of turn.state.features.workerRetired) hear(turn, worker, inGoodOrder);
+  for (const listener of turn.state.features.workerRetired) listener(turn, worker, inGoodOrder);
 }
 
 type Unregister = Extract<CoreRequest, { op: "unregister" }>;

@@ -393,7 +393,7 @@ function done<Request>(act: (turn: Turn, request: Request) => void) {
 }
 
 type Extension<Rest extends unknown[]> = {
-  [O in ExtensionRequest["op"]]: (turn: Turn, asked: PendingRequestOf<O>, ...rest: Rest) => void;
+  [O in ExtensionRequest["op"]]: (turn: Turn, pending: PendingRequestOf<O>, ...rest: Rest) => void;
 };
 
 /** Handlers for Dask's scheduler extensions, which may defer their replies. */
@@ -424,8 +424,8 @@ const extensionRequests: Extension<[]> = {
   stop_task_metadata: stopCollecting,
 };
 
-/** Handlers for waiting requests that time out (`isLate`) or are cancelled. */
-const endings: Partial<Extension<[isLate: boolean]>> = {
+/** Handlers for waiting requests that time out (`hasTimedOut`) or are cancelled. */
+const endings: Partial<Extension<[hasTimedOut: boolean]>> = {
   variable_get: endGet,
   queue_get: endGetItems,
   queue_put: endPut,
@@ -436,30 +436,30 @@ const endings: Partial<Extension<[isLate: boolean]>> = {
   publish_delete: endFlush,
 };
 
-function endWaiting(turn: Turn, asked: PendingRequest, isLate: boolean): void {
-  if (endAwaiting(turn, asked, isLate)) return;
-  endings[asked.request.op]?.(turn, asked as never, isLate);
+function endWaiting(turn: Turn, pending: PendingRequest, hasTimedOut: boolean): void {
+  if (endAwaiting(turn, pending, hasTimedOut)) return;
+  endings[pending.request.op]?.(turn, pending as never, hasTimedOut);
 }
 
 /** Resumes requests whose tasks have become known, and expires leases and overdue requests. */
 function updateExtensions(turn: Turn): void {
   resumePuts(turn);
   expireLeases(turn);
-  for (let asked = nextOverdue(turn); asked !== undefined; asked = nextOverdue(turn)) {
-    endWaiting(turn, asked, true);
+  for (let pending = nextOverdue(turn); pending !== undefined; pending = nextOverdue(turn)) {
+    endWaiting(turn, pending, true);
   }
 }
 
 /** Sends the timeout reply to a withdrawn request, unless it has already been answered. */
 function withdrawRequest(turn: Turn, { requestId }: { requestId: RequestId }): void {
-  const asked = turn.state.extensions.waiting.get(requestId);
-  if (asked !== undefined) endWaiting(turn, asked, true);
+  const pending = turn.state.extensions.waiting.get(requestId);
+  if (pending !== undefined) endWaiting(turn, pending, true);
 }
 
 /** Cleans up a request whose caller has disconnected. */
 function abandonRequest(turn: Turn, { requestId }: { requestId: RequestId }): void {
-  const asked = turn.state.extensions.waiting.get(requestId);
-  if (asked !== undefined) endWaiting(turn, asked, false);
+  const pending = turn.state.extensions.waiting.get(requestId);
+  if (pending !== undefined) endWaiting(turn, pending, false);
   const parked = turn.state.parked.get(requestId);
   // Restarts and copy jobs run to completion even without a caller.
   if (parked?.kind === "restart" || parked?.kind === "copies") return;

@@ -145,16 +145,16 @@ export function pendingRequestOf(
 }
 
 /** Adds a request to a wait queue. Rejects it and returns false if too many are already waiting. */
-export function park(turn: Turn, asked: PendingRequest, line: Set<RequestId>): boolean {
+export function park(turn: Turn, pending: PendingRequest, line: Set<RequestId>): boolean {
   const { extensions } = turn.state;
   if (extensions.waiting.size >= coreLimits.extensionWaiting) {
     const text = `${extensions.waiting.size} requests are waiting already; try again later`;
-    rejectRequest(turn, asked.requestId, text, "RuntimeError");
+    rejectRequest(turn, pending.requestId, text, "RuntimeError");
     return false;
   }
-  extensions.waiting.set(asked.requestId, asked);
-  line.add(asked.requestId);
-  schedule(turn, asked);
+  extensions.waiting.set(pending.requestId, pending);
+  line.add(pending.requestId);
+  schedule(turn, pending);
   return true;
 }
 
@@ -190,17 +190,17 @@ export function unpark(
   line: Set<RequestId>,
 ): PendingRequest | undefined {
   const { waiting } = turn.state.extensions;
-  const asked = waiting.get(requestId);
+  const pending = waiting.get(requestId);
   waiting.delete(requestId);
   line.delete(requestId);
-  return asked;
+  return pending;
 }
 
 /** Removes and returns the oldest request in a wait queue. */
 export function next(turn: Turn, line: Set<RequestId>): PendingRequest | undefined {
   for (const requestId of line) {
-    const asked = unpark(turn, requestId, line);
-    if (asked !== undefined) return asked;
+    const pending = unpark(turn, requestId, line);
+    if (pending !== undefined) return pending;
   }
   return undefined;
 }
@@ -214,8 +214,8 @@ export function nextOverdue(turn: Turn): PendingRequest | undefined {
       wakeBy(turn, atMs);
       return undefined;
     }
-    const asked = waiting.get(heapPop(deadlines));
-    if (asked !== undefined && asked.deadlineMs <= turn.nowMs) return asked;
+    const pending = waiting.get(heapPop(deadlines));
+    if (pending !== undefined && pending.deadlineMs <= turn.nowMs) return pending;
   }
   return undefined;
 }
@@ -257,13 +257,13 @@ export function recordOf(turn: Turn, { key, value }: StoredItem): Record<string,
 }
 
 /** Whether there is room for one more name; if not, the request is refused. */
-export function hasRoomForName(turn: Turn, asked: PendingRequest): boolean {
+export function hasRoomForName(turn: Turn, pending: PendingRequest): boolean {
   const { extensions } = turn.state;
   if (namesOf(extensions) >= coreLimits.extensionNames) forgetFreeLocks(extensions);
   const names = namesOf(extensions);
   if (names < coreLimits.extensionNames) return true;
   const text = `there are ${names} variables, queues, events, locks and datasets: delete some`;
-  rejectRequest(turn, asked.requestId, text, "RuntimeError");
+  rejectRequest(turn, pending.requestId, text, "RuntimeError");
   return false;
 }
 
@@ -284,14 +284,14 @@ function forgetFreeLocks(extensions: Extensions): void {
 }
 
 /** Whether there is room for a value; if not, the request is refused. */
-export function hasRoomForBytes(turn: Turn, asked: PendingRequest, bytes: number): boolean {
+export function hasRoomForBytes(turn: Turn, pending: PendingRequest, bytes: number): boolean {
   const { storedBytes, queuedItems } = turn.state.extensions;
   const { extensionBytes, extensionItems } = coreLimits;
   if (storedBytes + bytes <= extensionBytes && queuedItems < extensionItems) return true;
   const text =
     `the scheduler holds ${queuedItems} items in queues, and ${storedBytes} bytes in variables, ` +
     "queues and datasets, and takes no more: scatter large data and share its future";
-  rejectRequest(turn, asked.requestId, text, "RuntimeError");
+  rejectRequest(turn, pending.requestId, text, "RuntimeError");
   return false;
 }
 

@@ -91,10 +91,10 @@ function placeOne(turn: Turn, task: Task): void {
   }
 }
 
-function sendOrQueue(turn: Turn, task: Task, meant: WorkerState | null): void {
-  if (sendAtOnce(turn, task, meant)) return;
+function sendOrQueue(turn: Turn, task: Task, preferred: WorkerState | null): void {
+  if (sendAtOnce(turn, task, preferred)) return;
   enter(turn, task, "queued");
-  enqueue(turn.state, task, meant);
+  enqueue(turn.state, task, preferred);
 }
 
 function markUnassignable(turn: Turn, task: Task): void {
@@ -112,10 +112,10 @@ function waitForWorker(turn: Turn, task: Task): void {
  *
  * @param meant - the chosen worker, or null for a root task
  */
-function sendAtOnce(turn: Turn, task: Task, meant: WorkerState | null): boolean {
+function sendAtOnce(turn: Turn, task: Task, preferred: WorkerState | null): boolean {
   const { state } = turn;
   const { constraint } = task;
-  let worker = meant;
+  let worker = preferred;
   if (worker === null) {
     if (constraint.queue.size > 0 || turn.placementsLeft <= 0) return false;
     worker = joinOf(state, task) === null ? openWorker(state, constraint) : null;

@@ -94,16 +94,16 @@ function stealFor(
 function stealFromEnd(state: EngineState, victim: Victim, backlog: Backlog, most: number): Task[] {
   const { worker: thief, load } = backlog;
   const tasks = victim.tasks(thief);
-  const taken: Task[] = [];
+  const stolen: Task[] = [];
   let misses = policyLimits.sampleSize as number;
-  for (let at = tasks.length - 1; at >= 0 && taken.length < most && misses > 0; at--) {
+  for (let at = tasks.length - 1; at >= 0 && stolen.length < most && misses > 0; at--) {
     const task = tasks[at] as Task;
     if (costAtThiefUs(state, task, backlog) < victim.startUs(task, at)) {
       addDemand(load, demandOf(state, task, thief), 1);
-      taken.push(...tasks.splice(at, 1));
+      stolen.push(...tasks.splice(at, 1));
     } else misses -= 1;
   }
-  return taken.reverse();
+  return stolen.reverse();
 }
 
 /** Estimates when a task would start on the thief. Returns Infinity if it may not move there. */

@@ -108,13 +108,13 @@ export class Sampler {
     for (const executor of this.#sampled.keys()) {
       if (!executors.has(executor)) this.#sampled.delete(executor);
     }
-    const begun: Promise<void>[] = [];
+    const starting: Promise<void>[] = [];
     for (const executor of executors) {
       if (this.#sampled.has(executor)) continue;
       const inspector = executor.inspector(threads);
-      if (inspector !== undefined) begun.push(this.#begin(executor, inspector));
+      if (inspector !== undefined) starting.push(this.#begin(executor, inspector));
     }
-    await this.#withTimeout(begun);
+    await this.#withTimeout(starting);
   }
 
   async #begin(executor: Executor, inspector: InspectorConnection): Promise<void> {
@@ -166,11 +166,11 @@ export class Sampler {
 
   async #withTimeout(answers: readonly Promise<void>[]): Promise<void> {
     if (answers.length === 0) return;
-    const late = new AbortController();
+    const timeout = new AbortController();
     const { samplesAnswerMs } = this.#limits;
-    const timer = sleep(samplesAnswerMs, undefined, { signal: late.signal }).catch(() => {});
+    const timer = sleep(samplesAnswerMs, undefined, { signal: timeout.signal }).catch(() => {});
     await Promise.race([Promise.all(answers), timer]);
-    late.abort();
+    timeout.abort();
   }
 }
 

@@ -266,6 +266,6 @@ const acmeModulePattern = /\/node_modules\/(?:@acme|msgpackr)\//;
 
 function ownerOf(file: string): "user" | "node" | "worker" {
   if (file === "" || file.startsWith("node:")) return "node";
-  const isOurs = file.startsWith(packages) && file.includes("/dist/", packages.length);
-  return isOurs || acmeModulePattern.test(file) ? "worker" : "user";
+  const isAcmeFile = file.startsWith(packages) && file.includes("/dist/", packages.length);
+  return isAcmeFile || acmeModulePattern.test(file) ? "worker" : "user";
 }

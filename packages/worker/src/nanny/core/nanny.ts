@@ -345,7 +345,7 @@ function killWhenDue(core: NannyCore): void {
 
 function childExited(core: NannyCore, code: number | null, signal: string | null): void {
   const { state } = core;
-  const asked = state.child === "stopping";
+  const wasRequested = state.child === "stopping";
   // Discard pending signals, because a new child may start in this same step.
   core.out.signals = [];
   state.child = "stopped";
@@ -357,18 +357,18 @@ function childExited(core: NannyCore, code: number | null, signal: string | null
     answer(core, requestId, { status: "OK" });
   }
   state.awaitExit = [];
-  if (state.afterExit === "leave" || (code === exitCodes.asked && !asked)) {
+  if (state.afterExit === "leave" || (code === exitCodes.asked && !wasRequested)) {
     shutDown(core, nannyExitCodes.asked);
     return;
   }
-  if (!asked && (code === exitCodes.schedulerLost || code === exitCodes.refused)) {
+  if (!wasRequested && (code === exitCodes.schedulerLost || code === exitCodes.refused)) {
     log(core, "warn", "The worker gave up; its own log says why. It is not started again", {
       code,
     });
     shutDown(core, code);
     return;
   }
-  if (!asked) log(core, "error", "The worker exited unexpectedly", { code, signal });
+  if (!wasRequested) log(core, "error", "The worker exited unexpectedly", { code, signal });
   restartChild(core);
 }
 

@@ -120,19 +120,19 @@ function handle(
 
 function coordinatorEnded(
   state: LauncherState,
-  how: CoordinatorExit,
+  exit: CoordinatorExit,
   nowMs: number,
   out: LauncherOutbox,
 ): void {
   state.isCoordinatorRunning = false;
-  state.crashes = how === "crashed" ? state.crashes + 1 : 0;
+  state.crashes = exit === "crashed" ? state.crashes + 1 : 0;
   // A job without a worker has nothing else to do.
-  if (!state.hasWorker && (how === "left" || state.crashes > detachLimits.crashes)) {
+  if (!state.hasWorker && (exit === "left" || state.crashes > detachLimits.crashes)) {
     state.isEnding = true;
   }
   // After a crash this job keeps the run, so that the new coordinator waits for the calls running here.
-  out.releaseRun = how === "left" || (how === "crashed" && state.isEnding);
+  out.releaseRun = exit === "left" || (exit === "crashed" && state.isEnding);
   const restartMs = Math.min(detachLimits.pollMs * 2 ** (state.crashes - 1), detachLimits.queueMs);
-  state.startAtMs = nowMs + (how === "crashed" ? restartMs : state.takeoverDelayMs);
-  if (how === "not-owner") state.beat = undefined;
+  state.startAtMs = nowMs + (exit === "crashed" ? restartMs : state.takeoverDelayMs);
+  if (exit === "not-owner") state.beat = undefined;
 }

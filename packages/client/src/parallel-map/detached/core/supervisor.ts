@@ -100,16 +100,16 @@ export function stepSupervisor(
 
 function onPoll(
   state: SupervisorState,
-  sight: SupervisorView,
+  view: SupervisorView,
   nowMs: number,
   out: SupervisorOutbox,
 ): void {
   const before = state.view;
-  state.view = sight;
-  if (sight.pendingOutcome?.state !== before.pendingOutcome?.state) state.changedMs = nowMs;
-  if (sight.beat === before.beat) return;
-  state.beatMs = sight.beat === null ? Number.NEGATIVE_INFINITY : nowMs;
-  if (needsSupervisorSubmit(sight)) return;
+  state.view = view;
+  if (view.pendingOutcome?.state !== before.pendingOutcome?.state) state.changedMs = nowMs;
+  if (view.beat === before.beat) return;
+  state.beatMs = view.beat === null ? Number.NEGATIVE_INFINITY : nowMs;
+  if (needsSupervisorSubmit(view)) return;
   state.changedMs = nowMs;
   // Forget earlier failures: a coordinator is now submitting jobs, and the run may have made progress.
   if (state.attempts.size > 0) out.obstacle = null;
@@ -154,8 +154,8 @@ function onJobsListed(
   }
   const lacking = Object.entries(demands).flatMap(([cluster, demand]) => {
     const live = alive.filter((job) => job.cluster === cluster).length;
-    const isOurs = !isAnyRunning || cannotSubmit(demand);
-    return isOurs && live < demand.wanted ? { cluster, jobs: demand.wanted } : [];
+    const mustSubmit = !isAnyRunning || cannotSubmit(demand);
+    return mustSubmit && live < demand.wanted ? { cluster, jobs: demand.wanted } : [];
   });
   // If all calls have finished, one job is still needed to write the container.
   const [first] = Object.keys(demands);

@@ -25,11 +25,11 @@ import {
 
 type Turn = TurnWith<{ extensions: Extensions }>;
 
-export function setFlag(turn: Turn, asked: PendingRequestOf<"event_set">): void {
-  const flag = flagNamed(turn, asked);
+export function setFlag(turn: Turn, pending: PendingRequestOf<"event_set">): void {
+  const flag = flagNamed(turn, pending);
   if (flag === null) return;
   flag.isSet = true;
-  reply(turn, asked.requestId, null);
+  reply(turn, pending.requestId, null);
   for (let one = next(turn, flag.waiters); one; one = next(turn, flag.waiters)) {
     reply(turn, one.requestId, true);
   }
@@ -37,11 +37,11 @@ export function setFlag(turn: Turn, asked: PendingRequestOf<"event_set">): void 
 
 function flagNamed(
   turn: Turn,
-  asked: PendingRequestOf<"event_set"> | PendingRequestOf<"event_wait">,
+  pending: PendingRequestOf<"event_set"> | PendingRequestOf<"event_wait">,
 ): Flag | null {
   const { flags } = turn.state.extensions;
-  const name = nameOf(asked.request.name);
-  if (!flags.has(name) && !hasRoomForName(turn, asked)) return null;
+  const name = nameOf(pending.request.name);
+  if (!flags.has(name) && !hasRoomForName(turn, pending)) return null;
   return getOrInsert(flags, name, () => ({ isSet: false, waiters: new Set() }));
 }
 
@@ -67,31 +67,38 @@ export function flagIsSet(
   reply(turn, requestId, flag?.isSet === true);
 }
 
-export function waitForFlag(turn: Turn, asked: PendingRequestOf<"event_wait">): void {
-  const flag = flagNamed(turn, asked);
+export function waitForFlag(turn: Turn, pending: PendingRequestOf<"event_wait">): void {
+  const flag = flagNamed(turn, pending);
   if (flag === null) return;
-  if (flag.isSet) reply(turn, asked.requestId, true);
-  else if (!park(turn, asked, flag.waiters)) endWait(turn, asked, false);
+  if (flag.isSet) reply(turn, pending.requestId, true);
+  else if (!park(turn, pending, flag.waiters)) endWait(turn, pending, false);
 }
 
-/** Ends an `event_wait` that was cancelled or, if `isLate`, has timed out. */
-export function endWait(turn: Turn, asked: PendingRequestOf<"event_wait">, isLate: boolean): void {
+/** Ends an `event_wait` that was cancelled or, if `hasTimedOut`, has timed out. */
+export function endWait(
+  turn: Turn,
+  pending: PendingRequestOf<"event_wait">,
+  hasTimedOut: boolean,
+): void {
   const { flags } = turn.state.extensions;
-  const name = nameOf(asked.request.name);
+  const name = nameOf(pending.request.name);
   const flag = flags.get(name);
   if (flag !== undefined) {
-    unpark(turn, asked.requestId, flag.waiters);
+    unpark(turn, pending.requestId, flag.waiters);
     if (flag.waiters.size === 0 && !flag.isSet) flags.delete(name);
   }
-  if (isLate) reply(turn, asked.requestId, false);
+  if (hasTimedOut) reply(turn, pending.requestId, false);
 }
 
 const semaphoreNamed = (turn: Turn, name: WireKey): Semaphore | undefined =>
   turn.state.extensions.semaphores.get(nameOf(name));
 
-export function registerSemaphore(turn: Turn, asked: PendingRequestOf<"semaphore_register">): void {
-  const { name, max_leases, lease_timeout } = asked.request;
-  const semaphore = semaphoreNamed(turn, name) ?? addSemaphore(turn, name, asked);
+export function registerSemaphore(
+  turn: Turn,
+  pending: PendingRequestOf<"semaphore_register">,
+): void {
+  const { name, max_leases, lease_timeout } = pending.request;
+  const semaphore = semaphoreNamed(turn, name) ?? addSemaphore(turn, name, pending);
   if (semaphore === undefined) return;
   if (semaphore.maxLeases === null) {
     semaphore.maxLeases = max_leases;
@@ -99,19 +106,19 @@ export function registerSemaphore(turn: Turn, asked: PendingRequestOf<"semaphore
     if (hasPredecessor(turn)) reserveLeases(turn, semaphore);
   } else if (semaphore.maxLeases !== max_leases) {
     const text = `Inconsistent max leases: ${max_leases}, expected: ${semaphore.maxLeases}`;
-    rejectRequest(turn, asked.requestId, text, "ValueError");
+    rejectRequest(turn, pending.requestId, text, "ValueError");
     return;
   }
-  reply(turn, asked.requestId, null);
+  reply(turn, pending.requestId, null);
 }
 
 /** @returns undefined if the request was refused */
-function addSemaphore(turn: Turn, name: WireKey, asked: PendingRequest): Semaphore | undefined {
-  if (!hasRoomForName(turn, asked)) return undefined;
+function addSemaphore(turn: Turn, name: WireKey, pending: PendingRequest): Semaphore | undefined {
+  if (!hasRoomForName(turn, pending)) return undefined;
   const [leases, waiters] = [new Map<string, number>(), new Set<number>()];
-  const made = { maxLeases: null, leaseTimeoutMs: null, leases, reserved: 0, waiters };
-  turn.state.extensions.semaphores.set(nameOf(name), made);
-  return made;
+  const created = { maxLeases: null, leaseTimeoutMs: null, leases, reserved: 0, waiters };
+  turn.state.extensions.semaphores.set(nameOf(name), created);
+  return created;
 }
 
 /** After a restart, reserves all free leases until their previous holders have had time to refresh them. */
@@ -136,20 +143,22 @@ function takeReserved(semaphore: Semaphore): boolean {
 const isExpired = ({ nowMs }: Turn, { leaseTimeoutMs }: Semaphore, seenMs: number): boolean =>
   seenMs < nowMs - (leaseTimeoutMs ?? 0);
 
-export function acquireLease(turn: Turn, asked: PendingRequestOf<"semaphore_acquire">): void {
-  const { name, lease_id } = asked.request;
+export function acquireLease(turn: Turn, pending: PendingRequestOf<"semaphore_acquire">): void {
+  const { name, lease_id } = pending.request;
   const { forgottenLeaseMs } = turn.state.extensions;
   let semaphore = semaphoreNamed(turn, name);
   if (semaphore === undefined && forgottenLeaseMs !== undefined) {
     // Recreate a lock that was evicted to make room for other names. Its client will not register it again.
-    semaphore = addSemaphore(turn, name, asked);
+    semaphore = addSemaphore(turn, name, pending);
     if (semaphore === undefined) return;
     semaphore.maxLeases = 1;
     semaphore.leaseTimeoutMs = forgottenLeaseMs;
   }
-  if (semaphore === undefined || semaphore.maxLeases === null) rejectUnknownSemaphore(turn, asked);
-  else if (semaphore.leases.has(lease_id) || hasFreeLease(semaphore)) grant(turn, semaphore, asked);
-  else park(turn, asked, semaphore.waiters);
+  if (semaphore === undefined || semaphore.maxLeases === null)
+    rejectUnknownSemaphore(turn, pending);
+  else if (semaphore.leases.has(lease_id) || hasFreeLease(semaphore))
+    grant(turn, semaphore, pending);
+  else park(turn, pending, semaphore.waiters);
 }
 
 /** Checks whether a lease can be granted now. Requests that are already waiting take precedence. */
@@ -161,10 +170,10 @@ const hasLease = (semaphore: Semaphore): boolean => usedLeases(semaphore) < most
 function grant(
   turn: Turn,
   semaphore: Semaphore,
-  asked: PendingRequestOf<"semaphore_acquire">,
+  pending: PendingRequestOf<"semaphore_acquire">,
 ): void {
-  confirm(turn, semaphore, asked.request.lease_id);
-  reply(turn, asked.requestId, true);
+  confirm(turn, semaphore, pending.request.lease_id);
+  reply(turn, pending.requestId, true);
 }
 
 function confirm(turn: Turn, semaphore: Semaphore, leaseId: string): void {
@@ -177,9 +186,14 @@ function confirm(turn: Turn, semaphore: Semaphore, leaseId: string): void {
   extensions.leased.add(semaphore);
 }
 
-function rejectUnknownSemaphore(turn: Turn, asked: PendingRequestOf<"semaphore_acquire">): void {
-  const name = pythonStr(nameOf(asked.request.name));
-  rejectRequest(turn, asked.requestId, `Semaphore or Lock \`${name}\` not known.`, "RuntimeError");
+function rejectUnknownSemaphore(turn: Turn, pending: PendingRequestOf<"semaphore_acquire">): void {
+  const name = pythonStr(nameOf(pending.request.name));
+  rejectRequest(
+    turn,
+    pending.requestId,
+    `Semaphore or Lock \`${name}\` not known.`,
+    "RuntimeError",
+  );
 }
 
 export function releaseLease(
@@ -219,16 +233,16 @@ function passOn(turn: Turn, semaphore: Semaphore): void {
  */
 export function refreshLeases(
   turn: Turn,
-  asked: PendingRequestOf<"semaphore_refresh_leases">,
+  pending: PendingRequestOf<"semaphore_refresh_leases">,
 ): void {
-  const { name, lease_ids } = asked.request;
+  const { name, lease_ids } = pending.request;
   let semaphore = semaphoreNamed(turn, name);
   if (semaphore === undefined && lease_ids.length > 0 && hasPredecessor(turn)) {
-    semaphore = addSemaphore(turn, name, asked);
+    semaphore = addSemaphore(turn, name, pending);
     if (semaphore === undefined) return;
   }
   if (semaphore !== undefined) for (const id of lease_ids) refresh(turn, semaphore, name, id);
-  reply(turn, asked.requestId, null);
+  reply(turn, pending.requestId, null);
 }
 
 function refresh(turn: Turn, semaphore: Semaphore, name: WireKey, id: string): void {
@@ -266,15 +280,15 @@ export function leaseCount(
   reply(turn, requestId, semaphore === undefined ? 0 : usedLeases(semaphore));
 }
 
-/** Ends a `semaphore_acquire` that was cancelled or, if `isLate`, has timed out. */
+/** Ends a `semaphore_acquire` that was cancelled or, if `hasTimedOut`, has timed out. */
 export function endAcquire(
   turn: Turn,
-  asked: PendingRequestOf<"semaphore_acquire">,
-  isLate: boolean,
+  pending: PendingRequestOf<"semaphore_acquire">,
+  hasTimedOut: boolean,
 ): void {
-  const semaphore = semaphoreNamed(turn, asked.request.name);
-  if (semaphore !== undefined) unpark(turn, asked.requestId, semaphore.waiters);
-  if (isLate) reply(turn, asked.requestId, false);
+  const semaphore = semaphoreNamed(turn, pending.request.name);
+  if (semaphore !== undefined) unpark(turn, pending.requestId, semaphore.waiters);
+  if (hasTimedOut) reply(turn, pending.requestId, false);
 }
 
 /** Releases leases that were not refreshed in time. */
@@ -294,24 +308,24 @@ export function expireLeases(turn: Turn): void {
   if (extensions.leased.size > 0) wakeBy(turn, extensions.nextLeaseCheckMs);
 }
 
-export function acquireLocks(turn: Turn, asked: PendingRequestOf<"multi_lock_acquire">): void {
+export function acquireLocks(turn: Turn, pending: PendingRequestOf<"multi_lock_acquire">): void {
   const { extensions } = turn.state;
-  const { id, locks, num_locks } = asked.request;
+  const { id, locks, num_locks } = pending.request;
   const names = new Set(locks.map((lock) => nameOf(lock)));
   const needed = num_locks ?? names.size;
   const wrong = lockProblem(extensions.lockHolders.has(id), needed, names.size);
   if (wrong !== null) {
-    rejectRequest(turn, asked.requestId, wrong, "AssertionError");
+    rejectRequest(turn, pending.requestId, wrong, "AssertionError");
     return;
   }
-  if (!hasRoomForName(turn, asked)) return;
+  if (!hasRoomForName(turn, pending)) return;
   const holder: LockHolder = { locks: new Set(), locksNeeded: needed, requestId: null };
   extensions.lockHolders.set(id, holder);
   if (joinLockQueues(turn, id, holder, names)) {
-    reply(turn, asked.requestId, true);
+    reply(turn, pending.requestId, true);
     return;
   }
-  if (park(turn, asked, new Set())) holder.requestId = asked.requestId;
+  if (park(turn, pending, new Set())) holder.requestId = pending.requestId;
   else leaveLockQueues(turn, id);
 }
 
@@ -360,10 +374,10 @@ function leaveLockQueues(turn: Turn, id: string): void {
   lockHolders.delete(id);
   for (const name of holder?.locks ?? []) {
     const line = locks.get(name) ?? [];
-    const place = line.indexOf(id);
-    line.splice(place, 1);
+    const position = line.indexOf(id);
+    line.splice(position, 1);
     if (line.length === 0) locks.delete(name);
-    else if (place === 0) advanceLockQueues(turn, line[0] as string);
+    else if (position === 0) advanceLockQueues(turn, line[0] as string);
   }
 }
 
@@ -379,13 +393,13 @@ function advanceLockQueues(turn: Turn, id: string): void {
   holder.requestId = null;
 }
 
-/** Ends a `multi_lock_acquire` that was cancelled or, if `isLate`, has timed out. */
+/** Ends a `multi_lock_acquire` that was cancelled or, if `hasTimedOut`, has timed out. */
 export function endAcquireLocks(
   turn: Turn,
-  asked: PendingRequestOf<"multi_lock_acquire">,
-  isLate: boolean,
+  pending: PendingRequestOf<"multi_lock_acquire">,
+  hasTimedOut: boolean,
 ): void {
-  turn.state.extensions.waiting.delete(asked.requestId);
-  leaveLockQueues(turn, asked.request.id);
-  if (isLate) reply(turn, asked.requestId, false);
+  turn.state.extensions.waiting.delete(pending.requestId);
+  leaveLockQueues(turn, pending.request.id);
+  if (hasTimedOut) reply(turn, pending.requestId, false);
 }

@@ -24,19 +24,19 @@ type Change = PendingRequestOf<"publish_put"> | PendingRequestOf<"publish_delete
 
 const datasetClient = (name: Name): string => `published-${pythonStr(name)}`;
 
-export function changeDatasets(turn: Turn, asked: Change): void {
+export function changeDatasets(turn: Turn, pending: Change): void {
   const { extensions } = turn.state;
-  const { uid } = asked.request;
+  const { uid } = pending.request;
   if (extensions.flushed.delete(uid)) {
-    applyChange(turn, asked);
+    applyChange(turn, pending);
     return;
   }
   if (extensions.flushing.has(uid)) {
-    rejectRequest(turn, asked.requestId, "another request waits for the same mark", "ValueError");
+    rejectRequest(turn, pending.requestId, "another request waits for the same mark", "ValueError");
     return;
   }
-  asked.deadlineMs = turn.nowMs + coreLimits.flushMs;
-  if (park(turn, asked, new Set())) extensions.flushing.set(uid, asked.requestId);
+  pending.deadlineMs = turn.nowMs + coreLimits.flushMs;
+  if (park(turn, pending, new Set())) extensions.flushing.set(uid, pending.requestId);
 }
 
 /** Handles a flush marker, which shows that the client's earlier messages have been handled. */
@@ -55,9 +55,9 @@ export function onFlushMarker(
     extensions.flushed.set(uid, client);
     return;
   }
-  const asked = extensions.waiting.get(requestId) as Change | undefined;
+  const pending = extensions.waiting.get(requestId) as Change | undefined;
   endChange(turn, requestId, uid);
-  if (asked !== undefined) applyChange(turn, asked);
+  if (pending !== undefined) applyChange(turn, pending);
 }
 
 function endChange(turn: Turn, requestId: number, uid: string): void {
@@ -74,26 +74,31 @@ function applyChange(turn: Turn, { requestId, request }: Change): void {
   publish(turn, { requestId, request, deadlineMs: 0, taken: [] });
 }
 
-function publish(turn: Turn, asked: PendingRequestOf<"publish_put">): void {
+function publish(turn: Turn, pending: PendingRequestOf<"publish_put">): void {
   const { extensions, tasks } = turn.state;
-  const { names, keys, data, override } = asked.request;
+  const { names, keys, data, override } = pending.request;
   for (const [i, wire] of names.entries()) {
     const name = nameOf(wire);
     const value = data[i];
     if (value === undefined) {
       rejectRequest(
         turn,
-        asked.requestId,
+        pending.requestId,
         `dataset ${pythonStr(name)} comes without data`,
         "ValueError",
       );
       return;
     }
     if (extensions.datasets.has(name) && override !== true) {
-      rejectRequest(turn, asked.requestId, `Dataset ${pythonStr(name)} already exists`, "KeyError");
+      rejectRequest(
+        turn,
+        pending.requestId,
+        `Dataset ${pythonStr(name)} already exists`,
+        "KeyError",
+      );
       return;
     }
-    if (!hasRoomForName(turn, asked) || !hasRoomForBytes(turn, asked, value.nbytes)) return;
+    if (!hasRoomForName(turn, pending) || !hasRoomForBytes(turn, pending, value.nbytes)) return;
     const needed = (keys[i] ?? []).map((key) => ownKey(taskKey(key)));
     const old = extensions.datasets.get(name);
     extensions.datasets.delete(name);
@@ -107,7 +112,7 @@ function publish(turn: Turn, asked: PendingRequestOf<"publish_put">): void {
     const kept = new Set(needed);
     releaseFor(turn, datasetClient(name), old?.keys.filter((key) => !kept.has(key)) ?? []);
   }
-  reply(turn, asked.requestId, null);
+  reply(turn, pending.requestId, null);
 }
 
 function remove(turn: Turn, name: Name): void {
@@ -147,16 +152,16 @@ export function getDatasets(
 }
 
 /** Ends the wait for a flush marker. A timeout is extended as long as the client is registered. */
-export function endFlush(turn: Turn, asked: Change, isLate: boolean): void {
-  const { client, uid } = asked.request;
-  if (isLate && turn.state.clients.has(client as ClientId)) {
-    asked.deadlineMs = turn.nowMs + coreLimits.flushMs;
-    schedule(turn, asked);
+export function endFlush(turn: Turn, pending: Change, hasTimedOut: boolean): void {
+  const { client, uid } = pending.request;
+  if (hasTimedOut && turn.state.clients.has(client as ClientId)) {
+    pending.deadlineMs = turn.nowMs + coreLimits.flushMs;
+    schedule(turn, pending);
     return;
   }
-  endChange(turn, asked.requestId, uid);
+  endChange(turn, pending.requestId, uid);
   const text = `client ${client} is gone: its datasets were not changed`;
-  if (isLate) rejectRequest(turn, asked.requestId, text, "TimeoutError");
+  if (hasTimedOut) rejectRequest(turn, pending.requestId, text, "TimeoutError");
 }
 
 /** Drops a removed client's flush markers, and fails its requests that wait for one. */
@@ -166,7 +171,7 @@ export function forgetMarks(turn: Turn, { id: client }: ClientState): void {
     if (from === client) extensions.flushed.delete(uid);
   }
   for (const requestId of [...extensions.flushing.values()]) {
-    const asked = extensions.waiting.get(requestId) as Change | undefined;
-    if (asked?.request.client === client) endFlush(turn, asked, true);
+    const pending = extensions.waiting.get(requestId) as Change | undefined;
+    if (pending?.request.client === client) endFlush(turn, pending, true);
   }
 }

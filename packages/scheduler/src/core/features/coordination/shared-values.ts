@@ -36,13 +36,13 @@ const variableClient = (name: Name): string => `variable-${pythonStr(name)}`;
 type PutRequest = PendingRequestOf<"variable_set"> | PendingRequestOf<"queue_put">;
 
 /** Sets a variable or enqueues an item. For a future whose graph has not arrived, the request waits. */
-export function putValue(turn: Turn, asked: PutRequest): void {
-  const { key, op } = asked.request;
+export function putValue(turn: Turn, pending: PutRequest): void {
+  const { key, op } = pending.request;
   const task = key === undefined ? null : turn.state.tasks.get(taskKey(key));
-  if (task === undefined) park(turn, asked, turn.state.extensions.awaitingKey);
+  if (task === undefined) park(turn, pending, turn.state.extensions.awaitingKey);
   else if (op === "queue_put")
-    putItem(turn, asked as PendingRequestOf<"queue_put">, task?.key ?? null);
-  else setVariable(turn, asked as PendingRequestOf<"variable_set">, task?.key ?? null);
+    putItem(turn, pending as PendingRequestOf<"queue_put">, task?.key ?? null);
+  else setVariable(turn, pending as PendingRequestOf<"variable_set">, task?.key ?? null);
 }
 
 function rejectUnknownKey(turn: Turn, { requestId, request }: PutRequest): void {
@@ -54,35 +54,35 @@ function rejectUnknownKey(turn: Turn, { requestId, request }: PutRequest): void 
 export function resumePuts(turn: Turn): void {
   const { extensions, tasks } = turn.state;
   for (const requestId of extensions.awaitingKey) {
-    const asked = extensions.waiting.get(requestId) as PutRequest;
-    if (tasks.get(taskKey(asked.request.key)) === undefined) continue;
+    const pending = extensions.waiting.get(requestId) as PutRequest;
+    if (tasks.get(taskKey(pending.request.key)) === undefined) continue;
     unpark(turn, requestId, extensions.awaitingKey);
-    putValue(turn, asked);
+    putValue(turn, pending);
   }
 }
 
 /** Ends a request's wait for its task, on cancellation or timeout. Returns false if it was not waiting. */
-export function endAwaiting(turn: Turn, asked: PendingRequest, isLate: boolean): boolean {
+export function endAwaiting(turn: Turn, pending: PendingRequest, hasTimedOut: boolean): boolean {
   const { awaitingKey } = turn.state.extensions;
-  if (!awaitingKey.has(asked.requestId)) return false;
-  unpark(turn, asked.requestId, awaitingKey);
-  if (isLate) rejectUnknownKey(turn, asked as PutRequest);
+  if (!awaitingKey.has(pending.requestId)) return false;
+  unpark(turn, pending.requestId, awaitingKey);
+  if (hasTimedOut) rejectUnknownKey(turn, pending as PutRequest);
   return true;
 }
 
 function setVariable(
   turn: Turn,
-  asked: PendingRequestOf<"variable_set">,
+  pending: PendingRequestOf<"variable_set">,
   key: TaskKey | null,
 ): void {
   const { extensions, tasks } = turn.state;
-  const name = nameOf(asked.request.name);
-  const variable = variableNamed(turn, asked, name);
+  const name = nameOf(pending.request.name);
+  const variable = variableNamed(turn, pending, name);
   if (variable === null) return;
-  const stored = storedOf(asked.request, key);
+  const stored = storedOf(pending.request, key);
   const old = variable.stored;
   const added = stored.bytes - (old?.bytes ?? 0);
-  if (!hasRoomForBytes(turn, asked, added)) {
+  if (!hasRoomForBytes(turn, pending, added)) {
     dropIfUnused(turn, name, variable);
     return;
   }
@@ -91,15 +91,15 @@ function setVariable(
   extensions.storedBytes += added;
   variable.stored = stored;
   if (old !== null && old.key !== null && old.key !== key) retire(turn, name, variable, old.key);
-  reply(turn, asked.requestId, null);
+  reply(turn, pending.requestId, null);
   for (let one = next(turn, variable.getters); one; one = next(turn, variable.getters)) {
     replyWithVariable(turn, one as PendingRequestOf<"variable_get">, variable);
   }
 }
 
-function variableNamed(turn: Turn, asked: PendingRequest, name: Name): Variable | null {
+function variableNamed(turn: Turn, pending: PendingRequest, name: Name): Variable | null {
   const { variables } = turn.state.extensions;
-  if (!variables.has(name) && !hasRoomForName(turn, asked)) return null;
+  if (!variables.has(name) && !hasRoomForName(turn, pending)) return null;
   const make = (): Variable => ({ stored: null, getters: new Set(), unconfirmedReads: new Map() });
   return getOrInsert(variables, name, make);
 }
@@ -109,12 +109,12 @@ function dropIfUnused(turn: Turn, name: Name, variable: Variable): void {
   if (variable.stored === null && !isUsed) turn.state.extensions.variables.delete(name);
 }
 
-export function getVariable(turn: Turn, asked: PendingRequestOf<"variable_get">): void {
-  const name = nameOf(asked.request.name);
-  const variable = variableNamed(turn, asked, name);
+export function getVariable(turn: Turn, pending: PendingRequestOf<"variable_get">): void {
+  const name = nameOf(pending.request.name);
+  const variable = variableNamed(turn, pending, name);
   if (variable === null) return;
-  if (variable.stored !== null) replyWithVariable(turn, asked, variable);
-  else park(turn, asked, variable.getters);
+  if (variable.stored !== null) replyWithVariable(turn, pending, variable);
+  else park(turn, pending, variable.getters);
   dropIfUnused(turn, name, variable);
 }
 
@@ -142,15 +142,19 @@ function replyWithVariable(
   reply(turn, requestId, { ...record, token });
 }
 
-/** Ends a `variable_get` that was cancelled or, if `isLate`, has timed out. */
-export function endGet(turn: Turn, asked: PendingRequestOf<"variable_get">, isLate: boolean): void {
-  const name = nameOf(asked.request.name);
+/** Ends a `variable_get` that was cancelled or, if `hasTimedOut`, has timed out. */
+export function endGet(
+  turn: Turn,
+  pending: PendingRequestOf<"variable_get">,
+  hasTimedOut: boolean,
+): void {
+  const name = nameOf(pending.request.name);
   const variable = turn.state.extensions.variables.get(name);
   if (variable !== undefined) {
-    unpark(turn, asked.requestId, variable.getters);
+    unpark(turn, pending.requestId, variable.getters);
     dropIfUnused(turn, name, variable);
   }
-  if (isLate) rejectTimedOut(turn, asked);
+  if (hasTimedOut) rejectTimedOut(turn, pending);
 }
 
 interface Confirmation {
@@ -203,18 +207,18 @@ export function forgetReader(turn: Turn, { id: client }: ClientState): void {
 
 const queueClient = (name: Name): string => `queue-${pythonStr(name)}`;
 
-export function createQueue(turn: Turn, asked: PendingRequestOf<"queue_create">): void {
+export function createQueue(turn: Turn, pending: PendingRequestOf<"queue_create">): void {
   const { queues } = turn.state.extensions;
-  const name = nameOf(asked.request.name);
+  const name = nameOf(pending.request.name);
   const known = queues.get(name);
   if (known !== undefined) known.users += 1;
   else {
-    if (!hasRoomForName(turn, asked)) return;
-    const maxsize = asked.request.maxsize ?? 0;
+    if (!hasRoomForName(turn, pending)) return;
+    const maxsize = pending.request.maxsize ?? 0;
     const [getters, putters] = [new Set<number>(), new Set<number>()];
     queues.set(name, { maxsize, users: 1, items: [], head: 0, getters, putters });
   }
-  reply(turn, asked.requestId, null);
+  reply(turn, pending.requestId, null);
 }
 
 /** Releases one user of a queue. After the last, deletes the queue and fails its pending requests. */
@@ -247,35 +251,35 @@ function unknown(turn: Turn, requestId: number, name: Name): void {
   );
 }
 
-function putItem(turn: Turn, asked: PendingRequestOf<"queue_put">, key: TaskKey | null): void {
+function putItem(turn: Turn, pending: PendingRequestOf<"queue_put">, key: TaskKey | null): void {
   const { extensions, tasks } = turn.state;
-  const name = nameOf(asked.request.name);
+  const name = nameOf(pending.request.name);
   const queue = extensions.queues.get(name);
   if (queue === undefined) {
-    unknown(turn, asked.requestId, name);
+    unknown(turn, pending.requestId, name);
     return;
   }
-  const stored = storedOf(asked.request, key);
-  if (!hasRoomForBytes(turn, asked, stored.bytes)) return;
+  const stored = storedOf(pending.request, key);
+  if (!hasRoomForBytes(turn, pending, stored.bytes)) return;
   const task = key === null ? undefined : tasks.get(key);
   if (key !== null && task !== undefined) {
     refer(turn, name, key);
     retainFor(turn, queueClient(name), task);
   }
-  asked.taken.push(stored);
+  pending.taken.push(stored);
   extensions.queuedItems += 1;
   extensions.storedBytes += stored.bytes;
   if (queue.maxsize <= 0 || itemCount(queue) < queue.maxsize) {
-    admit(turn, queue, asked);
+    admit(turn, queue, pending);
     serve(turn, queue);
-  } else if (!park(turn, asked, queue.putters)) forgetPut(turn, asked);
+  } else if (!park(turn, pending, queue.putters)) forgetPut(turn, pending);
 }
 
-function admit(turn: Turn, queue: Queue, asked: PendingRequest): void {
+function admit(turn: Turn, queue: Queue, pending: PendingRequest): void {
   // `putItem` has already counted these items.
-  queue.items.push(...asked.taken);
-  asked.taken = [];
-  reply(turn, asked.requestId, null);
+  queue.items.push(...pending.taken);
+  pending.taken = [];
+  reply(turn, pending.requestId, null);
 }
 
 /** Serves waiting getters, and admits waiting putters as room becomes available. */
@@ -314,61 +318,65 @@ function answer(turn: Turn, { requestId, request, taken }: PendingRequestOf<"que
   reply(turn, requestId, isBatch ? records : records[0]);
 }
 
-export function getItems(turn: Turn, asked: PendingRequestOf<"queue_get">): void {
-  const name = nameOf(asked.request.name);
+export function getItems(turn: Turn, pending: PendingRequestOf<"queue_get">): void {
+  const name = nameOf(pending.request.name);
   const queue = turn.state.extensions.queues.get(name);
   if (queue === undefined) {
-    unknown(turn, asked.requestId, name);
+    unknown(turn, pending.requestId, name);
     return;
   }
-  const { batch, timeout } = asked.request;
+  const { batch, timeout } = pending.request;
   if (batch === true) {
     for (let item = dequeueItem(turn, queue); item !== null; item = dequeueItem(turn, queue)) {
-      asked.taken.push(item);
+      pending.taken.push(item);
     }
-    answer(turn, asked);
+    answer(turn, pending);
   } else if (typeof batch === "number" && batch > 0 && timeout !== undefined) {
     const text = "Dask queues don't support simultaneous use of integer batch sizes and timeouts";
-    rejectRequest(turn, asked.requestId, text, "NotImplementedError");
+    rejectRequest(turn, pending.requestId, text, "NotImplementedError");
     return;
-  } else if (queue.getters.size === 0 && fill(turn, queue, asked)) answer(turn, asked);
-  else if (!park(turn, asked, queue.getters)) requeueItems(turn, queue, asked.taken);
+  } else if (queue.getters.size === 0 && fill(turn, queue, pending)) answer(turn, pending);
+  else if (!park(turn, pending, queue.getters)) requeueItems(turn, queue, pending.taken);
   serve(turn, queue);
 }
 
 /** Ends a cancelled or timed-out `queue_get`, and returns its collected items to the queue. */
 export function endGetItems(
   turn: Turn,
-  asked: PendingRequestOf<"queue_get">,
-  isLate: boolean,
+  pending: PendingRequestOf<"queue_get">,
+  hasTimedOut: boolean,
 ): void {
-  const name = nameOf(asked.request.name);
+  const name = nameOf(pending.request.name);
   const queue = turn.state.extensions.queues.get(name);
   if (queue !== undefined) {
-    unpark(turn, asked.requestId, queue.getters);
-    requeueItems(turn, queue, asked.taken);
+    unpark(turn, pending.requestId, queue.getters);
+    requeueItems(turn, queue, pending.taken);
     serve(turn, queue);
   }
-  if (isLate) rejectTimedOut(turn, asked);
+  if (hasTimedOut) rejectTimedOut(turn, pending);
 }
 
-export function endPut(turn: Turn, asked: PendingRequestOf<"queue_put">, isLate: boolean): void {
-  const name = nameOf(asked.request.name);
+export function endPut(
+  turn: Turn,
+  pending: PendingRequestOf<"queue_put">,
+  hasTimedOut: boolean,
+): void {
+  const name = nameOf(pending.request.name);
   const queue = turn.state.extensions.queues.get(name);
-  if (queue !== undefined) unpark(turn, asked.requestId, queue.putters);
-  forgetPut(turn, asked);
-  if (isLate) rejectTimedOut(turn, asked);
+  if (queue !== undefined) unpark(turn, pending.requestId, queue.putters);
+  forgetPut(turn, pending);
+  if (hasTimedOut) rejectTimedOut(turn, pending);
 }
 
 /** Discards the items of a `queue_put` that did not complete. */
-function forgetPut(turn: Turn, asked: PendingRequestOf<"queue_put">): void {
+function forgetPut(turn: Turn, pending: PendingRequestOf<"queue_put">): void {
   const { extensions } = turn.state;
-  for (const { key, bytes } of asked.taken) {
+  for (const { key, bytes } of pending.taken) {
     extensions.queuedItems -= 1;
     extensions.storedBytes -= bytes;
-    if (key !== null) unrefer(turn, nameOf(asked.request.name), key);
+    if (key !== null) unrefer(turn, nameOf(pending.request.name), key);
   }
-  asked.taken = [];
+  pending.taken = [];
 }
 
 export function queueSize(
@@ -406,8 +414,8 @@ export function releaseUnconfirmed(turn: Turn): void {
   for (const [name, refs] of queueRefs) {
     const queue = queues.get(name);
     const lying = new Map<TaskKey, number>();
-    const asked = [...(queue?.putters ?? []), ...(queue?.getters ?? [])];
-    const held = asked.flatMap((requestId) => waiting.get(requestId)?.taken ?? []);
+    const pending = [...(queue?.putters ?? []), ...(queue?.getters ?? [])];
+    const held = pending.flatMap((requestId) => waiting.get(requestId)?.taken ?? []);
     for (const { key } of [...(queue?.items.slice(queue.head) ?? []), ...held]) {
       if (key !== null) lying.set(key, (lying.get(key) ?? 0) + 1);
     }

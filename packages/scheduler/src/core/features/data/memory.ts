@@ -121,8 +121,8 @@ export class Samplings {
 export function beginSampling(turn: Turn, requestId: RequestId, request: Start): void {
   const { samplings } = turn.state;
   if (samplings.open.size >= coreLimits.memorySamplings) {
-    const why = "too many memory samplers are running";
-    rejectRequest(turn, requestId, why, "RuntimeError");
+    const reason = "too many memory samplers are running";
+    rejectRequest(turn, requestId, reason, "RuntimeError");
     return;
   }
   const { measure, interval } = request;

@@ -117,10 +117,11 @@ function eligible(
   state: EngineState,
   { client, workers, failed }: Pick<ParkedScatter, "client" | "workers" | "failed">,
 ): WorkerState[] {
-  const isOurs = (state.clients.get(client)?.acme ?? 0) > 0;
+  const isAcmeClient = (state.clients.get(client)?.acme ?? 0) > 0;
   const from = workers === null ? [...state.workers.values()] : resolveWorkers(state, workers);
   return from.filter(
-    (worker) => isRunning(worker) && worker.acme > 0 === isOurs && !failed.includes(worker.address),
+    (worker) =>
+      isRunning(worker) && worker.acme > 0 === isAcmeClient && !failed.includes(worker.address),
   );
 }
 

@@ -198,6 +198,6 @@ export function numberIn(map: unknown, name: string): number | null {
 
 /** Returns the resident memory of a worker and its child processes, or null if not yet reported. */
 export function usedBytesOf({ metrics }: Pick<WorkerState, "metrics">): number | null {
-  const own = numberIn(metrics, "memory");
-  return own === null ? null : own + (numberIn(metrics, "children_memory") ?? 0);
+  const processBytes = numberIn(metrics, "memory");
+  return processBytes === null ? null : processBytes + (numberIn(metrics, "children_memory") ?? 0);
 }

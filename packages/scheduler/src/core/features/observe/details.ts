@@ -74,14 +74,14 @@ function locationsOf(task: Task): string[] {
 }
 
 function relatedTasks(tasks: Task["dependencies"] | ReadonlySet<Task>): RelatedTasks {
-  const some: { key: string; state: string }[] = [];
+  const sample: { key: string; state: string }[] = [];
   for (const task of tasks instanceof Set ? tasks : itemsOf(tasks as Task["dependencies"])) {
-    if (some.length >= coreLimits.detailTasks) break;
-    some.push({ key: pythonStr(task.key), state: task.state });
+    if (sample.length >= coreLimits.detailTasks) break;
+    sample.push({ key: pythonStr(task.key), state: task.state });
   }
   return {
     count: tasks instanceof Set ? tasks.size : sizeOf(tasks as Task["dependencies"]),
-    tasks: some,
+    tasks: sample,
   };
 }
 
@@ -120,8 +120,8 @@ function idleReason(state: EngineState, worker: WorkerState): string | null {
   if (busy > 0) return fetchingReason(worker, busy);
   if (worker.leaving) return "The worker is retiring and gets no more tasks.";
   if (!isRunning(worker)) {
-    const why = worker.pauseReason === null ? "" : ` Reason: ${worker.pauseReason}`;
-    return `Its status is ${worker.status}, so it gets no tasks.${why}`;
+    const reason = worker.pauseReason === null ? "" : ` Reason: ${worker.pauseReason}`;
+    return `Its status is ${worker.status}, so it gets no tasks.${reason}`;
   }
   if (worker.reservedFor !== null) {
     return `Reserved for ${pythonStr(worker.reservedFor.key)}, which must run alone.`;

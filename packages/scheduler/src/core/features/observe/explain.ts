@@ -94,19 +94,19 @@ function explainNoWorker(state: EngineState, task: Task): string {
   if (state.workers.size === 0) return explainNoWorkers(state);
   const { spec } = task.constraint;
   let stopped = 0;
-  let why = "";
+  let reason = "";
   let misfit = 0;
   for (const worker of state.workers.values()) {
     if (meetsRestrictions(spec, worker) && isNamed(spec, worker)) {
       if (isRunning(worker)) continue;
       stopped += 1;
-      if (why === "" && worker.pauseReason !== null) {
-        why = ` ${worker.address} says: ${worker.pauseReason}`;
+      if (reason === "" && worker.pauseReason !== null) {
+        reason = ` ${worker.address} says: ${worker.pauseReason}`;
       }
     } else if (isNamed(spec, worker)) misfit += 1;
   }
   if (stopped > 0) {
-    return `${stopped} worker(s) may run it, but they are paused, starting or retiring.${why}`;
+    return `${stopped} worker(s) may run it, but they are paused, starting or retiring.${reason}`;
   }
   const named = spec.workers !== undefined && misfit === 0;
   if (named)
@@ -124,16 +124,16 @@ function explainProcessing(state: EngineState, task: Task): string {
     if (other === task) break;
     if (other.processing?.longRunning !== true) before += 1;
   }
-  const where = `Sent to ${worker.address} ${seconds} s ago`;
-  if (processing.longRunning) return `${where} and has seceded from its slot (long-running).`;
+  const location = `Sent to ${worker.address} ${seconds} s ago`;
+  if (processing.longRunning) return `${location} and has seceded from its slot (long-running).`;
   if (processing.steal !== null)
-    return `${where} and is being moved to ${processing.steal.thief.address}.`;
+    return `${location} and is being moved to ${processing.steal.thief.address}.`;
   if (processing.isolated)
-    return `${where} and runs alone, since a worker died during an earlier attempt.`;
+    return `${location} and runs alone, since a worker died during an earlier attempt.`;
   if (worker.stalled && transferUs(state, task, worker) > 0)
-    return `${where}; fetching an input stalled, so other tasks ran first.`;
-  if (before < worker.nthreads) return `${where} and should be running.`;
-  return `${where}; ${before} task(s) are ahead of it on ${worker.nthreads} slot(s).`;
+    return `${location}; fetching an input stalled, so other tasks ran first.`;
+  if (before < worker.nthreads) return `${location} and should be running.`;
+  return `${location}; ${before} task(s) are ahead of it on ${worker.nthreads} slot(s).`;
 }
 
 function explainErred(task: Task): string {
@@ -159,7 +159,7 @@ function withStringKeys(value: unknown, depth = 0): unknown {
 /** @param exclude - parts that are left out, such as `"tasks"` or a field such as `"run_spec"` */
 export function dump(
   state: State,
-  where: SchedulerAddress,
+  location: SchedulerAddress,
   exclude: readonly string[] = [],
 ): Record<string, unknown> {
   const left = new Set(exclude);
@@ -175,8 +175,8 @@ export function dump(
     events: () => withStringKeys(new Map(state.topics.events)),
     extensions: () => ({}),
   };
-  const { workers: _, ...about } = identity(state, where, 0);
-  const found: Record<string, unknown> = { ...about, status: "running" };
+  const { workers: _, ...info } = identity(state, location, 0);
+  const found: Record<string, unknown> = { ...info, status: "running" };
   for (const [name, make] of Object.entries(parts)) if (!left.has(name)) found[name] = make();
   return found;
 }

@@ -17,12 +17,12 @@ export function graphView(state: EngineState): Generator<undefined, GraphView> {
 /** Never yields, because the graph is small. */
 function* taskGraph({ tasks }: EngineState): Generator<undefined, GraphView> {
   const users = [...tasks.values()].filter(({ key }) => !isInternalKey(key));
-  const places = new Map(users.map((task, place) => [task, place]));
+  const places = new Map(users.map((task, index) => [task, index]));
   const edges: [number, number, number][] = [];
-  const nodes = Array.from(places, ([task, place]): GraphNode => {
+  const nodes = Array.from(places, ([task, index]): GraphNode => {
     for (const dependency of itemsOf(task.dependencies)) {
       const from = places.get(dependency);
-      if (from !== undefined) edges.push([from, place, 1]);
+      if (from !== undefined) edges.push([from, index, 1]);
     }
     const { name } = task.group.prefix;
     return { name: pythonStr(task.key), function: name, states: { [task.state]: 1 } };
@@ -35,7 +35,7 @@ function* functionGraph(state: EngineState): Generator<undefined, GraphView> {
     ({ size, name }) => size > 0 && !isInternalKey(name),
   );
   const largest = live.sort((a, b) => b.size - a.size).slice(0, coreLimits.graphTasks);
-  const places = new Map(largest.map((prefix, place) => [prefix, place]));
+  const places = new Map(largest.map((prefix, index) => [prefix, index]));
   const most = Math.ceil(coreLimits.graphSampleTasks / Math.max(1, places.size));
   const counts = new Map<number, number>();
   const seen = new Map<TaskPrefix, number>();
@@ -44,13 +44,13 @@ function* functionGraph(state: EngineState): Generator<undefined, GraphView> {
   for (const task of state.tasks.values()) {
     if (++steps % coreLimits.tasksPerYield === 0) yield;
     const { prefix } = task.group;
-    const place = places.get(prefix);
+    const index = places.get(prefix);
     const number = seen.get(prefix) ?? 0;
     seen.set(prefix, number + 1);
-    if (place === undefined || number % Math.ceil(prefix.size / most) !== 0) continue;
+    if (index === undefined || number % Math.ceil(prefix.size / most) !== 0) continue;
     examined += 1;
     for (const from of neededBy(task, places)) {
-      const edge = from * places.size + place;
+      const edge = from * places.size + index;
       counts.set(edge, (counts.get(edge) ?? 0) + 1);
     }
   }
@@ -70,8 +70,8 @@ function neededBy(task: Task, places: ReadonlyMap<TaskPrefix, number>): Set<numb
   const found = new Set<number>();
   let left: number = coreLimits.graphInputs;
   for (const { group } of itemsOf(task.dependencies)) {
-    const place = places.get(group.prefix);
-    if (place !== undefined) found.add(place);
+    const index = places.get(group.prefix);
+    if (index !== undefined) found.add(index);
     if (--left === 0) break;
   }
   return found;

@@ -91,12 +91,12 @@ type Turn = TurnWith<{ histories: Histories }>;
 /** Takes any samples that are due when a heartbeat arrives. */
 export function sample(turn: Turn, worker: WorkerState): void {
   const { histories } = turn.state;
-  const own = getOrInsert(
+  const samples = getOrInsert(
     histories.workers,
     worker,
     () => new Samples(workerNumbers, coreLimits.historyOfWorker),
   );
-  if (own.isDue(turn.nowMs)) own.add(turn.nowMs, numbersOf(worker));
+  if (samples.isDue(turn.nowMs)) samples.add(turn.nowMs, numbersOf(worker));
   histories.cluster ??= new Samples(clusterNumbers, coreLimits.historyOfCluster);
   if (histories.cluster.isDue(turn.nowMs)) sampleCluster(turn, histories.cluster);
 }

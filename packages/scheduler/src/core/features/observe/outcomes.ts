@@ -40,15 +40,15 @@ export function countTask(
 
 export function countEnded(outcomes: Outcomes, name: string, done: number, failed: number): void {
   const { functions } = outcomes;
-  let own = functions.get(name);
-  if (own === undefined) {
-    own = { done: 0, failed: 0 };
-    functions.set(name, own);
+  let counts = functions.get(name);
+  if (counts === undefined) {
+    counts = { done: 0, failed: 0 };
+    functions.set(name, counts);
     if (functions.size > coreLimits.prefixes)
       functions.delete(functions.keys().next().value as string);
   }
-  own.done += done;
-  own.failed += failed;
+  counts.done += done;
+  counts.failed += failed;
   outcomes.done += done;
   outcomes.failed += failed;
 }

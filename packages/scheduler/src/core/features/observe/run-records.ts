@@ -210,7 +210,7 @@ function textsOf({ texts }: Part): Texts {
 /** Returns the range that a query selects, as indices into the retained runs. */
 function selectedRange(stream: TaskStream, query: StreamQuery): [first: number, end: number] {
   const kept = retainedRuns(stream);
-  const bounded = (place: number) => Math.min(Math.max(0, place), kept);
+  const bounded = (index: number) => Math.min(Math.max(0, index), kept);
   if (query.startIndex !== undefined) {
     return [bounded(query.startIndex - (stream.index - kept)), kept];
   }
@@ -254,28 +254,31 @@ export class CollectedMetadata {
   metadata: Map<TaskKey, { readonly started: number; readonly metadata: unknown }> = new Map();
 }
 
-export function startCollecting(turn: Turn, asked: PendingRequestOf<"start_task_metadata">): void {
-  if (!hasRoomForName(turn, asked)) return;
+export function startCollecting(
+  turn: Turn,
+  pending: PendingRequestOf<"start_task_metadata">,
+): void {
+  if (!hasRoomForName(turn, pending)) return;
   const { collected, extensions } = turn.state;
-  const { name } = asked.request;
+  const { name } = pending.request;
   stop(turn, name);
   collected.started += 1;
   extensions.collectors.set(name, collected.started);
-  reply(turn, asked.requestId, null);
+  reply(turn, pending.requestId, null);
 }
 
-export function stopCollecting(turn: Turn, asked: PendingRequestOf<"stop_task_metadata">): void {
+export function stopCollecting(turn: Turn, pending: PendingRequestOf<"stop_task_metadata">): void {
   const { collected, extensions } = turn.state;
-  const name = asked.request.name ?? "";
+  const name = pending.request.name ?? "";
   const first = extensions.collectors.get(name);
   if (first === undefined) {
     const text = `Expected to find exactly one CollectTaskMetaDataPlugin with name ${name} but found 0.`;
-    rejectRequest(turn, asked.requestId, text, "ValueError");
+    rejectRequest(turn, pending.requestId, text, "ValueError");
     return;
   }
   const ended = collected.ended.select((mark) => Math.abs(mark) >= first);
   const metadata = new Map(collected.metadata);
-  reply(turn, asked.requestId, {
+  reply(turn, pending.requestId, {
     metadata: longMap(ended, (key) => metadata.get(key)?.metadata ?? null),
     state: longMap(ended, (_, mark) => (mark < 0 ? "erred" : "memory")),
   });
@@ -294,12 +297,12 @@ function longMap(tasks: SelectedTasks, make: (key: TaskKey, mark: number) => unk
 function stop({ state }: Turn, name: string): void {
   const { collectors } = state.extensions;
   const { awaited, ended, metadata } = state.collected;
-  const gone = collectors.get(name);
-  if (gone === undefined) return;
+  const removed = collectors.get(name);
+  if (removed === undefined) return;
   collectors.delete(name);
   // Collectors are stored in the order in which they started.
   const [oldest = Number.POSITIVE_INFINITY] = collectors.values();
-  if (oldest < gone) return;
+  if (oldest < removed) return;
   for (const [key, started] of awaited) if (started < oldest) awaited.delete(key);
   ended.retainWhere((mark) => Math.abs(mark) >= oldest);
   for (const [key, recorded] of metadata) if (recorded.started < oldest) metadata.delete(key);
@@ -358,10 +361,10 @@ export class EndedTasks {
   }
 
   /** Selects the entries whose mark satisfies a predicate. */
-  select(isMeant: (mark: number) => boolean): SelectedTasks {
+  select(isSelected: (mark: number) => boolean): SelectedTasks {
     const parts = this.parts.map(copyOf);
-    const length = parts.reduce((sum, part) => sum + countOf(part, isMeant), 0);
-    return { length, [Symbol.iterator]: () => entriesOf(parts, isMeant) };
+    const length = parts.reduce((sum, part) => sum + countOf(part, isSelected), 0);
+    return { length, [Symbol.iterator]: () => entriesOf(parts, isSelected) };
   }
 
   /** Removes the entries whose mark does not satisfy a predicate. */
@@ -396,21 +399,21 @@ function partOf(entries: Iterable<[TaskKey, number]>): EndedPart {
   return part;
 }
 
-function countOf({ marks }: EndedPart, isMeant: (mark: number) => boolean): number {
+function countOf({ marks }: EndedPart, isSelected: (mark: number) => boolean): number {
   let count = 0;
-  for (let i = 0; i < marks.length; i++) if (isMeant(marks[i] as number)) count += 1;
+  for (let i = 0; i < marks.length; i++) if (isSelected(marks[i] as number)) count += 1;
   return count;
 }
 
 function* entriesOf(
   parts: readonly EndedPart[],
-  isMeant: (mark: number) => boolean,
+  isSelected: (mark: number) => boolean,
 ): Generator<[TaskKey, number]> {
   for (const { keys, marks } of parts) {
     const read = typeof keys === "string" ? (unpackTexts(keys) as TaskKey[]) : keys;
     for (let i = 0; i < read.length; i++) {
       const mark = marks[i] as number;
-      if (isMeant(mark)) yield [read[i] as TaskKey, mark];
+      if (isSelected(mark)) yield [read[i] as TaskKey, mark];
     }
   }
 }

@@ -43,7 +43,7 @@ export function workerIdentity(worker: WorkerState): Map<string, unknown> {
 }
 
 /** Returns Dask's description of the cluster, with the first `workersListed` workers (−1 for all). */
-export function identity(state: EngineState, where: SchedulerAddress, workersListed = -1) {
+export function identity(state: EngineState, location: SchedulerAddress, workersListed = -1) {
   const workers = new Map<string, Map<string, unknown>>();
   let memory = 0;
   for (const worker of state.workers.values()) memory += worker.memoryLimitBytes ?? 0;
@@ -55,8 +55,8 @@ export function identity(state: EngineState, where: SchedulerAddress, workersLis
   return {
     type: "Scheduler",
     id: state.settings.id,
-    address: where.address,
-    services: where.services ?? {},
+    address: location.address,
+    services: location.services ?? {},
     started: state.settings.startedMs / 1000,
     n_workers: state.workers.size,
     total_threads: state.totalThreads,

@@ -157,10 +157,10 @@ function kindAfter(last: Bar, next: Bar): number {
  * half of the bars could not be merged, and too little space would be freed.
  */
 export function coarserMs({ parts, resolutionMs }: Bars): number {
-  const some = parts.flatMap(({ columns: { busyMs, count } }) => {
+  const sample = parts.flatMap(({ columns: { busyMs, count } }) => {
     return sampleOffsets.map((at) => (busyMs[at] as number) / (count[at] as number));
   });
-  const usualMs = some.sort((a, b) => a - b)[some.length >> 1] ?? 0;
+  const usualMs = sample.sort((a, b) => a - b)[sample.length >> 1] ?? 0;
   let coarser = 2 * resolutionMs;
   while (coarser <= usualMs) coarser *= 2;
   return coarser;

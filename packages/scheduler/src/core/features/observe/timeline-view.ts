@@ -61,7 +61,7 @@ export function* timelineSince(state: State, sinceMs: number): Generator<undefin
   }
   const counts = timeline.counts.map(() => 0);
   const spentMs = timeline.counts.map(() => 0);
-  const isMeant = (bar: Bar | undefined): bar is Bar => {
+  const isSelected = (bar: Bar | undefined): bar is Bar => {
     if (bar === undefined || bar.stopMs <= sinceMs - settings.startedMs) return false;
     const sum = bar.function * barKinds.length + bar.kind;
     // Count the failed runs within a merged bar as failures.
@@ -73,10 +73,10 @@ export function* timelineSince(state: State, sinceMs: number): Generator<undefin
   };
   const parts: BarPart[] = [];
   for (const part of [...bars.parts]) {
-    for (const bar of part.bars()) if (isMeant(bar)) openPart(parts).show(bar);
+    for (const bar of part.bars()) if (isSelected(bar)) openPart(parts).show(bar);
     yield;
   }
-  const growing = packBars(bars.growing.filter(isMeant));
+  const growing = packBars(bars.growing.filter(isSelected));
   const spent = timeSpentOf({ counts, spentMs });
   return { ...frameOf(state), parts: parts.map(partView), growing, spent };
 }
@@ -90,7 +90,7 @@ function frameOf(state: State): Omit<TimelineView, "parts" | "growing" | "spent"
     startMs: settings.startedMs,
     resolutionMs: bars.resolutionMs,
     functions: [...functions.keys()],
-    submitters: submitters.map((place) => (place < 0 ? null : place)),
+    submitters: submitters.map((index) => (index < 0 ? null : index)),
     lanes,
     running: packBars(runningBars(timeline, nowMs - settings.startedMs)),
     leftOut,
@@ -117,9 +117,9 @@ function* runningBars(timeline: Timeline, untilMs: number): Generator<Bar> {
       if (processing?.worker.address !== address) continue;
       const stopMs = Math.max(startMs, untilMs);
       const kind = processing.longRunning ? kindOf.waiting : kindOf.compute;
-      const place = functionIndexOf(timeline, group.prefix.name);
+      const index = functionIndexOf(timeline, group.prefix.name);
       const span = { startMs, stopMs, busyMs: stopMs - startMs };
-      yield { lane, ...span, function: place, kind, count: 0, failed: 0, key };
+      yield { lane, ...span, function: index, kind, count: 0, failed: 0, key };
     }
   }
 }
@@ -128,8 +128,8 @@ function timeSpentOf({ counts, spentMs }: Pick<Timeline, "counts" | "spentMs">):
   return counts.flatMap((count, i) => {
     if (count === 0) return [];
     const kind = barKinds[i % barKinds.length] as BarKind;
-    const place = Math.floor(i / barKinds.length);
-    return [{ function: place, kind, count, ms: spentMs[i] as number }];
+    const index = Math.floor(i / barKinds.length);
+    return [{ function: index, kind, count, ms: spentMs[i] as number }];
   });
 }
 

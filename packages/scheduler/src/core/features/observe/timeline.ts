@@ -74,7 +74,7 @@ export function recordBars(turn: Turn, task: Task, worker: WorkerState, message:
   const { timeline, settings } = turn.state;
   const { startstops } = message;
   const lanes = lanesOf(timeline, worker);
-  const place = functionNamed(timeline, task.group.prefix.name);
+  const index = functionNamed(timeline, task.group.prefix.name);
   const shiftMs = clockErrorMs(startstops, turn.nowMs) - settings.startedMs;
   const failed = message.op === "task-erred" ? 1 : 0;
   for (const span of startstops) {
@@ -84,7 +84,7 @@ export function recordBars(turn: Turn, task: Task, worker: WorkerState, message:
     if (kind < 0 || !(busyMs <= coreLimits.longestDurationMs)) continue;
     const { key } = task;
     const stopMs = startMs + busyMs;
-    const bar = { lane: 0, startMs, stopMs, busyMs, function: place, kind, count: 1, failed, key };
+    const bar = { lane: 0, startMs, stopMs, busyMs, function: index, kind, count: 1, failed, key };
     if (kind > kindOf.failed) add(timeline, lanes.moves, lanes, bar);
     else if (task.processing?.longRunning === true) {
       addWaiting(timeline, lanes, bar, task.processing.secededAtMs - settings.startedMs);
@@ -163,15 +163,15 @@ function functionNamed(timeline: Timeline, prefix: string): number {
   const known = functions.get(prefix);
   if (known !== undefined) return known;
   const isLast = functions.size + 1 >= coreLimits.timelineFunctions;
-  const place = isLast ? (functions.get(otherFunctions) ?? functions.size) : functions.size;
-  if (place < functions.size) return place;
-  functions.set(isLast ? otherFunctions : prefix, place);
+  const index = isLast ? (functions.get(otherFunctions) ?? functions.size) : functions.size;
+  if (index < functions.size) return index;
+  functions.set(isLast ? otherFunctions : prefix, index);
   submitters.push(-1);
   for (let kind = 0; kind < kindCount; kind++) {
     counts.push(0);
     spentMs.push(0);
   }
-  return place;
+  return index;
 }
 
 /** Returns the bar kind for an action, or −1 if the action is not displayed. */
@@ -242,9 +242,9 @@ export function recordSubmitter(
   for (const { group } of tasks) {
     if (group.prefix.name === last) continue;
     last = group.prefix.name;
-    const place = functionNamed(timeline, last);
+    const index = functionNamed(timeline, last);
     // Ignore recursion, which would hide the original submitter.
-    if (place !== above) timeline.submitters[place] = above;
+    if (index !== above) timeline.submitters[index] = above;
   }
 }
 
@@ -258,8 +258,8 @@ export function endLanes({ state, nowMs }: Turn, worker: WorkerState): void {
     if (processing?.worker !== worker) continue;
     const stopMs = Math.max(startMs, nowMs - settings.startedMs);
     const times = { startMs, stopMs, busyMs: stopMs - startMs };
-    const place = functionNamed(timeline, group.prefix.name);
-    const bar = { lane: 0, ...times, function: place, count: 1, failed: 1, key };
+    const index = functionNamed(timeline, group.prefix.name);
+    const bar = { lane: 0, ...times, function: index, count: 1, failed: 1, key };
     if (processing.longRunning)
       add(timeline, lanes.waiting, lanes, { ...bar, kind: kindOf.waiting });
     else add(timeline, lanes.threads, lanes, { ...bar, kind: kindOf.failed });
@@ -299,10 +299,10 @@ export function compactIfFull({ state: { timeline } }: Turn): void {
  * index (−1 if dropped), or null if no worker has departed.
  */
 function renumberLanes({ workers, lanes }: Timeline): Int32Array | null {
-  const gone = [...workers.values()].filter(({ hasLeft }) => hasLeft);
-  if (gone.length === 0) return null;
+  const removed = [...workers.values()].filter(({ hasLeft }) => hasLeft);
+  if (removed.length === 0) return null;
   const places = new Int32Array(lanes.length);
-  for (const { threads, moves, waiting } of gone.slice(0, Math.ceil(gone.length / 2))) {
+  for (const { threads, moves, waiting } of removed.slice(0, Math.ceil(removed.length / 2))) {
     for (const group of [threads, moves, waiting])
       for (const lane of group.lanes) places[lane] = -1;
   }

@@ -49,7 +49,7 @@ export function receivePythonGraph(turn: Turn, client: ClientState, message: Upd
 
 /** Collects queued graphs to batch with `first`, since a round trip costs more than a small graph. */
 function queuedGraphsAfter({ pending }: ClientState, first: UpdateGraph): UpdateGraph[] {
-  const behind: UpdateGraph[] = [];
+  const batched: UpdateGraph[] = [];
   let bytes = graphBytes(first);
   for (const one of pending.slice(0, coreLimits.batchLookahead)) {
     if (one.type !== "message" || one.message.op !== "update-graph") continue;
@@ -57,9 +57,9 @@ function queuedGraphsAfter({ pending }: ClientState, first: UpdateGraph): Update
     if (message.expr_ser === undefined || message.unfolded !== undefined) continue;
     bytes += graphBytes(message);
     if (bytes > coreLimits.smallGraphBytes || message.isSuspicious) break;
-    behind.push(message);
+    batched.push(message);
   }
-  return behind;
+  return batched;
 }
 
 /** Cancels the materialization that a removed client was waiting for. */
@@ -97,8 +97,8 @@ function applyPythonGraph(
   const wanted = new Set(message.keys.map((key) => taskKey(key)));
   const { keyLength } = fieldLimits;
   if (graph.keys.some(({ length }) => length > keyLength)) {
-    const why = `the key of one of its tasks has more than ${keyLength} characters`;
-    rejectGraph(turn, client, message.keys, why);
+    const reason = `the key of one of its tasks has more than ${keyLength} characters`;
+    rejectGraph(turn, client, message.keys, reason);
     return;
   }
   const actor = jsActorOf(graph, message, wanted);
@@ -154,8 +154,8 @@ function markDesired(
     found += 1;
   }
   if (found === wanted.size) return isDesired;
-  const there = new Set(keys);
-  for (const key of wanted) if (!there.has(key) && !isKnown(key)) return null;
+  const keySet = new Set(keys);
+  for (const key of wanted) if (!keySet.has(key) && !isKnown(key)) return null;
   return isDesired;
 }
 
@@ -289,13 +289,14 @@ function priorityOf(given: number | ReadonlyMap<WireKey, number>, task: Task): n
 function demandsOf(given: Annotations): Demands {
   const annotations = plainNumbers(given) as Annotations;
   const workers = annotations.get("workers") ?? annotations.get("restrictions");
-  const loose = annotations.get("allow_other_workers") ?? annotations.get("loose_restrictions");
+  const allowsOtherWorkers =
+    annotations.get("allow_other_workers") ?? annotations.get("loose_restrictions");
   const { lang = "py", resources } = withoutLanguage(annotations.get("resources"));
   const retries = annotations.get("retries");
   const priority = annotations.get("priority");
   const beyond: ConstraintSpec = {
     ...(workers == null ? {} : { workers: namesIn(workers) }),
-    ...(loose === true ? { allow_other_workers: true } : {}),
+    ...(allowsOtherWorkers === true ? { allow_other_workers: true } : {}),
     ...(resources.size > 0 ? { resources } : {}),
   };
   return {
@@ -317,8 +318,8 @@ const languages = new Map([
  * Converts a resource such as `LANG-js` to a language. The resource itself is dropped if its amount is 1,
  * because occupying one of the worker's threads has the same effect.
  */
-function withoutLanguage(asked: unknown): { lang?: string; resources: Map<string, number> } {
-  const resources = new Map<string, number>(asked instanceof Map ? asked : []);
+function withoutLanguage(requested: unknown): { lang?: string; resources: Map<string, number> } {
+  const resources = new Map<string, number>(requested instanceof Map ? requested : []);
   let lang: string | undefined;
   for (const [name, language] of languages) {
     if (!resources.has(name)) continue;

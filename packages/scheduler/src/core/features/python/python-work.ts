@@ -398,9 +398,10 @@ function failureReason({ state }: Turn, request: PythonRequest): string {
     return "this scheduler was started without Python, which graphs of Python clients need";
   }
   if (failures === 0 && request.helperProblem !== null) {
-    const why = state.pythonRequests.workers.size > 0 ? "has enough memory for it" : "is connected";
+    const reason =
+      state.pythonRequests.workers.size > 0 ? "has enough memory for it" : "is connected";
     return (
-      `The scheduler's Python cannot load the code of this graph, and no Python worker ${why}. ` +
+      `The scheduler's Python cannot load the code of this graph, and no Python worker ${reason}. ` +
       `Start such a worker, or make the modules importable before the cluster starts. ${request.helperProblem}`
     );
   }
@@ -457,9 +458,9 @@ export function validatePythonRequests({ pythonRequests, workers, clients }: Tur
   }
   assert(known === 0, "workers that are gone are known to run Python");
   for (const { id, pending } of clients.values()) {
-    for (const [place, one] of pending.entries()) {
+    for (const [position, one] of pending.entries()) {
       if (one.type !== "blocked") continue;
-      assert(place === 0 && pythonRequests.open.has(one.by), `${id} waits for nobody`);
+      assert(position === 0 && pythonRequests.open.has(one.by), `${id} waits for nobody`);
     }
   }
 }

@@ -97,9 +97,9 @@ export function getOrCreateShuffle(turn: Turn, requestId: RequestId, request: Ge
     return;
   }
   const barrier = barrierOf(turn.state, id);
-  const why = failureReason(turn, request, barrier);
-  if (why !== null || barrier === undefined) {
-    replyWithError(turn, requestId, why ?? "");
+  const reason = failureReason(turn, request, barrier);
+  if (reason !== null || barrier === undefined) {
+    replyWithError(turn, requestId, reason ?? "");
     return;
   }
   const known = shuffles.plans.get(id);
@@ -227,9 +227,9 @@ function requestWaitingLayouts(turn: Turn): void {
     if (plan.planId === 0) requestLayout(turn, plan);
 }
 
-function failPlan(turn: Turn, plan: ShufflePlan, why: string): void {
+function failPlan(turn: Turn, plan: ShufflePlan, reason: string): void {
   turn.state.shuffles.plans.delete(plan.id);
-  for (const { requestId } of plan.waiters) replyWithError(turn, requestId, why);
+  for (const { requestId } of plan.waiters) replyWithError(turn, requestId, reason);
 }
 
 function activate(turn: Turn, plan: ShufflePlan, planned: PlacedShuffle): void {

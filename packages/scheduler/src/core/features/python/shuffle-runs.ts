@@ -56,12 +56,12 @@ export function endShufflesOf(turn: Turn, { address }: WorkerState): void {
   }
 }
 
-function endShuffle(turn: Turn, shuffle: Shuffle, why: string): void {
+function endShuffle(turn: Turn, shuffle: Shuffle, reason: string): void {
   const { shuffles, workers } = turn.state;
   const { id, runId } = shuffle;
   shuffles.active.delete(id);
   shuffles.ended.push(shuffle);
-  const message = `shuffle ${id}, run ${runId}, ended: ${why}`;
+  const message = `shuffle ${id}, run ${runId}, ended: ${reason}`;
   const order = { op: "shuffle-fail" as const, shuffle_id: id, run_id: runId, message };
   for (const address of shuffle.participants) {
     const worker = workers.get(address);
@@ -143,9 +143,9 @@ export function inputsDone(
   reply(turn, parked.requestId, null);
 }
 
-function end(turn: Turn, parked: ParkedBarrier, why: string): void {
+function end(turn: Turn, parked: ParkedBarrier, reason: string): void {
   turn.state.parked.delete(parked.requestId);
-  const text = `shuffle ${parked.shuffle}, run ${parked.runId}, did not pass its barrier: ${why}`;
+  const text = `shuffle ${parked.shuffle}, run ${parked.runId}, did not pass its barrier: ${reason}`;
   log(turn, { level: "warn", event: "shuffle-barrier-failed", text });
   rejectRequest(turn, parked.requestId, text);
 }

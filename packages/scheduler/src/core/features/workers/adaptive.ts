@@ -45,12 +45,12 @@ export interface TargetOptions extends OwnWorkers {
 export function adaptiveTarget(state: TargetState, options: TargetOptions = {}): number {
   const { key, lang, jobs } = options;
   const workers = withLanguage(activeWorkers(state), lang);
-  const own = inJobs(workers, jobs);
+  const managed = inJobs(workers, jobs);
   // Double the number of workers if their memory is filling up.
-  const forData = isLowOnMemory(workers) ? own.length + workers.length : 0;
-  const target = Math.max(workersForLoad(state, { workers, own }, options), forData);
-  if (target >= own.length) return target;
-  return own.length - workersToClose(state, { key, lang, jobs }).length;
+  const forData = isLowOnMemory(workers) ? managed.length + workers.length : 0;
+  const target = Math.max(workersForLoad(state, { workers, own: managed }, options), forData);
+  if (target >= managed.length) return target;
+  return managed.length - workersToClose(state, { key, lang, jobs }).length;
 }
 
 /** Records a client's report. It expires quickly, so that a dead or hung client keeps no workers alive. */
@@ -168,12 +168,16 @@ function slotsPerTask(workers: Workers): number {
     : sum(tasks, (task) => task.constraint.spec.slots ?? 1) / tasks.length;
 }
 
-function threadsForRemaining(state: State, targetUs: number, asked: OwnWorkers["lang"]): number {
+function threadsForRemaining(
+  state: State,
+  targetUs: number,
+  requestedLang: OwnWorkers["lang"],
+): number {
   let threads = 0;
   for (const { prefix, lang, tasks, slots } of state.remaining.values()) {
     const known = state.prefixes.get(prefix);
     const workUs = known === undefined ? 0 : tasks * prefixDurationUs(known);
-    if (workUs > 0 && agree(lang, asked)) threads += Math.min(slots, workUs / targetUs);
+    if (workUs > 0 && agree(lang, requestedLang)) threads += Math.min(slots, workUs / targetUs);
   }
   return threads;
 }
@@ -184,11 +188,11 @@ interface Work {
 }
 
 /** Sums the work of ready, unassigned tasks, using counters instead of visiting each task. */
-function waitingWork(state: State, asked: OwnWorkers["lang"]): Work {
+function waitingWork(state: State, requestedLang: OwnWorkers["lang"]): Work {
   const work = { tasks: 0, workUs: 0 };
   for (const prefix of state.prefixes.values()) {
     for (const [lang, tasks] of prefix.unassigned) {
-      if (!agree(lang, asked)) continue;
+      if (!agree(lang, requestedLang)) continue;
       work.tasks += tasks;
       work.workUs += tasks * prefixDurationUs(prefix);
     }
@@ -197,11 +201,11 @@ function waitingWork(state: State, asked: OwnWorkers["lang"]): Work {
 }
 
 /** Sums the work of assigned tasks, except those already running on other clusters' workers. */
-function placedWork(workers: Workers, own: ReadonlySet<WorkerState>): Work {
+function placedWork(workers: Workers, managed: ReadonlySet<WorkerState>): Work {
   const work = { tasks: 0, workUs: 0 };
   for (const worker of workers) {
     const { processing, nthreads, occupancyUs } = worker;
-    const tasks = processing.size - (own.has(worker) ? 0 : nthreads);
+    const tasks = processing.size - (managed.has(worker) ? 0 : nthreads);
     if (tasks <= 0) continue;
     work.tasks += tasks;
     work.workUs += occupancyUs * (tasks / processing.size);

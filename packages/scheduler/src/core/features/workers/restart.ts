@@ -155,12 +155,12 @@ function rejectIfTimedOut(
   turn: Turn,
   { requestId, outcome, nannies, timeoutMs }: ParkedRestart,
 ): boolean {
-  const late = [...nannies.keys()].filter((address) => outcome.get(address) === "timed out");
-  if (late.length === 0) return false;
+  const timedOut = [...nannies.keys()].filter((address) => outcome.get(address) === "timed out");
+  if (timedOut.length === 0) return false;
   turn.state.parked.delete(requestId);
   const error =
-    `${late.length}/${nannies.size} nanny worker(s) did not shut down within ` +
-    `${timeoutMs / 1000}s: ${late.join(", ")}`;
+    `${timedOut.length}/${nannies.size} nanny worker(s) did not shut down within ` +
+    `${timeoutMs / 1000}s: ${timedOut.join(", ")}`;
   rejectRequest(turn, requestId, error, "TimeoutError");
   return true;
 }
@@ -179,8 +179,9 @@ export function restartTimedOut(turn: Turn, parked: ParkedRestart): void {
       rejectRequest(turn, requestId, notReconnectedText(turn, parked), "TimeoutError");
     return;
   }
-  const back = new Set([...turn.state.workers.values()].map(({ nanny }) => nanny));
-  for (const [address, nanny] of nannies) if (!back.has(nanny)) outcome.set(address, "timed out");
+  const reconnected = new Set([...turn.state.workers.values()].map(({ nanny }) => nanny));
+  for (const [address, nanny] of nannies)
+    if (!reconnected.has(nanny)) outcome.set(address, "timed out");
   reply(turn, requestId, outcome);
 }
 

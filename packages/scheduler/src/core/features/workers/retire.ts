@@ -40,10 +40,10 @@ export function retireWorkers(turn: Turn, requestId: RequestId, request: RetireW
   const close = request.close_workers ?? false;
   const remove = request.remove ?? true;
   const { drain = false, untaken = "stay" } = request;
-  const way = { close, remove, drain, untaken, isSelfInitiated: false };
+  const options = { close, remove, drain, untaken, isSelfInitiated: false };
   for (const jobWorkers of groupWorkers(workers, request.together ? "job" : "address")) {
     for (const worker of jobWorkers) {
-      beginRetirement(turn, worker, { ...way, jobWorkers });
+      beginRetirement(turn, worker, { ...options, jobWorkers });
       if (drain && worker.acme === 0) reclaimUnstarted(turn, worker);
     }
   }
