@@ -22,7 +22,8 @@ jobs:
       - id: list
         working-directory: e2e/systems
         run: |
-          list=$(jq -cn '["soak tests"] + ($ARGS.positional | map("test:systems " + rtrimstr(".json")))' --args -- *.json)
+          systems='$ARGS.positional | map("test:systems " + rtrimstr(".json"))'
+          list=$(jq -cn "[\"soak tests\"] + ($systems)" --args -- *.json)
           echo "commands=$list" >> "$GITHUB_OUTPUT"
 
   test:

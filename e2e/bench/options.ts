@@ -13,7 +13,7 @@ export const usage = `Usage: pnpm bench [suite or workload …] [options]
 
 Runs the workloads on each system in turn, prints their tables, and renews them in e2e/results.
 Without a name it runs the suites "headlines", "everyday", "storage", "notebook", "joblib" and "sbatch".
-Each renews its part of docs/benchmarks.md, and the first two also their rows in the README.
+Each renews its part of docs/benchmarks.md, and its rows in the README if it has any.
 The figures of such a suite are from one run, so a part of it only prints.
 
   --reps N           repetitions on each system; default ${fullRepetitions}

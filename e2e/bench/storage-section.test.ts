@@ -2,7 +2,7 @@
 import { expect, it } from "vitest";
 import { sectionOf } from "./own-suite.js";
 import type { Result } from "./run-workload.js";
-import { everydayHeadlines, everydaySuite, storageSuite } from "./storage-section.js";
+import { everydaySuite, storageSuite } from "./storage-section.js";
 import { tableOf } from "./table.js";
 
 const spread = (median: number) => ({ median, min: median, max: median, count: 1 });
@@ -39,9 +39,6 @@ it("gives the page and the README the same figures of everyday maps", () => {
   const text = sectionOf(everydaySuite, record).join("\n").replace(/ +/g, " ");
   expect(text).toContain("a later map of 8 calls | 0.2 s | ACME | 0.3 s | 1.50× | 1.00× |");
   expect(text).toContain("from the shell | 2 s | ACME | 6 s | 3.00× | 2.50× |");
-  const rows = everydayHeadlines(record);
-  expect(rows).toHaveLength(5);
-  for (const cells of rows) expect(text).toContain(cells.join(" | "));
 });
 
 it("refuses figures of different runs", () => {

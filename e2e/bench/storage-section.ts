@@ -46,20 +46,6 @@ const laterMap = "Python, a later map of 8 calls";
 const laterFits = "8 scikit-learn fits in a loop";
 const reusedFits = `${laterFits}, \`reuse_processes\``;
 
-const inReadme: readonly Comparison[] = [
-  [laterMap, "small-maps", later, ["ACME", "dask", later], 1],
-  [reusedFits, "small-fits", later, ["ACME", "dask", later], 2],
-  [reusedFits, "small-fits", later, [joblib[0], "joblib", later]],
-  [
-    "Python, 500 tiny results from the shell",
-    "storage-tiny",
-    fromShell,
-    ["ACME", "dask", fromShell],
-    2.5,
-  ],
-  ["Python, 400 × 557 kB on a running cluster", small.workload, "Python (s)", acme, 1],
-];
-
 const everyday: readonly Comparison[] = [
   ["`acme --version`", "version", fromShell, ["`node -e 0`", "node", fromShell], 1 / 1.5],
   ["Python, one call from the shell", "one-call", fromShell, joblib, 1 / 1.5],
@@ -72,7 +58,17 @@ const everyday: readonly Comparison[] = [
     "later map in new processes (s)",
     ["ACME", "dask", later],
   ],
-  ...inReadme,
+  [laterMap, "small-maps", later, ["ACME", "dask", later], 1],
+  [reusedFits, "small-fits", later, ["ACME", "dask", later], 2],
+  [reusedFits, "small-fits", later, [joblib[0], "joblib", later]],
+  [
+    "Python, 500 tiny results from the shell",
+    "storage-tiny",
+    fromShell,
+    ["ACME", "dask", fromShell],
+    2.5,
+  ],
+  ["Python, 400 × 557 kB on a running cluster", small.workload, "Python (s)", acme, 1],
   ["the same in JavaScript", small.workload, "JavaScript (s)", acme, 1.3],
   ...inBothLanguages(small, "", acmeOnDisk),
   ...inBothLanguages(small, "", floor),
@@ -120,9 +116,3 @@ export const everydaySuite: OwnSuite = {
   workloads: [...new Set(everyday.map(([, workload]) => workload))],
   paragraphs: (sections) => [tableOf(sections, everyday)],
 };
-
-/** The README's rows from the record of `everyday`, without their aims. */
-export function everydayHeadlines(sections: Sections): string[][] {
-  const recorded = inReadme.filter(([, workload]) => sections.has(workload));
-  return rowsOf(sections, recorded).map((cells) => cells.slice(0, -1));
-}
