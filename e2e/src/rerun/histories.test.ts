@@ -27,7 +27,7 @@ const step = fc.record({
   deletes: oneIn(4, fc.constantFrom("payload", "container")),
   how: oneIn(3, fc.constantFrom("refused", "refused", "detached")),
   killAt: oneIn(2, fileSystemStep),
-  lookAt: oneIn(6, fileSystemStep),
+  inspectAt: oneIn(6, fileSystemStep),
   during: oneIn(4, files),
   tidies: fc.boolean(),
 });

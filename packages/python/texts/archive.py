@@ -30,11 +30,11 @@ from typing import Any
 class Entries:
     """The files of a map: a zip archive, and the large buffers beside it."""
 
-    def __init__(self, facts: dict[str, Any]) -> None:
+    def __init__(self, spec: dict[str, Any]) -> None:
         import zipfile
 
-        self._facts = facts
-        with self._open(facts["files"][0]) as file:
+        self._spec = spec
+        with self._open(spec["files"][0]) as file:
             self._archive = zipfile.ZipFile(file)
         self.names = set(self._archive.namelist())
         #: The entries read by the previous call and by the current call.
@@ -55,7 +55,7 @@ class Entries:
         data = self._used.get(name) or self._last.get(name)
         if data is None:
             # Reopen the archive for each read, since NFS cannot delete a folder with an open file.
-            with self._open(self._facts["files"][0]) as self._archive.fp:
+            with self._open(self._spec["files"][0]) as self._archive.fp:
                 data = self._archive.read(name)
         self._used[name] = data
         return data
@@ -70,7 +70,7 @@ class Entries:
         return mapped
 
     def _open(self, name: str) -> io.BufferedReader:
-        path = os.path.join(self._facts["folder"], name)
+        path = os.path.join(self._spec["folder"], name)
         try:
             return open(path, "rb")
         except FileNotFoundError:
@@ -99,8 +99,8 @@ class _Layer(pickle.Unpickler):
 
 
 class Archive:
-    def __init__(self, facts: dict[str, Any]) -> None:
-        self.entries = Entries(facts)
+    def __init__(self, spec: dict[str, Any]) -> None:
+        self.entries = Entries(spec)
         #: False for archives of version 0.3.0, which pickled function and arguments separately.
         self._has_layers = "shared" in self.entries.names
         for filename, lines in json.loads(self.entries.read("sources")).items():

@@ -34,19 +34,19 @@ def problem_of(text: str, place: str, name: str) -> str:
 
 def examine(request: "dict[str, Any]", name: str, search: Any) -> "dict[str, object]":
     """Checks the module ``name`` without running any of the user's code."""
-    facts = request["function"]
+    info = request["function"]
     # Stop at an installed package, which may create submodules on import, like os.path.
     spec = list(search.specs(name))[-1]
     path = search.file_of(spec)
-    text, place = facts.get("text"), request.get("place", path)
+    text, place = info.get("text"), request.get("place", path)
     if text is None and path is not None:
         # The first call reports a module that cannot be read.
         with contextlib.suppress(OSError, SyntaxError, ValueError), tokenize.open(path) as file:
             text = file.read()
-    if "pickled" in facts:
+    if "pickled" in info:
         # A pickled function's text contains only imports.
         text = None
-    problem = "" if text is None else problem_of(text, place, facts["name"].partition(".")[0])
+    problem = "" if text is None else problem_of(text, place, info["name"].partition(".")[0])
     # A third-party finder may raise. The calls still record what they import.
     with contextlib.suppress(Exception):
         search.follow(name)
@@ -68,10 +68,10 @@ def serve(wire: Any) -> None:
     # Import these before the user's folders are on sys.path and can shadow standard modules.
     from . import check_call, imports, modules, places
 
-    facts = request["function"]
-    name, stored = modules.prepare(facts)
-    project = places.Places(modules.project_of(facts))
-    search = imports.Search(stored, project, sys.path, facts.get("package", {}).get("root"))
+    info = request["function"]
+    name, stored = modules.prepare(info)
+    project = places.Places(modules.project_of(info))
+    search = imports.Search(stored, project, sys.path, info.get("package", {}).get("root"))
     examined = examine(request, name, search)
     # Send this answer before checking the calls, because importing the user's module may fail,
     # hang or end the process.
@@ -82,7 +82,7 @@ def serve(wire: Any) -> None:
         os.dup2(os.open(os.devnull, os.O_WRONLY), stream)
     try:
         stored.install(project, lambda *_: None)
-        answer({"calls": check_call.answer({**facts, **request["calls"], "module": name})})
+        answer({"calls": check_call.answer({**info, **request["calls"], "module": name})})
     finally:
         # Exit without waiting for threads that the import has started.
         os._exit(0)

@@ -42,7 +42,7 @@ _NOT_FOUND = re.compile(
 _OTHER_THINGS = re.compile(r"(?i)\b(column|axis|index|key|file|argument|option|method)s?\b")
 
 
-def looked_up(error: BaseException, missing: Iterable[str]) -> list[str]:
+def names_involved(error: BaseException, missing: Iterable[str]) -> list[str]:
     """Returns those of the ``missing`` names for which the error has the best evidence."""
     errors = _chain(error)
     lacking = set(missing)

@@ -126,28 +126,28 @@ def _last_name(path: str) -> str:
     return os.path.basename(folder) if file == "__init__.py" else os.path.splitext(file)[0]
 
 
-def prepare(facts: dict[str, Any]) -> tuple[str, StoredModules]:
+def prepare(info: dict[str, Any]) -> tuple[str, StoredModules]:
     """Sets ``sys.path`` and ``sys.argv``. Returns the function's module name and its finder."""
-    texts: dict[str, str] = dict(facts.get("texts", {}))
-    if "module" in facts:
+    texts: dict[str, str] = dict(info.get("texts", {}))
+    if "module" in info:
         sys.path.insert(0, os.getcwd())
-        return facts["module"], StoredModules(texts, {})
+        return info["module"], StoredModules(texts, {})
 
-    search_path.apply(_search_path(facts))
-    path = facts.get("path", facts["filename"])
-    folder = os.path.dirname(path) if "path" in facts else os.getcwd()
-    texts[path] = facts["text"]
+    search_path.apply(_search_path(info))
+    path = info.get("path", info["filename"])
+    folder = os.path.dirname(path) if "path" in info else os.getcwd()
+    texts[path] = info["text"]
     sys.argv = [path]
-    stem = os.path.splitext(facts["filename"])[0].strip("<>")
-    package = facts.get("package")
+    stem = os.path.splitext(info["filename"])[0].strip("<>")
+    package = info.get("package")
     if package is None or not package["isMember"]:
         # Behave like `python file.py`, but also allow absolute imports from the file's package.
-        if "pickled" not in facts:
+        if "pickled" not in info:
             sys.path.insert(0, folder)
         if package is not None:
             sys.path.append(package["root"])
         name = _free_name(stem)
-        return name, StoredModules(texts, {**_loaded_by_path(facts), name: path})
+        return name, StoredModules(texts, {**_loaded_by_path(info), name: path})
 
     # Behave like `python -m package.module`. The file's folder goes last, so that its modules do
     # not shadow others.
@@ -163,36 +163,36 @@ def prepare(facts: dict[str, Any]) -> tuple[str, StoredModules]:
     return name, StoredModules(texts, {**paths, name: path})
 
 
-def project_of(facts: dict[str, Any]) -> list[str]:
+def project_of(info: dict[str, Any]) -> list[str]:
     """The folders that certainly hold the user's files."""
-    own = [os.path.dirname(facts["path"])] if "path" in facts else []
-    return [os.getcwd(), *own, *_users_folders(facts)]
+    own = [os.path.dirname(info["path"])] if "path" in info else []
+    return [os.getcwd(), *own, *_users_folders(info)]
 
 
-def folders_of(facts: dict[str, Any]) -> tuple[list[str], list[search_path.Entry]]:
+def folders_of(info: dict[str, Any]) -> tuple[list[str], list[search_path.Entry]]:
     """The project's folders and the kernel's ``sys.path``, which are set once for a process."""
-    return project_of(facts), _search_path(facts)
+    return project_of(info), _search_path(info)
 
 
-def installed_path(facts: dict[str, Any]) -> list[search_path.Entry]:
+def installed_path(info: dict[str, Any]) -> list[search_path.Entry]:
     """The kernel's ``sys.path`` without the user's folders, which a spare process must not see."""
-    return [one for one in _search_path(facts) if one[0] not in facts["pickled"]["path"]]
+    return [one for one in _search_path(info) if one[0] not in info["pickled"]["path"]]
 
 
-def _search_path(facts: dict[str, Any]) -> list[search_path.Entry]:
-    pickled = facts.get("pickled", {})
+def _search_path(info: dict[str, Any]) -> list[search_path.Entry]:
+    pickled = info.get("pickled", {})
     # Runs of 0.4.0 and earlier have only the user's folders, which come first.
     return pickled.get("searchPath") or [(one, "added") for one in pickled.get("path", ())]
 
 
-def _users_folders(facts: dict[str, Any]) -> list[str]:
+def _users_folders(info: dict[str, Any]) -> list[str]:
     """Returns the user's folders on ``sys.path`` of the process that pickled the function."""
-    return [os.path.abspath(one) for one in facts.get("pickled", {}).get("path", ())]
+    return [os.path.abspath(one) for one in info.get("pickled", {}).get("path", ())]
 
 
-def _loaded_by_path(facts: dict[str, Any]) -> dict[str, str]:
+def _loaded_by_path(info: dict[str, Any]) -> dict[str, str]:
     """The files of the kernel's modules that an import would not find, by module name."""
-    pickled = facts.get("pickled", {})
+    pickled = info.get("pickled", {})
     return {name: os.path.abspath(pickled["modules"][name]) for name in pickled.get("pinned", ())}
 
 

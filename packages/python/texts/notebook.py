@@ -18,9 +18,9 @@ from .openers import after_import, remove_callbacks
 class Function:
     """Unpickles the function and arguments for each call, so calls cannot affect each other."""
 
-    def __init__(self, facts: dict[str, Any]) -> None:
-        self._facts = facts["pickled"]
-        self._name = facts["name"]
+    def __init__(self, spec: dict[str, Any]) -> None:
+        self._spec = spec["pickled"]
+        self._name = spec["name"]
         #: The kernel's cell labels, such as ``Cell In[3]``, by file name.
         self.cells: dict[str, str] = {}
         #: The names that the kernel's ``__main__`` has.
@@ -28,25 +28,25 @@ class Function:
 
     def find(self) -> None:
         """Loads the function's imports now, so that they are not attributed to the first call."""
-        version = self._facts["parts"]["the Python version"]
+        version = self._spec["parts"]["the Python version"]
         if version != "{}.{}".format(*sys.version_info):
             raise RuntimeError(
                 f"{self._name} was stored by Python {version}, whose bytecode {sys.executable} "
                 "cannot run: use that version, or run the map again from this one"
             )
-        self._archive = archive.Archive(self._facts)
+        self._archive = archive.Archive(self._spec)
         entries = self._archive.entries
         kernel = json.loads(entries.read("kernel")) if "kernel" in entries.names else {}
         self.cells, self._kernel_names = kernel.get("cells", {}), kernel.get("names", [])
         for name in kernel.get("settings", ()):
             after_import(name, self._apply_settings)
-        for name in {one.rpartition(".")[0] for one in self._facts.get("modules", ())} - {""}:
+        for name in {one.rpartition(".")[0] for one in self._spec.get("modules", ())} - {""}:
             after_import(name, self._offer_submodules)
         self._archive.initialize()
         self._archive.load({})
         # Reapply the kernel's settings, since importing user modules may have changed them. Skip
         # this if there is an initializer, whose changes take precedence.
-        if "the initializer" not in self._facts["parts"]:
+        if "the initializer" not in self._spec["parts"]:
             for name in sys.modules.keys() & kernel.get("settings", ()):
                 self._apply_settings(sys.modules[name])
 
@@ -57,8 +57,8 @@ class Function:
     def call(self, references: Mapping[str, str]) -> Any:
         function = source.Function(None, {"name": self._name})
         function._found, keywords = self._archive.load(references)
-        pools.current_call = self._facts, dict(references)
-        args = [keywords.pop(name) for name in self._facts["positional"]]
+        pools.current_call = self._spec, dict(references)
+        args = [keywords.pop(name) for name in self._spec["positional"]]
         return function.call(*args, **keywords)
 
     def advice(self, error: BaseException) -> list[str]:
@@ -66,7 +66,7 @@ class Function:
         missing = set(self._kernel_names) - vars(sys.modules["__main__"]).keys()
         # Examining the user's objects may raise, which must not hide the call's own error.
         with contextlib.suppress(Exception):
-            if names := ", ".join(missing_names.looked_up(error, missing)):
+            if names := ", ".join(missing_names.names_involved(error, missing)):
                 return [
                     f"The notebook has {names}, but a call gets only what its code names. Name "
                     f"{'them' if ',' in names else 'it'} in {self._name}, for example in a line "
@@ -87,7 +87,7 @@ class Function:
 
     def _offer_submodules(self, package: Any) -> None:
         """Imports submodules lazily, so that editing an unused one does not outdate results."""
-        find = functools.partial(_submodule, package.__name__, self._facts["modules"])
+        find = functools.partial(_submodule, package.__name__, self._spec["modules"])
         vars(package).setdefault("__getattr__", find)
 
 

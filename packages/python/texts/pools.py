@@ -118,8 +118,8 @@ def adopt(
         # classes.
         from .archive import Archive
 
-        facts, references = call
-        archive = Archive(facts)
+        spec, references = call
+        archive = Archive(spec)
         archive.initialize()
         archive.load(references)
         current_call = call

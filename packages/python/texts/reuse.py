@@ -33,9 +33,9 @@ NUMBA_SEED_BYTES = 624 * 4
 class Reuse:
     """Create it before the first map changes ``sys.path``."""
 
-    def __init__(self, facts: dict[str, Any], finder: modules.StoredModules, places: Any) -> None:
+    def __init__(self, spec: dict[str, Any], finder: modules.StoredModules, places: Any) -> None:
         self._finder, self._places = finder, places
-        self._setup = _setup_of(facts)
+        self._setup = _setup_of(spec)
         self._folder = os.getcwd()
         self._folder_inode = os.stat(".").st_ino
         self._path = list(sys.path)
@@ -43,7 +43,7 @@ class Reuse:
         self._changes = UserChanges()
         #: The modules that stay, and the versions of their files and of the folders of packages.
         self._installed: set[str] = set()
-        folders = [*sys.path, *(one for one, _ in modules.folders_of(facts)[1])]
+        folders = [*sys.path, *(one for one, _ in modules.folders_of(spec)[1])]
         packages = [one for one in folders if one.endswith("-packages")]
         self._stamps = {one: stamp(one) for one in [sys.executable, *packages]}
         self._module_count = 0
@@ -78,7 +78,7 @@ class Reuse:
             entry = entry.tb_next
         return False
 
-    def reset(self, facts: dict[str, Any], imported: dict[str, str | None]) -> str | None:
+    def reset(self, spec: dict[str, Any], imported: dict[str, str | None]) -> str | None:
         """Unloads the last map. Returns why the process cannot serve the next, if it cannot.
 
         ``imported`` has the hash of each module of the user's by path, or None if it was stored.
@@ -91,13 +91,13 @@ class Reuse:
         # The next function may be an edit of the last one, which no longer makes this setting.
         if library := self._settings.close():
             return f"a call has changed a setting of {library}"
-        reason = self._changed_setup(facts) or self._changed_module(facts, imported)
+        reason = self._changed_setup(spec) or self._changed_module(spec, imported)
         if reason is not None:
             return reason
         self._imported_before.update(imported)
         with self._collecting_garbage():
             self._unload()
-        if self._has_outdated_pool(facts, imported):
+        if self._has_outdated_pool(spec, imported):
             return "it has a process pool, which holds the last map's code"
         _seed_generators()
         return None
@@ -118,30 +118,30 @@ class Reuse:
         folders = getattr(versions.members_of(module).get("__path__"), "_path", ())
         return any(self._places.is_users_module(os.path.abspath(one) + "/") for one in folders)
 
-    def _changed_setup(self, facts: dict[str, Any]) -> str | None:
-        setup = _setup_of(facts)
+    def _changed_setup(self, spec: dict[str, Any]) -> str | None:
+        setup = _setup_of(spec)
         for name in setup.keys() | self._setup.keys():
             if setup.get(name) != self._setup.get(name):
                 return f"{name} has changed"
         is_same = all(stamp(path) == before for path, before in self._stamps.items())
         return None if is_same else "an installed package has changed"
 
-    def _changed_module(self, facts: dict[str, Any], imported: dict[str, str | None]) -> str | None:
+    def _changed_module(self, spec: dict[str, Any], imported: dict[str, str | None]) -> str | None:
         if self._held is not None:
             return f"an installed package has imported your module {self._held}"
         users = self._new_modules()
         compiled = [name for name, one in users.items() if _is_compiled(one)]
         if compiled and imported:
             return f"your compiled module {compiled[0]} may refer to your other modules"
-        texts = {**facts.get("texts", {})}
-        if "path" in facts:
-            texts[facts["path"]] = facts["text"]
+        texts = {**spec.get("texts", {})}
+        if "path" in spec:
+            texts[spec["path"]] = spec["text"]
         # Importing an edited module would not replace what its old version has registered.
         for path, sha256 in imported.items():
             before = sha256 or _hash(self._finder.texts[path].encode())
             if before != (_hash(texts[path].encode()) if path in texts else _hash_of_file(path)):
                 return f"{path} has changed"
-        for name in _top_names(texts, modules.project_of(facts)):
+        for name in _top_names(texts, modules.project_of(spec)):
             if name in self._installed:
                 return f"your module {name} has the name of an installed one"
         return None
@@ -160,10 +160,10 @@ class Reuse:
         importlib.invalidate_caches()
         self._changes.undo()
 
-    def _has_outdated_pool(self, facts: dict[str, Any], imported: dict[str, str | None]) -> bool:
+    def _has_outdated_pool(self, spec: dict[str, Any], imported: dict[str, str | None]) -> bool:
         """joblib's processes get functions by value, so only modules can be outdated in them."""
         stored = {path: one for path, one in self._finder.texts.items() if os.path.isabs(path)}
-        has_modules = bool(imported) or not stored.items() <= facts.get("texts", {}).items()
+        has_modules = bool(imported) or not stored.items() <= spec.get("texts", {}).items()
         children = multiprocessing.active_children()
         return any(has_modules or "loky" not in type(one).__module__ for one in children)
 
@@ -201,13 +201,13 @@ class Reuse:
             self._held = min(names, default=self._held)
 
 
-def _setup_of(facts: dict[str, Any]) -> dict[str, Any]:
+def _setup_of(spec: dict[str, Any]) -> dict[str, Any]:
     """Returns what must be equal for two maps of one process, by its name in a message."""
-    setup: dict[str, Any] = {"the module search path": modules.folders_of(facts)}
-    if "pickled" in facts:
+    setup: dict[str, Any] = {"the module search path": modules.folders_of(spec)}
+    if "pickled" in spec:
         from .archive import Entries
 
-        entries = Entries(facts["pickled"])
+        entries = Entries(spec["pickled"])
         for name in entries.names:
             if name.startswith("settings of "):
                 setup[name.replace("settings", "a setting", 1)] = entries.read(name)

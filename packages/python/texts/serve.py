@@ -177,96 +177,96 @@ class Calls:
         #: The pickled arguments of the previous call.
         self._pickles: list[Sequence[bytes]] = []
 
-    def _observe(self, facts: dict[str, Any]) -> None:
+    def _observe(self, spec: dict[str, Any]) -> None:
         if self._observer is None:
-            self._variables, self._observer = pools.share(self._finder, modules.project_of(facts))
+            self._variables, self._observer = pools.share(self._finder, modules.project_of(spec))
         # Unset Jupyter's inline Matplotlib backend, which needs a notebook to draw in.
-        if "pickled" in facts and "backend_inline" in os.environ.get("MPLBACKEND", ""):
+        if "pickled" in spec and "backend_inline" in os.environ.get("MPLBACKEND", ""):
             del os.environ["MPLBACKEND"]
 
-    def prepare(self, facts: dict[str, Any]) -> None:
-        self._observe(facts)
-        packages = [*NOTEBOOK_PROGRAMS, *facts["packages"]]
-        self._spare = Spare(packages, modules.installed_path(facts), self._observer)
+    def prepare(self, spec: dict[str, Any]) -> None:
+        self._observe(spec)
+        packages = [*NOTEBOOK_PROGRAMS, *spec["packages"]]
+        self._spare = Spare(packages, modules.installed_path(spec), self._observer)
 
-    def suits(self, facts: dict[str, Any]) -> bool:
-        project, path = modules.project_of(facts), modules.installed_path(facts)
-        return self._spare.suits(project, path, facts["pickled"].get("modules", ()))
+    def suits(self, spec: dict[str, Any]) -> bool:
+        project, path = modules.project_of(spec), modules.installed_path(spec)
+        return self._spare.suits(project, path, spec["pickled"].get("modules", ()))
 
-    def load(self, facts: dict[str, Any]) -> bool:
+    def load(self, spec: dict[str, Any]) -> bool:
         """Loads the function.
 
         Returns whether output markers reach the worker, since a wrapper script may redirect them.
         """
-        self.is_attached = facts["isAttached"]
+        self.is_attached = spec["isAttached"]
         if self.is_attached:
             debugger.attach()
         else:
             debugger.refuse_breakpoints()
-        module = self._set_up_imports(facts)
-        in_kernel = facts.get("pickled", {}).get("versions", {})
-        self._records = self._records or native.Records(facts.get("records"), self._observer.places)
+        module = self._set_up_imports(spec)
+        in_kernel = spec.get("pickled", {}).get("versions", {})
+        self._records = self._records or native.Records(spec.get("records"), self._observer.places)
         self.reports = observe.Reports(self._observer, self._finder, in_kernel, self._records)
         self.draws = draws.Draws(module)
-        self.warned = Warned(facts.get("pickled", {}).get("warningFilters", ()))
-        self._choose_function({**facts, "module": module})
+        self.warned = Warned(spec.get("pickled", {}).get("warningFilters", ()))
+        self._choose_function({**spec, "module": module})
         try:
-            if "text" in facts and "pickled" not in facts:
+            if "text" in spec and "pickled" not in spec:
                 # Import directly, because `find` would wrongly advise naming the file on failure.
                 importlib.import_module(module)
             self._function.find()
         except SystemExit as error:
             message = (
-                f"{facts.get('filename', module)} called sys.exit({error.code!r}) while it was "
+                f"{spec.get('filename', module)} called sys.exit({error.code!r}) while it was "
                 'imported: put what it does as a script below if __name__ == "__main__":'
             )
             raise RuntimeError(message).with_traceback(error.__traceback__) from None
         if self.reuse is not None:
             self.reuse.note_load()
-        self._form, self._marker = facts["form"], facts["marker"].encode()
+        self._form, self._marker = spec["form"], spec["marker"].encode()
         self._folder = os.getcwd()
         is_separate = not os.path.sameopenfile(self._output, self._answers)
         return is_separate and stat.S_ISSOCK(os.fstat(self._output).st_mode)
 
-    def reset(self, facts: dict[str, Any]) -> str | None:
+    def reset(self, spec: dict[str, Any]) -> str | None:
         """Unloads the function. Returns why this process cannot load the next one, if it cannot."""
         if self.notebook is not None:
             self.notebook.close()
         self.warned.close()
         self._function = self.notebook = self.draws = self.warned = None
         self._pickles = []
-        reason: str | None = self.reuse.reset(facts, self.reports.modules)
+        reason: str | None = self.reuse.reset(spec, self.reports.modules)
         return reason
 
-    def _set_up_imports(self, facts: dict[str, Any]) -> str:
+    def _set_up_imports(self, spec: dict[str, Any]) -> str:
         """Returns the name of the function's module."""
-        self._observe(facts)
-        if facts.get("isKept") and self.reuse is None:
+        self._observe(spec)
+        if spec.get("isKept") and self.reuse is None:
             from .reuse import Reuse
 
-            self.reuse = Reuse(facts, self._finder, self._observer.places)
-        module, stored = modules.prepare(facts)
+            self.reuse = Reuse(spec, self._finder, self._observer.places)
+        module, stored = modules.prepare(spec)
         self._finder.replace(stored.texts, stored.paths)
         return module
 
-    def _choose_function(self, facts: dict[str, Any]) -> None:
+    def _choose_function(self, spec: dict[str, Any]) -> None:
         """Sets the function, and the rule for storing its results."""
-        if "pickled" in facts:
+        if "pickled" in spec:
             from . import notebook, pickled, pickler
 
-            self.notebook = notebook.Function(facts)
-            stored = pickled.Results(results, pickler.dumps, facts.get("rank")).stored
+            self.notebook = notebook.Function(spec)
+            stored = pickled.Results(results, pickler.dumps, spec.get("rank")).stored
         else:
             stored = results.stored
-        self._function = self.notebook or source.Function(None, facts)
+        self._function = self.notebook or source.Function(None, spec)
         with_fields = functools.partial(fields.with_fields, stored)
         self._stored: Any = debugger.shown if self.is_attached else with_fields
 
     def failure(self, error: BaseException) -> dict[str, Any]:
         """Describes the exception of a request."""
         positional = getattr(self._function, "positional_count", None)
-        facts = {"positionalCount": positional, "pickle": vars(error).get("__acme_pickle__")}
-        return {**_described(error, self.notebook), **facts}
+        spec = {"positionalCount": positional, "pickle": vars(error).get("__acme_pickle__")}
+        return {**_described(error, self.notebook), **spec}
 
     def print_marker(self) -> None:
         os.write(self._output, self._marker)

@@ -42,7 +42,7 @@ class Spare:
         """Records the paths that packages check or list while they are imported."""
         originals = {name: getattr(os, name) for name in ("stat", "access", "listdir", "scandir")}
 
-        def look(function: Any, args: Any, keywords: Any) -> Any:
+        def record(function: Any, args: Any, keywords: Any) -> Any:
             path = args[0] if args else keywords.get("path", ".")
             # Record only during the imports, since a package may keep the wrapper.
             if os.stat is not _stat and isinstance(path, (str, os.PathLike)):
@@ -52,7 +52,7 @@ class Spare:
                     self._stamps[path] = stamp(path)
             return function(*args, **keywords)
 
-        vars(os).update({name: Opener(one, look) for name, one in originals.items()})
+        vars(os).update({name: Opener(one, record) for name, one in originals.items()})
         try:
             yield
         finally:

@@ -142,7 +142,7 @@ class Connection:
         while said := os.pread(self._messages.fileno(), READ_BYTES, self._shown_bytes):
             self._shown_bytes += len(said)
             if text := with_log_as_text(self._decoder.decode(said), self._log_start_ms):
-                display.say(text)
+                display.log(text)
         if data == b"":
             code = self._process.wait()
             message = f"the acme process has ended unexpectedly ({code}); finished results are kept"

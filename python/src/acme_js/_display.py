@@ -83,7 +83,7 @@ class Display:
         self._has_ended = True
         self._draw()
 
-    def say(self, text: str) -> None:
+    def log(self, text: str) -> None:
         if not self._in_notebook:
             self._write(SPEAKER.sub("acme: ", text))
             return
@@ -187,11 +187,11 @@ class SeriesDisplay(Display):
     def end(self) -> None:
         super().__exit__()
 
-    def say(self, text: str) -> None:
+    def log(self, text: str) -> None:
         for line in text.splitlines(keepends=True):
             if line not in self._shown:
                 self._shown.append(line)
-                super().say(line)
+                super().log(line)
 
     def update(self, progress: dict[str, Any]) -> None:
         super().update({**progress, **{k: n + progress[k] for k, n in self._earlier.items()}})

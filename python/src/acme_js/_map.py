@@ -347,7 +347,7 @@ class ParallelMap:
                     self._run = run._pinned(connection if connection.is_open else None)
                     self.results_container = run.results_container
                     if isinstance(error, KeyboardInterrupt):
-                        display.say(f"acme: interrupted; {self._what_resumes(run)} resumes it\n")
+                        display.log(f"acme: interrupted; {self._what_resumes(run)} resumes it\n")
                 raise
             self._run = run and run._pinned(connection)
             if "reuse_processes" not in given:

@@ -87,11 +87,11 @@ class Run:
         except ModuleNotFoundError:
             raise ModuleNotFoundError("table() needs pandas: install it", name="pandas") from None
         texts: list[str] = []
-        facts = self._read({"op": "table"}, lambda event: texts.append(event["text"]))
-        for warning in facts["warnings"]:
+        meta = self._read({"op": "table"}, lambda event: texts.append(event["text"]))
+        for warning in meta["warnings"]:
             warn(warning)
         rows = [json.loads(line) for line in "".join(texts).split("\n") if line]
-        return frame_of(rows, facts["columns"], facts["inputColumns"])
+        return frame_of(rows, meta["columns"], meta["inputColumns"])
 
     def to_xarray(self, *names: str) -> xarray.Dataset:
         """Returns a dataset with the grid's inputs as dimensions and a variable per result.
@@ -110,8 +110,8 @@ class Run:
         run = Run(self.folder, self.name)
         run._which = {"version": self._read({"op": "version"}), **self._which}
         rows = Rows()
-        facts = run._read({"op": "table", "withLayout": True}, rows.add)
-        return dataset_of(rows, facts, run.results._read_all, names)
+        meta = run._read({"op": "table", "withLayout": True}, rows.add)
+        return dataset_of(rows, meta, run.results._read_all, names)
 
     def report(self, file: str | os.PathLike[str] | None = None) -> Report:
         """Writes a page with plots, table and failures; by default ``report.html`` in the folder.
@@ -135,11 +135,11 @@ class Run:
             )
             if state in ("died", "cancelled") or run["missing"]:
                 why = cause or state or "stopped"
-                display.say(
+                display.log(
                     f"acme: WARNING: the run is incomplete ({why}); resume() continues it\n"
                 )
             for warning in run["warnings"]:
-                display.say(f"acme: WARNING: {warning}\n" * (warning != cause))
+                display.log(f"acme: WARNING: {warning}\n" * (warning != cause))
         return self
 
     def cancel(self) -> Run:

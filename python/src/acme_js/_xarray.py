@@ -46,14 +46,14 @@ class Rows:
 
 def dataset_of(
     rows: Rows,
-    facts: dict[str, Any],
+    meta: dict[str, Any],
     read: Callable[[Sequence[int]], Iterator[Any]],
     names: Sequence[str],
 ) -> Any:
-    """``facts`` is the answer to the ``table`` request, and ``read`` yields results by position."""
+    """``meta`` is the answer to the ``table`` request, and ``read`` yields results by position."""
     if not all(isinstance(name, str) for name in names):
         raise TypeError('to_xarray() takes names of results, as in to_xarray("loss", "curve")')
-    layout = facts["layout"]
+    layout = meta["layout"]
     inputs = [
         Input(one["name"], one["path"], rows.column(one["name"]), one["isShared"], one["isExtra"])
         for one in layout["inputs"]
@@ -61,7 +61,7 @@ def dataset_of(
     grid = Grid(inputs, rows.count)
     statuses = rows.column("status")
     done = [at for at, status in enumerate(statuses) if status == "done"]
-    results = _Results(grid, layout, names, len(done) < rows.count, Memory(facts["memoryBytes"]))
+    results = _Results(grid, layout, names, len(done) < rows.count, Memory(meta["memoryBytes"]))
     for position, value in zip(done, read(done), strict=True):
         results.add(position, value)
     if done:

@@ -30,7 +30,7 @@ def blamed(*lines: str) -> list[str]:
         scope["f"]()
     except Exception as error:
         error.__traceback__ = error.__traceback__.tb_next
-        return program("missing_names").looked_up(error, KERNEL)
+        return program("missing_names").names_involved(error, KERNEL)
     raise AssertionError("the code did not fail")
 
 

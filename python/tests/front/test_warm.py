@@ -97,7 +97,7 @@ class Warm(InFolder):
         self.assertEqual(descendants(os.getpid()), [])
 
     def test_a_later_map_sees_the_present_data_module_variable_and_folder(self):
-        def look(_):
+        def probe(_):
             import lab
 
             return read("data"), lab.K, os.environ.get("STUDY", ""), Path.cwd().name
@@ -112,13 +112,13 @@ class Warm(InFolder):
             options = {"output_dir": "out", "update": True, "pack": True}
             for folder, text in ("a", "1"), (".", "2"), ("../b", "3"):
                 prepare(folder, text)
-                self.assertEqual(results(look, **options), [(text, text, "", Path.cwd().name)])
+                self.assertEqual(results(probe, **options), [(text, text, "", Path.cwd().name)])
             shutil.rmtree("out")
-            self.assertEqual(results(look, **options), [("3", "3", "", "b")])
+            self.assertEqual(results(probe, **options), [("3", "3", "", "b")])
             Path("data").write_text("5")
-            self.assertEqual(results(look, **options), [("5", "3", "", "b")])
+            self.assertEqual(results(probe, **options), [("5", "3", "", "b")])
             os.environ["STUDY"] = "x"
-            self.assertEqual(results(look), [("5", "3", "x", "b")])
+            self.assertEqual(results(probe), [("5", "3", "x", "b")])
 
     def test_a_spare_is_discarded_when_a_package_has_changed(self):
         folder = Path("site-packages").absolute()
