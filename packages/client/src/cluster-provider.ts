@@ -144,14 +144,16 @@ export async function startWith(
   options: ProvideOptions,
 ): Promise<ProvidedCluster> {
   const { name, title = name } = provider;
-  const wish = provider.detaching ? options : { ...options, ...options.singleClusterRequest };
+  const clusterRequest = provider.detaching
+    ? options
+    : { ...options, ...options.singleClusterRequest };
   try {
-    return { cluster: await provider.start(wish), title, name };
+    return { cluster: await provider.start(clusterRequest), title, name };
   } catch (cause) {
     options.signal?.throwIfAborted();
     const reason = cause instanceof Error ? cause.message : String(cause);
     const { shellMessage = reason, pythonMessage = reason } = isAcmeError(cause) ? cause : {};
-    const purpose = wish.neededBy === undefined ? "" : ` for ${wish.neededBy}`;
+    const purpose = clusterRequest.neededBy === undefined ? "" : ` for ${clusterRequest.neededBy}`;
     throw new NoClusterError(
       (spell) =>
         `no cluster of ${title} was started${purpose}: ${spell(reason, shellMessage, pythonMessage)}`,
@@ -160,13 +162,15 @@ export async function startWith(
   }
 }
 
-export async function startLocalCluster(wish: ProvideOptions = {}): Promise<ClusterHandle> {
-  return LocalCluster.start(localOptions(wish));
+export async function startLocalCluster(
+  clusterRequest: ProvideOptions = {},
+): Promise<ClusterHandle> {
+  return LocalCluster.start(localOptions(clusterRequest));
 }
 
 /** @throws NoClusterError if not even one call fits on this machine */
-export function localOptions(wish: ProvideOptions): LocalClusterOptions {
-  const options = wish.singleClusterRequest ?? wish;
+export function localOptions(clusterRequest: ProvideOptions): LocalClusterOptions {
+  const options = clusterRequest.singleClusterRequest ?? clusterRequest;
   if (options.needs !== undefined) return localSize(options, thisMachine());
   return { nWorkers: options.workers, memoryLimit: options.memPerWorker };
 }

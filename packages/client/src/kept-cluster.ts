@@ -102,7 +102,7 @@ export interface RunJobs {
    * Keeps a job waiting until the run's jobs have ended. It ends with the outcome of this submission
    * (`isOwn`), or of one that waits for it.
    */
-  addOutcomeJob(job: string, facts: { readonly isOwn: boolean }): void;
+  addOutcomeJob(job: string, details: { readonly isOwn: boolean }): void;
   /** Whether an answer of the queue has shown that the user cancelled the run's own outcome job. */
   isOutcomeJobCancelled(): boolean;
   cancelOutcomeJob(job: string): Promise<void>;

@@ -27,8 +27,8 @@ export function thisMachine(): Machine {
 export const localResources = { memory: "call-memory", calls: "calls" } as const;
 
 /** @throws NoClusterError if not even one call fits */
-export function localSize(wish: ProvideOptions, machine: Machine): LocalClusterOptions {
-  const { workers: wanted, memPerWorker, needs = {} } = wish;
+export function localSize(clusterRequest: ProvideOptions, machine: Machine): LocalClusterOptions {
+  const { workers: wanted, memPerWorker, needs = {} } = clusterRequest;
   const { cpus = 1, gpus = 0 } = needs;
   const amounts = [
     [needs.cpus, machine.cpus, (count: number) => counted(count, "CPU"), ""],
@@ -45,13 +45,15 @@ export function localSize(wish: ProvideOptions, machine: Machine): LocalClusterO
     if (!needed) continue;
     fit = Math.min(fit, Math.floor(available / needed));
     if (fit > 0) continue;
-    const which = wish.neededBy === undefined ? "" : `, too little for ${wish.neededBy}`;
+    const which =
+      clusterRequest.neededBy === undefined ? "" : `, too little for ${clusterRequest.neededBy}`;
     throw new NoClusterError(
       `a call needs ${text(needed)}, and this machine has ${text(available)}${which}: ask for less${others} ` +
         "or run the map where there is a batch system",
     );
   }
-  if (wish.callsDiffer && memPerWorker === undefined) return wholeMachine(wish, machine);
+  if (clusterRequest.callsDiffer && memPerWorker === undefined)
+    return wholeMachine(clusterRequest, machine);
   const calls = Math.min(fit, Math.max(wanted ?? 1, machine.cpus));
   const nWorkers = Math.min(wanted ?? calls, calls);
   // With GPUs, run one call per worker, because threads cannot be restricted to separate GPUs.

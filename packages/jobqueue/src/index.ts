@@ -71,15 +71,18 @@ for (const provider of [...batchProviders, slurmProvider]) {
   const system = provider.name as DetachableSystem;
   registerClusterProvider({
     ...provider,
-    isAvailable: (wish) => isRecorded(wish) || provider.isAvailable(wish),
-    start(wish) {
-      if (isRecorded(wish)) return continueCluster(system, wish);
+    isAvailable: (request) => isRecorded(request) || provider.isAvailable(request),
+    start(request) {
+      if (isRecorded(request)) return continueCluster(system, request);
       // Validate `maxWalltime` now, rather than when a call first hits the time limit.
       readWalltime(
-        { name: "maxWalltime", value: wish.maxWalltime ?? null },
+        { name: "maxWalltime", value: request.maxWalltime ?? null },
         drivers[system].timeForm,
       );
-      return provider.start({ ...wish, coordinatorBytes: wish.kept?.keeper?.coordinatorBytes });
+      return provider.start({
+        ...request,
+        coordinatorBytes: request.kept?.keeper?.coordinatorBytes,
+      });
     },
     detaching: { module: import.meta.url, jobsOf: (run) => new BatchRunJobs(system, run) },
   });

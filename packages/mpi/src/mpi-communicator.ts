@@ -353,16 +353,16 @@ export class MpiCommunicator implements Communicator {
     operation: string,
     [kind, length, reduction]: [number, number, string],
   ): void {
-    const facts = [kind, length, ["sum", "prod", "min", "max"].indexOf(reduction)];
+    const signature = [kind, length, ["sum", "prod", "min", "max"].indexOf(reduction)];
     // All members agree on a number if its maximum equals its minimum. One MAX reduction yields both, since
     // min(x) = -max(-x).
-    const both = Float64Array.from([...facts, ...facts.map((detail) => -detail)]);
+    const both = Float64Array.from([...signature, ...signature.map((detail) => -detail)]);
     const largest = new Float64Array(both.length);
     const { calls, abi } = this.#process.mpi;
     this.#wait(operation, 0, () =>
       calls.Allreduce(both, largest, both.length, abi.types.DOUBLE, abi.ops.MAX, this.#comm),
     );
-    const [kinds, lengths, ops] = facts.map((_, at) => largest[at] !== -largest[at + 3]!);
+    const [kinds, lengths, ops] = signature.map((_, at) => largest[at] !== -largest[at + 3]!);
     if (!kinds && !lengths && !ops) return;
     const what = kinds ? "values of different types" : lengths ? "arrays of different lengths" : "";
     throw new CommunicatorError(

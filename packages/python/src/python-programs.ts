@@ -201,23 +201,23 @@ export function sourceCall(
   readonly args: readonly PickleNode[];
 } {
   const loader = programExpression("source", "load");
-  const facts = new Map<string, PickleNode>(Object.entries(source));
+  const details = new Map<string, PickleNode>(Object.entries(source));
   if ("text" in source) {
     const { filename, text } = source;
     const hash = createHash("sha256").update(`${filename}\n${text}`);
-    facts.set("digest", hash.digest("hex").slice(0, 16));
-    facts.set("place", place ?? filename);
+    details.set("digest", hash.digest("hex").slice(0, 16));
+    details.set("place", place ?? filename);
   }
   if (rules !== undefined) {
-    facts.set("caller", programExpression("calls", "run"));
-    facts.set("by_name", keywordRule());
+    details.set("caller", programExpression("calls", "run"));
+    details.set("by_name", keywordRule());
     const printed = programExpression("tracebacks", "printed");
-    facts.set("rules", new Map(Object.entries({ ...rules, stored: resultRule(), printed })));
+    details.set("rules", new Map(Object.entries({ ...rules, stored: resultRule(), printed })));
   }
   // Use only builtins, so that Dask's scheduler can pickle the call again.
   const names = new Map<string, PickleNode>([
     ["loader", loader],
-    ["facts", facts],
+    ["facts", details],
   ]);
   return { target: pyGlobal("builtins", "eval"), args: ["eval(loader)(loader, facts)", names] };
 }

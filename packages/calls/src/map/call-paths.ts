@@ -14,10 +14,10 @@ import { fillText, fillWords } from "../command/template.js";
  * Returns the working directory, possible paths and log file of a program call. Returns undefined if an
  * input is missing; the call reports that error when it runs.
  */
-export function commandLine(spec: CommandSpec, { inputs, facts }: CallPathContext) {
+export function commandLine(spec: CommandSpec, { inputs, facts: builtins }: CallPathContext) {
   const { program, args, env, cwd, stdin, log, defaultCwd } = spec;
   try {
-    const folder = resolve(defaultCwd, fillText(cwd ?? [], inputs, facts));
+    const folder = resolve(defaultCwd, fillText(cwd ?? [], inputs, builtins));
     // Constant arguments are tracked as part of the code, unless each call has its own working directory.
     const isOwn = (template: typeof program) =>
       [...template, ...(cwd ?? [])].some((part) => typeof part !== "string");
@@ -25,13 +25,17 @@ export function commandLine(spec: CommandSpec, { inputs, facts }: CallPathContex
     const variables = spec.script ? [] : env.map(([, value]) => value);
     const templates = [...args, ...variables, stdin ?? []].filter(isOwn);
     const values = templates.flatMap((template) => {
-      const words = fillWords(template, inputs, facts);
+      const words = fillWords(template, inputs, builtins);
       // An argument that is a single placeholder is never parsed as an inline script.
       return template.length === 1 && typeof template[0] !== "string" ? words : pathsIn("", words);
     });
     for (const path of spec.script?.files.indexed ?? []) values.push(fillText(path, inputs));
-    if (isOwn(program)) values.push(...pathsIn(fillText(program, inputs, facts), []));
-    return { folder, values, log: log ? resolve(folder, fillText(log, inputs, facts)) : undefined };
+    if (isOwn(program)) values.push(...pathsIn(fillText(program, inputs, builtins), []));
+    return {
+      folder,
+      values,
+      log: log ? resolve(folder, fillText(log, inputs, builtins)) : undefined,
+    };
   } catch (error) {
     if (error instanceof CommandInputError) return undefined;
     throw error;

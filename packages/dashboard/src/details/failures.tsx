@@ -193,25 +193,25 @@ function IncidentLine({ of: one, isOpen }: { of: Incident; isOpen: boolean }) {
 /** Shows the details of a failure. Set `isOwn` on the task's own page, which already shows its key and error. */
 export function IncidentStory({ of: one, isOwn = false }: { of: Incident; isOwn?: boolean }) {
   const { key, worker, atMs, log } = one;
-  const facts: [string, ComponentChildren][] = [];
-  if (key === null) facts.push(["Call", `${one.name} of ${one.function}`]);
-  else if (!isOwn) facts.push(["Task", <TaskLink taskKey={key} />]);
-  if (atMs !== null) facts.push(["Time", clock(atMs)]);
+  const details: [string, ComponentChildren][] = [];
+  if (key === null) details.push(["Call", `${one.name} of ${one.function}`]);
+  else if (!isOwn) details.push(["Task", <TaskLink taskKey={key} />]);
+  if (atMs !== null) details.push(["Time", clock(atMs)]);
   if (worker) {
-    facts.push(["Worker", <WorkerLink address={worker} />]);
+    details.push(["Worker", <WorkerLink address={worker} />]);
     const query = { address: worker, ...(atMs === null ? {} : { at: String(atMs) }) };
-    facts.push([
+    details.push([
       "Worker's log",
       <a href={linkTo("worker", query)}>{atMs === null ? "open" : "at that time"}</a>,
     ]);
   }
-  if (log !== null) facts.push(["Log file", <code>{log}</code>]);
+  if (log !== null) details.push(["Log file", <code>{log}</code>]);
   return (
     <div class="incident">
       {isOwn || one.traceback.startsWith(one.error) ? null : (
         <p class="failed message">{one.error}</p>
       )}
-      <DetailList of={facts} />
+      <DetailList of={details} />
       <Part title="Arguments" text={one.arguments} />
       <Part title="Stack trace" text={one.traceback} />
       <Part title="Last output" text={one.output} />

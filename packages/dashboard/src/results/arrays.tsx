@@ -61,7 +61,7 @@ function Group(props: Props) {
   const { previews } = props;
   const [{ name, shape, width, axis }] = previews as [ArrayPreview];
   const isAlike = previews.every((one) => String(one.shape) === String(shape));
-  const facts = [
+  const details = [
     isAlike ? `${shape.join(" × ")} values` : "of different shapes",
     shape.filter((size) => size > 1).length > 2 && "its first slice",
     previews.some(({ values }) => values.includes(null)) && "blank where NaN or infinite",
@@ -71,7 +71,7 @@ function Group(props: Props) {
   return (
     <>
       <h3>
-        {name} ({facts.filter(Boolean).join(", ")})
+        {name} ({details.filter(Boolean).join(", ")})
       </h3>
       {width === undefined ? <Curves {...props} /> : <Images {...props} />}
     </>

@@ -24,7 +24,7 @@ export const allocationProvider: ClusterProvider = {
   title: "the allocation's nodes",
   isAvailable: ({ allocation }) => allocation === true,
 
-  async start(wish) {
+  async start(request) {
     const jobId = process.env.SLURM_JOB_ID;
     if (!jobId) {
       throw new AllocationError(
@@ -37,17 +37,17 @@ export const allocationProvider: ClusterProvider = {
     const { state, nodes } = await readAllocation(jobId, commands);
     if (state !== "RUNNING") throw new AllocationError(endedText(jobId, state));
     const sized = await withMemory(nodes, commands);
-    const placement = placeWorkers(sized, wish);
+    const placement = placeWorkers(sized, request);
     const count = placement.reduce((sum, workers) => sum + workers.count, 0);
-    const line = new StatusLine("acme", wish.isQuiet ? { write: () => true } : standardError);
+    const line = new StatusLine("acme", request.isQuiet ? { write: () => true } : standardError);
     const used = placement.length === nodes.length ? "" : `${placement.length} of `;
     const location = `${used}the ${counted(nodes.length, "node")} of allocation ${jobId}`;
-    const warning = fewerWorkersWarning(sized, wish);
+    const warning = fewerWorkersWarning(sized, request);
     if (warning !== undefined) line.print(`warning: ${warning}`);
     line.print(`starting ${counted(count, "worker")} on ${location}`);
-    const cluster = await startCluster(placement, wish, endReasonQuery(jobId, commands));
+    const cluster = await startCluster(placement, request, endReasonQuery(jobId, commands));
     try {
-      await awaitWorkers(cluster, count, wish);
+      await awaitWorkers(cluster, count, request);
       return cluster;
     } catch (error) {
       await cluster.close();
@@ -102,15 +102,19 @@ function endReasonQuery(jobId: string, commands: Commands): () => Promise<string
 
 async function startCluster(
   placement: readonly NodeWorkers[],
-  wish: ProvideOptions,
+  request: ProvideOptions,
   endReason: () => Promise<string | undefined>,
 ): Promise<AllocationCluster> {
   // Load these on demand, because every program imports the providers.
   const { jobOf } = await import("../start-parts.js");
   const { schedulerInProcess } = await import("../scheduler/own-scheduler.js");
   const { AllocationCluster } = await import("./allocation-cluster.js");
-  const { jobScriptPrologue } = jobOptionsFor("slurm", wish).options;
-  const given = definedOnly({ jobScriptPrologue, host: wish.host, interface: wish.interface });
+  const { jobScriptPrologue } = jobOptionsFor("slurm", request).options;
+  const given = definedOnly({
+    jobScriptPrologue,
+    host: request.host,
+    interface: request.interface,
+  });
   const sized = { ...given, cores: 1, processes: 1, logDirectory: false } as const;
   const options = withSchedulerSettings(sized, "slurm", loadConfig());
   const host = await schedulerHost(options, drivers.slurm, new Commands());

@@ -21,8 +21,8 @@ JobId=7 ArrayJobId=7 ArrayTaskId=1 JobName=fit
 `;
 const { state, nodes } = parseAllocation(output, "7", {});
 
-const placed = (wish: Parameters<typeof placeWorkers>[1]) =>
-  placeWorkers(nodes, wish).map(({ node, count }) => `${count} on ${node.name}`);
+const placed = (request: Parameters<typeof placeWorkers>[1]) =>
+  placeWorkers(nodes, request).map(({ node, count }) => `${count} on ${node.name}`);
 
 it("reads what the allocation has on each node", () => {
   expect(state).toBe("RUNNING");

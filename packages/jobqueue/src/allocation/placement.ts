@@ -37,9 +37,9 @@ type PlacementRequest = Pick<
  */
 export function placeWorkers(
   nodes: readonly AllocatedNode[],
-  wish: PlacementRequest,
+  request: PlacementRequest,
 ): NodeWorkers[] {
-  const { needs = {}, workers = Infinity, calls = Infinity, memPerWorker } = wish;
+  const { needs = {}, workers = Infinity, calls = Infinity, memPerWorker } = request;
   const ownLimit = memPerWorker ? (parseMemory(memPerWorker) ?? 0) * mib : 0;
   const size = {
     cpus: needs.cpus ?? 1,
@@ -47,10 +47,10 @@ export function placeWorkers(
     gpus: needs.gpus ?? 0,
   };
   const total = Math.max(1, Math.min(workers, calls));
-  if (wish.callsDiffer && ownLimit === 0) return oneWorkerPerNode(nodes, size, total);
+  if (request.callsDiffer && ownLimit === 0) return oneWorkerPerNode(nodes, size, total);
   const room = nodes.map((node) => capacityOf(node, size));
   if (room.every((count) => count === 0))
-    throw new AllocationError(tooLargeText(nodes, size) + fittingText(nodes, wish));
+    throw new AllocationError(tooLargeText(nodes, size) + fittingText(nodes, request));
   const counts = distribute(total, room);
   return nodes.flatMap((node, at) => {
     const count = counts[at] as number;
@@ -99,9 +99,9 @@ function oneWorkerPerNode(
 /** Returns a warning if the workers' memory overhead reduces the number of concurrent calls, or else undefined. */
 export function fewerWorkersWarning(
   nodes: readonly AllocatedNode[],
-  wish: PlacementRequest,
+  request: PlacementRequest,
 ): string | undefined {
-  const loss = overheadLoss(nodes, wish);
+  const loss = overheadLoss(nodes, request);
   if (loss === undefined) return undefined;
   return (
     `the allocation has room for ${counted(loss.workers, "call")} at once instead of ${loss.without}, because ` +
@@ -109,15 +109,15 @@ export function fewerWorkersWarning(
   );
 }
 
-function fittingText(nodes: readonly AllocatedNode[], wish: PlacementRequest): string {
-  const loss = overheadLoss(nodes, wish);
+function fittingText(nodes: readonly AllocatedNode[], request: PlacementRequest): string {
+  const loss = overheadLoss(nodes, request);
   return loss === undefined ? "" : ` (${loss.atMost} fits)`;
 }
 
-function overheadLoss(nodes: readonly AllocatedNode[], wish: PlacementRequest) {
-  const { needs = {}, workers: limit = Infinity, calls = Infinity } = wish;
-  const call = callMemoryOf(wish);
-  if (call === undefined || wish.callsDiffer) return undefined;
+function overheadLoss(nodes: readonly AllocatedNode[], request: PlacementRequest) {
+  const { needs = {}, workers: limit = Infinity, calls = Infinity } = request;
+  const call = callMemoryOf(request);
+  if (call === undefined || request.callsDiffer) return undefined;
   const roomWith = (memoryBytes: number) => {
     const size = { cpus: needs.cpus ?? 1, memoryBytes, gpus: needs.gpus ?? 0 };
     return Math.min(

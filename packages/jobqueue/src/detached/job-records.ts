@@ -27,10 +27,10 @@ export interface RecordedJob {
 export function recordJobs(
   folder: string,
   refs: readonly JobRef[],
-  facts: Omit<RecordedJob, "ref">,
+  details: Omit<RecordedJob, "ref">,
 ): void {
   if (refs[0] === undefined) return;
-  const jobs = refs.map((ref) => ({ ref, ...facts }));
+  const jobs = refs.map((ref) => ({ ref, ...details }));
   write(folder, `jobs-${slotName(refs[0])}`, jobs);
 }
 

@@ -84,7 +84,7 @@ export async function detachedParts(
     (ref) => slotName(ref) === ownName,
   );
   const waits = coordinatorJob && driver.after?.(coordinatorJob);
-  const facts = {
+  const details = {
     tag: workersTag(name),
     mayCoordinate: keeper.launcher !== undefined,
     isFromJob: ownName !== undefined,
@@ -99,7 +99,7 @@ export async function detachedParts(
     keeper,
     standbyScript: scriptWith(waits ? [waits] : []),
     submitted: (jobs, { mark, isStandby }) => {
-      recordJobs(folder, jobs, { ...facts, mark, after: isStandby ? ownName : undefined });
+      recordJobs(folder, jobs, { ...details, mark, after: isStandby ? ownName : undefined });
       void outcomeJobs.submitted(jobs);
     },
     listed: (all) => void outcomeJobs.listed(all),

@@ -10,8 +10,8 @@ afterEach(() => vi.unstubAllEnvs());
 const needs = { cpus: 4, memoryBytes: 2 * 1024 ** 3, gpus: 1 };
 
 it("sizes a job for one call", () => {
-  const wish = { calls: 7, needs, partition: "long", walltime: "2:00:00", account: "lab" };
-  expect(batchOptionsFor("pbs", { ...wish, prologue: "module load fsl" })).toEqual({
+  const request = { calls: 7, needs, partition: "long", walltime: "2:00:00", account: "lab" };
+  expect(batchOptionsFor("pbs", { ...request, prologue: "module load fsl" })).toEqual({
     ...{ nWorkers: 7, cores: 4, processes: 1, memory: 2 * 1024 ** 3, gpus: 1, queue: "long" },
     ...{ walltime: "2:00:00", account: "lab", jobScriptPrologue: ["module load fsl"] },
   });
@@ -39,7 +39,7 @@ it("adds a map's prologue and job options to the configured ones", () => {
   }
   vi.stubEnv("DASK_JOBQUEUE__SLURM__JOB_EXTRA_DIRECTIVES", '["--qos=lab"]');
   vi.stubEnv("DASK_JOBQUEUE__SGE__JOB_EXTRA_DIRECTIVES", '["-pe openmp 4"]');
-  const onSlurm = (wish: object) => readSetup(setupFor(wish), genericSite).cluster;
+  const onSlurm = (request: object) => readSetup(setupFor(request), genericSite).cluster;
   const prologue = "module load fsl";
   const jobScriptPrologue = ["module load nodejs", prologue];
   expect(onSlurm({}).jobExtraDirectives).toEqual(["--qos=lab"]);
@@ -60,13 +60,13 @@ it("keeps the directives of a site", () => {
 });
 
 it("adds memory for a coordinator unless the request is fixed", () => {
-  const wish = { needs, coordinatorBytes: 300 * 1024 ** 2 };
-  const { coordinatorBytes } = wish;
-  expect(batchOptionsFor("pbs", wish)).toMatchObject({
+  const request = { needs, coordinatorBytes: 300 * 1024 ** 2 };
+  const { coordinatorBytes } = request;
+  expect(batchOptionsFor("pbs", request)).toMatchObject({
     memory: needs.memoryBytes,
     coordinatorBytes,
   });
-  expect(batchOptionsFor("sge", wish).jobExtraDirectives).toContain("-l mem_free=2348M");
+  expect(batchOptionsFor("sge", request).jobExtraDirectives).toContain("-l mem_free=2348M");
   expect(batchOptionsFor("lsf", { coordinatorBytes }).coordinatorBytes).toBeUndefined();
 });
 

@@ -26,46 +26,46 @@ export const batchProviders: readonly ClusterProvider[] = systems.map(([name, ti
   title: `${title} jobs`,
   isAvailable: ({ batchSystem }) => batchSystem === name,
 
-  async start(wish) {
+  async start(request) {
     const line = new StatusLine(
       "acme",
-      wish.isQuiet ? { write: () => true } : standardError,
+      request.isQuiet ? { write: () => true } : standardError,
       title,
     );
-    const options = batchOptionsFor(name, wish);
-    const added = coordinatorText(coordinatorMibOf(wish), (options.coordinatorBytes ?? 0) / mib);
+    const options = batchOptionsFor(name, request);
+    const added = coordinatorText(coordinatorMibOf(request), (options.coordinatorBytes ?? 0) / mib);
     const each = `${sizeText(options)} each${added}`;
-    if (startsEmpty(wish)) return kind.start({ ...options, nWorkers: undefined });
+    if (startsEmpty(request)) return kind.start({ ...options, nWorkers: undefined });
     line.print(`asking ${title} for ${counted(options.nWorkers, "worker")}: ${each}`);
-    return awaitFirstWorker(await kind.start(options), line, wish);
+    return awaitFirstWorker(await kind.start(options), line, request);
   },
 }));
 
 /** Returns a map's cluster options, with one call per job. Unspecified options come from the configuration. */
-export function batchOptionsFor(system: BatchSystem, wish: ProvideOptions) {
-  const { cpus = 1, memoryBytes = wish.memPerWorker } = wish.needs ?? {};
+export function batchOptionsFor(system: BatchSystem, request: ProvideOptions) {
+  const { cpus = 1, memoryBytes = request.memPerWorker } = request.needs ?? {};
   const memoryMib = memoryBytes === undefined ? null : parseMemory(memoryBytes);
-  const job = jobOptionsFor(system, wish);
+  const job = jobOptionsFor(system, request);
   const { configured } = job;
-  const given = [configured.directives, wish.jobOptions ?? []].flat();
+  const given = [configured.directives, request.jobOptions ?? []].flat();
   const canAdd =
     system === "sge"
       ? memoryMib !== null && !given.some((line) => sgeMemory.test(line))
       : (memoryMib ?? configured.memoryBytes) !== null && !configured.isMemoryFixed;
-  const addedMib = canAdd ? coordinatorMibOf(wish) : 0;
+  const addedMib = canAdd ? coordinatorMibOf(request) : 0;
   const requestMib = memoryMib === null ? null : memoryMib + addedMib;
   const directives = system === "sge" ? forGridEngine(given, cpus, requestMib) : given;
   return {
     ...job.options,
     ...definedOnly({
-      queue: wish.partition,
+      queue: request.partition,
       memory: memoryMib === null ? undefined : memoryMib * mib,
       coordinatorBytes: addedMib === 0 ? undefined : addedMib * mib,
       jobExtraDirectives: directives.length === 0 ? undefined : directives,
     }),
     cores: cpus,
     processes: 1,
-    nWorkers: workersFor(wish) ?? 1,
+    nWorkers: workersFor(request) ?? 1,
   } satisfies JobQueueOptions;
 }
 

@@ -13,15 +13,15 @@ const node = (cores: number, more = "") =>
 const gib = 1024 ** 3;
 
 function sized(
-  wish: ProvideOptions,
+  request: ProvideOptions,
   nodes: readonly string[],
   coordinatorMib = 0,
   endsJobsOnOom = false,
 ) {
   const [partition] = parsePartitions("PartitionName=p", "p|up|128|256000") as [Partition];
-  const setup = readSetup(setupFor(wish), genericSite);
+  const setup = readSetup(setupFor(request), genericSite);
   return sizeJobs(
-    { ...setup, isForOneCall: wish.needs !== undefined, coordinatorMib, demand: wish },
+    { ...setup, isForOneCall: request.needs !== undefined, coordinatorMib, demand: request },
     {
       partition,
       qosMemoryMib: null,
@@ -74,8 +74,8 @@ it.each<[string, ProvideOptions, string[], [nodes: number, workers: number]]>([
     [node(8, "AvailableFeatures=ib,old"), node(64)],
     [2, 8],
   ],
-])("fills whole nodes for %s", (_, wish, nodes, [jobs, processes]) => {
-  expect(sized(wish, nodes).options).toMatchObject({ nWorkers: jobs * processes, processes });
+])("fills whole nodes for %s", (_, request, nodes, [jobs, processes]) => {
+  expect(sized(request, nodes).options).toMatchObject({ nWorkers: jobs * processes, processes });
 });
 
 it("gives each worker what its call needs, and leaves room for the coordinator", () => {
@@ -90,8 +90,8 @@ it("gives each worker what its call needs, and leaves room for the coordinator",
 });
 
 it("holds a worker to the memory that a directive requests, and adds nothing to it", () => {
-  const wish = { calls: 2, needs: { cpus: 2 }, jobOptions: "--mem-per-cpu=3G" };
-  const { options, text } = sized(wish, [], 300);
+  const request = { calls: 2, needs: { cpus: 2 }, jobOptions: "--mem-per-cpu=3G" };
+  const { options, text } = sized(request, [], 300);
   expect(options.memory).toBe(6 * gib);
   expect(text).toMatch(/6144 MiB each; the coordinator's 300 MiB could not be added$/);
 });

@@ -54,15 +54,15 @@ function jobNameFor(system: BatchSystem, name = ""): string | undefined {
  * Returns the job options that a map specifies, omitting unset ones so that the site's defaults apply. The
  * map's prologue and directives follow the configured ones.
  */
-export function jobOptionsFor(system: BatchSystem, wish: ProvideOptions) {
-  const { walltime, account, prologue, needs, kept } = wish;
+export function jobOptionsFor(system: BatchSystem, request: ProvideOptions) {
+  const { walltime, account, prologue, needs, kept } = request;
   const configured = configuredJob(system, loadConfig());
   const jobScriptPrologue =
     prologue === undefined ? undefined : [...configured.prologue, prologue].flat();
   const scheduler = kept && ({ in: "process", kept } as const);
-  const jobName = configured.jobName === null ? jobNameFor(system, wish.jobName) : undefined;
+  const jobName = configured.jobName === null ? jobNameFor(system, request.jobName) : undefined;
   const options = { jobName, walltime, account, jobScriptPrologue, gpus: needs?.gpus, scheduler };
-  const { isOneOfSeveral: sharesQuota, startCondition } = wish;
+  const { isOneOfSeveral: sharesQuota, startCondition } = request;
   return { options: definedOnly({ ...options, sharesQuota, startCondition }), configured };
 }
 

@@ -15,11 +15,11 @@ const call = (mib: number, cpus = 1): ProvideOptions => ({
 });
 
 /** As a detached run, whose jobs have room for a coordinator. */
-function sized(wish: ProvideOptions, fields: string, context: Partial<SizingContext> = {}) {
+function sized(request: ProvideOptions, fields: string, context: Partial<SizingContext> = {}) {
   const [partition] = parsePartitions(`PartitionName=p ${fields}`, "p|up|8|16000") as [Partition];
-  const setup = { ...readSetup(setupFor(wish), genericSite), coordinatorMib: 300 };
+  const setup = { ...readSetup(setupFor(request), genericSite), coordinatorMib: 300 };
   const { options, warnings } = sizeJobs(
-    { ...setup, isForOneCall: wish.needs !== undefined, call: callMemoryOf(wish) },
+    { ...setup, isForOneCall: request.needs !== undefined, call: callMemoryOf(request) },
     { partition, qosMemoryMib: null, wholeNodes: [], skipsMemory: false, ...context },
   );
   return { cores: options.jobCpu ?? options.cores, memory: options.jobMemory, warnings };

@@ -17,6 +17,6 @@ it("requests one worker per call, up to a default limit", () => {
 });
 
 it("passes on the timeout and the interactive option", () => {
-  const wish = { calls: 1, setupTimeout: 5, interactive: false, partition: "auto" };
-  expect(setupFor(wish)).toMatchObject({ timeout: 5, interactive: false, partition: "auto" });
+  const request = { calls: 1, setupTimeout: 5, interactive: false, partition: "auto" };
+  expect(setupFor(request)).toMatchObject({ timeout: 5, interactive: false, partition: "auto" });
 });

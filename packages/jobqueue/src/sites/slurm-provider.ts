@@ -21,8 +21,8 @@ export const slurmProvider: ClusterProvider = {
   name: "slurm",
   title: "SLURM jobs",
 
-  async isAvailable(wish: ProvideOptions): Promise<boolean> {
-    const { isQuiet = false, partition, batchSystem, walltime, account, jobOptions } = wish;
+  async isAvailable(request: ProvideOptions): Promise<boolean> {
+    const { isQuiet = false, partition, batchSystem, walltime, account, jobOptions } = request;
     if (!isOnPath("sinfo")) return false;
     // If the user named the batch system, stay quiet: the map fails instead of falling back to this
     // machine.
@@ -62,25 +62,28 @@ export const slurmProvider: ClusterProvider = {
     }
   },
 
-  async start({ isQuiet = false, signal, ...wish }: ProvideOptions) {
+  async start({ isQuiet = false, signal, ...request }: ProvideOptions) {
     const site = siteOf(hostname());
     // A job name in the site's options takes precedence over the map's.
-    const options = setupFor(site.options?.jobName ? { ...wish, jobName: undefined } : wish);
-    const isOpen = wish.partition === "auto" && options.memPerWorker === undefined;
-    const memoryEstimate = isOpen ? await wish.estimateMemory?.() : undefined;
+    const options = setupFor(site.options?.jobName ? { ...request, jobName: undefined } : request);
+    const isOpen = request.partition === "auto" && options.memPerWorker === undefined;
+    const memoryEstimate = isOpen ? await request.estimateMemory?.() : undefined;
     const setup = {
       ...readSetup({ ...options, memoryEstimate }, site),
-      isForOneCall: wish.needs !== undefined,
-      script: wish.script,
-      ranks: wish.ranks,
-      call: callMemoryOf(wish),
-      coordinatorMib: coordinatorMibOf(wish),
-      startsEmpty: startsEmpty(wish),
-      demand: { workers: wish.mostWorkers ?? (wish.workers || undefined), calls: wish.calls },
+      isForOneCall: request.needs !== undefined,
+      script: request.script,
+      ranks: request.ranks,
+      call: callMemoryOf(request),
+      coordinatorMib: coordinatorMibOf(request),
+      startsEmpty: startsEmpty(request),
+      demand: {
+        workers: request.mostWorkers ?? (request.workers || undefined),
+        calls: request.calls,
+      },
     };
     const line = lineFor(isQuiet);
     // Without a `setupTimeout`, wait in the queue for as long as it takes.
-    const keepsWaiting = wish.setupTimeout === undefined;
+    const keepsWaiting = request.setupTimeout === undefined;
     const cluster = await startWorkers({ setup, site, line, signal, keepsWaiting });
     if (cluster !== null) return cluster;
     throw new JobClusterError("SLURM's commands have disappeared from this machine");
@@ -88,19 +91,19 @@ export const slurmProvider: ClusterProvider = {
 };
 
 /** Converts a map's options to those of a setup function. */
-export function setupFor(wish: ProvideOptions): SetupOptions {
-  const { partition, needs, setupTimeout: timeout, interactive, jobOptions } = wish;
-  const { options, configured } = jobOptionsFor("slurm", wish);
+export function setupFor(request: ProvideOptions): SetupOptions {
+  const { partition, needs, setupTimeout: timeout, interactive, jobOptions } = request;
+  const { options, configured } = jobOptionsFor("slurm", request);
   const { directives } = configured;
   return {
-    nWorkers: workersFor(startsEmpty(wish) ? { calls: wish.calls } : wish),
+    nWorkers: workersFor(startsEmpty(request) ? { calls: request.calls } : request),
     partition,
     timeout,
     interactive,
     ...options,
     ...(directives.length > 0 && { jobExtraDirectives: directives }),
-    ...((wish.isTrial || wish.isOneOfSeveral) && { nWorkersStartup: 0 }),
-    memPerWorker: needs?.memoryBytes ?? wish.memPerWorker,
+    ...((request.isTrial || request.isOneOfSeveral) && { nWorkersStartup: 0 }),
+    memPerWorker: needs?.memoryBytes ?? request.memPerWorker,
     ...(needs && { coresPerWorker: needs.cpus ?? 1 }),
     ...(jobOptions !== undefined && { jobExtra: [jobOptions].flat() }),
   };

@@ -14,11 +14,11 @@ export const sparkProvider: ClusterProvider = {
   isAvailable: isUnderSpark,
   startedProgram: isUnderSpark,
 
-  async start(wish: ProvideOptions) {
-    const { workers: nWorkers, needs, memPerWorker, host, isQuiet } = wish;
+  async start(request: ProvideOptions) {
+    const { workers: nWorkers, needs, memPerWorker, host, isQuiet } = request;
     const line = new StatusLine("acme", isQuiet ? { write: () => true } : standardError, "Spark");
-    const { walltime, account, jobScriptPrologue, gpus } = jobOptionsFor("spark", wish).options;
-    if ((walltime ?? account ?? wish.jobOptions) !== undefined) {
+    const { walltime, account, jobScriptPrologue, gpus } = jobOptionsFor("spark", request).options;
+    if ((walltime ?? account ?? request.jobOptions) !== undefined) {
       line.print("warning: walltime, account and job options have no effect on Spark");
     }
     const size = { nWorkers, cores: needs?.cpus, memory: needs?.memoryBytes ?? memPerWorker };
@@ -27,8 +27,8 @@ export const sparkProvider: ClusterProvider = {
       jobScriptPrologue,
       gpus,
       host,
-      interface: wish.interface,
+      interface: request.interface,
     });
-    return awaitFirstWorker(cluster, line, wish);
+    return awaitFirstWorker(cluster, line, request);
   },
 };

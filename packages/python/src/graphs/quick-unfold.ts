@@ -60,13 +60,13 @@ export function quickUnfold(graph: FoldedGraph): QuickGraph | null {
   try {
     const annotations = annotationsOf(graph.annotations);
     const tree = readPickle(pickle, buffers);
-    const facts = taskInfoOf(tree);
-    if (annotations === null || facts === null) return null;
-    if (facts.key !== taskKey(keys[0])) return null;
+    const info = taskInfoOf(tree);
+    if (annotations === null || info === null) return null;
+    if (info.key !== taskKey(keys[0])) return null;
     const { names, mayFail } = importsOf(tree);
-    const read = mayFail ? guardTask(facts.keyNode, task, buffers) : task;
+    const read = mayFail ? guardTask(info.keyNode, task, buffers) : task;
     const spec = new Pickled({ "pickled-obj": read }, buffers);
-    return { graph: singleTaskGraph(facts, spec, annotations), names };
+    return { graph: singleTaskGraph(info, spec, annotations), names };
   } catch (error) {
     if (isAcmeError(error)) return null;
     throw error;

@@ -381,6 +381,6 @@ export class CallProcess {
   }
 }
 
-function exceptionOf({ cause, ...facts }: ExceptionDetails): PythonException {
-  return new PythonException(cause ? { ...facts, cause: exceptionOf(cause as never) } : facts);
+function exceptionOf({ cause, ...details }: ExceptionDetails): PythonException {
+  return new PythonException(cause ? { ...details, cause: exceptionOf(cause as never) } : details);
 }

@@ -59,19 +59,23 @@ export class PythonException extends RemoteError {
 
   readonly #details: ExceptionDetails;
 
-  constructor(facts: ExceptionDetails) {
-    const message = facts.message ?? messageOf(facts);
-    super(message, facts.cause === undefined ? undefined : { cause: facts.cause });
-    this.pythonType = facts.module === "" ? facts.name : `${facts.module}.${facts.name}`;
-    this.args = facts.args;
-    this.#details = facts;
-    const lines = facts.traceback.split("\n").filter((line) => !/^ *File "<_acme_/.test(line));
+  constructor(details: ExceptionDetails) {
+    const message = details.message ?? messageOf(details);
+    super(message, details.cause === undefined ? undefined : { cause: details.cause });
+    this.pythonType = details.module === "" ? details.name : `${details.module}.${details.name}`;
+    this.args = details.args;
+    this.#details = details;
+    const lines = details.traceback.split("\n").filter((line) => !/^ *File "<_acme_/.test(line));
     const traceback = lines.join("\n");
     this.traceback = traceback === "" ? "" : `Traceback (most recent call last):\n${traceback}`;
-    Object.defineProperty(this, "name", { value: facts.name, configurable: true, writable: true });
-    if (typeof facts.positionalCount === "number") this.positionalCount = facts.positionalCount;
-    if (facts.pickle) this.pickle = facts.pickle;
-    this.stack = facts.printed || [this.summary, this.traceback].filter(Boolean).join("\n");
+    Object.defineProperty(this, "name", {
+      value: details.name,
+      configurable: true,
+      writable: true,
+    });
+    if (typeof details.positionalCount === "number") this.positionalCount = details.positionalCount;
+    if (details.pickle) this.pickle = details.pickle;
+    this.stack = details.printed || [this.summary, this.traceback].filter(Boolean).join("\n");
   }
 
   /** @internal The name, message and notes. */

@@ -348,17 +348,17 @@ function resultParts(
   location: StorePlace,
   index: number,
   outputs: readonly (NDArray | undefined)[],
-  facts: OutputInfo,
+  info: OutputInfo,
 ): readonly Uint8Array[] {
   const { origin, layout } = location;
   const arrays = outputs as readonly NDArray[];
-  const isAlike = facts.apart.length === 0 && arrays.every(({ data }) => ArrayBuffer.isView(data));
-  if (!isAlike) return encodeFile(resultTree(location, index, outputs, facts));
+  const isAlike = info.apart.length === 0 && arrays.every(({ data }) => ArrayBuffer.isView(data));
+  if (!isAlike) return encodeFile(resultTree(location, index, outputs, info));
   const forms = arrays.map(({ dtype, shape }) => `${dtype}[${shape}]`);
-  const kind = [...forms, ...facts.names, facts.types?.recipe].join();
+  const kind = [...forms, ...info.names, info.types?.recipe].join();
   let pattern = patterns.get(origin);
   if (pattern?.kind !== kind) {
-    pattern = { kind, stencil: new Stencil(resultTree(location, index, arrays, facts)) };
+    pattern = { kind, stencil: new Stencil(resultTree(location, index, arrays, info)) };
     patterns.set(origin, pattern);
   }
   const numbers = arrays.map(({ data }) => data as TypedArray);
@@ -370,7 +370,7 @@ function resultTree(
   { origin: { runId, codeHash }, layout }: StorePlace,
   index: number,
   outputs: readonly (NDArray | undefined)[],
-  facts: OutputInfo,
+  info: OutputInfo,
 ): GroupNode {
   const members = new Map<string, Member>();
   for (const [k, array] of outputs.entries()) {
@@ -384,7 +384,7 @@ function resultTree(
     run_id: runId,
     code_hash: codeHash,
   };
-  return file({ members, attributes: { ...callAttributes, ...outputAttributes(facts) } });
+  return file({ members, attributes: { ...callAttributes, ...outputAttributes(info) } });
 }
 
 /** Describes a result file. Undefined if it is missing, truncated, not written by acme, or from another run. */

@@ -58,8 +58,15 @@ async function submitCandidate(
 ): Promise<void> {
   const { options, coordinatorOptions: jobOptions, coordinatorBytes: memoryBytes = 0 } = run;
   const { partition, walltime, account } = options;
-  const wish = { launcher: launcherOf(run), memoryBytes, partition, walltime, account, jobOptions };
-  const name = await jobs.submitCandidate(wish);
+  const clusterRequest = {
+    launcher: launcherOf(run),
+    memoryBytes,
+    partition,
+    walltime,
+    account,
+    jobOptions,
+  };
+  const name = await jobs.submitCandidate(clusterRequest);
   const job = (await jobs.list().catch(() => [])).find((one) => one.name === name);
   if (job?.isHopeless || job?.isBlocked)
     throw new NoClusterError(`the coordinator's job can never run: ${job.text}`);

@@ -220,8 +220,8 @@ async function submit(
         queue?.addOutcomeJob(outcomeJob, { isOwn: false });
     }
     const jobs = queue ? await submitFirstJobs(request, queue, { groups, ...counts, print }) : [];
-    const facts = { jobs: jobs.length, memoryEstimate: await memoryEstimate };
-    await writeJson(requestPath(run.kept.folder), { ...request, ...facts });
+    const details = { jobs: jobs.length, memoryEstimate: await memoryEstimate };
+    await writeJson(requestPath(run.kept.folder), { ...request, ...details });
     await folder.accept();
     await storeDetachOptions(folder.paths, detachOptions);
     await reserveDiskSpace(run);

@@ -486,10 +486,10 @@ export class CallDispatcher {
       if (attempts > 0) this.#folder.recordResult(index, written, ran);
       return { index, status: "done", attempts, durationMs, path: this.#folder.path(written) };
     }
-    const facts = { index, status: "done", attempts, durationMs };
+    const details = { index, status: "done", attempts, durationMs };
     if (usage && usage !== "found")
       this.usages.set(index, { ...usage, ms: durationMs, job: where?.jobId });
-    if (this.#definition.options.output === "none") return facts;
-    return { ...facts, value: this.#isPickled ? pythonValue(value as PythonResult) : value };
+    if (this.#definition.options.output === "none") return details;
+    return { ...details, value: this.#isPickled ? pythonValue(value as PythonResult) : value };
   }
 }

@@ -27,8 +27,12 @@ it("keeps a call off the workers that are too small for it", () => {
 
 it("counts memory by itself on the worker of a local map", () => {
   const machine = { cpus: 16, memoryBytes: 32e9, gpus: ["4", "5"] };
-  const wish = { needs: { cpus: 9, memoryBytes: 20e9, gpus: 1 }, callsDiffer: true, workers: 3 };
-  const { resources, ...size } = localSize(wish, machine);
+  const clusterRequest = {
+    needs: { cpus: 9, memoryBytes: 20e9, gpus: 1 },
+    callsDiffer: true,
+    workers: 3,
+  };
+  const { resources, ...size } = localSize(clusterRequest, machine);
   expect(size).toEqual({
     nWorkers: 1,
     threadsPerWorker: 16,

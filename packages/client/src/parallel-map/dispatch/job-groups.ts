@@ -109,10 +109,10 @@ export function groupClusterRequest(
   calls: number,
   estimateMemory: ProvideOptions["estimateMemory"],
 ): ProvideOptions {
-  const wish = clusterRequestOf({ ...options, ...groupOptions }, calls, estimateMemory);
+  const clusterRequest = clusterRequestOf({ ...options, ...groupOptions }, calls, estimateMemory);
   const { script, ranks } = commandSpec(fn) ?? {};
   return {
-    ...wish,
+    ...clusterRequest,
     script,
     ranks,
     startCondition,

@@ -40,11 +40,12 @@ export class LocalWorkers {
 
   /** Reuses the kept workers if their options match, or starts a new cluster. Starts at most one worker per call. */
   static async acquire(
-    wish: ProvideOptions,
+    clusterRequest: ProvideOptions,
     signal: AbortSignal | undefined,
   ): Promise<LocalWorkers> {
-    const options = localOptions(wish);
-    const { calls = Number.POSITIVE_INFINITY } = wish.singleClusterRequest ?? wish;
+    const options = localOptions(clusterRequest);
+    const { calls = Number.POSITIVE_INFINITY } =
+      clusterRequest.singleClusterRequest ?? clusterRequest;
     const wanted = Math.min(options.nWorkers ?? availableParallelism(), calls);
     // Include the folder's identity, since a folder that was deleted and recreated is a different working
     // directory.

@@ -70,21 +70,21 @@ export class MapError extends AcmeError {
 
   constructor(
     message: string,
-    facts: Pick<
+    details: Pick<
       MapError,
       "failures" | "failedIndexes" | "count" | "resultsContainer" | "shownCalls"
     >,
     partial: readonly unknown[] = [],
   ) {
-    super(message, { cause: facts.failures[0]?.error });
+    super(message, { cause: details.failures[0]?.error });
     // Make these non-enumerable: printing every failure with its stack would push the message off the
     // screen.
-    Object.defineProperty(this, "failures", { value: facts.failures, enumerable: false });
+    Object.defineProperty(this, "failures", { value: details.failures, enumerable: false });
     Object.defineProperty(this, "partial", { value: partial, enumerable: false });
-    Object.defineProperty(this, "shownCalls", { value: facts.shownCalls, enumerable: false });
-    this.failedIndexes = facts.failedIndexes;
-    this.count = facts.count;
-    this.resultsContainer = facts.resultsContainer;
+    Object.defineProperty(this, "shownCalls", { value: details.shownCalls, enumerable: false });
+    this.failedIndexes = details.failedIndexes;
+    this.count = details.count;
+    this.resultsContainer = details.resultsContainer;
   }
 
   /** @internal Returns a copy of this error with the partial results attached. */

@@ -9,11 +9,11 @@ import { kindOf, mapError } from "./failure-text.js";
 
 const nowhere = { attempts: 1, worker: "", host: "", jobId: "", logTail: "" };
 
-function failing(indexes: readonly number[], facts: Partial<MapFailure> = {}) {
+function failing(indexes: readonly number[], details: Partial<MapFailure> = {}) {
   const failures = indexes.map((index) => {
     const error = new RangeError(`no inverse of ${index}`);
     const args = [index, { big: new Array(1_000).fill("long text") }];
-    return { ...nowhere, index, args, error, ...facts };
+    return { ...nowhere, index, args, error, ...details };
   });
   return mapError({
     name: "invert",
@@ -109,8 +109,8 @@ test("the stack ends where the function was called", () => {
 });
 
 test("shows a failed call's attempts, location and last output", () => {
-  const facts = { attempts: 3, worker: "tls://10.0.0.7:4001", host: "n7", jobId: "815_2" };
-  const { message } = failing([3], { ...facts, logTail: "step 1\nstep 2" });
+  const details = { attempts: 3, worker: "tls://10.0.0.7:4001", host: "n7", jobId: "815_2" };
+  const { message } = failing([3], { ...details, logTail: "step 1\nstep 2" });
   expect(message).toContain(" 3 attempts, on n7, job 815_2:\n");
   expect(message).toMatch(/\n {2}last output:\n {4}step 1\n {4}step 2/);
 });

@@ -122,9 +122,9 @@ function describe(name: string, failure: MapFailure, isPython?: boolean): string
   const tries = attempts > 1 ? `${attempts} attempts` : "";
   const job = jobId === "" ? "" : `job ${jobId}`;
   const location = worker === "" ? "" : `on ${host}`;
-  const facts = [tries, location, job].filter((detail) => detail !== "").join(", ");
+  const details = [tries, location, job].filter((detail) => detail !== "").join(", ");
   const log = logTail === "" ? "" : `\n  last output:\n${indent(indent(logTail.trimEnd()))}`;
-  const head = `${callName(failure, isPython)}, ${callText(name, failure)}${facts === "" ? "" : ` ${facts}`}:`;
+  const head = `${callName(failure, isPython)}, ${callText(name, failure)}${details === "" ? "" : ` ${details}`}:`;
   return `${head}\n${indent(stackText(error))}${log}`;
 }
 
@@ -183,12 +183,12 @@ export interface FailureRecord {
   readonly logTail: string;
 }
 
-export function recordOf({ index, args, error, ...facts }: MapFailure): FailureRecord {
-  const { attempts, worker, host, jobId, logTail } = facts;
+export function recordOf({ index, args, error, ...details }: MapFailure): FailureRecord {
+  const { attempts, worker, host, jobId, logTail } = details;
   return {
     index,
-    ...(facts.taskId === undefined ? {} : { taskId: facts.taskId }),
-    arguments: facts.pythonArguments ?? wholeArgumentsText(args),
+    ...(details.taskId === undefined ? {} : { taskId: details.taskId }),
+    arguments: details.pythonArguments ?? wholeArgumentsText(args),
     error: {
       name: error.name,
       message: error.message,

@@ -32,7 +32,7 @@ export async function originOf(storedRun: StoredRun): Promise<ResultsPage["origi
   ];
   const commands = starts.map(({ command = [] }) => commandLine(command.map(String)));
   const shownFiles = distinct(files.flat().map((path) => relative(cwd, path)));
-  const facts: [string, string | undefined][] = [
+  const details: [string, string | undefined][] = [
     ["Command", distinct(commands).slice(-reportLimits.starts).join("\n")],
     ["Working directory", folder],
     ["Started", run.created.replace("T", " ").replace(/\.\d+Z$/, " UTC")],
@@ -44,7 +44,7 @@ export async function originOf(storedRun: StoredRun): Promise<ResultsPage["origi
     ["Versions", distinct(versions).join(", ")],
     ["Seed", String(run.seed ?? 0)],
   ];
-  return facts.flatMap(([name, text]) => (text ? [[name, text] as const] : []));
+  return details.flatMap(([name, text]) => (text ? [[name, text] as const] : []));
 }
 
 const distinct = (texts: readonly string[]): string[] => [...new Set(texts)];

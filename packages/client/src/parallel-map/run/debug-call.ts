@@ -64,17 +64,19 @@ export async function debugCall(
   const storedRun = await findRun(folder, { name: options.name });
   const position = positionOfCall(storedRun, id);
   assertDebuggable(storedRun);
-  const { tell } = options;
+  const { tell: print } = options;
   const indices = await storedIndices(storedRun);
   const [call, reader] = indices
     ? [`index ${indices[position]}`, "sbatch" as const]
     : [`call ${id}`, "shell" as const];
-  tell(`${call} runs again and stores no result; if it writes files itself, it may overwrite them`);
-  const run = await restoreInProcess(storedRun, tell);
+  print(
+    `${call} runs again and stores no result; if it writes files itself, it may overwrite them`,
+  );
+  const run = await restoreInProcess(storedRun, print);
   const row = run.inputs.row(position);
   const attempt = await lastAttempt(storedRun, position);
-  tell(`${call}: ${storedRun.run.function}(${shownArgumentsText(shownArgumentsOf(run, row))})`);
-  for (const note of await differences(run)) tell(note);
+  print(`${call}: ${storedRun.run.function}(${shownArgumentsText(shownArgumentsOf(run, row))})`);
+  for (const note of await differences(run)) print(note);
   const fn = await attachedRunner(run, options).catch((error: unknown) => {
     throw adaptErrorToFrontend(error, reader);
   });
@@ -160,31 +162,31 @@ async function isStoredCode(fn: AnyFunction): Promise<boolean> {
 
 /** Returns a function that runs the call attached to the terminal. */
 async function attachedRunner(run: RestoredMap, options: DebugOptions): Promise<AnyFunction> {
-  const { tell, handOverTerminal } = options;
-  const [facts, program] = [pythonInfoOf(run.fn), commandSpec(run.fn)];
-  if (options.inspect && (facts ?? program) !== undefined) {
-    const hint = facts ? "in Python, use breakpoint()" : "a program's command line is printed";
+  const { tell: print, handOverTerminal } = options;
+  const [pythonInfo, program] = [pythonInfoOf(run.fn), commandSpec(run.fn)];
+  if (options.inspect && (pythonInfo ?? program) !== undefined) {
+    const hint = pythonInfo ? "in Python, use breakpoint()" : "a program's command line is printed";
     throw new ArgumentError(`--inspect is for JavaScript functions: leave it out; ${hint}`);
   }
-  if (options.python !== undefined && facts === undefined) {
+  if (options.python !== undefined && pythonInfo === undefined) {
     throw new ArgumentError("--python is for runs of a Python function: leave it out");
   }
-  if (facts !== undefined) {
+  if (pythonInfo !== undefined) {
     const search = { mayBeRemote: false, needsModule: false, isStored: false, cwd: run.cwd };
     const given = options.python ?? (run.options.python || true);
     // Without stored texts, modules are imported from their files.
-    const { executable } = await findInterpreter(given, facts, search);
+    const { executable } = await findInterpreter(given, pythonInfo, search);
     const spec = pythonSpecOf(run, executable, []);
     return (...inputs: unknown[]) => callAttachedPython(spec, inputs, handOverTerminal());
   }
   if (program !== undefined) {
-    const onLine = (line: string) => tell(`the command line:\n${line}`);
+    const onLine = (line: string) => print(`the command line:\n${line}`);
     return (...inputs: unknown[]) =>
       runAttachedProgram(program, inputs, { stop: handOverTerminal(), onLine });
   }
   if (!options.inspect) return run.fn;
-  tell("WARNING: while the inspector is open, every user of this machine can run code as you");
-  tell("waiting for a debugger, such as chrome://inspect or VS Code; Ctrl-C gives up");
+  print("WARNING: while the inspector is open, every user of this machine can run code as you");
+  print("waiting for a debugger, such as chrome://inspect or VS Code; Ctrl-C gives up");
   const { pauseInInspector } = await import("./pause-in-inspector.js");
   pauseInInspector(run.fn);
   return run.fn;

@@ -36,11 +36,11 @@ async function goOn(name: string) {
 }
 
 test("runs of earlier versions can be described and verified", async () => {
-  const facts = { done: 3, failed: 0, missing: 0, notHdf5: 0, computedBy: null };
-  expect(await describeRun(folder, { name: "größe" })).toMatchObject({ name: "gr__e", ...facts });
+  const details = { done: 3, failed: 0, missing: 0, notHdf5: 0, computedBy: null };
+  expect(await describeRun(folder, { name: "größe" })).toMatchObject({ name: "gr__e", ...details });
   expect(await describeRun(folder, { name: "power" })).toMatchObject({
     output: "single",
-    ...facts,
+    ...details,
   });
   expect(await describeRun(folder, { name: "score" })).toMatchObject({
     ...{ calls: 4, done: 3, failed: 1, shape: [4, 2] },

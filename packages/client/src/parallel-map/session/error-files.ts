@@ -35,7 +35,7 @@ export class ErrorFiles {
     taskId: index = position,
     error,
     args,
-    ...facts
+    ...details
   }: MapFailure): void {
     if (this.#callsWithFile.size >= this.#limit && !this.#callsWithFile.has(index)) return;
     this.#callsWithFile.add(index);
@@ -45,7 +45,7 @@ export class ErrorFiles {
     const failed = new Date().toISOString();
     const what = { index, failed, name, message, ...code, pythonType, stack };
     // Summarize the arguments now, since they may be large and should be freed when the call ends.
-    const record = { ...what, ...facts, attempt: facts.attempts, args: argumentsRecord(args) };
+    const record = { ...what, ...details, attempt: details.attempts, args: argumentsRecord(args) };
     this.#then(async () => {
       const text = `${JSON.stringify(record, null, 2)}\n`;
       makeSubfolder(this.#paths.errors);

@@ -321,11 +321,11 @@ export class RunSession {
   }
 
   /** Records a successful call. The journal is buffered, so this does no I/O unless the result file must be moved. */
-  recordResult(index: number, written: WrittenResult, facts: CallMetadata = {}): void {
+  recordResult(index: number, written: WrittenResult, details: CallMetadata = {}): void {
     const { paths, done } = this;
     const i = taskIdAt(this.calls, index);
     const { revision = 0 } = this.#run.storedRun.run;
-    const entry = doneEntry({ id: i, codeHash: this.origin.codeHash, revision }, written, facts);
+    const entry = doneEntry({ id: i, codeHash: this.origin.codeHash, revision }, written, details);
     const olderParts = this.#accepted?.results.get(i)?.written.apart ?? [];
     if (paths.written === paths.payload) this.#journal.add(entry);
     else promote(paths, this.#journal, { folder: paths.written, entry, olderParts });

@@ -134,17 +134,18 @@ async function inspectRun(storedRun: StoredRun) {
   const counts =
     (isOwned ? undefined : summaryOf(sessions, run.count)) ?? (await countsOf(storedRun));
   const submitted = submissionIn(paths);
-  const facts = { cause: null, isDetached: submitted !== undefined, ...counts };
-  if (submitted === undefined) return { state: attachedState(isOwned, session, counts), ...facts };
+  const details = { cause: null, isDetached: submitted !== undefined, ...counts };
+  if (submitted === undefined)
+    return { state: attachedState(isOwned, session, counts), ...details };
   // A live coordinator means that the run is running, so the batch system need not be queried.
   if (isOwned && read(submitted, "-end") === undefined)
-    return { state: "running", ...facts } as const;
+    return { state: "running", ...details } as const;
   const ended = counts.done + counts.failed;
   const { state, cause = null } = await statusOf(submitted, {
     ended,
     missing: (counts.calls ?? ended) - ended,
   });
-  return { state, ...facts, cause };
+  return { state, ...details, cause };
 }
 
 interface Counts {

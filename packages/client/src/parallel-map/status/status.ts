@@ -137,7 +137,7 @@ async function inspectRun(
   const hasCoordinator = isProcess || coordinatorJob !== undefined || (isRunning && !run.inAnyJob);
   const progress = progressOf(run);
   const obstacle = obstacleOf(run, hasCoordinator ? progress : undefined);
-  const facts = {
+  const details = {
     jobs: all,
     hasCoordinator,
     isIdle: Object.values(progress.demands).every(({ working }) => working === 0),
@@ -146,7 +146,7 @@ async function inspectRun(
     nowMs: Date.now(),
   };
   const isFinishing = hasCoordinator && counts.missing === 0;
-  const wait = run.batchSystem === undefined || isFinishing ? undefined : waitOf(facts);
+  const wait = run.batchSystem === undefined || isFinishing ? undefined : waitOf(details);
   const workers = all.filter((job) => job.cluster !== undefined && job.state !== "ended");
   const isStandby = ({ after }: RunJob) => all.some((job) => job.name === after && isAlive(job));
   return {

@@ -46,8 +46,8 @@ export function submissionIn(paths: RunPaths): VerifiedSubmission | undefined {
   const { id, batchSystem, inJob, inAnyJob, host, records: location } = request ?? stored;
   const isHere = isSamePath(location, records);
   const { outcomeJob, startsWaiting, leftOut } = request ?? stored;
-  const facts = { batchSystem, inJob, inAnyJob, host, outcomeJob, startsWaiting, leftOut };
-  const run = { id, kept, folder, records, name, ...facts };
+  const details = { batchSystem, inJob, inAnyJob, host, outcomeJob, startsWaiting, leftOut };
+  const run = { id, kept, folder, records, name, ...details };
   if (!isHere && request !== undefined) {
     // If the original still exists, this folder is a copy. Otherwise the run was moved.
     return read(request, "")?.id === id ? undefined : { ...run, movedFrom: request.folder };

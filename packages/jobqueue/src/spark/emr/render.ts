@@ -16,7 +16,7 @@ import { emrScripts } from "./scripts.js";
 export function emrRender(
   flags: EmrFlags,
   print: (text: string) => void,
-  tell: (text: string) => void,
+  printNote: (text: string) => void,
 ): void {
   checkEmrFlags(flags);
   const { output, ...rest } = flags;
@@ -31,9 +31,11 @@ export function emrRender(
     archive,
     scripts: relativeOutput.startsWith("..") ? null : relativeOutput,
   });
-  if (!existsSync(program)) tell(`There is no ${program} yet.\n`);
+  if (!existsSync(program)) printNote(`There is no ${program} yet.\n`);
   if (!existsSync(archive)) {
-    tell(`There is no ${archive} yet: ${commandText("acme")} spark pack ${basename(archive)}\n`);
+    printNote(
+      `There is no ${archive} yet: ${commandText("acme")} spark pack ${basename(archive)}\n`,
+    );
   }
   if (output === undefined) {
     for (const [name, text] of scripts) print(`# ==== ${name} ====\n${text}\n`);
@@ -47,7 +49,7 @@ export function emrRender(
     );
   }
   for (const [name, text] of scripts) writeFileSync(join(output, name), text, { mode: 0o755 });
-  tell(
+  printNote(
     `${output}/start.sh starts the cluster, run.sh runs the program in ${folder}, status.sh fetches ` +
       "results, end.sh terminates it. AWS charges for the cluster while it runs.\n",
   );

@@ -114,7 +114,7 @@ it("finds packages above the program's folder, as node does", () => {
 });
 
 it("detects whether a Node binary runs on other machines", () => {
-  const facts = { version: "v22.1.0", platform: "linux", arch: "x64", glibc: "2.28" };
+  const details = { version: "v22.1.0", platform: "linux", arch: "x64", glibc: "2.28" };
   const plain = [
     "linux-vdso.so.1",
     "/lib64/ld-linux-x86-64.so.2",
@@ -122,7 +122,7 @@ it("detects whether a Node binary runs on other machines", () => {
     "/lib/libstdc++.so.6",
   ];
   const judge = (changes: object) =>
-    checkNode("/bin/node", { ...facts, libraries: plain, ...changes });
+    checkNode("/bin/node", { ...details, libraries: plain, ...changes });
   expect(judge({})).toMatchObject({
     description: "node 22.1.0 for x64 machines with glibc 2.28 or newer",
     warning: null,

@@ -124,8 +124,8 @@ async function describeNode(file: string): Promise<PackedNode> {
 const everywhere = /^(?:linux-vdso|ld-linux.*|lib(?:atomic|c|dl|gcc_s|m|pthread|rt|stdc\+\+))\.so/;
 
 /** Determines where a Node binary can run from the properties that it reports. */
-export function checkNode(file: string, facts: NodeInfo): PackedNode {
-  const { version, platform, arch, glibc, libraries } = facts;
+export function checkNode(file: string, details: NodeInfo): PackedNode {
+  const { version, platform, arch, glibc, libraries } = details;
   const name = `node ${version.slice(1)}`;
   const isAbiCompatible = platform === process.platform && arch === process.arch;
   if (platform !== "linux") {

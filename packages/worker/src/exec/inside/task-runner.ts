@@ -51,7 +51,7 @@ export interface RunnerPort {
   notify(): void;
   /** Sends reports immediately, in one message. */
   sendReports(...reports: Report[]): void;
-  /** Like `tell`, but also marks the execution in `cell` as ended, unless `cell` is -1. */
+  /** Like `print`, but also marks the execution in `cell` as ended, unless `cell` is -1. */
   sendEnd(cell: number, ...reports: Report[]): void;
 }
 
@@ -167,7 +167,7 @@ export class TaskRunner {
       case "cluster":
         // Keep the old object if it is equal, because TLS contexts are cached by object identity.
         if (!isDeepStrictEqual(command.contact, this.#contact)) this.#contact = command.contact;
-        for (const tell of this.#waiters.splice(0)) tell(this.#contact as ClusterContact);
+        for (const print of this.#waiters.splice(0)) print(this.#contact as ClusterContact);
         return;
       case "signal":
         this.signals.onAnswer(command.signal);
