@@ -427,7 +427,7 @@ function compileNatives(): Natives | undefined {
       const location =
         "return %FunctionGetScriptId(fn) + ':' + %FunctionGetScriptSourcePosition(fn)";
       const asks = {
-        place: new Function("fn", location),
+        locationKey: new Function("fn", location),
         source: new Function("fn", "return %FunctionGetScriptSource(fn)"),
       } as unknown as Natives;
       // Call both now, because V8 compiles lazily, and check them against a known function.
