@@ -35,7 +35,7 @@ it("gives each ratio on its own terms", () => {
   expect(text).toMatch(/1\.20 results per slot .* JavaScript, and at 1\.10 for Python/);
 });
 
-it("gives the page and the README the same figures of everyday maps", () => {
+it("shows each everyday map with its ratio and its aim", () => {
   const text = sectionOf(everydaySuite, record).join("\n").replace(/ +/g, " ");
   expect(text).toContain("a later map of 8 calls | 0.2 s | ACME | 0.3 s | 1.50× | 1.00× |");
   expect(text).toContain("from the shell | 2 s | ACME | 6 s | 3.00× | 2.50× |");
