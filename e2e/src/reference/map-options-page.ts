@@ -23,7 +23,8 @@ export function mapOptionsPage(): Page {
   const text = pageText(source, [
     "# Map options",
     "The names of each option in JavaScript, on the command line and in Python. " +
-      "The [API](api/maps.md#computemapoptions) describes them in full. Where a name ends in `Ms`, the flag and the keyword take seconds.",
+      "The [API](api/maps.md#computemapoptions) describes them in full. " +
+      "Where a name ends in `Ms`, the flag and the keyword take seconds.",
     "A resumed run reuses the options that are marked as kept, unless you give other values. Its seed, the layout " +
       "of its results and its ignored files are part of the run itself.",
     table(["JavaScript", "Flag", "Python", "Kept", "Meaning"], rows),

@@ -4,7 +4,8 @@ import { type Anchors, docstringBlocks, inlineText, nameLink } from "./python-do
 import type { PythonEntry as Entry, PythonModule } from "./python-model.js";
 
 const introduction = `The public names of the Python package. \`help()\` shows the same text. To get started, read
-[Notebooks and Python scripts](../guide/notebooks.md); [The Python package](python-front.md) has the options and rules.`;
+[Notebooks and Python scripts](../guide/notebooks.md).
+[The Python package](python-front.md) has the options and rules.`;
 
 /** The topics of `acme_js`, with their guide and the modules that define their names. */
 const topicsOfMain = [
