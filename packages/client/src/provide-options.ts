@@ -77,7 +77,7 @@ export interface ProvideOptions extends MapJobOptions {
    */
   readonly isOneOfSeveral?: boolean | undefined;
   /** @internal Records, for all clusters of a map, that the jobs' start time or dependency has been reached. */
-  readonly startCondition?: { isMet: boolean } | undefined;
+  readonly delayedStart?: { hasCome: boolean } | undefined;
   /** @internal Whether calls differ in size. If so, `needs` describes the largest call. */
   readonly callsDiffer?: boolean | undefined;
   /** @internal For errors: the calls that `needs` come from, such as `row 4 (64 GB)`. */
@@ -118,7 +118,7 @@ export const provideNames = Object.keys({
   interactive: true,
   estimateMemory: true,
   isOneOfSeveral: true,
-  startCondition: true,
+  delayedStart: true,
   callsDiffer: true,
   neededBy: true,
   singleClusterRequest: true,

@@ -22,7 +22,7 @@ export const clusterOptionNames = {
   startTimeoutMs: true,
   drainTimeoutMs: true,
   sharesQuota: true,
-  startCondition: true,
+  delayedStart: true,
   logLevel: true,
 } as const satisfies Record<ClusterOptionName, true>;
 
@@ -49,8 +49,11 @@ export interface JobQueueOptions extends JobOptions {
   drainTimeoutMs?: number | undefined;
   /** @internal Whether to wait if the user's job quota is full, since the map's other clusters may be using it. */
   sharesQuota?: boolean | undefined;
-  /** @internal Shared by a map's clusters: whether the begin time or dependency of its first jobs has been met. */
-  startCondition?: { isMet: boolean } | undefined;
+  /**
+   * @internal Shared by a map's clusters: whether the begin time or dependency of its first jobs has been met.
+   * Detached runs store all these options, so a renamed one would stop the runs of earlier versions.
+   */
+  delayedStart?: { hasCome: boolean } | undefined;
   /** Minimum level of the log messages printed to stderr; default `"warn"`. */
   logLevel?: "info" | "warn" | "error" | "silent" | undefined;
 }

@@ -18,7 +18,7 @@ it("stays closed while jobs wait for their time or dependency, or end without ha
 it.each([job("starting"), job("up"), job("queued", "Priority")])(
   "opens for all clusters of a map with a job that is $phase $reason",
   (report) => {
-    const options = { startCondition: { isMet: false } };
+    const options = { delayedStart: { hasCome: false } };
     const [first, second] = [new StartGate(options, ""), new StartGate(options, "")];
     first.observe(report);
     expect([second.isOpen, new StartGate({}, "").isOpen]).toEqual([true, false]);

@@ -12,20 +12,20 @@ const waitsForNodes = /^(?:Priority|Resources)\b/;
 export class StartGate {
   /** The job script without the conditions. */
   readonly laterScript: string;
-  readonly #start: { isMet: boolean };
+  readonly #start: { hasCome: boolean };
   /** The private folder of a detached run. */
   readonly #folder: string | undefined;
 
   constructor(options: JobQueueOptions, laterScript: string) {
     this.laterScript = laterScript;
-    this.#start = options.startCondition ?? { isMet: false };
+    this.#start = options.delayedStart ?? { hasCome: false };
     this.#folder = detachedRunOf(options)?.folder;
   }
 
   get isOpen(): boolean {
     const folder = this.#folder;
-    this.#start.isMet ||= folder !== undefined && orElse(() => isStartRecorded(folder), false);
-    return this.#start.isMet;
+    this.#start.hasCome ||= folder !== undefined && orElse(() => isStartRecorded(folder), false);
+    return this.#start.hasCome;
   }
 
   /** Opens the gate if this job has got past the conditions. */
@@ -35,7 +35,7 @@ export class StartGate {
 
   open(): void {
     if (this.isOpen) return;
-    this.#start.isMet = true;
+    this.#start.hasCome = true;
     const folder = this.#folder;
     // Ignore errors such as a full disk. The next process can also infer the start from the queue.
     if (folder !== undefined) orElse(() => recordStart(folder), undefined);

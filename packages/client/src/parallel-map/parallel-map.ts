@@ -417,7 +417,7 @@ export class ParallelMap<const A extends readonly unknown[], R> {
       inputs,
       cwd: this.#earlier?.cwd,
       note: resumed?.note,
-      startCondition: { isMet: false },
+      delayedStart: { hasCome: false },
       keepsJobOptions: resumed !== undefined && given.jobOptions === undefined,
       options: { ...new Snapshot().take(data), client, signal, onProgress },
       estimateMemory: async () => {

@@ -62,8 +62,8 @@ export function jobOptionsFor(system: BatchSystem, request: ProvideOptions) {
   const scheduler = kept && ({ in: "process", kept } as const);
   const jobName = configured.jobName === null ? jobNameFor(system, request.jobName) : undefined;
   const options = { jobName, walltime, account, jobScriptPrologue, gpus: needs?.gpus, scheduler };
-  const { isOneOfSeveral: sharesQuota, startCondition } = request;
-  return { options: definedOnly({ ...options, sharesQuota, startCondition }), configured };
+  const { isOneOfSeveral: sharesQuota, delayedStart } = request;
+  return { options: definedOnly({ ...options, sharesQuota, delayedStart }), configured };
 }
 
 /**

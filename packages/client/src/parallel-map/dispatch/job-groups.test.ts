@@ -103,12 +103,12 @@ it.each([
 });
 
 it("treats the begin time of a resumed run as past if calls have already run", () => {
-  const definition = { ...planOf([1, 8]), startCondition: { isMet: false } };
+  const definition = { ...planOf([1, 8]), delayedStart: { hasCome: false } };
   const starts = (keepsJobOptions: boolean, done: number[]) =>
     jobGroups({ ...definition, keepsJobOptions }, new Set(done)).map(
-      ({ clusterRequest }) => clusterRequest.startCondition,
+      ({ clusterRequest }) => clusterRequest.delayedStart,
     );
-  expect(starts(true, [0])).toEqual([{ isMet: true }, { isMet: true }]);
+  expect(starts(true, [0])).toEqual([{ hasCome: true }, { hasCome: true }]);
   for (const start of [...starts(true, []), ...starts(false, [0])])
-    expect(start).toBe(definition.startCondition);
+    expect(start).toBe(definition.delayedStart);
 });

@@ -38,7 +38,7 @@ export function jobGroups(
   // A resumed run inherits its job options. If it has already run calls, any begin time or job dependency
   // in those options has been satisfied.
   const hasRun = definition.keepsJobOptions && done.size > 0;
-  const resumed = hasRun ? { ...definition, startCondition: { isMet: true } } : definition;
+  const resumed = hasRun ? { ...definition, delayedStart: { hasCome: true } } : definition;
   const clusterRequestFor = (request: CallRequest, calls: number) =>
     groupClusterRequest(resumed, request, calls, estimateMemory);
   if (!differInSize(requests) || count === done.size) {
@@ -104,7 +104,7 @@ function firstShares(
 
 /** Returns the options of a cluster for `calls` calls. `groupOptions` overrides the map's options. */
 export function groupClusterRequest(
-  { fn, options, startCondition }: MapDefinition,
+  { fn, options, delayedStart }: MapDefinition,
   groupOptions: MapDefinition["options"],
   calls: number,
   estimateMemory: ProvideOptions["estimateMemory"],
@@ -115,7 +115,7 @@ export function groupClusterRequest(
     ...clusterRequest,
     script,
     ranks,
-    startCondition,
+    delayedStart,
     mostWorkers: options.nWorkers,
     jobName: fn.name || "anonymous",
   };

@@ -202,7 +202,7 @@ export interface MapDefinition {
   /** Estimates the bytes of memory that a worker needs, by running a few calls on this machine. */
   readonly estimateMemory?: () => Promise<number | undefined>;
   /** Whether the start time or dependency in the job options has been satisfied. The map's clusters set this flag. */
-  readonly startCondition?: { isMet: boolean };
+  readonly delayedStart?: { hasCome: boolean };
   /** Whether the job options were inherited from the run that is being resumed. */
   readonly keepsJobOptions?: boolean;
   /** The positions of the only calls that may be computed. By default, all may. */
