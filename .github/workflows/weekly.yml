@@ -43,6 +43,8 @@ jobs:
       - uses: actions/checkout@v4
         with:
           persist-credentials: false
+          # A test builds the previous release.
+          fetch-depth: 0
       - run: git config --system --add safe.directory '*'
       - run: apt-get update -qq && apt-get install -y -qq --no-install-recommends default-jre-headless
       # Some tests install other versions of Python, or Apptainer, from conda-forge.
