@@ -1,11 +1,12 @@
-// What people read first says what the record of all figures says, and is from one run.
+// The headline figures in the README and the docs match the benchmark record, and come from one
+// run.
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
 import { repository } from "#e2e/harness/circumstances.js";
 import { headlineFiles } from "./headlines.js";
 
-it("the README, the page and its chart have the figures of the record", () => {
+it("the README, the benchmark page and its chart show the recorded figures", () => {
   const files = headlineFiles();
   expect(files.get("README.md")).toMatch(/^\| SLURM: .* s .*\d×/m);
   expect(files.get("README.md")).toMatch(/^\| scheduler overhead: .* tasks\/s .*\d×/m);

@@ -1,4 +1,4 @@
-// What a run of the suite `notebook` records becomes its section of the page.
+// Renders the record of the suite `notebook` as its section of the benchmark page.
 import { copyFileSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -19,7 +19,7 @@ const figures = {
   [notebookFigures.proportional]: { acme: spread(2.5), dask: spread(7) },
 };
 
-it("gives time and memory beside ACME's, from the record of its workloads", () => {
+it("shows the recorded time and memory next to ACME's", () => {
   const folder = mkdtempSync(join(tmpdir(), "acme-record-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const record = join(folder, "record.md");

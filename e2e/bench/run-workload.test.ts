@@ -1,4 +1,4 @@
-// Systems take turns; disturbed and failed repetitions are made up for, and told of.
+// Benchmarked systems alternate. Disturbed and failed repetitions are repeated and reported.
 import { expect, it } from "vitest";
 import type { SystemName } from "./repetition.js";
 import { takeTurns } from "./run-workload.js";
@@ -6,7 +6,7 @@ import { takeTurns } from "./run-workload.js";
 const wanted = (counts: Partial<Record<SystemName, number>>) =>
   new Map(Object.entries(counts) as [SystemName, number][]);
 
-it("lets the systems take turns, each as often as is wanted, and takes medians", async () => {
+it("alternates the systems for the requested repetitions, and takes medians", async () => {
   const order: string[] = [];
   const { figures, notes } = await takeTurns(
     wanted({ acme: 2, before: 2, dask: 1 }),
@@ -17,7 +17,7 @@ it("lets the systems take turns, each as often as is wanted, and takes medians",
   expect(notes).toEqual([]);
 });
 
-it("drops disturbed repetitions if there are enough without, and else says so", async () => {
+it("drops disturbed repetitions if enough others remain, and reports them otherwise", async () => {
   const shares = { acme: [0.9, 0], dask: [0.9, 0.9] } as Record<string, number[]>;
   const { figures, notes } = await takeTurns(wanted({ acme: 1, dask: 1 }), async (system) => {
     const foreignShare = shares[system]!.shift()!;
@@ -27,7 +27,7 @@ it("drops disturbed repetitions if there are enough without, and else says so", 
   expect(notes).toEqual(["dask: other programs disturbed 2 of 2 repetitions"]);
 });
 
-it("tells in one line what failed", async () => {
+it("reports a failure in one line", async () => {
   const fails = () => Promise.reject(new Error("it fell\n\nover a stone"));
   const result = await takeTurns(wanted({ dask: 1 }), fails, { repeatsDisturbed: false });
   expect(result).toMatchObject({ figures: {}, failures: ["dask: it fell | over a stone"] });

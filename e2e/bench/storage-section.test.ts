@@ -27,7 +27,7 @@ const recordOf = (commit: string) => `- commit: ${commit}\n- machine: any\n\n${t
 const workloads = [...storageSuite.workloads, ...everydaySuite.workloads];
 const record = new Map(workloads.map((name) => [name, recordOf("a")]));
 
-it("gives each ratio on its own terms", () => {
+it("computes each ratio against the matching figure of the peer", () => {
   const text = sectionOf(storageSuite, record).join("\n").replace(/ +/g, " ");
   expect(text).toContain("| 30 × 50 MB, Python | 10 s | ACME, until on disk | 5 s | 0.50× | |");
   expect(text).toContain("| 30 × 50 MB, Python | 10 s | two synced copies | 7 s | 0.70× | 0.87× |");

@@ -16,7 +16,7 @@ const table = tableOf({
   },
 });
 
-it("has a row per figure, with spreads and how many times better acme is", () => {
+it("has a row per figure, with spreads and acme's ratio to the peer", () => {
   expect(table.split("\n")).toEqual([
     "| figure      | acme                     | before    | dask      | × before | × dask |",
     "| ----------- | ------------------------ | --------- | --------- | -------- | ------ |",
@@ -25,7 +25,7 @@ it("has a row per figure, with spreads and how many times better acme is", () =>
   ]);
 });
 
-it("gives its medians back, and nothing for what was not measured", () => {
+it("parses its medians back, and returns none for unmeasured figures", () => {
   expect(medianIn(`Some text.\n\n${table}`, "speed (m/s)", "acme")).toBe(3_000);
   expect(medianIn(table, "delay (ms)", "dask")).toBe(2);
   expect(medianIn(table, "delay (ms)", "before")).toBeUndefined();
@@ -33,7 +33,7 @@ it("gives its medians back, and nothing for what was not measured", () => {
   expect(medianIn(table, "weight (kg)", "acme")).toBeUndefined();
 });
 
-it("keeps three digits that matter", () => {
+it("rounds to three significant digits", () => {
   const texts = [0, 0.00123, 0.5, 9.876, 12.34, 1234.5].map(format);
   expect(texts).toEqual(["0", "0.00123", "0.5", "9.88", "12.3", "1,235"]);
 });

@@ -6,7 +6,7 @@ import type { TestResult } from "./pytest-run.js";
 const results = (ends: Record<string, TestResult["outcome"]>) =>
   new Map(Object.entries(ends).map(([test, outcome]) => [test, { test, outcome, text: "why" }]));
 
-it("counts what ran, and wants a reason for what fails on ours alone", () => {
+it("counts the tests that ran, and requires a reason for each that fails only on acme", () => {
   const found = joined(
     new Map([
       ["dask", results({ a: "passed", b: "passed", c: "failed", d: "skipped", e: "passed" })],
@@ -26,7 +26,7 @@ it("counts what ran, and wants a reason for what fails on ours alone", () => {
   });
 });
 
-it("tells apart the tests that have the scheduler run something of theirs, and what passed late", () => {
+it("counts separately the tests that run code in the scheduler, and marks passes on a retry", () => {
   const one = (test: string, rest: Partial<TestResult> = {}): [string, TestResult] => [
     test,
     { test, outcome: "passed", ...rest },

@@ -48,7 +48,9 @@ function install(context: SkippableContext): Promise<string> {
   return reference;
 }
 
-it("runs a script without a main guard once, in slices", { timeout }, async (context) => {
+it("runs the top level of a script without a main guard only once", {
+  timeout,
+}, async (context) => {
   const mean = await install(context);
   const { stdout } = await installation.run(`${inference("Backend(parallelism=4)")}
 tens = backend.map(lambda x: 10 * x, backend.parallelize(range(6)))
@@ -103,7 +105,7 @@ print(sorted(backend.client.run(rank).values()), all(busy.values()), Backend().s
   },
 );
 
-it("ends all ranks when the program fails", { timeout }, async (context) => {
+it("stops all ranks when the program fails", { timeout }, async (context) => {
   needLauncher(context, families[1]);
   await install(context);
   const program = "from acme_abcpy import Backend\nBackend()\nraise KeyError('mine')";

@@ -1,4 +1,4 @@
-// One program on each backend: it has to find the same there, whoever started it.
+// Runs one program on each backend. It must report the same results, however it was launched.
 import { fileURLToPath } from "node:url";
 import { LocalCluster } from "@acme/client";
 import { execa } from "execa";
@@ -8,21 +8,21 @@ import { contract, program } from "./fixtures/contract.js";
 import { MpiSite } from "./fixtures/launchers.js";
 
 const oneSlot = { nWorkers: 1, threadsPerWorker: 1 };
-it("holds on this machine", async () => {
+it("the backend contract holds on this machine", async () => {
   const { stdout } = await execa("node", [program]);
   const { size, ...reported } = JSON.parse(stdout);
   expect(reported).toEqual(contract);
   expect(size).toBeGreaterThan(0);
 });
 
-it("holds on a cluster that dask's setting names", async () => {
+it("the backend contract holds on the cluster that Dask's configuration names", async () => {
   await using cluster = await LocalCluster.start({ ...oneSlot, security: false });
   const env = { DASK_SCHEDULER_ADDRESS: cluster.schedulerAddress };
   const { stdout } = await execa("node", [program], { env });
   expect(JSON.parse(stdout)).toEqual({ ...contract, size: 1 });
 });
 
-it("holds on a cluster of the system that started it, whatever dask's setting names", async () => {
+it("the backend prefers the launching system's cluster to Dask's configured one", async () => {
   const starter = fileURLToPath(new URL("fixtures/starter.mjs", import.meta.url));
   const env = { DASK_SCHEDULER_ADDRESS: "tcp://127.0.0.1:1" };
   const { stdout } = await execa("node", ["--import", starter, program], { env });
@@ -34,7 +34,7 @@ it.for(
     ["node", "opened"],
     ["mpirun", "RANKS_IN_USE"],
   ]),
-)("runs a sampler's methods by %s, and shows what they print", async ([how, second], context) => {
+)("runs a sampler's methods by %s, and shows their output", async ([how, second], context) => {
   const sampler = fileURLToPath(new URL("fixtures/sampler.mjs", import.meta.url));
   using site = how === "mpirun" ? new MpiSite("mpich", context) : undefined;
   const { stdout, stderr } = await (site?.run("mpich", 2, [sampler]) ?? execa("node", [sampler]));
@@ -51,7 +51,7 @@ it.for(
   expect(stderr).toContain("[bound simulate 1] out 2\n[bound simulate 1] error 2\n");
 });
 
-itInSoak("holds under a launcher that gives no size, once it is told", async (context) => {
+itInSoak("requires ACME_WORLD_SIZE under a launcher that sets no size", async (context) => {
   using site = new MpiSite("mpichWithPort", context);
   const withoutSize = await site.run("mpichWithPort", 2, [program], { reject: false });
   expect(withoutSize.stderr).toContain("UnknownLauncherError: a launcher has set PMI_ID");
@@ -63,7 +63,7 @@ itInSoak("holds under a launcher that gives no size, once it is told", async (co
 });
 
 it.for(firstInCi(1, ["openmpi", "mpich"] as const))(
-  "holds under mpirun of %s",
+  "the backend contract holds under mpirun of %s",
   async (kind, context) => {
     using site = new MpiSite(kind, context);
     const { stdout } = await site.run(kind, 3, [program]);

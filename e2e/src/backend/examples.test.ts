@@ -1,5 +1,4 @@
-// The examples of inference, as a reader starts them: the answer is right, and the same wherever it was
-// computed.
+// Runs the inference examples as a reader would. The result is correct, and equal on every backend.
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -9,7 +8,7 @@ import { MpiSite } from "./fixtures/launchers.js";
 const example = (name: string) =>
   fileURLToPath(new URL(`../../../examples/abc/${name}`, import.meta.url));
 
-it("finds the exact posterior with any number of ranks, and knows when it does not", async (context) => {
+it("finds the exact posterior with 2 and 4 ranks, and flags a wrong one", async (context) => {
   using site = new MpiSite("mpich", context);
   const results = [];
   for (const ranks of [2, 4]) {
@@ -23,7 +22,7 @@ it("finds the exact posterior with any number of ranks, and knows when it does n
   expect(first?.stdout).toMatch(/^without looking at the data: .*; disagrees with the formula$/m);
 });
 
-it("finds it too where two ranks make each call", async (context) => {
+it("finds the posterior when two ranks run each call", async (context) => {
   using site = new MpiSite("mpich", context);
   const { stdout } = await site.run("mpich", 3, [example("pmcabc-parallel.mjs")]);
   expect(stdout).toMatch(/^posterior: .*; agrees with the formula$/m);

@@ -1,4 +1,4 @@
-// Backends on a cluster that the program has, as those of Spark are given.
+// Backends on a cluster that the program passes in, as it does on Spark.
 import { existsSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -40,7 +40,7 @@ it.for([
   },
 );
 
-it("keeps a broadcast value for a map, although the program has replaced it before it collects", async () => {
+it("keeps a map's broadcast value if the program replaces it before collecting", async () => {
   await using backend = await openBackend({ spark: cluster });
   const model: { weight?: BroadcastValue<number> } = {};
   const maps = [];
@@ -55,7 +55,7 @@ it("keeps a broadcast value for a map, although the program has replaced it befo
   expect(results.flat()).toEqual([1, 2, 10, 20, 100, 200]);
 });
 
-it("runs a map that has failed again whenever it is collected, or mapped over", async () => {
+it("reruns a failed map each time it is collected or mapped over", async () => {
   await using backend = await openBackend({ spark: cluster });
   const mended = join(temporaryFolder(), "mended");
   const simulate = (x: number) => {
@@ -72,7 +72,7 @@ it("runs a map that has failed again whenever it is collected, or mapped over", 
   expect(await backend.collect(simulated)).toEqual([1, 2, 3]);
 });
 
-it("warns once where the context takes the place of a default", async () => {
+it("warns once if the context argument overrides a default parameter", async () => {
   const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
   onTestFinished(() => warn.mockRestore());
   await using backend = await openBackend({ spark: cluster });

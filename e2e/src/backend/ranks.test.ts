@@ -1,4 +1,4 @@
-// What ranks do beside computing: they refuse to be too few, cost nothing while they wait, and end together.
+// MPI ranks refuse to start if they are too few, use no CPU while idle, and exit together.
 import { once } from "node:events";
 import { readFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -41,14 +41,14 @@ async function whoComputes(running: { stdout: NodeJS.ReadableStream | null }): P
 }
 
 describe.each<MpiKind>(["openmpi", "mpich"])("under %s", (kind) => {
-  it("one rank is an error that says how many to start", async (context) => {
+  it("fails with a single rank, and states how many to start", async (context) => {
     using site = new MpiSite(kind, context);
     const { exitCode, stderr } = await site.run(kind, 1, [program("death.mjs")], { reject: false });
     expect(stderr).toMatch(/1 process was started: .* start 2, as in mpirun -np 2/);
     expect(exitCode).toBe(1);
   });
 
-  it("a model that kills its rank ends all, with the rank and the call", async (context) => {
+  it("stops all ranks if a model kills one, and names the rank and the call", async (context) => {
     using site = new MpiSite(kind, context);
     const { exitCode, stderr } = await site.run(kind, 3, [program("death.mjs")], { reject: false });
     expect(stderr).toMatch(/rank [12] died \(SIGKILL\) and had begun call 17 of simulate/);
@@ -57,7 +57,7 @@ describe.each<MpiKind>(["openmpi", "mpich"])("under %s", (kind) => {
     expect(exitCode).not.toBe(0);
   });
 
-  it("idle ranks use almost no CPU, and end with a program that just ends", async (context) => {
+  it("idle ranks use almost no CPU, and exit when the program ends", async (context) => {
     using site = new MpiSite(kind, context);
     const running = site.run(kind, 3, [program("waiting.mjs")], { stdin: "pipe" });
     const { places } = await whoComputes(running);
@@ -76,7 +76,7 @@ describe.each<MpiKind>(["openmpi", "mpich"])("under %s", (kind) => {
     expect(pids.filter(isAlive)).toEqual([]);
   });
 
-  it("several ranks make each call together, however many teams there are", async (context) => {
+  it("several ranks run each call together, with any number of teams", async (context) => {
     using site = new MpiSite(kind, context);
     const found = [];
     for (const ranks of [3, 7]) {
@@ -90,7 +90,7 @@ describe.each<MpiKind>(["openmpi", "mpich"])("under %s", (kind) => {
     expect(found[1]).toEqual(found[0]);
   });
 
-  it("an error of a team is that of its call; one that others cannot follow ends all", async (context) => {
+  it("an error on all team members fails the call; on one member it stops all ranks", async (context) => {
     using site = new MpiSite(kind, context);
     const { stdout } = await site.run(kind, 3, [program("teams.mjs"), "throws"]);
     const { found, after } = JSON.parse(stdout);
@@ -102,7 +102,7 @@ describe.each<MpiKind>(["openmpi", "mpich"])("under %s", (kind) => {
     expect(exitCode).not.toBe(0);
   });
 
-  it("ranks that do not fit are an error, and a dead member ends all", async (context) => {
+  it("fails if ranks do not divide into teams, or if a member dies", async (context) => {
     using site = new MpiSite(kind, context);
     const few = await site.run(kind, 4, [program("teams.mjs")], { reject: false });
     expect(few.stderr).toMatch(/4 processes were started: .* start 3 or 5, as in/);
@@ -111,7 +111,7 @@ describe.each<MpiKind>(["openmpi", "mpich"])("under %s", (kind) => {
     expect(dead.timedOut).toBe(false);
   });
 
-  it("a launcher that is killed leaves nobody behind", async (context) => {
+  it("leaves no process behind when the launcher is killed", async (context) => {
     using site = new MpiSite(kind, context);
     const options = { stdin: "pipe", reject: false } as const;
     const running = site.run(kind, 3, [program("waiting.mjs")], options);

@@ -1,4 +1,4 @@
-// A cluster's whole life on a real Grid Engine, and on the commands of PBS in front of SLURM.
+// A cluster's life cycle on a real Grid Engine, and on SLURM's wrappers for the PBS commands.
 import { mkdirSync, mkdtempSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { ExecaError, execa } from "execa";
@@ -37,7 +37,7 @@ async function enterGrid(context: TestContext): Promise<QueueUnderTest> {
   }
 }
 
-it("lives on Grid Engine", async (context) => {
+it("a cluster completes its life cycle on Grid Engine", async (context) => {
   await expectWholeLife(await enterGrid(context), 1);
 });
 
@@ -84,7 +84,7 @@ itInSoak("acme map starts jobs of Grid Engine if it is named", async (context) =
   await expect.poll(queue.queued).toEqual([]);
 });
 
-it("lives on the commands of PBS in front of SLURM", async (context) => {
+it("a cluster completes its life cycle through SLURM's PBS wrappers", async (context) => {
   const farm = await slurmFarm(context);
   await farm.installPbs(context);
   enter(farm.env, farm.shared);

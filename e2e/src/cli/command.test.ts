@@ -1,10 +1,10 @@
-// The command `acme` beside a real scheduler: what shells read is on stdout and nothing else, and
-// the token goes to nobody who is not the cluster's own scheduler.
+// The `acme` command with a real scheduler. Only output meant for shells goes to stdout, and the
+// token is sent only to the cluster's own scheduler.
 import { createServer } from "node:http";
 import { expect, it } from "vitest";
 import { NamedCluster } from "../harness/named-cluster.js";
 
-it("lists, prints an environment, and tells a status", async () => {
+it("lists clusters, and prints a cluster's environment and status", async () => {
   await using cluster = await new NamedCluster("front").started();
   const list = await cluster.acme("list");
   expect([list.exitCode, list.stdout]).toEqual([0, ""]);
@@ -27,7 +27,7 @@ it("lists, prints an environment, and tells a status", async () => {
   expect(JSON.parse(json.stdout)).toMatchObject({ workerCount: 0, tasks: { memory: 0 } });
 });
 
-it("gives the token to no stranger on the port of a scheduler that is gone", async () => {
+it("does not send the token to another process on a dead scheduler's port", async () => {
   await using cluster = await new NamedCluster("gone").started();
   const { httpPort } = cluster;
   cluster.scheduler.kill("SIGKILL");

@@ -1,5 +1,5 @@
-// `acme connect` through a real sshd, to a cluster in another home: all commands work on the copy,
-// nothing secret is in a command line, and nothing is left in the end.
+// `acme connect` through a real sshd, to a cluster in another home. All commands work on the local
+// copy, no secret appears in a command line, and nothing is left behind.
 import { existsSync, readdirSync, utimesSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -24,7 +24,7 @@ beforeEach(needsProc);
 const fixture = fileURLToPath(new URL("./fixtures/one-call.mjs", import.meta.url));
 const controlFolders = () => readdirSync(tmpdir()).filter((name) => name.startsWith("acme-ssh-"));
 
-it("brings a cluster behind a login node here, and takes it away again", async (context) => {
+it("connects to a cluster behind a login node, and cleans up on disconnect", async (context) => {
   const sshd = await toolPath(context, "sshd", "openssh-server");
   await using there = await new NamedCluster("far").started();
   there.startWorkers(1);
@@ -81,7 +81,7 @@ it("brings a cluster behind a login node here, and takes it away again", async (
   expect(existsSync(copy)).toBe(false);
 });
 
-itInSoak("says why it cannot connect, and leaves nothing", async (context) => {
+itInSoak("reports why it cannot connect, and leaves nothing behind", async (context) => {
   const sshd = await toolPath(context, "sshd", "openssh-server");
   using home = new TestFolder();
   await using server = await SshServer.start(sshd, home.path);

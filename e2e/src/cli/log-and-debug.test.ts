@@ -67,27 +67,24 @@ def f(x, scale):
     failure = (await project.acme([...map, "--retries", "1"])).stderr;
   });
 
-  it("is told how to debug a failure, also at a breakpoint", () => {
+  it("gets a hint on how to debug a failure, also at a breakpoint", () => {
     expect(failure).toMatch(/^to debug: .*acme(?:\.js)? debug py 0$/m);
     expect(failure).toMatch(/reached a breakpoint.*acme debug FOLDER CALL/);
     expect(failure).not.toContain("BdbQuit");
   });
 
-  itInSoak(
-    "has its attempts and its whole traceback in the log, and fails alike again",
-    async () => {
-      const before = stampsIn("py");
-      const { stdout: log } = await acme.run("log", "py", "0");
-      const [first, heading, last] = log.split("\n");
-      expect([first, heading]).toEqual([expect.stringContaining(" 1.0 1 "), "--- attempt 2 ---"]);
-      expect(log).toMatch(/return 1 \/ x.*^ZeroDivisionError: /ms);
-      const again = await new AcmeCommand("/", {}).run("debug", project.path("py"), "0");
-      expect([again.exitCode, again.stdout]).toEqual([1, last]);
-      expect(again.stderr).toMatch(/^acme: call 0 runs again .* it may overwrite them/);
-      expect(again.stderr).toMatch(/^Traceback .*:\n {2}File ".*model.py", line 12, in f$/m);
-      expect(stampsIn("py")).toEqual(before);
-    },
-  );
+  itInSoak("logs its attempts and full traceback, and fails again under acme debug", async () => {
+    const before = stampsIn("py");
+    const { stdout: log } = await acme.run("log", "py", "0");
+    const [first, heading, last] = log.split("\n");
+    expect([first, heading]).toEqual([expect.stringContaining(" 1.0 1 "), "--- attempt 2 ---"]);
+    expect(log).toMatch(/return 1 \/ x.*^ZeroDivisionError: /ms);
+    const again = await new AcmeCommand("/", {}).run("debug", project.path("py"), "0");
+    expect([again.exitCode, again.stdout]).toEqual([1, last]);
+    expect(again.stderr).toMatch(/^acme: call 0 runs again .* it may overwrite them/);
+    expect(again.stderr).toMatch(/^Traceback .*:\n {2}File ".*model.py", line 12, in f$/m);
+    expect(stampsIn("py")).toEqual(before);
+  });
 
   const debugInTerminal = (call: number, ...answers: [RegExp, string][]) =>
     inTerminal(`${process.execPath} ${program} debug py ${call}`, {
@@ -96,7 +93,7 @@ def f(x, scale):
       answers,
     });
 
-  it("stops at a breakpoint, and goes on", async (context) => {
+  it("stops at a breakpoint, and continues", async (context) => {
     await needTerminal(context);
     const seen = await debugInTerminal(2, [/\(Pdb\) /, "p x * 21\n"], [/\b42\r/, "c\n"]);
     expect([seen.exitCode, seen.text]).toEqual([0, expect.stringContaining("call 2 returned 0.5")]);
@@ -111,7 +108,7 @@ def f(x, scale):
     expect([raised.exitCode, hung.exitCode]).toEqual([1, 1]);
   });
 
-  it("runs edited files", async () => {
+  it("runs the edited files under acme debug", async () => {
     project.write("model.py", model.replace("return parts", "return 'new', parts"));
     project.write("parts.py", parts.replace("1 / x", "x - 1"));
     const { exitCode, stderr } = await acme.run("debug", "py", "0");
@@ -119,7 +116,7 @@ def f(x, scale):
   });
 });
 
-itInSoak("runs a function that Python has pickled as it was stored", async (context) => {
+itInSoak("runs the stored version of a pickled function", async (context) => {
   const script = `import numpy
 from acme_js import ParallelMap
 def half(x):
@@ -152,7 +149,7 @@ export function draw(name) {
     expect((await acme.run("results", "js", "--tidy")).exitCode).toBe(0);
   });
 
-  it("is found by the number of its call, and runs with its seed and the present code", async () => {
+  it("is found by call number, and runs with its seed and the current code", async () => {
     project.write("draw.mjs", source.replace("{ name }", "{ name, isEdited: true }"));
     const { stdout: log } = await acme.run("log", "js", "2");
     const { stdout, stderr, exitCode } = await acme.run("debug", "js", "2");
@@ -186,23 +183,20 @@ export function draw(name) {
   });
 });
 
-itInSoak(
-  "runs a function of a script as it was stored, with inputs whose class was edited",
-  async () => {
-    const size = (factor: number) => `export class Box { get size() { return ${factor}; } }\n`;
-    project.write("box.mjs", size(2));
-    const script = `import { ParallelMap } from ${JSON.stringify(client)};
+itInSoak("runs the stored function of a script, with inputs whose class was edited", async () => {
+  const size = (factor: number) => `export class Box { get size() { return ${factor}; } }\n`;
+  project.write("box.mjs", size(2));
+  const script = `import { ParallelMap } from ${JSON.stringify(client)};
 import { Box } from "./box.mjs";
 const more = 5;
 await new ParallelMap((box) => box.size + more, [new Box()]).compute({ outputDir: "boxes", debug: true });
 `;
-    project.write("script.mjs", script);
-    await execa(process.execPath, ["script.mjs"], { cwd: project.folder });
-    project.write("box.mjs", size(30));
-    const { stderr } = await acme.run("debug", "boxes", "0");
-    expect(stderr).toMatch(/runs as it was stored.*call 0 returned 35/s);
-  },
-);
+  project.write("script.mjs", script);
+  await execa(process.execPath, ["script.mjs"], { cwd: project.folder });
+  project.write("box.mjs", size(30));
+  const { stderr } = await acme.run("debug", "boxes", "0");
+  expect(stderr).toMatch(/runs as it was stored.*call 0 returned 35/s);
+});
 
 itInSoak("follows a program of a detached run, and prints a line that runs it again", async () => {
   const script = `echo "began $1" >&2

@@ -1,5 +1,5 @@
-// `acme map`, `acme resume` and `acme results` as people type them, in an empty folder: what comes
-// out of which stream, and the exit code.
+// `acme map`, `acme resume` and `acme results` in an empty folder: their stdout, stderr and exit
+// codes.
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -34,7 +34,7 @@ function workplace() {
   return { cwd, acme };
 }
 
-test("maps a function of a TypeScript module into one array; results tells of it", async () => {
+test("maps a TypeScript function into one array, which acme results describes", async () => {
   const { cwd, acme } = workplace();
   const words = ["./analysis.ts#power", "--input", "0:4", "--share", "by=3"];
   const map = await acme("map", ...words, "-w", "2", "--result-shape", "_,2", "-o", "out");
@@ -57,7 +57,7 @@ test("maps a function of a TypeScript module into one array; results tells of it
   });
 });
 
-test("values in memory are lines of JSON, of the default export too", async () => {
+test("prints in-memory results as JSON lines, also for a default export", async () => {
   const { acme } = workplace();
   const words = ["./analysis.ts", "-i", "1,2,3", "-i", "[10,20,30]", "--output", "memory", "-q"];
   const { exitCode, stdout, stderr } = await acme("map", ...words, "-w", "1");
@@ -65,7 +65,7 @@ test("values in memory are lines of JSON, of the default export too", async () =
   expect(stderr).not.toContain("3/3");
 });
 
-test("a failed call: exit code 1, what is done stays, and it is resumed with new code", async () => {
+test("a failed call exits with 1, keeps finished results, and resumes with new code", async () => {
   const { cwd, acme } = workplace();
   const map = await acme("map", "./analysis.ts#picky", "-i", "0:4", "-w", "2", "-o", "out");
   expect([map.exitCode, map.stdout]).toEqual([1, join(cwd, "out", "picky.h5")]);
@@ -93,7 +93,7 @@ test("a failed call: exit code 1, what is done stays, and it is resumed with new
   expect(resumed.stderr).toMatch(/results are in .*\n.*to see the results: /);
 });
 
-itInSoak("of two functions in a folder advice names the one, in words of the command", async () => {
+itInSoak("hints include --name if a folder holds runs of two functions", async () => {
   const { cwd, acme } = workplace();
   const where = ["-w", "1", "-o", "two"];
   await acme("map", "./analysis.ts#power", "-i", "0:2", "--share", "by=3", ...where);
@@ -127,7 +127,7 @@ test("maps a program over lines of a file", async () => {
   expect(readFileSync(join(cwd, "logs", "sub-01.log"), "utf8")).toContain("aside");
 });
 
-itInSoak("calls once per row of a table; a program that is not there is told of once", async () => {
+itInSoak("runs one call per table row, and reports a missing program once", async () => {
   const { cwd, acme } = workplace();
   writeFileSync(join(cwd, "participants.tsv"), "participant_id\tage\n007\t34\n012\tn/a\n");
   const words = ["--input", "participants.tsv", "-w", "1", "--output", "memory"];
@@ -139,7 +139,7 @@ itInSoak("calls once per row of a table; a program that is not there is told of 
   expect(missing.stderr).toContain("  2 times: calls 0, 1");
 });
 
-test("words that make no sense end with 2, and touch nothing", async () => {
+test("invalid arguments exit with 2 and change nothing", async () => {
   const { cwd, acme } = workplace();
   const wrong: [string[], RegExp][] = [
     [["map"], /give a function, as .* or a program with --command/],
@@ -170,7 +170,7 @@ test("words that make no sense end with 2, and touch nothing", async () => {
   expect(help.stdout).toContain("--result-shape 28,28,_");
 });
 
-itInSoak("Ctrl-C keeps what is done, says how to go on, and ends with 130", async () => {
+itInSoak("Ctrl-C keeps finished results, prints how to resume, and exits with 130", async () => {
   const { cwd, acme } = workplace();
   const running = acme("map", "./analysis.ts#slow", "-i", "0:6", "-w", "2", "-o", "out");
   const payload = join(cwd, "out", "slow_payload");

@@ -1,5 +1,5 @@
-// What reaches the calls of `acme map` as it was typed, and what a run folder says afterwards.
-// Each test works in an empty folder, on this machine.
+// Inputs of `acme map` reach the calls as they were typed, and the run folder records them. Each
+// test runs locally in an empty folder.
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
@@ -36,7 +36,7 @@ function workplace(files: Record<string, string> = {}) {
   return { cwd, acme, values };
 }
 
-itInSoak("file names are one call each, whatever they contain", async () => {
+itInSoak("makes one call per file name, whatever characters it contains", async () => {
   const names = ["a.csv", "rate=1.csv", "run 1,left.csv"];
   const { values } = workplace(
     Object.fromEntries([...names, "m/2", "m/1.0", "m/3"].map((n) => [n, ""])),
@@ -49,14 +49,14 @@ itInSoak("file names are one call each, whatever they contain", async () => {
   expect(await values(...echo, "--input", names.join("\n"), "--files=mask=m/*")).toEqual(expected);
 });
 
-test("a program gets the numbers of JSON as they were written", async () => {
+test("passes JSON numbers to a program exactly as written", async () => {
   const { values } = workplace({ "p.json": '[{"id": 12345678901234567891, "lr": 1.0, "x": NaN}]' });
   expect(await values("--command", "echo {id} {lr} {0}", "--input", "p.json")).toEqual([
     '12345678901234567891 1.0 {"id":12345678901234567891,"lr":1.0,"x":NaN}',
   ]);
 });
 
-test("--seed gives the same seeds again", async () => {
+test("--seed makes the seeds reproducible", async () => {
   const { values } = workplace();
   const seeds = () => values("--command", "echo {seed}", "--times", "2", "--seed", "7");
   const first = await seeds();
@@ -70,14 +70,14 @@ test("values in memory are printed although a call failed", async () => {
   expect([map.exitCode, map.stdout]).toEqual([1, "10\nnull\n30"]);
 });
 
-test("too many calls are refused at once, in the words of the command", async () => {
+test("refuses too many calls at once, in command-line terms", async () => {
   const { acme } = workplace({ "f.mjs": "export default () => 1;" });
   const { exitCode, stderr } = await acme("map", "./f.mjs", "--times", "1000000000000");
   expect(exitCode).toBe(2);
   expect(stderr).toMatch(/more than the 10000000 .* or give --output memory$/);
 });
 
-test("a partition is not replaced by this machine while SLURM is down; --local stays here", async () => {
+test("does not fall back to this machine while SLURM is down, except with --local", async () => {
   const sinfo =
     '#!/bin/sh\necho "Unable to contact slurm controller (connect failure)" >&2; exit 1\n';
   const { acme, values } = workplace({ "bin/sinfo": sinfo });
@@ -88,7 +88,7 @@ test("a partition is not replaced by this machine while SLURM is down; --local s
   expect(await values(...words)).toEqual(["a"]);
 });
 
-itInSoak("a resumed run keeps its limits and retries, unless it is given others", async () => {
+itInSoak("a resumed run keeps its limits and retries, unless they are overridden", async () => {
   const { cwd, acme } = workplace({ "call.sh": "echo $1 >> attempts; false" });
   const attempts = () => readFileSync(join(cwd, "attempts"), "utf8").trim().split("\n").length;
   const limits = ["--local", "-w", "1", "--retries", "1", "--time-limit", "60"];

@@ -1,11 +1,11 @@
-// What `acme map` says when a workbook gives other rows than the run in its folder has.
-// How workbooks are read is tested beside the reader.
+// The message of `acme map` when a workbook yields other rows than the stored run has. Parsing of
+// workbooks is tested next to the reader.
 import { copyFileSync } from "node:fs";
 import { expect, it } from "vitest";
 import { AcmeCommand } from "../harness/acme-command.js";
 import { FunctionProject } from "../python/function-project.js";
 
-it("says that earlier versions may have read the same workbook differently", async () => {
+it("notes that earlier versions may have read the workbook differently", async () => {
   using project = new FunctionProject({ "f.mjs": "export default (row) => 1;", "t.csv": "n\n7\n" });
   const workbook = new URL("../../../packages/acme/src/fixtures/doses.xlsx", import.meta.url);
   copyFileSync(workbook, project.path("t.xlsx"));

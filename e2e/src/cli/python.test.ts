@@ -1,5 +1,5 @@
-// A Python client of the newest dask with nothing but the environment that `acme env` prints: it
-// finds the scheduler, both sides believe each other, and it learns whom it talks to.
+// A client of the newest Dask, with only the environment that `acme env` prints, finds the
+// scheduler, authenticates in both directions, and identifies the scheduler.
 import { execa } from "execa";
 import { expect, it } from "vitest";
 import { NamedCluster } from "../harness/named-cluster.js";
@@ -11,7 +11,9 @@ client = Client(timeout="20s")
 print(client.scheduler_info(n_workers=0)["id"], client.scheduler.address)
 `;
 
-it("lets a Python client in", { timeout: 300_000 }, async (context) => {
+it("a Python client connects with the environment that acme env prints", {
+  timeout: 300_000,
+}, async (context) => {
   const python = pythonFor(context);
   await using cluster = await new NamedCluster("python").started();
   const { stdout: lines } = await cluster.acme("env", "python");

@@ -1,5 +1,4 @@
-// `acme results --table` as people type it: while a run goes on, after it was killed, and as the input of
-// the next map.
+// `acme results --table` during a run, after the run was killed, and as the input of the next map.
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -32,7 +31,7 @@ function workplace() {
   return { cwd, acme, table };
 }
 
-test("the table is the same while a run goes on and after it was killed", async () => {
+test("prints the same table during a run and after the run was killed", async () => {
   const { cwd, acme, table } = workplace();
   const map = acme("map", "./analysis.mjs#train", "-i", "lr=1,2,3", "-w", "2", "-o", "out");
   const journal = join(cwd, "out", ".acme", "manifest.ndjson");
@@ -51,7 +50,7 @@ test("the table is the same while a run goes on and after it was killed", async 
   expect((await acme("results", "out")).stderr).toMatch(/results +loss, note\n/);
 });
 
-test("the JSON of a program is columns, which the next map takes as its input", async () => {
+test("a program's JSON output becomes columns that the next map can take as input", async () => {
   const { cwd, acme, table } = workplace();
   writeFileSync(join(cwd, "score.sh"), `echo "{\\"score\\": 1$1}"`);
   const first = ["--command", "sh score.sh {subject}", "--reads", "json", "-i", "subject=007,12"];

@@ -1,5 +1,5 @@
-// `acme top` in a real terminal: it shows what the programs of the cluster know, fits, does nothing that the
-// names of users say, and leaves the terminal as it was.
+// `acme top` in a real terminal. It shows the cluster's state, fits the window, ignores control
+// sequences in users' names, and restores the terminal.
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { Client, ParallelMap } from "@acme/client";
@@ -55,7 +55,7 @@ function lastScreen(written: string): string[] {
   return text.split("\n");
 }
 
-it("shows tasks, failures, maps and workers, and q ends it", {
+it("shows tasks, failures, maps and workers, and quits on q", {
   timeout: 120_000,
 }, async (context) => {
   await needTerminal(context);
@@ -99,7 +99,7 @@ it("shows tasks, failures, maps and workers, and q ends it", {
   expect(once.stdout).not.toContain("\u001b");
 });
 
-itInSoak("says what is wrong where there is no such cluster", async () => {
+itInSoak("reports an error if the cluster does not exist", async () => {
   await using cluster = new NamedCluster("other");
   const { exitCode, stderr, stdout } = await cluster.acme("top", join("nobody"));
   expect([exitCode, stdout]).toEqual([1, ""]);

@@ -1,17 +1,17 @@
-// Commands whose output nobody reads to the end, as in `acme list | head -1`, or goes to a full disk.
+// Commands whose output is closed early, as in `acme list | head -1`, or goes to a full disk.
 import { once } from "node:events";
 import { Client } from "@acme/client";
 import { expect, it, onTestFinished } from "vitest";
 import { ask, command, freePort, TestFolder } from "../cluster-processes/processes.js";
 
-it("ends quietly when its output is cut off", async () => {
+it("exits quietly when its output pipe is closed", async () => {
   const help = command("acme", ["map", "--help"], [], { buffer: false });
   help.stdout?.destroy();
   const { exitCode, signal } = await help;
   expect([exitCode, signal]).toEqual([0, undefined]);
 });
 
-it("keeps a scheduler whose words nobody hears any more", async () => {
+it("a scheduler keeps running after its output pipe is closed", async () => {
   const port = await freePort();
   const flags = [
     "--port",

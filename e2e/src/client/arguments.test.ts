@@ -1,6 +1,6 @@
-// Every public function, called with arguments of the wrong kind: it says at once which one is wrong and
-// what to write. A function that is not in the table here fails the last test; methods that take options
-// are found by themselves.
+// Every public function, called with arguments of the wrong type, reports at once which one is
+// wrong and what to pass. A function that is missing from the table fails the last test; methods
+// that take options are discovered automatically.
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -233,7 +233,7 @@ const codes = /^(BAD_ARGUMENT|JOB_OPTION|LOCAL_CLUSTER|NOT_CALLABLE)$/;
 const helps = /give |there (are|is)|as in |such as |say |write |pass |not a whole number|of /;
 
 test.each(Object.entries(table))(
-  "%s says which argument is wrong",
+  "%s names the invalid argument",
   async (_name, [call, ...wrong]) => {
     for (const args of wrong) {
       const outcome = await (async () => {
@@ -248,7 +248,7 @@ test.each(Object.entries(table))(
 );
 
 test.each(classes.flatMap(([name, kind]) => methodsWithOptions(name, kind as never)))(
-  "%s refuses options that it has not",
+  "%s refuses unknown options",
   async (id, method, of) => {
     const owner = (await of()) as Methods;
     const args = (around[id] ?? ((options) => [options]))({ noSuchOption: 1 });
@@ -257,7 +257,7 @@ test.each(classes.flatMap(([name, kind]) => methodsWithOptions(name, kind as nev
   },
 );
 
-test("what is plain enough works", async () => {
+test("accepts unambiguous shorthands, such as one future in place of a list", async () => {
   const options = { output: "memory", progress: false } as const;
   expect(await new acme.Variable<number>("plain", { client }).set(1)).toBeUndefined();
   expect((await acme.wait(future)).done.size).toBe(1);
@@ -265,7 +265,7 @@ test("what is plain enough works", async () => {
   expect(await map().compute({ client, ...options })).toEqual([1]);
 });
 
-test("no public function is missing here", () => {
+test("the table of invalid arguments covers every public function", () => {
   const without = [
     ...["getTaskContext", "hasTerminal", "queuedJobs", "secede", "currentClient", "clientOfTask"],
     ...["tuple", "shared", "isAcmeError", "readLauncher", "soloCommunicator", "sparkLauncherPath"],

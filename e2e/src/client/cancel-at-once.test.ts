@@ -1,9 +1,9 @@
-// A cancellation must not overtake the graph that it concerns, however long its function takes to
-// pack: the tasks would run, and the futures would wait for them.
+// A cancellation must not overtake its graph, however long the function takes to serialize.
+// Otherwise the tasks would run, and the futures would wait for them.
 import { Client, LocalCluster } from "@acme/client";
 import { expect, it } from "vitest";
 
-it("cancels calls that are still being packed", async () => {
+it("cancels calls that are still being serialized", async () => {
   await using cluster = await LocalCluster.start({ nWorkers: 1, logLevel: "silent" });
   await using client = await Client.connect(cluster);
   const ballast = Array.from({ length: 20_000 }, (_, i) => ({ i, text: `entry ${i}` }));

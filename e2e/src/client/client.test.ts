@@ -39,7 +39,7 @@ afterAll(async () => {
 });
 
 describe("calls", () => {
-  test("futures stand for their values, also deep inside arguments", async () => {
+  test("futures in arguments are replaced by their values, at any depth", async () => {
     const three = client.submit(add, [1, 2]);
     const six = client.submit(double, [three]);
     const deep = (x: { list: number[] }) => x.list.reduce((a, b) => a + b);
@@ -47,13 +47,13 @@ describe("calls", () => {
     expect(await nested.result()).toBe(10);
   });
 
-  test("a map of a thousand calls, in order", async () => {
+  test("a map of a thousand calls returns its results in order", async () => {
     const numbers = Array.from({ length: 1000 }, (_, i) => i);
     const futures = client.map(double, [numbers]);
     expect(await client.gather(futures)).toEqual(numbers.map(double));
   });
 
-  test("each call runs, and equal pure ones once", async () => {
+  test("equal calls run once if pure, and separately otherwise", async () => {
     const random = (_: number) => Math.random();
     const pure = [1, 2].map(() => client.submit(random, [1], { pure: true }));
     const [a, b] = await client.gather(pure);
@@ -63,7 +63,7 @@ describe("calls", () => {
     expect(c).not.toBe(d);
   });
 
-  test("remote errors keep name, message, cause and the line that threw; others need not fail", async () => {
+  test("remote errors keep their name, message, cause and stack, and fail dependent tasks", async () => {
     const fail = (text: string): number => {
       throw new RangeError(text, { cause: new Error("deeper") });
     };
@@ -77,7 +77,7 @@ describe("calls", () => {
     expect(await client.gather([future, 1], { errors: "skip" })).toEqual([undefined, 1]);
   });
 
-  test("retries and retry()", async () => {
+  test("failed tasks run again with retries and retry()", async () => {
     const folders = [0, 1].map(() => mkdtempSync(join(tmpdir(), "acme-retry-")));
     onTestFinished(() => {
       for (const folder of folders) rmSync(folder, { recursive: true, force: true });
@@ -98,7 +98,7 @@ describe("calls", () => {
     expect(await once.result()).toBe(1);
   });
 
-  test("delayed calls, explicit graphs, a deep chain and a wide tree", async () => {
+  test("computes delayed calls, explicit graphs, a deep chain and a wide tree", async () => {
     const lazy = delayed(add);
     const base = lazy(1, 2);
     expect(await compute(lazy(base, base), lazy(base, 10), { client })).toEqual([6, 13]);
@@ -115,7 +115,7 @@ describe("calls", () => {
 });
 
 describe("values", () => {
-  test("large values come back whole, and can be arguments", async () => {
+  test("large values are returned intact, and can be arguments", async () => {
     const make = (n: number) => new Float64Array(n).map((_, i) => i);
     const sum = (array: Float64Array) => array.reduce((a, b) => a + b);
     const big = client.submit(make, [200_000]);
@@ -125,7 +125,7 @@ describe("values", () => {
     expect([value.length, value[199_999]]).toEqual([200_000, 199_999]);
   });
 
-  test("an argument that is changed after the call is sent as it was", async () => {
+  test("an argument is sent as it was at submission, despite later changes", async () => {
     const array = new Float64Array(10_000).fill(1);
     const sum = (values: Float64Array) => values.reduce((a, b) => a + b);
     const future = client.submit(sum, [array]);
@@ -134,7 +134,7 @@ describe("values", () => {
     expect(await future.result()).toBe(10_000);
   });
 
-  test("scattered values: lists, objects, one copy on every worker", async () => {
+  test("scatters lists and objects, and broadcasts a copy to every worker", async () => {
     // The memory manager would drop a copy that no task needs before it is counted.
     await client.session.call({ op: "amm_handler", method: "stop" });
     const [list] = await client.scatter([[1, 2, 3]], { broadcast: true });
@@ -166,7 +166,7 @@ describe("values", () => {
     }
   });
 
-  test("what everybody released is freed", async () => {
+  test("a value is freed once all its futures are released", async () => {
     const future = client.submit(double, [1234], { key: "released-1" });
     await future.wait();
     expect((await client.whoHas(["released-1"])).get("released-1")?.length).toBe(1);
@@ -177,7 +177,7 @@ describe("values", () => {
     });
   });
 
-  test("forgotten futures are released", async () => {
+  test("garbage-collected futures are released", async () => {
     setFlagsFromString("--expose-gc");
     const collect = runInNewContext("gc") as () => void;
     const keys = Array.from({ length: 50 }, (_, i) => `forgotten-${i}`);
@@ -195,15 +195,15 @@ describe("values", () => {
   });
 });
 
-describe("waiting and giving up", () => {
-  test("asCompleted gives the quick one first", async () => {
+describe("waiting and cancelling", () => {
+  test("asCompleted yields the faster task first", async () => {
     const futures: Future<number>[] = [client.submit(sleep, [600]), client.submit(sleep, [20])];
     const order: number[] = [];
     for await (const future of asCompleted(futures)) order.push(await future.result());
     expect(order).toEqual([20, 600]);
   });
 
-  test("a cancelled task that runs is stopped, and its slot is free again", async () => {
+  test("cancelling a running task stops it and frees its slot", async () => {
     const forever = () => {
       for (;;);
     };
@@ -218,7 +218,7 @@ describe("waiting and giving up", () => {
     expect(await client.submit(double, [77]).result({ timeoutMs: 30_000 })).toBe(154);
   });
 
-  test("a task restricted to one worker runs there; one that fits nowhere waits", async () => {
+  test("a task restricted to one worker runs there; one that matches no worker waits", async () => {
     const { workers } = await client.schedulerInfo();
     const [address] = Object.keys(workers);
     const future = client.submit(double, [5], { workers: address!, pure: false });
@@ -230,7 +230,7 @@ describe("waiting and giving up", () => {
     await stuck.cancel();
   });
 
-  test("questions about the cluster", async () => {
+  test("answers queries about the cluster's state", async () => {
     const future = client.submit(double, [99]);
     await future.wait();
     expect([...(await client.ncores()).values()]).toEqual([1, 1]);
@@ -243,7 +243,7 @@ describe("waiting and giving up", () => {
     await expect(client.waitForWorkers(9, { timeoutMs: 150 })).rejects.toThrow(/2 connected/);
   });
 
-  test("values of a worker that is killed are computed again", async () => {
+  test("recomputes the values of a killed worker", async () => {
     const slow = client.map(sleep, [Array.from({ length: 20 }, (_, i) => 50 + i)], { pure: false });
     const make = (n: number) => new Float64Array(50_000).fill(n);
     const arrays = client.map(make, [[1, 2, 3, 4, 5, 6]], { pure: false });
@@ -255,7 +255,7 @@ describe("waiting and giving up", () => {
     await client.waitForWorkers(2, { timeoutMs: 60_000 });
   });
 
-  test("10^4 calls there and back", async () => {
+  test("submits and gathers 10^4 calls", async () => {
     const numbers = Array.from({ length: 10_000 }, (_, i) => i);
     const start = performance.now();
     const futures = client.map(double, [numbers]);
@@ -266,7 +266,7 @@ describe("waiting and giving up", () => {
     for (const future of futures) future.release();
   });
 
-  test("retired workers leave, a restart cancels", async () => {
+  test("retiring a worker keeps its results, and a restart cancels futures", async () => {
     const held = client.submit(double, [4242], { pure: false });
     await held.wait();
     const [leaving] = Object.keys((await client.schedulerInfo()).workers);

@@ -1,5 +1,4 @@
-// Tasks that nobody holds a future of run all the same once they were fired and forgotten, also when
-// their client is closed at once.
+// Tasks passed to `fireAndForget` run without a future, even if their client is closed at once.
 import { appendFileSync, existsSync, readFileSync } from "node:fs";
 import { mkdtemp, rm } from "node:fs/promises";
 import { tmpdir } from "node:os";
@@ -12,7 +11,7 @@ const save = async (id: number, file: string): Promise<void> => {
   appendFileSync(file, `${id}\n`);
 };
 
-it("runs what was fired although futures and client are gone", async () => {
+it("runs fire-and-forget tasks after their futures and client are gone", async () => {
   const folder = await mkdtemp(join(tmpdir(), "acme-fire-"));
   try {
     await using cluster = await LocalCluster.start({ nWorkers: 1, logLevel: "silent" });

@@ -1,5 +1,5 @@
-// Futures that a program drops without `release()` free their values, although the program itself makes
-// too little garbage for V8 to collect; and no task is lost by that.
+// Futures that a program drops without `release()` free their values, even if the program creates
+// too little garbage to trigger V8's collector. No task is lost as a result.
 import { existsSync, writeFileSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Client, LocalCluster } from "@acme/client";
@@ -17,7 +17,7 @@ const valuesOn = async (client: Client) => [...(await client.hasWhat()).values()
 const expectFewValues = (client: Client) =>
   expect.poll(() => valuesOn(client), { timeout: 5_000 }).toBeLessThan(10);
 
-it("frees the earlier states of a loop, and lets a dropped task end", async () => {
+it("frees the earlier states of a loop, and lets a dropped task finish", async () => {
   using folder = new TestFolder();
   await using cluster = await LocalCluster.start(shape);
   await using client = await Client.connect(cluster);
@@ -49,7 +49,7 @@ it("frees what a loop scatters", async () => {
   }
 });
 
-it("leaves nothing of a closed client's futures to a later collection", async () => {
+it("dropping a closed client's futures frees their memory in one collection", async () => {
   await using cluster = await LocalCluster.start(shape);
   const liveBytes = () => {
     garbageCollector()();

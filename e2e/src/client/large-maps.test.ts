@@ -24,7 +24,7 @@ async function connect(options = {}) {
 
 const twoTurns = () => nextTurn().then(() => nextTurn());
 
-itInSoak("calls of the same content are one task", async () => {
+itInSoak("calls with identical content share one task", async () => {
   await using client = await connect();
   const inputs = numbers.map((i) => i % 3_000);
   const futures = client.map(double, [inputs], { pure: true });
@@ -34,7 +34,7 @@ itInSoak("calls of the same content are one task", async () => {
   expect(await futures[3_001]!.result()).toBe(2);
 });
 
-itInSoak("a task may need the first and the last calls", async () => {
+itInSoak("a task can depend on early and late calls of a large map", async () => {
   await using client = await connect();
   const futures = client.map(double, [numbers]);
   await twoTurns();
@@ -56,7 +56,7 @@ test("calls count once for maxPending", async () => {
   expect(() => client.map(double, [[...numbers, 1, 2]])).toThrow(/maxPending/);
 });
 
-test("a fired call is heard of that fails at once", async () => {
+test("reports a fire-and-forget call that fails at once", async () => {
   const onLog = vi.fn();
   await using client = await connect({ onLog });
   const checked = (x: number) => {
@@ -67,7 +67,7 @@ test("a fired call is heard of that fails at once", async () => {
   await vi.waitFor(() => expect(onLog).toHaveBeenCalledWith(warning), 20_000);
 });
 
-test.each(["cancel", "abort", "close"])("%s in the meantime ends all calls", async (how) => {
+test.each(["cancel", "abort", "close"])("%s during submission cancels all calls", async (how) => {
   await using client = await connect();
   const stop = new AbortController();
   const slow = (x: number) => new Promise((resolve) => setTimeout(resolve, 1_000, x));

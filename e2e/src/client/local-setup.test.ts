@@ -1,4 +1,4 @@
-// The set-up helper for this machine: its client is used by maps, and its end is the workers' end.
+// `localClusterSetup`: maps use its client, and closing the client stops the workers.
 import {
   Client,
   clusterCleanup,
@@ -14,7 +14,7 @@ import { SLURMCluster, slurmClusterSetup } from "@acme/jobqueue";
 import { expect, test, vi } from "vitest";
 import { itInSoak } from "../soak-mode.js";
 
-test("a map takes the client that was set up, until it is cleaned up", async () => {
+test("a map uses the current client until that is cleaned up", async () => {
   const client = await localClusterSetup({ nWorkers: 2, memPerWorker: "1 GB" });
   try {
     expect(currentClient()).toBe(client);
@@ -38,7 +38,7 @@ test("a map takes the client that was set up, until it is cleaned up", async () 
   expect(currentClient()).toBeUndefined();
 });
 
-test("with nothing to clean up there is a line, and no error", async () => {
+test("cleanup without a client prints a message and does not fail", async () => {
   const write = vi.spyOn(process.stderr, "write").mockReturnValue(true);
   await clusterCleanup();
   expect(write.mock.calls.join("")).toContain("nothing was cleaned up");
@@ -46,7 +46,7 @@ test("with nothing to clean up there is a line, and no error", async () => {
   await expect(clusterCleanup({} as never)).rejects.toThrow("give a Client");
 });
 
-itInSoak("where there is no SLURM, what its functions advise works as it stands", async () => {
+itInSoak("the code that the missing-SLURM error suggests runs unchanged", async () => {
   vi.stubEnv("PATH", "/no-commands");
   const job = { cores: 1, memory: "1 GB", nWorkers: 1, logLevel: "silent" } as const;
   const messages = await Promise.all(
@@ -63,7 +63,7 @@ itInSoak("where there is no SLURM, what its functions advise works as it stands"
   await client.close();
 });
 
-test("what scheduler and workers log comes to the program as objects", async () => {
+test("scheduler and worker logs reach the program as objects", async () => {
   const records: LogRecord[] = [];
   const onLog = (record: LogRecord) => void records.push(record);
   await using cluster = await LocalCluster.start({ nWorkers: 1, logLevel: "info", onLog });

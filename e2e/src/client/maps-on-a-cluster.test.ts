@@ -12,7 +12,7 @@ const site = mapSite();
 
 const { here } = site;
 
-test("values come back in input order, with what the function captured", async () => {
+test("returns values in input order, using the function's captured variables", async () => {
   const factor = 2;
   const f = (x: number, y: number): number => (x + y) * factor;
   const pmap = new ParallelMap(f, [2, 4, 6, 8], 4);
@@ -31,13 +31,13 @@ test("fields of options are spread, shared lists stay whole", async () => {
   expect(await pmap.compute({ ...here(), output: "memory" })).toEqual([13, 43]);
 });
 
-test("equal calls are made as often as asked", async () => {
+test("runs each of several identical calls", async () => {
   const pmap = ParallelMap.times(20, () => Math.random());
   const values = await pmap.compute({ ...here(), output: "memory" });
   expect(new Set(values).size).toBe(20);
 });
 
-test("every call writes its file, and progress is told", async () => {
+test("every call writes its file, and progress is reported", async () => {
   const outputDir = join(temporaryFolder(), "new", "folder");
   const square = (x: number): number => x * x;
   const reported: number[] = [];
@@ -60,7 +60,7 @@ test("every call writes its file, and progress is told", async () => {
   });
 });
 
-test("failures are told after the others are done, whose files stay", async () => {
+test("reports failures after the other calls finish, and keeps their files", async () => {
   const outputDir = temporaryFolder();
   const picky = (x: number): number => {
     if (x % 2 === 1) throw new RangeError(`odd: ${x}`);
@@ -81,7 +81,7 @@ test("failures are told after the others are done, whose files stay", async () =
   expect(readdirSync(join(outputDir, "picky_payload")).sort()).toEqual(good);
 });
 
-test("a wrong shape names call, expectation and fact", async () => {
+test("a shape error names the call, the expected shape and the actual one", async () => {
   const outputDir = temporaryFolder();
   const grow = (n: number) => new Float64Array(n);
   const run = new ParallelMap(grow, [2, 2, 3]).compute({
@@ -101,7 +101,7 @@ test("a function that cannot be sent leaves no folder behind", async () => {
   expect(readdirSync(outputDir)).toEqual([]);
 });
 
-test("a signal ends a map at once, and the container says what was done", async () => {
+test("a signal stops a map at once, and the container records the finished calls", async () => {
   const outputDir = temporaryFolder();
   const wait = async (ms: number): Promise<number> => {
     await new Promise((resolve) => setTimeout(resolve, ms));
@@ -123,7 +123,7 @@ test("a signal ends a map at once, and the container says what was done", async 
   expect(await after).toEqual([1, 2]);
 });
 
-test("an error of onProgress ends the map with it", async () => {
+test("an error thrown by onProgress fails the map", async () => {
   const run = new ParallelMap((x: number) => x, range(4)).compute({
     ...here(),
     output: "memory",
@@ -155,7 +155,7 @@ test("a killed worker loses no result", async () => {
   expect(paths).toHaveLength(30);
 });
 
-test("an empty list makes no call, and says so by an empty result", async () => {
+test("an empty list runs no call and returns an empty result", async () => {
   const outputDir = temporaryFolder();
   const empty: number[] = [];
   const f = (x: number) => x;
@@ -163,7 +163,7 @@ test("an empty list makes no call, and says so by an empty result", async () => 
   expect(existsSync(join(outputDir, "f.h5"))).toBe(true);
 });
 
-test("without any client a cluster is started, and the program ends by itself", () => {
+test("without a client, a map starts a cluster and the program still exits", () => {
   const folder = temporaryFolder();
   const program = join(folder, "program.mjs");
   writeFileSync(

@@ -1,5 +1,5 @@
-// Code inside of a task finds the cluster that runs it, and waits for tasks of its own without keeping
-// these from running: there is one slot, and more parents than that.
+// Code inside a task connects to the cluster that runs it, and waits for subtasks without blocking
+// them. The cluster has one slot and several parent tasks.
 import type { Socket } from "node:net";
 import {
   Client,
@@ -72,13 +72,13 @@ describe("in a task of a cluster of one slot", () => {
   });
 
   // At once, when no other program can find it yet.
-  it("runs tasks of tasks that are told an address", async () => {
+  it("runs subtasks of tasks that connect by address", async () => {
     const parents = client.map(byAddress, [[1, 2, 3]], { args: [cluster.schedulerAddress] });
     expect(await client.gather(parents, { timeoutMs: 60_000 })).toEqual([10, 20, 30]);
     secede();
   });
 
-  it.each(["thread", "process"] as const)("connects to it from a %s", async (executor) => {
+  it.each(["thread", "process"] as const)("connects to the cluster from a %s", async (executor) => {
     const address = cluster.schedulerAddress;
     const parents = client.map(connects, [[1, 2]], { executor });
     expect(await client.gather(parents, { timeoutMs: 60_000 })).toEqual([
@@ -87,7 +87,7 @@ describe("in a task of a cluster of one slot", () => {
     ]);
   });
 
-  it("makes a map in a map there", async () => {
+  it("runs a nested map on that cluster", async () => {
     const outer = new ParallelMap(maps, each([1, 2, 3]));
     expect(await outer.compute({ client, output: "memory", progress: false })).toEqual([
       [11, 12],
@@ -103,7 +103,7 @@ describe("in a task of a cluster of one slot", () => {
       ["that are urgent", () => client.map(times, [range(30)], { priority: 5 })],
       ["with an input each", () => client.map(times, [client.map(Math.abs, [range(30)])])],
     ]),
-  )("ends what tasks %s have begun before it begins many more", async (_, submit) => {
+  )("finishes started parents %s before starting many more", async (_, submit) => {
     const parents = submit();
     const reported = await client.gather(parents, { timeoutMs: 60_000 });
     const waiting = reported.map(
@@ -112,7 +112,7 @@ describe("in a task of a cluster of one slot", () => {
     expect(Math.max(...waiting)).toBeLessThan(10);
   });
 
-  it("begins no thread for each task that has closed its client, nor for each map in a map", async () => {
+  it("reuses threads after nested maps and after tasks that close their client", async () => {
     const nests = async (x: number) => {
       await (x % 2 === 0 ? connects(x) : maps(x));
       return process.getBuiltinModule("node:worker_threads").threadId;
@@ -121,7 +121,7 @@ describe("in a task of a cluster of one slot", () => {
     expect(new Set(threads).size).toBeLessThan(8);
   });
 
-  it("ends the thread in which a task has left its client open, and so the client", async () => {
+  it("terminates the thread of a task that left its client open, which closes the client", async () => {
     const leaves = async (_x: number) => {
       await (await Client.connect()).submit(() => 0, []).result();
       return process.getBuiltinModule("node:worker_threads").threadId;
@@ -131,7 +131,7 @@ describe("in a task of a cluster of one slot", () => {
     expect(new Set(threads).size).toBe(4);
   });
 
-  itInSoak("stops the tasks of a task that was cancelled", async () => {
+  itInSoak("stops the subtasks of a cancelled task", async () => {
     const began = new Event("child began", client);
     const child = async () => {
       await began.set();
@@ -144,7 +144,7 @@ describe("in a task of a cluster of one slot", () => {
     expect(await client.submit(() => 1, []).result({ timeoutMs: 15_000 })).toBe(1);
   });
 
-  it("warns of a cluster that a task starts beside it", async () => {
+  it("warns when a task starts a second cluster", async () => {
     const starts = async () => {
       const reported = new Promise<string>((resolve) => {
         process.once("warning", ({ message }) => resolve(message));
@@ -155,7 +155,7 @@ describe("in a task of a cluster of one slot", () => {
     expect(await client.submit(starts, []).result()).toContain("write Client.connect()");
   });
 
-  it("gives set-up functions a client of it", async () => {
+  it("setup functions return a client of the enclosing cluster", async () => {
     const address = cluster.schedulerAddress;
     const parent = client.submit(setsUp, [4]);
     expect(await parent.result({ timeoutMs: 60_000 })).toEqual([address, true, 40]);
@@ -172,7 +172,7 @@ it("connects to an unencrypted cluster too", async () => {
 describe("the clients of tasks in one thread", () => {
   const unencrypted = { ...oneSlot, security: false } as const;
 
-  it("come one after the other over one connection, and inherit nothing", async () => {
+  it("reuse one connection in sequence, and inherit no state", async () => {
     const inTurn = async () => {
       let connections = 0;
       const channels = process.getBuiltinModule("node:diagnostics_channel");
@@ -193,7 +193,7 @@ describe("the clients of tasks in one thread", () => {
     expect(reported).toEqual({ connections: 1, ids: 3, values: [1, 2, 3] });
   });
 
-  it("have a connection each while they are open together, and get a new one for one that broke", async () => {
+  it("have separate connections while open together, and replace a broken one", async () => {
     const together = async () => {
       const sockets: Socket[] = [];
       const channels = process.getBuiltinModule("node:diagnostics_channel");

@@ -1,5 +1,5 @@
-// Goal: a client goes on with a scheduler that was killed and started anew as if nothing had happened,
-// also with results of before. Method: real processes, and kill -9.
+// A client continues with a scheduler that was killed and restarted, and keeps its earlier results.
+// Uses real processes and kill -9.
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { setTimeout as delay } from "node:timers/promises";
 import { Client, Event, Lock, ParallelMap, python, Queue, Semaphore, Variable } from "@acme/client";
@@ -24,7 +24,7 @@ afterAll(async () => {
 
 // First of all: after a restart a free lock takes 30 s to get.
 itInSoak(
-  "a lock stays with who holds it, and whoever waits for it gets it in the end",
+  "a lock stays with its holder, and a waiter eventually acquires it",
   async () => {
     const other = await Client.connect(site.address, { onLog: () => {} });
     const [held, wanted] = [new Lock("one at a time", client), new Lock("one at a time", other)];
@@ -40,7 +40,7 @@ itInSoak(
   60_000,
 );
 
-test("tasks and maps may need a small result that only the client has", async () => {
+test("tasks and maps can depend on a small result that only the client holds", async () => {
   log.length = 0;
   const one = client.submit((x: number) => x + 1, [0]);
   const buffer = client.submit(() => new Uint8Array([1, 2, 3]), []);
@@ -64,7 +64,7 @@ test("tasks and maps may need a small result that only the client has", async ()
   expect(await one.result()).toBe(1);
 });
 
-test("calls that run meanwhile go on where they are", async () => {
+test("running calls continue on their workers", async () => {
   using folder = new TestFolder();
   const begun = folder.file("begun");
   const slow = async (i: number, path: string) => {
@@ -86,7 +86,7 @@ test("calls that run meanwhile go on where they are", async () => {
   expect(calls().sort()).toEqual(["0", "1"]);
 });
 
-test("tasks that need each other come right, and what has ended does not run again", async () => {
+test("dependent tasks get correct results, and finished tasks do not rerun", async () => {
   using folder = new TestFolder();
   const runs = folder.file("runs");
   const note = async (i: number, path: string) => {
@@ -115,7 +115,7 @@ test("tasks that need each other come right, and what has ended does not run aga
   expect(lines().length).toBeLessThan(count * 1.1);
 }, 60_000);
 
-test("the text of a Python function is sent again", async () => {
+test("resends the source of a Python function to the new scheduler", async () => {
   using folder = new TestFolder();
   const file = folder.file("double.py");
   writeFileSync(file, "def double(x):\n    return 2 * x\n");
@@ -136,25 +136,22 @@ test("the text of a Python function is sent again", async () => {
   expect(statuses).toEqual(["pending", "pending", "pending"]);
 });
 
-itInSoak(
-  "a lease stays with who holds it though nobody asks for one until much later",
-  async () => {
-    await using other = await Client.connect(site.address, { onLog: () => {} });
-    const options = { leaseTimeoutMs: 3_000 };
-    const held = new Semaphore("asked for later", client, options);
-    await held.acquire();
-    await site.killScheduler();
-    await new Event("there again", client).set();
-    await delay(options.leaseTimeoutMs + 1_000);
-    const wanted = new Semaphore("asked for later", other, options);
-    expect(await wanted.acquire({ timeoutMs: 1_500 })).toBe(false);
-    await held.release();
-    expect(await wanted.acquire({ timeoutMs: 1_500 })).toBe(true);
-    await wanted.release();
-  },
-);
+itInSoak("a lease stays with its holder even if the next request comes much later", async () => {
+  await using other = await Client.connect(site.address, { onLog: () => {} });
+  const options = { leaseTimeoutMs: 3_000 };
+  const held = new Semaphore("asked for later", client, options);
+  await held.acquire();
+  await site.killScheduler();
+  await new Event("there again", client).set();
+  await delay(options.leaseTimeoutMs + 1_000);
+  const wanted = new Semaphore("asked for later", other, options);
+  expect(await wanted.acquire({ timeoutMs: 1_500 })).toBe(false);
+  await held.release();
+  expect(await wanted.acquire({ timeoutMs: 1_500 })).toBe(true);
+  await wanted.release();
+});
 
-itInSoak("the time of a wait does not begin again with a new scheduler", async () => {
+itInSoak("a scheduler restart does not reset the timeout of a wait", async () => {
   const timeoutMs = 4_000;
   const waiting = new Event("never set", client).wait({ timeoutMs });
   await delay(timeoutMs - 1_000);
@@ -165,7 +162,7 @@ itInSoak("the time of a wait does not begin again with a new scheduler", async (
   expectFasterInSoak(performance.now() - againMs, timeoutMs - 1_000);
 });
 
-test("what stands in variables and queues is gone, and they can be used again", async () => {
+test("variables and queues are empty but usable after a scheduler restart", async () => {
   const [loss, jobs] = [new Variable("loss", client), new Queue("jobs", client)];
   await Promise.all([loss.set(0.5), jobs.put("first")]);
   await site.killScheduler();

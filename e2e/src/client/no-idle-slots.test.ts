@@ -1,4 +1,4 @@
-// Tasks that cannot start, for want of a resource or of an input, and stopped processes keep nobody waiting.
+// Tasks that wait for a resource or an input, and suspended processes, do not block other work.
 import { spawnSync } from "node:child_process";
 import { existsSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -20,7 +20,7 @@ async function start(options: LocalClusterOptions) {
   return { cluster, client };
 }
 
-test("tasks that wait for a GPU leave the threads to others, and go to a GPU that comes later", async () => {
+test("tasks that wait for a GPU occupy no thread, and run when a GPU worker joins", async () => {
   const { cluster, client } = await start({
     nWorkers: 1,
     threadsPerWorker: 4,
@@ -55,7 +55,7 @@ test("tasks that wait for a GPU leave the threads to others, and go to a GPU tha
   expect(new Set(await client.gather([...queued.slice(0, 2), placed])).size).toBe(3);
 });
 
-test("a worker whose task waits for a peer that is stopped runs other tasks meanwhile", async () => {
+test("a worker runs other tasks while one task waits for a suspended peer", async () => {
   const { client } = await start({ nWorkers: 2, threadsPerWorker: 1 });
   await client.waitForWorkers(2, { timeoutMs });
   const [holder, reader] = Object.keys((await client.schedulerInfo()).workers);
@@ -76,7 +76,7 @@ test("a worker whose task waits for a peer that is stopped runs other tasks mean
   expect(await waiting.result({ timeoutMs })).toBe(pid);
 });
 
-test("a client stops waiting for a stopped worker that the scheduler has given up", async () => {
+test("a client stops waiting for a suspended worker that the scheduler has removed", async () => {
   vi.stubEnv("DASK_DISTRIBUTED__SCHEDULER__WORKER_TTL", "3s");
   onTestFinished(() => void vi.unstubAllEnvs());
   const { client } = await start({ nWorkers: 2, threadsPerWorker: 1, logLevel: "silent" });
@@ -95,7 +95,7 @@ test("a client stops waiting for a stopped worker that the scheduler has given u
   }
 }, 60_000);
 
-test("the versions of the others are told while a worker is stopped", async () => {
+test("reports the other workers' versions while one worker is suspended", async () => {
   const { client } = await start({ nWorkers: 2, threadsPerWorker: 1 });
   await client.waitForWorkers(2, { timeoutMs });
   const [stopped, other] = Object.keys((await client.schedulerInfo()).workers);
@@ -109,7 +109,7 @@ test("the versions of the others are told while a worker is stopped", async () =
   }
 }, 60_000);
 
-test("a restart with a time limit ends although the scheduler is stopped", async () => {
+test("a restart with a timeout returns although the scheduler is suspended", async () => {
   using folder = new TestFolder();
   const contact = folder.file("scheduler.json");
   const flags = ["--host", "127.0.0.1", "--port", "0", "--no-dashboard", "--no-restart"];
@@ -131,7 +131,7 @@ test("a restart with a time limit ends although the scheduler is stopped", async
   await expect(client.restart({ timeoutMs: 100 })).rejects.toMatchObject({ code: "RPC_TIMEOUT" });
 }, 60_000);
 
-test("quick tasks are shared out if their inputs take long to read", async () => {
+test("quick tasks are spread over workers if their inputs take long to read", async () => {
   const { client } = await start({ nWorkers: 2, threadsPerWorker: 1 });
   await client.waitForWorkers(2, { timeoutMs });
   const workers = [...(await client.ncores()).keys()].slice(0, 1);

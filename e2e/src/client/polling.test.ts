@@ -1,5 +1,5 @@
-// Goal: a wait that was given up leaves nothing behind, however often a program asks.
-// Method: the live heap of this process before and after thousands of waits for a task that cannot run.
+// An abandoned wait leaks no memory, however often a program polls. Compares this process's live
+// heap before and after thousands of waits for a task that cannot run.
 import { setFlagsFromString } from "node:v8";
 import { runInNewContext } from "node:vm";
 import { asCompleted, Client, type Future, LocalCluster, wait } from "@acme/client";
@@ -56,7 +56,7 @@ it.each(Object.entries(polls))("%s keeps nothing of waits that timed out", async
   await future.cancel();
 });
 
-it("gives the value to those who still wait when others have given up", async () => {
+it("delivers the value to remaining waiters after others have given up", async () => {
   const large = async () => {
     await new Promise((resolve) => setTimeout(resolve, 200));
     return new Uint8Array(1e6).fill(7);
@@ -70,6 +70,6 @@ it("gives the value to those who still wait when others have given up", async ()
   expect((await future.result()).at(-1)).toBe(7);
 });
 
-it("a connect that was given up ends at once", async () => {
+it("an abandoned connection attempt ends at once", async () => {
   await expect(Client.connect(cluster, { signal: AbortSignal.abort() })).rejects.toThrow("signal");
 });

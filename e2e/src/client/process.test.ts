@@ -1,4 +1,4 @@
-// What a user's process sees of the client: what is loaded, and that it ends.
+// The client's effect on the user's process: which modules it loads, and that the process exits.
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -10,7 +10,7 @@ import { expectFasterInSoak, itInSoak } from "../soak-mode.js";
 const fixture = (name: string): string =>
   fileURLToPath(new URL(`./fixtures/${name}`, import.meta.url));
 
-test("a program ends by itself after close()", async () => {
+test("a program exits after close()", async () => {
   const { stdout } = await execa("node", [fixture("run-and-close.mjs")], { timeout: 60_000 });
   const endedMs = Date.now();
   const [value, closedMs] = stdout.split("\n");
@@ -18,7 +18,7 @@ test("a program ends by itself after close()", async () => {
   expectFasterInSoak(endedMs - Number(closedMs), 2_000);
 });
 
-test("a program that closes nothing ends when no result is waited for any more", async () => {
+test("a program that never calls close() exits once no result is awaited", async () => {
   const { stdout } = await execa("node", [fixture("never-closes.mjs")], { timeout: 60_000 });
   const endedMs = Date.now();
   const lines = stdout.split("\n");
@@ -27,7 +27,7 @@ test("a program that closes nothing ends when no result is waited for any more",
   expectFasterInSoak(endedMs - answeredMs, 2_000);
 });
 
-itInSoak("after a program that crashed its workers end and say nothing", async () => {
+itInSoak("workers exit silently after their program crashes", async () => {
   // Its workers hold its standard error, so this waits for them too.
   const { stderr } = await execa("node", [fixture("crashes.mjs")], {
     reject: false,

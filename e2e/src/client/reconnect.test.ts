@@ -1,5 +1,5 @@
-// A client whose connection is cut while its tasks run: results come all the same, and what it
-// released meanwhile is freed.
+// A client loses its connection while tasks run. Results still arrive, and futures that it released
+// in the meantime are freed.
 import { setTimeout as delay } from "node:timers/promises";
 import { Client, LocalCluster } from "@acme/client";
 import { afterAll, beforeAll, expect, test, vi } from "vitest";
@@ -31,7 +31,7 @@ afterAll(async () => {
   await cluster?.close();
 });
 
-test("results, large values and new calls survive three cuts", async () => {
+test("results, large values and new calls survive three disconnects", async () => {
   const make = (n: number) => new Float64Array(20_000).fill(n);
   const large = client.map(make, [[1, 2, 3]]);
   const slow = client.map(slowly, [Array.from({ length: 60 }, (_, i) => i)]);
@@ -51,7 +51,7 @@ test("results, large values and new calls survive three cuts", async () => {
   expect((await client.gather(large)).map((array) => array[19_999])).toEqual([1, 2, 3]);
 });
 
-test("what was released without a connection is freed after it", async () => {
+test("futures released while disconnected are freed after reconnecting", async () => {
   const kept = client.submit(double, [10], { key: "kept" });
   const dropped = client.submit(double, [11], { key: "dropped" });
   await Promise.all([kept.wait(), dropped.wait()]);

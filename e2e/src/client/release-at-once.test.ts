@@ -33,7 +33,7 @@ const uses: Record<string, (x: Future<number>) => Future | undefined> = {
 };
 
 describe.each(Object.entries(uses))("given to %s", (_, use) => {
-  test.each(["being packed", "done", "scattered"])("while it is %s", async (when) => {
+  test.each(["being packed", "done", "scattered"])("delivers its value if %s", async (when) => {
     const x = when === "scattered" ? (await client.scatter([2]))[0]! : client.submit(inc, [1]);
     if (when === "done") await x.wait();
     using y = use(x)!;
@@ -55,7 +55,7 @@ test("a loop keeps only its latest state", async () => {
   await vi.waitFor(async () => expect(await held()).toEqual([last.key]), 10_000);
 });
 
-test("only calls from before the release get it, and one that fails does not keep it", async () => {
+test("only calls submitted before the release get the value, which is then freed", async () => {
   const x = client.submit(inc, [1]);
   await x.wait();
   const broken = client.submit((a: number, _: unknown) => a, [x, new WeakMap()]);

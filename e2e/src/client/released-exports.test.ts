@@ -10,7 +10,7 @@ import { releasedExports } from "./fixtures/released-exports.js";
 const packages = Object.entries(releasedExports);
 const wordsOf = (text: string): string[] => text.trim().split(/\s+/);
 
-it.each(packages)("%s has all its values", async (name, { values }) => {
+it.each(packages)("%s still exports all released values", async (name, { values }) => {
   const exported: Record<string, unknown> = await import(name);
   expect(wordsOf(values).filter((value) => exported[value] === undefined)).toEqual([]);
 });
@@ -32,7 +32,7 @@ it("compiles programs that import all types", async () => {
   expect([stdout, exitCode]).toEqual(["", 0]);
 }, 60_000);
 
-it("tells editors that internals are deprecated", () => {
+it("marks internal exports as deprecated", () => {
   const declarations = readFileSync(join(repositoryRoot, "packages/acme/dist/index.d.ts"), "utf8");
   for (const name of ["clientLimits", "askUser", "sparkLauncherPath", "readLauncher"]) {
     expect(declarations).toMatch(new RegExp(`@deprecated .*\\*/\\s*${name},`));

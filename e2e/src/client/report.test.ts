@@ -1,5 +1,5 @@
-// Goal: a report tells what ran while a function did, with true numbers, in one file that is there whole or
-// not at all. Method: programs as users write them, on a local cluster.
+// A performance report shows accurate figures for what ran during a function, in one file that is
+// written atomically. Runs ordinary programs on a local cluster.
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { Client, LocalCluster, ReportError } from "@acme/acme";
@@ -44,7 +44,7 @@ function countOf({ name, value, children }: ProfileNode, wanted: string): number
   return children.reduce((sum, child) => sum + countOf(child, wanted), 0);
 }
 
-it("tells which functions took the time, and what failed with what", async () => {
+it("the report shows the time per function, and each failure with its error", async () => {
   // What ran before is none of its business.
   await client.submit(roots, [1e6]).result();
   const file = folder.file("run.html");
@@ -64,7 +64,7 @@ it("tells which functions took the time, and what failed with what", async () =>
   expect(timeline.functions).toContain("analyse");
 });
 
-it("is written when the function throws, and the error goes on", async () => {
+it("writes the report when the function throws, and rethrows the error", async () => {
   const file = folder.file("thrown.html");
   const run = async () => {
     await client.submit(analyse, ["1"]).result();
@@ -80,7 +80,7 @@ it("is written when the function throws, and the error goes on", async () => {
   ]);
 });
 
-it("says before anything runs that there can be no file", async () => {
+it("fails before anything runs if the report file cannot be written", async () => {
   let ran = false;
   const run = () => {
     ran = true;

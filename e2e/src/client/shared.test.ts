@@ -31,7 +31,7 @@ afterAll(async () => {
 
 const timedOut = { code: "TIMEOUT", timeoutMs: 50 };
 
-test("a variable holds plain data of all kinds, and is waited for", async () => {
+test("a variable holds any plain data, and readers wait until it is set", async () => {
   const [mine, theirs] = [new Variable("v", one), new Variable("v", two)];
   await expect(theirs.get({ timeoutMs: 50 })).rejects.toMatchObject(timedOut);
   const waiting = theirs.get();
@@ -48,7 +48,7 @@ test("a variable holds plain data of all kinds, and is waited for", async () => 
   await expect(never).rejects.toThrow("enough");
 });
 
-test("a future in a variable lives until it is taken away, and is handed on by its key", async () => {
+test("a future in a variable is kept until it is removed, and is passed by key", async () => {
   const variable = new Variable<Future<number[]>>("future", one);
   const future = one.submit((n: number) => Array.from({ length: n }, (_, i) => i), [3]);
   await variable.set(future);
@@ -65,7 +65,7 @@ test("a future in a variable lives until it is taken away, and is handed on by i
   expect(await again.result()).toBe(3);
 });
 
-test("a queue keeps order, is full, and gives batches and futures", async () => {
+test("a queue keeps order, enforces its size, and returns batches and futures", async () => {
   const [mine, theirs] = [new Queue<number>("q", one, { maxSize: 2 }), new Queue<number>("q", two)];
   await mine.put(1);
   await mine.put(2);
@@ -89,7 +89,7 @@ test("a queue keeps order, is full, and gives batches and futures", async () => 
   for (const queue of [mine, theirs, batches, futures]) queue.close();
 });
 
-test("what is put and set without a pause is what it was at each call", async () => {
+test("put and set store the value as it was at each call, even if not awaited", async () => {
   const [queue, variable] = [new Queue("changing", one), new Variable("changing", one)];
   const value = { step: 0, bytes: new Uint8Array(1) };
   const calls: Promise<void>[] = [variable.set(value)];
@@ -105,7 +105,7 @@ test("what is put and set without a pause is what it was at each call", async ()
   queue.close();
 });
 
-test("an event wakes those who wait", async () => {
+test("setting an event wakes its waiters", async () => {
   const [mine, theirs] = [new Event("e", one), new Event("e", two)];
   expect([await theirs.isSet(), await theirs.wait({ timeoutMs: 20 })]).toEqual([false, false]);
   const waiting = theirs.wait();
@@ -115,7 +115,7 @@ test("an event wakes those who wait", async () => {
   expect(await mine.isSet()).toBe(false);
 });
 
-test("leases and locks keep others out, and those of a client that is gone come free", async () => {
+test("leases and locks exclude others, and are released when their client is gone", async () => {
   const options = { leases: 2 };
   const [mine, theirs] = [new Semaphore("s", one, options), new Semaphore("s", two, options)];
   expect([await mine.acquire(), await theirs.acquire()]).toEqual([true, true]);
@@ -152,22 +152,19 @@ const crowd = 2_000;
 const all = <T>(work: (i: number) => Promise<T>) =>
   Promise.all(Array.from({ length: crowd }, (_, i) => work(i)));
 
-itInSoak(
-  "thousands of one client use a semaphore at once, each with an object of its own",
-  async () => {
-    let [inside, most] = [0, 0];
-    await all(() =>
-      new Semaphore("crowded", one, { leases: 10 }).use(async () => {
-        most = Math.max(most, ++inside);
-        await delay(most < 10 ? 200 : 0);
-        inside -= 1;
-      }),
-    );
-    expect(most).toBe(10);
-  },
-);
+itInSoak("thousands of semaphore objects of one client work concurrently", async () => {
+  let [inside, most] = [0, 0];
+  await all(() =>
+    new Semaphore("crowded", one, { leases: 10 }).use(async () => {
+      most = Math.max(most, ++inside);
+      await delay(most < 10 ? 200 : 0);
+      inside -= 1;
+    }),
+  );
+  expect(most).toBe(10);
+});
 
-itInSoak("thousands of one client wait for what it does later", async () => {
+itInSoak("thousands of waits do not block the same client's call that ends them", async () => {
   const [flag, value] = [new Event("for many", one), new Variable("for many", one)];
   const [empty, full] = [new Queue("empty", one), new Queue("full", one, { maxSize: 1 })];
   const [flags, values] = [all(() => flag.wait()), all(() => value.get())];
@@ -183,18 +180,15 @@ itInSoak("thousands of one client wait for what it does later", async () => {
   await puts;
 });
 
-itInSoak(
-  "events are set while more of them are waited for than other calls have connections",
-  async () => {
-    const flags = Array.from({ length: 520 }, (_, i) => new Event(`one of many ${i}`, one));
-    const waiting = Promise.all(flags.map((flag) => flag.wait()));
-    await delay(100);
-    for (const flag of flags) await flag.set();
-    expect(new Set(await waiting)).toEqual(new Set([true]));
-  },
-);
+itInSoak("events can be set while there are more waits than pooled connections", async () => {
+  const flags = Array.from({ length: 520 }, (_, i) => new Event(`one of many ${i}`, one));
+  const waiting = Promise.all(flags.map((flag) => flag.wait()));
+  await delay(100);
+  for (const flag of flags) await flag.set();
+  expect(new Set(await waiting)).toEqual(new Set([true]));
+});
 
-test("behind many who wait, a time limit, a signal and closing end a wait", async () => {
+test("a timeout, a signal or closing ends a wait behind many other waiters", async () => {
   const lock = new Lock("long line", one);
   await lock.acquire();
   const waiting = Promise.allSettled(Array.from({ length: 20 }, () => lock.acquire()));
@@ -205,14 +199,14 @@ test("behind many who wait, a time limit, a signal and closing end a wait", asyn
   expect(new Set((await waiting).map(({ status }) => status))).toEqual(new Set(["rejected"]));
 });
 
-test("many who have next to no time get the leases that are free", async () => {
+test("acquires with a near-zero timeout get all free leases", async () => {
   const free = new Semaphore("free", one, { leases: 100 });
   const tries = Array.from({ length: 120 }, (_, i) => free.acquire({ timeoutMs: i % 2 }));
   expect((await Promise.all(tries)).filter(Boolean)).toHaveLength(100);
   await free.close();
 });
 
-test("a time limit that no timer holds is none", async () => {
+test("an infinite timeout never expires", async () => {
   const endless = { timeoutMs: Number.POSITIVE_INFINITY };
   const flag = new Event("endless", one);
   const waiting = Promise.all(Array.from({ length: 10 }, () => flag.wait(endless)));
@@ -224,7 +218,7 @@ test("a time limit that no timer holds is none", async () => {
   expect(new Set(await waiting)).toEqual(new Set([true]));
 });
 
-test("connecting, tasks, scatters, leases and a restart take such limits too", async () => {
+test("connecting, tasks, scatters, leases and restart accept an infinite timeout", async () => {
   const timeoutMs = Number.POSITIVE_INFINITY;
   const warnings: Error[] = [];
   const note = (warning: Error) => warnings.push(warning);
@@ -245,7 +239,7 @@ test("connecting, tasks, scatters, leases and a restart take such limits too", a
   );
 });
 
-test("signals that come just as an item or a lease does lose neither", async () => {
+test("an abort that races with an item or a lease loses neither", async () => {
   const soon = (i: number) => ({ signal: AbortSignal.timeout(1 + (i % 4)) });
   const [mine, theirs] = [new Queue<number>("hasty", one), new Queue<number>("hasty", two)];
   const [put, got]: [number[], number[]] = [[], []];
@@ -264,7 +258,7 @@ test("signals that come just as an item or a lease does lose neither", async () 
   expect(await new Lock("hasty", one).locked()).toBe(false);
 });
 
-test("a scatter ends with its signal while a worker takes nothing", async () => {
+test("a signal aborts a scatter to an unresponsive worker", async () => {
   const pid = await one.submit(() => process.pid, []).result();
   (await one.scatter(1)).release();
   process.kill(pid, "SIGSTOP");

@@ -1,5 +1,5 @@
-// Goal: time limits and signals hold when the scheduler says nothing, and when it is gone.
-// Method: a real scheduler behind a relay that stops passing bytes on, and then closes.
+// Timeouts and signals work when the scheduler is unresponsive or gone. A real scheduler runs
+// behind a relay that stops forwarding bytes, and then closes.
 import { once } from "node:events";
 import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { Client, Event, LocalCluster, Lock, Queue, Variable } from "@acme/client";
@@ -34,7 +34,7 @@ async function relayTo(address: string) {
   };
 }
 
-test("waits end in time without a word of the scheduler", async () => {
+test("waits time out when the scheduler does not respond", async () => {
   await using cluster = await LocalCluster.start({
     nWorkers: 0,
     security: false,

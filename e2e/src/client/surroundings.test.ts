@@ -27,7 +27,7 @@ itInSoak(
   },
 );
 
-it("works with a preload that patches node, and options whose values are words of their own", async () => {
+it("works with a preload that patches node, and node options with separate values", async () => {
   using folder = new TestFolder();
   const options = ["--test-name-pattern", "some", "--require", fixture("meddles.cjs")];
   const { stdout, all } = await node([...options, program], folder.path);
@@ -41,13 +41,13 @@ itInSoak("computes although its progress cannot be written", async () => {
   expect(stdout).toBe(right);
 });
 
-itInSoak("gives each process of node:cluster ports of its own", async () => {
+itInSoak("uses separate ports in each process of node:cluster", async () => {
   using folder = new TestFolder();
   const { stdout, all } = await node([fixture("node-cluster.mjs")], folder.path);
   expect(new Set(stdout.match(/tls:\S+/g)).size, all).toBe(2);
 });
 
-it("ends soon, and says why, if no worker can start", async () => {
+it("fails quickly with the reason if no worker can start", async () => {
   using folder = new TestFolder();
   writeFileSync(folder.file("bad.cjs"), 'if (process.send) throw new Error("not in a child");');
   const { exitCode, stderr } = await node(["--require", "./bad.cjs", program], folder.path);

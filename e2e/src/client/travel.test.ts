@@ -1,5 +1,5 @@
-// Objects that live in one process, on their way to tasks and back: either they travel, or the error
-// says what helps, which differs between what a function gets and what it returns.
+// Process-bound objects as arguments and results of tasks. Either they are serialized, or the error
+// suggests a fix, which differs for arguments and results.
 import { writeFileSync } from "node:fs";
 import {
   Client,
@@ -36,7 +36,7 @@ const problemOf = (future: { result(): Promise<unknown> }): Promise<string> =>
     ({ message }) => message,
   );
 
-test("instances of registered classes travel both ways, and between tasks", async () => {
+test("instances of registered classes are sent both ways, and between tasks", async () => {
   class Secret {
     #value: number;
     constructor(value: number) {
@@ -67,7 +67,7 @@ test("instances of registered classes travel both ways, and between tasks", asyn
   expect(values.map((value) => value.reveal())).toEqual([1, 2]);
 });
 
-test("what clients share is shared with tasks", async () => {
+test("objects shared between clients can be passed to tasks", async () => {
   const best = new Variable<number>("best", client);
   const jobs = new Queue<string>("jobs", { client, maxSize: 3 });
   const [done, lock] = [new Event("done", { client }), new Lock("lock", client)];
@@ -91,7 +91,7 @@ test.each([
   ["a map", () => new ParallelMap(Math.sqrt, [1]), /make the map inside/],
   ["a response", () => new Response("{}"), /read it first.*response\.json\(\)/],
   ["a socket", () => process.stdout, /open it inside the function/],
-])("says what to do instead of sending %s", async (_what, make, advice) => {
+])("suggests an alternative to sending %s", async (_what, make, advice) => {
   const given = make();
   expect(await problemOf(client.submit(() => typeof given, []))).toMatch(advice);
   expect(await problemOf(client.submit((x: unknown) => typeof x, [{ given }]))).toMatch(advice);
@@ -110,7 +110,7 @@ test.each([
     async () => (await Client.connect()).submit(() => 1, []),
     /return its value: await future\.result\(\)/,
   ],
-])("says what to do instead of returning %s", async (_what, fn, advice) => {
+])("suggests an alternative to returning %s", async (_what, fn, advice) => {
   const problem = await problemOf(client.submit(fn as () => unknown, []));
   expect(problem).toMatch(advice);
   expect(problem).not.toMatch(/inside (of )?the function|pass /);
@@ -123,7 +123,7 @@ const library = `export function create({ unit }) {
   return all;
 }`;
 
-test("an instance of a whole library is made again by workers, or refused soon", async () => {
+test("a library's instance is rebuilt on workers, or refused quickly", async () => {
   using folder = new TestFolder();
   writeFileSync(folder.file("library.mjs"), library);
   writeFileSync(

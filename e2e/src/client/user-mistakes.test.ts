@@ -1,11 +1,11 @@
-// What people run into in their first week, each once: clusters closed in the wrong order,
-// functions that end the process. Real processes throughout.
+// Common beginners' mistakes, with real processes: clusters closed in the wrong order, and
+// functions that exit the process.
 import { Client, isAcmeError, LocalCluster } from "@acme/client";
 import { expect, test } from "vitest";
 
 const twice = (x: number): number => 2 * x;
 
-test("a cluster that is closed before its client ends it at once", async () => {
+test("closing a cluster before its client closes the client at once", async () => {
   const cluster = await LocalCluster.start({ nWorkers: 1, logLevel: "error" });
   const log: string[] = [];
   const client = await Client.connect(cluster, { onLog: ({ event }) => void log.push(event) });
@@ -29,7 +29,7 @@ test("a cluster that is closed before its client ends it at once", async () => {
   }
 });
 
-test("a function that calls process.exit is told what it did", async () => {
+test("a function that calls process.exit fails with an error that names the cause", async () => {
   const cluster = await LocalCluster.start({ nWorkers: 1, logLevel: "silent" });
   const client = await Client.connect(cluster);
   try {

@@ -1,5 +1,5 @@
-// All that a client does to the user's process can be avoided in the ways that the manual names. Method: a
-// program that watches V8's flags, the inspector and forced collections while it drops large futures.
+// Each side effect of a client on the user's process can be turned off as the manual describes. A
+// program watches V8's flags, the inspector and forced collections while it drops large futures.
 import { execa } from "execa";
 import { expect, it } from "vitest";
 import { firstInCi } from "../soak-mode.js";
@@ -24,7 +24,7 @@ it.for(
       seen: ["collection", "inspector"],
     },
   ]),
-)("does $seen with $flags $options $env", async ({ flags, options, env, seen }) => {
+)("has the side effects $seen with $flags $options $env", async ({ flags, options, env, seen }) => {
   const args = [...flags, program, JSON.stringify(options)];
   const { stdout } = await execa(process.execPath, args, { env });
   expect(JSON.parse(stdout)).toEqual(seen);

@@ -1,5 +1,4 @@
-// V8's flags are the user's: what needs one for a moment leaves all of them as they were, however they were
-// given.
+// Code that needs a V8 flag temporarily restores all of the user's flags, however they were set.
 import { execa } from "execa";
 import { expect, it } from "vitest";
 
@@ -29,7 +28,7 @@ it.for([
   { flags: ["--allow-natives-syntax"], env: {}, gc: false, natives: true },
   { flags: [], env: { NODE_OPTIONS: "--expose-gc" }, gc: true, natives: false },
   { flags: [], env: { LATE_FLAGS: "--expose-gc --allow-natives-syntax" }, gc: true, natives: true },
-])("keeps $flags $env", async ({ flags, env, gc, natives }) => {
+])("preserves V8's flags with $flags $env", async ({ flags, env, gc, natives }) => {
   const options = { cwd: import.meta.dirname, env };
   const { stdout } = await execa(process.execPath, [...flags, "-e", program], options);
   expect(JSON.parse(stdout)).toEqual({ gc, natives, isSame: true });

@@ -21,7 +21,7 @@ beforeEach(needsProc);
 const small = { threadsPerWorker: 1, logLevel: "silent" } as const;
 const alive = (pid: number) => existsSync(`/proc/${pid}`);
 
-it("scales up and down, one change after the other, and refuses nonsense", async () => {
+it("scales up and down in request order, and refuses invalid sizes", async () => {
   const cluster = await LocalCluster.start({ ...small, nWorkers: 1 });
   await using client = await Client.connect(cluster);
   await Promise.all([cluster.scale(3), cluster.scale(2)]);
@@ -52,7 +52,7 @@ itInSoak("can be closed before its last worker has started", async () => {
   }
 });
 
-it("works where credentials cannot be private, and says what is lost", async () => {
+it("starts with a warning if credentials cannot be kept private", async () => {
   using folder = new TestFolder();
   mkdirSync(folder.file("clusters"));
   chmodSync(folder.file("clusters"), 0o777);
@@ -93,7 +93,7 @@ it("restarts its worker processes when a client asks for it", async () => {
   expect(await client.submit((x: number) => x + 1, [2]).result()).toBe(3);
 });
 
-it("ends as a whole when somebody ends its scheduler", async () => {
+it("shuts down completely when its scheduler is stopped externally", async () => {
   const cluster = await LocalCluster.start({ ...small, nWorkers: 2 });
   const client = await Client.connect(cluster);
   await client.waitForWorkers(2);
@@ -105,7 +105,7 @@ it("ends as a whole when somebody ends its scheduler", async () => {
   await cluster.close();
 });
 
-it("refuses what it cannot make, and leaves nothing behind", async () => {
+it("refuses invalid options, and leaves nothing behind", async () => {
   await expect(LocalCluster.start({ nWorkers: -2 })).rejects.toThrow(/^nWorkers/);
   await expect(LocalCluster.start({ memoryLimit: "lots" })).rejects.toThrow(/^memoryLimit/);
   using folder = new TestFolder();
@@ -141,7 +141,7 @@ it.each(
       loadedBy: [...executors, "program", "scheduler-thread", "worker-process"],
     },
   ]),
-)("with tsx and $options, has it loaded by $loadedBy", async ({ options, loadedBy }) => {
+)("with tsx and $options, loads tsx in $loadedBy", async ({ options, loadedBy }) => {
   using folder = new TestFolder();
   // In the place of tsx, one that tells who loads it; the tests of packages have the real one.
   mkdirSync(folder.file("node_modules/tsx"), { recursive: true });

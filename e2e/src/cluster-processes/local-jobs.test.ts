@@ -1,4 +1,4 @@
-// A cluster of jobs without a batch system: processes of this machine, with all that holds for others.
+// A job cluster without a batch system: its jobs are local processes, and behave like other jobs.
 import { execFileSync } from "node:child_process";
 import { randomUUID } from "node:crypto";
 import { rmSync } from "node:fs";
@@ -35,7 +35,7 @@ it("starts processes, replaces one that was killed, and leaves none", async () =
   expect(ids.filter(isThere)).toEqual([]);
 });
 
-it("leaves no process of a program that has asked for what its batch system does not have", async () => {
+it("leaves no process after an option that the batch system does not support", async () => {
   const program = `
     const { HTCondorCluster } = await import(${JSON.stringify(import.meta.resolve("@acme/jobqueue"))});
     await HTCondorCluster.start({ cores: 1, queue: "short" }).catch(({ code }) => console.log(code));
@@ -49,7 +49,7 @@ it("leaves no process of a program that has asked for what its batch system does
   await expect.poll(() => processes().includes(mark), { interval: 250 }).toBe(false);
 });
 
-it("what a job has started in the background ends with it, and not when it is only stopped", async () => {
+it("a job's background processes end with the job, but survive its suspension", async () => {
   await using cluster = await LocalJobCluster.start({
     ...small,
     jobScriptPrologue: ["sleep 60 &"],
@@ -66,7 +66,7 @@ it("what a job has started in the background ends with it, and not when it is on
   await expect.poll(() => isThere(jobId), { timeout: 10_000 }).toBe(false);
 });
 
-it("beside workers of others it shrinks while they idle, and does not grow for what they run", async () => {
+it("scales down beside idle external workers, and does not scale up for their tasks", async () => {
   await using others = await LocalCluster.start({
     nWorkers: 2,
     threadsPerWorker: 1,
@@ -85,7 +85,7 @@ it("beside workers of others it shrinks while they idle, and does not grow for w
   expect(phases()).toEqual(["over"]);
 });
 
-it("tells once of a line of the prologue that fails, and keeps the logs", async () => {
+it("reports a failing prologue line once, and keeps the logs", async () => {
   const jobScriptPrologue = ["grep -q none /dev/null", "source ./misspelt/bin/activate"];
   const cluster = await LocalJobCluster.start({ ...small, jobScriptPrologue });
   const warnings: string[] = [];

@@ -1,5 +1,4 @@
-// `acme-scheduler` as a user and a batch system meet it: how it starts, what it leaves in files,
-// and that it always ends.
+// The `acme-scheduler` command: how it starts, which files it writes, and that it always exits.
 import { existsSync, readFileSync } from "node:fs";
 import { createServer } from "node:net";
 import { connect } from "@acme/comm";
@@ -21,7 +20,7 @@ async function started(folder: TestFolder, ...args: string[]) {
   return { scheduler, file, address: contactIn(file)?.address as string };
 }
 
-it("writes its files, ends with 0 on SIGTERM and takes the files along", async () => {
+it("writes its files, and on SIGTERM removes them and exits with 0", async () => {
   using folder = new TestFolder();
   const pidFile = folder.file("pid");
   const { scheduler, file } = await started(folder, "--pid-file", pidFile);
@@ -35,7 +34,7 @@ it("writes its files, ends with 0 on SIGTERM and takes the files along", async (
 });
 
 // The child has one more word for the command then; whether that is dead by then is a matter of luck.
-itInSoak("throws nothing when it is killed as its file appears", async () => {
+itInSoak("prints no error when killed just as its contact file appears", async () => {
   using folder = new TestFolder();
   const env = { ACME_HOME: folder.path };
   for (let i = 0; i < 8; i++) {
@@ -49,7 +48,7 @@ itInSoak("throws nothing when it is killed as its file appears", async () => {
   }
 });
 
-it("ends on `terminate` though somebody holds a connection", async () => {
+it("exits on `terminate` although a connection is open", async () => {
   using folder = new TestFolder();
   const { scheduler, address } = await started(folder);
   const held = await connect(address, accessByAddress(address));
@@ -58,7 +57,7 @@ it("ends on `terminate` though somebody holds a connection", async () => {
   await held.closed;
 });
 
-it("ends when idle", async () => {
+it("exits when idle", async () => {
   using folder = new TestFolder();
   const { scheduler } = await started(folder, "--idle-timeout", "500ms");
   const { exitCode, stderr } = await scheduler;
@@ -66,7 +65,7 @@ it("ends when idle", async () => {
   expect(stderr).toMatch(/idle for 0\.5 s/);
 });
 
-it("says why it cannot start, and ends", async () => {
+it("exits with the reason if it cannot start", async () => {
   using folder = new TestFolder();
   const { scheduler, address } = await started(folder);
   const port = new URL(address.replace("tls:", "http:")).port;
@@ -83,7 +82,7 @@ it("says why it cannot start, and ends", async () => {
   await scheduler;
 });
 
-it("takes a free port if nobody asked for the one that is taken, and says so", async () => {
+it("falls back to a free port if the default is taken, and logs that", async () => {
   using folder = new TestFolder();
   const others = createServer();
   // Somebody on this machine may have it already.
@@ -107,7 +106,7 @@ it("takes a free port if nobody asked for the one that is taken, and says so", a
   expect(stderr).toContain(`Scheduler at: tls://127.0.0.1:${port}`);
 });
 
-itInSoak("dies loudly of a mistake of its own", async () => {
+itInSoak("exits with 1 and a message on an internal error", async () => {
   const mistake = `import { isMainThread } from "node:worker_threads";
     if (!isMainThread) setTimeout(() => { throw new TypeError("a mistake") }, 1000);`;
   const preload = `--import=data:text/javascript,${encodeURIComponent(mistake)}`;
@@ -116,7 +115,7 @@ itInSoak("dies loudly of a mistake of its own", async () => {
   expect(scheduler.stderr).toMatch(/Scheduler ended: its thread failed: a mistake/);
 });
 
-it("ends at once when it is asked twice", async () => {
+it("exits at once on a second request to stop", async () => {
   using folder = new TestFolder();
   const { scheduler } = await started(folder);
   scheduler.kill("SIGINT");
@@ -124,7 +123,7 @@ it("ends at once when it is asked twice", async () => {
   expect([0, 130]).toContain((await scheduler).exitCode);
 });
 
-it("takes Ctrl-C, which reaches all its processes, as one request", async () => {
+it("treats Ctrl-C, which reaches all its processes, as one request", async () => {
   using folder = new TestFolder();
   const { scheduler, file } = await started(folder);
   const pid = scheduler.pid as number;

@@ -1,5 +1,5 @@
-// Signals by which batch systems announce a stop (USR1) and a kill (USR2), sent to every program of
-// ours that lives long: none may open Node's debugger, which asks nobody who they are.
+// Batch systems announce a stop with USR1 and a kill with USR2. In none of our long-running
+// programs may these open Node's debugger, which has no authentication.
 import { chmodSync, copyFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
@@ -75,7 +75,7 @@ for (const endMs = Date.now() + ${openingMs}; Date.now() < endMs; );
 `;
 
 it.each(["acme/bin/acme.js", "scheduler/bin/acme-scheduler.js", "worker/bin/acme-worker.js"])(
-  "%s opens none while it loads",
+  "%s opens no debugger while loading",
   async (path) => {
     using folder = new TestFolder();
     const [name = "", ...rest] = path.split("/");

@@ -1,5 +1,5 @@
-// A scheduler that takes the place of one that runs: workers and clients go there with all their work, and
-// the first one ends by itself.
+// A new scheduler takes over from a running one. Workers and clients move to it with all their
+// work, and the old one exits.
 import { readFileSync, writeFileSync } from "node:fs";
 import { Client, Lock, secede } from "@acme/client";
 import { expect, it, onTestFinished } from "vitest";
@@ -17,7 +17,7 @@ const note = async (x: number, path: string) => {
   return x * 2;
 };
 
-it("goes on with all work, computes nothing twice, and ends the first one", async () => {
+it("a takeover keeps all work, computes nothing twice, and stops the old scheduler", async () => {
   using folder = new TestFolder();
   let scheduler = start("moves");
   const client = await Client.connect({ name: "moves" }, { timeoutMs: startMs });
@@ -58,7 +58,7 @@ const waitsAside = async (x: number, ledger: string, door: string) => {
 };
 
 itInSoak(
-  "knows which tasks have left their slot, and lets them go on",
+  "tasks that have seceded keep running after a takeover",
   async () => {
     using folder = new TestFolder();
     let scheduler = start("aside");
@@ -88,7 +88,7 @@ itInSoak(
 );
 
 itInSoak(
-  "leaves a lock with its holder when it is ended and started again by hand",
+  "a lock stays with its holder when the scheduler is restarted by hand",
   async () => {
     const connect = () =>
       Client.connect({ name: "locked" }, { timeoutMs: startMs, onLog: () => {} });

@@ -1,5 +1,5 @@
-// `acme-worker` without a scheduler, with one that refuses it, goes away or comes back, and
-// without the nanny that was to watch it.
+// `acme-worker` without a scheduler, with one that refuses it, disappears or returns, and after its
+// nanny has died.
 import { readFileSync, writeFileSync } from "node:fs";
 import { beforeEach, expect, it, onTestFinished } from "vitest";
 import { needsProc } from "../skip-with-reason.js";
@@ -27,7 +27,7 @@ function schedulerAt(port: number): { scheduler: Running; address: string } {
 const registered = (address: string, count: number) =>
   expect.poll(async () => (await workersAt(address)).length, { timeout: startMs }).toBe(count);
 
-it("waits for a scheduler that comes later, and ends with one that is closed", async () => {
+it("waits for a scheduler that starts later, and exits when that closes", async () => {
   const port = await freePort();
   const worker = command("worker", [`127.0.0.1:${port}`, "--nworkers", "2", "--nthreads", "1"]);
   await expect.poll(() => worker.pid).toBeDefined();
@@ -41,28 +41,25 @@ it("waits for a scheduler that comes later, and ends with one that is closed", a
   expect(stderr).toMatch(/waiting for a scheduler: There are no credentials/);
 });
 
-itInSoak(
-  "ends whole with its scheduler, also if one of its workers is being started again",
-  async () => {
-    const { scheduler, address } = schedulerAt(await freePort());
-    const flags = ["--nworkers", "2", "--nthreads", "1", "--death-timeout", "10m"];
-    const worker = command("worker", [address, ...flags]);
-    onTestFinished(() => void worker.kill("SIGTERM"));
-    await registered(address, 2);
-    const [absent = 0, present] = childrenOf(worker.pid as number);
-    // Stopped first, so that it never hears of the end, however fast its successor starts.
-    process.kill(absent, "SIGSTOP");
-    scheduler.kill("SIGTERM");
-    const isGone = () => !childrenOf(worker.pid as number).includes(present as number);
-    await expect.poll(isGone, { timeout: startMs }).toBe(true);
-    process.kill(absent, "SIGKILL");
-    // Or a supervisor would never start the other one again.
-    expect((await worker).exitCode).toBe(0);
-    await scheduler;
-  },
-);
+itInSoak("exits completely with its scheduler, even while a worker is restarting", async () => {
+  const { scheduler, address } = schedulerAt(await freePort());
+  const flags = ["--nworkers", "2", "--nthreads", "1", "--death-timeout", "10m"];
+  const worker = command("worker", [address, ...flags]);
+  onTestFinished(() => void worker.kill("SIGTERM"));
+  await registered(address, 2);
+  const [absent = 0, present] = childrenOf(worker.pid as number);
+  // Stopped first, so that it never hears of the end, however fast its successor starts.
+  process.kill(absent, "SIGSTOP");
+  scheduler.kill("SIGTERM");
+  const isGone = () => !childrenOf(worker.pid as number).includes(present as number);
+  await expect.poll(isGone, { timeout: startMs }).toBe(true);
+  process.kill(absent, "SIGKILL");
+  // Or a supervisor would never start the other one again.
+  expect((await worker).exitCode).toBe(0);
+  await scheduler;
+});
 
-it("goes on with its other workers when one is retired", async () => {
+it("keeps its other workers running when one is retired", async () => {
   const { scheduler, address } = schedulerAt(await freePort());
   const worker = command("worker", [address, "--nworkers", "2", "--nthreads", "1"]);
   await registered(address, 2);
@@ -101,7 +98,7 @@ itInSoak(
   },
 );
 
-it("gives up after --death-timeout with a code of its own", async () => {
+it("exits with a distinct code after --death-timeout", async () => {
   const port = await freePort();
   const args = [`127.0.0.1:${port}`, "--death-timeout", "500ms"];
   for (const more of [[], ["--no-nanny"]]) {
@@ -115,7 +112,7 @@ it("gives up after --death-timeout with a code of its own", async () => {
   expect([lost.exitCode, lost.stderr]).toEqual([75, expect.stringMatching(/No contact file at/)]);
 });
 
-itInSoak("says that its name is taken, once, and ends", async () => {
+itInSoak("reports once that its name is taken, and exits", async () => {
   const { scheduler, address } = schedulerAt(await freePort());
   const first = command("worker", [address, "--name", "same", "--nthreads", "1"]);
   await registered(address, 1);
@@ -144,7 +141,7 @@ it("leaves no worker process behind when its nanny is killed", async () => {
   await scheduler;
 });
 
-it("ends with a signal also while it waits", async () => {
+it("exits on a signal while waiting for a scheduler", async () => {
   const waiting = ["127.0.0.1:1", "--nthreads", "1"];
   for (const args of [waiting, [...waiting, "--no-nanny"], ["--scheduler-file", "/none.json"]]) {
     const worker = command("worker", args);
@@ -157,7 +154,7 @@ it("ends with a signal also while it waits", async () => {
   }
 });
 
-itInSoak("does not start twice on one fixed port, and says so", async () => {
+itInSoak("refuses to start two workers on one fixed port", async () => {
   const { scheduler, address } = schedulerAt(await freePort());
   const nannyPort = `${await freePort()}`;
   const first = command("worker", [address, "--nanny-port", nannyPort, "--nthreads", "1"]);

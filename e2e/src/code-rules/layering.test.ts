@@ -9,7 +9,7 @@ import { allowedPackages, findDirectionOffences, folderOrders } from "./directio
 import { expectNone } from "./offences.js";
 import { fromRoot, listPackages, listPaths, readSource, repositoryRoot } from "./repository.js";
 
-it("has no circle in the table of packages", () => {
+it("the table of package layers has no cycle", () => {
   const done = new Set<string>();
   let rest = Object.keys(allowedPackages);
   while (rest.length > 0) {
@@ -20,7 +20,7 @@ it("has no circle in the table of packages", () => {
   }
 });
 
-it("is kept by what packages depend on", () => {
+it("package dependencies follow the table of layers", () => {
   const [worker] = listPackages().filter(({ shortName }) => shortName === "worker");
   const manifest = { ...worker!.manifest, dependencies: { "@acme/hdf5": "*", yaml: "*" } };
   expect(findDirectionOffences([{ ...worker!, manifest }])).toEqual([
@@ -110,7 +110,7 @@ async function impureOf(entryPoints: string[]): Promise<string[]> {
   return Object.keys(metafile.inputs).filter((path) => !isPure(path));
 }
 
-it("lets cores load only what is as pure as they are", async () => {
+it("cores import only pure modules", async () => {
   expect(await impureOf(["packages/config/src/index.ts"])).toContain("packages/config/src/load.ts");
   const cores = listPaths("packages").filter(isPure);
   expect(cores).toContain("packages/scheduler/src/core/index.ts");

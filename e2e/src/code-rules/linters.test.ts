@@ -1,5 +1,5 @@
-// What Biome and knip look for in our stead: that our own rules for Biome find what they are for, and that
-// nothing in the repository is without use. `pnpm lint` runs Biome on everything.
+// Checks that our custom Biome rules detect their violations, and that knip finds nothing unused.
+// `pnpm lint` runs Biome on everything.
 import { cpSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
@@ -35,7 +35,7 @@ async function linesWithFaults(path: string, text: string): Promise<number[]> {
   }
 }
 
-it("sees what is impure in a core, and nothing else", async () => {
+it("Biome flags impure code in a core, and nothing else", async () => {
   const impure = `import type { Stats } from "node:fs";
 export async function f(stats: Stats) {}
 export const g = async () => 1;
@@ -52,7 +52,7 @@ export const sum = (process: number, o: { Date: number }) => process + o.Date;
   expect(await linesWithFaults(path, impure + pure)).toEqual([1, 2, 3, 4, 5, 6, 7, 8]);
 });
 
-it("sees tests that are left out", async () => {
+it("Biome flags disabled tests", async () => {
   const text = `it.skip("x", f);
 describe.only("x", f);
 test.skipIf(a)("x", f);
@@ -64,7 +64,7 @@ it.each([1])("x", f);
   expect(await linesWithFaults("e2e/src/not-there.test.ts", text)).toEqual([1, 2, 3, 4, 5]);
 });
 
-it("finds no file, export or dependency without use", async () => {
+it("knip finds no unused file, export or dependency", async () => {
   const { stdout, exitCode } = await run("e2e/node_modules/.bin/knip", ["--no-progress"]);
   expect(exitCode, stdout).toBe(0);
 });

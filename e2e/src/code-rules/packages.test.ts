@@ -1,5 +1,5 @@
-// What every package.json says: enough to be published, or nothing that would publish it; and
-// what its bundles are made of.
+// Checks that each package.json is either complete enough to publish or private, and what its
+// bundles contain.
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it } from "vitest";
@@ -86,7 +86,7 @@ it("the Python package has the project's licence", () => {
   expect(readSource("python/LICENSE").text).toBe(readSource("LICENSE").text);
 });
 
-it("the root is private, has no version, and floats on any pnpm of a major version", () => {
+it("the root package is private, has no version, and pins no package manager", () => {
   const root = readManifest("") as unknown as Record<string, unknown>;
   expect(root.private).toBe(true);
   expect(root.version).toBeUndefined();

@@ -1,4 +1,5 @@
-// What files are called, how they open, how wide they are, and text that belongs to one machine or one day.
+// Checks file names, header comments, line widths, and text that is specific to one machine or
+// date.
 import { expect, it } from "vitest";
 import { expectNone } from "./offences.js";
 import { listPaths, readSource } from "./repository.js";
@@ -13,7 +14,7 @@ const vagueName = /(?:^|[-./])(?:utils?|helpers?|manager|common|misc)(?:$|[-./])
 const isWellNamed = (path: string) =>
   path.split("/").every((part) => kebabCase.test(part)) && !vagueName.test(path);
 
-it("files are kebab-case and say what is inside", () => {
+it("file names are kebab-case and descriptive", () => {
   expect(isWellNamed("packages/a/src/wire-codec.test.ts")).toBe(true);
   expect(["a/wireCodec.ts", "a/string-utils.ts", "common/x.ts"].filter(isWellNamed)).toEqual([]);
   const paths = listPaths().filter(
@@ -27,7 +28,7 @@ it("files are kebab-case and say what is inside", () => {
 
 const hasHeader = (text: string) => /^(?:#!.*\n)?\/\/ ?\S/.test(text);
 
-it("files say what they are responsible for", () => {
+it("files start with a comment on their responsibility", () => {
   expect(["#!/usr/bin/env node\n// A.\n", "a();\n// B.\n"].map(hasHeader)).toEqual([true, false]);
   const offences = sources.filter(({ text }) => !hasHeader(text)).map(({ path }) => path);
   expectNone(offences, "Every file starts with a // comment that says what it is responsible for:");
@@ -50,7 +51,7 @@ const findForeignText = (text: string) =>
       .map(([what]) => `${index + 1}: ${what}`),
   );
 
-it("nothing speaks of one machine or one day", () => {
+it("no file contains text specific to one machine or date", () => {
   const examples = [
     ["/wor", "k/main/x"],
     ["../sha", "red/spec"],

@@ -1,4 +1,5 @@
-// What the dashboard is told of maps and of jobs, by those who have them: numbers as the program knows them.
+// Maps and job clusters report their state to the dashboard, with the same numbers as the program
+// has.
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Client, LocalCluster, ParallelMap, range } from "@acme/client";
@@ -24,7 +25,7 @@ const picky = (x: number) => {
   return x;
 };
 
-it("a map tells how far it is, what failed and where its results are", async () => {
+it("a map reports its progress, its failures and the location of its results", async () => {
   await using cluster = await LocalCluster.start({ nWorkers: 1 });
   await using client = await Client.connect(cluster);
   const outputDir = join(temporaryFolder(), "out");
@@ -45,7 +46,7 @@ it("a map tells how far it is, what failed and where its results are", async () 
   expect(readFileSync(failure?.log as string, "utf8")).toBe("looking at 3\n");
 });
 
-it("a map that goes on is seen while it does, and so is its end", async () => {
+it("a map is visible while it runs, and so is its end", async () => {
   await using cluster = await LocalCluster.start({ nWorkers: 1, threadsPerWorker: 1 });
   await using client = await Client.connect(cluster);
   const door = join(temporaryFolder(), "open");
@@ -93,7 +94,7 @@ itInSoak(
   },
 );
 
-it("names the call that blocks its thread among many quick ones, and promises no time", async () => {
+it("names the one blocking call among many quick ones, and shows no time estimate", async () => {
   await using cluster = await LocalCluster.start({ nWorkers: 1, threadsPerWorker: 1 });
   await using client = await Client.connect(cluster);
   const door = join(temporaryFolder(), "open");
@@ -114,7 +115,7 @@ it("names the call that blocks its thread among many quick ones, and promises no
   await expect.poll(() => statusOf(client), { timeout: 10_000 }).toMatchObject({ longest: [] });
 });
 
-it("a cluster of jobs tells of each of them, and of those that are over", async () => {
+it("a job cluster reports each of its jobs, including ended ones", async () => {
   const options = { cores: 1, memory: "400 MB", logLevel: "silent", jobName: "crunch" } as const;
   const cluster = await LocalJobCluster.start(options);
   const client = await Client.connect(cluster);

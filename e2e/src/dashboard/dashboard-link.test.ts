@@ -1,5 +1,5 @@
-// The dashboard of clusters that nobody started by hand: its link, where programs have it from, what a
-// map prints in a terminal, and that the token is needed.
+// The dashboard of automatically started clusters: how programs get its link, what a map prints in
+// a terminal, and that the token is required.
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Client, LocalCluster } from "@acme/client";
@@ -11,7 +11,7 @@ import { inTerminal, needTerminal } from "../terminal.js";
 
 const html = { accept: "text/html" };
 
-itInSoak("a local cluster has one, and whoever connects knows the link", async () => {
+itInSoak("a local cluster has a dashboard, and every client gets its link", async () => {
   await using cluster = await LocalCluster.start({ nWorkers: 1 });
   await using client = await Client.connect(cluster);
   const link = client.dashboardLink!;

@@ -6,7 +6,7 @@ import { Client, LocalCluster } from "@acme/client";
 import { expect, it } from "vitest";
 import { TestBrowser } from "./browser.js";
 
-it("shows one view, with numbers that are true", async (context) => {
+it("an embedded frame shows one view with correct numbers", async (context) => {
   await using browser = await TestBrowser.start(context);
   await using cluster = await LocalCluster.start({ nWorkers: 1 });
   await using client = await Client.connect(cluster);

@@ -1,5 +1,5 @@
-// The HTTP server of a real `acme-scheduler`, as others on the machine meet it: without the token
-// nobody sees more than that it lives, and the token is nowhere but in its file.
+// The HTTP server of a real `acme-scheduler`. Without the token only the health check is available,
+// and the token appears only in its file.
 import { execa } from "execa";
 import { beforeEach, expect, it } from "vitest";
 import { processesWith } from "../cluster-processes/processes.js";
@@ -8,7 +8,7 @@ import { needsProc } from "../skip-with-reason.js";
 
 beforeEach(needsProc);
 
-it("refuses without a token, and tells the token to nobody", async () => {
+it("refuses requests without a token, and never reveals the token", async () => {
   await using cluster = await new NamedCluster("guarded").started();
   const { pageUrl, token, httpPort } = cluster;
   const ask = async (path: string, headers: Record<string, string> = {}) =>
@@ -30,7 +30,7 @@ it("refuses without a token, and tells the token to nobody", async () => {
   expect(all).not.toContain(token);
 });
 
-it("is not loaded before somebody connects", async () => {
+it("the dashboard is not loaded before the first connection", async () => {
   const program = `
     import { startScheduler } from "@acme/scheduler";
     const isLoaded = () => process.moduleLoadList.includes("NativeModule _http_server");

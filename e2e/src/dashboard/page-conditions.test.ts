@@ -13,7 +13,7 @@ import { largeRecording } from "./large-recording.js";
 const markup = "<img src=x onerror=alert(1)>";
 const noNumber = /NaN|undefined|null|Infinity|\[object/;
 
-it("tells the same of failures everywhere, and nothing that is no number", async (context) => {
+it("shows failures consistently in all views, and no invalid number", async (context) => {
   await using browser = await TestBrowser.start(context);
   await using cluster = await new NamedCluster("numbers").started();
   const { stdout: link } = await cluster.acme("status", cluster.name);
@@ -45,7 +45,7 @@ it("tells the same of failures everywhere, and nothing that is no number", async
   expect(browser.complaints).toEqual([]);
 });
 
-it("says when the scheduler does not answer, and goes on by itself", async (context) => {
+it("shows when the scheduler does not respond, and recovers automatically", async (context) => {
   await using browser = await TestBrowser.start(context);
   await using cluster = await new NamedCluster("silent").started();
   const { stdout: link } = await cluster.acme("status", cluster.name);
@@ -60,7 +60,7 @@ it("says when the scheduler does not answer, and goes on by itself", async (cont
   await expect.poll(() => contact.innerText()).toMatch(/^up /);
 });
 
-it("stays smooth with a thousand workers", async (context) => {
+it("stays responsive with a thousand workers", async (context) => {
   await using browser = await TestBrowser.start(context);
   using folder = new TestFolder();
   const recording = await largeRecording({ workers: 1000, tasks: 100_000 });
@@ -101,7 +101,7 @@ it("stays smooth with a thousand workers", async (context) => {
   expect(frameMs).toBeLessThan(Math.max(16, 5 * loopMs));
 });
 
-it("can be used by keyboard alone, and is a report without a scheduler", async (context) => {
+it("works as a report without a scheduler, and by keyboard alone", async (context) => {
   await using browser = await TestBrowser.start(context);
   using folder = new TestFolder();
   const made = await largeRecording({ workers: 100, tasks: 20_000 });

@@ -1,5 +1,5 @@
-// The dashboard's views of failures, tasks, workers, the graph, the profile and events, in a real browser with
-// real work: what they say is what the program knows, and what people write stays text.
+// The dashboard's views of failures, tasks, workers, the graph, the profile and events, in a real
+// browser. They match the program's state, and escape user-supplied text.
 import { Client, type Future, ParallelMap } from "@acme/acme";
 import type { Page } from "playwright-core";
 import { expect, it } from "vitest";
@@ -62,7 +62,7 @@ it("finds the third failure, its task and its worker", async (context) => {
   expect(browser.complaints).toEqual([]);
 });
 
-it("counts failed calls of a map as the program does, with what they got and printed", async (context) => {
+it("counts a map's failed calls correctly, and shows their inputs and output", async (context) => {
   await using browser = await TestBrowser.start(context);
   await using cluster = await new NamedCluster("map-failures").started();
   cluster.startWorkers(2);
@@ -100,7 +100,7 @@ it("counts failed calls of a map as the program does, with what they got and pri
   expect(browser.complaints).toEqual([]);
 });
 
-it("draws tasks, then functions, and says why a task waits", async (context) => {
+it("draws tasks, then functions, and shows why a task waits", async (context) => {
   await using browser = await TestBrowser.start(context);
   await using cluster = await new NamedCluster("graph").started();
   await using client = await Client.connect({ schedulerFile: cluster.contactFile });
@@ -147,7 +147,7 @@ it("draws tasks, then functions, and says why a task waits", async (context) => 
   expect(browser.complaints).toEqual([]);
 });
 
-it("shows where functions spend their time as long as one looks", async (context) => {
+it("profiles functions while the profile view is open", async (context) => {
   await using browser = await TestBrowser.start(context);
   await using cluster = await new NamedCluster("profile").started();
   cluster.startWorkers(1);
@@ -191,7 +191,7 @@ it("shows where functions spend their time as long as one looks", async (context
   await client.cancel(futures);
 });
 
-it("tells the same in a report, without a scheduler", async (context) => {
+it("shows the same details in a report, without a scheduler", async (context) => {
   await using browser = await TestBrowser.start(context);
   using folder = new TestFolder();
   const file = folder.file("report.html");

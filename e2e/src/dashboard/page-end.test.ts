@@ -7,7 +7,7 @@ import { WatchedMap } from "./watched-map.js";
 
 const here = ["--local", "--workers", "1"];
 
-it("tells more tabs than a browser has connections, and keeps the failures", async (context) => {
+it("updates more tabs than a browser has connections, and keeps the failures", async (context) => {
   await using browser = await TestBrowser.start(context);
   await using map = new WatchedMap(...here);
   const link = await map.link();
@@ -64,7 +64,7 @@ it.for(["ends", "is cancelled"])(
   },
 );
 
-it("stays live on a cluster that outlasts the map, and is red when that dies", async (context) => {
+it("stays live on a cluster that outlasts the map, and turns red when that dies", async (context) => {
   await using browser = await TestBrowser.start(context);
   await using cluster = await new NamedCluster("lasting").started();
   cluster.startWorkers(1);

@@ -1,5 +1,5 @@
-// The dashboard's shell and overview in a real browser: its numbers are those of the program that does the
-// work, and whatever people write stays text.
+// The dashboard's shell and overview in a real browser. Its numbers match the program's, and
+// user-supplied text is escaped.
 
 import { Client } from "@acme/acme";
 import { expect, it } from "vitest";
@@ -13,7 +13,7 @@ const count = (text = "") => Number(text.replaceAll(",", ""));
 const markup = "<img src=x onerror=alert(1)>";
 const noNumber = /NaN|undefined|null|Infinity|\[object/;
 
-it("shows a map at work", async (context) => {
+it("shows the progress of a running map", async (context) => {
   await using browser = await TestBrowser.start(context);
   await using cluster = await new NamedCluster("page").started();
   cluster.startWorkers(2);
@@ -45,7 +45,7 @@ it("shows a map at work", async (context) => {
   expect(futures).toHaveLength(tasks);
 });
 
-it("shows what people write as text", async (context) => {
+it("escapes markup in user-supplied text", async (context) => {
   await using browser = await TestBrowser.start(context);
   await using cluster = await new NamedCluster("names").started();
   cluster.startWorkers(1);

@@ -1,5 +1,5 @@
-// Where the pages of the project point to is there: files, headings, and the functions on the way that
-// docs/internals/journey.md follows.
+// Every link target in the docs exists: files, headings, and the functions that
+// docs/internals/journey.md names.
 import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect, it } from "vitest";
@@ -35,16 +35,16 @@ function deadLinks(path: string): string[] {
   });
 }
 
-it("finds headings, and links to nowhere", () => {
+it("the link checker finds headings and broken links", () => {
   expect(anchorsOf("# A `b`: c\n```sh\n# no\n```\n## d\n## D")).toEqual(["a-b-c", "d", "d-1"]);
   expect(pages.length).toBeGreaterThan(10);
 });
 
-it("links lead somewhere", () => {
+it("every link in the docs has a target", () => {
   expect(pages.flatMap(deadLinks)).toEqual([]);
 });
 
-it("the journey finds each function in the file that it names", () => {
+it("each function in journey.md exists in the file that it names", () => {
   const { text } = readSource("docs/internals/journey.md");
   const steps = Array.from(text.matchAll(/^\| \[.+?\]\(\.\.\/\.\.\/(\S+)\) +\| `([#\w]+)`/gm));
   const lost = steps.filter(

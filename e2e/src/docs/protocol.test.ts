@@ -19,7 +19,7 @@ function opsBelow(heading: string): string[] {
   return [...section.matchAll(/^\| `([^`]+)`\s*\|/gm)].map(([, op]) => op as string);
 }
 
-describe("the page about the wire", () => {
+describe("docs/internals/protocol.md", () => {
   it.each(directions)("explains every op of: %s", (heading, { ops }) => {
     expect(opsBelow(heading).sort()).toEqual([...ops].sort());
   });

@@ -1,4 +1,4 @@
-// The README's examples run as shown, character for character, and print what it says.
+// The README's examples run exactly as shown, and print the documented output.
 import { afterAll, describe, it } from "vitest";
 import { ExampleFolder, pagesWithExamples } from "./examples.js";
 
@@ -7,7 +7,7 @@ afterAll(() => folder[Symbol.dispose]());
 
 describe("README.md", () => {
   it.for(pagesWithExamples().get("README.md") ?? [])(
-    "line $line",
+    "the example at line $line runs as shown",
     { timeout: 300_000 },
     (example, context) => folder.run(context, example),
   );

@@ -6,7 +6,7 @@ import { expect, test } from "vitest";
 import { TestFolder } from "../cluster-processes/processes.js";
 import { needNode } from "./other-node.js";
 
-test("large values in a cluster of node 26", { timeout: 240_000 }, async (context) => {
+test("transfers large values in a cluster on Node 26", { timeout: 240_000 }, async (context) => {
   using folder = new TestFolder();
   const node = await needNode(context, folder.file("26"), 26);
   const program = fileURLToPath(new URL("fixtures/large-values.mjs", import.meta.url));

@@ -54,7 +54,7 @@ async function countPassing(node: string, paths: readonly string[], otherNode?: 
 }
 
 test.for([24, "latest"] as const)(
-  "the table of functions with Node %s",
+  "all sample functions serialize and run with Node %s",
   { timeout },
   async (major, context) => {
     const node = await (major === 24
@@ -65,7 +65,7 @@ test.for([24, "latest"] as const)(
   },
 );
 
-test("the tests of values pass on the newest Node", { timeout }, async (context) => {
+test("the value serialization tests pass on the newest Node", { timeout }, async (context) => {
   const paths = ["values/", "calls/", "library-advice"].map(
     (one) => `packages/serialize/src/${one}`,
   );

@@ -1,5 +1,5 @@
-// Some spoilt input for every commit, with the same seeds each time. New ones are for the long run,
-// `node e2e/dist/soak/main.js fuzz`.
+// A short fuzzing run for every commit, with fixed seeds. The long run, `node e2e/dist/soak/main.js
+// fuzz`, tries new seeds.
 import { expect, it } from "vitest";
 import { firstInCi } from "../soak-mode.js";
 import { fuzzPacked } from "./packed.js";
@@ -11,7 +11,7 @@ const seeds = [1, 2, 3, 4, 5, 6];
 /** Ops that a run has not sent; none may be in all of them. */
 const missed: (readonly string[])[] = [];
 
-it.each(seeds)("the scheduler's core keeps in order, seed %i", (seed) => {
+it.each(seeds)("the scheduler's core keeps its invariants, seed %i", (seed) => {
   const { accepted, refused, counts } = fuzzSchedulerCore(seed, 1_500);
   expect(accepted).toBeGreaterThan(500);
   expect(refused).toBeGreaterThan(100);
@@ -23,7 +23,7 @@ it("sends every op to the scheduler's core", () => {
   expect(inAll(missed.splice(0))).toEqual([]);
 });
 
-it.each(seeds)("the worker's core keeps in order, seed %i", (seed) => {
+it.each(seeds)("the worker's core keeps its invariants, seed %i", (seed) => {
   const { accepted, refused, counts } = fuzzWorkerCore(seed, 600);
   expect(accepted).toBeGreaterThan(200);
   expect(refused).toBeGreaterThan(50);
@@ -37,7 +37,7 @@ it("sends every op to the worker's core", () => {
 const inAll = (lists: readonly (readonly string[])[]): string[] =>
   (lists[0] ?? []).filter((one) => lists.every((list) => list.includes(one)));
 
-it.each(firstInCi(1, [103_521_789, 1]))("decoders refuse what is spoilt, seed %i", async (seed) => {
+it.each(firstInCi(1, [103_521_789, 1]))("decoders reject corrupt input, seed %i", async (seed) => {
   const report = await fuzzPacked({ seed, inputs: 5_000 });
   expect(report.alarms).toEqual([]);
   expect(report.unclear).toEqual({});
@@ -53,7 +53,7 @@ const modes = [
 ] as const;
 
 it.each(firstInCi(1, modes))(
-  "real processes hold against $inputs inputs, $mode, seed $seed",
+  "real processes survive $inputs inputs, $mode, seed $seed",
   async (options) => {
     const report = await fuzzProcesses(options);
     expect(report.alarms).toEqual([]);

@@ -1,4 +1,4 @@
-// A benchmark that is interrupted takes its processes along, whichever command has started them.
+// An interrupted benchmark stops its processes, whichever command started them.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { type AddressInfo, createServer } from "node:net";
@@ -10,7 +10,7 @@ it.each([
   ["SIGINT", 130],
   ["SIGTERM", 143],
   ["SIGHUP", 129],
-] as const)("ends its processes at %s", async (signal, exitCode) => {
+] as const)("stops its child processes on %s", async (signal, exitCode) => {
   // The process lives as long as its connection, and the other way round.
   const server = createServer();
   onTestFinished(() => void server.close());
@@ -27,7 +27,7 @@ it.each([
   expect(await Promise.all(ends)).toEqual([[exitCode, null], [false]]);
 });
 
-it("tells what a failed process said without its colours, since that goes into records", async () => {
+it("reports a failed process's output without colour codes", async () => {
   const { ManagedProcess } = await import(compiled);
   const script = String.raw`console.error("\x1b[38;5;196mit fell\x1b[0m")`;
   const failing = new ManagedProcess({ file: process.execPath, args: ["-e", script] });

@@ -9,7 +9,7 @@ it("finds the median and its spread, in any order", () => {
   expect(() => spreadOf([])).toThrow(/no median/);
 });
 
-it("leaves its input alone", () => {
+it("does not modify its input", () => {
   const values = [3, 1, 2];
   spreadOf(values);
   expect(values).toEqual([3, 1, 2]);

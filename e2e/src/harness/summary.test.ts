@@ -4,7 +4,7 @@ import { expect, it } from "vitest";
 import { TestFolder } from "../cluster-processes/processes.js";
 import { alignedTable, renewSection } from "./summary.js";
 
-it("renews one section in its place, adds new ones, and keeps the others", () => {
+it("replaces one section in place, adds new ones, and keeps the others", () => {
   using folder = new TestFolder();
   const page = folder.file("page.md");
   writeFileSync(page, "# Title\n\n## a\n\nold\n\n## b\n\nkept\n");

@@ -1,4 +1,4 @@
-// What users of ACME stumble over, each by what they see, and what they see here instead.
+// Problems that users of ACME run into, one test each, and acme's behaviour in the same situation.
 import { mkdirSync, readdirSync, readFileSync, renameSync, utimesSync } from "node:fs";
 import { join } from "node:path";
 import { cleanup, isAcmeError, type MapError, ParallelMap, range } from "@acme/client";
@@ -24,7 +24,7 @@ function read(path: string, name: string) {
   }
 }
 
-test("1: debug runs in this very process, and throws what the function throws", async () => {
+test("1: debug runs in the calling process, and rethrows the function's error", async () => {
   const pids = await new ParallelMap((_x: number) => process.pid, [1, 2]).compute({
     ...quiet(),
     output: "memory",
@@ -43,12 +43,12 @@ test("1: debug runs in this very process, and throws what the function throws", 
   await expect(broken.compute({ ...quiet(), outputDir, debug: true })).rejects.toBe(mine);
 });
 
-test("2: a random function with equal arguments runs as often as was asked for", async () => {
+test("2: a random function with equal arguments runs once per call", async () => {
   const random = ParallelMap.times(5, () => Math.random());
   expect(new Set(await random.compute({ ...quiet(), output: "memory" })).size).toBe(5);
 });
 
-test("3: sixty results that HDF5 cannot hold are sixty files", async () => {
+test("3: sixty results that HDF5 cannot hold are stored as sixty files", async () => {
   const record = (x: number) => ({ b: x });
   const outputDir = outputDirOf("sixty");
   const paths = await new ParallelMap(record, range(60)).compute({ ...quiet(), outputDir });
@@ -72,7 +72,7 @@ test("4: results can be moved, and read as before", async () => {
   expect(moved).toEqual({ value: [1, 2, 3, 2, 4, 6], shape: [2, 3] });
 });
 
-test("5: a result of the wrong shape is an error that says so, not an unreadable file", async () => {
+test("5: a result of the wrong shape gives a clear error, not an unreadable file", async () => {
   const five = (x: number) => new Float64Array(x);
   const outputDir = outputDirOf("wrong-shape");
   const options = { ...quiet(), outputDir, resultShape: [null, 7] };
@@ -83,7 +83,7 @@ test("5: a result of the wrong shape is an error that says so, not an unreadable
 });
 
 test.for(["files", "single"] as const)(
-  "6: results of different lengths are padded with NaN, and their lengths are there (%s)",
+  "6: results of different lengths are padded with NaN, and their lengths are stored (%s)",
   async (output) => {
     const growing = (x: number) => new Float64Array(x).fill(x);
     const outputDir = outputDirOf(`ragged-${output}`);
@@ -99,7 +99,7 @@ test.for(["files", "single"] as const)(
   },
 );
 
-test("7: the error in the end tells the function's own error, with its stack", async () => {
+test("7: the final error includes the function's own error and stack", async () => {
   const picky = (x: number) => {
     if (x === 3) throw new TypeError("three is not allowed");
     return x;
@@ -112,7 +112,7 @@ test("7: the error in the end tells the function's own error, with its stack", a
   expect(cause).toBeInstanceOf(TypeError);
 });
 
-test("8: one failed call costs no other, and the rest is made when it is asked for again", async () => {
+test("8: one failed call does not affect the others, and a rerun computes only the rest", async () => {
   const flag = join(temporaryFolder(), "mended");
   const fragile = async (x: number, path: string) => {
     const { existsSync } = await import("node:fs");
@@ -137,7 +137,7 @@ test("12: maps with equal values for all calls can follow each other at once", a
   }
 });
 
-test("13: compute() gives the results, on the map itself, as often as it is called", async () => {
+test("13: compute() returns the results, and can be called repeatedly", async () => {
   const pmap = new ParallelMap((x: number) => x, [1]);
   expect(pmap.resultsContainer).toBeUndefined();
   expect(await pmap.compute({ ...quiet(), output: "memory" })).toEqual([1]);
@@ -146,7 +146,7 @@ test("13: compute() gives the results, on the map itself, as often as it is call
   expect(pmap.resultsContainer).toBe(join(outputDir, "anonymous.h5"));
 });
 
-test("14: what one file for all cannot hold is beside it, and no lock is spoken of", async () => {
+test("14: a result that the single file cannot hold is stored next to it", async () => {
   const odd = (x: number) => (x === 2 ? new Map([["x", x]]) : x);
   const outputDir = outputDirOf("single-odd");
   const options = { ...quiet(), output: "single", outputDir } as const;
@@ -155,7 +155,7 @@ test("14: what one file for all cannot hold is beside it, and no lock is spoken 
   expect(read(join(outputDir, "odd.h5"), "comp_0/result_0").value).toEqual([1]);
 });
 
-test("15: the log says where results are, whatever they are", async () => {
+test("15: the log names the location of results of any kind", async () => {
   const logfile = join(temporaryFolder(), "serialized.log");
   const outputDir = outputDirOf("logged");
   const options = { ...quiet(), logfile, outputDir, output: "serialized" } as const;
@@ -166,7 +166,7 @@ test("15: the log says where results are, whatever they are", async () => {
   expect(log).toMatch(new RegExp(`results are in ${outputDir}\n.*to see the results: .*\n$`));
 });
 
-test("16: the last that is told of a fast map is that all of it is done", async () => {
+test("16: the last progress report of a fast map shows all calls done", async () => {
   const reported: string[] = [];
   const onProgress = ({ done, total }: { done: number; total: number }) => {
     reported.push(`${done}/${total}`);
@@ -176,7 +176,7 @@ test("16: the last that is told of a fast map is that all of it is done", async 
   expect(reported.at(-1)).toBe("50/50");
 });
 
-test("17: an option or an argument that is not there is named", async () => {
+test("17: the error names an unknown option or argument", async () => {
   const options = { ouput: "memory" } as Record<string, unknown>;
   const pmap = new ParallelMap((x: number) => x, [1]);
   await expect(pmap.compute(options)).rejects.toThrow(
@@ -186,7 +186,7 @@ test("17: an option or an argument that is not there is named", async () => {
   expect(() => new ParallelMap(one, [1], 2)).toThrow("takes 1 argument (x), but 2 were given");
 });
 
-test("18: bound functions have names, no calls are no error, and that is said", async () => {
+test("18: bound functions have names, and an empty map is not an error", async () => {
   const scale = (factor: number, x: number) => factor * x;
   const outputDir = outputDirOf("bound");
   const [path] = await new ParallelMap(scale.bind(null, 3) as (x: number) => number, [2]).compute({
@@ -198,14 +198,14 @@ test("18: bound functions have names, no calls are no error, and that is said", 
   expect(await none.compute({ ...quiet(), output: "memory" })).toEqual([]);
 });
 
-test("19: a dry run spoils nothing of a single file", async () => {
+test("19: a dry run does not corrupt single-file output", async () => {
   const outputDir = outputDirOf("dry");
   const options = { ...quiet(), output: "single", outputDir, dryRun: true } as const;
   await new ParallelMap((x: number) => x, [5, 6]).compute(options);
   expect(read(join(outputDir, "anonymous.h5"), "comp_1/result_0").value).toEqual([6]);
 });
 
-test("20: a folder that somebody else called ACME_ is never removed", async () => {
+test("20: never removes an ACME_ folder that acme did not create", async () => {
   const folder = outputDirOf("cleaned");
   for (const name of ["ACME_mythesis", "ACME_20200101-000000-000000"]) {
     mkdirSync(join(folder, name), { recursive: true });

@@ -1,4 +1,4 @@
-// The rules of ACME for what a map does, one test each, on a real cluster; those that are pure are
+// ACME's rules for maps, one test each, on a real cluster. Rules that need no cluster are unit
 // tests of the package.
 import { existsSync, mkdirSync, readdirSync, readFileSync } from "node:fs";
 import { homedir } from "node:os";
@@ -74,7 +74,7 @@ async function printed(run: () => Promise<unknown>): Promise<string> {
 
 const double = (x: number) => 2 * x;
 
-test("a map that is only made leaves no folder, and starts no cluster", () => {
+test("constructing a map creates no folder and starts no cluster", () => {
   const folder = inNewFolder();
   const pmap = new ParallelMap(double, [1, 2]);
   expect([pmap.nInputs, pmap.resultsContainer]).toEqual([2, undefined]);
@@ -94,7 +94,7 @@ test.for([
   ["memory", {}],
   ["memory", { resultShape: [null, 2] }],
   ["none", {}],
-] as const)("debug gives what a cluster gives: %s %j", async ([output, rules]) => {
+] as const)("debug returns the same results as a cluster: %s %j", async ([output, rules]) => {
   const folder = temporaryFolder();
   const isShaped = "resultShape" in rules;
   const f = isShaped ? rows : several;
@@ -117,7 +117,7 @@ test.for([
   });
 });
 
-test("several results in memory are lists, or beside the array of the first", async () => {
+test("multiple return values are tuples, or accompany the stacked first value", async () => {
   const pmap = new ParallelMap(several, [1, 2]);
   const plain = await pmap.compute({ ...here(), output: "memory" });
   expect(plain).toEqual([tuple(1, Float64Array.of(1, 1)), tuple(2, Float64Array.of(2, 2))]);
@@ -136,13 +136,13 @@ test("an output folder may begin with ~, and is made absolute", async () => {
   expect(path).toBe(join(folder, "below", "double_payload", "double_0.h5"));
 });
 
-test("a function that is an argument goes to every call as a function", async () => {
+test("a function argument is passed to every call as a function", async () => {
   const apply = (x: number, f: (x: number) => number) => f(x);
   const pmap = new ParallelMap(apply as (x: number, f: unknown) => number, [1, 2], double);
   expect(await pmap.compute({ ...here(), output: "memory" })).toEqual([2, 4]);
 });
 
-test("what is started for a map is as it was asked for, and what was found stays", async () => {
+test("a map starts its cluster as requested, and leaves an existing one unchanged", async () => {
   const options = {
     output: "memory",
     progress: false,
@@ -165,7 +165,7 @@ test("what is started for a map is as it was asked for, and what was found stays
   }
 });
 
-test("a cluster whose workers do not come in time is given up, and nothing stays", async () => {
+test("gives up and cleans up if workers do not start in time", async () => {
   const folder = inNewFolder();
   const clusters: LocalCluster[] = [];
   registerClusterProvider({
@@ -185,33 +185,30 @@ test("a cluster whose workers do not come in time is given up, and nothing stays
   expect(readdirSync(folder)).toEqual([]);
 });
 
-itInSoak(
-  "calls wait for the first worker of a client that has none, and that is said",
-  async () => {
-    await using none = await LocalCluster.start({ nWorkers: 0, logLevel: "silent" });
-    await using client = await Client.connect(none);
-    let values: number[] = [];
-    const stop = new AbortController();
-    const options = { client, output: "memory" } as const;
-    const text = await printed(async () => {
-      const computing = new ParallelMap(double, [1, 2]).compute(options);
-      const roots = new ParallelMap(python("math:sqrt"), [1, 4]);
-      const stopped = roots.compute({ ...options, signal: stop.signal }).catch(() => {});
-      const output = () => vi.mocked(process.stderr.write).mock.calls.join("");
-      await expect.poll(output, { timeout: 10_000 }).toMatch("no worker");
-      await expect.poll(output, { timeout: 10_000 }).toMatch("no Python worker");
-      await none.scale(1);
-      values = await computing;
-      stop.abort();
-      await stopped;
-    });
-    expect(values).toEqual([2, 4]);
-    expect(text).toContain("there is no worker yet: the calls wait for the first one");
-    expect(text).toContain("there is no Python worker yet: the calls wait for the first one");
-  },
-);
+itInSoak("calls wait, with a message, for the first worker of an empty cluster", async () => {
+  await using none = await LocalCluster.start({ nWorkers: 0, logLevel: "silent" });
+  await using client = await Client.connect(none);
+  let values: number[] = [];
+  const stop = new AbortController();
+  const options = { client, output: "memory" } as const;
+  const text = await printed(async () => {
+    const computing = new ParallelMap(double, [1, 2]).compute(options);
+    const roots = new ParallelMap(python("math:sqrt"), [1, 4]);
+    const stopped = roots.compute({ ...options, signal: stop.signal }).catch(() => {});
+    const output = () => vi.mocked(process.stderr.write).mock.calls.join("");
+    await expect.poll(output, { timeout: 10_000 }).toMatch("no worker");
+    await expect.poll(output, { timeout: 10_000 }).toMatch("no Python worker");
+    await none.scale(1);
+    values = await computing;
+    stop.abort();
+    await stopped;
+  });
+  expect(values).toEqual([2, 4]);
+  expect(text).toContain("there is no worker yet: the calls wait for the first one");
+  expect(text).toContain("there is no Python worker yet: the calls wait for the first one");
+});
 
-test("old run folders are removed when that is asked for, where no folder is given", async () => {
+test("removes old run folders on request if no output folder is given", async () => {
   const folder = inNewFolder();
   const old = ["ACME_20200101-000000-000000", "ACME_20200102-000000-000000", "ACME_thesis"];
   for (const name of old) mkdirSync(join(folder, name));
@@ -226,7 +223,7 @@ test("old run folders are removed when that is asked for, where no folder is giv
   expect(names).toHaveLength(1);
 });
 
-test("many run folders in one place are worth a word", async () => {
+test("warns when a directory has many run folders", async () => {
   const folder = inNewFolder();
   for (const i of range(10, 31)) mkdirSync(join(folder, `ACME_202001${i}-000000-000000`));
   const reported = await printed(() => {
@@ -235,7 +232,7 @@ test("many run folders in one place are worth a word", async () => {
   expect(reported).toContain("21 run folders ACME_… are here: cleanupThresholdDays, or cleanup()");
 });
 
-test("what all calls share is sent once for a whole run", async () => {
+test("sends shared arguments once per run", async () => {
   const proxy = await CuttableProxy.start(site.cluster.schedulerAddress);
   onTestFinished(() => proxy.close());
   const { security } = site.cluster;
@@ -255,7 +252,7 @@ test("what all calls share is sent once for a whole run", async () => {
   expect(proxy.sentBytes).toBeLessThan(1.5 * 2 ** 20);
 });
 
-itInSoak("arguments of all calls that are very large are worth a word", async () => {
+itInSoak("warns when shared arguments are very large", async () => {
   const reported: string[] = [];
   const { security, schedulerAddress } = site.cluster;
   const onLog = ({ event, message }: { event: string; message: string }) =>
@@ -277,7 +274,7 @@ test.each([
   [undefined, { names: false, bar: true, calls: false }],
   [true, { names: true, bar: true, calls: true }],
   [false, { names: false, bar: false, calls: false }],
-])("verbose %j prints what it should", async (verbose, shown) => {
+])("verbose %j selects the summary, the progress bar and call output", async (verbose, shown) => {
   const options = { client: site.client, output: "memory", verbose } as const;
   const text = await printed(() => new ParallelMap(chatty, [7]).compute(options));
   expect({
@@ -287,7 +284,7 @@ test.each([
   }).toEqual(shown);
 });
 
-test("a function is told its number without an argument for it, and saves by itself", async () => {
+test("a function gets its call number from the context, and can save its own results", async () => {
   const folder = temporaryFolder();
   const saves = async (x: number, to: string) => {
     const { writeFile } = await import("node:fs/promises");

@@ -1,4 +1,4 @@
-// `acme map` on this machine with calls that say what they need.
+// `acme map` on this machine, with calls that declare their resource requirements.
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { availableParallelism, tmpdir } from "node:os";
 import { join } from "node:path";
@@ -44,7 +44,7 @@ it("runs one call at a time if each needs all CPUs, with all its GPUs, also when
   expect(linesOf("seen")).toEqual(new Array(3).fill(`${cpus} 3,5`));
 });
 
-itInSoak("goes on without GPUs if told so", async () => {
+itInSoak("runs without GPUs if configured to", async () => {
   writeFileSync(join(cwd, "fails.1"), "");
   await acme([...map, "--gpus-per-call", "1"], "3");
   rmSync(join(cwd, "fails.1"));
@@ -52,7 +52,7 @@ itInSoak("goes on without GPUs if told so", async () => {
   expect(linesOf("seen")).toEqual(["1 3", "1 3", "1"]);
 });
 
-it("says how many calls share --mem", async () => {
+it("reports how many calls share --mem", async () => {
   const { stderr } = await acme([...map, "-w", "1", "--mem", "1GB"]);
   const [, sharing = 1] = /(\d+) calls .*share its --mem 1GB; --mem-per-call/.exec(stderr) ?? [];
   expect(Number(sharing)).toBe(cpus);

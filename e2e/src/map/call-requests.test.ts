@@ -78,7 +78,7 @@ def fit(id, cpus, **others):
   },
 );
 
-it("keeps two large calls apart on a cluster that it is given", async () => {
+it("does not run two large calls at once on a given cluster", async () => {
   await using cluster = await LocalCluster.start({
     nWorkers: 1,
     threadsPerWorker: 2,
@@ -110,13 +110,13 @@ it.each([
   [{ timeLimitMs: () => JSON.parse("") }, /timeLimitMs threw for call 0/],
   [{ memPerCall: () => "1GB", memPerWorker: "2GB" }, /contradict/],
   [{ memPerCall: (x: number) => `${x ** 20}GB` }, /this machine has .*too little for call 1 /],
-])("refuses a function without a usable value: %#", async (options, message) => {
+])("refuses a resource function that returns an invalid value: %#", async (options, message) => {
   const map = new ParallelMap(double, [1, 2]);
   const quiet = { output: "memory", local: true, progress: false } as const;
   await expect(map.compute({ ...quiet, ...options })).rejects.toThrow(message);
 });
 
-it("refuses a function of inputs that are not known in advance", async () => {
+it("refuses a resource function if the inputs are not known in advance", async () => {
   const map = new ParallelMap(
     double,
     each(() => [1].values()),

@@ -1,5 +1,5 @@
-// Programs change their objects, arrays and variables while calls wait: each call gets what was there when
-// it was asked for.
+// A program changes its objects, arrays and variables while calls are queued. Each call gets the
+// values from the time of its submission.
 import { join } from "node:path";
 import { delayed, each, getTaskContext, ParallelMap, ref, shared } from "@acme/client";
 import { expect, test } from "vitest";
@@ -37,7 +37,7 @@ test("a map computes with its arguments as they were at compute()", async () => 
   ]);
 });
 
-test("also where most calls wait, are made again, or are made here", async () => {
+test("arguments keep their submitted values in queued, retried and debug calls", async () => {
   const settings = { band: 0 };
   const items = Array.from({ length: 30 }, () => settings);
   const flaky = ({ band }: typeof settings) => {
@@ -61,7 +61,7 @@ test("also where most calls wait, are made again, or are made here", async () =>
   expect(await debugging).toEqual([[1], [2], [3]]);
 });
 
-test("what is read while the map runs has the value of that moment", async () => {
+test("an input that is read during the map has its value at the time of reading", async () => {
   const reused = function* () {
     const item = { i: 0 };
     for (item.i = 1; item.i <= 3; item.i++) yield item;
@@ -70,7 +70,7 @@ test("what is read while the map runs has the value of that moment", async () =>
   expect(await map.compute({ ...quiet(), output: "memory" })).toEqual([1, 2, 3]);
 });
 
-test("records of a run hold what was computed, and a failure tells it", async () => {
+test("run records and failure reports show the arguments as submitted", async () => {
   const settings = { band: 1 };
   let offset = 10;
   const outputDir = join(temporaryFolder(), "records");
@@ -93,7 +93,7 @@ test("records of a run hold what was computed, and a failure tells it", async ()
   await expect(failing).rejects.toMatchObject({ failures: [{ args: [1, { band: 5 }] }] });
 });
 
-test("single calls and graphs too, where a future among the arguments has no key yet", async () => {
+test("single calls and graphs keep their submitted arguments, also beside a pending future", async () => {
   const { client } = quiet();
   const settings = { band: 0 };
   const f = (x: unknown, { band }: typeof settings) => `${x}${band}`;

@@ -19,7 +19,7 @@ async function runAll(runs: readonly [turn: number, chaos: Chaos][]): Promise<nu
   return struck;
 }
 
-test("interrupted maps are gone on with, and nothing is lost, wrong or left over", async () => {
+test("interrupted maps resume with no lost, wrong or leftover results", async () => {
   const some = namedPoints().filter((_, at) => at % 48 === 3);
   const runs = [...[...killsOf(3), ...some].entries()];
   const lanes = [0, 1].map((lane) => runAll(runs.filter(([turn]) => turn % 2 === lane)));

@@ -49,7 +49,7 @@ function groupOf(pid: number): number[] {
 const goneSoon = (pids: readonly number[]) =>
   expect.poll(() => pids.filter(isAlive), { timeout: 20_000 }).toEqual([]);
 
-test("a map of a program: numbers from each call, one array of all", async () => {
+test("a map of a program stacks each call's numbers into one array", async () => {
   const outputDir = temporaryFolder();
   const powers = command("awk", ["BEGIN {{ print {x}, {x}^2, {x}^{0.by} }}"], {
     output: "numbers",
@@ -65,7 +65,7 @@ test("a map of a program: numbers from each call, one array of all", async () =>
   ]);
 });
 
-test("submit and map of a client take a program as they take a function", async () => {
+test("client.submit and client.map accept a program in place of a function", async () => {
   const greet = command("printf", ["%s %s", "{0}", "{1}"]);
   expect(await site.client.submit(greet, ["hello", "$USER"]).result()).toBe("hello $USER");
   const futures = site.client.map(greet, [
@@ -75,7 +75,7 @@ test("submit and map of a client take a program as they take a function", async 
   expect(await site.client.gather(futures)).toEqual(["a c", "b d"]);
 });
 
-test("a program that fails: its exit code and its last words in the report", async () => {
+test("the report of a failed program has its exit code and its last output", async () => {
   const picky = command("sh", [
     "-c",
     'if [ "$1" = 2 ]; then echo no twos >&2; exit 7; fi',
@@ -106,7 +106,7 @@ test("a run of a program is resumed from its folder", async () => {
   expect(paths).toEqual([0, 1].map((i) => join(outputDir, "my_tool_payload", `my_tool_${i}.h5`)));
 });
 
-test("a call that is cancelled ends its program, with all that it started", async () => {
+test("cancelling a call stops its program and all child processes", async () => {
   const folder = temporaryFolder();
   const stop = new AbortController();
   const computing = new ParallelMap(lasting(folder), [folder]).compute({
@@ -120,7 +120,7 @@ test("a call that is cancelled ends its program, with all that it started", asyn
   await goneSoon(pids);
 });
 
-test("a program does not outlive a call whose time is over", async () => {
+test("a program does not outlive a call that has timed out", async () => {
   const folder = temporaryFolder();
   const computing = new ParallelMap(lasting(folder), [folder]).compute({
     ...here(),
@@ -147,7 +147,7 @@ test("a program does not outlive its worker", async () => {
   await ended;
 });
 
-test("a program that is missing on a worker is told with its host and PATH", async () => {
+test("the error for a missing program names the worker's host and PATH", async () => {
   const missing = command("recon-all-of-tomorrow", ["-s", "{0}"]);
   const error = await site.client
     .submit(missing, ["sub-01"])
@@ -158,7 +158,7 @@ test("a program that is missing on a worker is told with its host and PATH", asy
   expect(error).toMatchObject({ code: "COMMAND_NOT_STARTED", host: hostname(), path });
 });
 
-test("a program is told the number of its call", async () => {
+test("a program receives its call number", async () => {
   const echo = command("echo", ["{0}", "is call {taskId}, try {attempt}"], { output: "text" });
   const pmap = new ParallelMap(echo, ["a", "b"]);
   expect(await pmap.compute({ ...here(), output: "memory" })).toEqual([

@@ -1,4 +1,5 @@
-// Detached maps without a batch system: a background process makes the calls, and starts again if it crashes.
+// Detached maps without a batch system: a background process runs the calls, and restarts if it
+// crashes.
 import { chownSync, mkdtempSync, readdirSync, rmSync, utimesSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -38,7 +39,7 @@ async function detachAndHold(): Promise<void> {
   await expect.poll(() => acme.lines("began"), soon).toHaveLength(4);
 }
 
-it("goes on after a logout and a crash, and refuses a second run meanwhile", async () => {
+it("continues after a logout and a crash, and refuses a concurrent run", async () => {
   await detachAndHold();
   // The coordinator writes its progress in batches, so the pace may follow the first results.
   const status = async () => (await acme.describe("out")).detached;
@@ -101,7 +102,7 @@ it("names the owner of another user's run, and asks before it loads their code",
   expect(acme.lines("loaded")).toEqual([""]);
 });
 
-itInSoak("ends after three crashes without a finished call, and says why", async () => {
+itInSoak("stops with the reason after three crashes without a finished call", async () => {
   const crash = 'if (process.argv.includes("process")) process.abort(); export default (x) => x;';
   put("crash.mjs", crash.replace("process.abort()", '{ console.error("boom"); process.exit(7); }'));
   await acme.run("map", "crash.mjs", ...detach.slice(5));
@@ -110,7 +111,7 @@ itInSoak("ends after three crashes without a finished call, and says why", async
   expect(acme.lines("then")).toEqual(["died 0"]);
 });
 
-itInSoak("goes on if its script is only touched", async () => {
+itInSoak("continues if only its script's modification time changes", async () => {
   await detachAndHold();
   utimesSync(join(acme.cwd, "call.sh"), 1, 1);
   release();
@@ -118,7 +119,7 @@ itInSoak("goes on if its script is only touched", async () => {
   expect(await values()).toEqual([0, 1, 4, 9]);
 });
 
-it("detaches a function of a program, with what it captures", async () => {
+it("detaches a closure with its captured variables", async () => {
   const from = JSON.stringify(import.meta.resolve("@acme/acme"));
   put(
     "main.mjs",

@@ -1,4 +1,4 @@
-// Calls that fail: what becomes of the others, what is told, and what another attempt changes.
+// Failed calls: their effect on other calls, how they are reported, and retries.
 import { EventEmitter } from "node:events";
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { hostname } from "node:os";
@@ -17,7 +17,7 @@ const inverse = (x: number, name: string): number => {
   return 1 / x;
 };
 
-test("one of 10,000 calls fails: 9,999 are delivered, and the report names the one", async () => {
+test("if one of 10,000 calls fails, 9,999 are delivered and the report names the failure", async () => {
   const run = new ParallelMap(inverse, range(10_000), "the input").run({
     ...inMemory(),
     onError: "continue",
@@ -37,7 +37,7 @@ test("one of 10,000 calls fails: 9,999 are delivered, and the report names the o
   expect(failures[0]?.worker).toMatch(/^tls:/);
 });
 
-test("with files: the others' files, null in its place, failures.json beside them", async () => {
+test("with file output, a failed call gives null and an entry in failures.json", async () => {
   const outputDir = temporaryFolder();
   const picky = (x: number): number => {
     if (x === 3) throw Object.assign(new Error("no threes"), { code: "NO_THREES" });
@@ -70,7 +70,7 @@ test("with files: the others' files, null in its place, failures.json beside the
   expect(reported.failures[0].error.stack).toMatch(/no threes\n\s+at picky/);
 });
 
-test("MapError has the results that there are", async () => {
+test("MapError carries the successful results", async () => {
   const picky = (x: number): number[] => {
     if (x === 1) throw new Error("one");
     return [x];
@@ -85,7 +85,7 @@ test("MapError has the results that there are", async () => {
   });
 });
 
-test("fail-fast ends the others with the first failure", async () => {
+test("fail-fast cancels the other calls at the first failure", async () => {
   const slow = async (ms: number): Promise<number> => {
     if (ms === 0) throw new Error("at once");
     await new Promise((resolve) => setTimeout(resolve, ms));
@@ -111,7 +111,7 @@ const flaky = async (file: string, failures: number): Promise<number> => {
 const timesIn = (file: string): number[] =>
   readFileSync(file, "utf8").trim().split("\n").map(Number);
 
-test("a call that fails is tried again, after a while that grows", async () => {
+test("retries a failed call with increasing backoff", async () => {
   const folder = temporaryFolder();
   const files = ["a", "b"].map((name) => join(folder, name));
   const run = new ParallelMap(flaky, files, 2).run({
@@ -129,7 +129,7 @@ test("a call that fails is tried again, after a while that grows", async () => {
   }
 });
 
-test("when all attempts fail, the last one is told", async () => {
+test("reports the last attempt when all attempts fail", async () => {
   const file = join(temporaryFolder(), "c");
   const run = new ParallelMap(flaky, [file], 99).compute({
     ...inMemory(),
@@ -140,7 +140,7 @@ test("when all attempts fail, the last one is told", async () => {
   expect(error.message).toContain(" 2 attempts, on ");
 });
 
-test("a call beyond its time limit fails, one that never waits too", async () => {
+test("a call that exceeds its time limit fails, even if it never yields", async () => {
   const stuck = (how: string): unknown => {
     if (how === "loop") for (;;);
     return how === "promise" ? new Promise(() => {}) : how;
@@ -176,7 +176,7 @@ test("of many small calls in one task only the one that kills its process fails"
   expect(run.report.failures[0]?.host).not.toBe("");
 });
 
-test("a failed call with arguments that JSON cannot say harms no other", async () => {
+test("a failed call whose arguments have no JSON form does not affect others", async () => {
   const outputDir = temporaryFolder();
   const fit = (i: bigint, data: Float64Array): bigint => {
     if (i === 2n) throw new Error(`no fit of ${data.length}`);
@@ -191,7 +191,7 @@ test("a failed call with arguments that JSON cannot say harms no other", async (
   expect(JSON.parse(reported)).toMatchObject({ index: 1, message: "no fit of 1000000", args });
 });
 
-test("a result that the next run has makes the old failures.json go", async () => {
+test("a successful rerun removes the old failures.json", async () => {
   const outputDir = temporaryFolder();
   writeFileSync(join(outputDir, "failures.json"), "{}");
   const fine = (x: number): number => x;
@@ -199,7 +199,7 @@ test("a result that the next run has makes the old failures.json go", async () =
   expect(existsSync(join(outputDir, "failures.json"))).toBe(false);
 });
 
-test("what cannot be sent is found by the names that the user gave", async () => {
+test("a serialization error locates the value by the user's own names", async () => {
   const live = new EventEmitter();
   const f = (subject: unknown, options: { deep: unknown }) => [subject, options, live];
   const g = (subject: unknown, options: unknown) => [subject, options];

@@ -1,4 +1,4 @@
-// What is wrong with folders and results, for real: each gives a clear error, and harms nothing else.
+// Real faults of folders and results. Each gives a clear error, and affects nothing else.
 import { existsSync, mkdirSync, readdirSync, rmSync } from "node:fs";
 import { hostname } from "node:os";
 import { join } from "node:path";
@@ -21,7 +21,7 @@ const site = mapSite();
 
 const { here } = site;
 
-test("a full disk stops the run, which goes on when there is room", async (context) => {
+test("a full disk stops the run, which resumes once there is space", async (context) => {
   await using disk = await SmallDisk.make(context, "2m");
   const outputDir = join(disk.path, "out");
   const large = (i: number) => new Float64Array(12_500).fill(i);
@@ -39,7 +39,7 @@ test("a full disk stops the run, which goes on when there is room", async (conte
   expect((await verify(outputDir)).problems).toEqual([]);
 });
 
-test("a log file that is refused leaves nothing, and the next try begins", async () => {
+test("a refused log file leaves nothing behind, and the next attempt starts", async () => {
   const folder = temporaryFolder();
   const options = { ...here(), outputDir: join(folder, "out") };
   const pmap = new ParallelMap((x: number) => x, [1, 2]);
@@ -70,7 +70,7 @@ test("a container that cannot be finished fails the run, but hides no earlier er
   expect((await verify(outputDir)).problems).toEqual([]);
 });
 
-test("a run is let go when onProgress throws at results that were there already", async () => {
+test("unlocks the run when onProgress throws for already stored results", async () => {
   const options = { ...here(), outputDir: join(temporaryFolder(), "out") };
   const pmap = new ParallelMap((x: number) => x, [1, 2]);
   await pmap.compute(options);
@@ -81,7 +81,7 @@ test("a run is let go when onProgress throws at results that were there already"
   expect(await pmap.compute(options)).toHaveLength(2);
 });
 
-test("a folder that is deleted ends the run soon", async () => {
+test("deleting the run folder stops the run quickly", async () => {
   const outputDir = join(temporaryFolder(), "out");
   const slow = async (i: number) => {
     await new Promise((resolve) => setTimeout(resolve, 50));
@@ -112,7 +112,7 @@ test("a moved folder does not reappear when a call prints", async () => {
   expect(readdirSync(parent)).toEqual(["out-moved"]);
 });
 
-test("a folder that may not be written to is refused before anything is started", async (context) => {
+test("refuses a read-only folder before anything starts", async (context) => {
   if (process.getuid?.() !== 0) skipWithReason(context, "becoming another user needs root", "");
   const folder = temporaryFolder();
   const code = `
@@ -131,7 +131,7 @@ test("a folder that may not be written to is refused before anything is started"
   expect(stdout).toContain(folder);
 });
 
-test("a folder that a worker does not see is found before the first call", async (context) => {
+test("detects a folder that a worker cannot access before the first call", async (context) => {
   const outputDir = join(temporaryFolder(), "out");
   mkdirSync(outputDir);
   using site = new TestFolder();
@@ -178,7 +178,7 @@ test("a folder that a worker does not see is found before the first call", async
   }
 });
 
-test("a result that cannot be stored fails its call alone", async () => {
+test("a result that cannot be stored fails only its own call", async () => {
   const outputDir = join(temporaryFolder(), "out");
   const odd = (i: number) => (i === 3 ? { map: new WeakMap() } : i);
   const failure = await new ParallelMap(odd, range(6))
@@ -189,7 +189,7 @@ test("a result that cannot be stored fails its call alone", async () => {
   expect(readdirSync(join(outputDir, "odd_payload"))).toHaveLength(5);
 });
 
-itInSoak("a worker out of memory costs the call that ate it, and no other", async () => {
+itInSoak("a worker that runs out of memory fails only the responsible call", async () => {
   const outputDir = join(temporaryFolder(), "out");
   const limited = { memoryLimit: "300MB", logLevel: "silent" } as const;
   await using small = await LocalCluster.start({ nWorkers: 2, threadsPerWorker: 1, ...limited });

@@ -1,5 +1,5 @@
-// The same maps by ACME and by us leave files of the same names, structure, types and values. What
-// differs on purpose is named here, and is nothing else.
+// The same maps in ACME and acme write files with the same names, structure, types and values. All
+// intended differences are listed here.
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -59,12 +59,15 @@ const theSame = ["scaled", "pair", "triple", "named", "labels", "arrays", "numer
 const alsoTheSame = ["many", "matrix", "stacked", "points", "even"];
 const inOneFile = ["single", "single scalars", "single stacked"];
 
-test.for([...theSame, ...alsoTheSame, ...inOneFile])("%s: nothing differs", (name, context) => {
-  const { ours, theirs } = sides(context, name);
-  expect(ours).toEqual(theirs);
-});
+test.for([...theSame, ...alsoTheSame, ...inOneFile])(
+  "%s: the output matches ACME's",
+  (name, context) => {
+    const { ours, theirs } = sides(context, name);
+    expect(ours).toEqual(theirs);
+  },
+);
 
-test("a dtype that was asked for is that of the files too, and not only of the container", (context) => {
+test("a requested dtype applies to the payload files as well as the container", (context) => {
   const { ours, theirs } = sides(context, "matrix first");
   expect(ours.outcome).toEqual(theirs.outcome);
   const container = "matrix.h5";
@@ -77,7 +80,7 @@ test("a dtype that was asked for is that of the files too, and not only of the c
   }
 });
 
-test("where results differ in length, the rest is NaN instead of a believable 0", (context) => {
+test("pads results of different lengths with NaN instead of 0", (context) => {
   const { ours, theirs } = sides(context, "growing");
   expect(ours.outcome).toEqual(theirs.outcome);
   const { values = [], ...rest } = ours.files["growing.h5"]?.["/result_0"] ?? {};
@@ -87,7 +90,7 @@ test("where results differ in length, the rest is NaN instead of a believable 0"
   expect(values.map((value) => (value === "NaN" ? 0 : value))).toEqual(theirValues);
 });
 
-test("one file of results of any length can be written, where ACME gives up", (context) => {
+test("writes results of any length to a single file, where ACME fails", (context) => {
   const { ours, theirs } = sides(context, "single even");
   expect(theirs.outcome).toEqual({ error: "RuntimeError" });
   expect(ours.outcome).toEqual({ paths: ["even.h5"], container: "even.h5" });
@@ -97,7 +100,7 @@ test("one file of results of any length can be written, where ACME gives up", (c
   expect(values).toEqual([2, 4, 6, 8].flatMap((x) => new Array(12).fill(x)));
 });
 
-test("serialized: msgpack instead of pickle, in the same place", (context) => {
+test("stores serialized results as msgpack where ACME stores a pickle", (context) => {
   const { ours, theirs } = sides(context, "serialized");
   const names = (extension: string) => [0, 1, 2, 3].map((i) => `scaled_${i}.${extension}`);
   expect(theirs.outcome).toEqual({ paths: names("pickle"), container: null });

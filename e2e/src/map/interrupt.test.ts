@@ -1,5 +1,5 @@
-// Ctrl-C and SIGTERM as a person or a batch system sends them to a program with a map: what is done
-// stays, the exit code tells, nothing is left behind.
+// Ctrl-C and SIGTERM sent to a program with a map. Finished results are kept, the exit code shows
+// the signal, and nothing is left behind.
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -58,7 +58,7 @@ test.each(
     ["SIGTERM", 143, "SIGTERM"],
     ["SIGHUP", 129, "SIGHUP"],
   ] as const),
-)("%s cancels, keeps what is done, and exits with %i", async (signal, code, name) => {
+)("%s cancels, keeps finished results, and exits with %i", async (signal, code, name) => {
   const { running, outputDir, mark } = await begun();
   expect(processesWith(mark).length).toBeGreaterThan(1);
   running.kill(signal);
@@ -77,7 +77,7 @@ test.each([
   ["nohup", '["1","2"]'],
   // The same streams without it, which only there can be told apart.
   ["", process.arch === "x64" ? "SIGHUP: cancelling" : '["1","2"]'],
-])("SIGHUP to the process group of `%s node map.mjs >out`", async (nohup, output) => {
+])("respects nohup on SIGHUP to `%s node map.mjs >out`", async (nohup, output) => {
   const folder = mkdtempSync(join(tmpdir(), "nohup-"));
   onTestFinished(() => rmSync(folder, { recursive: true, force: true }));
   const text = `const { command, ParallelMap } = await import(${JSON.stringify(import.meta.resolve("@acme/client"))});
@@ -94,7 +94,7 @@ test.each([
 });
 
 itInSoak(
-  "calls that end while they are cancelled are counted, and the container has them",
+  "calls that finish during cancellation are counted and stored in the container",
   async () => {
     const { running, outputDir } = await begun("short");
     running.kill("SIGINT");
@@ -114,7 +114,7 @@ function completedIn(container: string): boolean[] {
   return Array.from(value as ArrayLike<number>, Boolean);
 }
 
-itInSoak("before the first call there is no run to go on with", async () => {
+itInSoak("an interrupt before the first call leaves no run to resume", async () => {
   const { running, outputDir } = await begun("", (folder) => {
     return existsSync(join(folder, ".acme", "run.json"));
   });
@@ -125,7 +125,7 @@ itInSoak("before the first call there is no run to go on with", async () => {
   expect(existsSync(join(outputDir, ".acme", "run.json"))).toBe(false);
 });
 
-test("a second Ctrl-C leaves at once, even from calls that never wait", async () => {
+test("a second Ctrl-C exits at once, even if calls never yield", async () => {
   const { running, outputDir, mark } = await begun("stuck");
   running.kill("SIGINT");
   await delay(50);
@@ -136,7 +136,7 @@ test("a second Ctrl-C leaves at once, even from calls that never wait", async ()
   await expect.poll(() => processesWith(mark), { timeout: 20_000 }).toEqual([]);
 });
 
-itInSoak("a program that listens for Ctrl-C itself is left alone", async () => {
+itInSoak("does not interfere with a program's own Ctrl-C handler", async () => {
   const { running, mark } = await begun("own-handler");
   const heard = new Promise<void>((resolve) => {
     running.stdout.on("data", (text) => String(text).includes("mine") && resolve());

@@ -4,7 +4,7 @@ import { mapNoOps } from "./no-ops.js";
 
 const growthMbMax = 50;
 
-test("several times the calls take no more memory, in the client or the scheduler", async () => {
+test("client and scheduler memory does not grow with the number of calls", async () => {
   const few = await mapNoOps(30_000);
   const many = await mapNoOps(100_000);
   console.info(few, many);

@@ -1,5 +1,5 @@
-// Calls that die for want of memory: a nanny ends them for real, the map hears why, and the next
-// attempt goes to a worker that has more.
+// Calls that run out of memory: a real nanny kills them, the map learns the cause, and the next
+// attempt goes to a worker with more memory.
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Client, type KilledWorker, ParallelMap } from "@acme/client";
@@ -52,7 +52,7 @@ async function clusterOf(limits: Readonly<Record<string, string>>) {
   };
 }
 
-test("after it died for want of memory a call is tried where there is more, and comes right", async () => {
+test("a call that ran out of memory succeeds on a worker with more memory", async () => {
   await using site = await clusterOf({ small: "300MB", large: "900MB" });
   const { client } = site;
   const gate = join(temporaryFolder(), "gate");
@@ -89,7 +89,7 @@ test("after it died for want of memory a call is tried where there is more, and 
   await busy.result();
 });
 
-itInSoak("why a call died is a field of its error", async () => {
+itInSoak("the error of a killed call has the cause as a field", async () => {
   await using site = await clusterOf({ small: "300MB" });
   const run = new ParallelMap(hungry, [400], [join(temporaryFolder(), "never")]).run({
     client: site.client,

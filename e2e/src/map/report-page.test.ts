@@ -1,4 +1,5 @@
-// The report of a run in a real browser: what a reader does with it, and that whatever people wrote stays text.
+// The report of a run in a real browser: its interactive features, and the escaping of
+// user-supplied text.
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

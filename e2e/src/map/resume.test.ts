@@ -1,4 +1,4 @@
-// Going on with runs on a real cluster, as a user does: the same map again, or only the folder.
+// Resuming runs on a real cluster, by repeating the map or from the folder alone.
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { each, ParallelMap, range } from "@acme/client";
@@ -60,7 +60,7 @@ test("inputs from a generator are compared as they are read", async () => {
   ).toHaveLength(1);
 });
 
-test("of two programs with one folder the second is refused", async () => {
+test("refuses a second program that uses the same run folder", async () => {
   const outputDir = join(temporaryFolder(), "out");
   const slow = async (i: number) => {
     await new Promise((resolve) => setTimeout(resolve, 30));

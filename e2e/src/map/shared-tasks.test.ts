@@ -1,4 +1,4 @@
-// Quick calls share a task, which nobody is to notice: each has the result, the failure and the log
+// Quick calls are batched into one task, invisibly: each has the result, the failure and the log
 // that it would have alone.
 import {
   appendFileSync,
@@ -27,7 +27,7 @@ const length = 5_000;
 const scratches = [new Float64Array(length), Buffer.alloc(length)];
 const fill = (x: number, { scratch }: { scratch: Float64Array | Buffer }) => scratch.fill(x % 256);
 
-it.for(scratches)("keeps a result whose memory the next call fills again (%#)", async (scratch) => {
+it.for(scratches)("keeps a result whose buffer the next call overwrites (%#)", async (scratch) => {
   const map = new ParallelMap(fill, range(calls), { scratch });
   const expected = all.map((x) => x % 256);
   const values = await map.compute(inMemory());
@@ -46,12 +46,12 @@ function usingModule(text: string) {
 
 const point = "export class Point { constructor(x) { this.x = x } twice() { return 2 * this.x } }";
 
-it("gives an instance whose class has to be loaded first", async () => {
+it("returns an instance whose class has to be loaded first", async () => {
   const values = await new ParallelMap(usingModule(point), range(calls)).compute(inMemory());
   expect(values[150].twice()).toBe(300);
 });
 
-it("fails that call alone whose result cannot be opened here", async () => {
+it("fails only the call whose result the client cannot deserialize", async () => {
   const fn = usingModule(`if (process.pid === ${process.pid}) throw new Error("no"); ${point}`);
   const run = new ParallelMap(fn, range(calls)).run({ ...inMemory(), onError: "continue" });
   const failed = [];
@@ -60,7 +60,7 @@ it("fails that call alone whose result cannot be opened here", async () => {
   expect(run.report.done).toBe(calls - 1);
 });
 
-it("logs what calls print after their end, and keeps no file open for it", async () => {
+it("logs output that calls print after they finish, and keeps no file open", async () => {
   const outputDir = temporaryFolder();
   function late(x: number) {
     if (x % 2 === 0) process.stdout.write("early\n");
@@ -81,7 +81,7 @@ it("logs what calls print after their end, and keeps no file open for it", async
 });
 
 it.for(["memory", "files"] as const)(
-  "tells of a slow call among quick ones before the next slow one ends (%s)",
+  "reports a slow call among quick ones before the next slow one ends (%s)",
   async (output) => {
     const folder = temporaryFolder();
     const [made, reported] = [join(folder, "made"), join(folder, "told")];

@@ -1,4 +1,5 @@
-// Calls that are stopped from outside: none counts as done, and programs get their time to clean up.
+// Calls that are stopped from outside: none counts as done, and programs get a grace period to
+// clean up.
 import { execFileSync } from "node:child_process";
 import { appendFileSync, existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
@@ -54,7 +55,7 @@ test.each([
 });
 
 itInSoak(
-  "so does a task outside of a map, also if its program gets the signal before the worker",
+  "a task outside a map reruns too, even if its program is signalled before the worker",
   async () => {
     const folder = temporaryFolder();
     const future = site.client.submit(script(simulation), [folder]);
@@ -99,7 +100,7 @@ echo $PPID > begun; sleep 60 & wait`);
 
 const isClean = (folder: string) => existsSync(join(folder, "clean"));
 
-test("a program has cleaned up when its call fails of the map's time limit", async () => {
+test("a program has cleaned up by the time its call fails with a timeout", async () => {
   const folder = temporaryFolder();
   const options = { ...here(), output: "memory", timeLimitMs: 1_500 } as const;
   await expect(new ParallelMap(tidy, [folder]).compute(options)).rejects.toThrow("time limit");
@@ -135,7 +136,7 @@ echo $PPID > begun; sleep 60 & wait`);
   await future.result();
 });
 
-test("a program that ends while its worker leaves in good order is done", async () => {
+test("a program that finishes during a graceful worker shutdown counts as done", async () => {
   const folder = temporaryFolder();
   await using cluster = await LocalCluster.start({ nWorkers: 1, logLevel: "silent" });
   await using client = await Client.connect(cluster);

@@ -1,5 +1,5 @@
-// Outcomes as they come: loops that are left, inputs that are read as they are needed, ends by
-// signal, and what the report says meanwhile.
+// Streamed outcomes: leaving the loop early, lazily read inputs, abort signals, and the report
+// during the run.
 import { each, MapError, ParallelMap, range } from "@acme/client";
 import { expect, test } from "vitest";
 import { mapSite } from "./fixtures/map-site.js";
@@ -19,7 +19,7 @@ async function tasksLeft(): Promise<number> {
   return [...processing.values()].reduce((sum, keys) => sum + keys.length, 0);
 }
 
-test("outcomes come as calls end, not in input order", async () => {
+test("yields outcomes in completion order", async () => {
   const run = new ParallelMap(wait, [800, 1, 2]).run(inMemory());
   expect(run.report).toMatchObject({ status: "waiting", done: 0, total: 3 });
   const indexes: number[] = [];
@@ -33,7 +33,7 @@ test("outcomes come as calls end, not in input order", async () => {
   expect(await run.next()).toEqual({ done: true, value: undefined });
 });
 
-test("a loop that is left cancels the rest", async () => {
+test("leaving the loop cancels the remaining calls", async () => {
   const run = new ParallelMap(wait, [1, 60_000, 60_000, 60_000]).run(inMemory());
   for await (const call of run) {
     expect(call.index).toBe(0);
@@ -74,7 +74,7 @@ test("inputs are read no further ahead than maxInFlight, and closed at the end",
   expect(isClosed).toBe(true);
 });
 
-test("an error of the inputs ends the map with it", async () => {
+test("an error thrown by the inputs fails the map", async () => {
   async function* inputs() {
     yield 1;
     throw new Error("the list broke off");
@@ -83,7 +83,7 @@ test("an error of the inputs ends the map with it", async () => {
   await expect(run).rejects.toThrow("the list broke off");
 });
 
-test("failures come as outcomes, and MapError after the last", async () => {
+test("yields failures as outcomes, and throws MapError at the end", async () => {
   const picky = (x: number): number => {
     if (x === 2) throw new TypeError("not two");
     return x;
@@ -100,7 +100,7 @@ test("failures come as outcomes, and MapError after the last", async () => {
   expect(run.report).toMatchObject({ done: 3, failed: 1, failedIndexes: [2], status: "complete" });
 });
 
-test("a signal ends it at once, with its reason", async () => {
+test("a signal stops the stream at once, with its reason", async () => {
   const stop = new AbortController();
   const run = new ParallelMap(wait, [1, 60_000]).run({ ...inMemory(), signal: stop.signal });
   const loop = async () => {
@@ -133,7 +133,7 @@ async function finishedTasks(): Promise<number> {
   return metrics.reduce((sum, one) => sum + Number(one?.get("executed") ?? 0), 0);
 }
 
-test("options that mean nothing are refused at once", () => {
+test("refuses invalid options at once", () => {
   const pmap = new ParallelMap(wait, [1]);
   expect(() => pmap.run({ maxInFlight: 0 })).toThrow("maxInFlight is 0");
   expect(() => pmap.run({ timeLimitMs: -1 })).toThrow("timeLimitMs is -1");

@@ -1,5 +1,4 @@
-// What calls are told where they run, what becomes of what they write, and outputs that leave no
-// HDF5: on real workers.
+// The task context of calls, their logs, and output modes without HDF5, on real workers.
 import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { currentClient, getTaskContext, ParallelMap } from "@acme/client";
@@ -16,7 +15,7 @@ const readContext = async (x: number) => {
   return { x, taskId, seed, attempt, outputDir, aborted: signal.aborted };
 };
 
-test("calls know their number, their seed and their folder; seeds follow from the run's", async () => {
+test("calls get their number, their folder and a seed derived from the run's", async () => {
   const outputDir = join(temporaryFolder(), "none");
   const pmap = new ParallelMap(readContext, [10, 20, 30]);
   const first = await pmap.compute({ ...quiet(), output: "memory", seed: 7 });
@@ -35,7 +34,7 @@ test("calls know their number, their seed and their folder; seeds follow from th
   expect(existsSync(outputDir)).toBe(false);
 });
 
-itInSoak("a resumed run has the seeds that it had", async () => {
+itInSoak("a resumed run keeps its seeds", async () => {
   const outputDir = join(temporaryFolder(), "seeds");
   const seeded = (_x: number) => Float64Array.of(getTaskContext().seed);
   const options = { ...quiet(), outputDir } as const;
@@ -50,7 +49,7 @@ itInSoak("a resumed run has the seeds that it had", async () => {
   await expect(changed).rejects.toThrow("the seed was 5, not 6");
 });
 
-itInSoak("what a call writes is in its own log, and in the report of its failure", async () => {
+itInSoak("a call's output is in its own log, and in its failure report", async () => {
   const outputDir = join(temporaryFolder(), "logs");
   const chatty = (x: number) => {
     console.log("began", x);
@@ -68,7 +67,7 @@ itInSoak("what a call writes is in its own log, and in the report of its failure
 });
 
 test.each(["thread", "process"] as const)(
-  "whatever a call writes to is its log, in a %s",
+  "every way of writing to stdout or stderr reaches the call's log, in a %s",
   async (executor) => {
     const outputDir = join(temporaryFolder(), executor);
     const logs = async (x: number) => {
@@ -90,7 +89,7 @@ test.each(["thread", "process"] as const)(
   },
 );
 
-test("a function that saves by itself leaves only what it saves, and nothing comes back", async () => {
+test("a function that saves its own results leaves only those files, and returns nothing", async () => {
   const outputDir = join(temporaryFolder(), "own");
   const saves = async (x: number) => {
     const { mkdir, writeFile } = await import("node:fs/promises");
@@ -114,7 +113,7 @@ test("results of one shape come back as one array", async () => {
   });
 });
 
-test("a run in files leaves a log beside them; given lists are spread by their length", async () => {
+test("a run with file output writes a log, and spreads lists by their length", async () => {
   const outputDir = join(temporaryFolder(), "logged");
   const size = (x: number, all: number[]) => x + all.length;
   const pmap = ParallelMap.withInputs(2, size, [1, 2], [7, 8, 9]);
@@ -126,7 +125,7 @@ test("a run in files leaves a log beside them; given lists are spread by their l
   expect(() => ParallelMap.withInputs(4, size, [1, 2], [7, 8, 9])).toThrow("no list has the 4");
 });
 
-test("a few calls tell what all will take", async () => {
+test("estimates a map's time and memory from a sample of calls", async () => {
   const slow = async (ms: number) => {
     await new Promise((done) => setTimeout(done, ms));
   };
@@ -141,7 +140,7 @@ test("a few calls tell what all will take", async () => {
   expect(estimate.memoryPerTask).toBeGreaterThan(2e7);
 });
 
-itInSoak("a cluster that is to stay stays, as the current one", async () => {
+itInSoak("a cluster that is kept after a map becomes the current one", async () => {
   const pmap = new ParallelMap((x: number) => x, [1]);
   const options = { nWorkers: 1, progress: false, output: "memory" } as const;
   expect(await pmap.compute({ ...options, stopClient: false, setupTimeout: 30 })).toEqual([1]);

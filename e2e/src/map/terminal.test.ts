@@ -1,5 +1,4 @@
-// What a person sees of a map in a real terminal: questions, what calls write, a run that is gone on
-// with, a narrow window.
+// A map in a real terminal: prompts, the output of calls, a resumed run, and a narrow window.
 import { existsSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeEach, expect, test } from "vitest";
@@ -38,7 +37,7 @@ await pmap.compute({ nWorkers: 1, logfile: false, ${options} }).then(
 
 const question = /acme: run all calls, \[y\]es or \[n\]o\? \[y, chosen in 120 s\] /;
 
-test("after a dry run it is asked whether to go on, and no makes nothing", async () => {
+test("prompts after a dry run, and runs nothing if the answer is no", async () => {
   const folder = temporaryFolder();
   const answers = [[question, "n\n"]] as const;
   const options = 'outputDir: "out", dryRun: true';
@@ -48,7 +47,7 @@ test("after a dry run it is asked whether to go on, and no makes nothing", async
   expect(existsSync(join(folder, "out"))).toBe(false);
 });
 
-itInSoak("after a dry run any other answer than no makes all calls", async () => {
+itInSoak("runs all calls after a dry run for any answer but no", async () => {
   const folder = temporaryFolder();
   const answers = [
     [question, "what?\n"],
@@ -67,7 +66,7 @@ test("interactive: false asks nothing, also on a terminal", async () => {
   expect(text).toContain("computed");
 });
 
-test("with verbose what calls write stands on lines of its own, the bar below", async () => {
+test("with verbose, call output appears on separate lines above the progress bar", async () => {
   const { screen } = await mapIn(temporaryFolder(), 'output: "memory", verbose: true');
   const output = screen.filter((line) => line.startsWith("[f "));
   expect(output.sort()).toEqual([0, 1, 2, 3, 4, 5].map((i) => `[f ${i}] working on ${i}`));
@@ -95,7 +94,7 @@ itInSoak("a run that is gone on with says what is there, and its bar begins ther
   ]);
 });
 
-test("Ctrl-C says what is done and how to go on, below the bar as it was", async () => {
+test("Ctrl-C prints what is done and how to resume, below the progress bar", async () => {
   const folder = temporaryFolder();
   const slow = "if (x > 1) await new Promise((resolve) => setTimeout(resolve, 60_000)); return x;";
   const answers = [[/ 2\/6 \[/, "\u0003"]] as const;
@@ -110,7 +109,7 @@ test("Ctrl-C says what is done and how to go on, below the bar as it was", async
   ]);
 });
 
-test("failures stand below the bar, each with its arguments, its stack and its log", async () => {
+test("failures appear below the progress bar, with arguments, stack and log", async () => {
   const broken = 'if (x === 3) throw new RangeError("no threes"); return x;';
   const options = 'outputDir: "out", onError: "continue"';
   const { screen } = await mapIn(temporaryFolder(), options, {}, broken);
@@ -123,7 +122,7 @@ test("failures stand below the bar, each with its arguments, its stack and its l
   expect(text).toMatch(/last output:\n {4}working on 3\n\nto debug: .* 3\nto resume/);
 });
 
-itInSoak("in a narrow terminal no line of the bar breaks", async () => {
+itInSoak("the progress bar does not wrap in a narrow terminal", async () => {
   const { text } = await mapIn(temporaryFolder(), 'output: "memory"', { columns: 30 });
   const states = text.split("\r").filter((state) => state.endsWith("\u001b[K") && /\d/.test(state));
   expect(states.length).toBeGreaterThan(0);

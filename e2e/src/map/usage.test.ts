@@ -35,7 +35,7 @@ it.each(
     ["a Python function", ["work.py#work"], 1],
     ["a program with a pool", ["-c", 'python3 -c "import work; work.pair({0})"'], 2],
   ]),
-)("measures each call of %s by itself", async (title, what, processes) => {
+)("measures each call of %s separately", async (title, what, processes) => {
   const folder = title.replaceAll(" ", "-");
   const one = ["--local", "-w", "1", "--cpus-per-call", "2", "-o", folder];
   const { stderr } = await acme.run("map", ...what, "-i", "300,50", ...one);
@@ -53,7 +53,7 @@ it.each(
   expect(dumped.stdout).toContain(`(1): ${rows[1]?.peak_bytes}`);
 });
 
-itInSoak("gives a JavaScript function the CPU time of its thread, and says so", async () => {
+itInSoak("reports a JavaScript function's CPU time as that of its thread", async () => {
   const source = `export default async (busy) => {
     if (busy) for (let i = 0, x = 0; i < 5e8 || x < 0; i++) x += i % 3;
     await new Promise((resolve) => setTimeout(resolve, 1000));

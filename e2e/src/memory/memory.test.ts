@@ -1,5 +1,5 @@
-// Goal: a memory limit is kept and nothing is lost by it. Method: real workers with small limits;
-// the soak does the same with large ones.
+// Workers keep to a memory limit without losing data. Uses real workers with small limits; the soak
+// repeats this with large ones.
 import { Client, LocalCluster } from "@acme/client";
 import { beforeEach, expect, it } from "vitest";
 import { needsProc } from "../skip-with-reason.js";
@@ -13,7 +13,7 @@ beforeEach(needsProc);
 
 const MB = 1_000_000;
 
-it("spills results beyond the limit, brings them back right, and leaves no file behind", async () => {
+it("spills results beyond the limit, restores them intact, and leaves no file behind", async () => {
   const [values, valueBytes] = [60, 8 * MB];
   const figures = await spillAndGather({
     memoryLimit: "256 MB",
@@ -29,7 +29,7 @@ it("spills results beyond the limit, brings them back right, and leaves no file 
   expect(figures.leftBehind).toEqual([]);
 });
 
-it("pauses a worker that is nearly full, and lets it go on", async () => {
+it("pauses a worker near its memory limit, and resumes it later", async () => {
   const figures = await pauseAndResume(512 * MB, 3_000);
   console.info("pausing", figures);
   expect(figures.statuses).toEqual(["running", "paused", "running"]);
@@ -38,7 +38,7 @@ it("pauses a worker that is nearly full, and lets it go on", async () => {
   expect(figures.workerProcesses).toBe(1);
 });
 
-it("blames only the task whose memory runs away", async () => {
+it("fails only the task whose memory grows without bound", async () => {
   const figures = await runTaskAway(400 * MB);
   console.info("running away", figures);
   expect(figures.guilty).toBe("KilledWorker");
@@ -46,30 +46,27 @@ it("blames only the task whose memory runs away", async () => {
   expect(figures.others).toEqual([]);
 });
 
-itInSoak(
-  "keeps nothing of answers and arguments that nobody holds, without any limit",
-  async () => {
-    await using cluster = await LocalCluster.start({
-      nWorkers: 1,
-      threadsPerWorker: 1,
-      memoryLimit: 0,
-    });
-    await using client = await Client.connect(cluster);
-    const answer = (given: Buffer, i: number) => Buffer.alloc(given.length, i);
-    const given = (i: number) => Buffer.alloc(MB, i);
-    let [next, right, peakBytes] = [0, 0, 0];
-    const request = async () => {
-      while (next < 800) {
-        const i = next++;
-        const future = client.submit(answer, [given(i), i]);
-        if ((await future.result()).equals(given(i))) right += 1;
-        future.release();
-        peakBytes = Math.max(peakBytes, residentBytes(cluster.workerPids[0] ?? 0));
-      }
-    };
-    await Promise.all(Array.from({ length: 10 }, request));
-    console.info("released", { peakBytes });
-    expect(right).toBe(800);
-    expect(peakBytes).toBeLessThan(600 * MB);
-  },
-);
+itInSoak("frees unreferenced results and arguments, even without a memory limit", async () => {
+  await using cluster = await LocalCluster.start({
+    nWorkers: 1,
+    threadsPerWorker: 1,
+    memoryLimit: 0,
+  });
+  await using client = await Client.connect(cluster);
+  const answer = (given: Buffer, i: number) => Buffer.alloc(given.length, i);
+  const given = (i: number) => Buffer.alloc(MB, i);
+  let [next, right, peakBytes] = [0, 0, 0];
+  const request = async () => {
+    while (next < 800) {
+      const i = next++;
+      const future = client.submit(answer, [given(i), i]);
+      if ((await future.result()).equals(given(i))) right += 1;
+      future.release();
+      peakBytes = Math.max(peakBytes, residentBytes(cluster.workerPids[0] ?? 0));
+    }
+  };
+  await Promise.all(Array.from({ length: 10 }, request));
+  console.info("released", { peakBytes });
+  expect(right).toBe(800);
+  expect(peakBytes).toBeLessThan(600 * MB);
+});

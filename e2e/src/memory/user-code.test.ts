@@ -1,5 +1,5 @@
-// Goal: a worker makes the code of users no slower than it is by itself, and still gives back what that
-// frees. Method: real workers; causes are counted, since times say little on a busy machine.
+// A worker does not slow down user code, and still returns freed memory to the system. The tests
+// count causes on real workers, because timings are unreliable on a busy machine.
 import { setTimeout as sleep } from "node:timers/promises";
 import { setFlagsFromString } from "node:v8";
 import { Client, command, LocalCluster } from "@acme/client";
@@ -28,7 +28,7 @@ function newPages(): number {
   return process.resourceUsage().minorPageFault - before;
 }
 
-it("makes arrays from the memory of those that were dropped", async (context) => {
+it("reuses the memory of dropped arrays for new ones", async (context) => {
   needGlibc(context);
   await using cluster = await LocalCluster.start(one);
   await using client = await Client.connect(cluster);
@@ -36,7 +36,7 @@ it("makes arrays from the memory of those that were dropped", async (context) =>
   await expect.poll(pages).toBeLessThan(20_000);
 });
 
-itInSoak("goes on taking new pages where no native addon can be loaded", async (context) => {
+itInSoak("falls back to fresh pages if no native addon can be loaded", async (context) => {
   needGlibc(context);
   vi.stubEnv("NODE_OPTIONS", "--no-addons");
   await using cluster = await LocalCluster.start(one);
@@ -50,7 +50,7 @@ itInSoak("goes on taking new pages where no native addon can be loaded", async (
 });
 
 it.for(firstInCi(1, [50_000, MB]))(
-  "gives back arrays of %i bytes around some that stay",
+  "returns freed arrays of %i bytes to the system around live ones",
   async (bytes, context) => {
     needGlibc(context);
     await using cluster = await LocalCluster.start(one);
@@ -72,7 +72,7 @@ it.for(firstInCi(1, [50_000, MB]))(
 it.each([
   [undefined, []],
   ["65536", ["MALLOC_TRIM_THRESHOLD_=65536"]],
-])("gives programs no threshold of malloc but the user's: %s", async (threshold, seen) => {
+])("passes only the user's malloc threshold to programs: %s", async (threshold, seen) => {
   vi.stubEnv("MALLOC_TRIM_THRESHOLD_", threshold);
   await using cluster = await LocalCluster.start(one);
   await using client = await Client.connect(cluster);
@@ -83,7 +83,7 @@ it.each([
 });
 
 // V8 drops the code of such a loop when its thread first gives a buffer away, and makes slower code then.
-it("keeps a loop over a typed array optimized while values come and go", async () => {
+it("keeps a loop over a typed array optimized while values are transferred", async () => {
   await using cluster = await LocalCluster.start(one);
   await using client = await Client.connect(cluster);
   const inV8 = (code: string) => {

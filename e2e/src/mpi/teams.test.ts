@@ -21,34 +21,31 @@ const sumOfTeam = (x: number) => {
 
 const [openMpi] = families;
 
-itInSoak(
-  "starts OpenMPI while other launchers clear away the folder that they share",
-  async (context) => {
-    needLauncher(context, openMpi);
-    const folder = mkdtempSync(join(tmpdir(), "mpi-"));
-    vi.stubEnv("TMPDIR", folder);
-    vi.stubEnv("ACME_MPI_LAUNCHER", openMpi.launcher);
-    // OpenMPI 5 shares none.
-    const ask = ["-n", "1", "sh", "-c", 'printf %s "$OMPI_MCA_orte_top_session_dir"'];
-    const workerData = execFileSync(openMpi.launcher, ask, { encoding: "utf8" });
-    // What a launcher does once as it starts, done all the time so as to meet the moment.
-    const clear = `Error.stackTraceLimit = 0;
+itInSoak("starts OpenMPI while other launchers delete their shared folder", async (context) => {
+  needLauncher(context, openMpi);
+  const folder = mkdtempSync(join(tmpdir(), "mpi-"));
+  vi.stubEnv("TMPDIR", folder);
+  vi.stubEnv("ACME_MPI_LAUNCHER", openMpi.launcher);
+  // OpenMPI 5 shares none.
+  const ask = ["-n", "1", "sh", "-c", 'printf %s "$OMPI_MCA_orte_top_session_dir"'];
+  const workerData = execFileSync(openMpi.launcher, ask, { encoding: "utf8" });
+  // What a launcher does once as it starts, done all the time so as to meet the moment.
+  const clear = `Error.stackTraceLimit = 0;
     const { workerData } = require("node:worker_threads");
     for (;;) try { require("node:fs").rmdirSync(workerData) } catch {}`;
-    const others = [0, 1].map(() => new Worker(clear, { eval: true, workerData }));
-    context.onTestFinished(async () => {
-      await Promise.all(others.map((other) => other.terminate()));
-      vi.unstubAllEnvs();
-      rmSync(folder, { recursive: true });
-    });
-    await Promise.all(others.map((other) => once(other, "online")));
-    const echo = command("echo", ["{0}"], { ranks: 1, output: "json" });
-    for (let start = 0; start < 10; start += 1) expect(await echo(start)).toBe(start);
-  },
-);
+  const others = [0, 1].map(() => new Worker(clear, { eval: true, workerData }));
+  context.onTestFinished(async () => {
+    await Promise.all(others.map((other) => other.terminate()));
+    vi.unstubAllEnvs();
+    rmSync(folder, { recursive: true });
+  });
+  await Promise.all(others.map((other) => once(other, "online")));
+  const echo = command("echo", ["{0}"], { ranks: 1, output: "json" });
+  for (let start = 0; start < 10; start += 1) expect(await echo(start)).toBe(start);
+});
 
 it.for(firstInCi(1, families))(
-  "follows calls of scale() that overlap, with $name",
+  "handles overlapping calls of scale(), with $name",
   async (family, context) => {
     needLauncher(context, family);
     await using cluster = await MPICluster.start({ teams: 0, ranks: 1, launcher: family.launcher });
@@ -80,7 +77,7 @@ it.for(families)("maps on teams of $name", async (family, context) => {
 });
 
 it.for(firstInCi(1, families))(
-  "has the min and max of Math on any rank, with $name",
+  "min and max reductions match Math on every rank, with $name",
   async (family, context) => {
     needLauncher(context, family);
     await using cluster = await MPICluster.start({ teams: 1, ranks: 2, launcher: family.launcher });
@@ -119,7 +116,7 @@ it.for(firstInCi(1, families))(
   },
 );
 
-itInSoak("leaves a function the array that it has returned", async (context) => {
+itInSoak("a function can keep using an array that it has returned", async (context) => {
   needLauncher(context, openMpi);
   await using cluster = await MPICluster.start({ teams: 1, ranks: 2, launcher: openMpi.launcher });
   await using client = await Client.connect(cluster);
@@ -137,7 +134,7 @@ itInSoak("leaves a function the array that it has returned", async (context) => 
   }
 });
 
-it("tells who asks for ranks where there is no team", async () => {
+it("warns when a task requests ranks and the cluster has no team", async () => {
   await using cluster = await LocalCluster.start({ nWorkers: 1, threadsPerWorker: 1 });
   const reported: string[] = [];
   const onLog = ({ message }: { message: string }) => void reported.push(message);

@@ -1,6 +1,6 @@
-// Goal: a user who has only what npm gives can ship closures, npm packages and TypeScript, and the
-// program is theirs: it ends when it is done and its standard output holds what they wrote.
-// Method: install the packed packages into an empty folder and run programs there, on two nodes.
+// With only the npm packages installed, a program can send closures, npm packages and TypeScript to
+// workers. It exits when done, and its stdout holds only its own output. Installs the tarballs into
+// an empty folder and runs programs there, on two versions of Node.
 import { cpSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -78,7 +78,7 @@ describe(`on node ${otherMajor}`, () => {
   });
 });
 
-describe("in a package without a type, as npm makes it", () => {
+describe("in a package without a type field, as npm init creates it", () => {
   it.for([
     { program: "stripped.mts", by: "tsx", count: 8 },
     { program: "compiled.mts", by: "tsx", count: 10 },
@@ -107,7 +107,7 @@ it.for([
   expect(stdout.split("\n")).toEqual(["7", "7", "7", "7"]);
 });
 
-it(`acme map on node ${otherMajor} says how a module that imports a type can be loaded`, async (context) => {
+it(`acme map on node ${otherMajor} explains how to load a module that imports a type`, async (context) => {
   requireSuccess(context, installation);
   requireSuccess(context, otherInstallation);
   const acme = join(installed, "node_modules/.bin/acme");

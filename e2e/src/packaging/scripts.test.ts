@@ -1,4 +1,4 @@
-// The scripts that an installation runs say why they fail, and start npm through a shell on Windows.
+// The installation scripts report why they fail, and start npm through a shell on Windows.
 import { cpSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";
@@ -23,7 +23,7 @@ it("names the program that cannot be started", async () => {
   ]);
 });
 
-it("gives npx to the shell of Windows, with its arguments quoted", async () => {
+it("runs npx through the shell on Windows, with quoted arguments", async () => {
   using folder = new TestFolder();
   writeFileSync(folder.file("shell"), '#!/bin/sh\necho "$2"\nexit 3\n', { mode: 0o755 });
   const asWindows =

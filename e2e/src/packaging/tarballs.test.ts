@@ -1,5 +1,5 @@
-// Goal: what we publish works for someone who has nothing else of ours. Method: pack every package,
-// look into the tarballs, install only them into an empty folder, import each, ask each command.
+// The published packages work on their own. Packs every package, inspects the tarballs, installs
+// only them into an empty folder, imports each, and runs each command.
 import {
   existsSync,
   mkdirSync,
@@ -61,14 +61,14 @@ function requireSuccess(context: SkippableContext, ...outcomes: unknown[]): void
   skipWithReason(context, "no package registry can be reached", failure);
 }
 
-it("there is something to publish", () => {
+it("finds packages to publish", () => {
   expect(packages.map((package_) => package_.manifest.name)).toContain("@acme/client");
 });
 
 describe.each(packages.map(({ manifest, folder: home }) => [manifest.name, home] as const))(
   "the tarball of %s",
   (name, home) => {
-    it("holds the build, the licence, and nothing of the workshop", async (context) => {
+    it("contains the build and the licence, and no development files", async (context) => {
       requireSuccess(context, packing);
       const paths = await listTarball(tarballs.get(name)!);
       const entries = Object.values(readManifest(home).exports ?? {}).flatMap((entry) =>
@@ -113,7 +113,7 @@ describe.each(packages.map(({ manifest, folder: home }) => [manifest.name, home]
   },
 );
 
-it("the dashboard's tarball holds the page, and the licences of what it is made of", async (context) => {
+it("the dashboard's tarball contains the page and the licences of its dependencies", async (context) => {
   requireSuccess(context, packing);
   const paths = await listTarball(tarballs.get("@acme/dashboard")!);
   for (const name of [
@@ -216,7 +216,7 @@ describe("installed from the tarballs alone", () => {
     expect(stdout).toContain(command);
   });
 
-  it("acme map makes a map of a function, and acme results tells of it", async (context) => {
+  it("acme map runs a function, and acme results describes the run", async (context) => {
     requireSuccess(context, packing, installation);
     writeFileSync(join(installed, "analysis.mjs"), "export const double = (x) => 2 * x;\n");
     const acme = (...words: string[]) =>
@@ -246,7 +246,7 @@ describe("installed from the tarballs alone", () => {
         ],
       ],
     ] as const),
-  )("a run of 0.1.0 goes on %s, with only the failed calls", async ([, lines], context) => {
+  )("a run of 0.1.0 is resumed %s, with only the failed calls", async ([, lines], context) => {
     requireSuccess(context, packing, installation);
     const cwd = unpackOlderStudy(installed);
     for (const words of lines) await execa(process.execPath, words, { cwd, timeout: 60_000 });
@@ -255,7 +255,9 @@ describe("installed from the tarballs alone", () => {
     expect(calls).toEqual(["score 2", "closure 2", ...ofProgram]);
   });
 
-  it("acme spark pack takes all along that a map needs", { timeout: 300_000 }, async (context) => {
+  it("acme spark pack includes everything that a map needs", {
+    timeout: 300_000,
+  }, async (context) => {
     requireSuccess(context, packing, installation);
     expect(await mapWhenPacked(installed)).toBe("[ 2, 4 ]");
   });
@@ -293,7 +295,7 @@ describe("installed from the tarballs alone", () => {
     },
   );
 
-  it("require gives what import gives", async (context) => {
+  it("require and import give the same exports", async (context) => {
     requireSuccess(context, packing, installation);
     const program = `import("@acme/acme").then((found) => console.log(found === require("@acme/acme")))`;
     const { stdout } = await execa(process.execPath, ["--eval", program], { cwd: installed });
@@ -301,7 +303,7 @@ describe("installed from the tarballs alone", () => {
   });
 
   it.for(firstInCi(1, ["threads", "vmThreads"]))(
-    "functions of tests under vitest's %s",
+    "maps functions from tests in vitest's pool %s",
     async (pool, context) => {
       requireSuccess(context, packing, installation);
       const home = join(installed, pool);

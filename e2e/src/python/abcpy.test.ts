@@ -1,5 +1,5 @@
-// Programs of ABCpy change one import and run on our cluster. Asked of its real base classes, which need
-// none of the many packages that its samplers do.
+// ABCpy programs run on our cluster after changing one import. Tested with its real base classes,
+// which need none of the many packages that its samplers do.
 import { existsSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { execa } from "execa";
@@ -60,7 +60,7 @@ if __name__ == "__main__":
         print(str(error).split(",")[0])
 `;
 
-it("runs the maps of ABCpy on workers of Python", { timeout: 300_000 }, async (context) => {
+it("runs ABCpy's maps on Python workers", { timeout: 300_000 }, async (context) => {
   const python = pythonFor(context);
   using folder = new TestFolder();
   const target = folder.file("packages");

@@ -6,7 +6,7 @@ import { expectLoopCase, expectStateCase } from "./loop-cases.js";
 
 const sample = ["family_scipy_sparse", "numpy_corrected_file", "python_function_identity"];
 
-it.for(sample)("%s", { timeout: 600_000 }, async (name, context) => {
+it.for(sample)("a map behaves like a loop: %s", { timeout: 600_000 }, async (name, context) => {
   let python = "";
   try {
     python = installShared("loop-sample").python;

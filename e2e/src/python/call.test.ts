@@ -93,7 +93,7 @@ it("calls what Python can import", async (context) => {
   ]);
 });
 
-itInSoak("calls functions of a file, whose text travels once", async (context) => {
+itInSoak("calls functions from a file, and sends its source once", async (context) => {
   const client = await connected(context);
   const compute = python(`${file}:compute_connectome`);
   const subjects = Array.from({ length: 100 }, (_, i) => `s${i}`);
@@ -120,7 +120,7 @@ it("reads a file in the encoding that Python reads it in", async (context) => {
   expect(await client.gather(names)).toEqual(["Müller", "Müller"]);
 });
 
-it("passes on what has no form here", async (context) => {
+it("passes a value without a JavaScript form back to Python as a handle", async (context) => {
   const client = await connected(context);
   const future = client.submit(python(`${file}:report`), ["x"]);
   const report = await future.result();
@@ -130,7 +130,7 @@ it("passes on what has no form here", async (context) => {
   expect(await client.submit(total, [future]).result()).toBe(2.5);
 });
 
-itInSoak("takes futures of Python as arguments, at any depth", async (context) => {
+itInSoak("accepts futures of Python tasks as arguments, at any depth", async (context) => {
   const client = await connected(context);
   const add = python<(values: number[]) => number>("builtins:sum");
   const one = client.submit(python<(text: string) => number>("builtins:int"), ["7"]);
@@ -142,7 +142,7 @@ itInSoak("takes futures of Python as arguments, at any depth", async (context) =
   expect(await client.compute(total).result()).toBe(7);
 });
 
-it("takes values of Node as arguments, and gives its own to Node", async (context) => {
+it("accepts values from Node tasks, and returns results to them", async (context) => {
   const client = await connected(context);
   const made = client.submit(() => new Float64Array([1, 2, 3]), []);
   const sum = client.submit(python<(a: Float64Array) => number>("numpy:sum"), [made]);
@@ -150,7 +150,7 @@ it("takes values of Node as arguments, and gives its own to Node", async (contex
   expect(await twice.result()).toBe(12);
 });
 
-it("maps into the same files as functions of Node", async (context) => {
+it("writes the same files for Python functions as for JavaScript ones", async (context) => {
   const client = await connected(context);
   const compute = python<(subject: string, scale: number) => unknown>(`${file}:compute_connectome`);
   const outputDir = join(folder, "results");
@@ -173,7 +173,7 @@ it("maps into the same files as functions of Node", async (context) => {
   expect(some).toEqual([1, undefined, 3]);
 });
 
-it("raises what Python raised", async (context) => {
+it("rethrows Python's exception", async (context) => {
   const client = await connected(context);
   const failed: PythonException = await client
     .submit(python(`${file}:reject`), ["me"])

@@ -1,5 +1,5 @@
-// Our client on dask's own scheduler with dask's own workers: functions of Python and data both ways,
-// errors, cancels, and clear words where that scheduler cannot help.
+// Our client on Dask's own scheduler and workers: Python functions, data in both directions,
+// errors, cancellation, and clear messages for what that scheduler does not support.
 import { existsSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -43,7 +43,9 @@ it("submits, maps and gathers", { timeout }, async (context) => {
   expect(await sorted.result()).toEqual([3, 2, 1]);
 });
 
-it("takes what maps and jobs tell of themselves as any event", { timeout }, async (context) => {
+it("Dask's scheduler stores acme's job reports as ordinary events", {
+  timeout,
+}, async (context) => {
   const { session } = await connected(context);
   const msg = { cluster: "c", jobs: [{ id: "7_0", state: "PENDING", expectedStartMs: null }] };
   await session.call({ op: "log_event", topic: "acme-jobs", msg });
@@ -54,7 +56,7 @@ it("takes what maps and jobs tell of themselves as any event", { timeout }, asyn
   expect(event?.[1].get("cluster")).toBe("c");
 });
 
-it("scatters", { timeout }, async (context) => {
+it("scatters values to Dask's workers", { timeout }, async (context) => {
   const client = await connected(context);
   const big = await client.scatter(new Float64Array(100_000).fill(0.5));
   const sum = python<(a: Float64Array) => number>("numpy:sum");
@@ -62,7 +64,7 @@ it("scatters", { timeout }, async (context) => {
   expect(await big.result()).toEqual(new Float64Array(100_000).fill(0.5));
 });
 
-it("raises, and cancels", { timeout }, async (context) => {
+it("rethrows task errors, and cancels tasks", { timeout }, async (context) => {
   const client = await connected(context);
   const source = "def fail(x):\n    raise KeyError(x)";
   const failed = await client
@@ -76,7 +78,7 @@ it("raises, and cancels", { timeout }, async (context) => {
   await expect(slow.result()).rejects.toMatchObject({ code: "CANCELLED" });
 });
 
-it("says what cannot be sent", { timeout }, async (context) => {
+it("names a value that cannot be sent", { timeout }, async (context) => {
   const client = await connected(context);
   const future = client.submit((x: number) => x + 1, [1]);
   await expect(future.result()).rejects.toMatchObject({
@@ -99,7 +101,7 @@ it("calls functions of Node by name, and passes values between the languages", {
   expect(await made.result()).toEqual(BigInt64Array.of(0n, 1n, 2n, 3n));
 });
 
-it("says what that scheduler lacks for a report", { timeout }, async (context) => {
+it("reports what Dask's scheduler lacks for a performance report", { timeout }, async (context) => {
   const client = await connected(context);
   const folder = mkdtempSync(join(tmpdir(), "acme-report-"));
   const file = join(folder, "run.html");

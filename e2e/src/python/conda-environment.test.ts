@@ -14,7 +14,7 @@ const functions = {
   "python.py": "import h5py, ipykernel, pandas, sys\ndef f(_): return sys.executable",
 };
 
-it("brings Node, Python and acme, which work without activation", {
+it("installs Node, Python and acme, which work without activation", {
   timeout: installingMs,
 }, async (context) => {
   await execa("micromamba", ["--version"]).catch((error) =>

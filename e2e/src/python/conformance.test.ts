@@ -10,7 +10,9 @@ const record = new URL("../../conformance/recorded/programs.json", import.meta.u
 /** Together they have most kinds of requests, and none takes long. */
 const chosen = ["coordination", "asynchronous"];
 
-it("runs programs of both kinds of clients", { timeout: 240_000 }, async (context) => {
+it("programs of both kinds of client give the results recorded on Dask", {
+  timeout: 240_000,
+}, async (context) => {
   const python = pythonFor(context);
   const dask = JSON.parse(readFileSync(record, "utf8")) as Comparison;
   const found = await compare({

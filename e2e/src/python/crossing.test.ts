@@ -4,7 +4,7 @@ import { expect, it } from "vitest";
 import { cross } from "./crossing.js";
 import { pythonFor } from "./site.js";
 
-it("goes from Node to Python and back", { timeout: 300_000 }, async (context) => {
+it("arrays go from Node to Python and back intact", { timeout: 300_000 }, async (context) => {
   const count = 250_000;
   const lanes = 4;
   const executable = pythonFor(context);

@@ -1,5 +1,5 @@
-// Goal: our workers join an unmodified `dask scheduler` and do right there, beside workers of dask's.
-// Method: programs of Python users; what a scheduler without languages sends to the wrong worker too.
+// Our workers join an unmodified `dask scheduler` and work correctly beside Dask's workers. This
+// includes tasks that the scheduler, which is unaware of languages, sends to the wrong worker.
 import { fileURLToPath } from "node:url";
 import { expect, it } from "vitest";
 import { daskSite } from "./dask-site.js";
@@ -19,7 +19,7 @@ def js(name):
     return operator.methodcaller("__js__", ${JSON.stringify(`${tasks}#`)} + name)
 `;
 
-it("runs what Python programs name, over TLS", { timeout }, async (context) => {
+it("runs functions that Python programs submit by name, over TLS", { timeout }, async (context) => {
   await using site = await daskSite({ python: pythonFor(context) });
   await Promise.all([site.startNodeWorkers(2), site.startPythonWorkers(1)]);
   const lines = await site.run(`${preamble}
@@ -58,7 +58,7 @@ if __name__ == "__main__":
   ]);
 });
 
-it("gives back what only Python can run, and fails what nobody can", {
+it("hands back Python-only tasks, and fails tasks that no worker can run", {
   timeout,
 }, async (context) => {
   await using site = await daskSite({ python: pythonFor(context), insecure: true });

@@ -54,11 +54,15 @@ describe.concurrent("an unmodified client and unmodified workers", () => {
     ["over TLS, with nannies", false, true],
     ["in plaintext, without nannies", true, false],
   ];
-  it.for(kinds)("%s", { timeout: 300_000 }, async ([, insecure, nanny], context) => {
-    await using site = await pythonSite(context, { insecure });
-    await site.startWorkers(2, { nanny });
-    expect(await site.run(futures)).toBe(printed);
-  });
+  it.for(kinds)(
+    "behave as on Dask: %s",
+    { timeout: 300_000 },
+    async ([, insecure, nanny], context) => {
+      await using site = await pythonSite(context, { insecure });
+      await site.startWorkers(2, { nanny });
+      expect(await site.run(futures)).toBe(printed);
+    },
+  );
 });
 
 const foreignModule = `
@@ -108,7 +112,7 @@ if __name__ == "__main__":
 
 // All beside each other: one of them waits for half a minute.
 describe.concurrent("where something is missing", () => {
-  it("without workers the helper unfolds graphs, which wait for them", {
+  it("without workers, the helper materializes graphs and their tasks wait", {
     timeout: 300_000,
   }, async (context) => {
     await using site = await pythonSite(context, { python: "own" });
@@ -118,7 +122,7 @@ describe.concurrent("where something is missing", () => {
     expect(await running).toBe("[1, 2, 3]");
   });
 
-  it("without a helper a client is told what to do", {
+  it("without a helper, the client gets an error with advice", {
     timeout: 300_000,
   }, async (context) => {
     await using site = await pythonSite(context, { python: "none" });
@@ -127,7 +131,7 @@ describe.concurrent("where something is missing", () => {
     expect(output).toContain("Start a Python worker (`dask worker`)");
   });
 
-  it("what workers cannot import fails, and the workers stay", {
+  it("a task that workers cannot import fails, and the workers survive", {
     timeout: 200_000,
   }, async (context) => {
     await using site = await pythonSite(context);

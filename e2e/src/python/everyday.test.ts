@@ -1,6 +1,6 @@
-// Goal: what everybody does first with dask's client gives on our scheduler what it gives on dask's
-// own: the link to the dashboard, settings, values that keep their kind, and requests beyond a limit
-// that fail alone. Method: programs as users write them, with the values that dask's scheduler gives.
+// Common first steps with Dask's client give the same results on our scheduler as on Dask's: the
+// dashboard link, settings, values that keep their type, and oversized requests that fail alone.
+// The expected values come from Dask's scheduler.
 import { expect, it } from "vitest";
 import { pythonSite } from "./site.js";
 
@@ -184,7 +184,7 @@ if __name__ == "__main__":
     client.close()
 `;
 
-it("knows a worker by a number, a bare address, or host and port; no names mean any worker", {
+it("identifies a worker by number, bare address, or host and port; no names mean any worker", {
   timeout: 300_000,
 }, async (context) => {
   await using site = await pythonSite(context);
@@ -223,7 +223,7 @@ if __name__ == "__main__":
     client.close()
 `;
 
-it("takes limits without end, any reason to cancel, and one worker without a list", {
+it("accepts infinite limits, any cancel reason, and a bare worker", {
   timeout: 300_000,
 }, async (context) => {
   await using site = await pythonSite(context);
@@ -231,7 +231,7 @@ it("takes limits without end, any reason to cancel, and one worker without a lis
   expect(await site.run(looseArguments)).toBe("1 True 2\n1 True 2\ncancelled\ncancelled\n3\nTrue");
 });
 
-it("keeps values as they are, reports on performance, and fails alone beyond a limit", {
+it("preserves values, writes a performance report, and fails only an oversized request", {
   timeout: 300_000,
 }, async (context) => {
   await using site = await pythonSite(context);
@@ -241,7 +241,7 @@ it("keeps values as they are, reports on performance, and fails alone beyond a l
   expect(await site.run(limits)).toBe("4\nTrue\nTrue True\nTrue True\nfinished 7 True");
 });
 
-it("does the same again at once: scatters, cancels and submits, tries again", {
+it("handles an immediate rescatter, resubmit and retry", {
   timeout: 300_000,
 }, async (context) => {
   await using site = await pythonSite(context);
@@ -249,7 +249,7 @@ it("does the same again at once: scatters, cancels and submits, tries again", {
   expect(await site.run(again)).toBe("True\nTrue\nTrue");
 });
 
-it("shows a link that opens, and follows dask's settings of its scheduler", {
+it("shows a working dashboard link, and follows Dask's scheduler settings", {
   timeout: 300_000,
 }, async (context) => {
   const prefix = "DASK_DISTRIBUTED__SCHEDULER__";

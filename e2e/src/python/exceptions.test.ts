@@ -39,7 +39,9 @@ for line in sys.argv[1:]:
     print(type(error).__name__, error.args and error.args[0], str(error)[:60])
 `;
 
-it("is what dask expects", { timeout: 300_000 }, async (context) => {
+it("Dask unpickles each scheduler error as the expected exception", {
+  timeout: 300_000,
+}, async (context) => {
   const python = pythonFor(context);
   const pickles = Object.values(errors).map((fields) => {
     return Buffer.from(pythonException(fields)).toString("hex");

@@ -383,10 +383,14 @@ const sharedSite = new SharedSite(async (context) => {
 });
 afterAll(() => sharedSite[Symbol.asyncDispose]());
 
-it.for(programs)("%s", { timeout: 300_000 }, async ([, program, printed], context) => {
-  const site = await sharedSite.for(context);
-  expect(await site.run(program)).toBe(printed);
-});
+it.for(programs)(
+  "behaves as on Dask: %s",
+  { timeout: 300_000 },
+  async ([, program, printed], context) => {
+    const site = await sharedSite.for(context);
+    expect(await site.run(program)).toBe(printed);
+  },
+);
 
 const beside = `
 from distributed import Client, Event, Lock, Queue, Variable
@@ -401,7 +405,7 @@ if __name__ == "__main__":
     client.close()
 `;
 
-it("shares with our client by the same names", { timeout: 300_000 }, async (context) => {
+it("Python and JavaScript clients share objects by name", { timeout: 300_000 }, async (context) => {
   const site = await sharedSite.for(context);
   const { security } = openClusterDirectory(site.home.file("clusters/python"));
   await using client = await Client.connect(site.address, { security });

@@ -13,7 +13,7 @@ it("spreads, fingerprints and maps", { timeout: 300_000 }, (context) =>
   expectFrontTests(pythonFor(context), "test_arguments", "test_fingerprints", "test_maps"),
 );
 
-it("gives each call a copy of the notebook", { timeout: 300_000 }, (context) =>
+it("gives each call a copy of the notebook's state", { timeout: 300_000 }, (context) =>
   expectFrontTests(pythonFor(context), "test_language", "test_surroundings", "test_table"),
 );
 
@@ -29,15 +29,17 @@ it("reuses processes when asked", { timeout: 300_000 }, (context) =>
   expectFrontTests(pythonFor(context), "test_reuse.Reuse", "test_reuse.Hint"),
 );
 
-itInSoak("reuse copes with pools, extensions and open files", { timeout: 600_000 }, (context) =>
-  expectFrontTests(pythonFor(context), "test_reuse.SpecialCases"),
+itInSoak(
+  "process reuse handles pools, extensions and open files",
+  { timeout: 600_000 },
+  (context) => expectFrontTests(pythonFor(context), "test_reuse.SpecialCases"),
 );
 
-itInSoak("reuse changes no result of 200 random steps", { timeout: 1_800_000 }, (context) =>
+itInSoak("process reuse changes no result in 200 random steps", { timeout: 1_800_000 }, (context) =>
   expectFrontTests(pythonFor(context), "test_reuse_sequence", "test_reuse.Memory"),
 );
 
-it("is a backend of joblib", { timeout: 300_000 }, (context) =>
+it("works as a joblib backend", { timeout: 300_000 }, (context) =>
   expectFrontTests(pythonFor(context), "test_joblib"),
 );
 

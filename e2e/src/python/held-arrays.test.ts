@@ -1,6 +1,6 @@
-// Python writes the large arrays of its results into their files: which arrays, and that whatever goes
-// wrong meanwhile leaves either the right result or none. The function sees the writes by wrapping
-// `os.pwrite`, and causes its troubles there.
+// Python writes large result arrays directly to their files. Tests which arrays qualify, and that
+// any fault leaves either the right result or none. The function wraps `os.pwrite` to observe the
+// writes and inject faults.
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -188,7 +188,7 @@ it("stacks, retries, replaces processes and updates", async (context) => {
   expect((await verify(outputDir)).problems).toEqual([]);
 });
 
-it("gives the worker an array that is to have another type", async (context) => {
+it("leaves an array that needs a type conversion to the worker", async (context) => {
   const outputDir = join(root, "converted");
   const options = { outputDir, resultShape: [null, length], resultDtype: "float32" };
   expect(await run(context, ["alone"], options)).toMatchObject({ errors: {}, written: [0] });

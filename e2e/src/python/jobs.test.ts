@@ -1,4 +1,5 @@
-// Jobs with workers of Python beside ours: they come for work that they can do, and leave without loss.
+// Jobs with Python workers beside ours are started for work that they can run, and retire without
+// losing results.
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -43,7 +44,7 @@ async function start(options: JobQueueOptions = {}) {
   return { cluster, client, ledger, begun, live };
 }
 
-it("a job that leaves finishes its calls of Python, and hands over their results", async (context) => {
+it("a retiring job finishes its Python calls, and hands over their results", async (context) => {
   const executable = pythonFor(context);
   const { cluster, client, ledger, begun, live } = await start({
     python: { workers: 1, executable },
@@ -59,7 +60,7 @@ it("a job that leaves finishes its calls of Python, and hands over their results
   expect(await client.ncores()).toHaveLength(2);
 });
 
-it("an adaptive cluster keeps the job in which Python works, and that which holds its result", async (context) => {
+it("an adaptive cluster keeps jobs that run a Python call or hold its result", async (context) => {
   const executable = pythonFor(context);
   const { cluster, client, ledger, begun, live } = await start({
     python: { workers: 2, executable },
@@ -81,7 +82,7 @@ it("an adaptive cluster keeps the job in which Python works, and that which hold
   expect(begun()).toBe(2);
 });
 
-it("it grows at once for a map of quick Python calls, of which the scheduler has only a few", async (context) => {
+it("scales up at once for quick Python calls, although the scheduler has only a few", async (context) => {
   const executable = pythonFor(context);
   const shape = { cores: 8, processes: 1, python: { workers: 1, executable } };
   const { cluster, client, ledger, begun } = await start(shape);
@@ -97,7 +98,7 @@ it("it grows at once for a map of quick Python calls, of which the scheduler has
   await expect(run).rejects.toThrow();
 });
 
-it("jobs without Python are not started for its calls", async () => {
+it("does not start jobs without Python for Python calls", async () => {
   const { cluster, client, ledger } = await start();
   const waiting = client.submit(nap, [1, ledger]);
   cluster.adapt({ ...eager, maximumJobs: 3 });
@@ -107,7 +108,7 @@ it("jobs without Python are not started for its calls", async () => {
   await waiting.cancel();
 });
 
-it("jobs whose prologue starts Python workers come for its calls, and stay while they run", async (context) => {
+it("starts jobs whose prologue starts Python workers, and keeps them while calls run", async (context) => {
   const executable = pythonFor(context);
   const address = join(newFolder(), "address");
   const worker = "-m distributed.cli.dask_worker --nthreads 1 --no-dashboard --host 127.0.0.1";

@@ -27,7 +27,7 @@ def shown(call):
         return error
 `;
 
-it("runs named functions of both languages, each where it belongs", {
+it("runs named functions of both languages, each on a matching worker", {
   timeout,
 }, async (context) => {
   await using site = await pythonSite(context);

@@ -1,5 +1,5 @@
-// Goal: large arguments of Python programs cost no worker its life and nobody his data, whoever
-// unfolds their graphs. Method: workers with little memory, no Python beside the scheduler, and
+// Large arguments from Python programs kill no worker and lose no data, whichever process
+// materializes their graphs. Uses workers with little memory, no Python beside the scheduler, and
 // arguments in proportion.
 import { expect, it } from "vitest";
 import { pythonSite } from "./site.js";
@@ -40,7 +40,7 @@ if __name__ == "__main__":
     print(set(re.findall(r"out-of-band function '(\\w+)'", str(client.get_worker_logs()))))
 `;
 
-it("are handed on without anybody looking into them", { timeout: 300_000 }, async (context) => {
+it("forwards large arguments without deserializing them", { timeout: 300_000 }, async (context) => {
   await using site = await pythonSite(context, { python: "none" });
   await site.startWorkers(2, { args: ["--memory-limit", "480MB"] });
   expect(await site.run(program)).toBe(
@@ -84,7 +84,7 @@ print(dd.from_pandas(pd.DataFrame({"a": numbers[:400].ravel()}), 6).a.sum().comp
 `;
 
 it.for(["none", "own"] as const)(
-  "so are tiles of an array, and what Python looks into arrives whole (helper: %s)",
+  "forwards array tiles, and delivers intact what Python deserializes (helper: %s)",
   { timeout: 300_000 },
   async (python, context) => {
     await using site = await pythonSite(context, { python });

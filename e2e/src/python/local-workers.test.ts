@@ -1,5 +1,5 @@
-// Python workers that a local cluster starts: what is missing is said before anything waits for it, and
-// nothing of them outlives the cluster.
+// Python workers of a local cluster: missing requirements are reported before anything waits, and
+// no process outlives the cluster.
 import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
@@ -19,7 +19,7 @@ const isAlive = (pid: number): boolean => {
   }
 };
 
-it("an interpreter without dask is named, with what to install", async () => {
+it("names an interpreter that lacks Dask, and what to install", async () => {
   const folder = mkdtempSync(join(tmpdir(), "acme-bare-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));
   const executable = join(folder, "python");
@@ -35,7 +35,7 @@ it("an interpreter without dask is named, with what to install", async () => {
   await expect(start("true")).rejects.toThrow("true is not a Python");
 });
 
-it("a cluster ends soon, with all its processes, whatever they do", async (context) => {
+it("a cluster closes quickly with all its processes, even busy ones", async (context) => {
   const executable = pythonFor(context);
   const cluster = await LocalCluster.start({ nWorkers: 1, python: { workers: 2, executable } });
   const client = await Client.connect(cluster);
@@ -85,7 +85,7 @@ if __name__ == "__main__":
     print(told, future.status)
 `;
 
-it("a Python client is told that its JavaScript tasks have no worker", async (context) => {
+it("a Python client is warned that its JavaScript tasks have no worker", async (context) => {
   await using site = await pythonSite(context);
   await site.startWorkers(1, { nanny: false });
   expect(await site.run(waits)).toMatch(

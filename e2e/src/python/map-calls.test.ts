@@ -1,5 +1,5 @@
-// Maps over Python functions: what calls print is in their logs, what they give is in files as ACME has
-// it, and what only Python knows comes back all the same.
+// Maps over Python functions: output goes to the calls' logs, results are stored as ACME stores
+// them, and Python-only values are still returned.
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -76,7 +76,7 @@ const printed = (x: number) =>
     ...[`${x} in a thread`, `${x} in a pool`, `${x} ends`],
   ].join("\n");
 
-it("what a call prints is in its own log, in the report of its failure, and shown if asked for", async (context) => {
+it("a call's output is in its log and its failure report, and is shown on request", async (context) => {
   const client = await connected(context);
   const outputDir = join(folder, "printed");
   const lines: string[] = [];
@@ -101,7 +101,7 @@ it("what a call prints is in its own log, in the report of its failure, and show
   for (const x of [1, 2, 3, 4]) expect(lines.join("")).toContain(`[chatty ${x - 1}] ${x} ends\n`);
 });
 
-it("a packed run has the logs in packs, and shows none unasked", async (context) => {
+it("a packed run stores logs in packs, and shows them only on request", async (context) => {
   const client = await connected(context);
   const outputDir = join(folder, "packed");
   const spy = vi.spyOn(process.stderr, "write").mockImplementation(() => true);
@@ -117,7 +117,7 @@ it("a packed run has the logs in packs, and shows none unasked", async (context)
   expect(shown).not.toContain("[chatty");
 });
 
-it("what a program writes belongs to the call that runs alone", async (context) => {
+it("a subprocess's output goes to the log of the only running call", async (context) => {
   const client = await connected(context);
   const outputDir = join(folder, "programs");
   const text = `
@@ -199,7 +199,7 @@ it.for<[string, [type: string, shape: number[]][]]>([
   expect(found).toEqual(expected);
 });
 
-it("what only Python knows is a handle here, and a pickle in files", async (context) => {
+it("a Python-only value is a handle in JavaScript, and a pickle in files", async (context) => {
   const client = await connected(context);
   const text = `
 import dataclasses, numpy
@@ -228,14 +228,14 @@ def total(pair):
   expect(await new ParallelMap(report, [1, 2]).compute({ ...quiet, outputDir })).toEqual(paths);
 });
 
-it("a function that leaves like a program fails alone", async (context) => {
+it("a function that calls sys.exit fails only its own call", async (context) => {
   const client = await connected(context);
   const text = "import sys\ndef leaves(x):\n    sys.exit(x)\n";
   const left = client.submit(python.source<(x: number) => never>(text, "leaves"), [3]);
   await expect(left.result()).rejects.toThrow("leaves called sys.exit(3)");
 });
 
-it("a name that is not there is told with its place and what is near", async (context) => {
+it("the error for an unknown function names its location and similar names", async (context) => {
   const client = await connected(context);
   const file = join(folder, "analysis.py");
   writeFileSync(file, "def compute(x):\n    return x\n");
