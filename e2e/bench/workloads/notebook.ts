@@ -13,7 +13,7 @@ const beside = { others: ["dask"], environment: "esi-acme", insecure: true } as 
 const sameScript =
   'one script that starts its workers, from its start to its exit. "dask" is ACME, "acme" is acme_js';
 
-/** @param look - called repeatedly with the script's process id @returns seconds */
+/** @param onPoll - called repeatedly with the script's process id @returns seconds */
 async function runScript(
   repetition: Repetition,
   parameters: object,

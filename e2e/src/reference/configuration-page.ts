@@ -22,7 +22,7 @@ const computedKeys: Readonly<Record<string, (text: string) => string[]>> = {
   "packages/credentials/src/access.ts": (text) => matches(text, /const setting = "(.+?)"/g),
   "packages/scheduler/src/configured-settings.ts": (text) => [
     ...found(scheduler, text, /\.\.\.set\(\s*"(.+?)"/g),
-    ...found(scheduler, matches(text, /const applied = ([^;]+)/g).join(), /"(.+?)"/g),
+    ...found(scheduler, matches(text, /const supportedSettings = ([^;]+)/g).join(), /"(.+?)"/g),
     ...found(`${comm}tls.`, text, /\bpath\("(.+?)"\)/g),
   ],
   "packages/jobqueue/src/options/scheduler-settings.ts": (text) =>

@@ -13,11 +13,11 @@ export function watchedPrologue(prologue: readonly string[], notes: string): str
   if (prologue.length === 0) return [];
   const write = `mkdir -p ${shellQuote(dirname(notes))} && echo "$*" >>${shellQuote(notes)}`;
   // Ignore failures inside functions and sourced files.
-  const location = `"\${BASH_SOURCE-}\${FUNCNAME-}"`;
-  const onError = `acme_code=$?; [ ${location} != "$acme_place" ] || acme_note $((LINENO - acme_top - 1)) $acme_code trap`;
+  const frame = `"\${BASH_SOURCE-}\${FUNCNAME-}"`;
+  const onError = `acme_code=$?; [ ${frame} != "$acme_place" ] || acme_note $((LINENO - acme_top - 1)) $acme_code trap`;
   return [
     `acme_note() { [ "$2" = 0 ] || { ${write}; } || true; }`,
-    `[ -z "\${BASH_VERSION-}" ] || { acme_top=$LINENO acme_place=${location}; trap '${onError}' ERR; }`,
+    `[ -z "\${BASH_VERSION-}" ] || { acme_top=$LINENO acme_place=${frame}; trap '${onError}' ERR; }`,
     ...checkedLines(prologue),
     `[ -z "\${BASH_VERSION-}" ] || trap - ERR`,
   ];

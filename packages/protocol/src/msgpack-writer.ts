@@ -25,7 +25,7 @@ let idle: Writer | undefined;
  * Encodes a value as one msgpack document, in a new buffer.
  *
  * @param value - must not contain undefined, functions, dates or unsupported class instances
- * @param placeholder - returns placeholders for instances of other classes
+ * @param standIn - returns placeholders for instances of other classes
  * @throws WireFormatError with the path of the value that cannot be encoded
  * @throws LimitError if the document is larger than a peer accepts
  */

@@ -221,7 +221,7 @@ class PortsError extends AcmeError {
 /**
  * Divides a port range among the workers.
  *
- * @param taken - ports that are already assigned; the new ports are added to it
+ * @param usedPorts - ports that are already assigned; the new ports are added to it
  * @returns each worker's ports, in the order to try them
  * @throws PortsError naming the flag
  */

@@ -46,7 +46,7 @@ export function recordScriptLog(taskId: number, paths: readonly string[]): () =>
  * @internal Appends the note to the log of a call that was killed with its worker, once. Does nothing for the
  * calls of other maps.
  *
- * @param place - the worker's address or its job's name
+ * @param location - the worker's address or its job's name
  */
 export function noteScriptKill(
   privateFolder: string,

@@ -52,7 +52,7 @@ export class UsageMeter {
   /**
    * Stops sampling and returns the call's usage.
    *
-   * @param own - the process's own figures; CPU time counts from its start, and includes children that have
+   * @param self - the process's own figures; CPU time counts from its start, and includes children that have
    *   exited
    */
   async stop(self: CallUsage = {}): Promise<CallUsage> {

@@ -10,7 +10,7 @@ import { CommandInputError, programLimits } from "./command-errors.js";
 /**
  * Converts one input to text.
  *
- * @param place - the placeholder, for error messages
+ * @param location - the placeholder, for error messages
  * @throws CommandInputError if the value cannot be represented as text
  */
 export function textOf(value: unknown, location: string): string {

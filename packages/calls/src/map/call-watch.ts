@@ -69,7 +69,7 @@ export class TaskWatch {
     this.#rules = rules;
   }
 
-  /** @param own - the call's arguments that are not shared with other calls */
+  /** @param callArgs - the call's arguments that are not shared with other calls */
   begin(
     id: number,
     call: Omit<CallPathContext, "folder">,

@@ -59,7 +59,7 @@ export const modulesOf = new WeakMap<PythonTarget, readonly UsersModule[]>();
  * Creates a Python function from source text.
  *
  * @param path - the absolute path of the source file
- * @param place - the path as the user wrote it
+ * @param location - the path as the user wrote it
  */
 export function pythonFromText<F extends AnyFunction = UntypedFunction>(
   source: PythonSource,
@@ -79,7 +79,7 @@ const dottedName = new RegExp(`^${identifier}(\\.${identifier})*$`);
  * Refers to a Python function, for use with `submit`, `map`, `delayed` and `ParallelMap`. A `ParallelMap` runs it in
  * Python processes of its own workers (see its `python` option); the others use the cluster's Dask workers.
  *
- * @param where - `"numpy.linalg:norm"` for a module that workers can import, or `"./connectome.py:compute"` for a
+ * @param location - `"numpy.linalg:norm"` for a module that workers can import, or `"./connectome.py:compute"` for a
  *   local file, which is sent to them
  * @throws ArgumentError if the name is invalid or the file cannot be read
  * @example

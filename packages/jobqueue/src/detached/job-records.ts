@@ -23,7 +23,7 @@ export interface RecordedJob {
   readonly isFromJob?: boolean | undefined;
 }
 
-/** @param facts - what the jobs of one submission have in common */
+/** @param details - what the jobs of one submission have in common */
 export function recordJobs(
   folder: string,
   refs: readonly JobRef[],

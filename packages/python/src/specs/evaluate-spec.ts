@@ -120,7 +120,7 @@ const emptyPayload = new Serialized({ serializer: "pickle", writeable: [] });
  * Converts one node of a run spec to a value. Unconvertible parts become handles; when a handle is passed
  * back to Python, Python extracts the object from the original run spec.
  *
- * @param place - the node's location in the run spec
+ * @param path - the node's location in the run spec
  * @param runSpec - the original pickled run spec
  */
 export function readSpecValue(node: PickleNode, path: SpecPath | null, runSpec: Pickled): unknown {

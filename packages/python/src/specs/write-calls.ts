@@ -81,7 +81,7 @@ export class CallWriter {
   /**
    * Writes one call.
    *
-   * @param own - its own arguments
+   * @param callArgs - its own arguments
    * @throws PythonValueError for arguments that have no form in Python
    */
   item(callArgs: readonly unknown[]): WrittenCall {

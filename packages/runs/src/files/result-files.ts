@@ -204,11 +204,11 @@ export class ResultFiles {
     // Publish additional files before the main file, which refers to them and marks the call as done.
     return found.others.size === 0
       ? putArrays([])
-      : this.#writeSeparateFiles(index, found).then(putArrays);
+      : this.#putSeparate(index, found).then(putArrays);
   }
 
   /** @returns the names of the files */
-  async #writeSeparateFiles(index: number, { others }: StoredOutputs): Promise<string[]> {
+  async #putSeparate(index: number, { others }: StoredOutputs): Promise<string[]> {
     const { name } = this.#location;
     const apart: string[] = [];
     for (const [k, other] of others) {
@@ -378,13 +378,8 @@ function resultTree(
     const copiedTo = k === 0 ? offsetInStack(layout, index, array) : 0;
     members.set(`result_${k}`, dataset(array, { copiedTo }));
   }
-  const callAttributes = {
-    task_id: BigInt(index),
-    host: hostname(),
-    run_id: runId,
-    code_hash: codeHash,
-  };
-  return file({ members, attributes: { ...callAttributes, ...outputAttributes(info) } });
+  const ofCall = { task_id: BigInt(index), host: hostname(), run_id: runId, code_hash: codeHash };
+  return file({ members, attributes: { ...ofCall, ...outputAttributes(info) } });
 }
 
 /** Describes a result file. Undefined if it is missing, truncated, not written by acme, or from another run. */

@@ -74,7 +74,7 @@ function relocateLine(
 /**
  * Merges the workers' files, so that they do not accumulate over sessions.
  *
- * @param own - lines to add
+ * @param ownerLines - lines to add
  */
 export async function mergeObservations(
   owner: Ownership,

@@ -18,7 +18,7 @@ export async function packedLogsOf({ run, paths }: StoredRun) {
  * Returns a function that reads a call's log by number, or an empty string. Packs are scanned once, on
  * first use.
  *
- * @param how - `lastBytes` shortens a longer log to about that much of its end, preceded by `…`
+ * @param options - `lastBytes` shortens a longer log to about that much of its end, preceded by `…`
  */
 export function logReader(
   storedRun: StoredRun,

@@ -47,7 +47,7 @@ export function formerCodeHash(frames: readonly Uint8Array[]): string {
   return hashOf(frames, tag.modules);
 }
 
-/** @param omitted - the tag of entries to ignore, which must be at the end of the table */
+/** @param leftOut - the tag of entries to ignore, which must be at the end of the table */
 function hashOf(frames: readonly Uint8Array[], leftOut?: number): string {
   const document = unpackDocument(frames[0]);
   if (document.plain) return hashFrames(frames);

@@ -21,7 +21,7 @@ export class BufferCollector {
   readonly #copyBytes: (bytes: Uint8Array) => Uint8Array;
   readonly #ranges = new Map<ArrayBufferLike, Range[]>();
 
-  /** @param own - may replace a large segment of the user's memory with a copy */
+  /** @param copyBytes - may replace a large segment of the user's memory with a copy */
   constructor(copyBytes: (bytes: Uint8Array) => Uint8Array = (bytes) => bytes) {
     this.#copyBytes = copyBytes;
   }

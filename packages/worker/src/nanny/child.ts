@@ -162,7 +162,7 @@ const defaults = Object.fromEntries(threadVariables.map((name) => [name, "1"]));
 /**
  * Returns the environment of a worker process.
  *
- * @param own - the nanny's environment, which overrides the defaults
+ * @param extraEnv - the nanny's environment, which overrides the defaults
  */
 export function childEnvironment(extraEnv: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   return { ...defaults, ...extraEnv, ...mallocVariables(extraEnv) };

@@ -262,8 +262,7 @@ export class MapRun<R, O extends Output = "files">
     this.#calls = calls;
     try {
       this.#introduce(logfile);
-      if ((this.#session?.settled.size ?? 0) === inputs.count)
-        return await this.#deliverStored(calls);
+      if ((this.#session?.settled.size ?? 0) === inputs.count) return await this.#deliver(calls);
       if (withoutPython !== undefined) throw withoutPython.error;
       if (runsAsStored(fn) && !this.#definition.coordinator)
         this.#printer.print(storedFunctionText(fn, options.advice));
@@ -351,7 +350,7 @@ export class MapRun<R, O extends Output = "files">
   }
 
   /** Finishes without a cluster, when all results already exist or there are no calls. */
-  async #deliverStored(calls: CallDispatcher): Promise<void> {
+  async #deliver(calls: CallDispatcher): Promise<void> {
     if (this.#definition.inputs.count === 0) {
       this.#printer.print("there are no calls to make: an input list is empty");
       this.#report.end("complete");
@@ -378,38 +377,25 @@ export class MapRun<R, O extends Output = "files">
     const [{ clusterRequest }] = jobGroups(this.#definition, this.#session?.settled, estimated);
     const { kept, batchSystem } = coordinator ?? clusterRequest;
     const local = coordinator ? batchSystem === undefined : options.local;
-    const cluster = {
-      ...options,
-      local,
-      clusterRequest: { ...clusterRequest, kept, batchSystem },
-      signal: stop,
-    };
-    const startOptions = { definition: this.#definition, started: await this.#prestarted };
+    const request = { ...clusterRequest, kept, batchSystem };
+    const cluster = { ...options, local, clusterRequest: request, signal: stop };
+    const start = { definition: this.#definition, started: await this.#prestarted };
     this.#prestarted = undefined;
-    await withClient(
-      { ...cluster, ...startOptions },
-      async (client, { origin, isOwn }, release) => {
-        const scheduler = client.schedulerAddress;
-        const { cluster: handle } = client.session;
-        // Do not manage the jobs of a cluster that stays open, since it may get more work later.
-        if (isOwn && options.stopClient !== false) calls.ownJobs = handle?.batchJobs;
-        const notes = [
-          ...[...this.#storage.notes, ...(this.#session?.notes ?? [])],
-          ...clusterNotes(options, handle, isOwn ? undefined : origin),
-          ...commandWarnings(fn, inputs.count),
-        ];
-        await coordinator?.onBegin(client.session.dashboard);
-        const inJobs = handle?.batchJobs !== undefined;
-        this.#printer.begin(inputs, {
-          location: origin,
-          cluster: client.session,
-          inJobs,
-          notes,
-          storedResults,
-        });
-        await this.#runCalls(calls, { origin, scheduler, client, release }, stop);
-      },
-    );
+    await withClient({ ...cluster, ...start }, async (client, { origin, isOwn }, release) => {
+      const scheduler = client.schedulerAddress;
+      const { cluster: handle } = client.session;
+      // Do not manage the jobs of a cluster that stays open, since it may get more work later.
+      if (isOwn && options.stopClient !== false) calls.ownJobs = handle?.batchJobs;
+      const notes = [
+        ...[...this.#storage.notes, ...(this.#session?.notes ?? [])],
+        ...clusterNotes(options, handle, isOwn ? undefined : origin),
+        ...commandWarnings(fn, inputs.count),
+      ];
+      await coordinator?.onBegin(client.session.dashboard);
+      const where = { location: origin, cluster: client.session, inJobs: !!handle?.batchJobs };
+      this.#printer.begin(inputs, { ...where, notes, storedResults });
+      await this.#runCalls(calls, { origin, scheduler, client, release }, stop);
+    });
   }
 
   async #runCalls(calls: CallDispatcher, lease: ClusterLease, stop: AbortSignal): Promise<void> {
@@ -501,10 +487,8 @@ export class MapRun<R, O extends Output = "files">
     const { folder, name } = this.#session?.paths ?? {};
     const ended = folder && name ? await countEnded(folder, name) : undefined;
     // A run that had not begun has been removed, so it cannot be resumed.
-    this.#printer.printFinalCounts(
-      ended ?? this.#report,
-      ended === undefined ? "" : this.#resumeHint(),
-    );
+    const hint = ended === undefined ? "" : this.#resumeHint();
+    this.#printer.printFinalCounts(ended ?? this.#report, hint);
   }
 }
 

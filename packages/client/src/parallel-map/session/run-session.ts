@@ -97,7 +97,7 @@ export class RunSession {
   /** The arguments of all calls, where they are known in advance. */
   readonly #columns: ContainerContent["inputs"];
   /** The arguments read so far, if the inputs are lazy. */
-  readonly #consumedArguments: TakenArguments | undefined;
+  readonly #taken: TakenArguments | undefined;
 
   private constructor(setup: SessionSetup) {
     const { map, run, attributes } = setup;
@@ -124,17 +124,11 @@ export class RunSession {
     const codeHash = code.at(-1)?.sha256 ?? "";
     this.origin = { runId, codeHash, fsync: map.options.fsync ?? fsync, seed };
     const inputs = argumentColumns(map.inputs);
-    const consumed = inputs === undefined ? new TakenArguments(map.inputs, setup.taken) : undefined;
+    const taken = inputs === undefined ? new TakenArguments(map.inputs, setup.taken) : undefined;
     const { usages, done } = this;
     this.#columns = inputs;
-    this.#consumedArguments = consumed;
-    this.container = new SessionContainer(map, run, {
-      attributes,
-      usages,
-      done,
-      taken: consumed,
-      inputs,
-    });
+    this.#taken = taken;
+    this.container = new SessionContainer(map, run, { attributes, usages, done, taken, inputs });
   }
 
   /**
@@ -369,21 +363,18 @@ export class RunSession {
    * @throws InputsChangedError if the call has a result that was computed from other arguments
    */
   recordArguments(index: number, args: () => readonly unknown[]): void {
-    if (this.done.has(index) && this.#consumedArguments?.differs(index, args())) {
+    if (this.done.has(index) && this.#taken?.differs(index, args())) {
       throw new InputsChangedError(this.paths.folder, `call ${index} has other arguments`, index);
     }
     // Keep the recorded arguments of a result from an earlier session.
-    if (!this.done.has(index) || !this.#consumedArguments?.has(index))
-      this.#consumedArguments?.add(index, args());
+    if (!this.done.has(index) || !this.#taken?.has(index)) this.#taken?.add(index, args());
   }
 
   /** Path of one result. */
   path({ file, shapes }: WrittenResult): string {
     if (this.#run.storedRun.rules.kind === "packed") return this.paths.container;
-    const isContainerComplete = this.container.replacesFiles || this.isContainerComplete;
-    return isContainerComplete && shapes !== undefined
-      ? this.paths.container
-      : join(this.paths.payload, file);
+    const isCopied = this.container.replacesFiles || this.isContainerComplete;
+    return isCopied && shapes !== undefined ? this.paths.container : join(this.paths.payload, file);
   }
 
   /**
@@ -399,7 +390,7 @@ export class RunSession {
     { continues = false }: { readonly continues?: boolean } = {},
   ): Promise<void> {
     const { kind = "files" } = this.#run.storedRun.rules;
-    let holdsAllResults = false;
+    let isComplete = false;
     await this.#watch.lookNow();
     try {
       if (!this.lost.aborted) {
@@ -414,10 +405,10 @@ export class RunSession {
         // Do not build the single file for a cancelled run: it would be incomplete, and the per-call files
         // have the results.
         const isCut = outcome === "cancelled" && kind === "single";
-        if (!isCut) holdsAllResults = await this.#writeResults(count);
+        if (!isCut) isComplete = await this.#writeResults(count);
       }
     } finally {
-      const dropsFiles = outcome !== "cancelled" && this.container.replacesFiles && holdsAllResults;
+      const dropsFiles = outcome !== "cancelled" && this.container.replacesFiles && isComplete;
       await this.#release(outcome, dropsFiles);
     }
   }
@@ -444,15 +435,11 @@ export class RunSession {
   /** @returns whether the container has the results of all calls, so that their files are not needed */
   async #writeResults(count: number): Promise<boolean> {
     const calls = Number.isFinite(count) ? count : callsIn(this.done);
-    const holdsAllResults = await this.container.finish(
-      calls,
-      gitAttributes(await this.#setup.git),
-    );
+    const isComplete = await this.container.finish(calls, gitAttributes(await this.#setup.git));
     const isRewritten = !this.#run.isContainerComplete && !this.#run.isSettled;
-    if (isRewritten && holdsAllResults && this.container.replacesFiles)
-      await this.#runFile.markTidied();
+    if (isRewritten && isComplete && this.container.replacesFiles) await this.#runFile.markTidied();
     await this.#failures.write(this.#run, calls, this.skipped);
-    return holdsAllResults;
+    return isComplete;
   }
 
   /** Stores the run and releases it, so that a coordinator can run its calls. */
@@ -477,8 +464,8 @@ export class RunSession {
         await removeTemporaries(owner, paths.written);
         await cleanUpIfEmpty(paths.written);
       }
-      if (this.#consumedArguments !== undefined) {
-        const { frames } = await encodeValue(this.#consumedArguments.taken);
+      if (this.#taken !== undefined) {
+        const { frames } = await encodeValue(this.#taken.taken);
         // Ignore errors such as a full disk, so that the journal is still written. The next session rereads
         // the arguments.
         await writeFrames(paths.taken, frames, { replace: true }).catch(() => undefined);

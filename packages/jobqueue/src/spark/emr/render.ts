@@ -10,7 +10,7 @@ import { emrScripts } from "./scripts.js";
 
 /**
  * @param print - receives the scripts if no output folder is given
- * @param tell - receives messages for the user
+ * @param printNote - receives messages for the user
  * @throws ArgumentError
  */
 export function emrRender(

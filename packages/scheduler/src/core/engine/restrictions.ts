@@ -96,7 +96,7 @@ export function watchUnsatisfied({ state, nowMs }: Turn, constraint: Constraint)
   });
 }
 
-/** @param why - the reason why no worker will ever start, or null if some exist or may start */
+/** @param reason - the reason why no worker will ever start, or null if some exist or may start */
 function warnClients(
   turn: Turn,
   constraint: Constraint,

@@ -490,12 +490,8 @@ function updateParked(turn: Turn): void {
       rejectRequest(turn, parked.requestId, "copying between workers timed out", "TimeoutError");
     } else {
       freeArrivals(turn, parked);
-      rejectRequest(
-        turn,
-        parked.requestId,
-        "no worker took the scattered data in time",
-        "TimeoutError",
-      );
+      const message = "no worker took the scattered data in time";
+      rejectRequest(turn, parked.requestId, message, "TimeoutError");
     }
   }
 }

@@ -110,7 +110,7 @@ function waitForWorker(turn: Turn, task: Task): void {
 /**
  * Sends a task directly if it would be dequeued in this step anyway. Returns whether it was sent.
  *
- * @param meant - the chosen worker, or null for a root task
+ * @param preferred - the chosen worker, or null for a root task
  */
 function sendAtOnce(turn: Turn, task: Task, preferred: WorkerState | null): boolean {
   const { state } = turn;

@@ -14,7 +14,7 @@ export class JobSignals {
   #localSignal: JobSignal | null = null;
   #childFaults = childFaults();
 
-  /** @param queryWorker - requests the worker's latest signal; the reply must be passed to `onAnswer` */
+  /** @param askWorker - requests the worker's latest signal; the reply must be passed to `onAnswer` */
   constructor(askWorker: () => void) {
     this.#queryWorker = askWorker;
   }
