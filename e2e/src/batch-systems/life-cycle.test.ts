@@ -61,7 +61,7 @@ it("a detached map outlives its coordinator on Grid Engine", async (context) => 
   await expect.poll(async () => (await execa("qstat")).stdout, soon).toBe("");
 });
 
-itInSoak("acme map starts jobs of Grid Engine if it is named", async (context) => {
+itInSoak("acme map submits Grid Engine jobs on request", async (context) => {
   const queue = await enterGrid(context);
   const acme = fileURLToPath(new URL("../../../packages/acme/bin/acme.js", import.meta.url));
   const call = ["-c", "sh -c 'echo $0 $NSLOTS $OMP_NUM_THREADS $FSLDIR'", "--times", "1"];

@@ -198,7 +198,7 @@ await new ParallelMap((box) => box.size + more, [new Box()]).compute({ outputDir
   expect(stderr).toMatch(/runs as it was stored.*call 0 returned 35/s);
 });
 
-itInSoak("follows a program of a detached run, and prints a line that runs it again", async () => {
+itInSoak("follows a detached program's log, and prints a command to rerun it", async () => {
   const script = `echo "began $1" >&2
 while [ -e "hold.$1" ]; do sleep 0.05; done
 said="$GREETING $2 $(cat)"

@@ -146,7 +146,7 @@ describe("values", () => {
     expect(await list!.result()).toEqual([1, 2, 3]);
   });
 
-  test.each([true, false])("large values are each reader's own (direct: %s)", async (direct) => {
+  test.each([true, false])("readers get separate large values (direct: %s)", async (direct) => {
     const own = await Client.connect(cluster, { directToWorkers: direct });
     try {
       const sent = new Float64Array(1e5).fill(2);

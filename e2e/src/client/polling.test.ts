@@ -36,7 +36,7 @@ const polls: Record<string, (future: Future) => () => Promise<unknown>> = {
   },
 };
 
-it.each(Object.entries(polls))("%s keeps nothing of waits that timed out", async (_, polling) => {
+it.each(Object.entries(polls))("%s leaks nothing for timed-out waits", async (_, polling) => {
   const future = client.submit(() => 1, [], { workers: ["nobody"] });
   const poll = polling(future);
   const codes = new Set();

@@ -32,7 +32,7 @@ const uses: Record<string, (x: Future<number>) => Future | undefined> = {
   "a graph": (x) => client.compute({ y: [inc, x] }).y,
 };
 
-describe.each(Object.entries(uses))("given to %s", (_, use) => {
+describe.each(Object.entries(uses))("a future released after being passed to %s", (_, use) => {
   test.each(["being packed", "done", "scattered"])("delivers its value if %s", async (when) => {
     const x = when === "scattered" ? (await client.scatter([2]))[0]! : client.submit(inc, [1]);
     if (when === "done") await x.wait();

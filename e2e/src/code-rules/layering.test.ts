@@ -30,7 +30,7 @@ it("package dependencies follow the table of layers", () => {
   expectNone(offences, "Dependencies go against docs/internals/architecture.md, section 1:");
 });
 
-it.each(Object.entries(folderOrders))("has no circle among the folders of %s", (top, order) => {
+it.each(Object.entries(folderOrders))("has no cycle among the folders of %s", (top, order) => {
   const offences = listPaths(top).flatMap((path) => {
     const [folder = "", file] = path.slice(top.length + 1).split("/");
     if (file === undefined || folder === "fixtures" || path.endsWith(".test.ts")) return [];

@@ -73,7 +73,7 @@ test("with verbose, call output appears on separate lines above the progress bar
   expect(screen.filter((line) => line.includes("|#")).at(-1)).toMatch(/^ 100%\|#+\| 6\/6 \[/);
 });
 
-itInSoak("a run that is gone on with says what is there, and its bar begins there", async () => {
+itInSoak("a resumed run reports its stored results, and starts its bar there", async () => {
   const folder = temporaryFolder();
   const stop = `outputDir: "out", signal: stop.signal,
     onProgress: ({ done }) => { if (done >= 1) stop.abort(new Error("enough")); }, maxInFlight: 2`;

@@ -97,7 +97,7 @@ if __name__ == "__main__":
   ]);
 });
 
-it("has a Python package that keeps its promises", { timeout }, async (context) => {
+it("the Python package's unit tests pass", { timeout }, async (context) => {
   const python = pythonFor(context);
   const { all } = await execa(python, ["-m", "unittest", "discover", "-s", "tests"], {
     cwd: acmeJs,

@@ -1,5 +1,5 @@
-// Goal: what a Python client asks of all workers works where some of them are ours. Method: one program
-// on our scheduler with workers of both kinds.
+// Requests that a Python client sends to all workers also work if some are Node workers. Runs one
+// program on our scheduler with workers of both kinds.
 import { fileURLToPath } from "node:url";
 import { Client } from "@acme/client";
 import { openClusterDirectory } from "@acme/credentials";
@@ -64,7 +64,7 @@ const sharedSite = new SharedSite(async (context) => {
 afterAll(() => sharedSite[Symbol.asyncDispose]());
 
 itInSoak(
-  "tells a Python client of an error in a task of ours",
+  "reports the error of a JavaScript task to a Python client",
   { timeout: 300_000 },
   async (context) => {
     const site = await sharedSite.for(context);
@@ -81,7 +81,9 @@ itInSoak(
   },
 );
 
-it("serves Python clients beside workers of ours", { timeout: 300_000 }, async (context) => {
+it("serves Python clients in a cluster that also has Node workers", {
+  timeout: 300_000,
+}, async (context) => {
   const site = await sharedSite.for(context);
   expect((await site.run(program)).split("\n")).toEqual([
     ...["2 4", "5", "True", "3 499500.0", "499500.0", "[1, 4, 9]", "2"],

@@ -90,7 +90,7 @@ describe.each([
     }
   });
 
-  it("keeps its values through submit, and on the way back", async (context) => {
+  it("keeps its values through submit and back", async (context) => {
     const { cases, call, json } = await site.for(context);
     const check = async (one: Case) => {
       const array = arrayIn(await call("returned", one.case), one);
@@ -133,7 +133,7 @@ describe.each([
     await checkFiles(context, cases, paths);
   });
 
-  it("keeps its values if it is large, where Python writes what needs no converting", async (context) => {
+  it("keeps its values if it is large and Python writes it directly", async (context) => {
     const { client, executable, folder, json } = await site.for(context);
     const cases = await json<Case[]>("large_sample", seed);
     const marks = join(folder, "written");
@@ -149,7 +149,7 @@ describe.each([
     }
   });
 
-  it("gives a scalar without a form in JavaScript as a handle", async (context) => {
+  it("returns a scalar without a JavaScript form as a handle", async (context) => {
     const { client } = await site.for(context);
     const scalars = new ParallelMap(named("scalar"), ["f4", "f2", "c16"]);
     const handle = { value: expect.any(PythonObject) };

@@ -1,5 +1,5 @@
-// What a Python function reads and imports counts without being declared, and its calls run the modules that
-// were submitted. How plans judge what was recorded is tested with the plans.
+// Files that a Python function reads and imports are tracked without being declared, and calls run
+// the modules as submitted. The planner's tests cover how the records are evaluated.
 import { execFileSync } from "node:child_process";
 import { rmSync, utimesSync } from "node:fs";
 import { Client, LocalCluster, ParallelMap, python, readResults } from "@acme/client";
@@ -40,7 +40,7 @@ function mapIn(project: FunctionProject, inputs: readonly unknown[], interpreter
 
 const start = "import os, sys, pathlib\nHERE = pathlib.Path(__file__).parent\n";
 
-it("a file counts for the calls that may have used it, and outputs for none", async (context) => {
+it("a file is an input of the calls that may have read it, and outputs are not", async (context) => {
   const data = { "a.txt": "1", "b.txt": "2", "c.txt": "3", "cached.txt": "10" };
   const ofPools = { "fork.txt": "0", "spawn.txt": "0", "joblib.txt": "0" };
   using project = new FunctionProject({
@@ -87,7 +87,7 @@ def f(name):
   expect(await map.outdated()).toEqual({ "optional.txt": [2] });
 });
 
-it("files of compiled code and of programs count too", async () => {
+it("tracks files that compiled code and subprocesses read", async () => {
   using project = new FunctionProject({
     ...{ "a.c.txt": "1", "b.c.txt": "2", "a.cat.txt": "3", "b.cat.txt": "4" },
     "f.py": `${start}
@@ -140,7 +140,7 @@ def f(x):
 });
 
 itInSoak(
-  "after an undone edit, a result counts again unless its failed call wrote something",
+  "after an undone edit, a result is valid again unless its failed call wrote a file",
   async () => {
     // Only Linux counts what a process writes.
     const kept = process.platform === "linux" ? 1 : 0;
@@ -159,7 +159,7 @@ itInSoak(
   },
 );
 
-itInSoak("a named module is resumed from its stored texts", async () => {
+itInSoak("a named module is resumed from its stored source", async () => {
   using project = new FunctionProject({
     "lab/__init__.py": "",
     "lab/fit.py": "import os\ndef f(x):\n    assert os.environ.get('GO')\n    return x * 2",

@@ -1,6 +1,6 @@
-// Goal: whoever looks after a cluster with an unmodified dask client can do on our scheduler what
-// dask's own lets them: see, copy, move, extend, restart, retire. What would need Python inside the
-// scheduler is refused by an exception that says so. Method: programs as users write them.
+// An unmodified Dask client can administer our scheduler as it does Dask's: inspect, copy, move,
+// extend, restart and retire. Operations that need Python inside the scheduler raise an exception
+// that explains this.
 import { existsSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import { pythonSite } from "./site.js";
@@ -375,8 +375,10 @@ if __name__ == "__main__":
     client.close()
 `;
 
-describe("an unmodified client that looks after unmodified workers", () => {
-  it("sees all that dask's scheduler would show", { timeout: 300_000 }, async (context) => {
+describe("an unmodified client that administers unmodified workers", () => {
+  it("gets all the information that Dask's scheduler provides", {
+    timeout: 300_000,
+  }, async (context) => {
     await using site = await pythonSite(context);
     await site.startWorkers(2);
     expect(await site.run(seeing)).toMatch(matching(seen));
@@ -396,7 +398,7 @@ describe("an unmodified client that looks after unmodified workers", () => {
     expect(await printed).toBe("[0, 9, 18]");
   });
 
-  it("has functions run beside the scheduler, and finds what they started", {
+  it("runs functions beside the scheduler, and finds what they started", {
     timeout: 300_000,
   }, async (context) => {
     await using site = await pythonSite(context);
@@ -404,14 +406,16 @@ describe("an unmodified client that looks after unmodified workers", () => {
     expect(await site.run(functions)).toBe(ran);
   });
 
-  it("is refused functions where there is to be no Python", {
+  it("cannot run scheduler functions if Python is disabled", {
     timeout: 300_000,
   }, async (context) => {
     await using site = await pythonSite(context, { python: "none" });
     expect(await site.run(withoutPython)).toBe("True");
   });
 
-  it("is refused what needs Python inside", { timeout: 300_000 }, async (context) => {
+  it("gets an error for operations that need Python inside the scheduler", {
+    timeout: 300_000,
+  }, async (context) => {
     await using site = await pythonSite(context);
     await site.startWorkers(1, { nanny: false });
     expect(await site.run(refusing)).toBe(refused);

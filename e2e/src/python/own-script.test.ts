@@ -72,7 +72,7 @@ it("acme map takes package.module:function, and notices an edit of the module", 
   }
 });
 
-it("new and reused pools have the stored text and the variables of the current call", async (context) => {
+it("new and reused pools get the stored source and the current call's variables", async (context) => {
   using project = new FunctionProject({
     "fit.v2.py": `
 import concurrent.futures, multiprocessing, os, joblib

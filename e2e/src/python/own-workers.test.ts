@@ -1,5 +1,5 @@
-// Python functions on our own workers, which need nothing but an interpreter: what a file may import,
-// how arguments and results cross, and that a call which dies or hangs costs no other.
+// Python functions on our own workers, which need only an interpreter: what a file may import, how
+// arguments and results are transferred, and that a call which dies or hangs affects no other.
 import { execFileSync } from "node:child_process";
 import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -117,7 +117,7 @@ def f(x):
   }
 });
 
-it("a call that takes too much memory is killed, and costs no other", async () => {
+it("a call that uses too much memory is killed without affecting others", async () => {
   const shape = {
     nWorkers: 1,
     threadsPerWorker: 1,
@@ -133,7 +133,7 @@ it("a call that takes too much memory is killed, and costs no other", async () =
   expect([first, large?.error.message, last]).toEqual([1, expect.stringContaining("memory"), 2]);
 });
 
-it("a cancelled map stops the function with all that it has started", async () => {
+it("cancelling a map stops the function and its child processes", async () => {
   const file = join(folder, "pids");
   const text = `
 import os, subprocess
@@ -166,7 +166,7 @@ it("a coroutine is awaited, and a generator gives a list", async () => {
   expect(await outcomes("def f(x):\n    yield from range(x)", [[2]])).toEqual([[0, 1]]);
 });
 
-it("a dict after other arguments stays one, and a misspelt name is not dropped", async () => {
+it("a dict after other arguments stays a dict, and a misspelt name is not dropped", async () => {
   const options = "def f(x, options):\n    return x + options['x']";
   expect(await outcomes(options, [[1, 2], { x: 10 }])).toEqual([11, 12]);
   const train = "def f(lr=0.1, depth=3):\n    return lr * depth";
@@ -175,7 +175,7 @@ it("a dict after other arguments stays one, and a misspelt name is not dropped",
   expect(misspelt?.error.stack).toMatch(/unexpected keyword argument 'lrr'.*\*\*_/s);
 });
 
-it("a traceback has the user's lines alone, and a missing module gets no pip command", async () => {
+it("a traceback has only the user's frames, and a missing module gets no pip command", async () => {
   const text =
     "def inner(x):\n    return 1 / x\ndef f(x):\n    if x: import helpers\n    return inner(x)";
   const [divided, imported] = await outcomes(text, [[0, 1]]);
@@ -188,7 +188,7 @@ it("a traceback has the user's lines alone, and a missing module gets no pip com
   expect(imported?.error.message).not.toContain("pip");
 });
 
-it("arrays cross whole, and a call that changes a shared one harms no other", async (context) => {
+it("arrays arrive intact, and a call that modifies a shared one affects no other", async (context) => {
   const text = `
 import numpy as np
 def f(k, base):
@@ -220,7 +220,7 @@ def f(x):
   expect(again?.error.message).toContain("path of its .pickle file");
 });
 
-itInSoak("a trial and an estimate count the memory of Python", async () => {
+itInSoak("a dry run and an estimate include Python's memory", async () => {
   const map = new ParallelMap(python.source("def f(x):\n    return len(b'x' * x)", "f"), [3e8]);
   expect((await map.dryRun({ python: bare })).memoryBytes).toBeGreaterThan(3e8);
   expect((await map.estimate({ python: bare })).memoryPerTask).toBeGreaterThan(3e8);
@@ -233,7 +233,7 @@ it("a current client without Dask's workers needs no option", async () => {
   expect(await map.compute({ output: "memory", progress: false })).toEqual([2, 3]);
 });
 
-it("acme map takes a Python file, notices an edited neighbour, and resumes", async () => {
+it("acme map runs a Python file, detects an edited sibling module, and resumes", async () => {
   const cwd = project({ "subjects.csv": "subject,age\n007,30\n012,40\n" });
   mkdirSync(join(cwd, "code"));
   const write = (name: string, text: string) => writeFileSync(join(cwd, "code", name), text);

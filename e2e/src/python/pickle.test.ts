@@ -1,5 +1,5 @@
-// Our reader and writer against Python's: what Python pickled in any protocol it gets back, read and
-// written by us, and finds it equal.
+// Compares our pickle reader and writer with Python's. A value pickled in any protocol, then read
+// and written by us, is equal to the original in Python.
 import { execFileSync } from "node:child_process";
 import { readPickle, writePickle } from "@acme/python";
 import { expect, it } from "vitest";
@@ -76,7 +76,9 @@ interface Sent {
   readonly buffers: readonly string[];
 }
 
-it("gives Python back what it pickled", { timeout: 300_000 }, (context) => {
+it("pickles of every protocol survive a round trip through our reader and writer", {
+  timeout: 300_000,
+}, (context) => {
   const python = pythonFor(context);
   const run = (mode: string, input = "") =>
     JSON.parse(

@@ -37,7 +37,7 @@ def f(x):
     out.write(f"{x}\\n")
     return len(made)`;
 
-it("each process has ended as a script when acme map returns", async () => {
+it("each process has run its normal exit steps when acme map returns", async () => {
   using project = new FunctionProject({ "a.py": writer });
   await project.acme(["map", "a.py#f", "-i", "7:8", "-o", "out"]);
   expect([project.read("rows"), project.read("copied")]).toEqual(["7\nthread\nexit\n", "copied\n"]);
@@ -72,7 +72,7 @@ it("a resumed run keeps --calls-per-process", async () => {
   expect(new Set(rows.map((row) => row.result_0)).size).toBe(4);
 });
 
-it("a call that is stopped does not cost the buffered output of earlier ones", async () => {
+it("stopping a call does not lose the buffered output of earlier ones", async () => {
   using project = new FunctionProject({ "a.py": writer });
   const options = { client, timeLimitMs: 500, onError: "continue", parallelism: 1 } as const;
   expect(await project.values("a.py", [7, "hang"], options)).toEqual([1, undefined]);
@@ -105,7 +105,7 @@ def f(megabytes):
     time.sleep(30 if sum(map(len, kept)) > 560e6 else 0)
     return len(kept)`;
 
-it("a process that has grown is replaced before it costs a call", async () => {
+it("a process that has grown is replaced before it fails a call", async () => {
   using project = new FunctionProject({ "a.py": leaking });
   const counts = (await project.values("a.py", Array(10).fill(70), { client })) as number[];
   expect(Math.max(...counts)).toBeGreaterThan(2);
@@ -119,7 +119,7 @@ it("a call that is killed for memory in a used process gets one attempt in a new
   expect(project.read("a.py.starts")).toHaveLength(5);
 });
 
-it("the status counts the memory and CPU of Python, and the worker's own number does not", async () => {
+it("the status includes Python's memory and CPU, and the worker's own figure does not", async () => {
   using project = new FunctionProject({
     "a.py": `
 import os

@@ -1,13 +1,13 @@
-// Goal: real Python programs find the same on our scheduler as on dask's, and right results when
-// workers are killed meanwhile. Method: the small form of every program of the benchmark, on both;
-// and programs that know what they should find, with a worker killed in their middle.
+// Real Python programs give the same results on our scheduler as on Dask's, and correct results
+// when workers are killed. Runs the small form of every benchmark program on both, and
+// self-checking programs with a worker killed halfway.
 import { afterAll, describe, expect, it } from "vitest";
 import { type Implementation, ProcessCluster } from "../harness/cluster.js";
 import { killDuring, type SurvivorWork, type Victim } from "./kills.js";
 import { programNames, runPythonProgram, startPythonCluster } from "./programs.js";
 import { pythonFor } from "./site.js";
 
-describe("the same on both schedulers", () => {
+describe("gives equal results on both schedulers", () => {
   const clusters = new Map<Implementation, ProcessCluster>();
   const clusterOf = async (scheduler: Implementation, python: string) => {
     if (!clusters.has(scheduler)) {
@@ -29,7 +29,7 @@ describe("the same on both schedulers", () => {
   });
 });
 
-describe("right while workers are killed", () => {
+describe("gives correct results while workers are killed", () => {
   // The soak has the others.
   const cases: [SurvivorWork, Victim, number[]][] = [
     ["graph", "nannied worker", [0.2, 0.7]],

@@ -1,4 +1,4 @@
-// The columns that Python's own kinds of records give, while their files hold what they always held.
+// The table columns that Python's record types produce. Their result files are unchanged.
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, readdirSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -62,7 +62,7 @@ const map = (python: string, kinds: readonly string[], ...more: string[]) =>
     ...["--local", "-w", "1", ...more],
   );
 
-it("makes columns of their single values, also after tidy", async (context) => {
+it("turns the scalar fields of records into columns, also after acme tidy", async (context) => {
   const python = pythonFor(context);
   const { exitCode, stderr } = await map(python, Object.keys(columns), "-o", "out");
   expect(exitCode, stderr).toBe(0);

@@ -1,5 +1,5 @@
-// Loops of `submit` and `compute` of a Python client: each graph has its own outcome although few are
-// unfolded one by one, and none waits for a worker that cannot answer.
+// Loops of `submit` and `compute` in a Python client. Each graph has its own outcome although most
+// are materialized in batches, and none waits for a worker that cannot answer.
 
 import { runFields, UnfoldedReader } from "@acme/python";
 import { execa } from "execa";
@@ -84,7 +84,7 @@ began = time.monotonic()
 print(client.gather(client.map(abs, [-1, -2], workers=other)), time.monotonic() - began < 6)
 `;
 
-it("a loop of submit asks Python once, and an argument that cannot be read fails its task alone", async (context) => {
+it("a submit loop needs one Python request, and an unreadable argument fails only its task", async (context) => {
   await using site = await pythonSite(context, { python: "none" });
   await site.startWorkers(1, { nanny: false });
   const lines = ["1 a 100000 x", "2 a 150000 x", "RuntimeError spoilt -3", "4 a 250000 x", "0"];
@@ -92,7 +92,7 @@ it("a loop of submit asks Python once, and an argument that cannot be read fails
 });
 
 it.for(["none", "own"] as const)(
-  "graphs that are unfolded together fail one by one (helper: %s)",
+  "batched graphs fail individually (helper: %s)",
   async (python, context) => {
     await using site = await pythonSite(context, { python });
     await site.startWorkers(1, { nanny: false });
@@ -115,7 +115,7 @@ function, kwargs = map(bytes.fromhex, sys.stdin.read().split())
 print(asyncio.run(run(None, None, function, kwargs=kwargs))["result"].data.hex())
 `;
 
-it("a worker answers a question that is all bytes too", async (context) => {
+it("a worker answers a request whose fields are all bytes", async (context) => {
   const { function: called, kwargs } = runFields({ token: 1 });
   const input = [called, kwargs].map((bytes) => Buffer.from(bytes).toString("hex")).join(" ");
   const { stdout } = await execa(pythonFor(context), ["-c", answering], { input });

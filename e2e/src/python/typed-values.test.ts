@@ -1,5 +1,5 @@
-// What is typed for a Python function is what it gets: a seeded comparison with a plain loop over the same
-// text, read by `ast.literal_eval` or `json`.
+// A Python function receives the values that were typed: a seeded comparison with a plain loop over
+// the same text, read by `ast.literal_eval` or `json`.
 import { execFileSync } from "node:child_process";
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

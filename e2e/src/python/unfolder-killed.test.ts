@@ -1,6 +1,6 @@
-// Goal: results are right although the process that unfolds a graph is killed over it, be it a worker
-// or the helper; and nobody goes on with a graph whose client has left. Method: the graph itself says
-// which process opens it, and makes that take long.
+// Results are correct although the worker or helper that materializes a graph is killed, and
+// materialization stops when the graph's client disconnects. The graph itself reports which process
+// loads it, and makes that slow.
 import { existsSync, readFileSync } from "node:fs";
 import { expect, it } from "vitest";
 import { pythonSite } from "./site.js";
@@ -42,7 +42,9 @@ elif __name__ == "__main__":
     client.close()
 `;
 
-it("a worker is killed", { timeout: 300_000 }, async (context) => {
+it("a graph completes although the worker that materializes it is killed", {
+  timeout: 300_000,
+}, async (context) => {
   await using site = await pythonSite(context, { python: "none" });
   await site.startWorkers(3, { nanny: false });
   const output = await site.run(program, [site.home.file("opened-by")]);
@@ -50,7 +52,9 @@ it("a worker is killed", { timeout: 300_000 }, async (context) => {
   expect(await site.workers()).toHaveLength(2);
 });
 
-it("the helper is killed", { timeout: 300_000 }, async (context) => {
+it("a graph completes although the helper that materializes it is killed", {
+  timeout: 300_000,
+}, async (context) => {
   await using site = await pythonSite(context, { python: "own" });
   await site.startWorkers(2, { nanny: false });
   const output = await site.run(program, [site.home.file("opened-by")]);
@@ -58,7 +62,7 @@ it("the helper is killed", { timeout: 300_000 }, async (context) => {
   expect(await site.workers()).toHaveLength(2);
 });
 
-it("goes on as long as its client is there, and no longer", {
+it("materialization stops when its client disconnects", {
   timeout: 120_000,
 }, async (context) => {
   await using site = await pythonSite(context, { python: "own" });

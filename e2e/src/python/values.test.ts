@@ -1,5 +1,5 @@
-// The table of values against real dask: what Python serializes is read here as the table says, and
-// what is written here is in Python what the table says.
+// Checks the table of values against real Dask in both directions: what Python serializes is read
+// as listed, and what we write arrives in Python as listed.
 import { execFileSync } from "node:child_process";
 import { Serialized } from "@acme/protocol";
 import {
@@ -95,7 +95,7 @@ else:
     print(json.dumps({k: shown(read(v)) for k, v in json.load(sys.stdin).items()}))
 `;
 
-it("reads and writes values as the table says", { timeout: 300_000 }, (context) => {
+it("converts values to and from Python as the table lists", { timeout: 300_000 }, (context) => {
   const python = pythonFor(context);
   const run = (mode: string, input = "") =>
     JSON.parse(

@@ -1,5 +1,5 @@
 // The commands that pip installs from the repository's plain URL, in an environment that is not
-// activated, and their runs in the hands of the npm package. What pip installs is the last commit.
+// activated, and the use of their runs by the npm package. pip installs the last commit.
 import {
   mkdirSync,
   mkdtempSync,
@@ -109,7 +109,7 @@ describe("the wheel", { timeout: installingMs }, () => {
     expect(refused.stderr).toMatch(/^acme needs Node 20.19 or newer, but .* is v18.*conda-forge/s);
   });
 
-  it("has the scheduler with its dashboard, and the worker", async (context) => {
+  it("includes the scheduler with its dashboard, and the worker", async (context) => {
     const { installation, cwd, run, wheel } = await project(context);
     const flags = ["--name", "wheel", "--scheduler-file", "s.json", "--dashboard-address", ":0"];
     const scheduler = run(installation.command("acme-scheduler"))(flags);

@@ -58,7 +58,7 @@ it.for([
       "## acme_abcpy",
     ],
   ],
-] as const)("%s.md has what is known to be there", ([name, parts]) => {
+] as const)("%s.md contains its known entries", ([name, parts]) => {
   const text = pages.get(`docs/reference/${name}.md`)?.text ?? "";
   expect(parts.filter((part) => !text.includes(part))).toEqual([]);
 });

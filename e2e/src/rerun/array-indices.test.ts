@@ -1,4 +1,5 @@
-// Submits parts of an array with `acme sbatch --local`, and checks that messages and commands speak in indices.
+// Submits parts of an array with `acme sbatch --local`, and checks that messages and commands use
+// array indices.
 import { mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, it, vi } from "vitest";
@@ -111,7 +112,7 @@ itInSoak("selects the right index after a lower one was added", async () => {
 });
 
 itInSoak(
-  "lists the runs of a script that has several, and tells scripts of one name apart",
+  "lists the runs of a script that has several, and distinguishes scripts of one name",
   async () => {
     const { acme, write, submit } = arrayProject("1", "echo $ID");
     await submit();
@@ -131,7 +132,7 @@ itInSoak(
   },
 );
 
-itInSoak("says that a list has only grown, unless something else has changed too", async () => {
+itInSoak("reports that a list has only grown, unless something else has changed too", async () => {
   const { env, write, submit } = arrayProject(
     "1-2",
     'echo $(sed -n "$ID"p list)$(cat unit)$RATE >> made',

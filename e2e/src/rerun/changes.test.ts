@@ -1,5 +1,5 @@
-// A second `acme map` after something has changed: what is noticed, what is refused and in which words,
-// and what `--update` computes.
+// A second `acme map` after a change: what is detected, what is refused and with which message, and
+// what `--update` computes.
 import {
   cpSync,
   existsSync,
@@ -61,7 +61,7 @@ test("differences are named and refused; --dry-run shows the plan, --update carr
   expect(project.takeCalls()).toEqual(["c.dat"]);
 });
 
-test("an edited script is another version, whose results are told from the old ones", async () => {
+test("an edited script is a new version, whose results are marked apart from old ones", async () => {
   const project = new Project({ "a.dat": "1", "fit.sh": `set -e; test -e $1; ${script(10)}` });
   await project.fails(...mapOf("a.dat,b.dat"));
   project.write({ "b.dat": "2", "fit.sh": script(100) });
@@ -112,7 +112,7 @@ itInSoak(
   },
 );
 
-test("files that calls write, folders and vanished files are no reason to refuse", async () => {
+test("does not refuse a repeat for written files, folders or vanished files", async () => {
   const files = { ...data, "log.txt": "", "a.dat.out": "", "figures/x": "" };
   const project = new Project({ ...files, "fit.sh": "echo $1 | tee -a $2 > $3" });
   const words = [
@@ -149,7 +149,7 @@ itInSoak("a large file is compared by its content, on a worker", async () => {
   expect(await project.fails(...words)).toContain("big.dat changed: call 0");
 });
 
-test("needs are checked before anything starts, and makes when a call ends", async () => {
+test("checks --needs before any call starts, and --makes after each call", async () => {
   const copy = 'echo $1 >> "$CALLS"; [ $1 = b ] || cat data/$1/* > $1.sum';
   const project = new Project({ "data/a/1": "1", "fit.sh": copy });
   const words = ["map", "--command", "sh fit.sh {0}", "-i", "a,b", "-o", "out"];
@@ -234,7 +234,7 @@ itInSoak("a program that resumes from another directory reads the same files", a
   expect(await resultsOf(project, "read")).toEqual([2, 10]);
 });
 
-test("a file that all calls share makes all outdated, and a long list of words is no burden", async () => {
+test("an edited shared file outdates all calls, even beside 200,000 other strings", async () => {
   const project = new Project({ "mask.dat": "1" });
   const words = Array.from({ length: 200_000 }, (_, i) => `word${i}`);
   const options = { words, mask: project.path("mask.dat") };
@@ -297,7 +297,7 @@ itInSoak("the warning about a killed call gives its position after an update", a
   );
 });
 
-test("a plan says that it has found no code to watch", async () => {
+test("a plan reports that it has found no code to watch", async () => {
   const plan = await new Project().plan(
     "map",
     "--no-observe",

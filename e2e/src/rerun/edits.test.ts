@@ -54,7 +54,7 @@ itInSoak("a run whose script stays edited stops without a failed call, and says 
   expect([await resultsOf(project, "sh"), await warningsOf(project)]).toEqual([[20, 40, 60], ""]);
 });
 
-test("a program that saves its own script unchanged comes to an end", async () => {
+test("a program that rewrites its own script unchanged still finishes", async () => {
   const project = new Project({ "fit.sh": 'echo $1 >> "$CALLS"; touch fit.sh; echo $1' });
   expect(await project.succeeds(...mapOf("1,2"))).toContain("seems to save");
   expect([project.takeCalls().length, await resultsOf(project, "sh")]).toEqual([4, [1, 2]]);

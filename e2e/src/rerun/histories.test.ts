@@ -1,6 +1,7 @@
-// Whatever has happened to a project, the next update leaves what a fresh run would, repeats no finished
-// call, and has lost no result: seeded histories of edits before and during a run, undone edits, other inputs,
-// refused, killed and detached updates, deleted files, `tidy`, and looks at the run at any moment.
+// After any history, the next update gives the results of a fresh run, repeats no finished call,
+// and loses no result. The seeded histories have edits before and during a run, undone edits, other
+// inputs, refused, killed and detached updates, deleted files, `tidy`, and status queries at any
+// moment.
 import { readFileSync, writeFileSync } from "node:fs";
 import fc from "fast-check";
 import { test } from "vitest";
@@ -76,7 +77,7 @@ test.each(firstInCi(2, layouts))(
   3_600_000,
 );
 
-test("a file edited while its input was removed is not taken for the output of a killed run", async () => {
+test("a file edited while its input was removed is not mistaken for a killed run's output", async () => {
   const history = new History({});
   await history.update();
   history.inputs = ["c.dat"];

@@ -11,7 +11,7 @@ const modes = [
   ["not observed", ["--no-observe"]],
 ] as const;
 
-test("a corrected file that only a list names warns a repeat, and an update reruns its call", async () => {
+test("a corrected file that only a list names causes a warning, and an update reruns its call", async () => {
   const project = new Project({
     "job.sh": `${header("1-3")}${counted}f=$(sed -n "\${SLURM_ARRAY_TASK_ID}p" list)\nsort $f > $f.out\n`,
     list: "a.dat\nb.dat\nc.dat\n",
@@ -46,7 +46,7 @@ itInSoak("a call that skips its existing output stays outdated until it writes i
   expect(await project.succeeds("sbatch", "job.sh")).not.toContain("WARNING");
 });
 
-itInSoak("a corrected file of a glob refuses a repeat, and outdates only its call", async () => {
+itInSoak("a corrected file of a glob blocks a repeat, and outdates only its call", async () => {
   const project = new Project({
     "job.sh": `${header("0-2")}${counted}files=(in/*)\ncat \${files[$SLURM_ARRAY_TASK_ID]}\n`,
     ...{ "in/a": "1", "in/b": "2", "in/c": "3" },
@@ -59,7 +59,7 @@ itInSoak("a corrected file of a glob refuses a repeat, and outdates only its cal
   expect(project.takeCalls()).toEqual(["1"]);
 });
 
-itInSoak("a file of a glob that no call has opened counts for all calls", async () => {
+itInSoak("a file of a glob that no call has opened is an input of all calls", async () => {
   const project = new Project({
     "job.sh": `${header("0-1")}${counted}files=(in/*)\nf=\${files[$SLURM_ARRAY_TASK_ID]}\n[ ! -s $f ] || cat $f\n`,
     ...{ "in/a": "1", "in/b": "" },
@@ -72,7 +72,7 @@ itInSoak("a file of a glob that no call has opened counts for all calls", async 
 });
 
 test.each(firstInCi(1, modes))(
-  "samples that arrive during a run are not taken for output: %s",
+  "samples that arrive during a run are not treated as output: %s",
   async (_, flags) => {
     const wait = "touch waiting; until [ -e arrived ]; do sleep 0.05; done\n";
     const print = "cat $" + "{files[$SLURM_ARRAY_TASK_ID]}\n";
@@ -91,7 +91,7 @@ test.each(firstInCi(1, modes))(
 );
 
 test.each(firstInCi(1, modes))(
-  "a script's own output folder refuses no repeat after a retry: %s",
+  "a script's own output folder does not block a repeat after a retry: %s",
   async (_, flags) => {
     const project = new Project({
       "job.sh": `${header("1-2%1")}${counted}mkdir -p trimmed\nsh trim.sh --output_dir trimmed\n`,
@@ -110,7 +110,7 @@ test.each(firstInCi(1, modes))(
 );
 
 itInSoak(
-  "an input that is corrected while its only call runs is not taken for output",
+  "an input that is corrected while its only call runs is not treated as output",
   async () => {
     const script = "cat $1; touch waiting; until [ -e corrected ]; do sleep 0.05; done";
     const project = new Project({ "fit.sh": script, "a.dat": "1" });
@@ -121,7 +121,7 @@ itInSoak(
   },
 );
 
-test("the plan says what was not observed, and why", async () => {
+test("the plan reports what was not observed, and why", async () => {
   const project = new Project({ "1.dat": "1" });
   const map = ["map", "--shell", "-c", "env -i cat {0}.dat", "-i", "1", "-o", "out"];
   await project.succeeds(...map);

@@ -1,5 +1,5 @@
-// Tasks that never yield must not hurt anybody else: heartbeats go on, other clients are served,
-// and a cancelled one frees its slot.
+// Tasks that never yield must not block anything else: heartbeats continue, other clients are
+// served, and a cancelled task frees its slot.
 import { setTimeout as sleep } from "node:timers/promises";
 import { Client, LocalCluster } from "@acme/client";
 import { expect, it } from "vitest";

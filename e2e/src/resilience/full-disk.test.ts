@@ -1,12 +1,12 @@
-// Publication of results on a disk that is full. It stands here because it needs a disk of its
-// own, which not every machine lets a test have.
+// Publishing results on a full disk. The test is here because it needs a disk of its own, which not
+// every machine allows.
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { dataset, file, publishFile } from "@acme/hdf5";
 import { expect, test } from "vitest";
 import { SmallDisk } from "./small-disk.js";
 
-test("a full disk is an error with code and leaves nothing behind", async (context) => {
+test("a full disk gives an error with a code, and leaves nothing behind", async (context) => {
   await using disk = await SmallDisk.make(context, "1m");
   const folder = disk.path;
   const path = join(folder, "f_0.h5");

@@ -1,5 +1,5 @@
-// Goal: a spill disk that is full costs nothing that is finished, says so, and work goes on when
-// there is space again. Method: real workers that spill to a disk of 64 MB, which then grows.
+// A full spill disk is reported and loses no finished result, and work continues once there is
+// space. Real workers spill to a disk of 64 MB, which is then enlarged.
 import { Client, type Future, LocalCluster, wait } from "@acme/client";
 import { expect, test } from "vitest";
 import { SmallDisk } from "./small-disk.js";
@@ -24,7 +24,7 @@ async function expectRight(futures: readonly Future<Float64Array>[], seeds: read
   for (const seed of seeds) expect(isRight(await futures[seed]!.result(), seed)).toBe(true);
 }
 
-test("a full spill disk loses nothing, and work goes on when there is space", async (context) => {
+test("a full spill disk loses nothing, and work continues once there is space", async (context) => {
   await using disk = await SmallDisk.make(context, "64m");
   await using cluster = await LocalCluster.start({
     nWorkers: 1,

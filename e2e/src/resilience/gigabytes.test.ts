@@ -49,7 +49,7 @@ const largeResults: Record<string, (round: number) => Uint8Array | string> = {
   texts: (round) => String.fromCharCode(round).repeat(3 * MB),
 };
 
-it.each(Object.entries(largeResults))("runs a map whose results turn into large %s", (_, make) =>
+it.each(Object.entries(largeResults))("runs a map whose results become large %s", (_, make) =>
   expectRounds(async (client) => {
     const map = new ParallelMap(
       (i: number) => (i < early ? "" : make(i - early)),
@@ -86,7 +86,7 @@ it("runs tasks that each have a future and a large argument", () =>
     return client.gather(client.map(slowly, [pauses, rounds.map(dataOf)]));
   }));
 
-it("takes a long list in parts, with values that are in several of them", () =>
+it("sends a long list in parts, with values that several parts share", () =>
   expectRounds(async (client) => {
     const list = rounds.map(dataOf).flatMap((data, i) => (i < 10 ? [data, data] : [data]));
     const futures = await client.scatter(list, { hash: true });
@@ -151,7 +151,7 @@ it("scatters more values than a call can have arguments", async () => {
   expect(await futures.at(-1)!.result()).toBe(149_999);
 });
 
-it("keeps what large functions have counted while their calls take turns", async () => {
+it("large functions keep their captured state when their calls alternate", async () => {
   await using cluster = await LocalCluster.start({ ...one, memoryLimit: "4 GB" });
   await using client = await Client.connect(cluster);
   const counters = upTo(4).map((i) => {

@@ -2,7 +2,7 @@
 import { Client, LocalCluster } from "@acme/client";
 import { expect, it } from "vitest";
 
-it("blames only the task that kills its process", async () => {
+it("fails only the task that kills its process", async () => {
   await using cluster = await LocalCluster.start({ nWorkers: 2, logLevel: "silent" });
   await using client = await Client.connect(cluster);
   const harmless = client.map((x: number) => x + 1, [Array.from({ length: 500 }, (_, i) => i)]);

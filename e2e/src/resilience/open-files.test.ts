@@ -1,5 +1,5 @@
-// Goal: a worker lives with few descriptors, however many values it has spilled and whatever its tasks
-// open. Method: real workers whose limit is lowered from outside.
+// A worker needs few file descriptors, however many values it has spilled and whatever its tasks
+// open. The tests lower the limit of real workers from outside.
 import { closeSync, openSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { Client, LocalCluster, wait } from "@acme/client";
@@ -81,7 +81,7 @@ it("waits while a task holds all descriptors, and keeps its values", async (cont
   expect(await pidOfWorker(client)).toBe(pid);
 });
 
-it("replaces a worker whose descriptors stay taken", async (context) => {
+it("replaces a worker whose descriptors stay exhausted", async (context) => {
   await using cluster = await LocalCluster.start(one);
   await using client = await Client.connect(cluster);
   const pid = await limitFiles(context, client);

@@ -1,5 +1,5 @@
-// Goal: a scheduler that dies in the middle of work is there again by itself, its workers and clients
-// go on, and nothing stays behind in the end. Method: real processes and kill -9; a thread that dies.
+// A scheduler that dies during work restarts automatically, its workers and clients continue, and
+// nothing is left behind. Uses real processes with kill -9, and a thread that dies.
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { Client } from "@acme/client";
@@ -50,7 +50,7 @@ const slowSquare = async (x: number) => {
   return x * x;
 };
 
-it("is started again where it was, and its client and workers go on", async () => {
+it("a killed scheduler restarts at its address, and its client and workers continue", async () => {
   const { watcher, pid } = await schedulerOf("killed");
   started("worker", "--cluster", "killed", "--nworkers", "2", "--nthreads", "1");
   await using client = await Client.connect({ name: "killed" });
@@ -79,7 +79,7 @@ it("is started again where it was, and its client and workers go on", async () =
 });
 
 itInSoak(
-  "is started again where it was although a preload has used the channel to its watcher",
+  "a killed scheduler restarts although a preload has used its supervisor's channel",
   async () => {
     using folder = new TestFolder();
     const preload = folder.file("reports.cjs");
@@ -96,7 +96,7 @@ itInSoak(
   },
 );
 
-it("is started again, as its worker is, when the folder in which both began is gone", async () => {
+it("scheduler and worker restart although their working directory is gone", async () => {
   const folder = new TestFolder();
   const place = { cwd: folder.path };
   const flags = ["--name", "homeless", "--port", "0", "--no-dashboard"];
@@ -135,7 +135,7 @@ if __name__ == "__main__":
 `;
 
 itInSoak(
-  "cancels the futures of a Python client, which goes on",
+  "a scheduler restart cancels the futures of a Python client, which stays usable",
   {
     timeout: 300_000,
   },
@@ -154,7 +154,7 @@ itInSoak(
   },
 );
 
-it("ends with the process that watches it", async () => {
+it("the scheduler exits with its supervisor", async () => {
   const { watcher, pid } = await schedulerOf("left-alone");
   const [scheduler] = childrenOf(pid);
   expect(scheduler).toBeDefined();
@@ -162,7 +162,7 @@ it("ends with the process that watches it", async () => {
   await expect.poll(() => processesWith("left-alone"), { timeout: 5_000 }).toEqual([]);
 });
 
-itInSoak("is given up when it dies all the time, with a clear error", async () => {
+itInSoak("a scheduler that keeps crashing is given up with a clear error", async () => {
   const { watcher, pid } = await schedulerOf("hopeless");
   const killing = setInterval(() => killScheduler(pid), 50);
   const { exitCode, stderr } = await watcher;
@@ -171,7 +171,7 @@ itInSoak("is given up when it dies all the time, with a clear error", async () =
   expect(stderr).toMatch(/the scheduler died: SIGKILL; it died 13 times within 10 minutes/);
 });
 
-it("is not started again with --no-restart", async () => {
+it("a killed scheduler does not restart with --no-restart", async () => {
   const watcher = started("scheduler", "--name", "once", "--port", "0", "--no-restart");
   await expect.poll(() => contactOf("once"), { timeout: startMs }).toBeDefined();
   expect(childrenOf(watcher.pid as number)).toEqual([]);
@@ -194,7 +194,7 @@ it.each(
     ["makes a mistake", 'throw new TypeError("a mistake");', /a mistake/],
     ["fills its heap", "for (const all = []; ; ) all.push(new Array(1e6).fill(0.5));", /memory/],
   ]),
-)("a local cluster goes on when its scheduler %s", async (_, how, why) => {
+)("a local cluster continues when its scheduler %s", async (_, how, why) => {
   using folder = new TestFolder();
   const preload = `data:text/javascript,${encodeURIComponent(dying(folder.file("die"), how))}`;
   const program = `

@@ -3,7 +3,7 @@ import { expect, it } from "vitest";
 import { Findings } from "../soak/findings.js";
 import { service } from "../soak/service.js";
 
-it("a service lives through a restart of its scheduler and losses of workers", async () => {
+it("a service survives a scheduler restart and the loss of workers", async () => {
   const findings = new Findings();
   await service(findings, { minutes: 0.5 });
   expect(findings.failures).toEqual([]);

@@ -31,7 +31,7 @@ const valuesOf = async (project: Project) =>
     .split("\n")
     .map((line) => JSON.parse(line).value);
 
-test("a file that has changed on the server is seen as it is now", async (context) => {
+test("sees the current state of a file that has changed on the server", async (context) => {
   const project = new Project({ "server/a.txt": "1" });
   const path = join(await mounted(context, project, caching), "a.txt");
   statCached(path);
@@ -72,7 +72,7 @@ test.for([
   },
 );
 
-test("with whole seconds, a tool's scratch file is no input, and a setting is", async (context) => {
+test("with whole-second timestamps, a settings file is an input and a scratch file is not", async (context) => {
   const project = new Project();
   project.cwd = await mounted(context, project, oldExt4);
   const source = `import os, time

@@ -1,5 +1,5 @@
-// Goal: a program is ended for the memory that it takes, not for what its processes have in common.
-// Method: Python under a real nanny, with twice the limit by the sum of resident memory.
+// A program is killed for the memory that it really uses, and pages that its processes share count
+// once. Runs Python under a real nanny, with a summed resident memory of twice the limit.
 import { spawnSync } from "node:child_process";
 import { Client, command, LocalCluster } from "@acme/client";
 import { beforeEach, expect, it } from "vitest";
@@ -41,7 +41,7 @@ it("lets forked processes share their data", async () => {
   expect(await run(forks("pass"))).toEqual([0, 0, 0, 0, 0]);
 });
 
-itInSoak("sees when they write to it, which leaves their resident memory as it is", async () => {
+itInSoak("kills forked processes that exceed the limit by copy-on-write", async () => {
   const writing = forks("data[::1000] = bytes(100_000); time.sleep(20)");
   expect(await run(writing)).toMatch(killed);
 });
@@ -58,7 +58,7 @@ time.sleep(2)`;
   expect(await run(mapping)).toBe(600_000);
 });
 
-it("ends a pool as a whole when one of its processes takes too much", async () => {
+it("kills a whole pool when one of its processes uses too much memory", async () => {
   const pool = `
 import multiprocessing, time
 def hungry():

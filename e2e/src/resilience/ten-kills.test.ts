@@ -1,5 +1,5 @@
-// Goal: whoever kills a scheduler again and again costs its clients a few seconds, and no result.
-// Method: six thousand short tasks on real processes, kill -9, and a list of all that was computed.
+// Killing a scheduler repeatedly costs its clients a few seconds, and no result. Runs six thousand
+// short tasks on real processes with kill -9, and records every computation.
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -50,7 +50,7 @@ async function startCluster(name: string) {
   return { client, killScheduler };
 }
 
-it("loses no result, and computes next to nothing twice", async () => {
+it("repeated scheduler kills lose no result, and repeat almost no task", async () => {
   using folder = new TestFolder();
   const { client, killScheduler } = await startCluster("ten-kills");
   const computed = folder.file("computed");
@@ -92,7 +92,7 @@ it("loses no result, and computes next to nothing twice", async () => {
   expect(backMs.sort((a, b) => a - b)[shape.kills / 2]).toBeLessThan(2_000);
 }, 300_000);
 
-it("takes up a hundred thousand tasks that wait", async () => {
+it("a restarted scheduler recovers 100,000 pending tasks", async () => {
   const { client, killScheduler } = await startCluster("many-pending");
   const numbers = Array.from({ length: 100_000 }, (_, i) => i);
   const slow = async (x: number) => {

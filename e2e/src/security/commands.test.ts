@@ -1,5 +1,5 @@
-// Goal: whoever starts a cluster, or wants into one, is told what is wrong and what to do. Method:
-// the commands and a client as real processes, with credentials that somebody has spoilt.
+// A user who starts or joins a cluster with bad credentials learns what is wrong and what to do.
+// Runs the commands and a client as real processes.
 import { chmodSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { LocalCluster } from "@acme/client";
@@ -35,7 +35,7 @@ function program(target: string, env: Readonly<Record<string, string>> = {}) {
 }
 
 describe("the name of a cluster", () => {
-  itInSoak("belongs to one scheduler, and to the next when that was killed", async () => {
+  itInSoak("belongs to one scheduler at a time, and is free again after a kill", async () => {
     await using first = await ClusterSite.start("crown", "--port", "0");
     const { pid } = first.directory.contact()!;
     const second = await command("scheduler", ["--name", "crown", "--port", "0"]);
@@ -48,7 +48,7 @@ describe("the name of a cluster", () => {
     await third.startWorkers(1);
   });
 
-  it("is given to schedulers without one, which leave nothing behind", async () => {
+  it("is generated for unnamed schedulers, which leave nothing behind", async () => {
     const args = ["--port", "0", "--no-dashboard"];
     const named = new Set(listClusters());
     const schedulers = [command("scheduler", args), command("scheduler", args)];
@@ -87,7 +87,7 @@ describe("loosened file modes", () => {
   });
 });
 
-itInSoak("keys of the command line that others may read are used, but not in silence", async () => {
+itInSoak("world-readable keys on the command line are used with a warning", async () => {
   using folder = new TestFolder();
   const texts = makeCertificates("shown");
   const flags = (["ca", "cert", "key"] as const).flatMap((part) => {
@@ -103,7 +103,7 @@ itInSoak("keys of the command line that others may read are used, but not in sil
   expect(reported.map((line) => line.split(":")[0])).toEqual(["acme-scheduler", "acme-worker"]);
 });
 
-describe("dates", () => {
+describe("certificate dates", () => {
   /** A directory as it is made where the clock is ahead of ours by this much. */
   const madeAhead = (name: string, aheadMs: number, forMs: number) => {
     const nowMs = Date.now() + aheadMs;
@@ -115,7 +115,7 @@ describe("dates", () => {
     }
   };
 
-  itInSoak("a clock that is off by almost an hour does no harm", async () => {
+  itInSoak("tolerates a clock that is off by almost an hour", async () => {
     madeAhead("skewed", 59 * minuteMs, 365 * 24 * hourMs);
     const { security } = openClusterDirectory("skewed");
     await using site = await ClusterSite.start("skewed", "--port", "0");
@@ -129,7 +129,7 @@ describe("dates", () => {
       ["expired", -3 * hourMs, hourMs, /expired at .*acme-scheduler\S* --name/],
       ["early", 3 * hourMs, hourMs, /are valid from .*Correct its clock/],
     ]),
-  )("certificates that are %s are refused, and made anew by the scheduler", async (...given) => {
+  )("certificates that are %s are refused, and renewed by the scheduler", async (...given) => {
     const [name, aheadMs, forMs, output] = given;
     madeAhead(name, aheadMs, forMs);
     const worker = await command("worker", ["--cluster", name]);
@@ -140,8 +140,8 @@ describe("dates", () => {
   });
 });
 
-describe("credentials that do not fit", () => {
-  itInSoak("of another cluster are named as that, at once", async () => {
+describe("mismatched credentials", () => {
+  itInSoak("of another cluster are identified as such at once", async () => {
     await using site = await ClusterSite.start("ours", "--port", "0");
     await using other = await ClusterSite.start("theirs", "--port", "0");
     const { address } = site.directory.contact()!;
@@ -154,7 +154,7 @@ describe("credentials that do not fit", () => {
     await expect.poll(() => site.output).toMatch(/closed the connection, .* another cluster/);
   });
 
-  it("nobody comes in plaintext, and everybody is told why", async () => {
+  it("plaintext connections are refused, and both sides report why", async () => {
     await using site = await ClusterSite.start("secret", "--port", "0");
     const plain = site.directory.contact()!.address.replace("tls", "tcp");
     const { stdout } = await program(`"${plain}"`);
@@ -196,7 +196,7 @@ describe("--insecure", () => {
   });
 });
 
-itInSoak("dask's require-encryption goes before --insecure, for everybody who has it", async () => {
+itInSoak("Dask's require-encryption overrides --insecure wherever it is set", async () => {
   await using site = await ClusterSite.start("lax", "--port", "0", "--insecure");
   const { address } = site.directory.contact()!;
   const env = { DASK_DISTRIBUTED__COMM__REQUIRE_ENCRYPTION: "True" };
@@ -226,7 +226,7 @@ itInSoak("dask's require-encryption goes before --insecure, for everybody who ha
   expect((await program(`"${strict.name}"`, env)).stdout).toBe("connected");
 });
 
-it("a local cluster enters itself for other programs, and goes without a trace", async () => {
+it("a local cluster registers itself for other programs, and unregisters on close", async () => {
   const locals = () => listClusters().filter((name) => name.startsWith("local-"));
   const cluster = await LocalCluster.start({ nWorkers: 1, logLevel: "silent" });
   expect(cluster.schedulerAddress).toMatch(/^tls:/);
@@ -239,7 +239,7 @@ it("a local cluster enters itself for other programs, and goes without a trace",
   expect(locals()).toEqual([]);
 });
 
-it("a local cluster is plaintext only when it is told so", async () => {
+it("a local cluster uses plaintext only on request", async () => {
   await using cluster = await LocalCluster.start({ nWorkers: 0, security: false });
   expect(cluster.schedulerAddress).toMatch(/^tcp:/);
   expect(cluster.security).toBeUndefined();

@@ -1,6 +1,6 @@
-// Goal: a peer without credentials reaches no op on any port. Method: a real cluster over tls and
-// wss; at each port of scheduler, workers and nannies every approach, with all ops; then the same
-// question with the credentials, which must be answered.
+// A peer without credentials reaches no op on any port. On a real cluster over tls and wss, every
+// approach is tried with all ops at each port of scheduler, workers and nannies. The same request
+// with credentials must be answered.
 import { nannyRequest, schedulerRequest, type WireMap, workerRequest } from "@acme/protocol";
 import { afterAll, beforeAll, expect, it } from "vitest";
 import { expectFasterInSoak } from "../soak-mode.js";
@@ -21,7 +21,7 @@ beforeAll(async () => {
 });
 afterAll(() => site?.[Symbol.asyncDispose]());
 
-it("has ports of every kind, and all answer those who belong here", async () => {
+it("every kind of port answers peers with valid credentials", async () => {
   expect(ports.map(({ what, address }) => `${what} ${address.slice(0, 3)}`).sort()).toEqual([
     "nanny tls",
     "nanny wss",
@@ -36,7 +36,7 @@ it("has ports of every kind, and all answer those who belong here", async () => 
   }
 });
 
-it.each(Object.entries(approaches))("lets nobody in %s", async (_, tls) => {
+it.each(Object.entries(approaches))("refuses connections %s", async (_, tls) => {
   for (const { address } of ports) {
     const { received, tookMs } = await intrude(address, tls, ops);
     expect(received, address).toEqual(tls === undefined ? alert : Buffer.alloc(0));
@@ -44,7 +44,7 @@ it.each(Object.entries(approaches))("lets nobody in %s", async (_, tls) => {
   }
 });
 
-it("has lost nobody and taken nobody in, and says who was refused and why", async () => {
+it("keeps its members, admits no intruder, and logs each refusal with its reason", async () => {
   expect(await site.ports()).toEqual(ports);
   const { clients } = Object.fromEntries(
     await site.ask<Map<string, unknown>>(ports[0]!.address, { op: "identity" }),

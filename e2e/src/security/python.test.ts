@@ -1,5 +1,5 @@
-// Goal: Python's own dask gets in with the cluster's files, as its settings name them, and is told
-// off without. Method: the newest release of distributed.
+// The newest release of Dask connects with the cluster's credential files, as its settings name
+// them, and is refused without them.
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";
@@ -33,7 +33,7 @@ async def main():
 asyncio.run(main())
 `;
 
-it("shakes hands with Python's dask, and turns it away in plaintext", async (context) => {
+it("accepts Dask over TLS, and refuses it in plaintext", async (context) => {
   const python = pythonFor(context);
   using folder = new TestFolder();
   await using site = await ClusterSite.start("bilingual", "--port", "0");

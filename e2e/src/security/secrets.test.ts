@@ -1,6 +1,6 @@
-// Goal: keys and tokens stay in their files. Method: a real cluster at its most talkative, with
-// failures; then a search in the command lines and environments of all processes, in what tasks and
-// the programs they start can see, and in everything that was said.
+// Keys and tokens stay in their files. Runs a real cluster with the most verbose logging and with
+// failures, then searches all command lines and environments, whatever tasks and their programs can
+// see, and all output.
 import { inspect } from "node:util";
 import { Client, LocalCluster } from "@acme/client";
 import { afterAll, beforeAll, beforeEach, expect, it } from "vitest";
@@ -43,11 +43,11 @@ it.each(["thread", "process"] as const)("a task in a %s sees no secret", async (
   for (const secret of secrets) expect(seen).not.toContain(secret);
 });
 
-it("no command line and no environment of any process has one", () => {
+it("no process has a secret in its command line or environment", () => {
   for (const secret of secrets) expect(processesWith(secret)).toEqual([]);
 });
 
-it("no log has one, also when things go wrong", async () => {
+it("no log contains a secret, even after failures", async () => {
   for (const tls of Object.values(approaches)) {
     for (const { address } of await site.ports()) await intrude(address, tls, ["identity"]);
   }
@@ -61,7 +61,7 @@ it("no log has one, also when things go wrong", async () => {
   for (const secret of secrets) expect(site.output).not.toContain(secret);
 });
 
-it("nothing that a program prints of its cluster or client has one", async () => {
+it("printing a cluster or a client reveals no secret", async () => {
   await using cluster = await LocalCluster.start({ nWorkers: 0 });
   await using own = await Client.connect(cluster);
   expect(String(cluster.security?.key)).toContain("PRIVATE KEY");

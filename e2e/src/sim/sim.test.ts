@@ -26,7 +26,7 @@ function simulate(...args: string[]): Promise<{ report: SeedsReport; output: str
 }
 
 describe("the simulator", () => {
-  it("ends every seed with all answers right and all tables empty", {
+  it("ends every seed with correct results and empty tables", {
     timeout: 400_000,
   }, async () => {
     const count = ["--seeds", String(seedsPerProcess)];
@@ -50,7 +50,7 @@ describe("the simulator", () => {
     console.info(figures(reports));
   });
 
-  it("does the same again for the same seeds", async () => {
+  it("is deterministic for a given seed", async () => {
     const args = ["--seeds", "2", "--from", "5000"];
     const [one, other] = await Promise.all([simulate(...args), simulate(...args)]);
     expect(one.report.failed, one.output).toEqual([]);
@@ -68,14 +68,18 @@ describe("the simulator", () => {
   const quick = plantedBugs.flatMap((bug, number) =>
     bug.quick ? [[bug.name, number] as const] : [],
   );
-  it.each(firstInCi(1, quick))("notices that %s", { timeout: 200_000 }, async (_, number) => {
-    const { report, output } = await simulate("--plant", String(number), "--seeds", "60");
-    expect(report.failed, output).toHaveLength(1);
-    expect(output).toContain(`--plant ${number} --trace`);
-  });
+  it.each(firstInCi(1, quick))(
+    "detects the planted bug: %s",
+    { timeout: 200_000 },
+    async (_, number) => {
+      const { report, output } = await simulate("--plant", String(number), "--seeds", "60");
+      expect(report.failed, output).toHaveLength(1);
+      expect(output).toContain(`--plant ${number} --trace`);
+    },
+  );
 });
 
-it("has dask's table of the scheduler's task machine", () => {
+it("matches Dask's table of scheduler task transitions", () => {
   expect(Object.fromEntries(edgesPerState(schedulerTable))).toEqual({
     released: ["erred", "forgotten", "waiting"],
     waiting: ["memory", "no-worker", "processing", "queued", "released"],

@@ -1,5 +1,5 @@
-// Clusters of SLURM jobs that follow their work: they grow from nothing, shrink without losing what
-// somebody holds, grow again, and give up when SLURM says that it is in vain.
+// Adaptive clusters of SLURM jobs: they scale up from zero, scale down without losing held results,
+// scale up again, and give up when SLURM reports that a request can never run.
 import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -47,7 +47,7 @@ async function record(events: AsyncIterable<ClusterEvent>): Promise<ClusterEvent
 /** Follows the work closely, so that a test is over soon. */
 const eager = { intervalMs: 200, targetDurationMs: 1_000, cooldownMs: 1_000 };
 
-it("goes from 8 workers to 2 and back, two in a job, and computes nothing twice", async () => {
+it("scales from 8 workers to 2 and back, two per job, and computes nothing twice", async () => {
   const jobs = await start({ cores: 2, processes: 2 });
   const events = record(jobs.events());
   const client = await Client.connect(jobs);
@@ -79,7 +79,7 @@ it("goes from 8 workers to 2 and back, two in a job, and computes nothing twice"
   expect(scales.some(({ cause, before }) => cause === "adapt" && before === 4)).toBe(true);
 });
 
-it("starts with nothing, ends with nothing, and tells what happens meanwhile", async () => {
+it("scales up from zero and back to zero, and reports each step", async () => {
   const jobs = await start({ cores: 1 });
   const events = record(jobs.events());
   const client = await Client.connect(jobs);
@@ -109,7 +109,7 @@ it("starts with nothing, ends with nothing, and tells what happens meanwhile", a
   for (const phase of ["queued", "up", "draining", "over"]) expect(phases).toContain(phase);
 });
 
-it("grows for a map of quick calls, of which the scheduler has only a few at a time", async () => {
+it("scales up for a map of quick calls, although the scheduler has only a few at a time", async () => {
   const jobs = await start({ cores: 1 });
   await using client = await Client.connect(jobs);
   jobs.adapt({ intervalMs: 200, cooldownMs: 1_000, minimum: 1, maximum: 4 });
@@ -149,7 +149,7 @@ it("stops with SLURM's reason when the request can never run", async () => {
   await client.close();
 });
 
-it("gives each worker its share of the GPUs that SLURM gave", async () => {
+it("gives each worker its share of the job's GPUs", async () => {
   const jobs = await start({ cores: 2, gpus: 1, jobCpu: 2, processes: 1 });
   await jobs.scale({ jobs: 2 });
   await jobs.waitForWorkers(2, { timeoutMs: 60_000 });

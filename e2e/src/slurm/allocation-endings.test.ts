@@ -58,7 +58,7 @@ it("stops when the allocation ends, and resumes outside it in jobs", {
   expect(begun().filter((index) => Number(index) < 2)).toHaveLength(2);
 });
 
-it("restarts the workers of a node, and goes on without a dead node", {
+it("restarts the workers of a node, and continues without a dead node", {
   timeout,
 }, async (context) => {
   const { farm, jobId, map, steps, results, letGo } = await halfDone(context, "--no-kill");

@@ -1,5 +1,5 @@
-// Inference programs on the nodes of a real SLURM: ranks find each other across machines, whoever started
-// them.
+// Inference programs on the nodes of a real SLURM: ranks find each other across machines, with any
+// launcher.
 import { chownSync, mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -14,7 +14,7 @@ it.for([
   ["srun", ["srun", "-N3", "-n3"]],
   ["srun with PMI", ["srun", "--mpi=pmi2", "-N3", "-n3"]],
   ["mpirun in an allocation", ["salloc", "--quiet", "-N3", "-n3", "mpirun.openmpi"]],
-] as const)("holds its contract under %s", async ([, [launcher, ...args]], context) => {
+] as const)("the backend contract holds under %s", async ([, [launcher, ...args]], context) => {
   const farm = await slurmFarm(context);
   const folder = mkdtempSync(join(farm.shared, "backend-"));
   try {

@@ -1,4 +1,4 @@
-// The jobs that a map starts by itself: sized for one call, and given back when no call is left for them.
+// The jobs that a map submits are sized for one call, and released when no call is left for them.
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";
@@ -18,7 +18,7 @@ const map = (options: string) => `
 `;
 const run = (options: string) => runUserProgram(farm, "ParallelMap, command", map(options));
 
-it("asks for what a call needs", async () => {
+it("requests jobs with the resources of one call", async () => {
   const { stdout, stderr, exitCode } = await run(`
     cpusPerCall: 2, memPerCall: "1 GiB", gpusPerCall: 1, walltime: "0:20:00", account: "lab",
     prologue: "export FSLDIR=/opt/fsl", jobOptions: ["--nice=7"],
@@ -36,7 +36,7 @@ it("asks for what a call needs", async () => {
   expect(stdout).toMatch(/TresPerNode=gres.gpu:1/);
 });
 
-it("asks for a GPU for the resource GPU, and for the cores that the memory demands", async () => {
+it("requests a GPU for the resource GPU, and enough cores for the memory", async () => {
   const { stdout, stderr } = await run('resources: { GPU: 1 }, memPerCall: "2500 MiB"');
   expect(stderr).toContain("1 worker in 8GBXS: 2 cores, 2700 MiB, 1 GPU each");
   expect(stdout).toMatch(/TresPerNode=gres.gpu:1/);
@@ -52,7 +52,7 @@ it.each([
   expect(await queued(farm)).toEqual([]);
 });
 
-it("asks for jobs only for the calls that a resumed run has left", async () => {
+it("requests jobs only for the remaining calls of a resumed run", async () => {
   const { stderr } = await runUserProgram(
     farm,
     "ParallelMap, command",
@@ -63,7 +63,7 @@ it("asks for jobs only for the calls that a resumed run has left", async () => {
   expect(stderr).toContain("asking for 1 worker in");
 });
 
-it("keeps a job for each call that is left, and no other", async () => {
+it("keeps one job per remaining call, and releases the others", async () => {
   // The farm runs four such jobs at once, so two wait in the queue.
   using program = programFolder(
     farm,

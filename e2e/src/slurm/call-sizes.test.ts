@@ -83,7 +83,7 @@ it("keeps the sizes of a detached run", { timeout }, async () => {
 });
 
 it.each([[], ["--detach"]])(
-  "takes turns where one job may be queued: %s",
+  "runs job sizes in turn if only one job may be queued: %s",
   { timeout },
   async (...words) => {
     const real = execaSync("sh", ["-c", "command -v sbatch"], { env: farm.env }).stdout;

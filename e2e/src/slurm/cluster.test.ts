@@ -1,5 +1,5 @@
-// Clusters whose workers are jobs of a real SLURM: they grow, shrink, lose jobs and end, and what was
-// computed stays. Every test leaves an empty queue.
+// Clusters whose workers are jobs of a real SLURM: they scale, lose jobs and close without losing
+// results. Every test leaves an empty queue.
 import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -86,7 +86,7 @@ it("submits exactly the script that it shows", async () => {
   expect(script.trimEnd()).toBe(jobs.jobScript().trimEnd());
 });
 
-itInSoak("shares a job among processes", async () => {
+itInSoak("runs several worker processes in one job", async () => {
   const jobs = await start({ cores: 2, processes: 2 });
   await jobs.scale({ workers: 3 });
   expect(live(jobs)).toHaveLength(2);
@@ -99,7 +99,7 @@ itInSoak("shares a job among processes", async () => {
   await client.close();
 });
 
-it("rejects at once what SLURM refuses, with its words and the script", async () => {
+it("fails at once if SLURM refuses a job, with SLURM's message and the script", async () => {
   const jobs = await start({ queue: "no-such-partition" });
   await expect(jobs.scale(2)).rejects.toMatchObject({
     code: "SUBMIT_FAILED",
@@ -109,7 +109,7 @@ it("rejects at once what SLURM refuses, with its words and the script", async ()
   });
 });
 
-itInSoak("makes do with as many jobs as a site allows at once", async () => {
+itInSoak("runs with as many jobs as the site allows at once", async () => {
   const folder = join(farm.shared, "strict-site");
   // A farm that was up before may have it from an earlier run.
   rmSync(folder, { recursive: true, force: true });
@@ -128,7 +128,7 @@ itInSoak("makes do with as many jobs as a site allows at once", async () => {
   expect(await queued()).toHaveLength(8);
 });
 
-itInSoak("says soon that a request can never run, and why", async () => {
+itInSoak("reports quickly why a request can never run", async () => {
   const jobs = await start({ cores: 64, memory: false });
   const beginMs = performance.now();
   await jobs.scale(2);
@@ -156,7 +156,7 @@ itInSoak("says soon that a request can never run, and why", async () => {
   await client.close();
 });
 
-it("replaces a job that somebody cancelled", async () => {
+it("replaces a job that was cancelled externally", async () => {
   const jobs = await start();
   await jobs.scale(2);
   await jobs.waitForWorkers(2, { timeoutMs: 60_000 });
@@ -195,29 +195,26 @@ itInSoak("shrinks and grows again without computing anything twice", async () =>
   await client.close();
 });
 
-itInSoak(
-  "lets what runs end when it is closed so, though nobody can take over what a worker has",
-  async () => {
-    const jobs = await start();
-    await jobs.scale(1);
-    const client = await Client.connect(jobs);
-    const slow = async (x: number, ms: number) => {
-      await new Promise((resolve) => setTimeout(resolve, ms));
-      return x;
-    };
-    const held = client.submit(slow, [1, 0]);
-    await held.result();
-    const running = client.submit(slow, [2, 12_000]).result();
-    const isRunning = async () => [...(await client.processing()).values()].flat().length > 0;
-    await until(isRunning, 10_000);
-    await jobs.close({ drain: true });
-    expect(await running).toBe(2);
-    expect(held.isDone).toBe(true);
-    await client.close();
-  },
-);
+itInSoak("close with drain lets running tasks finish, even without another worker", async () => {
+  const jobs = await start();
+  await jobs.scale(1);
+  const client = await Client.connect(jobs);
+  const slow = async (x: number, ms: number) => {
+    await new Promise((resolve) => setTimeout(resolve, ms));
+    return x;
+  };
+  const held = client.submit(slow, [1, 0]);
+  await held.result();
+  const running = client.submit(slow, [2, 12_000]).result();
+  const isRunning = async () => [...(await client.processing()).values()].flat().length > 0;
+  await until(isRunning, 10_000);
+  await jobs.close({ drain: true });
+  expect(await running).toBe(2);
+  expect(held.isDone).toBe(true);
+  await client.close();
+});
 
-itInSoak("keeps its workers while the controller is away", async () => {
+itInSoak("keeps its workers while the controller is down", async () => {
   const jobs = await start();
   await jobs.scale(2);
   await jobs.waitForWorkers(2, { timeoutMs: 60_000 });
@@ -238,7 +235,7 @@ itInSoak("keeps its workers while the controller is away", async () => {
   await client.close();
 });
 
-itInSoak("gives up when every job fails, with what the jobs said", async () => {
+itInSoak("gives up when every job fails, and shows the jobs' output", async () => {
   const jobs = await start({ nodePath: "/no/such/node" });
   await jobs.scale(4);
   await expect(jobs.waitForWorkers(4, { timeoutMs: 60_000 })).rejects.toMatchObject({
@@ -250,7 +247,7 @@ itInSoak("gives up when every job fails, with what the jobs said", async () => {
   expect(logs.size).toBe(4);
 });
 
-itInSoak("finds what jobs said where the user has SLURM write it", async () => {
+itInSoak("finds the jobs' output at a path that the user has set", async () => {
   const folder = mkdtempSync(join(farm.env.ACME_HOME as string, "said here "));
   const jobExtraDirectives = [`--output="${folder}/%x-%j.out"`];
   const jobs = await start({ nodePath: "/no/such/node", jobExtraDirectives });

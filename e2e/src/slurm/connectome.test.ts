@@ -1,5 +1,5 @@
-// Goal: who has nothing but the packed packages and an account on a SLURM writes two lines, and the
-// demo's analysis runs there as it does on one machine. Method: an empty folder, a real queue.
+// With only the packed packages and a SLURM account, two lines of code run the demo's analysis on
+// the cluster as on one machine. Uses an empty folder and a real queue.
 import { copyFileSync, mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
@@ -67,7 +67,7 @@ const run = (farm: SlurmFarm, outputDir: string) =>
     timeout: 110_000,
   });
 
-it("maps on one array of jobs, as on this machine, and leaves an empty queue", async (context) => {
+it("the demo gives its local results on a job array, and leaves an empty queue", async (context) => {
   const farm = await slurmFarm(context);
   await installOrSkip(farm, context);
   const before = new Set((await farm.squeue()).map(({ id }) => id));

@@ -1,4 +1,4 @@
-// What the dashboard knows of jobs that wait in a real SLURM: why, and when they are expected to start.
+// The dashboard's data on pending jobs of a real SLURM: the reason, and the expected start.
 import { Client } from "@acme/client";
 import { SLURMCluster } from "@acme/jobqueue";
 import type { JobStatus, Status } from "@acme/protocol/dashboard";
@@ -19,7 +19,9 @@ async function jobsOn(dashboardLink: string | null): Promise<readonly JobStatus[
   return ((await answer.json()) as Status).jobs;
 }
 
-it("tells why jobs wait and when they are expected to start", { timeout: 150_000 }, async () => {
+it("shows why jobs are pending and when they are expected to start", {
+  timeout: 150_000,
+}, async () => {
   const options = { cores: 1, memory: "1900 MB", queue: "8GBXS", logLevel: "silent" } as const;
   const cluster = await SLURMCluster.start({ ...options, walltime: "00:05:00", nWorkers: 8 });
   const client = await Client.connect(cluster);

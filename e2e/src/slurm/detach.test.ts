@@ -86,7 +86,7 @@ async function createPartition(test: TestContext, ...settings: string[]): Promis
   });
 }
 
-it("outlasts two crashes of the coordinating node", { timeout: 300_000 }, async () => {
+it("survives two crashes of the coordinator's node", { timeout: 300_000 }, async () => {
   put("holds.0");
   put("fails.1");
   await submitAndLogOut(...map(12, 1), "-w", "3");
@@ -117,7 +117,7 @@ it("outlasts two crashes of the coordinating node", { timeout: 300_000 }, async 
   await expect.poll(() => queued(farm), long).toEqual([]);
 });
 
-it("hands over within seconds, and goes on with the calls of other jobs", async () => {
+it("hands over within seconds, and continues the calls of other jobs", async () => {
   for (const call of [0, 1, 2]) put(`holds.${call}`);
   await submitAndLogOut(...map(3, 0), "-w", "3");
   await expect.poll(() => acme.lines("began"), long).toHaveLength(3);
@@ -133,7 +133,7 @@ it("hands over within seconds, and goes on with the calls of other jobs", async 
   expect(acme.lines("began")).toHaveLength(4);
 });
 
-it("goes on without a suspended coordinator, which then writes nothing", {
+it("continues without a suspended coordinator, which then writes nothing", {
   timeout: 300_000,
 }, async () => {
   for (const call of [0, 1]) put(`holds.${call}`);
@@ -169,7 +169,7 @@ it("hands over at the warning of the time limit, and lets the running call finis
   expect(await jobs("CD")).toEqual(expect.arrayContaining(worked));
 });
 
-it("holds no job only to coordinate, and so no GPU", async (test) => {
+it("holds no job, and so no GPU, only for the coordinator", async (test) => {
   await createPartition(test, "Nodes=ALL");
   await filterSubmissions(
     "cat > script.$$; grep -q gres=gpu script.$$ || exit 1; exec < script.$$",
@@ -222,7 +222,7 @@ it("finishes where jobs wait longer than they may run", { timeout: 400_000 }, as
   expect(starts().length).toBeGreaterThan(1);
 });
 
-it("replaces jobs that fail, and says meanwhile when it tries again", async () => {
+it("replaces failing jobs, and reports when it will retry", async () => {
   put("broken");
   await acme.run(...map(2, 0), "-w", "1", "--prologue", "test ! -e broken || exit 1");
   await expect
@@ -272,7 +272,7 @@ it.each([0, 700, 1_500, 3_000, 8_000])("leaves no job when cancelled after %i ms
   expect([await queued(farm), (await acme.describe("out")).done]).toEqual([[], done]);
 });
 
-it("says why it waits, and stops for a script that stays edited", async () => {
+it("reports why it waits, and stops if a script stays edited", async () => {
   const impatient = new AcmeCommand(acme.cwd, { ...farm.env, ACME_EDIT_WAIT_SECONDS: "2" });
   await impatient.run(...map(2, 0), "--job-option=--hold", "-w", "1");
   const { stderr } = await acme.run("results", "out");
@@ -292,7 +292,7 @@ it("says why it waits, and stops for a script that stays edited", async () => {
   await expect.poll(() => queued(farm), long).toEqual([]);
 });
 
-it("says that it died when its jobs were cancelled by hand, and can be resumed", async () => {
+it("is reported as dead after its jobs are cancelled by hand, and can be resumed", async () => {
   put("holds.1");
   await acme.run(...map(3, 0));
   await expect.poll(async () => (await acme.describe("out")).done, long).toBe(2);
@@ -309,7 +309,7 @@ it("says that it died when its jobs were cancelled by hand, and can be resumed",
   expect((await acme.table("out")).map((row) => row.result_0)).toEqual(squares(3));
 });
 
-it("gives jobs the user's locale, and nothing of our queries or of an enclosing job", async () => {
+it("passes jobs the user's locale, but no variables of our queries or an enclosing job", async () => {
   const variables = "$LC_ALL$SLURM_TIME_FORMAT$SLURM_BITSTR_LEN$SLURM_MEM_PER_CPU$SLURM_CPU_BIND";
   put("call.sh", `printf Müller | wc -m > seen; srun echo "[${variables}]" >> seen; echo 0`);
   const enclosing = { SLURM_JOB_ID: "99999", SLURM_MEM_PER_CPU: "50", SLURM_CPU_BIND: "none" };

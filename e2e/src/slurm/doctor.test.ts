@@ -30,7 +30,7 @@ const onNode = (...words: string[]) =>
     reject: false,
   });
 
-it("finds all well on a node from which the scheduler can be reached", async () => {
+it("passes all checks on a node that can reach the scheduler", async () => {
   cluster = await SLURMCluster.start({ cores: 1, memory: false, logLevel: "silent" });
   const { stdout, stderr, exitCode } = await onNode("--cluster", cluster.name);
   expect(exitCode, stdout + stderr).toBe(0);
@@ -57,7 +57,7 @@ it("finds all well on a node from which the scheduler can be reached", async () 
   expect(stdout).toMatch(/Workers can run here/);
 });
 
-it("says what is wrong, where, and what to do next, and fails", async () => {
+it("fails with the problem, its location and advice", async () => {
   cluster = await SLURMCluster.start({ cores: 1, memory: false, logLevel: "silent" });
   const [, port] = /:(\d+)$/.exec(cluster.schedulerAddress) as unknown as [string, string];
   const lost = await onNode("--cluster", "no-such-cluster");
@@ -72,7 +72,7 @@ it("says what is wrong, where, and what to do next, and fails", async () => {
   expect(loopback.stdout).toMatch(/Workers will not run here: 1 problem\./);
 });
 
-itInSoak("tells programs the same", async () => {
+itInSoak("reports its findings as JSON with --json", async () => {
   const { stdout } = await onNode("--json", "--local-directory", "/dev/null/folder");
   const findings = JSON.parse(stdout) as { about: string; verdict: string; advice: string }[];
   expect(findings.find(({ verdict }) => verdict === "fail")).toMatchObject({

@@ -1,5 +1,6 @@
-// Jobs that end, and commands that get no answer, through no fault of the cluster: there are as many jobs as
-// were asked for, and none is left. Also run on other releases of SLURM: `pnpm test:systems slurm`.
+// Jobs that end and commands that time out for external reasons. The cluster keeps the requested
+// number of jobs, and leaves none behind. `pnpm test:systems slurm` runs this on other releases of
+// SLURM too.
 import { setTimeout as sleep } from "node:timers/promises";
 import { SLURMCluster } from "@acme/jobqueue";
 import { afterEach, beforeEach, expect, it, vi } from "vitest";
@@ -25,7 +26,9 @@ it("replaces five jobs that are preempted at once", { timeout: 240_000 }, async 
   });
 });
 
-it("asks once for jobs whose submission was answered too late", { timeout: 240_000 }, async () => {
+it("does not resubmit jobs whose submission was answered too late", {
+  timeout: 240_000,
+}, async () => {
   await survives(farm, { nWorkers: 1 }, async (cluster) => {
     await farm.freezeController();
     const grown = cluster.scale(3);
@@ -40,7 +43,7 @@ it("asks once for jobs whose submission was answered too late", { timeout: 240_0
   });
 });
 
-it("says that the scheduler's job has ended before it answered", async () => {
+it("reports a scheduler job that ended before it responded", async () => {
   const scheduler = { in: "job", jobScriptPrologue: ["sleep 60"] } as const;
   const starting = SLURMCluster.start({ ...small, scheduler });
   const outcome = starting.then(String, (error: Error) => error.message);
@@ -50,7 +53,7 @@ it("says that the scheduler's job has ended before it answered", async () => {
   await vi.waitFor(async () => expect(await inQueue(farm)).toEqual([]), 20_000);
 });
 
-it("ends soon after its scheduler's job, and leaves nothing", async () => {
+it("closes soon after its scheduler's job ends, and leaves nothing", async () => {
   const cluster = await SLURMCluster.start({ ...small, scheduler: { in: "job" }, nWorkers: 1 });
   await cluster.waitForWorkers(1, { timeoutMs: 60_000 });
   const why = new Promise<string>((resolve) => {

@@ -1,5 +1,5 @@
-// The SLURM that other tests rely on: it runs jobs, its nodes are different places, and they can be
-// lost in each of the ways that nodes are lost.
+// The SLURM cluster that other tests rely on: it runs jobs, its nodes are isolated from each other,
+// and each kind of node failure can be simulated.
 import { readFileSync } from "node:fs";
 import { afterAll, expect, it } from "vitest";
 import { type SlurmFarm, slurmFarm } from "./farm.js";
@@ -27,7 +27,7 @@ it("runs a job array on nodes of different names, addresses and /tmp", async (co
   expect(new Set(lines.map(([, , address]) => address)).size).toBe(4);
 });
 
-it("is up again at once when it is up", async (context) => {
+it("starting a running test cluster returns at once", async (context) => {
   await slurmFarm(context);
   const begin = Date.now();
   await slurmFarm(context);
@@ -45,7 +45,7 @@ it("fails the job of a node that loses its power, and takes the node back", asyn
   await farm.jobsReach(next, ["COMPLETED"]);
 });
 
-it("lets jobs go on while a node has no network or no slurmd", async (context) => {
+it("keeps jobs running while a node has no network or no slurmd", async (context) => {
   const farm = await slurmFarm(context);
   const script = "for i in $(seq 30); do [ -e go-on ] && exit 0; sleep 1; done; exit 1";
   await farm.run("rm", ["-f", "go-on"]);
@@ -61,7 +61,7 @@ it("lets jobs go on while a node has no network or no slurmd", async (context) =
   await farm.jobsReach(id, ["COMPLETED"]);
 });
 
-it("survives a controller that is away", async (context) => {
+it("survives an outage of the controller", async (context) => {
   const farm = await slurmFarm(context);
   await farm.stopController();
   await expect(farm.run("sbatch", ["--parsable"], "#!/bin/bash\n")).rejects.toThrow(/contact/);

@@ -1,4 +1,4 @@
-// `acme jobs` on a real SLURM: whose jobs are in the queue, and the end of those that are nobody's.
+// `acme jobs` on a real SLURM: it shows the owners of queued jobs, and cancels orphaned ones.
 import { once } from "node:events";
 import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
@@ -63,7 +63,7 @@ it("shows jobs with state, reason, node and owner, and cancels all of one cluste
   }
 });
 
-it("cancels the jobs of clusters that are gone, and says so", async () => {
+it("cancels and reports the jobs of clusters that are gone", async () => {
   const script = "#SBATCH --comment=acme:jobqueue-gone\nsleep 300";
   const id = await farm.sbatch(script, "--array=0-1");
   const other = await farm.sbatch("sleep 300");

@@ -89,7 +89,7 @@ it("starts the larger job although the only small job dies just after its last c
   expect(await acme.table("out")).toMatchObject([{ result_0: 400 }]);
 });
 
-it("charges the call that has taken the coordinator's job along", { timeout }, async () => {
+it("blames the call whose memory use killed the coordinator's job", { timeout }, async () => {
   const memory = ["--mem-per-call", "2GB", "--job-option=--mem=600", "-p", "16GBS", "-w", "1"];
   await acme.run(...program, "-i", "10,900,20", "-s", "4", ...memory, "--detach");
   expect((await acme.run("results", "out", "--wait")).exitCode).toBe(1);
@@ -111,7 +111,7 @@ it("gives a larger job to a JavaScript function", { timeout }, async () => {
   expect((await acme.table("out")).map((row) => row.result_0)).toEqual([10, 650]);
 });
 
-it("fails a call once that is longer than any job, or gives it a longer one", {
+it("a call that outlasts every job fails once, or gets a longer job", {
   timeout,
 }, async () => {
   const words = ["-s", "1", "-i", "1,100", "--walltime", "0:01:00", "--mem-per-call", "100MB"];
@@ -130,7 +130,7 @@ it("fails a call once that is longer than any job, or gives it a longer one", {
   ]);
 });
 
-it("does the same when detached, although each coordinator ends with the job of the call", {
+it("handles overlong calls when detached, although each ends its coordinator's job", {
   timeout: 600_000,
 }, async () => {
   const words = ["--walltime", "0:01:00", "--mem-per-call", "100MB", "--detach"];

@@ -1,5 +1,5 @@
-// A node is lost in the middle of a map: by a pulled cable, which nobody announces, and by a power
-// cut. Results are right, and the lost workers are back on other nodes.
+// A node is lost during a map, by a silent network failure and by a power cut. Results are correct,
+// and the lost workers are replaced on other nodes.
 import { setTimeout as sleep } from "node:timers/promises";
 import { Client } from "@acme/client";
 import { SLURMCluster } from "@acme/jobqueue";
@@ -18,7 +18,7 @@ afterEach(async () => {
   vi.unstubAllEnvs();
 });
 
-it.each(["isolate", "crash"] as const)("a map outlives a node: %s", async (loss) => {
+it.each(["isolate", "crash"] as const)("a map survives a lost node: %s", async (loss) => {
   const options = { cores: 1, memory: "400 MB", queue: "8GBXS", logLevel: "silent" } as const;
   await using cluster = await SLURMCluster.start(options);
   // Two jobs fit on each of four nodes, so that there is room for them elsewhere.

@@ -1,5 +1,5 @@
-// A map that starts its own jobs, on a SLURM of the plain kind that ACME does not run on: what it
-// needs not to be told, and what a person at a terminal is asked when the queue is full.
+// A map that submits its own jobs, on a plain SLURM that ACME does not run on: which settings it
+// does not need, and its prompt in a terminal when the queue is full.
 import { beforeEach, expect, it, onTestFinished } from "vitest";
 import { inTerminal, needTerminal, type Seen, type TerminalOptions } from "../terminal.js";
 import { type SlurmFarm, slurmFarm } from "./farm.js";
@@ -24,7 +24,7 @@ const mapWith = (options: string) => `${whereOutput}
   console.log(JSON.stringify(places[0]));
 `;
 
-it("finding 9: a map starts its own jobs, whose output has a place", async () => {
+it("finding 9: a map submits its own jobs, and stores their output", async () => {
   const body = mapWith('partition: "8GBXS"');
   const { stdout, stderr } = await runUserProgram(farm, "ParallelMap", body);
   expect(JSON.parse(stdout || "[]"), stderr).toEqual([
@@ -42,12 +42,12 @@ it("finding 10: neither accounting nor DefMemPerCPU is needed", async () => {
   expect(JSON.parse(stdout || "[]")[0], stderr).toBe("urgent");
 });
 
-it("finding 11: without a partition SLURM's default is taken", async () => {
+it("finding 11: uses SLURM's default partition if none is given", async () => {
   const none = await runUserProgram(farm, "ParallelMap", mapWith(""));
   expect(JSON.parse(none.stdout || "[]")[0], none.stderr).toBe("8GBXS");
 });
 
-it("chooses a partition by what a few calls take here, if it is told to choose", async () => {
+it("chooses a partition from a local sample of calls, on request", async () => {
   const auto = mapWith('partition: "auto"');
   const anywhere = auto.replace(
     "async (x) => {",
@@ -97,7 +97,7 @@ async function mapInTerminal(
 
 const late = /No worker yet\. \[k\]eep waiting for 2 s or \[a\]bort\? \[a, chosen in \d+ s\] /;
 
-it("asks a person at a terminal what to do when setupTimeout is over", async (context) => {
+it("prompts in a terminal when setupTimeout expires", async (context) => {
   await needTerminal(context);
   await fillQueue();
   const keys = [
@@ -111,7 +111,7 @@ it("asks a person at a terminal what to do when setupTimeout is over", async (co
   expect(jobs).toEqual([]);
 });
 
-it("asks nobody with interactive: false, and fails in time", async (context) => {
+it("does not prompt with interactive: false, and fails at the timeout", async (context) => {
   await needTerminal(context);
   await fillQueue();
   const { text, elapsedMs, jobs } = await mapInTerminal("setupTimeout: 2, interactive: false");

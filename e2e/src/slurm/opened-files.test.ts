@@ -1,5 +1,5 @@
-// Two hundred workers that start at once must not storm the file system that they share: a worker
-// of a real job opens few files there.
+// Two hundred workers that start at once must not overload the shared file system, so a worker in a
+// real job opens few files there.
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { SLURMCluster } from "@acme/jobqueue";
@@ -20,7 +20,7 @@ afterEach(async () => {
   vi.unstubAllEnvs();
 });
 
-it("starts a worker with few files of the shared file system", async (context) => {
+it("a starting worker opens few files on the shared file system", async (context) => {
   const farm = await slurmFarm(context);
   const { exitCode } = await execa("strace", ["true"], { reject: false });
   if (exitCode !== 0) skipWithReason(context, "strace does not work here");

@@ -23,7 +23,7 @@ const inQueue = async (farm: SlurmFarm, tag: string): Promise<string[]> => {
 it.each([
   ["SIGKILL", 20_000],
   ["SIGINT", 5_000],
-] as const)("a program that %s ended", async (signal, allowedMs) => {
+] as const)("no job stays queued after %s ends the program", async (signal, allowedMs) => {
   const farm = here;
   const child = execa("node", [program], { env: farm.env, reject: false });
   const [tag] = (await once(createInterface(child.stdout), "line")) as [string];
@@ -39,7 +39,9 @@ it.each([
 });
 
 // The queue is asked whether anything is left, and without a controller it names no jobs.
-it("a program that ended while the controller was away", { timeout: 120_000 }, async () => {
+it("no job stays queued if the program ended while the controller was down", {
+  timeout: 120_000,
+}, async () => {
   const farm = here;
   const child = execa("node", [program], { env: farm.env, reject: false });
   const [tag] = (await once(createInterface(child.stdout), "line")) as [string];

@@ -1,5 +1,5 @@
-// A map without a client, as users write it: on a machine with SLURM its workers are jobs, elsewhere
-// processes, and the program says which.
+// A map without a client: its workers are jobs on a machine with SLURM and processes elsewhere, and
+// the program reports which.
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 import { beforeEach, expect, it } from "vitest";
@@ -17,7 +17,7 @@ const map = (options: string) => `
   console.log(JSON.stringify([...new Set(places)]));
 `;
 
-it("runs on jobs of SLURM where it is, and leaves none", async () => {
+it("runs in SLURM jobs if SLURM is available, and leaves none", async () => {
   const options = 'nWorkers: 2, partition: "16GBS", memPerWorker: "500 MB"';
   const { stdout, stderr, exitCode } = await runUserProgram(farm, "ParallelMap", map(options));
   expect([exitCode, stdout]).toEqual([0, '["job"]']);
@@ -28,7 +28,7 @@ it("runs on jobs of SLURM where it is, and leaves none", async () => {
   expect(clusters.filter((name) => name.startsWith("jobqueue"))).toEqual([]);
 });
 
-it("asks for a worker per call if nobody says how many, and prints nothing if told so", async () => {
+it("requests one worker per call by default, and can be silenced", async () => {
   const body = map("progress: false");
   const { stdout, stderr } = await runUserProgram(farm, "ParallelMap", body);
   expect([stdout, stderr]).toEqual(['["job"]', ""]);
@@ -36,7 +36,7 @@ it("asks for a worker per call if nobody says how many, and prints nothing if to
   expect(reported.stderr).toContain("asking for 6 workers in 8GBXS");
 });
 
-it("runs on this machine where SLURM does not answer, or is not", async () => {
+it("runs locally if SLURM is unresponsive or missing", async () => {
   const away = { SLURM_CONF: join(farm.shared, "no-such.conf") };
   const silent = await runUserProgram(farm, "ParallelMap", map(""), away);
   expect(silent.stdout).toBe('["here"]');
@@ -48,7 +48,7 @@ it("runs on this machine where SLURM does not answer, or is not", async () => {
   expect(without.stderr).not.toContain("SLURM");
 });
 
-it("says why SLURM refused, and does not go elsewhere behind one's back", async () => {
+it("reports why SLURM refused, and does not fall back to this machine", async () => {
   const { stderr, exitCode } = await runUserProgram(farm, "ParallelMap", map('partition: "none"'));
   expect(exitCode).toBe(1);
   expect(stderr).toContain(
@@ -56,7 +56,7 @@ it("says why SLURM refused, and does not go elsewhere behind one's back", async 
   );
 });
 
-it("has options for the cluster ignored, aloud, where there is one already", async () => {
+it("warns that cluster options are ignored if a client is given", async () => {
   const body = `
     const client = await slurmClusterSetup(1, "8GBXS");
     ${map("client, nWorkers: 5")}

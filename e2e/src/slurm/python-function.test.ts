@@ -29,7 +29,7 @@ it.for([
   ["this machine", ["--local"], /^$/],
   ["SLURM", ["-p", "8GBXS"], /^\d+$/],
 ] as const)(
-  "on %s the stacked array is that of a plain loop",
+  "on %s the stacked array equals that of a plain loop",
   { timeout: 600_000 },
   async ([, place, jobId], context) => {
     const farm = await slurmFarm(context);

@@ -38,7 +38,9 @@ async function start(context: TestContext, options: JobQueueOptions) {
   return { cluster, client, ledger };
 }
 
-it("no call is made twice although its job's time is up", { timeout: 180_000 }, async (context) => {
+it("no call runs twice although its job reaches its walltime", {
+  timeout: 180_000,
+}, async (context) => {
   const { cluster, client, ledger } = await start(context, { walltime: "00:01:00" });
   expect(await client.gather(client.map(slow, [numbers], { args: [ledger] }))).toEqual(numbers);
   expect(readFileSync(ledger)).toHaveLength(numbers.length);
@@ -52,7 +54,9 @@ it("no call is made twice although its job's time is up", { timeout: 180_000 }, 
   }
 });
 
-it("a map goes on under the scheduler that follows", { timeout: 180_000 }, async (context) => {
+it("a map continues under the successor of its scheduler", {
+  timeout: 180_000,
+}, async (context) => {
   const scheduler = { in: "job", walltime: "00:01:00" } as const;
   const { cluster, client, ledger } = await start(context, { scheduler });
   const first = cluster.schedulerAddress;

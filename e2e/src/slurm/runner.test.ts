@@ -55,7 +55,7 @@ it("runs the client's part once, and leaves neither files nor jobs", async () =>
   await expect.poll(() => queued(farm), { timeout: 10_000 }).toEqual([]);
 });
 
-it("runs within a batch job, and does not believe what an earlier run of that job has left", async () => {
+it("runs within a batch job, and ignores a stale contact file of that job", async () => {
   const path = program(squares);
   const stale = {
     address: "tls://203.0.113.1:1",
@@ -93,7 +93,7 @@ it("ends when the client's process is killed", async () => {
   expect(performance.now() - beginMs).toBeLessThan(45_000);
 });
 
-it("says what is missing: processes, or srun itself", async () => {
+it("reports too few processes, or a start without srun", async () => {
   const path = program(squares);
   const small = await srun("-n2", process.execPath, path);
   expect(small.exitCode).not.toBe(0);
@@ -103,7 +103,7 @@ it("says what is missing: processes, or srun itself", async () => {
   expect(alone.stderr).toContain("start it as in `srun -n 4 node program.mjs`");
 });
 
-it("gives up in time where the processes cannot see each other's file", async () => {
+it("times out if the processes cannot see each other's file", async () => {
   if (!farm.hasOwnNetworks) return;
   const options = '{ schedulerFile: "/tmp/runner-{job_id}.json", timeoutMs: 4_000 }';
   const body = `await SLURMRunner.run(${options}, () => {});`;
@@ -113,7 +113,7 @@ it("gives up in time where the processes cannot see each other's file", async ()
   await expect.poll(() => queued(farm), { timeout: 10_000 }).toEqual([]);
 });
 
-it("without a client serves programs elsewhere until it is told to end", async () => {
+it("without a client, serves external programs until it is shut down", async () => {
   const body = `
     await SLURMRunner.run({ client: false, schedulerFile: "world.json" });
     console.log("never printed");

@@ -1,4 +1,4 @@
-// The job that `acme sbatch --parsable` prints, compared with the job of an array.
+// The job id that `acme sbatch --parsable` prints, compared with that of an array.
 import { beforeEach, describe, expect, it, vi } from "vitest";
 import { type SlurmFarm, slurmFarm } from "./farm.js";
 import { farmShell } from "./login-shell.js";

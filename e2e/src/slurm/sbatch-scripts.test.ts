@@ -68,7 +68,7 @@ describe.concurrent("acme sbatch", () => {
     expect(indices()).toEqual(["0"]);
   });
 
-  it("sends the signal of --signal by the limit that the job has got", async () => {
+  it("times the signal of --signal by the job's actual time limit", async () => {
     // The backfill scheduler lowers the limit in this way for --time-min.
     const lower = 'scontrol update JobId="$SLURM_JOB_ID" TimeLimit=2';
     const body = `trap 'kill $!; exit 0' USR1\n${lower}\nsleep 200 & wait\nexit 1`;
@@ -76,7 +76,9 @@ describe.concurrent("acme sbatch", () => {
     expect((await submit()).exitCode).toBe(0);
   });
 
-  it.for(scriptCases)("leaves what sbatch leaves: $name", (one) => expectSameAsSbatch(farm, one));
+  it.for(scriptCases)("leaves the same files as sbatch: $name", (one) =>
+    expectSameAsSbatch(farm, one),
+  );
 
   it("repeats only the two calls that failed, in a shared job, and mails once each time", async () => {
     const body = "case $SLURM_ARRAY_TASK_ID in 2|5) test -e fixed;; esac";

@@ -1,5 +1,5 @@
-// Clusters whose scheduler is a job as well: it is found by its contact file, goes on without the
-// process that started it, and is taken over by another one.
+// Clusters whose scheduler is a job too: it is found by its contact file, outlives the process that
+// started it, and can be taken over by another process.
 import { existsSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { fileURLToPath } from "node:url";
@@ -43,7 +43,7 @@ it("runs its scheduler in a job, and leaves nothing when it is closed", async ()
   expect(existsSync(folder)).toBe(false);
 });
 
-it("goes on when its program ends, and is scaled and closed by another", async () => {
+it("outlives its program, and is scaled and closed by another", async () => {
   const { stdout } = await execa("node", [program], { env: farm.env });
   const { contact, jobs, first } = JSON.parse(stdout);
   // Longer than it takes to cancel what a dead client leaves.
@@ -62,7 +62,7 @@ it("goes on when its program ends, and is scaled and closed by another", async (
   expect(await inQueue(contact.tag)).toEqual([]);
 });
 
-it("is left and attached to by name within one program", async () => {
+it("can be detached from and reattached by name within one program", async () => {
   const scheduler = { in: "job", name: `named-${process.pid}` } as const;
   const first = await SLURMCluster.start({ ...small, scheduler, nWorkers: 1 });
   await first.waitForWorkers(1, { timeoutMs: 60_000 });
@@ -76,12 +76,12 @@ it("is left and attached to by name within one program", async () => {
   expect(await inQueue(contact.tag)).toEqual([]);
 });
 
-it("refuses to leave a scheduler that would end with the program", async () => {
+it("refuses to detach from a scheduler that would exit with the program", async () => {
   await using cluster = await SLURMCluster.start(small);
   await expect(cluster.detach()).rejects.toMatchObject({ code: "DETACH" });
 });
 
-it("says why the scheduler's job can never run, and takes it back", async () => {
+it("reports why the scheduler's job can never run, and cancels it", async () => {
   const scheduler = { in: "job", cores: 64, jobCpu: 64 } as const;
   const starting = SLURMCluster.start({ ...small, scheduler });
   await expect(starting).rejects.toMatchObject({
@@ -97,7 +97,7 @@ it("says why the scheduler's job can never run, and takes it back", async () => 
   );
 });
 
-it("has workers for a scheduler that somebody else started, and leaves that alone", async () => {
+it("adds workers to an external scheduler, and leaves that running", async () => {
   await using host = await SLURMCluster.start(small);
   const guest = await SLURMCluster.start({ ...small, scheduler: { contact: host.name } });
   expect(guest.schedulerAddress).toBe(host.schedulerAddress);

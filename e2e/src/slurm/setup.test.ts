@@ -36,7 +36,7 @@ it("starts workers, runs a map on them, and leaves nothing when the client is cl
   expect(await queued(farm)).toEqual([]);
 });
 
-itInSoak("ends with its program, and its jobs with it, when nobody closes the client", async () => {
+itInSoak("cancels its jobs when the program exits without closing the client", async () => {
   const { stdout, exitCode, stderr } = await runProgram(`
     await esiClusterSetup(4, "8GBXS");
     const slow = async (x) => {
@@ -53,7 +53,7 @@ itInSoak("ends with its program, and its jobs with it, when nobody closes the cl
   expect(await queued(farm)).toEqual([]);
 });
 
-itInSoak("says at once why no worker can come", async () => {
+itInSoak("reports at once why no worker can start", async () => {
   const { stdout } = await runProgram(`
     const request = { partition: "16GBS", walltime: "10:00:00" };
     await slurmClusterSetup(request).catch((error) => console.log(error.code, error.message));
@@ -64,7 +64,7 @@ itInSoak("says at once why no worker can come", async () => {
   expect(await queued(farm)).toEqual([]);
 });
 
-it("names the partitions there are, and asks for nothing", async () => {
+it("lists the available partitions, and submits nothing", async () => {
   const { stdout } = await runProgram(`
     const request = { partition: "none", nWorkers: 2 };
     await slurmClusterSetup(request).catch((error) => console.log(error.message));
@@ -72,7 +72,7 @@ it("names the partitions there are, and asks for nothing", async () => {
   expect(stdout).toBe("partition: there is no none; there are 8GBXS, 16GBS, preempt, urgent");
 });
 
-it("chooses a partition that suffices", async () => {
+it("chooses a partition that is large enough", async () => {
   const { stderr, exitCode } = await runProgram(`
     const client = await slurmClusterSetup({ partition: "auto", memoryEstimate: "2 GB" });
     await client.close();
@@ -81,7 +81,7 @@ it("chooses a partition that suffices", async () => {
   expect(exitCode).toBe(0);
 });
 
-itInSoak("takes the client that is there, and replaces one that has no workers", async () => {
+itInSoak("reuses the current client, and replaces one that has no workers", async () => {
   const { stdout, stderr, exitCode } = await runProgram(`
     const first = await localClusterSetup({ nWorkers: 1 });
     await first.waitForWorkers(1);
@@ -100,7 +100,7 @@ itInSoak("takes the client that is there, and replaces one that has no workers",
   expect(await queued(farm)).toEqual([]);
 });
 
-it("without SLURM: a site's own function starts workers here, the plain one says what is missing", async () => {
+it("without SLURM, a site's setup function starts local workers and the plain one fails", async () => {
   const none = { PATH: "/no-commands" };
   const { stdout, stderr, exitCode } = await runProgram(
     `
@@ -118,7 +118,7 @@ it("without SLURM: a site's own function starts workers here, the plain one says
   expect(stderr).toContain("there is no SLURM on this machine: starting workers here instead");
 });
 
-it("says what SLURM's commands said where they do not work", async () => {
+it("shows the output of SLURM's commands when they fail", async () => {
   // A file that is there: for one that is not, they look for a minute.
   const away = { SLURM_CONF: "/dev/null" };
   const { stdout } = await runProgram(
@@ -128,7 +128,7 @@ it("says what SLURM's commands said where they do not work", async () => {
   expect(stdout).toBe("BATCH_COMMAND true");
 });
 
-itInSoak("fails in time when no worker comes, with nobody to ask, and leaves nothing", async () => {
+itInSoak("times out without a terminal if no worker starts, and leaves nothing", async () => {
   const { stdout } = await runProgram(`
     const request = { timeout: 2, jobExtra: ["--begin=now+300"] };
     await slurmClusterSetup(request).catch((error) => console.log(error.code, error.message));
@@ -137,7 +137,7 @@ itInSoak("fails in time when no worker comes, with nobody to ask, and leaves not
   expect(await queued(farm)).toEqual([]);
 });
 
-itInSoak("asks for no more memory than there is, aloud", async () => {
+itInSoak("caps the memory request at the partition's limit, with a warning", async () => {
   const { stderr, exitCode } = await runProgram(`
     const client = await slurmClusterSetup({ memPerWorker: "100 GB", coresPerWorker: 1 });
     await client.close();

@@ -64,7 +64,7 @@ it.for([[[]], [["--detach"]]])("fills whole nodes %j", { timeout }, async ([word
 });
 
 it.for([[[]], [["--detach"]]])(
-  "keeps to a filter that refuses --mem and arrays, with a pattern in the name of its home %j",
+  "obeys a filter that refuses --mem and arrays, with a pattern in its home's name %j",
   { timeout },
   async ([words = []]) => {
     const sbatch = await farm.run("sh", ["-c", "command -v sbatch"]);

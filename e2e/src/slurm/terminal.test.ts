@@ -1,5 +1,5 @@
-// What a person at a terminal sees while workers start, and is asked when they do not: in a real
-// terminal, wide and narrow, answered and not.
+// The progress line while workers start, and the prompt when they do not, in wide and narrow
+// terminals, with and without an answer.
 import { beforeEach, expect, it } from "vitest";
 import { needTerminal, inTerminal as runInTerminal, type TerminalOptions } from "../terminal.js";
 import { type SlurmFarm, slurmFarm } from "./farm.js";
@@ -28,7 +28,7 @@ const waits = `
 `;
 const question = /No worker yet\. \[k\]eep waiting for 2 s or \[a\]bort\? \[a, chosen in 3 s\]/;
 
-it("takes an unanswered question as answered, after the time it says", async () => {
+it("applies the default answer when the prompt times out", async () => {
   const { text, exitCode, elapsedMs } = await inTerminal(waits, 120);
   expect(text).toMatch(question);
   expect(text).toContain("WORKERS_NOT_STARTED");
@@ -38,7 +38,7 @@ it("takes an unanswered question as answered, after the time it says", async () 
   expect(await queued(farm)).toEqual([]);
 });
 
-it("waits on when told to, and stops when told to", async () => {
+it("keeps waiting or aborts, according to the answer", async () => {
   const keys = [
     [question, "x\n"],
     [question, "K\n"],
@@ -53,13 +53,13 @@ it("waits on when told to, and stops when told to", async () => {
   expect(await queued(farm)).toEqual([]);
 });
 
-it("ends at Ctrl-C, also while it asks", async () => {
+it("exits on Ctrl-C, also at the prompt", async () => {
   const { exitCode } = await inTerminal(waits, 120, [[/chosen in \d+ s\] /, "\u0003"]]);
   expect(exitCode).not.toBe(7);
   await expect.poll(() => queued(farm), { timeout: 10_000 }).toEqual([]);
 });
 
-it("goes on with those that came", async () => {
+it("continues with the workers that have started", async () => {
   const some = 'nWorkers: 12, partition: "8GBXS", nWorkersStartup: 12, memPerWorker: "400 MB"';
   const body = `
     const client = await slurmClusterSetup({ ${some}, timeout: 12, interactiveWait: 2 });
@@ -76,7 +76,7 @@ it("goes on with those that came", async () => {
   expect(await queued(farm)).toEqual([]);
 });
 
-it.each([120, 46])("shows one line that changes, in %i columns", async (columns) => {
+it.each([120, 46])("updates a single status line, in %i columns", async (columns) => {
   const body = `
     const client = await slurmClusterSetup({ nWorkers: 2, nWorkersStartup: 2 });
     await client.close();

@@ -16,7 +16,7 @@ beforeEach(async (context) => {
 
 afterEach(() => vi.unstubAllEnvs());
 
-it("works for longer than any of its jobs may run", { timeout: 240_000 }, async () => {
+it("a workload can outlast the walltime of every worker job", { timeout: 240_000 }, async () => {
   const small = { cores: 1, memory: "400 MB", queue: "8GBXS", logLevel: "silent" } as const;
   await using cluster = await SLURMCluster.start({ ...small, walltime: "00:01:00" });
   await cluster.scale(2);
@@ -42,7 +42,7 @@ it("works for longer than any of its jobs may run", { timeout: 240_000 }, async 
   await client.close();
 });
 
-it("works for longer than its scheduler's job may run", { timeout: 240_000 }, async () => {
+it("a workload can outlast the walltime of the scheduler's job", { timeout: 240_000 }, async () => {
   const small = { cores: 1, memory: "400 MB", queue: "8GBXS", logLevel: "silent" } as const;
   const scheduler = { in: "job", walltime: "00:01:00" } as const;
   await using cluster = await SLURMCluster.start({ ...small, scheduler, nWorkers: 2 });

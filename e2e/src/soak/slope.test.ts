@@ -1,4 +1,4 @@
-// The growth of lines is known; noise around one must not hide it, nor make it look sure.
+// Fits series with a known slope. Noise must not hide the slope, and must show in its uncertainty.
 import { expect, it } from "vitest";
 import { growthPerMinute, lowestPerMinute, type Point } from "./slope.js";
 
@@ -12,7 +12,7 @@ it("finds how fast a series grows", () => {
   expect(growthPerMinute([])).toEqual({ slope: 0, error: 0 });
 });
 
-it("says how sure it is", () => {
+it("reports the uncertainty of the slope", () => {
   const noisy = (size: number) =>
     growthPerMinute(minutes.map((i) => [i * 60_000, 3 * i + (i % 2 ? size : -size)]));
   expect(noisy(4).slope).toBeCloseTo(3, 1);
@@ -23,7 +23,7 @@ it("says how sure it is", () => {
   expect(noisy(40).error).toBeCloseTo(10 * noisy(4).error);
 });
 
-it("takes the lowest of each minute, at the time it was seen", () => {
+it("keeps each minute's lowest point, with its time", () => {
   const points: Point[] = [
     [1_000, 5],
     [31_000, 3],

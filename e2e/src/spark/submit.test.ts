@@ -1,4 +1,4 @@
-// A program that knows no cluster, handed to spark-submit: two executors on this machine.
+// A program without cluster code, passed to spark-submit with two local executors.
 import { fileURLToPath } from "node:url";
 import { sparkLauncherPath } from "@acme/acme";
 import { execa } from "execa";
@@ -9,9 +9,11 @@ import { localPlace, needSpark, sparkMs } from "./place.js";
 // The first run on a machine installs PySpark, which can take longer than the default limit of a hook.
 beforeEach(needSpark, sparkMs);
 
-it("runs programs of spark-submit", { timeout: 2 * sparkMs }, () => runsUnderSubmit(localPlace));
+it("runs a program under spark-submit", { timeout: 2 * sparkMs }, () =>
+  runsUnderSubmit(localPlace),
+);
 
-it("counts the workers that are there, and listens at the given host", {
+it("counts the available workers, and listens on the given host", {
   timeout: sparkMs,
 }, async () => {
   const program = fileURLToPath(new URL("fixtures/asks-too-much.mjs", import.meta.url));

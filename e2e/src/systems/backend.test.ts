@@ -8,13 +8,13 @@ import { type MpiKind, MpiSite } from "../backend/fixtures/launchers.js";
 const teams = fileURLToPath(new URL("../backend/fixtures/teams.mjs", import.meta.url));
 
 describe.each<MpiKind>(["openmpi", "mpich"])("%s", (kind) => {
-  it.for([2, 5])("holds the contract with %i ranks", async (ranks, context) => {
+  it.for([2, 5])("the backend contract holds with %i ranks", async (ranks, context) => {
     using site = new MpiSite(kind, context);
     const { stdout } = await site.run(kind, ranks, [program]);
     expect(JSON.parse(stdout)).toEqual({ ...contract, size: ranks - 1 });
   });
 
-  it("has teams of two among seven ranks", async (context) => {
+  it("forms teams of two among seven ranks", async (context) => {
     using site = new MpiSite(kind, context);
     const { stdout } = await site.run(kind, 7, [teams]);
     const { size, found } = JSON.parse(stdout);

@@ -9,7 +9,9 @@ const timeout = 1_800_000;
 const pythonFor = (name: string): string =>
   installShared(name.includes("anndata") ? "loop-anndata" : "loop").python;
 
-it.for(loopCases())("%s", { timeout }, (name) => expectLoopCase(pythonFor(name), name));
+it.for(loopCases())("a map behaves like a loop: %s", { timeout }, (name) =>
+  expectLoopCase(pythonFor(name), name),
+);
 
 const families = loopCases().filter((name) => name.startsWith("family_"));
 

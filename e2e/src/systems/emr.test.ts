@@ -1,7 +1,7 @@
-// Goal: what `acme emr render` writes is what AWS's own command, bash and machines without node take.
-// Method: its scripts run as they are, against a mock of S3 and EMR (moto); what EMR was asked for is
-// compared with what was meant, and the machines' part runs where neither node nor this repository is.
-// Not here: a cluster of AWS, its rights, and YARN.
+// The output of `acme emr render` works with AWS's own command, bash and machines without Node. Its
+// scripts run unchanged against a mock of S3 and EMR (moto), the requests to EMR are compared with
+// the intended ones, and the machines' part runs without Node or this repository. Not covered: a
+// real AWS cluster, its permissions, and YARN.
 import {
   cpSync,
   mkdirSync,
@@ -50,13 +50,13 @@ async function run(command: string, ...words: readonly string[]): Promise<string
   return stdout;
 }
 
-it("writes scripts without a complaint of shellcheck", async () => {
+it("writes scripts that pass shellcheck", async () => {
   const scripts = readdirSync(`${home}/emr`);
   expect(scripts).toEqual(["bootstrap.sh", "end.sh", "run.sh", "start.sh", "status.sh"]);
   await execa("shellcheck", scripts, { cwd: `${home}/emr` });
 });
 
-it("asks EMR for what was meant", { timeout: 600_000 }, async () => {
+it("sends EMR the intended requests", { timeout: 600_000 }, async () => {
   const bucket = "s3://ada-analysis/it's mine";
   await run("emr/start.sh");
   expect(mock.asked("RunJobFlow")).toMatchObject({
@@ -112,7 +112,7 @@ const onMachine = (...command: readonly string[]) =>
     ...["env", "-i", "PATH=/usr/local/bin:/usr/bin:/bin", "HOME=/home/hadoop", ...command],
   ]);
 
-it("prepares machines that have nothing", { timeout: 600_000 }, async () => {
+it("bootstraps machines without Node", { timeout: 600_000 }, async () => {
   await addUser("hadoop");
   writeFileSync("/etc/sudoers.d/hadoop", "hadoop ALL=(ALL) NOPASSWD: ALL\n");
   await expect(onMachine("node", "--version")).rejects.toThrow("node");
@@ -175,7 +175,7 @@ it("runs an edited program of unchanged size, and fetches its results", {
   expect(readdirSync("/opt/acme/program")).not.toContain("notes.txt");
 });
 
-it("ends the cluster", async () => {
+it("terminates the cluster", async () => {
   expect(await run("emr/end.sh")).toContain("aws s3 rm --recursive");
   expect(mock.asked("TerminateJobFlows")).toEqual({
     JobFlowIds: [readFileSync(`${home}/emr/cluster-id`, "utf8").trim()],

@@ -1,6 +1,6 @@
-// Scripts for ACME give the same with `from acme_js import …`: the same return values, and every
-// dataset and pickle of the real ACME at the same place. The scripts are in python/tests/beside_acme,
-// and docs/reference/acme-differences.md lists what differs on purpose.
+// Scripts for ACME give the same results with `from acme_js import …`: the same return values, and
+// every dataset and pickle of the real ACME at the same place. The scripts are in
+// python/tests/beside_acme, and docs/reference/acme-differences.md lists what differs on purpose.
 import { mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
@@ -73,7 +73,7 @@ beforeAll(async () => {
 
 afterAll(() => rmSync(folder, { recursive: true }));
 
-it.each(scripts.filter((name) => !(name in differences)))("%s gives the same", (name) => {
+it.each(scripts.filter((name) => !(name in differences)))("%s matches ACME", (name) => {
   expect([acme[name]!.error, ours[name]!.error]).toEqual([undefined, undefined]);
   expect(ours[name]!.returned).toEqual(acme[name]!.returned);
   const stored = Object.entries(acme[name]!.stored).filter(
@@ -83,6 +83,6 @@ it.each(scripts.filter((name) => !(name in differences)))("%s gives the same", (
   expect(stored.map(([place]) => [place, ours[name]!.stored[place]])).toEqual(stored);
 });
 
-it.each(Object.entries(differences))("%s as documented", (name, both) => {
+it.each(Object.entries(differences))("%s differs from ACME as documented", (name, both) => {
   expect([acme[name], ours[name]]).toMatchObject(both.map((returned) => ({ returned })));
 });

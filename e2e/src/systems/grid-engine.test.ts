@@ -43,7 +43,7 @@ it("replaces jobs that are cut short at their time limit", { timeout: 300_000 },
   expect(await queue.queued()).toEqual([]);
 });
 
-it("outlives a time limit of which Grid Engine says nothing", { timeout: 240_000 }, async () => {
+it("survives a time limit that Grid Engine does not report", { timeout: 240_000 }, async () => {
   // As the limit of a queue is: no option names it, and a job that has reached it is gone.
   const limit = { jobExtraDirectives: ["-l h_rt=00:00:40"] };
   await using cluster = await queue.start({ ...small, ...limit, nWorkers: 4 });
@@ -65,7 +65,7 @@ it("outlives a time limit of which Grid Engine says nothing", { timeout: 240_000
   expect([live().length, errors]).toEqual([4, []]);
 });
 
-it("says that the scheduler's job has ended before it answered", async () => {
+it("reports a scheduler job that ended before it responded", async () => {
   const scheduler = { in: "job", jobScriptPrologue: ["sleep 60"] } as const;
   const outcome = queue
     .start({ ...small, scheduler })

@@ -41,7 +41,7 @@ itHasUsualLife(queue, {
 const evict = (names: readonly (string | null)[]) =>
   execa("condor_vacate_job", [String(names[0]).replace("_", ".")]);
 
-it("replaces a job that has to leave its machine", async () => {
+it("replaces an evicted job", async () => {
   const { before, after } = await jobsAround(queue, {}, async (names, cluster) => {
     await evict(names);
     await areOver(cluster, names.slice(0, 1));
@@ -51,7 +51,7 @@ it("replaces a job that has to leave its machine", async () => {
   expect(after).not.toContain(before[0]);
 });
 
-it("has it back under its name where HTCondor may start it again", async () => {
+it("an evicted job returns under its name if HTCondor may requeue it", async () => {
   const { before, after } = await jobsAround(queue, { requeue: true }, async (names, cluster) => {
     await evict(names);
     await vi.waitFor(() => expect(cluster.nRegistered).toBe(1), { timeout: 60_000 });

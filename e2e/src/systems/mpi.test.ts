@@ -1,5 +1,5 @@
-// Teams of MPI processes with both families of libraries: what members say to each other, what becomes
-// of calls whose members fail, and that nothing is left of a team.
+// Teams of MPI processes with both families of libraries: communication between members, calls
+// whose members fail, and cleanup.
 import { execFileSync, spawn } from "node:child_process";
 import { existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -60,7 +60,7 @@ describe.each(families)("$name", ({ launcher, compiler }) => {
     });
   });
 
-  it("says what is wrong with a wrong use, to all members", async () => {
+  it("reports a misuse to all members", async () => {
     const texts = await onTeam(wrongUses);
     expect(texts).toEqual([
       expect.stringContaining("no member 2 in this team: there are those from 0 to 1"),
@@ -72,7 +72,7 @@ describe.each(families)("$name", ({ launcher, compiler }) => {
     ]);
   });
 
-  it("takes no message of a function's own for the end of its call", async () => {
+  it("does not mistake a function's own message for the end of its call", async () => {
     const posts = async () => {
       (await import("node:worker_threads")).parentPort?.postMessage({ loaded: "a module" });
       return getTaskContext().comm.allreduce(1);
@@ -80,7 +80,7 @@ describe.each(families)("$name", ({ launcher, compiler }) => {
     expect(await onTeam(posts)).toBe(2);
   });
 
-  it("goes on after an error that all members come back from", async () => {
+  it("continues after an error that all members recover from", async () => {
     const before = reports.length;
     const bad = (x: number) => {
       throw new RangeError(`bad ${x}`);
@@ -91,7 +91,7 @@ describe.each(families)("$name", ({ launcher, compiler }) => {
     expect(reports).toHaveLength(before);
   });
 
-  it("gives up calls whose members wait for ever, and makes others right meanwhile", async () => {
+  it("aborts deadlocked calls, and completes others meanwhile", async () => {
     const others = client.map((x: number) => getTaskContext().comm.allreduce(x), [[1, 2, 3, 4]], {
       ranks: 2,
     });
@@ -102,7 +102,7 @@ describe.each(families)("$name", ({ launcher, compiler }) => {
     expect(await client.gather(others)).toEqual([2, 4, 6, 8]);
   });
 
-  it.each(["exit", "kill", "stop"])("makes a call again whose member ends by %s", async (how) => {
+  it.each(["exit", "kill", "stop"])("retries a call whose member ends by %s", async (how) => {
     await client.waitForWorkers(2);
     const startedMs = performance.now();
     const sum = await onTeam(endsOnce, how, join(folder, `${launcher}-${how}`));
@@ -110,14 +110,14 @@ describe.each(families)("$name", ({ launcher, compiler }) => {
     expect(performance.now() - startedMs).toBeLessThan(10_000);
   });
 
-  it("does not hand a call what another one has left behind", async () => {
+  it("does not deliver one call's leftover messages to the next", async () => {
     const { length } = await Promise.all(Array.from({ length: 10 }, () => onTeam(leavesMessage)));
     expect(length).toBe(10);
     const fresh = await Promise.all(Array.from({ length: 10 }, (_, at) => onTeam(passes, at)));
     expect(fresh).toEqual(Array.from({ length: 10 }, (_, at) => at));
   });
 
-  it("runs a finished program of MPI, also inside of a team", async () => {
+  it("runs a compiled MPI program, also inside a team", async () => {
     writeFileSync(join(folder, "ring.c"), ringProgram);
     const program = join(folder, `ring-${launcher}`);
     execFileSync(compiler, ["-o", program, join(folder, "ring.c")]);
@@ -127,7 +127,7 @@ describe.each(families)("$name", ({ launcher, compiler }) => {
     await expect(wrong).rejects.toThrow(/give ranks to command/);
   });
 
-  it("costs next to nothing while it waits", async () => {
+  it("uses almost no CPU while idle", async () => {
     const pids = await onTeam(() => getTaskContext().comm.gather(process.pid) as number[]);
     const forMs = 4_000;
     const most = async () => {
@@ -140,7 +140,7 @@ describe.each(families)("$name", ({ launcher, compiler }) => {
     console.info(`${launcher}: idle members use up to ${(await most()).toFixed(4)} cores`);
   });
 
-  it("scales", async () => {
+  it("scales the number of teams down and up", async () => {
     await cluster.scale(1);
     await expect.poll(async () => (await client.ncores()).size).toBe(1);
     await cluster.scale(2);
@@ -164,7 +164,7 @@ it.each(families)("leaves nothing of $name when its program is killed", async ({
   await expect.poll(ofTeams).toEqual([]);
 });
 
-it("says what is missing where there is no launcher", async () => {
+it("reports a missing launcher", async () => {
   const starting = MPICluster.start({ launcher: "mpirun.nobody" });
   await expect(starting).rejects.toThrow(/There is no mpirun.nobody on the PATH/);
 });

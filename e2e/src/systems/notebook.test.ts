@@ -29,12 +29,16 @@ it.for([
   ],
   ["the display, errors and interrupts on a laptop", "test_laptop"],
   ["jobs, detached runs and their ends on SLURM", "test_slurm"],
-] as const)("%s", { timeout: 2 * installingMs }, async ([, module], context) => {
-  installing ??= install(context);
-  const { python, env } = await installing;
-  const cwd = join(pythonProject, "tests/notebook");
-  const words = ["-m", "unittest", module];
-  const { exitCode, stderr } = await execa(python, words, { cwd, env, reject: false });
-  expect(exitCode, stderr).toBe(0);
-  expect(stderr).toMatch(/^Ran [1-9]\d* tests in .*\n\nOK$/m);
-});
+] as const)(
+  "passes in a Jupyter kernel: %s",
+  { timeout: 2 * installingMs },
+  async ([, module], context) => {
+    installing ??= install(context);
+    const { python, env } = await installing;
+    const cwd = join(pythonProject, "tests/notebook");
+    const words = ["-m", "unittest", module];
+    const { exitCode, stderr } = await execa(python, words, { cwd, env, reject: false });
+    expect(exitCode, stderr).toBe(0);
+    expect(stderr).toMatch(/^Ran [1-9]\d* tests in .*\n\nOK$/m);
+  },
+);

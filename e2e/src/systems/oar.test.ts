@@ -35,7 +35,7 @@ itHasUsualLife(queue, {
   impossible: "There are not enough resources for your request",
 });
 
-it("replaces best-effort jobs that have to make room", { timeout: 240_000 }, async () => {
+it("replaces preempted best-effort jobs", { timeout: 240_000 }, async () => {
   const jobExtraDirectives = ["-t besteffort"];
   const { after } = await jobsAround(queue, { jobExtraDirectives }, async (names, cluster) => {
     await execa("oarsub", ["-l", "/nodes=2/core=4,walltime=0:5:0", "sleep 1"]);

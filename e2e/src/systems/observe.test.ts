@@ -119,7 +119,7 @@ async function expectSameAsFirst(command: string, gap: string | undefined, setti
   expectObserved(observed, gap);
 }
 
-describe("a program, as the first of its call and in a script", () => {
+describe("the observer does not affect a program, run directly or in a script", () => {
   it.each([
     ["./static", "static is statically linked"],
     ["./32-bit", "32-bit is built for another architecture"],
@@ -144,7 +144,7 @@ describe("a program, as the first of its call and in a script", () => {
   });
 });
 
-describe("a script", () => {
+describe("the observer does not affect a script that", () => {
   const preloadAsan = "LD_PRELOAD=$LD_PRELOAD:$(cc -print-file-name=libasan.so)";
   it.each([
     ["sets ASAN_OPTIONS", "ASAN_OPTIONS=detect_leaks=0 ./address", "uses a sanitizer"],
@@ -166,7 +166,7 @@ it("the ranks of --ranks do not get the library", async () => {
   expectObserved(observed, "starts programs elsewhere");
 });
 
-describe("a machine", () => {
+describe("the observer does not affect a call on a machine that", () => {
   // Each command gets a private mount namespace, with empty folders for the library and its cache.
   const libraries = "/tmp/acme-observe-0";
   const withMounts = (commands: string): Setting => {

@@ -28,7 +28,7 @@ function modules(): string[] {
   );
 }
 
-it.for(releases)("the front's tests pass on Python %s", { timeout }, (release) => {
+it.for(releases)("the Python map tests pass on Python %s", { timeout }, (release) => {
   const { python } = install("front", packages, interpreterOfRelease(release));
   return expectFrontTests(python, ...modules());
 });

@@ -1,5 +1,5 @@
-// What other programs read of our containers: each reader against each kind of content. What comes out is
-// the table of docs/reference/run-folder.md, which this test writes.
+// Other programs read our containers: each reader is tried with each kind of content. The test
+// writes the resulting table in docs/reference/run-folder.md.
 import { execFileSync, spawnSync } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { writeFile } from "node:fs/promises";
@@ -258,7 +258,9 @@ beforeAll(async () => {
 /** Eight programs read twenty files each, which takes a minute where nothing else runs. */
 const timeout = 900_000;
 
-test("every reader has the right elements, or the table says what to do", { timeout }, async () => {
+test("every reader gets the right elements, or the table gives a workaround", {
+  timeout,
+}, async () => {
   const rows = new Map<string, Map<string, string>>();
   const unreported: string[] = [];
   for (const [reader, read] of Object.entries(readers)) {
@@ -284,7 +286,7 @@ test("every reader has the right elements, or the table says what to do", { time
   writeFileSync(page, before + start + tableOf([...rows]) + after);
 });
 
-test("a sweep with failures is one line of pandas, R and xarray", { timeout }, async () => {
+test("pandas, R and xarray each load a sweep with failures in one line", { timeout }, async () => {
   const outputDir = join(folder, "sweep");
   const train = ({ lr, depth }: { lr: number; depth: number }) => {
     if (lr * depth > 3) throw new RangeError(`diverged, "at once"\nat depth ${depth}`);

@@ -24,12 +24,12 @@ async function replaceOne(cluster: JobQueueCluster): Promise<void> {
   await vi.waitFor(() => expect(isOver()).toBe(true), { timeout: 60_000 });
 }
 
-it("finds, replaces and ends jobs on a cluster that is named", async () => {
+it("finds, replaces and cancels jobs on a named cluster", async () => {
   const jobExtraDirectives = ["--clusters=acmefarm"];
   await survives(farm, { nWorkers: 2, jobExtraDirectives }, replaceOne);
 });
 
-it("does so where the user's environment names it, and hides jobs", async () => {
+it("manages jobs although SLURM variables select the cluster and hide jobs", async () => {
   vi.stubEnv("SLURM_CLUSTERS", "acmefarm");
   vi.stubEnv("SQUEUE_PARTITION", "urgent");
   vi.stubEnv("SCANCEL_STATE", "PENDING");
@@ -37,7 +37,7 @@ it("does so where the user's environment names it, and hides jobs", async () => 
 });
 
 // The last one: this process stays that user's.
-it("sees jobs in hidden partitions, and limits of the account, as any user", async () => {
+it("sees jobs in hidden partitions, and account limits, as an ordinary user", async () => {
   const manage = (...words: string[]) => farm.run("sacctmgr", ["--immediate", ...words]);
   await addUser("ada");
   await manage("add", "account", "lab");

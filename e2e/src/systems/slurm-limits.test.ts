@@ -1,5 +1,5 @@
-// Maps of an ordinary user under the limits of SLURM's real accounting: the main features, and what
-// the user is told where a limit keeps jobs from starting.
+// Maps of an ordinary user under the limits of SLURM's real accounting: the main features, and the
+// messages when a limit keeps jobs from starting.
 import { beforeEach, describe, expect, it } from "vitest";
 import { UserFolder } from "../slurm/login-shell.js";
 import { patiently } from "../slurm/recorded-calls.js";
@@ -36,12 +36,12 @@ async function expectAdvice(limits: AccountLimits, flags: string, advice: RegExp
   return output.join("\n");
 }
 
-it("says that the budget is spent", slow, async () => {
+it("reports an exhausted budget", slow, async () => {
   const limits = { association: ["GrpTRESMins=cpu=10"] };
   await expectAdvice(limits, "--walltime 1:00:00", /AssocGrpCPUMinutesLimit.*budget .* is spent/s);
 });
 
-it("says that a job above the limit per user never starts", slow, async () => {
+it("reports that a job above the per-user limit can never start", slow, async () => {
   const limits = { qos: ["MaxTRESPerUser=cpu=2"] };
   const output = await expectAdvice(
     limits,

@@ -1,5 +1,5 @@
-// Clusters of jobs on a real SLURM, of each version that e2e/systems names: their whole life, what takes a
-// minute, and what is said to who waits.
+// Clusters of jobs on each version of SLURM that e2e/systems names: their life cycle, the cases
+// that take a minute, and the messages while jobs are pending.
 import { setTimeout as sleep } from "node:timers/promises";
 import { Client, ParallelMap } from "@acme/client";
 import { SLURMCluster } from "@acme/jobqueue";
@@ -38,7 +38,7 @@ it("replaces jobs that are cut short at their time limit", { timeout: 300_000 },
   });
 });
 
-it("tells everybody who waits why no job will ever run", async () => {
+it("reports to every waiter why no job will ever run", async () => {
   // Longer than the partition allows.
   const request = { ...small, queue: "16GBS", walltime: "10:00:00", nWorkers: 2 };
   const cluster = await SLURMCluster.start(request);
@@ -64,7 +64,7 @@ it("tells everybody who waits why no job will ever run", async () => {
   expect(await inQueue(farm)).toEqual([]);
 });
 
-it("has a map wait for a controller that takes its time", { timeout: 120_000 }, async () => {
+it("a map waits for a slow controller", { timeout: 120_000 }, async () => {
   await farm.freezeController();
   const body = `
     const where = () => process.env.SLURM_JOB_ID ?? "here";

@@ -50,9 +50,7 @@ export function itHoldsOnSpark(start: () => Promise<SparkPlace>): () => SparkPla
       await holds(cluster, client);
     });
   }
-  it("ends with its program", { timeout: sparkMs }, () => endsWithProgram(place));
-  it("says what to do where there is no node", { timeout: sparkMs }, () =>
-    reportsMissingNode(place),
-  );
+  it("the cluster shuts down with its program", { timeout: sparkMs }, () => endsWithProgram(place));
+  it("gives advice if Node is missing", { timeout: sparkMs }, () => reportsMissingNode(place));
   return () => place;
 }

@@ -68,13 +68,13 @@ export function itHasUsualLife(queue: QueueUnderTest, particulars: Particulars):
     expect(await resizeOnQueue(queue, 4)).toEqual(kept);
   });
 
-  it("says of a request that no node can meet what is wrong with it", async () => {
+  it("explains a request that no node can satisfy", async () => {
     const { message, ms } = await awaitImpossible(queue, { cores: 99 });
     expect(message).toContain(impossible);
     expect(ms).toBeLessThan(15_000);
   });
 
-  it("gives up when every job fails, with what the jobs said", async () => {
+  it("gives up when every job fails, and shows the jobs' output", async () => {
     const nodePath = "/no/such/node";
     const cluster = await queue.start({ cores: 1, nodePath, logLevel: "silent", nWorkers: 2 });
     try {
@@ -95,7 +95,7 @@ export function itHasUsualLife(queue: QueueUnderTest, particulars: Particulars):
     await queueIsEmpty();
   });
 
-  it("goes on when its program ends, and is scaled and closed by another", async () => {
+  it("outlives its program, and is scaled and closed by another", async () => {
     const { stdout } = await execa("node", [program, className, "detached"]);
     await using cluster = await attachCluster(JSON.parse(stdout));
     await cluster.waitForWorkers(2, { timeoutMs: 10_000 });
@@ -109,7 +109,7 @@ export function itHasUsualLife(queue: QueueUnderTest, particulars: Particulars):
     expect(await queue.queued()).toEqual([]);
   });
 
-  it("replaces jobs before their time is up", { timeout: 240_000 }, async () => {
+  it("replaces jobs before their walltime ends", { timeout: 240_000 }, async () => {
     const { before, after } = await jobsAround(
       queue,
       { walltime: "60 s" },

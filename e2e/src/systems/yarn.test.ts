@@ -50,13 +50,15 @@ it("lets a program succeed that takes over 100 s and needs no map", {
   expect(containerOutput().match(/^data loaded$/gm)).toHaveLength(1);
 });
 
-it("runs a program that throws only once", { timeout: 2 * sparkMs }, async () => {
+it("does not rerun a program that throws", { timeout: 2 * sparkMs }, async () => {
   const { exitCode } = await submitText('console.log("about to throw"); throw new RangeError();');
   expect(exitCode).toBe(1);
   expect(containerOutput().match(/^about to throw$/gm)).toHaveLength(1);
 });
 
-it("infers the same for a program that runs in the cluster", { timeout: 2 * sparkMs }, async () => {
+it("gives the same inference for a program that runs in the cluster", {
+  timeout: 2 * sparkMs,
+}, async () => {
   const submitted = await submitToCluster(examples, "pmcabc-gaussian.mjs");
   const printed = containerOutput();
   expect(submitted.exitCode, `${submitted.stderr}\n${printed}`).toBe(0);

@@ -19,7 +19,7 @@ function temporaryFolder(): string {
   return folder;
 }
 
-test("the demo's connectomes are NumPy's, in one array over all windows", async (context) => {
+test("the demo's connectomes match NumPy's, in one array over all windows", async (context) => {
   const folder = temporaryFolder();
   // The estimate does not depend on the resamples, of which the real demo takes 500.
   const args = [program, "--resamples", "20"];
@@ -52,7 +52,7 @@ test("the demo's connectomes are NumPy's, in one array over all windows", async 
   expect(largest).toBeLessThan(1);
 });
 
-test("results that are there are taken again, and those of other inputs are not mixed in", async () => {
+test("reuses stored results, and does not mix in those of other inputs", async () => {
   const folder = temporaryFolder();
   const run = (resamples: string): Promise<{ stdout: string; stderr: string }> =>
     promisify(execFile)(process.execPath, [program, "--resamples", resamples, "--output", "mine"], {

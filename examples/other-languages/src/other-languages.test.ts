@@ -1,5 +1,5 @@
-// The examples that need nothing beyond a shell and what every build server has; those of heavier
-// languages run in the soak of that name.
+// The examples that need only a shell and the tools of any build server. Those in other languages
+// run in the soak `languages`.
 import { execFile } from "node:child_process";
 import { mkdtempSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
@@ -8,7 +8,7 @@ import { fileURLToPath } from "node:url";
 import { promisify } from "node:util";
 import { expect, onTestFinished, test } from "vitest";
 
-test("a tool for each subject: its files, its log, its environment", async () => {
+test("runs a tool per subject, with its own files, log and environment", async () => {
   const cwd = mkdtempSync(join(tmpdir(), "recon-"));
   onTestFinished(() => rmSync(cwd, { recursive: true, force: true }));
   const program = fileURLToPath(new URL("./tool.js", import.meta.url)).replace("/src/", "/dist/");
@@ -21,7 +21,7 @@ test("a tool for each subject: its files, its log, its environment", async () =>
   }
 });
 
-test("the rows of a table, for a function and for a program", async () => {
+test("maps a function and a program over the rows of a table", async () => {
   const program = fileURLToPath(new URL("./table.js", import.meta.url)).replace("/src/", "/dist/");
   const { stdout } = await promisify(execFile)(process.execPath, [program]);
   expect(stdout).toContain("[ 'sub-01 old', 'sub-02 of unknown age', 'sub-03 young' ]");

@@ -1,4 +1,5 @@
-// The service as its clients see it: answers, progress, a full house, and whoever leaves early.
+// The service as its clients see it: responses, progress, overload, and clients that disconnect
+// early.
 import { LocalCluster } from "@acme/acme";
 import { afterAll, beforeAll, expect, it, vi } from "vitest";
 import { createService } from "./service.js";
@@ -21,7 +22,7 @@ afterAll(async () => {
 
 const get = (path: string, options?: RequestInit) => fetch(`${url}${path}`, options);
 
-it("answers, each time anew", async () => {
+it("computes a fresh response for each request", async () => {
   const answers: { at: string }[] = [];
   for (let i = 0; i < 3; i++)
     answers.push((await (await get("/primes/0/100")).json()) as { at: string });
@@ -30,14 +31,14 @@ it("answers, each time anew", async () => {
   expect((await get("/primes/0/many")).status).toBe(400);
 });
 
-it("tells how far it is", async () => {
+it("reports its progress", async () => {
   const text = await (await get("/progress/0/100000")).text();
   const events = [...text.matchAll(/data: (.*)/g)].map(([, event]) => JSON.parse(event as string));
   expect(events.map(({ done }) => done)).toEqual([1, 2, 3, 4, 5, 6, 7, 8, 9, 10]);
   expect(events.at(-1)).toEqual({ done: 10, of: 10, primes: 9592 });
 });
 
-it("refuses what is too much, and forgets the work of those who left", async () => {
+it("refuses excess requests, and cancels the work of disconnected clients", async () => {
   const leave = new AbortController();
   const long = Array.from({ length: 30 }, () =>
     get("/primes/0/3000000", { signal: leave.signal }).then(
