@@ -50,7 +50,7 @@ export class ScriptCall {
     this.command = prepareScript(script, call.args, call.env);
   }
 
-  /** Calls `timeout` with the time that the script has had, if it reaches its limit before it exits. */
+  /** Calls `timeUp` with the time that the script has had, if it reaches its limit before it exits. */
   watchTime(timeUp: (limitMs: number) => void): void {
     const limitMs = this.#timeLimitMs();
     if (limitMs === null) return;
