@@ -119,7 +119,7 @@ itInSoak("lists only real paths in a dry run", async () => {
   expect(await submit("--dry-run")).toContain("paths in the script: list, unit, in{index}\n");
 });
 
-itInSoak("keeps the logs of failed attempts, and does not take them for new inputs", async () => {
+itInSoak("keeps the logs of failed attempts, and does not treat them as new inputs", async () => {
   const { acme, script, submit } = project(
     "ls logs > /dev/null; echo tried >> tries; wc -l < tries\n[ $(wc -l < tries) -gt 3 ] && echo ok",
   );

@@ -35,7 +35,7 @@ async function valuesIn(out: string): Promise<number[]> {
 /** One folder of each release. The soak opens all. */
 const foldersInCi = ["108219f3-failed", "d310bc3d-updated-tidied", "e9259330-single"];
 
-test.each(isSoak ? Object.keys(recorded) : foldersInCi)("the folder %s", async (name) => {
+test.each(isSoak ? Object.keys(recorded) : foldersInCi)("opens and updates %s", async (name) => {
   const project = unpacked(name);
   const out = project.path("out");
   const description = () => readFileSync(`${out}/.acme/run.json`, "utf8");

@@ -1,5 +1,5 @@
-// The token of a cluster goes to the address where its scheduler serves HTTP, and to no other that has
-// the same port.
+// A cluster's token is sent only to the address where its scheduler serves HTTP, never to another
+// host with that port.
 import { mkdtempSync, rmSync } from "node:fs";
 import { createServer } from "node:http";
 import type { AddressInfo } from "node:net";

@@ -29,12 +29,12 @@ it.each([
   );
 });
 
-it("warns a function that seems to read the column from the whole row", async () => {
+it("warns if a function seems to read the column from the whole row", async () => {
   await take((row: { mem: string }) => row.mem, [each(rows)]);
   expect(warnings).toEqual([expect.stringContaining("({ mem")]);
 });
 
-it("takes seconds from a named input, which then is no argument", async () => {
+it("reads seconds from a named input, and does not pass it as an argument", async () => {
   const inputs = ["1,2", "limit=5,0.5"].map((text) => ({ text, isShared: false }));
   const args = [each([1, 2]), { limit: each(["5", "0.5"]) }];
   const taken = await take(
@@ -54,11 +54,11 @@ it.each([
   [[each([{ id: "a", memory: 1 }])], /no column mem, only id, memory/],
   [[each([1, 2])], /no column mem: name a column/],
   [[each(rows), each(rows)], /several inputs/],
-])("refuses %#", async (args, message) => {
+])("refuses a column that is missing, empty or ambiguous: %#", async (args, message) => {
   await expect(take(() => 1, args)).rejects.toThrow(message);
 });
 
-it("finds a column among the stored inputs of a run, or says how to go on without it", () => {
+it("finds a column in a run's stored inputs, or explains how to resume without it", () => {
   const calls = rows.map((row) => [row]);
   expect(resumedRequests({ calls }, byColumn).memPerCall).toMatchObject({ values: ["1GB", "8GB"] });
   expect(() => resumedRequests({ calls: [[{ id: "a" }]] }, byColumn)).toThrow(

@@ -31,7 +31,7 @@ function read(text: string, rules: Partial<Parameters<typeof readInputs>[1]> = {
 
 const isPython = true;
 
-it("a Python function gets floats and ints as the table has them, and JavaScript plain numbers", () => {
+it("Python gets a table's floats and ints as written, and JavaScript gets plain numbers", () => {
   const table = file("t.csv", "a;b\n1.0;2,0\n1;3\n1e3;0,5\n");
   expect(read(table, { isPython })).toStrictEqual({
     values: [
@@ -58,7 +58,7 @@ it("a whole number of a workbook is an int, unless its column is declared as flo
   expect(values).toStrictEqual([{ n: asFloat(2) }]);
 });
 
-it("says how to pass None, True and False from a table, and the advice works", () => {
+it("gives working advice on passing None, True and False from a table", () => {
   const table = file("t.csv", "depth;fit;kind\nNone;True;None\n2,5;False;sqrt\n");
   const { values, warnings } = read(table, { isPython });
   expect(values[0]).toEqual({ depth: "None", fit: "True", kind: "None" });

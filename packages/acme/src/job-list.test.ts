@@ -1,4 +1,4 @@
-// The list of jobs as people see it.
+// The table that `acme jobs` prints.
 import { expect, it } from "vitest";
 import { jobsText, type ListedJobs, withOwners } from "./jobs.js";
 

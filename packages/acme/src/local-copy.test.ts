@@ -1,4 +1,5 @@
-// A copy looks like a cluster, never takes the place of one, and what a killed tunnel left goes.
+// A local copy behaves like a cluster directory, never replaces a real one, and is removed after
+// its tunnel was killed.
 import { existsSync, mkdtempSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";

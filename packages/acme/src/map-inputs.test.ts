@@ -1,4 +1,4 @@
-// What words of `acme map` become: inputs, shapes, a program's words; and which are refused.
+// Parsing the arguments of `acme map` into inputs, shapes and command lines, and which are refused.
 import { mkdtempSync, rmSync, truncateSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -140,7 +140,7 @@ it("reads files", () => {
   expect(() => list(fileWith("one.json", "{}"))).toThrow("use --share");
 });
 
-it("reads values for all calls", () => {
+it("reads shared values", () => {
   expect([value("3"), value("0.5"), value("007"), value("a,b")]).toEqual([3, 0.5, "007", "a,b"]);
   expect([value("[1,2]"), value("true"), value('"true"')]).toEqual([[1, 2], true, "true"]);
   expect(value("1.50", true)).toBe("1.50");
@@ -161,7 +161,7 @@ it("collects inputs with names in one object, the last argument", () => {
   expect((fields.threads as Shared<unknown>).value).toBe(4);
 });
 
-it("refuses ranges without end", () => {
+it("refuses unbounded ranges", () => {
   expect(() => list("0:5:0")).toThrow("has more than 10000000 numbers");
   expect(() => list("0:99999999999")).toThrow("has more than 10000000 numbers");
 });
@@ -177,7 +177,7 @@ it("suggests --grid for inputs of unequal length, and builds all combinations", 
   expect(read(true)).toMatchObject([{ values: [1, 1, 1, 2, 2, 2] }, { value: "a" }, { x }]);
 });
 
-it("refuses what only looks like a range", () => {
+it("refuses malformed ranges", () => {
   for (const text of ["0:", "0:1:", "0:1:0.25:2", "0:1:1e-1", "1.2.3:4"]) {
     expect(() => list(text)).toThrow(`${text} is not a valid range`);
   }
@@ -191,7 +191,7 @@ it("reads shapes", () => {
   expect(() => readShape("28,x")).toThrow('"x" is not a size');
 });
 
-it("splits a program's line into words, and nothing else", () => {
+it("splits a command line into words without expanding them", () => {
   expect(splitWords("recon-all -s {subject}  -all")).toEqual([
     "recon-all",
     "-s",
@@ -219,7 +219,7 @@ function typed(text: string, rules: Partial<Parameters<typeof readInputs>[1]> = 
   return { values: (read as Each<unknown>).values, told: reported.join("\n") };
 }
 
-it("gives a function numbers only if they still tell the values apart", () => {
+it("converts values to numbers only if they stay distinct", () => {
   const texts = ["1.1", "1.10", "12E3"];
   for (const text of ["1.1,1.10,12E3", "[1.1, 1.10, 12E3]"]) {
     expect(typed(text)).toEqual({ values: texts, told: expect.stringContaining("--type 0=text") });
@@ -267,7 +267,7 @@ it("keeps the leading zeros of a range for programs, and for functions on reques
   expect(() => list("9007199254740993:9007199254740995")).toThrow("too many digits");
 });
 
-it("says what to type where one value was meant as several", () => {
+it("suggests the syntax for a list where one value was meant as several", () => {
   expect(typed("1-4")).toEqual({ values: ["1-4"], told: expect.stringContaining("write 1:5") });
   expect(typed("data/*.nii").told).toContain("--files 'data/*.nii'");
 });

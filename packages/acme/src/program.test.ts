@@ -1,4 +1,4 @@
-// What the words of the command line mean, and what is printed for people.
+// Parsing of the command line, and the text that commands print.
 import { expect, it } from "vitest";
 import { listText } from "./cluster-list.js";
 import { type Actions, program } from "./program.js";
@@ -39,7 +39,7 @@ async function called(...words: string[]): Promise<unknown[]> {
   return call;
 }
 
-it("knows its commands", async () => {
+it("parses each command with its arguments and flags", async () => {
   expect(await called("env", "a")).toEqual(["env", "a"]);
   expect(await called("env")).toEqual(["env", "default"]);
   expect(await called("list", "--json")).toEqual(["list", { json: true }]);

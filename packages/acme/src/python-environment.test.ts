@@ -1,4 +1,4 @@
-// The lines do in a shell what they say, whatever is in a path, and hold no secret.
+// The printed lines work in a shell with any characters in a path, and contain no secret.
 import { execFileSync } from "node:child_process";
 import { hostname } from "node:os";
 import type { ClusterDirectory, Contact } from "@acme/credentials";
@@ -24,7 +24,7 @@ function environment(
 }
 
 it.each(["/tmp/plain", '/tmp/it\'s $HOME `x` "y"\n\\'])(
-  "is understood by a shell: %s",
+  "prints lines that a shell reads correctly: %s",
   (folder) => {
     const variables = environment(folder, "tls://127.0.0.1:8786");
     const script = `${exportLines(variables)}env -0`;
@@ -44,7 +44,7 @@ it("turns encryption off for a plaintext cluster", () => {
   ]);
 });
 
-it("has dask's clients show a link that opens the page", () => {
+it("makes Dask's clients show a working dashboard link", () => {
   const linkOf = (web: Partial<Contact>) =>
     environment("/tmp/x", "tls://10.0.0.1:1", { httpPort: 8787, ...web }).get(link);
   expect(linkOf({})).toBe("http://127.0.0.1:{port}/status?token=to%2Fken");

@@ -1,4 +1,4 @@
-// What typed inputs become for a Python function, which tells floats from ints.
+// How typed inputs are converted for a Python function, which distinguishes floats from ints.
 import type { Each, Shared } from "@acme/client";
 import type { ValueType } from "@acme/config";
 import { floatText, isWholeFloat } from "@acme/runtime/values";

@@ -38,7 +38,7 @@ it("reads a remote directory despite output from login scripts", () => {
   expect(isComplete(text.slice(0, -2), mark)).toBe(false);
 });
 
-it("says what is missing", () => {
+it("reports a missing cluster or scheduler", () => {
   expect(() => parseRemoteCluster(printed("none"), mark, "none")).toThrow(
     /There is no cluster none/,
   );

@@ -1,4 +1,4 @@
-// What `acme results` says of runs as they are found: whole, tidied, or with files that are gone.
+// The output of `acme results` for runs that are complete, tidied, or missing files.
 import { copyFileSync, mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -34,7 +34,7 @@ test("the summary lists a run's inputs, and tidy removes its result files", asyn
   expect(await outputOf({ verify: true })).toMatch(/done +3 \(100 %\)[\s\S]*0 problems/);
 });
 
-test("tidy says to keep the payload when a result is not whole in the container", async () => {
+test("tidy advises keeping the payload if a result is incomplete in the container", async () => {
   const tags = (count: number) => (count === 1 ? new Set(["a"]) : count);
   await new ParallelMap(tags, [0, 1, 2]).compute({ ...quiet, outputDir: folder });
   expect(await outputOf({ tidy: true })).toMatch(
@@ -49,7 +49,7 @@ test("the fields of a destructured argument are listed by name", async () => {
   expect(await outputOf()).toMatch(/inputs +mg: 5\n +subject: s01, s2\n/);
 });
 
-test("a container that refers to files says so, and warns when some are gone", async () => {
+test("the summary notes a container's linked files, and warns if some are missing", async () => {
   const container = join(folder, "wave.h5");
   // As it is while the run goes on, and stays where results are large.
   const wave = (hz: number) => {

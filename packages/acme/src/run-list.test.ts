@@ -1,4 +1,4 @@
-// The list of runs as people see it.
+// The table that `acme runs` prints.
 import type { ListedRun } from "@acme/client";
 import { expect, it } from "vitest";
 import { runsText } from "./run-list.js";

@@ -1,4 +1,4 @@
-// Lines that were written for a shell, and those that only look so.
+// Command lines that were written for a shell, and those that only resemble them.
 import { expect, it } from "vitest";
 import { checkShellSigns } from "./shell-signs.js";
 
@@ -27,7 +27,7 @@ it.each([
 });
 
 it.each(["ls *.nii {0}", "fit ~/data/{0}", "echo {0}>out.txt", "fit {0}; echo done"])(
-  "tells of %s, which a program might understand",
+  "warns about %s, which a program might understand",
   (line) => expect(warningFor(line)).toMatch(/not run by a shell.* the program gets .* as it is/),
 );
 
@@ -41,6 +41,6 @@ it.each([
   "grep -E a|b$ {0}",
   "test {0} >= 3",
   "sh -c 'fit {0} > out.txt && echo $HOME'",
-])("says nothing of %s", (line) => {
+])("does not warn about %s", (line) => {
   expect(warningFor(line)).toBeUndefined();
 });

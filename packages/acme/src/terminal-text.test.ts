@@ -1,4 +1,4 @@
-// What users write stands in columns of a terminal, and does nothing there.
+// User-supplied text is laid out in terminal columns, and its control sequences have no effect.
 import { expect, it } from "vitest";
 import { cut, tableLines, visible, widthOf } from "./terminal-text.js";
 
@@ -8,7 +8,7 @@ it.each([
   ["\u009b31mred", "\ufffd31mred"],
   ["user\u202egnp.exe", "user\ufffdgnp.exe"],
   ["größe 数 👩‍🔬", "größe 数 👩‍🔬"],
-])("shows %j as text alone", (text, shown) => {
+])("shows %j without control characters", (text, shown) => {
   expect(visible(text)).toBe(shown);
 });
 
@@ -34,7 +34,7 @@ it("narrows the first column, then leaves out the last ones", () => {
   expect(tableLines(rows, 10)[1]).toBe("a_functio…");
 });
 
-it("never makes a line wider than there is room", () => {
+it("never makes a line wider than the terminal", () => {
   for (let width = 0; width < 60; width++) {
     for (const line of tableLines(rows, width)) expect(widthOf(line)).toBeLessThanOrEqual(width);
   }

@@ -1,4 +1,4 @@
-// The overview fits terminals of all sizes, and says what it leaves out.
+// The overview fits terminals of all sizes, and shows what it omits.
 import type { Failures, Status } from "@acme/protocol/dashboard";
 import { expect, it } from "vitest";
 import { overviewLines } from "./top-text.js";

@@ -1,5 +1,6 @@
-// Clients against a small scheduler over real sockets, for what real ones seldom do on demand:
-// hang up, lose data, refuse. Everything else is tested end to end with real processes.
+// Clients against a small scheduler over real sockets, for faults that a real one seldom produces
+// on demand: disconnects, lost data and refusals. Everything else is tested end to end with real
+// processes.
 import { inspect } from "node:util";
 import { afterEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import { Client } from "./client.js";
@@ -35,7 +36,7 @@ async function start(options: SmallSchedulerOptions = {}) {
 }
 
 describe("calls", () => {
-  test("futures stand for their values, also deep inside arguments", async () => {
+  test("futures in arguments are replaced by their values, at any depth", async () => {
     const { client } = await start();
     const three = client.submit(add, [1, 2]);
     const six = client.submit(double, [three]);
@@ -46,7 +47,7 @@ describe("calls", () => {
     expect(inspect(nested)).toMatch(/^Future <finished, deep-[0-9a-f-]{36}>$/);
   });
 
-  test("each call runs, and equal pure ones once", async () => {
+  test("equal calls run once if pure, and separately otherwise", async () => {
     const { scheduler, client } = await start();
     const twice = [1, 2].map(() => client.submit(add, [1, 2], { pure: true }));
     expect(await client.gather(twice)).toEqual([3, 3]);
@@ -126,7 +127,7 @@ describe("calls", () => {
     expect(await value).toBe(8);
   });
 
-  test("map zips its lists, shares `args`, and names calls as told", async () => {
+  test("map zips its lists, shares `args`, and uses the given keys", async () => {
     const { client } = await start();
     const sums = client.map(add, [
       [1, 2, 3],
@@ -168,7 +169,7 @@ describe("calls", () => {
     expect(await nameless.submitted()).toMatch(/^anonymous-[0-9a-f-]{36}$/);
   });
 
-  test("a call that cannot be sent fails its future, and what needs it", async () => {
+  test("a call that cannot be sent fails its future and its dependents", async () => {
     const { client } = await start();
     const bad = client.submit(((x: unknown) => x) as never, [new WeakMap()] as never);
     const needs = client.submit(double, [bad as Future<number>]);
@@ -200,7 +201,7 @@ describe("calls", () => {
     expect(scheduler.runs.get("x")).toBe(2);
   });
 
-  test("delayed calls and explicit graphs", async () => {
+  test("computes delayed calls and explicit graphs", async () => {
     const { client, scheduler } = await start();
     const lazy = delayed(add);
     const base = lazy(1, 2);
@@ -242,7 +243,7 @@ describe("values", () => {
     expect(scheduler.requests.length).toBe(1);
   });
 
-  test("a value that is lost is waited for", async () => {
+  test("waits for a lost value to be recomputed", async () => {
     const { client, scheduler } = await start({ inlineBytes: 0 });
     const future = client.submit(double, [4], { key: "x" });
     await future.wait();
@@ -255,7 +256,7 @@ describe("values", () => {
     expect(await result).toBe(8);
   });
 
-  test("waiting can end before the task does", async () => {
+  test("a timeout or a signal ends a wait before the task finishes", async () => {
     const { client, scheduler } = await start();
     scheduler.hold.add("x");
     const future = client.submit(double, [4], { key: "x" });
@@ -329,7 +330,7 @@ describe("values", () => {
   });
 });
 
-describe("giving up", () => {
+describe("cancellation", () => {
   test("cancel settles at once; the key submitted again is a new task", async () => {
     const { client, scheduler, ops } = await start();
     scheduler.hold.add("x");
@@ -362,7 +363,7 @@ describe("giving up", () => {
     expect(warned).toEqual([]);
   });
 
-  test("a signal cancels", async () => {
+  test("an abort signal cancels the task", async () => {
     const { client, scheduler } = await start();
     scheduler.hold.add("x");
     const abort = new AbortController();
@@ -388,7 +389,7 @@ describe("giving up", () => {
     await expect(client.submit(double, [second]).result()).rejects.toThrow(/released/);
   });
 
-  test("closing cancels what is pending, and everything after is refused", async () => {
+  test("closing cancels pending futures, and later calls are refused", async () => {
     const { client, scheduler } = await start();
     scheduler.hold.add("x");
     const future = client.submit(double, [4], { key: "x" });
@@ -437,7 +438,7 @@ describe("connections", () => {
     expect(client.isOpen).toBe(false);
   });
 
-  test("a scheduler of dask's own and one that refuses are told apart", async () => {
+  test("distinguishes Dask's own scheduler from one that refuses the client", async () => {
     const python = await SmallScheduler.start({ acme: false });
     open.push(python);
     const client = await Client.connect(python.address);
@@ -485,7 +486,7 @@ test("ignored failures cause no unhandled rejections", async () => {
   expect(unhandled).toEqual([]);
 });
 
-test("a map of 10^4 calls arrives whole", async () => {
+test("a map of 10^4 calls returns all results", async () => {
   const { client, scheduler } = await start();
   scheduler.hold.has = () => true;
   const numbers = Array.from({ length: 10_000 }, (_, i) => i);

@@ -1,5 +1,5 @@
-// What a scheduler hears of tasks that are to run without a future, whenever that is asked for and
-// whatever happens to the client then.
+// The messages that a scheduler receives for fire-and-forget tasks, whenever they are marked and
+// whatever then happens to the client.
 import { expect, test, vi } from "vitest";
 import { Client } from "./client.js";
 import { fireAndForget } from "./future.js";
@@ -33,7 +33,7 @@ async function start() {
   };
 }
 
-test("a task is fired before its future is released, and wanted until it has run", async () => {
+test("sends fire-and-forget before the release, so the task is kept until it has run", async () => {
   await using site = await start();
   const { client, scheduler, said } = site;
   for (const key of ["early", "late"]) scheduler.hold.add(key);
@@ -51,7 +51,7 @@ test("a task is fired before its future is released, and wanted until it has run
   await vi.waitFor(() => expect(said()).toContain("released"));
 });
 
-test("close() waits for what is still being packed", async () => {
+test("close() waits for calls that are still being serialized", async () => {
   await using site = await start();
   fireAndForget(site.client.map(double, [[1, 2, 3]]));
   await site.client.close();
@@ -59,7 +59,7 @@ test("close() waits for what is still being packed", async () => {
   expect([...site.scheduler.runs.values()]).toEqual([1, 1, 1]);
 });
 
-test("errors of fired tasks are logged as warnings", async () => {
+test("errors of fire-and-forget tasks are logged as warnings", async () => {
   await using site = await start();
   fireAndForget(site.client.submit(fail, []));
   fireAndForget(site.client.submit((() => 1) as () => unknown, [new WeakMap()] as never));

@@ -1,4 +1,4 @@
-// What a client says of options that its methods have not, before anything is sent or started.
+// A client rejects unknown options of its methods before anything is sent or started.
 import { expect, test } from "vitest";
 import { Client } from "./client.js";
 import type { SubmitOptions } from "./client-options.js";
@@ -30,7 +30,7 @@ test("submit, map and compute reject an unknown option, and send nothing", async
   }
 });
 
-test("connecting and setting up refuse what they do not know", async () => {
+test("connect and the setup functions reject unknown options", async () => {
   const connecting = Client.connect("tcp://127.0.0.1:1", { timeout: 2 } as ConnectOptions);
   await expect(connecting).rejects.toMatchObject({
     code: "BAD_ARGUMENT",
@@ -42,7 +42,7 @@ test("connecting and setting up refuse what they do not know", async () => {
   );
 });
 
-test("waiting, fetching and changing workers refuse what they do not know", async () => {
+test("methods that wait, fetch or change workers reject unknown options", async () => {
   const scheduler = await SmallScheduler.start();
   const client = await Client.connect(scheduler.address, { onLog: () => {} });
   try {

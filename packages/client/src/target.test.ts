@@ -1,4 +1,4 @@
-// Goal: whatever a user names, the client finds where to connect and with what.
+// For any target that a user names, the client finds the address and the credentials.
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -48,7 +48,7 @@ it("finds a cluster by name, folder, address, contact file", async () => {
   }
 });
 
-it("prefers certificates that it is given", async () => {
+it("prefers explicitly given certificates", async () => {
   const { elsewhere } = announce();
   const own = makeCertificates("mine");
   const cluster = { schedulerAddress: address, security: undefined, close: async () => {} };
@@ -75,11 +75,11 @@ it.each<[ConnectTarget, RegExp]>([
   ["none", /There is no cluster directory/],
   [{ schedulerFile: "/none.json" }, /Is the scheduler running/],
   [{} as ConnectTarget, /an object with nothing in it: give "tls/],
-])("says what is missing for %j", async (target, why) => {
+])("reports what is missing for %j", async (target, why) => {
   await expect(findContact(target, warn)).rejects.toThrow(why);
 });
 
-it("needs nothing for plaintext", async () => {
+it("needs no credentials for plaintext", async () => {
   const found = await findContact("tcp://127.0.0.1:9", warn);
   expect([found.address, found.security]).toEqual(["tcp://127.0.0.1:9", undefined]);
 });

@@ -1,4 +1,4 @@
-// Which options tasks may have, and what is said of those they may not.
+// The valid options of tasks, and the errors for invalid ones.
 import { expect, test } from "vitest";
 import { batchOptions, type TaskOptions } from "./task-options.js";
 

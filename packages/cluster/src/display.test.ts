@@ -15,13 +15,13 @@ displayAs(Farm, ({ name }) => ({
   link: "http://127.0.0.1:1/status?token=secret",
 }));
 
-it("is a line in terminals, without the link", () => {
+it("prints one line in terminals, without the link", () => {
   expect(inspect(new Farm())).toBe('Farm <<b onclick="x">&>');
   expect(inspect({ farms: [new Farm()] })).toBe('{ farms: [ Farm <<b onclick="x">&> ] }');
   expect(JSON.stringify(new Farm())).not.toContain("secret");
 });
 
-it("is a table in Deno's notebooks", () => {
+it("shows a table in Deno's notebooks", () => {
   const display = Reflect.get(new Farm(), Symbol.for("Jupyter.display")) as () => object;
   expect(display.call(new Farm())).toEqual({
     "text/plain": 'Farm <<b onclick="x">&>',

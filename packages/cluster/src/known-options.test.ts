@@ -1,4 +1,4 @@
-// What a local cluster says of options that it has not, before anything is started.
+// A local cluster rejects unknown options before anything is started.
 import { expect, test } from "vitest";
 import { LocalCluster, type LocalClusterOptions } from "./local-cluster.js";
 

@@ -5,7 +5,7 @@ import { memoryLimitBytes, shapeOf } from "./local-shape.js";
 const GiB = 2 ** 30;
 const two = { nWorkers: 2, threadsPerWorker: 1 };
 
-it("uses all cores, however they are shared out", () => {
+it("uses all cores, however they are divided", () => {
   expect(shapeOf({}, 8)).toEqual({ nWorkers: 8, threadsPerWorker: 1 });
   expect(shapeOf({ nWorkers: 2 }, 8)).toEqual({ nWorkers: 2, threadsPerWorker: 4 });
   expect(shapeOf({ threadsPerWorker: 4 }, 8)).toEqual({ nWorkers: 2, threadsPerWorker: 4 });

@@ -1,4 +1,4 @@
-// Addresses and what listeners say about theirs.
+// Parsing and formatting addresses, and the addresses that listeners report.
 import { getEventListeners } from "node:events";
 import { createServer } from "node:http";
 import { isIP } from "node:net";
@@ -50,7 +50,7 @@ describe("a listener's address", () => {
     connection.abort();
   });
 
-  it.each(["", "0.0.0.0"])("reaches it when it listens everywhere (%j)", async (host) => {
+  it.each(["", "0.0.0.0"])("is reachable when listening on all interfaces (%j)", async (host) => {
     const listener = await listen(`tcp://${host}:0`, { onConnection });
     onTestFinished(() => listener.close());
     expect(listener.addresses[0]).toBe(listener.address);
@@ -77,7 +77,7 @@ describe("a listener's address", () => {
     await memory.close();
   });
 
-  it("is free again after close, while its connections live on", async () => {
+  it("is free again after close, while its connections stay open", async () => {
     let far: { isOpen: boolean; abort(): void } | undefined;
     const listener = await listen("tcp://127.0.0.1:0", {
       onConnection: (connection) => {
@@ -97,7 +97,7 @@ describe("a listener's address", () => {
 });
 
 describe("connect", () => {
-  it("tries again until the server is there, if asked to", async () => {
+  it("retries until the server is up, on request", async () => {
     const listener = await listen("tcp://127.0.0.1:0", { onConnection });
     const { address } = listener;
     await listener.close();
@@ -148,7 +148,7 @@ describe("connect", () => {
     });
   });
 
-  it("stops by signal, also between two tries", async () => {
+  it("stops on an abort signal, also between two attempts", async () => {
     const reason = new Error("no longer wanted");
     await expect(
       connect("tcp://127.0.0.1:1", { signal: AbortSignal.abort(reason) }),
@@ -159,7 +159,7 @@ describe("connect", () => {
     await expect(connecting).rejects.toMatchObject({ code: "CONNECT_FAILED", cause: reason });
   });
 
-  it("says which name cannot be found", async () => {
+  it("names the host that cannot be resolved", async () => {
     await expect(connect("tcp://no-such-host.invalid:1")).rejects.toMatchObject({
       code: "CONNECT_FAILED",
       message: expect.stringContaining("no-such-host.invalid"),

@@ -1,4 +1,4 @@
-// A peer that sends more than this end can read at once must leave others their turn.
+// A peer that sends more than this end can read at once must not starve other connections.
 import { expect, it } from "vitest";
 import { makeSecurity } from "./fixtures/certificates.js";
 import { connectedPair } from "./fixtures/pair.js";

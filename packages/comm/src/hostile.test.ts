@@ -1,5 +1,4 @@
-// Peers that are broken, slow, hostile or half gone: that one connection ends with one clear log
-// line, and everything else goes on.
+// Broken, slow, hostile or half-closed peers: only that connection ends, with one clear log line.
 import { once } from "node:events";
 import type { IncomingMessage } from "node:http";
 import { connect as connectTcp, createServer, type Socket } from "node:net";
@@ -84,7 +83,7 @@ describe("malformed data", () => {
     ["TLS", Buffer.from("160301020001000001fc0303".repeat(8), "hex")],
   ];
 
-  it.each(bad)("after the handshake: %s", async (_name, bytes) => {
+  it.each(bad)("closes the connection after the handshake: %s", async (_name, bytes) => {
     const { listener, log, next } = await host();
     const socket = rawPeer(listener);
     socket.write(bytesOf(hello));
@@ -101,7 +100,7 @@ describe("malformed data", () => {
     other.abort();
   });
 
-  it.each(bad)("instead of the handshake: %s", async (_name, bytes) => {
+  it.each(bad)("is refused in place of the handshake: %s", async (_name, bytes) => {
     const { listener, log } = await host();
     const socket = rawPeer(listener);
     socket.write(bytes);
@@ -115,7 +114,7 @@ describe("malformed data", () => {
     [Buffer.alloc(7), true],
     [Buffer.alloc(8), true],
     [words(2n ** 60n), true],
-  ])("on a websocket: %j", async (data, binary) => {
+  ])("closes a websocket connection: %j", async (data, binary) => {
     const { listener, log, next } = await host("ws");
     const ws = new WebSocket(listener.address);
     await new Promise((resolve) => ws.once("open", resolve));
@@ -132,7 +131,7 @@ describe("malformed data", () => {
     expect(log.map((entry) => entry.event)).toEqual(["bad-message"]);
   });
 
-  it("a websocket frame that breaks the websocket protocol", async () => {
+  it("a frame that breaks the websocket protocol closes the connection", async () => {
     const { listener, log, next } = await host("ws");
     const ws = new WebSocket(listener.address);
     const upgraded = new Promise<Socket>((resolve) => {
@@ -148,7 +147,7 @@ describe("malformed data", () => {
     expect(log.map((entry) => entry.event)).toEqual(["bad-message"]);
   });
 
-  it("a first message that is no handshake", async () => {
+  it("a first message that is not a handshake closes the connection", async () => {
     const { listener, log } = await host();
     const socket = rawPeer(listener);
     socket.write(bytesOf({ op: "identity" }));
@@ -203,7 +202,7 @@ describe("limits", () => {
   });
 });
 
-describe("slow and half-gone peers", () => {
+describe("slow and half-closed peers", () => {
   it("a peer that sends byte by byte is understood", async () => {
     const { listener, next } = await host();
     const socket = rawPeer(listener);
@@ -217,7 +216,7 @@ describe("slow and half-gone peers", () => {
     expect(message.get("value")!.frames.map((frame) => frame.length)).toEqual([3, 0]);
   });
 
-  it("a peer that never says hello is cut off in time", async () => {
+  it("a peer that never sends a handshake is disconnected at the timeout", async () => {
     const { listener, log } = await host("tcp", { limits: { handshakeTimeoutMs: 50 } });
     const socket = rawPeer(listener);
     await ended(socket);
@@ -236,14 +235,14 @@ describe("slow and half-gone peers", () => {
     await expect.poll(() => log.map((entry) => entry.level)).toEqual(["info"]);
   });
 
-  it("a websocket peer that never asks for the upgrade is cut off in time", async () => {
+  it("a websocket peer that never requests the upgrade is disconnected at the timeout", async () => {
     const { listener } = await host("ws", { limits: { handshakeTimeoutMs: 50 } });
     const socket = rawPeer(listener);
     socket.write("GET / HT");
     await ended(socket);
   });
 
-  it("a long queue may leave slowly after our close", async () => {
+  it("a long send queue may drain slowly after our close", async () => {
     const { listener, next } = await host("tcp", { limits: { closeTimeoutMs: 400 } });
     const socket = rawPeer(listener);
     let received = 0;
@@ -277,7 +276,7 @@ describe("slow and half-gone peers", () => {
     );
   });
 
-  it("a server that never says hello fails the connect in time", async () => {
+  it("connecting times out if the server never sends a handshake", async () => {
     const server = createServer(() => {});
     await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
     const { port } = server.address() as { port: number };
@@ -335,7 +334,7 @@ describe("slow and half-gone peers", () => {
     expect(info.error!.cause).toMatchObject({ code: "ECONNRESET" });
   });
 
-  it("a peer that does not end after our close is cut off in time", async () => {
+  it("a peer that stays open after our close is disconnected at the timeout", async () => {
     const { listener, next } = await host("tcp", { limits: { closeTimeoutMs: 50 } });
     const { host: ip, port } = parseAddress(listener.address);
     const socket = connectTcp({ host: ip, port, allowHalfOpen: true });

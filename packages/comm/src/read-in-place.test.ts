@@ -1,5 +1,5 @@
-// That accepted sockets read into given buffers: a version of node that does not would be slower
-// without a word.
+// Accepted sockets read into the given buffers. A version of Node that stopped doing so would
+// silently be slower.
 import { once } from "node:events";
 import { connect, createServer, type Socket } from "node:net";
 import { expect, it } from "vitest";

@@ -60,7 +60,7 @@ it("a reply that crosses the withdrawal is returned, and the next request is not
   expect([await Promise.all(heard), connections.length]).toEqual([[true, false], 1]);
 });
 
-it("a server that does not answer a withdrawal is cut off", async () => {
+it("disconnects from a server that does not answer a withdrawal", async () => {
   const limits = { withdrawTimeoutMs: 30 };
   const { call, connections } = await served({ never: () => new Promise(() => {}) }, { limits });
   await call("ping");

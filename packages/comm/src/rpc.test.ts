@@ -69,7 +69,7 @@ describe("serve", () => {
     expect(await pooled().call(address, { op: "nothing" })).toBe(null);
   });
 
-  it("tells the caller about a handler that threw", async () => {
+  it("reports a handler's exception to the caller", async () => {
     const { address, log } = await served({
       bad: () => {
         throw new TypeError("no such thing");
@@ -147,7 +147,7 @@ describe("serve", () => {
   });
 
   it.each([[["a", "list"]], [{ no: "op" }], [{ op: 7 }], [null]])(
-    "closes a connection whose request is no request: %j",
+    "closes a connection that sends an invalid request: %j",
     async (message) => {
       const { address, log, ends } = await served({});
       const connection = await connect(address);
@@ -349,7 +349,7 @@ describe("RpcPool", () => {
     expect(Math.max(...displaced)).toBeLessThanOrEqual(2);
   });
 
-  it("gives up an idle connection for another address", async () => {
+  it("closes an idle connection to make room for another address", async () => {
     const servers = [await served({ a: () => 1 }), await served({ a: () => 2 })];
     const pool = pooled({ limits: { poolConnections: 1 } });
     expect(await pool.call(servers[0]!.address, { op: "a" })).toBe(1);
@@ -420,7 +420,7 @@ describe("RpcPool", () => {
     });
   });
 
-  it("forgets a peer: calls to it fail at once, others go on", async () => {
+  it("forgetting a peer fails its calls at once, and other calls continue", async () => {
     let arrived = () => {};
     const hasArrived = new Promise<void>((resolve) => {
       arrived = resolve;

@@ -1,5 +1,5 @@
-// Goal: credentials are read wherever dask's commands would find them, and a private key that others
-// may read is told of, once. Method: files of every mode.
+// Credentials are read wherever Dask's commands would find them, and a private key that others can
+// read causes one warning. Uses files of every mode.
 import { chmodSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

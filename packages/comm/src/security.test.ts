@@ -1,4 +1,4 @@
-// Mutual TLS: who gets in, who does not, and what the log says about those who do not.
+// Mutual TLS: which peers are accepted, which are refused, and what is logged about refusals.
 import { once } from "node:events";
 import { connect as connectTcp } from "node:net";
 import { connect as connectTls } from "node:tls";
@@ -121,7 +121,7 @@ describe.each(["tls", "wss"])("%s", (scheme) => {
 });
 
 describe("mixed up schemes", () => {
-  it("tcp to a tls port is told to use tls", async () => {
+  it("tcp to a tls port fails with the advice to use tls", async () => {
     const { listener } = await host("tls");
     const plain = listener.address.replace("tls", "tcp");
     await expect(connect(plain, { retry: true })).rejects.toMatchObject({
@@ -130,7 +130,7 @@ describe("mixed up schemes", () => {
     });
   });
 
-  it("tls to a tcp port is told that the peer speaks no TLS", async () => {
+  it("tls to a tcp port reports that the peer does not use TLS", async () => {
     const { listener, log } = await host("tcp");
     const encrypted = listener.address.replace("tcp", "tls");
     await expect(connect(encrypted, { security })).rejects.toMatchObject({

@@ -37,7 +37,7 @@ async function slowWayTo(address: string) {
 }
 
 it.each(["tcp", "tls", "ws"])(
-  "%s: only a call on which nothing moves times out",
+  "%s: only a stalled call times out",
   { timeout: 60_000 },
   async (scheme) => {
     const security = await makeSecurity();

@@ -27,7 +27,7 @@ describe.each(addresses)("%s", (address) => {
   const pair = (): Promise<Pair> =>
     connectedPair(address, { near: { security }, far: { security } });
 
-  it("connects and says where both ends are", async () => {
+  it("connects, and reports the addresses of both ends", async () => {
     const { near, far, listener } = await pair();
     expect(near.peerAddress).toBe(listener.address);
     expect(far.localAddress).toBe(listener.address);
@@ -105,7 +105,7 @@ describe.each(addresses)("%s", (address) => {
     ]);
   });
 
-  it("sends what is queued before it closes, and tells both sides why", async () => {
+  it("sends queued messages before closing, and reports the reason on both sides", async () => {
     const { near, far } = await pair();
     for (let i = 0; i < 100; i++) near.send(i);
     const info = await near.close({ reason: "done here" });

@@ -1,4 +1,4 @@
-// The promises of the turn loop: one step per turn, waking in time, stopping for good.
+// The guarantees of the turn loop: one step per turn, timely wake-ups, and a final stop.
 import { setImmediate as endOfTurn } from "node:timers/promises";
 import { expect, it } from "vitest";
 import { TurnLoop } from "./turn-loop.js";

@@ -52,7 +52,7 @@ it("reads the files of a folder by name, later over earlier, and nothing else", 
   });
 });
 
-it("skips an absent place unless it is required", () => {
+it("skips a missing location unless it is required", () => {
   const path = join(folder, "absent.yaml");
   expect(readLocation({ path, required: false }).size).toBe(0);
   expect(() => readLocation({ path, required: true })).toThrow(

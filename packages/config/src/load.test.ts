@@ -24,7 +24,7 @@ function write(path: string, text: string): string {
   return file;
 }
 
-it("lets each layer win over those below it", () => {
+it("each layer overrides those below it", () => {
   const layers = ["etc-dask", ".config/dask", "d", "etc-acme", ".config/acme", "a"];
   for (const [index, path] of layers.entries()) {
     const lines = layers.slice(index).map((_, at) => `  l${index + at}: ${index}`);

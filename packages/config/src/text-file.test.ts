@@ -1,4 +1,4 @@
-// Text as Excel, Windows and editors save it, and what cannot be told apart.
+// Text as Excel, Windows and editors save it, and encodings that cannot be distinguished.
 import { expect, it } from "vitest";
 import { parseConfigText } from "./files.js";
 import { toPlainValue } from "./settings-tree.js";
@@ -35,7 +35,7 @@ it.each([
   ["Chinese", Buffer.from([0x0a, 0xb0, 0xa1, 0xec, 0xb6])],
   ["a stray byte among UTF-8", Buffer.concat([Buffer.from("é\n"), Buffer.from([0xe9])])],
   ["no text at all", Buffer.from([0x50, 0x0a, 0x00, 0xff, 0x41, 0x42, 0x43, 0x44, 0x45])],
-])("refuses %s with its line and what to do", (_, bytes) => {
+])("refuses %s with its line and advice", (_, bytes) => {
   expect(() => read(bytes)).toThrow(
     expect.objectContaining({ code: "TEXT_ENCODING", file: "s.txt", line: 2 }),
   );

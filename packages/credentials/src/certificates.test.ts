@@ -65,7 +65,7 @@ it.each(["sslserver", "sslclient"])("passes the strict verification of OpenSSL f
   expect(output.trim()).toBe("cert.pem: OK");
 });
 
-it.each(["tls", "wss"])("lets peers of one cluster in over %s, and no others", async (scheme) => {
+it.each(["tls", "wss"])("accepts only peers of the same cluster over %s", async (scheme) => {
   const security = makeCertificates("probe");
   const onConnection = () => {};
   const listener = await listen(`${scheme}://127.0.0.1:0`, { security, onConnection });

@@ -1,5 +1,5 @@
-// Goal: the name of a cluster belongs to one scheduler that runs, and to the next one when that is
-// gone, however it went.
+// A cluster's name belongs to one running scheduler, and passes to the next once that one has ended
+// for any reason.
 import { spawnSync } from "node:child_process";
 import { X509Certificate } from "node:crypto";
 import { once } from "node:events";
@@ -67,7 +67,7 @@ it("treats a silent scheduler as busy, unless its process has exited", async () 
   expect((await claimClusterDirectory("one")).contact()).toBeNull();
 });
 
-it("is not fooled by another program at the same port", async () => {
+it("does not mistake another program on the port for the scheduler", async () => {
   useOwnHome();
   const directory = await claimClusterDirectory("one");
   const other = await announce(createClusterDirectory("two"));
@@ -75,7 +75,7 @@ it("is not fooled by another program at the same port", async () => {
   expect((await claimClusterDirectory("one")).contact()).toBeNull();
 });
 
-it("cannot see a scheduler that listens on the loopback of another machine", async () => {
+it("refuses a name whose scheduler listens on another machine's loopback", async () => {
   useOwnHome();
   const { files } = await claimClusterDirectory("one");
   const address = "tls://127.0.0.1:1";
@@ -118,7 +118,7 @@ it("keeps certificates that were there before any scheduler", async () => {
   expect((await claimClusterDirectory("one")).security.ca).toBe(laboratory.ca);
 });
 
-it("makes new certificates in time and keeps the token", async () => {
+it("renews certificates before they expire, and keeps the token", async () => {
   useOwnHome();
   const nowMs = Date.now();
   const validity = { ...validityFrom(nowMs), untilMs: nowMs + 6 * dayMs };

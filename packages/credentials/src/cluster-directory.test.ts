@@ -65,7 +65,7 @@ it.each(["ca.pem", "cert.pem", "key.pem", "token"])("refuses a loosened %s", (na
   expect(openClusterDirectory("one").name).toBe("one");
 });
 
-it("refuses a loosened folder", () => {
+it("refuses a folder with loose permissions", () => {
   const clusters = useOwnHome();
   const { folder } = createClusterDirectory("one");
   chmodSync(folder, 0o750);
@@ -113,7 +113,7 @@ it("rejects credentials owned by another user", () => {
   }
 });
 
-it("says which cluster does not exist, which ones do, and what is missing", () => {
+it("names an unknown cluster, the existing ones, and missing files", () => {
   const clusters = useOwnHome();
   expect(() => openClusterDirectory("none")).toThrow(
     `There is no cluster directory ${join(clusters, "none")}. Clusters are made by`,
@@ -125,7 +125,7 @@ it("says which cluster does not exist, which ones do, and what is missing", () =
   expect(() => openClusterDirectory("empty")).toThrow(/ca\.pem/);
 });
 
-it("says what to set where there is no home folder", () => {
+it("names the variable to set if there is no home folder", () => {
   vi.stubEnv("HOME", "/nonexistent");
   vi.stubEnv("ACME_HOME", "");
   onTestFinished(() => void vi.unstubAllEnvs());
@@ -141,14 +141,14 @@ it.each(["", ".hidden", "a b", "-x", "x".repeat(65), "ä"])("refuses the name %j
 it.each([
   ["expired", -3 * hourMs, -1 * hourMs, /expired at .*acme-scheduler\S* --name one/],
   ["not yet valid", 2 * hourMs, 3 * hourMs, /are valid from .*Correct its clock/],
-])("says that certificates are %s, and the remedy", (_, fromMs, untilMs, output) => {
+])("reports certificates that are %s, and the remedy", (_, fromMs, untilMs, output) => {
   useOwnHome();
   const now = Date.now();
   const validity = { fromMs: now + fromMs, untilMs: now + untilMs };
   expect(() => createClusterDirectory("one", { validity })).toThrow(output);
 });
 
-it("says that a key does not belong to its certificate", () => {
+it("reports a key that does not match its certificate", () => {
   useOwnHome();
   const certificates = { ...makeCertificates("one"), key: makeCertificates("one").key };
   const make = () => createClusterDirectory("one", { certificates });

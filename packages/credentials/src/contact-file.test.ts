@@ -1,5 +1,5 @@
-// Goal: a contact file that somebody else may have written leads nobody to an unencrypted scheduler,
-// and writing one harms no other file. Method: real files, and links such as others could put there.
+// A contact file that another user may have written never leads to an unencrypted scheduler, and
+// writing one harms no other file. Uses real files, and links such as others could plant.
 import { chmodSync, chownSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

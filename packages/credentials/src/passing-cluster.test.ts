@@ -1,4 +1,4 @@
-// Goal: clusters that nobody named leave nothing behind, and take what killed ones left.
+// Unnamed clusters leave nothing behind, and remove the directories of killed ones.
 import { spawnSync } from "node:child_process";
 import { renameSync } from "node:fs";
 import { join } from "node:path";

@@ -1,5 +1,5 @@
-// Goal: two sides whose certificates do not fit are told why, each on its own side, at once.
-// Method: real connections with certificates made for the purpose, and clocks that differ.
+// When certificates do not match, each side gets the reason at once. Uses real connections,
+// purpose-made certificates, and skewed clocks.
 import { type CommLogEntry, connect, listen } from "@acme/comm";
 import { isAcmeError } from "@acme/protocol";
 import { describe, expect, it, onTestFinished } from "vitest";
@@ -40,7 +40,7 @@ describe.each(["tls", "wss"])("over %s", (scheme) => {
     ["another cluster", good, makeCertificates("good"), /belongs to another cluster/],
     ["expired", expired, expired, /has expired: start the scheduler again.*clock/],
     ["not valid for two hours", early, early, /is not valid yet.*clock/],
-  ])("certificate of the scheduler: %s", async (_, server, client, output) => {
+  ])("explains a bad certificate of the scheduler: %s", async (_, server, client, output) => {
     const met = await meet(scheme, server, client);
     expect(isAcmeError(met.error, "TLS_FAILED")).toBe(true);
     expect(met.error.message).toMatch(output);
@@ -56,7 +56,7 @@ describe.each(["tls", "wss"])("over %s", (scheme) => {
     ],
     ["expired", { ...expired, ca: good.ca }, /has expired/, /expired at/],
     ["not valid for two hours", { ...early, ca: good.ca }, /not valid yet/, /valid from/],
-  ])("certificate of the peer: %s", async (_, client, serverError, clientError) => {
+  ])("explains a bad certificate of the peer: %s", async (_, client, serverError, clientError) => {
     // A client of another cluster only sees the connection close, so it retries until its time is up.
     const brief = { retry: true, timeoutMs: 1_500 };
     const { error, said } = await meet(scheme, { ...good, ca: client.ca }, client, brief);
@@ -65,7 +65,7 @@ describe.each(["tls", "wss"])("over %s", (scheme) => {
   });
 });
 
-it("does not mind a clock that is an hour behind", async () => {
+it("tolerates a clock that is an hour behind", async () => {
   const fiftyNineMinutesMs = 59 * 60_000;
   const ahead = nowMs + fiftyNineMinutesMs;
   const fresh = makeCertificates("ahead", { fromMs: ahead - hourMs, untilMs: ahead + hourMs });
@@ -79,7 +79,7 @@ it("does not mind a clock that is an hour behind", async () => {
 it.each([
   ["tcp", "tls", /write tls:\/\//],
   ["ws", "wss", /write wss:\/\//],
-])("tells a client that comes with %s to %s at once", async (plain, scheme, output) => {
+])("fails a client at once that connects with %s to %s", async (plain, scheme, output) => {
   const log: CommLogEntry[] = [];
   const listener = await listen(`${scheme}://127.0.0.1:0`, {
     security: good,

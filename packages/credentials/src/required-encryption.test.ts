@@ -1,5 +1,5 @@
-// Goal: what dask's `require-encryption` forbids is refused, and whoever is refused can find where it
-// was set. Method: the setting in variables and files, as dask's users write it.
+// Connections that Dask's `require-encryption` forbids are refused, and the error names where it
+// was set. Tries the setting in variables and files.
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -40,7 +40,7 @@ it("allows encrypted and in-process connections", async () => {
   await refuseUnlessEncrypted(["tls://127.0.0.1:1", "wss://127.0.0.1:1", "inproc://here"]);
 });
 
-it.each(["False", "None", "0"])("lets everything pass where it is %s", async (value) => {
+it.each(["False", "None", "0"])("allows every connection if it is %s", async (value) => {
   vi.stubEnv(variable, value);
   await refuseUnlessEncrypted([normalizeAddress]);
 });

@@ -80,7 +80,7 @@ test("lossy conversions cut, clamp and drop", () => {
   expect(lossy([0, -3, 0.5], "bool")).toEqual([0, 1, 1]);
 });
 
-test("same dtype: same object", () => {
+test("converting to the same dtype returns the same object", () => {
   const array = asArray([1]);
   expect(convert(array, "float")).toBe(array);
 });

@@ -77,7 +77,7 @@ result = {"shape": list(view.shape), "max": list(view.maxshape), "data": data}`;
 /** JSON has no NaN: h5py's side shows it as null. */
 const nulls = (data: readonly number[]) => data.map((x) => (Number.isNaN(x) ? null : x));
 
-test("1000 sources of a fixed shape", async (context) => {
+test("reads 1000 sources of a fixed shape", async (context) => {
   const rows = Array.from({ length: 1000 }, (_, i) => [i, i / 2, -i]);
   const path = await writeRun(temporaryFolder(), rows, stacked(1000, 3));
   const expected = rows.flat();
@@ -89,7 +89,7 @@ test("1000 sources of a fixed shape", async (context) => {
   });
 }, 60_000);
 
-test("300 sources of growing length, short rows padded", async (context) => {
+test("reads 300 sources of growing length, and pads short rows", async (context) => {
   const rows = Array.from({ length: 300 }, (_, i) => [i + 1, 2, 3, 4, 5].slice(0, 1 + (i % 5)));
   const path = await writeRun(temporaryFolder(), rows, raggedError(300, 5));
   const expected = rows.flatMap((row) => [...row, NaN, NaN, NaN, NaN].slice(0, 5));
@@ -147,7 +147,7 @@ test("a moved folder still reads, from any working folder", async (context) => {
   expect(h5dump(context, path)).toContain("(1,0): 3, 4");
 });
 
-test("stacking along the last dimension, scalars into slots, part of a source", async (context) => {
+test("stacks along the last dimension, scalars into slots, and part of a source", async (context) => {
   const folder = temporaryFolder();
   const sources = stacked(2, 2).sources.map((source, i) => ({
     ...source,
@@ -183,7 +183,7 @@ test("a percent sign in a source name is literal", async (context) => {
   expect(readViewWithH5py(context, path)).toMatchObject({ data: [5, 6] });
 });
 
-test("coordinates beyond 32 bits", async (context) => {
+test("supports coordinates beyond 32 bits", async (context) => {
   const folder = temporaryFolder();
   await writeFile(join(folder, "x.h5"), file({ members: { x: dataset([1, 2]) } }));
   const far = 2 ** 33;

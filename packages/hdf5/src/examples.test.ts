@@ -27,7 +27,7 @@ afterAll(() => {
   console.log = log;
 });
 
-test.each(examples)("%s", async (_, code) => {
+test.each(examples)("the example runs as printed: %s", async (_, code) => {
   const folder = temporaryFolder();
   mkdirSync(join(folder, "out"));
   process.chdir(folder);

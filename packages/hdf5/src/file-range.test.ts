@@ -47,9 +47,12 @@ test("whole blocks are passed to the kernel separately", async () => {
   expect(await copied(source(), 10)).toEqual(expected);
 });
 
-test.each([0, 1, 2])("what it refuses after %i calls goes through a buffer", async (calls) => {
-  expect((await copied(source(), calls)).length).toBeLessThanOrEqual(calls);
-});
+test.each([0, 1, 2])(
+  "copies through a buffer what the kernel refuses after %i calls",
+  async (calls) => {
+    expect((await copied(source(), calls)).length).toBeLessThanOrEqual(calls);
+  },
+);
 
 test("a file with a checksum is copied through a buffer", async () => {
   expect(await copied(source(), 10, true)).toEqual([]);

@@ -1,4 +1,4 @@
-// Groups made by a template against groups that are encoded one by one: readers find the same.
+// Groups made from a template read the same as groups that are encoded one by one.
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { runH5py } from "./fixtures/oracles.js";

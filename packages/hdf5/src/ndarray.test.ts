@@ -70,7 +70,7 @@ test.each([
   expect(() => asArray(rows)).toThrow(expect.objectContaining({ code: "ragged-array" }));
 });
 
-test("typed arrays of another realm, and in shared memory", async () => {
+test("accepts typed arrays of another realm, and in shared memory", async () => {
   const foreign = runInNewContext("new Float64Array([1.5, 2])") as Float64Array;
   expect(foreign).not.toBeInstanceOf(Float64Array);
   expect(asArray(foreign)).toEqual({ data: Float64Array.of(1.5, 2), shape: [2], dtype: "float64" });
@@ -86,7 +86,7 @@ test("typed arrays of another realm, and in shared memory", async () => {
   expect(found["/shared"]?.array?.values).toBe("05000000");
 });
 
-test("views of array libraries: transposed, offset, reversed, broadcast", () => {
+test("accepts transposed, offset, reversed and broadcast views of array libraries", () => {
   const data = Float64Array.of(0, 1, 2, 3, 4, 5);
   const of = (view: object) => asArray({ data, ...view });
   expect(of({ shape: [3, 2], stride: [1, 3] }).data).toEqual(Float64Array.of(0, 3, 1, 4, 2, 5));
@@ -108,7 +108,7 @@ test("contiguous views are not copied", () => {
   expect(part.buffer).toBe(data.buffer);
 });
 
-test("a declared dtype says what the entries mean", () => {
+test("a declared dtype determines how entries are interpreted", () => {
   const complex = { data: Float64Array.of(1, 2, 3, 4, 5, 6), dtype: "complex128" };
   expect(asArray({ ...complex, shape: [3] }).shape).toEqual([3]);
   expect(asArray({ ...complex, shape: [2], stride: [2] }).data).toEqual(

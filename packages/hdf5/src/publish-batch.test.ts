@@ -18,7 +18,7 @@ const statusOf = (outcomes: readonly PromiseSettledResult<PublishedFile>[]) =>
   outcomes.map((outcome) => (outcome.status === "fulfilled" ? outcome.value.published : "failed"));
 
 test.each([{ syncs: true }, { syncs: false }, { syncsFolders: false }])(
-  "names are there once all are published, not before: %j",
+  "files get their names only once all are published: %j",
   async (options) => {
     const folder = temporaryFolder();
     const paths = [0, 1, 2].map((i) => join(folder, `f_${i}.h5`));

@@ -58,7 +58,7 @@ test("the first file of a name stays, and is the one described", async () => {
   expect(Object.keys(await readWithH5wasm(path))).toEqual(["/", "/result_0"]);
 });
 
-test("replace: the last one stays", async () => {
+test("with replace, the last file wins", async () => {
   const folder = temporaryFolder();
   const path = join(folder, "f.h5");
   await publishFile(path, tree(1));
@@ -80,7 +80,7 @@ test("eight publishers at once, same attempt: one wins, all describe it", async 
   expect(readdirSync(folder)).toEqual(["f_0.h5"]);
 });
 
-test("two processes race for 150 names", { timeout: 60_000 }, async () => {
+test("each of 150 names has one winner when two processes race", { timeout: 60_000 }, async () => {
   const folder = temporaryFolder();
   const racers = [0, 1].map(() => new Publisher({ folder, count: 150, values: 1000 }));
   await Promise.all(racers.map(({ ready }) => ready));

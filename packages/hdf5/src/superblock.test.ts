@@ -1,4 +1,4 @@
-// Telling whole files from cut and foreign ones.
+// Distinguishing complete files from truncated and foreign ones.
 import { appendFileSync, readFileSync, truncateSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";

@@ -54,7 +54,7 @@ test("no call asks for more than the kernel takes, and nothing is copied", async
   expect(buffers).toEqual(new Set([block.buffer]));
 });
 
-test("a system that writes nothing does not hang us", async () => {
+test("does not hang if the system writes zero bytes", async () => {
   const writev = (async (buffers: readonly Uint8Array[]) => ({
     bytesWritten: 0,
     buffers,

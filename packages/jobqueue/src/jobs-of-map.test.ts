@@ -19,6 +19,6 @@ it.each([
   expect(limitReached(report, output, false)).toBe(limit);
 });
 
-it("does not charge one kill to a second call", () => {
+it("does not attribute one kill to a second call", () => {
   expect(limitReached({ outcome: "out-of-memory" }, late, true)).toBeUndefined();
 });

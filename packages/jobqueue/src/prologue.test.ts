@@ -1,4 +1,5 @@
-// Prologues in real shells: what fails is told, and everything runs as it would without the watch.
+// Prologues in real shells: failing lines are reported, and everything runs as it would without
+// that check.
 import { execFileSync } from "node:child_process";
 import { existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -1,5 +1,5 @@
-// From wishes for workers, cores and memory to numbers of jobs, and from the bounds of a cluster
-// that follows its work to its rules.
+// Converts requests for workers, cores and memory to numbers of jobs, and the bounds of an adaptive
+// cluster to its rules.
 import { describe, expect, it } from "vitest";
 import { jobsFor, rulesFor } from "./cluster-options.js";
 import { JobClusterError } from "./errors.js";
@@ -16,7 +16,7 @@ describe("the number of jobs", () => {
     [{ cores: 17 }, 3],
     [{ memory: "33 GB" }, 3],
     [{ workers: 1, cores: 9, memory: 100e9 }, 7],
-  ])("%j: %i", (target, jobs) => expect(jobsFor(target, job)).toBe(jobs));
+  ])("for the target %j is %i", (target, jobs) => expect(jobsFor(target, job)).toBe(jobs));
 
   it.each([-1, 1.5, Number.NaN, { jobs: -2 }, { memory: "many" }, {}])("refuses %j", (target) => {
     expect(() => jobsFor(target, job)).toThrow(JobClusterError);
@@ -44,7 +44,7 @@ describe("the rules of adapt()", () => {
     [{ minimumJobs: 1, minimumCores: 17, maximumJobs: 7, maximumMemory: "100 GB" }, [3, 6]],
     [{ minimumMemory: 16e9, maximumCores: 31 }, [1, 3]],
     [{ maximumJobs: 0 }, [0, 0]],
-  ])("%j: %j", (options, expected) => expect(bounds(options)).toEqual(expected));
+  ])("for %j are %j", (options, expected) => expect(bounds(options)).toEqual(expected));
 
   it("uses Dask's defaults unless they are overridden", () => {
     expect(rulesFor({}, job)).toMatchObject({ intervalMs: 1_000, waitCount: 3 });

@@ -1,4 +1,5 @@
-// When jobs are no longer submitted with the user's begin time or dependency, and who learns of it.
+// When jobs are no longer submitted with the user's begin time or dependency, and which clusters
+// and processes learn of that.
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -1,4 +1,4 @@
-// Goal: a function for a team can be tried alone, and wrong use is told as in a team.
+// A function for a team can be tried alone, and misuse is reported as in a team.
 import { expect, test } from "vitest";
 import { soloCommunicator } from "./communicator.js";
 
@@ -31,6 +31,6 @@ test.each([
   ["an unknown reduction", () => comm.reduce(1, "mean" as "sum"), /no reduction "mean"/],
   ["a colour below 0", () => comm.split(-1), /colour is a whole number/],
   ["a message to oneself", () => comm.send(1, 0), /one member, so it cannot send/],
-])("%s", (_what, use, message) => {
+])("refuses %s", (_what, use, message) => {
   expect(use).toThrow(message);
 });

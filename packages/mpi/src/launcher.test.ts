@@ -23,7 +23,7 @@ test.each([
   ["mpirun in a job of SLURM", { ...srun, ...openMpi }, { kind: "openmpi", rank: 1, size: 4 }],
   ["the script of sbatch", { SLURM_PROCID: "0", SLURM_NTASKS: "8", SLURM_LOCALID: "0" }, null],
   ["half a launcher", { OMPI_COMM_WORLD_RANK: "1", PMI_RANK: "", PMI_SIZE: "3" }, null],
-])("%s", (_who, env, expected) => {
+])("recognizes the launcher: %s", (_who, env, expected) => {
   const launcher = readLauncher(env);
   if (expected === null) expect(launcher).toBeNull();
   else expect(launcher).toMatchObject(expected);

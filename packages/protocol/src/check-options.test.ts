@@ -1,4 +1,4 @@
-// What is said of an option that nobody knows.
+// The error for an unknown option.
 
 import { unknownOption } from "@acme/runtime/text";
 import { expect, test } from "vitest";
@@ -6,7 +6,7 @@ import { checkOptions } from "./check-options.js";
 
 const known = ["nWorkers", "memPerWorker", "timeoutMs", "key"];
 
-test("options that are known pass, whatever their values", () => {
+test("known options pass, whatever their values", () => {
   expect(unknownOption({}, known)).toBeUndefined();
   expect(unknownOption({ nWorkers: undefined, key: "x" }, known)).toBeUndefined();
 });

@@ -1,4 +1,4 @@
-// Goal: errors are told apart by code, across copies of the package; ids keep their order.
+// Errors are distinguished by code, across copies of the package, and ids keep their order.
 import { runInNewContext } from "node:vm";
 import { expect, test } from "vitest";
 import {
@@ -25,7 +25,7 @@ test("an error has its code, fields, name and cause", () => {
   expect(new UnserializableError("TypeError: x").remoteText).toBe("TypeError: x");
 });
 
-test("isAcmeError narrows by code and knows errors of another realm", () => {
+test("isAcmeError narrows by code and recognizes errors of another realm", () => {
   const error = new WireFormatError("bad");
   expect(isAcmeError(error)).toBe(true);
   expect(isAcmeError(error, "WIRE_FORMAT")).toBe(true);

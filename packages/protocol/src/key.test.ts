@@ -74,7 +74,7 @@ describe("Python's equality between kinds of numbers", () => {
     [["ab"], ["a", "b"], false],
     [["s1:a"], ["a"], false],
     ["\0n1;", 1, false],
-  ])("%s and %s", (a, b, equal) => {
+  ])("%s and %s compare as in Python", (a, b, equal) => {
     expect(taskKey(a) === taskKey(b)).toBe(equal);
   });
 });

@@ -17,7 +17,7 @@ const { value } = fc.letrec((tie) => ({
   ),
 }));
 
-test("it agrees with a full decoding, wherever the field stands", () => {
+test("the scan agrees with a full decoding, wherever the field is", () => {
   const fields = fc.array(fc.tuple(fc.string(), value), { maxLength: 20 });
   fc.assert(
     fc.property(fields, fc.nat(), fields, (before, count, after) => {
@@ -32,7 +32,7 @@ test("it agrees with a full decoding, wherever the field stands", () => {
   );
 });
 
-test("arbitrary bytes do not crash it", () => {
+test("arbitrary bytes do not crash the scan", () => {
   const mapHead = fc.constantFrom([0x81], [0x8f], [0xde, 0, 9], [0xdf, 255, 255, 255, 255]);
   fc.assert(
     fc.property(mapHead, fc.uint8Array({ maxLength: 80 }), (head, tail) => {

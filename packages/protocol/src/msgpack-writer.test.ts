@@ -14,7 +14,7 @@ const reader = new Unpackr(options);
 const around = (edge: number): number[] => [edge - 1, edge, edge + 1];
 const lengths = [0, 1, ...[16, 32, 64, 256, 4096, 2 ** 16].flatMap(around)];
 
-test.each(lengths)("text, bytes, arrays and maps of %i", (length) => {
+test.each(lengths)("writes text, bytes, arrays and maps of length %i like msgpackr", (length) => {
   const items = Array.from({ length }, (_, i) => i % 100);
   const values = [
     "a".repeat(length),
@@ -26,13 +26,13 @@ test.each(lengths)("text, bytes, arrays and maps of %i", (length) => {
   for (const value of values) expect(same(value)).toBe(true);
 });
 
-test.each(lengths)("objects of %i fields", (length) => {
+test.each(lengths)("writes objects of %i fields like msgpackr", (length) => {
   const fields = Object.fromEntries(Array.from({ length }, (_, i) => [`f${i}`, { i }]));
   expect(same({ fields, end: true })).toBe(true);
 });
 
 // msgpackr chooses headers of such text by its characters, not by its bytes.
-test.each(lengths)("text of %i characters that are not ASCII", (length) => {
+test.each(lengths)("round-trips text of %i non-ASCII characters", (length) => {
   for (const text of ["é".repeat(length), `${"a".repeat(length)}€`, `😀${"b".repeat(length)}`]) {
     expect(reader.unpack(packDocument({ text, next: 1 }))).toEqual(
       new Map<string, unknown>(Object.entries({ text, next: 1 })),
@@ -40,7 +40,7 @@ test.each(lengths)("text of %i characters that are not ASCII", (length) => {
   }
 });
 
-test("numbers at every edge", () => {
+test("writes numbers at every boundary like msgpackr", () => {
   const edges = [0, 5, 7, 8, 15, 16, 31, 32].flatMap((bits) => around(2 ** bits));
   const whole = [...edges, ...edges.map((edge) => -edge), -32, -33];
   for (const value of [...whole, 0.5, -1e300, 1e300, 2 ** 53 + 2, Number.NaN, Infinity]) {

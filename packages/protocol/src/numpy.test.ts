@@ -16,7 +16,7 @@ function recorded(name: string): Serialized {
   return (message as ReadonlyMap<string, Serialized>).get("data")!;
 }
 
-test("arrays from NumPy", () => {
+test("decodes arrays recorded from NumPy", () => {
   expect(decodeNumpy(recorded("serialize_numpy"))).toEqual({
     dtype: "<i8",
     shape: [5],
@@ -104,7 +104,7 @@ test("unsupported dtypes and inconsistent arrays are rejected", () => {
   expect(() => encodeNumpy(Float64Array.of(1), [2])).toThrow("does not hold");
 });
 
-test("raw bytes, split or whole", () => {
+test("decodes raw bytes, split or whole", () => {
   expect(decodeBytes(recorded("serialize_bytes"))).toHaveLength(15);
   expect(decodeBytes(recorded("serialize_split"))).toHaveLength(25);
   const there = decodeMessage(encodeMessage(encodeBytes(Uint8Array.of(1, 2)))) as Serialized;
@@ -112,7 +112,7 @@ test("raw bytes, split or whole", () => {
   expect(decodeBytes(recorded("serialize_int"))).toBeUndefined();
 });
 
-test("arrays inside collections", () => {
+test("decodes arrays inside collections", () => {
   const list = openPayload(recorded("serialize_list_of_numpy"));
   if (list.type !== "collection") expect.fail("not a collection");
   const arrays = list.items.map((item) => item.type === "value" && decodeNumpy(item).data.length);

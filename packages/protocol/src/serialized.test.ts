@@ -51,6 +51,6 @@ test("a header that cannot be sent is refused, also in the midst of a message", 
   expect(encodeMessage({ a: "x", good, z: 1 })).toHaveLength(2);
 });
 
-test("a pickled payload without a pickle says so", () => {
+test("reports a pickled payload that has no pickle", () => {
   expect(() => new Pickled({}, []).pickle).toThrow("pickled-obj");
 });

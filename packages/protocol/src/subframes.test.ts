@@ -1,4 +1,5 @@
-// Goal: payloads recorded from dask are opened as their headers tell; contradictions are refused.
+// Payloads recorded from Dask are decoded according to their headers, and contradictions are
+// refused.
 import { readFileSync } from "node:fs";
 import { inflateSync } from "node:zlib";
 import { expect, test } from "vitest";

@@ -1,5 +1,5 @@
-// Goal: what Python's own dask writes is read as what it says, and written back byte for byte.
-// Method: vectors recorded from distributed.protocol.dumps, their meaning given as Python reprs.
+// Messages that Dask writes are decoded correctly, and encoded back byte for byte. The vectors were
+// recorded from distributed.protocol.dumps, with their meaning given as Python reprs.
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { parsePythonRepr } from "./fixtures/python-repr.js";
@@ -78,7 +78,7 @@ test("all 41 vectors are there", () => {
 });
 
 test.each(vectors.map((vector) => [vector.name, vector] as const))(
-  "%s is understood",
+  "%s is decoded correctly",
   (_, vector) => {
     const message = decodeMessage(vector.frames.map(bytesOf));
     expect(opened(message)).toEqual(expected(parsePythonRepr(vector.frame0_msgpack_repr), vector));

@@ -38,14 +38,14 @@ function typed(
   return commandFor(name, { program: undefined, node, searchPath, folder: root, ...given });
 }
 
-test("pip: the name while its environment is active, else the path", () => {
+test("pip: uses the name while its environment is active, and the path otherwise", () => {
   const { ownPath } = packagesIn("env/lib/python3.12/site-packages/acme_js/node_modules/@acme");
   const command = file("env/bin/acme");
   expect(typed({ ownPath, path: "env/bin" })).toBe("acme");
   expect(typed({ ownPath })).toBe(command);
 });
 
-test("an npm project: npx only inside it, although npx has put the command on the PATH", () => {
+test("npm project: uses npx only inside it, although npx has put the command on the PATH", () => {
   const { ownPath, script } = packagesIn("app/node_modules/@acme/acme/dist/node_modules/@acme");
   link("app/node_modules/.bin/acme", script);
   const place = { ownPath, path: "app/node_modules/.bin" };
@@ -65,7 +65,7 @@ test("npx is not suggested for a command that the project has not linked", () =>
   expect(typed(place, "acme-worker")).toBe("npx --no-install acme-worker");
 });
 
-test("a global installation: the name, unless another program of that name comes first", () => {
+test("global installation: uses the name, unless another program shadows it", () => {
   const { ownPath, script } = packagesIn("global/lib/node_modules/@acme");
   link("global/bin/acme", script);
   expect(typed({ ownPath, path: "global/bin" })).toBe("acme");
@@ -85,7 +85,7 @@ test("pnpm: its shell scripts count as the command, also for a program that only
   expect(typed({ ownPath, program: script, path: "home" })).toBe("acme");
 });
 
-test("a clone: the script, with the path of Node if the PATH has another one", () => {
+test("clone: uses the script, with Node's path if the PATH has another Node", () => {
   const { ownPath, script } = packagesIn("my src/acme/packages");
   expect(typed({ ownPath })).toBe(`node '${script}'`);
   const node = file("opt/node");

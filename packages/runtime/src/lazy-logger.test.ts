@@ -1,4 +1,4 @@
-// That no logger is made for lines that nobody wants, and that one that cannot be made harms nobody.
+// No logger is created for disabled levels, and a failure to create one does no harm.
 import { spawnSync } from "node:child_process";
 import { expect, it } from "vitest";
 import { type Logger, lazyLogger } from "./logger.js";

@@ -1,4 +1,4 @@
-// The certificates that dask's configuration files name, and what of it does not count.
+// The certificates that Dask's configuration files name, and which of them are ignored.
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

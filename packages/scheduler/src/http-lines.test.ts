@@ -1,4 +1,4 @@
-// What the start line says is what a user types into a browser and a terminal.
+// The startup lines contain what a user has to type into a browser and a terminal.
 
 import { hostname, userInfo } from "node:os";
 import { commandText } from "@acme/runtime";

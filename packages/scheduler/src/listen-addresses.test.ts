@@ -5,7 +5,7 @@ import { listenAddresses } from "./cli-flags.js";
 const addresses = (hosts: string[], protocols = ["tcp"], ports: string[] = []) =>
   listenAddresses({ hosts, protocols, ports });
 
-it("listens on this machine only, at dask's port, unless told otherwise", () => {
+it("listens only on this machine, at Dask's port, by default", () => {
   expect(addresses([])).toEqual(["tcp://127.0.0.1:8786"]);
   expect(addresses([], ["tls"], ["0"])).toEqual(["tls://127.0.0.1:0"]);
 });

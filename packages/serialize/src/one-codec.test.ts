@@ -9,7 +9,7 @@ const sourcesIn = (packages: string, folder: string): string[] =>
     .filter((file) => file.endsWith(".ts") && !file.endsWith(".test.ts"))
     .map((file) => `${folder}/${file}`);
 
-test("no coder besides the wire's and this package's", () => {
+test("only the wire codec and this package create a msgpackr coder", () => {
   const packages = fileURLToPath(new URL("../../", import.meta.url));
   const owners = readdirSync(packages)
     .filter((name) => existsSync(`${packages}${name}/src`))

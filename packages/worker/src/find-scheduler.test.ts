@@ -100,7 +100,7 @@ it("waits for a file that is absent or still empty", async () => {
   expect(output).toEqual([`waiting for a scheduler: No contact file at ${file}`]);
 });
 
-it("gives up after the death timeout, or when told to", async () => {
+it("gives up after the death timeout, or when aborted", async () => {
   const file = join(folder, "none.json");
   await expect(find({ schedulerFile: file })).rejects.toMatchObject({ code: "SCHEDULER_LOST" });
   const stop = new AbortController();

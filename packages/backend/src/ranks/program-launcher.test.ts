@@ -1,4 +1,5 @@
-// Goal: a program is dealt out to ranks only if a launcher has started it, and never runs in each of them.
+// A program is distributed over ranks only if a launcher has started it, and never runs in each of
+// them.
 import { spawn } from "node:child_process";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { launcherOfProgram } from "./program-launcher.js";
@@ -21,7 +22,7 @@ it.each([
   ["srun -n 4", step(4), 4],
   ["PALS with a size", { PALS_RANKID: "2", ACME_WORLD_SIZE: "8" }, 8],
   ["Hydra with a port and a size in a job", { ...step(2), PMI_ID: "2", ACME_WORLD_SIZE: "8" }, 8],
-])("%s", (_how, env, size) => {
+])("detects whether a launcher started the program: %s", (_how, env, size) => {
   expect(launcherOfProgram(env)?.size).toBe(size);
 });
 

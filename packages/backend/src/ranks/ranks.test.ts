@@ -1,4 +1,4 @@
-// What ranks make of what they are told: which run they are of, whether they fit, and what people read.
+// How ranks identify their run and check their number, and their messages.
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -35,7 +35,7 @@ it("gives each run in a folder its own id, shared by all its ranks", () => {
   expect(runIdentity(launcher("openmpi", 0), { ...openmpi, PMIX_RANK: "0" })).toBe(all[4]);
 });
 
-it("tells runs of Intel MPI apart, whose proxies name no port", () => {
+it("distinguishes runs of Intel MPI, whose proxies name no port", () => {
   const command = "hydra_pmi_proxy --usize -1 --auto-cleanup 1 --abort-signal 9";
   const of = (env: Record<string, string>, pid = 8) =>
     runIdentity(launcher("pmi"), { PMI_FD: "6", ...env }, () => [{ pid, command }]);
@@ -61,7 +61,7 @@ it("reads a process from ps, as on macOS", () => {
   });
 });
 
-it("says how many processes to start", () => {
+it("reports how many processes to start", () => {
   expect(new WorldSizeError(1, 1).message).toMatch(
     /^1 process was .* start 2, as in mpirun -np 2$/,
   );

@@ -1,4 +1,4 @@
-// What programs write, as values.
+// Parsing the output of programs into values.
 import { expect, it } from "vitest";
 import { readOutput } from "./program-result.js";
 

@@ -31,6 +31,6 @@ it.each([
   "Detected 1 oom-kill event(s) in StepId=71.0 cgroup.",
   "Detected 2 oom_kill events in StepId=71.3.",
   "StepId=71.0 exceeded memory limit (9 > 8), being killed",
-])("charges %j to its own job only", (line) => {
+])("attributes %j only to its own job", (line) => {
   expect(["71", "7"].map((job) => reportsMemoryKill(line, job))).toEqual([true, false]);
 });

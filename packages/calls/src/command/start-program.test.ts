@@ -1,4 +1,4 @@
-// Programs started by the C library and by node: nobody should notice which of them it was.
+// Programs behave identically whether the C library or Node starts them.
 import { execFileSync } from "node:child_process";
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";

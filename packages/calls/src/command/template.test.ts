@@ -1,4 +1,4 @@
-// Words with places for inputs: what they become, and what is refused where they are written.
+// Command templates with placeholders: how they are filled, and which are refused when parsed.
 import { expect, it } from "vitest";
 import { fillText, fillWords, inputsNeeded, readTemplate } from "./template.js";
 
@@ -91,7 +91,7 @@ it("rejects values that would lose data when converted to text", () => {
   for (const [value, why] of wrong) expect(() => words("{0}", value)).toThrow(why);
 });
 
-it("knows how many inputs are needed", () => {
+it("counts the required inputs", () => {
   const needed = (...texts: string[]) => inputsNeeded(texts.map(readTemplate));
   expect([needed("a"), needed("{0}", "{2}"), needed("{name}")]).toEqual([0, 3, 1]);
   expect(needed("run_{taskId}", "{seed}")).toBe(0);

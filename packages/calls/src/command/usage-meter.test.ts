@@ -1,4 +1,4 @@
-// The CPU time of a program that Node has started, and whose end therefore tells none.
+// The CPU time of a program that Node has started, whose exit therefore reports none.
 import { expect, it } from "vitest";
 import { startByNode } from "./start-program.js";
 import { UsageMeter } from "./usage-meter.js";

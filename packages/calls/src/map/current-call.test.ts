@@ -1,4 +1,4 @@
-// What a call is told about itself, and where what it writes goes.
+// The context of a call, and where its output goes.
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { decodeError } from "@acme/serialize";
@@ -14,7 +14,7 @@ const rules: ContextRules = { name: "f", seed: 7, outputDir: "/out", logs: null,
 const callOf = (index: number, more: Partial<ContextRules> = {}) =>
   new CurrentCall({ ...rules, ...more }, { index, attempt: 1, timeLimitMs: undefined });
 
-test("every call has a seed of its own, the same each time", () => {
+test("every call has a distinct, reproducible seed", () => {
   const seeds = Array.from({ length: 100_000 }, (_, i) => seedOf(7, i));
   expect(new Set(seeds).size).toBe(seeds.length);
   expect(seeds.every((seed) => Number.isInteger(seed) && seed >= 0 && seed < 2 ** 32)).toBe(true);
@@ -29,7 +29,7 @@ test("every call has a seed of its own, the same each time", () => {
   expect(bits / 999).toBeLessThan(17);
 });
 
-test("seeds are those of earlier releases", () => {
+test("seeds match those of earlier releases", () => {
   expect([seedOf(7, 0), seedOf(7, 3), seedOf(2 ** 32 - 1, 99_999)]).toEqual([
     1303805657, 1944741002, 3175594684,
   ]);

@@ -15,7 +15,7 @@ test.each([
   ["the same, but written a minute before the call", 10_450.5, probe(80_501.5), false],
   ["a server that is behind", 5_450.5, probe(15_501.5), true],
   ["whole seconds on a server that is ahead", 70_000, probe(80_000), true],
-])("%s", (_, changedMs, clock, isFresh) => {
+])("detects whether a call wrote a file: %s", (_, changedMs, clock, isFresh) => {
   expect(changedDuringCall(changedMs, call, clock)).toBe(isFresh);
 });
 

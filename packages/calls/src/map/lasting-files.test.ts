@@ -23,7 +23,7 @@ test.each([
   ["./data/a.txt", "data/a.txt"],
   ["/p7/data/a.txt", "data/a.txt"],
   [{ subject: "ann", rate: 2 }, "ann/eeg.mat"],
-])("the input %j names %s, which counts for its call alone", (input, path) => {
+])("the input %j names %s, which only its call depends on", (input, path) => {
   expect(newProcess()(input, path)).toEqual({ reads: [path], lasting: [] });
 });
 
@@ -34,7 +34,7 @@ test.each([
   [5, "model.h5"],
   [5, "rate_0.5.csv"],
   [7, "in-the-project.txt"],
-])("the input %j does not name %s, which counts for later calls too", (input, path) => {
+])("the input %j does not name %s, which later calls depend on too", (input, path) => {
   expect(newProcess()(input, path).lasting).toEqual([path]);
 });
 

@@ -1,4 +1,4 @@
-// The calls of one task where they run: each has its own end, time limits hold, nothing leaks.
+// Running the calls of one task: each has its own outcome, time limits hold, and nothing leaks.
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

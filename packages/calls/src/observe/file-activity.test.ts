@@ -61,7 +61,7 @@ describe("fileActivity", () => {
     ["gzip data/a", { rewritten: ["data/a?"], writes: ["data/a", "data/a.gz"] }],
     ["rm data/a", { writes: ["data/a"] }],
     ["echo 1 > \"$(printf '\\377')\"", { gaps: ["a file name is not UTF-8"] }],
-  ])("reduces %s", ([script, expected], context) => {
+  ])("derives the reads and writes of %s", ([script, expected], context) => {
     if (process.platform !== "linux") return;
     const nothing = { reads: [], rewritten: [], writes: [], gaps: [] };
     expect(activityOf(context, script)).toEqual({ ...nothing, ...expected });

@@ -135,7 +135,7 @@ describe("an observed program", () => {
   it.each([
     ["is deleted", (path: string) => rmSync(path)],
     ["has reached its limit", (path: string) => truncateSync(path, observerLimits.recordBytes)],
-  ])("runs on if the record file %s", (_, change) => {
+  ])("keeps running if the record file %s", (_, change) => {
     const prepare = (variables: Variables) => void change(variables.ACME_FILE_RECORDS as string);
     expect(runBothWays(["./situations", "plain"], { prepare }).gaps).toEqual(["records"]);
   });

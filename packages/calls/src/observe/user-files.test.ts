@@ -37,14 +37,14 @@ describe("UserFiles", () => {
     ...["R2023a/toolbox/a.m", "node-v20.1.0/bin/node", "current/bin/node", "/apps/more/gcc/12"],
     ...["/lab/modulefiles/tools", "project/node_modules/a/index.js", "project/.git/HEAD"],
     ...["~/.bashrc", "~/.bash_profile", "~/.condarc", "~/.julia/packages/A/src/A.jl"],
-  ])("leaves out %s", (path) => expect(files.has(absolute(path))).toBe(false));
+  ])("excludes %s", (path) => expect(files.has(absolute(path))).toBe(false));
 
   it.for([
     ...["conda/genomes/a.fa", "conda/resources/a.fa", "node-v20.1.0/conf/a.yml", "R/fit.R"],
     ...["pipeline-1.2/bin/align.sh", "pipeline-1.2/resources/a.fa", "checkout-1.2/lib/a.sh"],
     ...["project/tool-1.2/lib/a.sh", "project/lmod/a.csv", "project/lib/perl5/Mine.pm"],
     ...["model/lib/libmodel.so", "~/.local/bin/mine.sh", "~/.Rprofile", "project/.bashrc"],
-  ])("counts %s", (path) => expect(files.has(absolute(path))).toBe(true));
+  ])("includes %s", (path) => expect(files.has(absolute(path))).toBe(true));
 
   it("counts the project's folders if the project is itself a virtual environment", () => {
     const inVenv = new UserFiles([join(project, "venv")], {});

@@ -37,7 +37,7 @@ it("passes arguments unchanged, including shell syntax", async () => {
   expect(await show(odd, "")).toEqual([odd, "x="]);
 });
 
-it("reads the standard output as asked for", async () => {
+it("parses stdout in the requested format", async () => {
   const given = "printf '1 2.5\\n3\\n'";
   expect(await script(given)("")).toBe("1 2.5\n3");
   expect(await script(given, { output: "lines" })("")).toEqual(["1 2.5", "3"]);
@@ -48,7 +48,7 @@ it("reads the standard output as asked for", async () => {
   expect(error.message).toMatch(/not valid json: [\s\S]*it wrote "no\\njson\\n"$/);
 });
 
-it("fills environment, folder, standard input and log", async () => {
+it("fills placeholders in the environment, folder, stdin and log", async () => {
   const cwd = temporaryFolder();
   const greet = script('pwd; echo "$GREETING"; cat; echo aside >&2', {
     output: "lines",
@@ -68,7 +68,7 @@ it("fills environment, folder, standard input and log", async () => {
   expect(log.replace("aside\n", "")).toBe(`${cwd}\nhello ada\n[1,2]`);
 });
 
-it("keeps in a log what earlier calls wrote", async () => {
+it("keeps the output of earlier calls in a log", async () => {
   const cwd = temporaryFolder();
   const printf = command("printf", ["%s", "{0}"], { cwd, log: "all.log" });
   for (const word of ["one", "two", "three"]) await printf(word);
@@ -117,7 +117,7 @@ it("warns about a file that all calls seem to write", () => {
   expect(notesOf("grep", ["a > b", "{0}"])).toBeUndefined();
 });
 
-it("says so if there is no room for a log", async () => {
+it("reports a full disk for the log", async () => {
   // Only Linux has a file that is always full.
   if (process.platform !== "linux") return;
   const error = await failure(script("echo out; sleep 60", { log: "/dev/full" })(""));
@@ -156,7 +156,7 @@ it("an exit code that is not accepted is an error that shows the end of standard
 });
 
 it.each(["text", "none"] as const)(
-  "a failure shows standard output if that is all: %s",
+  "a failure shows stdout if stderr is empty: %s",
   async (output) => {
     const error = await failure(script("echo matrix is singular; exit 1", { output })(""));
     expect(error.errorTail).toBe("matrix is singular");
@@ -169,7 +169,7 @@ it("a program that ignores SIGTERM is killed after its grace period", async () =
   expect(() => command("x", [], { gracePeriodMs: -1 })).toThrow("gracePeriodMs is -1");
 });
 
-it("takes the EPERM of macOS for a group that is gone", async () => {
+it("treats macOS's EPERM as a process group that has exited", async () => {
   const kill = process.kill.bind(process);
   const asMac = vi.spyOn(process, "kill").mockImplementation((pid, signal) => {
     try {
@@ -189,7 +189,7 @@ it("reports the signal that killed a program", async () => {
   expect(error.message).toContain("SIGSEGV; its stderr is empty");
 });
 
-it("a program that is not there is named with host and PATH", async () => {
+it("the error for a missing program names the host and PATH", async () => {
   const folder = temporaryFolder();
   const missing = await failure(command("recon-all-8", [])());
   expect(missing).toMatchObject({ code: "COMMAND_NOT_STARTED", program: "recon-all-8" });

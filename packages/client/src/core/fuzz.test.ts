@@ -1,5 +1,5 @@
-// The core against a scheduler that is always right but slow, over connections that break and lose
-// what was on its way. In the end, healed, every future that is still desired must be settled.
+// The core against a correct but slow scheduler, over connections that break and lose messages in
+// transit. Once the connection is stable, every future that is still desired must be settled.
 import {
   type ClientToScheduler,
   clientId,

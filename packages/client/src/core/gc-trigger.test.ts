@@ -16,14 +16,14 @@ function collections(heapMiB: number, { drops = false } = {}): number[] {
   return found;
 }
 
-it("collects ever more seldom in a program that keeps its futures", () => {
+it("collects less and less often in a program that keeps its futures", () => {
   expect(collections(10)).toEqual([128, 256, 384, 576, 864]);
 });
 
-it("collects at an even pace in one that drops them", () => {
+it("collects at a steady rate in a program that drops its futures", () => {
   expect(collections(10, { drops: true })).toEqual(Array(9).fill(128));
 });
 
-it("does not go through a large heap for a few futures", () => {
+it("does not collect a large heap for a few futures", () => {
   expect(collections(800, { drops: true })).toEqual([864]);
 });

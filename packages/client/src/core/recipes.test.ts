@@ -1,4 +1,4 @@
-// What a client tells a scheduler that knows nothing of it, and how long it keeps what that takes.
+// What a client resends to a new scheduler, and how long it keeps the graphs for that.
 import type { Serialized } from "@acme/protocol";
 import { expect, test } from "vitest";
 import { clientLimits } from "../limits.js";
@@ -11,7 +11,7 @@ function sentTo(core: ReturnType<typeof startConnected>, link: number, isNew = t
   return core.run({ type: "connected", link, isNew }).toScheduler;
 }
 
-test("a new scheduler gets acknowledged graphs with what is wanted now; the same one does not", () => {
+test("resends acknowledged graphs with current desires, but only to a new scheduler", () => {
   const core = startConnected("x", "y", "z");
   core.run({ type: "released", keys: keysOf("x") });
   core.run({ type: "cancelled", keys: keysOf("y"), force: false });
@@ -88,7 +88,7 @@ test("the oldest graphs are dropped at the size limit, with a single warning", (
   expect([...core.state.recipes.keys()]).toEqual([3]);
 });
 
-test("graphs have one copy of a large template, until the last of them goes", () => {
+test("graphs share one copy of a large template, until the last is dropped", () => {
   const core = startConnected();
   const template = () => ({
     id: "f",

@@ -45,7 +45,7 @@ describe("futures", () => {
     expect(out.settled).toEqual([{ key: "x", status: "finished" }]);
   });
 
-  test("an error settles, a retry takes it back, and the next result counts", () => {
+  test("an error settles a future, a retry resets it, and the next result is accepted", () => {
     const core = startConnected("x");
     expect(core.says(erred("x")).settled).toMatchObject([{ key: "x", status: "error" }]);
     expect(core.says({ op: "task-retried", key: "x" }).settled).toEqual([
@@ -93,7 +93,7 @@ describe("futures", () => {
     expect(core.statusOf("y")).toBe("finished");
   });
 
-  test("lost dependencies cancel", () => {
+  test("lost dependencies cancel the future", () => {
     const core = startConnected("x");
     const out = core.says({ op: "cancelled-keys", keys: ["x"], reason: "lost dependencies" });
     expect(out.settled).toMatchObject([{ status: "cancelled", reason: "lost dependencies" }]);
@@ -142,7 +142,7 @@ describe("desires", () => {
     expect(core.state.futures.size).toBe(0);
   });
 
-  test("releasing what nobody desires is a program error", () => {
+  test("releasing a key that is not desired is a program error", () => {
     const core = startConnected();
     expect(() => core.run({ type: "released", keys: keysOf("x") })).toThrow(/nobody desires/);
   });
@@ -170,7 +170,7 @@ describe("desires", () => {
 });
 
 describe("gather", () => {
-  test("brings the values that were not inline, many keys in one request", () => {
+  test("fetches values that were not inline, many keys per request", () => {
     const core = startConnected("x", "y");
     expect(core.run({ type: "wanted", keys: keysOf("x", "y") }).gather).toEqual([]);
     const { gather } = core.says(
@@ -212,7 +212,7 @@ describe("gather", () => {
     expect(core.at(again.wakeAtMs).gather).toEqual([{ gatherId: 2, keys: ["x"], holder: null }]);
   });
 
-  test("a value that is missing time and again is given up", () => {
+  test("gives up on a value that is repeatedly missing", () => {
     const core = startConnected("x");
     core.run({ type: "wanted", keys: keysOf("x") });
     let nowMs = 0;
@@ -229,7 +229,7 @@ describe("gather", () => {
     expect.unreachable("never given up");
   });
 
-  test("an old gather says nothing about a new future of the same key", () => {
+  test("ignores the reply to an old gather for a new future of the same key", () => {
     const core = startConnected("x");
     core.says({ op: "key-in-memory", key: "x" });
     core.run({ type: "wanted", keys: keysOf("x") });

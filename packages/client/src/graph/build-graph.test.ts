@@ -26,7 +26,7 @@ test("calls come back in order with their template, and travel through the wire 
   expect(read.graph?.dependencies).toBeNull();
 });
 
-test("dependencies inside and outside, of packedArgs and of templates", () => {
+test("records internal and external dependencies of arguments and templates", () => {
   const shared = template("g", ["data-1"]);
   const graph = buildGraph([
     batchOf([
@@ -110,7 +110,7 @@ test("a key that occurs twice is one task", () => {
   expect(graph.keys).toEqual(["a", "b"]);
 });
 
-test("only some results are desired", () => {
+test("marks only the requested results as desired", () => {
   const graph = buildGraph(
     [batchOf(named(2), { desired: false }), batchOf(named(1, 2))],
     new Set([taskKey("f-1")]),

@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import { contentKeys, uniqueKeys } from "./call-keys.js";
 import { packed, template } from "./fixtures/read-graph.js";
 
-test("the same content gives the same key, anything else another", () => {
+test("equal content gives equal keys, and different content different keys", () => {
   const bytes = (...values: number[]) => Uint8Array.from(values);
   const packedArgs = [
     packed("1"),
@@ -22,7 +22,7 @@ test("the same content gives the same key, anything else another", () => {
   expect(keys[0]).toMatch(/^f-[0-9a-f]{32}$/);
 });
 
-test("unique keys share a prefix and count", () => {
+test("unique keys have a common prefix and a counter", () => {
   const keys = uniqueKeys("f", 3);
   expect(keys[2]).toMatch(/^f-[0-9a-f-]{36}-2$/);
   expect(uniqueKeys("f", 1)[0]).not.toBe(keys[0]);

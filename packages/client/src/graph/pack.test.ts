@@ -55,7 +55,7 @@ describe("packing calls", () => {
     expect(await call(packed)).toBe('[{"deep":["<k-1>"]},"<k-1>"]');
   });
 
-  test("the same call has the same key, another function or argument another", async () => {
+  test("equal calls have equal keys, and another function or argument changes the key", async () => {
     const keyOf = async (fn: (...args: never[]) => unknown, ...row: unknown[]) => {
       const { template, packedArgs } = await packCalls(
         { fn, callArgs: [row], shared: [] },
@@ -73,7 +73,7 @@ describe("packing calls", () => {
     );
   });
 
-  test("captured values are those of the moment of the call, however often it is made", async () => {
+  test("captures values at the time of each call", async () => {
     let k = 0;
     const addK = (x: number) => x + k;
     const packed = [];
@@ -135,7 +135,7 @@ describe("packing calls", () => {
 const same = <T>(key: T): T => key;
 
 describe("graphs of tasks", () => {
-  test("delayed calls come with everything below them, inputs first, shared ones once", async () => {
+  test("delayed calls include their dependencies, inputs first and shared ones once", async () => {
     const lazy = delayed(add);
     const base = lazy(1, 2);
     const left = lazy(base, 3);
@@ -148,7 +148,7 @@ describe("graphs of tasks", () => {
     expect(graph.desired).toEqual([2]);
   });
 
-  test("a chain of ten thousand delayed calls", async () => {
+  test("packs a chain of ten thousand delayed calls", async () => {
     const lazy = delayed((x: number) => x + 1);
     let last = lazy(0);
     for (let i = 0; i < 10_000; i++) last = lazy(last);
@@ -157,7 +157,7 @@ describe("graphs of tasks", () => {
     expect(batches.at(-1)?.keys).toEqual([last.key]);
   });
 
-  test("explicit graphs: tasks, values, and strings that are only strings", async () => {
+  test("packs explicit graphs of tasks and values, and does not treat strings as keys", async () => {
     const graph = {
       total: [add, ref("x"), { nested: "x" }],
       x: 5,

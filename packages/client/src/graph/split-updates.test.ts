@@ -18,7 +18,7 @@ test("a graph within the limits is one update", () => {
   expect(held).toEqual([]);
 });
 
-test("a long map is cut, and no call is lost or doubled", () => {
+test("a long map is split, and no call is lost or duplicated", () => {
   const calls = Array.from({ length: 2 * limit + 5 }, (_, i): [string, string] => [
     `f-${i}`,
     `${i}`,

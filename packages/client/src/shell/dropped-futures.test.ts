@@ -1,4 +1,4 @@
-// What collections of garbage find in a client, with real ones.
+// What real garbage collections find in a client.
 import { garbageCollector } from "@acme/comm/garbage-collector";
 import { expect, it, vi } from "vitest";
 import { withCopiedBuffers } from "../graph/references.js";

@@ -1,4 +1,4 @@
-// Requests go on in the order of their coming, as many as their weights leave room for.
+// Requests are admitted in arrival order, as many as their weights allow.
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { expect, it } from "vitest";
 import { Lines } from "./lines.js";

@@ -1,4 +1,4 @@
-// Numbers of the overview agree with each other, whatever the scheduler says.
+// The numbers of the overview are consistent, whatever the scheduler reports.
 import type { FunctionStatus, StateCounts, Status } from "@acme/protocol/dashboard";
 import { expect, it } from "vitest";
 import { functionProgress, pastFunctions, progressOf, speed } from "./numbers.js";

@@ -40,7 +40,7 @@ test("colours ignore a diverged value, and are logarithmic over a wide range", (
   expect(colourRange([0, 0, 0, 0, 0, 1]).domain).toEqual([0, 1]);
 });
 
-test("a missing input and an empty text can be told apart", () => {
+test("a missing input and an empty string are distinguishable", () => {
   expect([0, 1].map((row) => run.inputsText(row))).toEqual(["reg = null", 'reg = ""']);
 });
 
@@ -50,7 +50,7 @@ test.each([
   ["loss ≥ 0.25 and reg = 0.5", [3]],
   ["reg != 0.5, done", [0, 1]],
   ["loss <", [0, 1, 2, 3]],
-])("the filter %s", (text, rows) => {
+])("the filter %s selects the expected rows", (text, rows) => {
   expect(filterRows(run, { text, status: "" })).toEqual(rows);
 });
 
@@ -92,7 +92,7 @@ test.each([
   ["p != 0.05", [0, 2]],
   ["p > 0.05", [2]],
   ["0.05", [0, 1, 2]],
-])("the filter %s on results that are all shown as 0.05", (text, rows) => {
+])("the filter %s handles results that are all shown as 0.05", (text, rows) => {
   expect(filterRows(nearLimit, { text, status: "" })).toEqual(rows);
 });
 

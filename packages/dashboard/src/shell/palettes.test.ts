@@ -1,4 +1,5 @@
-// Colours as people see them who lack one kind of cones, and whether texts stand out from their ground.
+// Colours stay distinguishable with each kind of colour blindness, and text contrasts with its
+// background.
 import { readFileSync } from "node:fs";
 import { expect, it } from "vitest";
 import { palettes } from "./palettes.js";
@@ -96,7 +97,7 @@ it.each(schemes)("everybody can tell colours apart: $name", ({ tones, functions 
   expect(nearest([done, running, failed])).toBeGreaterThan(0.1);
 });
 
-it.each(schemes)("texts and marks stand out: $name", ({ tones }) => {
+it.each(schemes)("text and marks have enough contrast: $name", ({ tones }) => {
   for (const ground of [tones.panel, tones.ground, tones.hover]) {
     for (const name of ["text", "soft", "link", "failed", "warn"]) {
       expect([name, contrast(tones[name], ground) >= 4.5]).toEqual([name, true]);

@@ -1,5 +1,5 @@
-// A cluster that follows its work: when it grows, when it shrinks, what it does while the queue is
-// slow, and that nothing that somebody holds is lost.
+// Adaptive scaling: when a cluster grows and shrinks, what it does while the queue is slow, and
+// that no held result is lost.
 import { describe, expect, it } from "vitest";
 import type { JobRef } from "../drivers/driver.js";
 import { Bench, idle, running } from "./fixtures/bench.js";
@@ -58,7 +58,7 @@ describe("growing", () => {
     expect(answerTarget(bench, 9).submit).toEqual([{ submission: 0, count: 3 }]);
   });
 
-  it("asks again, also when the scheduler did not answer", () => {
+  it("requests the target again, even if the scheduler did not answer", () => {
     const bench = adapting();
     const out = bench.do({ type: "wished", workers: null });
     expect(out.wakeAtMs).toBe(bench.nowMs + adaptDefaults.intervalMs);

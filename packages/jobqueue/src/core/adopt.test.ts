@@ -1,4 +1,4 @@
-// Jobs that were there before this process, and those that are left to the next one.
+// Adopting jobs that existed before this process, and leaving jobs to the next one.
 import { describe, expect, it } from "vitest";
 import type { JobStatus } from "../drivers/driver.js";
 import { Bench } from "./fixtures/bench.js";

@@ -1,5 +1,5 @@
-// Batch systems that forget jobs as soon as they have ended, or do not say how they did: what the reconcile
-// loop makes of it.
+// How the reconcile loop handles batch systems that forget jobs as soon as they end, or do not
+// report how they ended.
 import { describe, expect, it } from "vitest";
 import type { JobRef } from "../drivers/driver.js";
 import { Bench, running } from "./fixtures/bench.js";
@@ -29,7 +29,7 @@ describe("a queue that forgets jobs as soon as they have ended", () => {
     expect(out.notifications).toMatchObject([{ type: "error", code: "JOBS_FAILED" }]);
   });
 
-  it("may say that a job has ended, and not how", () => {
+  it("may report that a job has ended without a reason", () => {
     const { bench, refs } = running(4);
     for (const ref of refs) bench.setStatus(ref, { state: "ended", outcome: null });
     bench.nowMs += 10_000;

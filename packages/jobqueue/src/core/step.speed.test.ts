@@ -1,5 +1,5 @@
-// Goal: looking after 1,000 jobs of 4 workers costs next to nothing beside running them. The figures
-// are printed. The bounds are loose on purpose, because test machines are shared: they catch a loop
+// Managing 1,000 jobs of 4 workers costs almost nothing compared with running them. The figures are
+// printed. The bounds are loose on purpose, because test machines are shared: they catch a loop
 // over all jobs for each job, not a slow day.
 import { expect, it } from "vitest";
 import { type Bench, running } from "./fixtures/bench.js";

@@ -1,5 +1,5 @@
-// The reconcile loop against a batch system that is told what to say: growth, shrinking, deaths,
-// silence, time limits, hopeless requests, the end.
+// The reconcile loop against a scripted batch system: growing, shrinking, failures, silence, time
+// limits, impossible requests, and closing.
 import { describe, expect, it } from "vitest";
 import type { JobRef } from "../drivers/driver.js";
 import { Bench, idle, running } from "./fixtures/bench.js";
@@ -7,7 +7,7 @@ import type { ReconcileOutbox } from "./outbox.js";
 import { slotName } from "./state.js";
 
 describe("growing", () => {
-  it("asks for one array and answers when it is submitted", () => {
+  it("submits one array, and resolves once it is submitted", () => {
     const bench = new Bench();
     const out = bench.do({ type: "scale", requestId: 1, jobs: 8 });
     expect(out.submit).toEqual([{ submission: 0, count: 8 }]);
@@ -100,7 +100,7 @@ describe("with a job quota", () => {
     expect(bench.phases()).toHaveLength(2);
   });
 
-  it("fails where not even one is allowed", () => {
+  it("fails if not even one job is allowed", () => {
     const bench = new Bench();
     const out = allow(bench, bench.do({ type: "scale", requestId: 1, jobs: 8 }), 0);
     expect(out.replies).toMatchObject([{ code: "SUBMIT_FAILED", message: "no more" }]);
@@ -146,7 +146,7 @@ describe("shrinking", () => {
 });
 
 describe("failures", () => {
-  it("replaces a job that somebody killed", () => {
+  it("replaces a job that was killed externally", () => {
     const { bench, refs } = running(2);
     bench.setStatus(refs[0] as JobRef, { state: "ended", outcome: "cancelled", word: "CANCELLED" });
     const out = bench.poll();
@@ -251,7 +251,7 @@ describe("failures", () => {
     expect(out.tail).toMatchObject([{ ref: refs[0] }]);
   });
 
-  it("says in one line how many jobs ended in the same way", () => {
+  it("reports jobs that ended in the same way in one line", () => {
     const { bench, refs } = running(6);
     for (const ref of refs)
       bench.setStatus(ref, { state: "ended", outcome: "failed", word: "FAILED" });
@@ -287,7 +287,7 @@ describe("failures", () => {
     expect(bench.wait(600_000).submit).toEqual([]);
   });
 
-  it("stops as well where the queue forgets failed jobs at once", () => {
+  it("also stops submitting if the queue forgets failed jobs at once", () => {
     const bench = new Bench();
     let out = bench.do({ type: "scale", requestId: 1, jobs: 1 });
     for (let i = 0; i < 4; i++) {
@@ -382,7 +382,7 @@ describe("requests that can never run", () => {
 });
 
 describe("time limits", () => {
-  it("asks for another job first, then lets the old one leave", () => {
+  it("submits a replacement first, then retires the old job", () => {
     const { bench, refs } = running(1);
     const startMs = bench.nowMs;
     bench.setStatus(refs[0] as JobRef, { startMs, endMs: startMs + 3_600_000 });

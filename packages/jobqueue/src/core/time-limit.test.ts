@@ -1,4 +1,4 @@
-// What is said of a job that reaches its time limit: only what has cost work is worth a warning.
+// Messages about a job that reaches its time limit: there is a warning only if work was lost.
 import { expect, it } from "vitest";
 import { idle, running } from "./fixtures/bench.js";
 import { slotName } from "./state.js";
@@ -15,7 +15,7 @@ it.each([
   [true, "completed", [advice]],
   [false, "completed", []],
   [false, "timeout", [advice]],
-] as const)("a draining job whose busy workers are lost: %s, %s", (isLost, outcome, log) => {
+] as const)("warns only if a draining job loses work: lost %s, %s", (isLost, outcome, log) => {
   const { bench, refs } = running(1);
   const ref = refs[0]!;
   bench.workers.set(slotName(ref), [{ ...idle("tls://busy"), occupancyS: 9 }]);

@@ -246,7 +246,7 @@ it("dies after five rounds of jobs that are preempted before a call ends", () =>
   expect(run.queue.jobs.size).toBe(6);
 });
 
-it("dies if the batch system refuses its jobs for good", () => {
+it("dies if the batch system refuses its jobs permanently", () => {
   expectOrderly(play({}, { closed: [1, unlimited, "refused"] }), "died");
 });
 

@@ -116,7 +116,7 @@ describe.each(Object.entries(examples))("%s", (_, { system, settings, script }) 
   const made = drivers[system].script(job, { tag: "acme:x", workerCommand: "node worker.js" });
   const lines = made.split("\n").filter((line) => line !== "");
 
-  it("has every line that dask's has", () => {
+  it("has every line of Dask's script", () => {
     const missing = script.filter((line) => line !== "" && !lines.includes(line));
     const isSpecified = settings.includes("walltime:");
     const known = [...theirs, clock.theirs, ...(isSpecified ? [] : [defaultWalltime])];
@@ -124,7 +124,7 @@ describe.each(Object.entries(examples))("%s", (_, { system, settings, script }) 
     expect(missing.filter((line) => !isNamed(line, known))).toEqual([]);
   });
 
-  it("has them in the same order, but for lines that may stand anywhere", () => {
+  it("keeps Dask's line order, except for order-independent lines", () => {
     const shared = script.filter((line) => line !== "" && lines.includes(line));
     expect(lines.filter((line) => shared.includes(line))).toEqual(shared);
     if (script[0] !== "") expect(lines[0]).toBe(script[0]);

@@ -1,5 +1,5 @@
-// What HTCondor prints, as 23.9 did it, and what it is told: the shell's part of a submit description has
-// to come out of HTCondor's quoting as it was.
+// HTCondor's output, as recorded from 23.9, and its input: the shell part of a submit description
+// must survive HTCondor's quoting unchanged.
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { userInfo } from "node:os";
@@ -142,7 +142,7 @@ describe("a submit description", () => {
     ]);
   });
 
-  it("says that there are no queues", () => {
+  it("reports that HTCondor has no queues", () => {
     expect(() => scriptOf({ queue: "short" })).toThrow("queue: HTCondor has no queues: say where");
   });
 });

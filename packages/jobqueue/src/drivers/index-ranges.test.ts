@@ -33,7 +33,7 @@ describe("writing", () => {
     expect(formatRanges(indices)).toBe(text);
   });
 
-  it("is read back", () => {
+  it("round-trips through the parser", () => {
     const indices = Array.from({ length: 500 }, (_, i) => i).filter((i) => (i * 7) % 11 < 6);
     expect(parseRanges(formatRanges(indices))).toEqual(indices);
   });

@@ -1,5 +1,6 @@
-// LSF's commands, as the Command Reference of IBM Spectrum LSF 10.1 describes them (bjobs -o, bsub -J, bsub
-// -W): what `bjobs -o` prints with the fields that are asked for, and what the others say. No job is a real one.
+// LSF's commands, as the Command Reference of IBM Spectrum LSF 10.1 describes them (bjobs -o, bsub
+// -J, bsub -W): what `bjobs -o` prints for the requested fields, and the output of the others. No
+// job is a real one.
 import { readFileSync } from "node:fs";
 import { loadConfig } from "@acme/config";
 import { describe, expect, it } from "vitest";

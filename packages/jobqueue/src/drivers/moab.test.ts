@@ -57,11 +57,11 @@ describe("msub and canceljob", () => {
   it.each([
     ["\n4761849\n", 1, [{ jobId: "4761849", index: null }]],
     ["\nMoab.42\n", 2, [0, 1].map((index) => ({ jobId: "Moab.42", index }))],
-  ])("printed %j", (stdout, count, refs) => {
+  ])("parses the job id in %j", (stdout, count, refs) => {
     expect(moab.parseSubmit(stdout, count)).toEqual(refs);
   });
 
-  it("printed no job id", () => {
+  it("rejects output without a job id", () => {
     expect(() => moab.parseSubmit("ERROR: cannot submit job - no credentials\n", 1)).toThrow(
       refused,
     );

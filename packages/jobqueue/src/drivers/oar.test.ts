@@ -1,4 +1,4 @@
-// What OAR prints, as 2.6 did it, and what it is told: a script in pieces.
+// OAR's output, as recorded from 2.6, and its input: a script in pieces.
 import { execFileSync } from "node:child_process";
 import { readFileSync } from "node:fs";
 import { loadConfig } from "@acme/config";
@@ -29,12 +29,12 @@ describe("oarstat -J", () => {
     if (reason !== undefined) expect(job?.reason).toEqual(expect.stringMatching(reason as RegExp));
   });
 
-  it("knows when a job ends", () => {
+  it("reports when a job ends", () => {
     const { startMs, endMs } = jobs.find(({ ref }) => ref.jobId === "9") ?? {};
     expect((endMs as number) - (startMs as number)).toBe(2 * 3_600_000);
   });
 
-  it("tells why there are no resources", () => {
+  it("reports why there are no resources", () => {
     const message = "No enough matching resources (no_matching_slot)";
     const waiting = JSON.stringify({ 3: { state: "Waiting", message } });
     expect(oar.parsePoll(waiting)).toMatchObject([{ state: "pending", reason: message }]);

@@ -68,7 +68,7 @@ describe("OpenPBS with a history", () => {
     [2, { outcome: "timeout", exitCode: null, reason: "exceeded resource walltime" }],
     [3, { outcome: "failed", exitCode: 137 }],
     [4, { outcome: "cancelled", signal: 15, reason: "terminated by ada@system" }],
-  ])("tells how element %i has ended", (index, expected) => {
+  ])("reports how element %i has ended", (index, expected) => {
     expect(jobs[index]).toMatchObject({ ref: { jobId: "0", index }, state: "ended", ...expected });
   });
 
@@ -84,7 +84,7 @@ describe("SLURM's qsub", () => {
   const jobs = slurm.parsePoll(fixture("qstat-slurm.txt"));
   const find = (id: string) => jobs.find(({ ref }) => ref.jobId === id);
 
-  it("takes its script from a file, and is told where the output goes", () => {
+  it("takes its script from a file, and gets an explicit output path", () => {
     const job = { logDirectory: "/home/ada/my logs", jobName: "w" } as ResolvedJob;
     const output = "'/home/ada/my logs/%x.o%j'";
     expect(slurm.submit("#!/bin/sh\n", 1, job)).toEqual({
@@ -140,7 +140,7 @@ describe("Torque", () => {
     expect(torque.poll(refs).argv).toEqual(["qstat", "-f", "-t", "7[]"]);
   });
 
-  it("forgives the deletion of a job that is gone", () => {
+  it("ignores the failed deletion of a job that is gone", () => {
     const [cancel] = torque.cancel([{ jobId: "12", index: null }]);
     expect("qdel: nonexistent job id: 12.server").toMatch(cancel?.forgives as RegExp);
   });
@@ -188,11 +188,11 @@ describe("qsub", () => {
     ["124.pbs\n", 1, [{ jobId: "124", index: null }]],
     ["Welcome!\n123[].pbs\n", 2, [0, 1].map((index) => ({ jobId: "123", index }))],
     ["7\n", 1, [{ jobId: "7", index: null }]],
-  ])("printed %j", (stdout, count, refs) => {
+  ])("parses the job id in %j", (stdout, count, refs) => {
     expect(pbs.parseSubmit(stdout, count)).toEqual(refs);
   });
 
-  it("printed no job id", () => {
+  it("rejects output without a job id", () => {
     const refused = expect.objectContaining({ code: "BATCH_OUTPUT" });
     expect(() => pbs.parseSubmit("qsub: Unknown queue\n", 1)).toThrow(refused);
     expect(() => pbs.parsePoll("Job Id: what\n    job_state = R\n")).toThrow(refused);

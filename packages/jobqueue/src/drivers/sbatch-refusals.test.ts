@@ -1,4 +1,5 @@
-// What is submitted after a site has refused a submission, by the words of real and likely filters.
+// What is submitted after a site has refused a submission, for the messages of real and likely
+// filters.
 import { loadConfig } from "@acme/config";
 import { expect, it } from "vitest";
 import type { JobOptions } from "../options/job-options.js";
@@ -47,7 +48,7 @@ it.each([
   "Batch job submission failed: Memory required by task is not available",
   "jobs with more than 500M of memory are not allowed",
   "you are not a member of this project",
-])("does not give up its memory after %j", (stderr) => {
+])("keeps its memory request after %j", (stderr) => {
   expect(site().submit().onRefusal?.(stderr).instead).toBeUndefined();
 });
 

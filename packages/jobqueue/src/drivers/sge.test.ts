@@ -43,7 +43,7 @@ describe("qstat -xml", () => {
     expect(find("32", 2)).toBeUndefined();
   });
 
-  it("knows when a job began", () => {
+  it("reports when a job started", () => {
     const began = /<JB_job_number>33<[\s\S]*?<JAT_start_time>(.*?)</.exec(xml)?.[1] as string;
     expect(find("33", null)?.startMs).toBe(Date.parse(began));
   });
@@ -61,12 +61,12 @@ describe("qsub -terse", () => {
   it.each([
     ["2.1-3:1\n", 3, [1, 2, 3]],
     ["warning: no host\n2.1-1:1\n", 1, [1]],
-  ])("printed %j", (stdout, count, indices) => {
+  ])("parses the job id in %j", (stdout, count, indices) => {
     const refs = indices.map((index) => ({ jobId: "2", index }));
     expect(sge.parseSubmit(stdout, count)).toEqual(refs);
   });
 
-  it("printed no job id", () => {
+  it("rejects output without a job id", () => {
     expect(() => sge.parseSubmit("Unable to run job\n", 1)).toThrow(
       expect.objectContaining({ code: "BATCH_OUTPUT" }),
     );
@@ -78,7 +78,7 @@ describe("the shell of a job", () => {
     ["#!/usr/bin/env bash", "#$ -S /bin/bash"],
     ["#!/bin/zsh -l", "#$ -S /bin/zsh"],
     ["#!/usr/bin/env zsh", undefined],
-  ])("for %s", (shebang, line) => {
+  ])("is set from the shebang %s", (shebang, line) => {
     const config = loadConfig({ env: {}, homeDir: "/nowhere" });
     const paths = { nodePath: "node", logDirectory: "/logs", homeDir: "/home/ada" };
     const context = { system: "sge", config, ...paths } as const;

@@ -19,7 +19,7 @@ describe.each([
   const json = byId(parseSqueueJson(fixture(`squeue-${name}.json`)));
   const text = byId(parseSqueueText(fixture(`squeue-${name}.txt`)));
 
-  it("says the same as text and as JSON", () => {
+  it("text and JSON output parse to equal jobs", () => {
     // The last one is missing in the text, by a fault of `squeue --array`.
     expect([...text.keys(), ...missing].sort()).toEqual([...json.keys()].sort());
     for (const [id, job] of text) {
@@ -73,7 +73,7 @@ describe("SLURM 22.05", () => {
     expect(later.get("15")).toMatchObject({ state: "pending", outcome: null, restarts: 1 });
   });
 
-  it("tells which requests can never run", () => {
+  it("identifies requests that can never run", () => {
     const hopeless = [...later.values()].filter((job) => job.isHopeless).map(idOf);
     expect(hopeless.sort()).toEqual(["22", "25", "26", "29"]);
   });
@@ -113,7 +113,7 @@ describe("preemption", () => {
   });
 });
 
-it("says what to change when a node could not open the output of a job", () => {
+it("gives advice when a node could not open a job's output file", () => {
   const job = { job_id: 44, job_state: "FAILED", state_reason: "JobLaunchFailure" };
   const reasonAfter = (exit_code: number) =>
     parseSqueueJson(JSON.stringify({ jobs: [{ ...job, exit_code }] }))[0]?.reason;
@@ -150,7 +150,7 @@ describe("states and reasons of all releases", () => {
     [["COMPLETED", "UPDATE_DB"], { state: "ended", outcome: "completed" }],
     [["CANCELLED", "REVOKED"], { state: "running" }],
     [["SOMETHING_NEW"], { state: "running" }],
-  ])("%j", (words, expected) => {
+  ])("maps the state %j", (words, expected) => {
     expect(read(words)).toMatchObject(expected);
   });
 
@@ -166,7 +166,7 @@ describe("states and reasons of all releases", () => {
     ["QOSMinCpuNotSatisfied", "does not accept jobs this small"],
     ["QOSMinGRES", "does not accept jobs this small"],
     ["MaxMemPerLimit", "exceeds the memory limit"],
-  ])("%s: no job like it will ever run", (reason, advice) => {
+  ])("%s means that the job can never run", (reason, advice) => {
     const status = read(["PENDING"], reason);
     expect(status).toMatchObject({ isHopeless: true, reason: expect.stringContaining(advice) });
   });
@@ -179,7 +179,7 @@ describe("states and reasons of all releases", () => {
     "QOSMaxJobsPerUserLimit",
     "MaxGRESPerAccount",
     "Constraints",
-  ])("%s: it waits for others to end", (reason) => {
+  ])("%s means that the job waits for others to end", (reason) => {
     expect(read(["PENDING"], reason)).toMatchObject({ isHopeless: false, reason });
   });
 });

@@ -1,5 +1,4 @@
-// Options that make no sense are refused by their name, with what was probably meant, before anything is
-// started or submitted.
+// Invalid options are refused by name, with a suggestion, before anything is started or submitted.
 import { loadConfig } from "@acme/config";
 import { expect, it } from "vitest";
 import { SLURMCluster } from "../batch-clusters.js";
@@ -30,7 +29,7 @@ it.each([
   ["--output '/my logs/%j.out'", "/my logs"],
   ["--output=/runs/a=b/%x/%j.out", "/runs/a=b"],
   ["-o /dev/null", null],
-])("looks for output where sbatch is told to write it: %s", (directive, logDirectory) => {
+])("finds output at the path given to sbatch: %s", (directive, logDirectory) => {
   const { directives, ...job } = resolve({ jobExtraDirectives: ["--qos=fast", directive] });
   expect([job.logDirectory, directives]).toEqual([logDirectory, ["--qos=fast"]]);
 });

@@ -1,4 +1,4 @@
-// Who is who among the processes of one srun, and what each was given.
+// The role of each process of one srun, and the resources that each was given.
 import { expect, it } from "vitest";
 import { workerFlags } from "./worker-role.js";
 import { fillIn, identityOf, readWorld, shareOf } from "./world.js";
@@ -31,7 +31,7 @@ it("names the missing srun variables", () => {
   expect(() => readWorld({}, true)).toThrow(/SLURM_JOB_ID, SLURM_STEP_ID, SLURM_PROCID/);
 });
 
-it("tells a run from an earlier one of the same job", () => {
+it("distinguishes a run from an earlier one of the same job", () => {
   const first = readWorld(env(0), true);
   const again = readWorld({ ...env(0), SLURM_RESTART_COUNT: "1" }, true);
   expect(identityOf(first)).toEqual({ jobId: "12.3", restarts: 0 });

@@ -26,6 +26,6 @@ it.each([
   ["newer than the queue's answer", contact("12_0", 2), status(1), true],
   ["of another job", contact("13_0"), null, false],
   ["of no job", contact(null), null, false],
-])("a file %s", (_, file, output, expected) => {
+])("trusts only the current job's contact file: a file %s", (_, file, output, expected) => {
   expect(isOf(file, ref, output)).toBe(expected);
 });

@@ -85,7 +85,7 @@ describe("many commands", () => {
   });
 });
 
-describe("a command that wants a file", () => {
+describe("a command that needs a file", () => {
   it("has it as the last argument while it runs, and only then", async () => {
     const program = 'const p = process.argv.at(-1); console.log(p, fs.readFileSync(p, "utf8"))';
     const argv = [process.execPath, "-e", program, "--", "first"];
@@ -95,7 +95,7 @@ describe("a command that wants a file", () => {
     expect(existsSync(path)).toBe(false);
   });
 
-  it("may fail silently when that is forgiven", async () => {
+  it("may fail silently if its failures are ignored", async () => {
     const silent = { argv: [process.execPath, "-e", "process.exit(153)"] };
     expect(await new Commands().run({ ...silent, forgives: /^$/ })).toBe("");
     await expect(new Commands().run({ ...silent, forgives: /gone/ })).rejects.toThrow("153");

@@ -1,4 +1,4 @@
-// Events for a reader who waits, who is slow, who has enough, and after the end.
+// Events for a reader that waits, is slow or stops early, and after the end.
 import { expect, it } from "vitest";
 import { type ClusterEvent, EventQueue } from "./event-queue.js";
 import { shellLimits } from "./limits.js";

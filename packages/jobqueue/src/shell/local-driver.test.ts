@@ -20,7 +20,7 @@ function pbsWithQsub(program: string, ...rest: string[]): BatchDriver {
 it.each([
   ["OpenPBS", 'console.log("pbs_version = 23.06.06")', undefined],
   ["SLURM", `console.error(${JSON.stringify(usage)}); process.exit(2)`, 1],
-])("knows %s", async (_, program, arraySize) => {
+])("recognizes %s", async (_, program, arraySize) => {
   const driver = await localDriver(pbsWithQsub(process.execPath, "-e", program), new Commands());
   expect(driver.arraySize).toBe(arraySize);
 });

@@ -1,4 +1,4 @@
-// Real folders: those of long ago go, those of yesterday and of clusters that are there stay.
+// Old log folders are removed. Recent ones and those of existing clusters stay. Uses real folders.
 import { mkdirSync, mkdtempSync, readdirSync, rmSync, utimesSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

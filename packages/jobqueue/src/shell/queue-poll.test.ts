@@ -16,11 +16,11 @@ const driver = (first: string): BatchDriver => ({
   fallback: { poll: () => text, parsePoll: parseSqueueText },
 });
 
-describe("asking the queue", () => {
+describe("polling the queue", () => {
   it.each([
     ["an old release", 'console.error("squeue: unrecognized option --json"); process.exit(1)'],
     ["no plugin for it", 'console.log("[]")'],
-  ])("falls back for %s, and asks once only after that", async (_, first) => {
+  ])("falls back for %s, and needs only one query after that", async (_, first) => {
     const commands = new Commands();
     const poll = new QueuePoll(driver(first), commands);
     for (let i = 0; i < 2; i++) {
@@ -63,7 +63,7 @@ describe("asking the queue", () => {
   it.each([
     ["slurm-wlm 22.05.8", "7"],
     ["slurm 23.02.1", "8"],
-  ])("asks %s in a way that leaves out the jobs of other users", async (release, jobId) => {
+  ])("queries %s without the jobs of other users", async (release, jobId) => {
     const { isNeeded } = slurm.narrower!;
     const question = node(`console.log("${release}")`);
     const narrower = { question, isNeeded, poll: () => text, parsePoll: parseSqueueText };
@@ -72,7 +72,7 @@ describe("asking the queue", () => {
     expect(await poll.query([])).toMatchObject([{ ref: { jobId } }]);
   });
 
-  it("does not take a busy controller for a refusal", async () => {
+  it("does not mistake a busy controller for a refusal", async () => {
     const busy = 'console.error("slurm_load_jobs error: Socket timed out"); process.exit(1)';
     const poll = new QueuePoll(driver(busy), new Commands());
     await expect(poll.query([])).rejects.toThrow("Socket timed out");

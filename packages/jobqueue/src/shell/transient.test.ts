@@ -1,4 +1,4 @@
-// Which complaints of batch systems may pass by themselves.
+// Which errors of batch systems are transient.
 import { expect, it } from "vitest";
 import { isTooMany, isTransient } from "./transient.js";
 

@@ -89,7 +89,7 @@ describe("with a prompt", () => {
     [2, "c", true],
     [2, "a", false],
     [0, "a", false],
-  ])("with %i workers the answer %s goes on: %j", async (ready, answer, goesOn) => {
+  ])("with %i workers the answer %s continues: %j", async (ready, answer, goesOn) => {
     const { line } = output(true);
     const prompt = () => Promise.resolve(answer);
     expect(await awaitWorkers(cluster(ready, never), line, { ...options, prompt })).toBe(goesOn);

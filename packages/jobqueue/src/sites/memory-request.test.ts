@@ -28,14 +28,14 @@ function resolve(
 const node = { nodeMemoryMib: 64_000, nodeCpus: 16 };
 
 describe("a worker without a memory request", () => {
-  it("has the limit of the quality of service only as a ceiling", () => {
+  it("uses the QOS limit only as a ceiling", () => {
     const partition = { defMemPerCpuMib: 4000, ...node };
     expect(resolve({}, partition, 131_072)).toEqual({ memoryMib: 3900, cores: 1, warnings: [] });
     expect(resolve({}, partition, 2048)).toEqual({ memoryMib: 1948, cores: 1, warnings: [] });
     expect(resolve({}, {}, 131_072).memoryMib).toBeNull();
   });
 
-  it("gets that limit, and the cores that go with it, at a site that wants it", () => {
+  it("gets the QOS limit and matching cores at a site that opts in", () => {
     const request = resolve({ memFromQos: true }, { defMemPerCpuMib: 4000, ...node }, 8192);
     expect(request).toEqual({ memoryMib: 8092, cores: 2, warnings: [] });
   });

@@ -1,4 +1,4 @@
-// What a map asks for and says where the memory that it adds costs a core or exceeds a limit.
+// A map's request and warnings where the memory that it adds costs a core or exceeds a limit.
 import { mapLimits, type ProvideOptions } from "@acme/client";
 import { expect, it } from "vitest";
 import { type Charge, parseAccountingLimits } from "./accounting-limits.js";
@@ -65,7 +65,7 @@ it("names the largest request that takes no further core", () => {
   expect(sized(call(3000), "MaxMemPerCPU=2000")).toMatchObject({ cores: 2, warnings: [] });
 });
 
-it("does so for the limit of the whole cluster, to which SLURM itself adds the core", () => {
+it("names the largest request under a cluster-wide limit, where SLURM adds the core", () => {
   const context = { clusterMemPerCpuMib: 2000 };
   expect(sized(call(2000), "", context).warnings[0]).toMatch(
     /2 cores instead of 1.*1800MiB or less/,
@@ -88,7 +88,7 @@ it("names the largest request that fits a node", () => {
   expect(() => sized(call(16000), "")).toThrow("--mem-per-call 15700MiB or less fits");
 });
 
-it("says that a job above a limit per user never starts", () => {
+it("warns that a job above a per-user limit never starts", () => {
   const context = { accounting: limitsFor({ qos: "cpu2" }) };
   expect(sized(call(100, 2), "", context).warnings).toEqual([]);
   expect(sized(call(100, 4), "", context).warnings).toEqual([

@@ -36,7 +36,7 @@ it("passes on cluster options, with the user's overriding the site's", () => {
 it.each([
   ["cores", "coresPerWorker"],
   ["queue", "partition"],
-])("says what %s is called here", (name, right) => {
+])("names the equivalent of %s", (name, right) => {
   expect(() => readSetup({ [name]: 1 }, genericSite)).toThrow(
     `${name}: here it is called ${right}`,
   );

@@ -41,7 +41,7 @@ it("takes a port that the firewall lets through, for the scheduler and for worke
   expect(options.workerExtraArgs).toEqual(range);
 });
 
-it("goes on to the next port, and says so when none is left", async () => {
+it("tries the next port, and reports when none is left", async () => {
   const server = createServer();
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
   const { port } = server.address() as { port: number };

@@ -1,4 +1,5 @@
-// Which site a map's own cluster is set up for, and how its wishes become those of a setup.
+// Which site a map's own cluster is set up for, and how its options become those of a setup
+// function.
 import { expect, it } from "vitest";
 import { setupFor, siteOf } from "./slurm-provider.js";
 

@@ -11,7 +11,7 @@ const failure = (why: string) =>
   "org.apache.spark.SparkException: Job aborted due to stage failure: Task 0 in stage 0.0 failed 1 times, " +
   `most recent failure: Lost task 0.0 in stage 0.0 (TID 0) (192.0.2.2 executor 0): ${why}\nDriver stacktrace:`;
 
-it("tells lost executors from workers that fail", () => {
+it("distinguishes lost executors from failing workers", () => {
   const lost =
     "ExecutorLostFailure (executor 0 exited caused by one of the running tasks) Reason: ";
   expect(
@@ -37,7 +37,7 @@ it("tells lost executors from workers that fail", () => {
   expect(read({ state: "ended", error: cancelled })?.outcome).toBe("cancelled");
 });
 
-it("says what went wrong in Python rather than where", () => {
+it("reports a Python error's message rather than its location", () => {
   const why = `org.apache.spark.api.python.PythonException: Traceback (most recent call last):
   File "/spark/pyspark.zip/pyspark/worker.py", line 4327, in invoke_udf
     run_process()

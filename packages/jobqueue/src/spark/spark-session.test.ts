@@ -1,4 +1,4 @@
-// What becomes of requests when the Spark driver ends, by a driver that answers what it is told to.
+// What happens to requests when the Spark driver exits, tested with a scripted driver.
 import { once } from "node:events";
 import { mkdtempSync, rmSync } from "node:fs";
 import { createServer } from "node:net";

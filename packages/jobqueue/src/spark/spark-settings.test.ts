@@ -1,4 +1,4 @@
-// What Spark is told for workers of some size, and what a worker may have of an executor.
+// Spark's settings for workers of a given size, and a worker's share of an executor.
 import { loadConfig } from "@acme/config";
 import { expect, it } from "vitest";
 import { resolveJob } from "../options/resolve-job.js";

@@ -1,4 +1,4 @@
-// Goal: a call ends when its members have, and a team that cannot go on is ended, never waited for.
+// A call ends when all its members have. A team that cannot continue is stopped, never waited for.
 import { expect, it } from "vitest";
 import {
   type BlockedOperation,

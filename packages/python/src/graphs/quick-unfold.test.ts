@@ -81,7 +81,7 @@ it("reads annotations of plain values, and leaves others to Python", () => {
   expect(quickUnfold(graphOf(recorded, { annotations: callable }))).toBeNull();
 });
 
-it("leaves all else to Python", () => {
+it("leaves all other graphs to Python", () => {
   expect(quickUnfold(graphOf(recorded, { keys: ["add-1", "add-2"] }))).toBeNull();
   expect(quickUnfold(graphOf(recorded, { keys: ["other"] }))).toBeNull();
   expect(quickUnfold(graphOf(recorded, { expr_ser: undefined }))).toBeNull();
@@ -90,7 +90,7 @@ it("leaves all else to Python", () => {
   }
 });
 
-it("survives any byte that is changed", () => {
+it("survives a change to any byte", () => {
   for (let at = 0; at < recorded.length; at++) {
     const changed = Uint8Array.from(recorded);
     changed[at] = (changed[at] as number) ^ 0x55;

@@ -52,7 +52,7 @@ it("puts the answers about a graph together", () => {
   expect(shared[0]).toBe(shared[1]);
 });
 
-it("hands on the exception that a user's code raised", () => {
+it("passes on the exception that a user's code raised", () => {
   const exception = Buffer.from("pickle");
   const answer = joined([packed({ error: "ValueError: no", exception, traceback: null })]);
   expect(new UnfoldedReader().take(answer)).toMatchObject({
@@ -61,7 +61,7 @@ it("hands on the exception that a user's code raised", () => {
   });
 });
 
-it("refuses what is cut off or made up", () => {
+it("refuses truncated or fabricated answers", () => {
   for (let length = 0; length < first.length; length++) {
     expect(() => new UnfoldedReader().take(first.subarray(0, length))).toThrow(PythonError);
   }
@@ -99,7 +99,7 @@ it("cuts a stream into answers, wherever its chunks end", () => {
   expect(() => endless.push(Buffer.alloc(8, 0xff))).toThrow(PythonError);
 });
 
-it("says why there is no helper, and does not try all the time", async () => {
+it("reports why there is no helper, and does not keep retrying", async () => {
   const helper = new PythonHelper("/no/such/python");
   await expect(helper.versions()).rejects.toThrow("cannot be started");
   const again = helper.versions();

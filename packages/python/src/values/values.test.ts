@@ -1,5 +1,5 @@
-// Goal: every row of the table of values, both ways, as far as it can be told without Python; that
-// Python agrees is shown by e2e/src/python/values.test.ts.
+// Every row of the table of values, in both directions, as far as it can be checked without Python.
+// e2e/src/python/values.test.ts shows that Python agrees.
 import { AcmeError, Serialized } from "@acme/protocol";
 import { describe, expect, it } from "vitest";
 import { PythonValueError } from "../errors.js";
@@ -77,7 +77,7 @@ describe("values that come back as they were", () => {
   });
 });
 
-describe("keys and members of sets, which Python has to look up", () => {
+describe("keys and set members, which Python has to hash", () => {
   const written = (value: unknown) => readPickle(writePython(value).frames[0]!);
 
   it("arrays become tuples there, and sets frozen ones", () => {

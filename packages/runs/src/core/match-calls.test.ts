@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import { matchCalls } from "./match-calls.js";
 
-test("equal arguments match by occurrence, and numbers are never given twice", () => {
+test("equal arguments match by occurrence, and numbers are never reused", () => {
   const first = matchCalls({ keys: ["a", "b", "a"], removed: [], revision: 0 }, ["c", "a"]);
   expect(first).toMatchObject({ ids: [3, 0], dropped: [1, 2], firstChanged: 0 });
   const keys = ["a", "a", "a", "b"];

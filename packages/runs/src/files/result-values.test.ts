@@ -35,7 +35,7 @@ test.each<[string, unknown, number[][]]>([
     ],
     [[2, 2], []],
   ],
-])("%s", (_, value, expected) => {
+])("stores a returned value by ACME's rules: %s", (_, value, expected) => {
   expect(shapes(value)).toEqual(expected);
 });
 

@@ -1,4 +1,4 @@
-// Where a run's files go, and what is said when they cannot go there.
+// Where a run's files go, and the error when they cannot be created there.
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
@@ -13,13 +13,13 @@ beforeEach(() => {
 
 afterEach(() => rmSync(folder, { recursive: true, force: true }));
 
-it("makes the folder that is asked for", async () => {
+it("creates the requested folder", async () => {
   const run = runPaths(await makeRunFolder(join(folder, "deep", "run")), { name: "f" });
   expect(run.container).toBe(join(folder, "deep", "run", "f.h5"));
   expect(run.payload).toBe(join(folder, "deep", "run", "f_payload"));
 });
 
-it("says which folder cannot be made and why", async () => {
+it("reports which folder cannot be created and why", async () => {
   const file = join(folder, "a-file");
   writeFileSync(file, "");
   for (const outputDir of [file, join(file, "below")]) {

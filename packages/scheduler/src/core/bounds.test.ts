@@ -1,5 +1,5 @@
-// What one peer can make the scheduler remember has an end: metadata, topics, their events, and
-// dropped clients, which are looked for seldom however many there are.
+// The state that one peer can make the scheduler keep is bounded: metadata, topics, their events,
+// and dropped clients, which are checked rarely however many there are.
 import { clientId, WholeFloat } from "@acme/protocol";
 import { expect, it } from "vitest";
 import { play } from "../scenarios/run.js";

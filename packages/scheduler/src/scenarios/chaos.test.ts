@@ -1,6 +1,6 @@
-// Goal: whatever happens in whatever order, the state fits together after each step; once the
-// trouble is over all that is wanted gets done, and when nobody wants anything nothing is left.
-// Method: seeded random histories through the real core with full validation after every step.
+// The state is consistent after each step, for any events in any order. Once the faults stop, all
+// desired tasks finish, and nothing is left after all are released. Runs seeded random histories
+// through the real core, with full validation after every step.
 import { describe, expect, it } from "vitest";
 import { itemsOf } from "../core/engine/collections.js";
 import type { Task } from "../core/engine/model.js";
@@ -90,7 +90,7 @@ const leftovers = (tasks: Iterable<Task>): string[] =>
   });
 
 describe("chaos", () => {
-  it.each(seeds)("seed %i", (seed) => {
+  it.each(seeds)("stays consistent and finishes, seed %i", (seed) => {
     run(seed);
   });
 

@@ -43,7 +43,7 @@ it("lists plots under dask's names, each of which may be framed", async () => {
   ).toBe("DENY");
 });
 
-it("counts, and lists workers", async () => {
+it("serves counts and the list of workers", async () => {
   const get = await served();
   const counts = await get(`/json/counts.json?token=${token}`);
   expect(await counts.json()).toMatchObject({ workers: 0, tasks: 0, cores: 0, desired_workers: 0 });

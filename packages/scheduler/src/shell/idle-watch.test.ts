@@ -1,4 +1,4 @@
-// A scheduler ends when nothing happened for long enough, and not while there is work.
+// A scheduler exits after its idle timeout, but not while there is work.
 import { expect, it } from "vitest";
 import { watchIdleness } from "./idle-watch.js";
 import { startScheduler } from "./scheduler-server.js";

@@ -1,5 +1,5 @@
-// Long replies are made few at a time: what waits takes no memory, and what nobody waits for any
-// more is not made.
+// Long replies are built a few at a time: queued ones take no memory, and abandoned ones are not
+// built.
 import { LongValue } from "@acme/protocol";
 import { describe, expect, it } from "vitest";
 import { shellLimits } from "./limits.js";

@@ -11,7 +11,7 @@ const tree = (identifier: string, count: number, ...children: [string, WireValue
     ["children", new Map(children)],
   ]) as never;
 
-it("merges", () => {
+it("merges the profiles of several workers into one tree", () => {
   const merged = mergeProfiles([
     tree("root", 3, ["f", tree("f", 2, ["g", tree("g", 1)])], ["h", tree("h", 1)]),
     tree("root", 4, ["f", tree("f", 4)]),

@@ -1,4 +1,5 @@
-// A machine that answers, even while nobody there accepts, and one where nobody listens.
+// Probing a machine that answers although nothing accepts the connection, and one where nothing
+// listens.
 import { createServer } from "node:net";
 import { expect, it } from "vitest";
 import { unreachableReason } from "./links.js";

@@ -1,4 +1,5 @@
-// Goal: a scheduler that dies now and then always comes back, at once, and one that cannot live ends.
+// A scheduler that crashes occasionally always restarts at once, and one that keeps crashing is
+// given up.
 import { expect, it } from "vitest";
 import { Restarts, restartLimits } from "./restarts.js";
 

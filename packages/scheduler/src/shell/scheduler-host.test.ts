@@ -1,4 +1,4 @@
-// A scheduler in a thread of its own, as who embeds it sees it.
+// A scheduler in its own thread, as the embedding program sees it.
 import { inspect } from "node:util";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { hostScheduler } from "./scheduler-host.js";

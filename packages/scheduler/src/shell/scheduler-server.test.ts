@@ -154,7 +154,7 @@ it("survives garbage, half a handshake, and requests without an op", async () =>
   expect(await workers()).toBe(0);
 });
 
-it("tells a peer about an op that does not exist", async () => {
+it("reports an unknown op to the peer", async () => {
   const call = pool.call(scheduler.address, { op: "run_function" });
   await expect(call).rejects.toMatchObject({ code: "RPC_FAILED" });
 });

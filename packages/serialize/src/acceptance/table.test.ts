@@ -55,7 +55,7 @@ describe.each(verdicts)("$title", ({ loader, packer, rebuilder, held }) => {
     expect(Object.keys(story.packed).sort()).toEqual([...names].sort());
   });
 
-  test.each(names)("%s", (name) => {
+  test.each(names)("is rebuilt as the table expects: %s", (name) => {
     const { actual, expected } = judge(story, name);
     held.set(name, isDeepStrictEqual(actual, expected));
     expect(actual).toEqual(expected);

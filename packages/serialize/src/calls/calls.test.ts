@@ -35,7 +35,7 @@ test("shared arguments are private to each call, the function is kept", async ()
   expect(second.args[2]).not.toBe(first.args[2]);
 });
 
-test("futures in templates and rows", async () => {
+test("encodes futures in templates and rows as references", async () => {
   class Future {
     readonly key: string;
     constructor(key: string) {
@@ -57,7 +57,7 @@ test("futures in templates and rows", async () => {
   expect(call.fn(...call.args)).toBe(11);
 });
 
-test("cost of a row, encoded and decoded", async () => {
+test("encodes and decodes a row cheaply", async () => {
   const template = await encodeTemplate({ fn: (x: number) => x, args: [item(0)] });
   const list = Array.from({ length: 50_000 }, (_, index) => [index]);
   let start = performance.now();

@@ -40,7 +40,7 @@ test("errors sent as values keep their custom class, whatever it extends", async
   }
 });
 
-test("nested errors", () => {
+test("nested errors are preserved", () => {
   const back = trip(new AggregateError([new SyntaxError("a"), "b"], "all")) as AggregateError;
   expect(back).toBeInstanceOf(AggregateError);
   expect(back.errors[0]).toBeInstanceOf(SyntaxError);

@@ -1,5 +1,6 @@
-// What a function uses may change between two sendings; the other process must follow, and still
-// know the classes of both. Programs of their own do it, since a class is known to its own process.
+// Values that a function uses may change between two sends. The other process must get the changes,
+// and still recognize the classes of both. Separate programs do this, since class identity is per
+// process.
 import { expect, test } from "vitest";
 import { runFixture } from "./fixtures/run.js";
 

@@ -1,4 +1,5 @@
-// Who fills an array from inside of a function is told that it stays empty at home; nobody else is.
+// A function that fills a captured array causes a warning that the original stays empty. Other
+// functions do not.
 import { expect, test } from "vitest";
 import { packFunction } from "../index.js";
 

@@ -57,7 +57,7 @@ const snippets = readFileSync(new URL("./fixtures/snippets.txt", import.meta.url
   .split("\n")
   .filter((line) => line !== "");
 
-test.each(snippets.map((text) => [text]))("%s", (text) => {
+test.each(snippets.map((text) => [text]))("finds the same free variables as V8: %s", (text) => {
   expect(analyser(text)).toEqual(engine(text));
 });
 

@@ -1,4 +1,4 @@
-// Goal: who changes a module that workers import anew is told so, and nobody else.
+// Changing a module that workers import afresh causes a warning, and nothing else does.
 import { expect, test } from "vitest";
 import { runFixture } from "./fixtures/run.js";
 

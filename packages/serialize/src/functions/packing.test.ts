@@ -28,14 +28,14 @@ async function trip<F extends (...args: never[]) => unknown>(fn: F): Promise<F> 
   return (await loadFunction(frames, { hash })) as unknown as F;
 }
 
-test("a closure of a test file, and its imports", async () => {
+test("packs a closure of a test file, and its imports", async () => {
   const add = await trip((x: number) => x + offset);
   expect(add(1)).toBe(101);
   const size = await trip(() => readFileSync(new URL(import.meta.url), "utf8").length);
   expect(size()).toBeGreaterThan(100);
 });
 
-test("import() and imports of transformed modules", async () => {
+test("packs import() and imports of transformed modules", async () => {
   const later = await trip(async () => (await import("../modules/specifiers.js")).scriptUrl("/a"));
   expect(await later()).toBe("file:///a");
   const named = await trip(() => [resolveSpecifier("pkg", ""), typeof acorn.parse]);
@@ -77,7 +77,7 @@ test("an export of a module is found by its position under the runner", async ()
   expect((await packFunction(resolveSpecifier)).kind).toBe("reference");
 });
 
-test("the hash tells functions apart and the cache keeps them", async () => {
+test("the hash distinguishes functions, and the cache keeps them", async () => {
   const make = (n: number) => () => n;
   const [one, again, two] = await Promise.all(
     [make(1), make(1), make(2)].map((f) => packFunction(f)),
@@ -120,7 +120,7 @@ test("locates only functions with a script, also after V8 has dropped bytecode",
   expect(codeLocationKey(make())).toBe(place);
 });
 
-test("functions and classes that a test runner loaded into a context of its own", async () => {
+test("packs functions and classes from a test runner's own context", async () => {
   const theirs = runInNewContext(`(function () {
     const rate = 3;
     function Price(net) { this.net = net; }
@@ -247,7 +247,7 @@ test("a packed function is examined again only if it may have changed", async ()
   expect((await packFunction(owner)).hash).not.toBe(first.hash);
 });
 
-test("ways to override", async () => {
+test("the way a function is sent can be overridden", async () => {
   const lib = new URL("./fixtures/lib.mjs", import.meta.url);
   const named = importFunction(lib, "declared");
   expect(await named(1)).toBe(2);
@@ -301,7 +301,7 @@ test("the report describes what would be sent", async () => {
   expect(report.parts[0]?.imports[0]).toMatch(/specifiers\.ts$/);
 });
 
-test("a large capture draws a warning", async () => {
+test("a large capture causes a warning", async () => {
   const data = new Float64Array(200_000);
   const { warnings } = await packFunction(() => data.length);
   expect(warnings.map(({ code }) => code)).toEqual(["LARGE_CAPTURE"]);

@@ -60,7 +60,7 @@ const plain: Record<string, object> = {
   defaults: { ...value, value: [1, 11, 1] },
 };
 
-test("plain modules, under any loader; the same hash in every process", async () => {
+test("sends plain modules under any loader, with one hash in every process", async () => {
   const first = await runFixture("main.mjs");
   expect(first).toMatchObject(plain);
   expect(Object.keys(first)).toEqual(Object.keys(plain));
@@ -69,7 +69,7 @@ test("plain modules, under any loader; the same hash in every process", async ()
   expect(transformed).toMatchObject(plain);
 });
 
-test("TypeScript modules through tsx, loaded where nothing is prepared for them", async () => {
+test("sends TypeScript modules through tsx to a process without a loader", async () => {
   const answers = await runFixture("main-ts.ts", "--import", "tsx");
   expect(answers).toMatchObject({
     exported: { kind: "reference", value: 2 },
@@ -83,7 +83,7 @@ test("TypeScript modules through tsx, loaded where nothing is prepared for them"
   expect(answers.thrower?.error?.stack).toMatch(/tasks\.ts:13:26/);
 });
 
-test("CommonJS TypeScript through tsx", async () => {
+test("sends CommonJS TypeScript through tsx", async () => {
   expect(await runFixture("main-cts.cts", "--import", "tsx")).toEqual({
     named: { kind: "value", value: 11 },
     imports: { kind: "value", value: ["b", "/", 42, "function"] },
@@ -93,7 +93,7 @@ test("CommonJS TypeScript through tsx", async () => {
   });
 });
 
-test("CommonJS as the TypeScript compiler writes it", async () => {
+test("sends CommonJS as the TypeScript compiler writes it", async () => {
   expect(await runFixture("main-tsc.cjs")).toEqual({
     usesExports: { kind: "value", value: 7 },
     star: { kind: "value", value: "b" },

@@ -69,7 +69,7 @@ class Counter {
 
 const nodeOf = (fn: Shape) => parseFunctionText(fn.toString())?.node as FunctionNode;
 
-it.each(Object.keys(new Counter().shapes()))("finds it in %s, which does nothing", (name) => {
+it.each(Object.keys(new Counter().shapes()))("finds `this` in %s without running it", (name) => {
   const counter = new Counter();
   const shape = counter.shapes()[name]!;
   expect(lexicalThis(shape, nodeOf(shape))).toEqual({ self: counter });

@@ -24,7 +24,7 @@ test.each([
   ["(a, ...rest) => a", ["a", "rest"]],
   ["({ 'm(n'(x, y) {} })['m(n']", ["x", "y"]],
   ["({ ['p' + '('](x) {} })['p(']", ["x"]],
-])("%s", (text, expected) => {
+])("parses the parameters of %s", (text, expected) => {
   expect(names(text)).toEqual(expected);
 });
 

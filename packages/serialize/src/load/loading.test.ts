@@ -6,7 +6,7 @@ import { runFixture } from "../functions/fixtures/run.js";
 // It starts a dozen processes.
 vi.setConfig({ testTimeout: 120_000 });
 
-test("modules in other processes", async () => {
+test("handles changed, missing and failing modules in other processes", async () => {
   const answers = await runFixture("loading.mjs");
   const codes = Object.fromEntries(
     Object.entries(answers).map(([name, answer]) => [name, answer.error?.code ?? answer]),

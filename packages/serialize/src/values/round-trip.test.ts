@@ -29,7 +29,7 @@ const { value } = fc.letrec((tie) => ({
   ),
 }));
 
-test("any value survives", async () => {
+test("any value survives a round trip", async () => {
   await fc.assert(
     fc.asyncProperty(fc.array(value, { maxLength: 3 }), async (values) => {
       const encoded = await encodeValues(values);

@@ -40,7 +40,7 @@ describe("primitives", () => {
     Symbol.for("x"),
     Symbol.iterator,
   ];
-  test.each(kept.map((value) => [value]))("%o", async (value) => {
+  test.each(kept.map((value) => [value]))("%o round-trips", async (value) => {
     expect(await trip(value)).toBe(value);
     expect(await trip([value, { value }])).toStrictEqual([value, { value }]);
   });
@@ -83,14 +83,14 @@ test("large arrays keep named properties too", async () => {
   expect(await trip(new Array(5000).fill(2))).toHaveLength(5000);
 });
 
-test("objects of more than 65535 keys", async () => {
+test("objects of more than 65535 keys round-trip", async () => {
   const wide = Object.fromEntries(
     Array.from({ length: 70_000 }, (_, index) => [`k${index}`, index]),
   );
   expect(await trip(wide)).toEqual(wide);
 });
 
-test("built-in kinds", async () => {
+test("built-in types round-trip", async () => {
   const pattern = /a+/giu;
   pattern.lastIndex = 3;
   const value = {
@@ -111,7 +111,7 @@ test("built-in kinds", async () => {
   expect(typeof back.boxed[0]).toBe("object");
 });
 
-test("coders and formatters, made again from their settings", async () => {
+test("coders and formatters are rebuilt from their settings", async () => {
   const euros = new Intl.NumberFormat("de-DE", { style: "currency", currency: "EUR" });
   const day = new Intl.DateTimeFormat("en-GB", { dateStyle: "long", timeZone: "Asia/Tokyo" });
   const order = new Intl.Collator("sv", { numeric: true });
@@ -138,7 +138,7 @@ test("coders and formatters, made again from their settings", async () => {
   expect(`${await trip(new Intl.Locale("en-US", { hourCycle: "h23" }))}`).toBe("en-US-u-hc-h23");
 });
 
-test("cycles and shared references, through every container", async () => {
+test("cycles and shared references survive in every container", async () => {
   const shared = { n: 1 };
   const root: Record<string, unknown> = { shared, again: [shared] };
   root.self = root;
@@ -174,7 +174,7 @@ describe("buffers", () => {
     Float32Array,
     Float64Array,
   ];
-  test.each(kinds.map((kind) => [kind.name, kind] as const))("%s", async (_, kind) => {
+  test.each(kinds.map((kind) => [kind.name, kind] as const))("%s round-trips", async (_, kind) => {
     for (const length of [0, 3, 5000]) {
       const array = new kind(Array.from({ length }, (_, index) => index * 3 - 1));
       expect(await trip(array)).toStrictEqual(array);
@@ -212,7 +212,7 @@ describe("buffers", () => {
     expect(await trip(value)).toStrictEqual(value);
   });
 
-  test("Buffer, DataView, ArrayBuffer, SharedArrayBuffer, bigint arrays", async () => {
+  test("Buffer, DataView, ArrayBuffer, SharedArrayBuffer and bigint arrays round-trip", async () => {
     const shared = new SharedArrayBuffer(16);
     new Uint8Array(shared)[3] = 9;
     const back = await trip({
@@ -274,7 +274,7 @@ test("arguments objects and DOM exceptions arrive as their contents", async () =
   expect(abort).toMatchObject({ why: { name: "AbortError", message: "stop", code: 20 } });
 });
 
-test("values of another realm", async () => {
+test("values of another realm round-trip", async () => {
   const value = runInNewContext(
     "({ list: [1, new Date(5), /x/g], map: new Map([[1, { a: 2 }]]), error: new TypeError('t') })",
   );
@@ -292,7 +292,7 @@ test("built-ins are sent by name", async () => {
   }
 });
 
-test("subclasses of typed arrays", async () => {
+test("subclasses of typed arrays round-trip", async () => {
   class Samples extends Float64Array {
     total(): number {
       return this.reduce((a, b) => a + b, 0);
@@ -342,7 +342,7 @@ test("plain and special data decode without a promise", async () => {
   expect(decodeValue(frames)).toEqual({ when: new Date(3), data: [1] });
 });
 
-test("100,000 rows of one number", async () => {
+test("encodes 100,000 rows of one number cheaply", async () => {
   const rows = Array.from({ length: 100_000 }, (_, index) => [index]);
   let best = Infinity;
   for (let round = 0; round < 3; round++) {

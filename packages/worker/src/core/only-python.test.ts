@@ -97,7 +97,7 @@ describe("on dask's own scheduler", () => {
     expect(ops(meet())).toEqual([]);
   });
 
-  it("fails at once where it was sent on purpose", () => {
+  it("fails at once if it was sent to this worker on purpose", () => {
     expect(ops(meet({ "LANG-js": 1 }))).toEqual(["task-erred"]);
   });
 

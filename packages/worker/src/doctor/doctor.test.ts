@@ -1,4 +1,4 @@
-// What the doctor makes of what it finds: each finding with its verdict, and what to do.
+// The doctor's findings, each with its verdict and advice.
 import { makeCertificates } from "@acme/credentials";
 import { describe, expect, it } from "vitest";
 import {
@@ -24,7 +24,7 @@ describe("this machine", () => {
     ["20.19.0", "warn"],
     ["22.3.0", "ok"],
     ["24.0.0", "ok"],
-  ])("node %s: %s", (version, expected) => {
+  ])("node %s gets the verdict %s", (version, expected) => {
     expect(verdict(nodeFinding(version, "/usr/bin/node"))).toBe(expected);
   });
 
@@ -33,7 +33,7 @@ describe("this machine", () => {
     ["2.28", "ok"],
     ["2.36", "ok"],
     [undefined, "warn"],
-  ])("glibc %s: %s", (version, expected) => {
+  ])("glibc %s gets the verdict %s", (version, expected) => {
     expect(verdict(libraryFinding(version))).toBe(expected);
   });
 
@@ -43,7 +43,7 @@ describe("this machine", () => {
     [65_536, "ok"],
     ["unlimited", "ok"],
     [undefined, "warn"],
-  ])("%s open files: %s", (limit, expected) => {
+  ])("a limit of %s open files gets the verdict %s", (limit, expected) => {
     expect(verdict(openFilesFinding(limit))).toBe(expected);
   });
 
@@ -65,7 +65,7 @@ describe("certificates", () => {
     [-day, 2 * day, "warn"],
     [-2 * day, -day, "fail"],
     [day, 2 * day, "fail"],
-  ])("valid from %i to %i ms: %s", (fromMs, untilMs, expected) => {
+  ])("valid from %i to %i ms get the verdict %s", (fromMs, untilMs, expected) => {
     expect(verdict(certificateFinding(made(fromMs, untilMs), nowMs))).toBe(expected);
   });
 
@@ -78,7 +78,7 @@ it.each([
   [400, "ok"],
   [-90_000, "warn"],
   [4_000_000, "fail"],
-])("a clock that is %i ms off: %s", (skewMs, expected) => {
+])("a clock that is %i ms off gets the verdict %s", (skewMs, expected) => {
   expect(verdict(clockFinding(skewMs))).toBe(expected);
 });
 

@@ -192,7 +192,7 @@ it("rejects unknown templates", async () => {
   expect((await room.failure(unknown)).exceptionText).toContain("was never sent here");
 });
 
-it("tells a task its key and address, and sends its output to the worker's stderr", async () => {
+it("gives a task its key and address, and sends its output to the worker's stderr", async () => {
   room = await Room.open({ nthreads: 1, workerAddress: "tcp://10.0.0.1:4000" });
   const template = await room.teach(() => {
     const task = Reflect.get(globalThis, Symbol.for("acme.task"));

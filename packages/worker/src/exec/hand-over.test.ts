@@ -154,7 +154,7 @@ it("keeps the order of a slot across its thread and its process", async () => {
   expect([...room.outcomes.keys()]).toEqual(instructions);
 });
 
-it("opens the slot again while a task that seceded goes on", async () => {
+it("reopens the slot while a seceded task continues", async () => {
   room = await Room.open({ nthreads: 1 });
   const folder = mkdtempSync(join(tmpdir(), "acme-seceded-"));
   onTestFinished(() => rmSync(folder, { recursive: true }));

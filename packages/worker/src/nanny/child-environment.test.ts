@@ -1,4 +1,4 @@
-// What a worker process finds in its environment, and that the user has the last word.
+// The environment of a worker process, in which the user's settings take precedence.
 import { expect, it } from "vitest";
 import { childEnvironment } from "./child.js";
 

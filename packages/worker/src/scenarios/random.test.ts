@@ -1,6 +1,6 @@
-// Goal: no order of events breaks the books of the worker core. Method: thousands of random
-// events from a seeded generator, the whole state validated after each step, and at the end
-// everything drained and freed, after which nothing may be left.
+// No order of events makes the worker core inconsistent. Feeds in thousands of seeded random events
+// and validates the whole state after each step. After everything is drained and freed, nothing may
+// be left.
 import { Serialized, type WorkerRequest, workerAddress } from "@acme/protocol";
 import { describe, expect, it } from "vitest";
 import type { WorkerEvent } from "../core/events.js";
@@ -200,7 +200,7 @@ function edgesOf(state: WorkerState, edges: Set<string>): void {
 }
 
 describe("a worker core under random events", () => {
-  it.each(Array.from({ length: 40 }, (_, i) => i + 1))("keeps its books, seed %i", (seed) => {
+  it.each(Array.from({ length: 40 }, (_, i) => i + 1))("stays consistent, seed %i", (seed) => {
     const run = new RandomRun(seed);
     run.step(begin(3));
     for (let i = 0; i < 500; i++) {
@@ -255,7 +255,7 @@ describe("a worker core under random events", () => {
     expect(run.step(run.batch()).toScheduler).toEqual([]);
   });
 
-  it("does the same for the same seed", () => {
+  it("is deterministic for a given seed", () => {
     const sent = [7, 7].map((seed) => {
       const run = new RandomRun(seed);
       run.step(begin(3));

@@ -1,4 +1,4 @@
-// What a worker tells others about where it is.
+// The address that a worker advertises.
 import { expect, it } from "vitest";
 import { contactAddress } from "./identity.js";
 

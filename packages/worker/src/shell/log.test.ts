@@ -1,4 +1,4 @@
-// What a worker tells of its log to who asks: the latest lines, as dask's workers write them.
+// The log that a worker returns on request: the latest lines, in the format of Dask's workers.
 import { recordLogger } from "@acme/runtime";
 import { expect, it } from "vitest";
 import { shellLimits } from "../limits.js";

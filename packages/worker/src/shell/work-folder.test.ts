@@ -1,4 +1,4 @@
-// What a killed worker leaves behind goes away with the next one; what lives stays.
+// The next worker removes the folders of killed workers, and keeps those of running ones.
 import { spawnSync } from "node:child_process";
 import {
   chmodSync,
@@ -85,7 +85,7 @@ it("uses another folder if the default belongs to another user", () => {
   expect(basename(folder)).toMatch(/^acme-worker-/);
 });
 
-it("says which folder cannot be used, and what to do", () => {
+it("names an unusable folder, with advice", () => {
   const file = join(base, "file");
   writeFileSync(file, "");
   const claim = () => claimWorkFolder(join(file, "below"), "worker");

@@ -89,7 +89,7 @@ it("rejects with the scheduler's reason, and closes what it opened", async () =>
   });
 });
 
-it("registers again when the connection is lost, and says so each time", async () => {
+it("registers again when the connection is lost, and logs that each time", async () => {
   let times = 0;
   const worker = await startWorker(options(), { onRegistered: () => times++ });
   streams[0]?.abort("lost");
@@ -102,7 +102,7 @@ it("registers again when the connection is lost, and says so each time", async (
 it.each([
   ["", []],
   ["the versions differ", ["the versions differ"]],
-])("logs a scheduler's warning %j only if it says something", async (text, expected) => {
+])("logs a scheduler's warning %j only if it is not empty", async (text, expected) => {
   warning = text;
   const lines: string[] = [];
   const onLog = ({ message }: { message: string }) => void lines.push(message);
@@ -118,7 +118,7 @@ it.each([
   ["scheduler-close", "The scheduler has ended", true],
   ["scheduler-close: a cause: why", "The scheduler has ended: a cause: why", true],
 ])(
-  "knows from the reason %j whether the scheduler ends",
+  "infers from the reason %j whether the scheduler is shutting down",
   async (reason, message, schedulerEnded) => {
     const worker = await startWorker(options());
     streams[0]?.send([{ op: "close", reason }]);
@@ -136,7 +136,7 @@ it("shuts down when a reconnection is refused", async () => {
   });
 });
 
-it("can be stopped while it looks for a scheduler that is not there", async () => {
+it("can be stopped while waiting for a missing scheduler", async () => {
   const nobody = { ...options(), scheduler: "tcp://127.0.0.1:1" };
   const stop = new AbortController();
   const start = startWorker(nobody, { signal: stop.signal });
@@ -147,7 +147,7 @@ it("can be stopped while it looks for a scheduler that is not there", async () =
   });
 });
 
-it("takes the first free address of several, and advertises the one it is told to", async () => {
+it("listens on the first free address of several, and advertises the configured one", async () => {
   const taken = scheduler.address;
   const worker = await startWorker({
     ...options(),

@@ -1,4 +1,4 @@
-// The store does the core's instructions one after another and tells what came of them.
+// The store runs the core's instructions in order, and reports their outcomes.
 import { mkdtemp, readdir, rm, writeFile } from "node:fs/promises";
 import { tmpdir } from "node:os";
 import { join } from "node:path";

@@ -1,5 +1,5 @@
-// The core of a map against a cluster that does anything: every call gets exactly one last word,
-// never more attempts than allowed, and no more is on its way than may be.
+// The core of a map against an arbitrarily behaving cluster: every call gets exactly one outcome,
+// and the limits on attempts and on calls in flight hold.
 import { expect, test } from "vitest";
 import {
   type CallBatch,

@@ -182,7 +182,7 @@ test.each([
   ["ended", false],
   ["failed", false],
   [null, false],
-] as const)("more memory after the death %j: %j", (death, isMore) => {
+] as const)("a retry after the death %j requests more memory: %j", (death, isMore) => {
   const { at } = mapOf({ retries: { ...noRetries, max: 1, backoffMs: 0 } });
   at(0);
   at(0, arrived([0]));
@@ -294,7 +294,7 @@ test("a small map of quick calls takes few tasks, of which the last are not tiny
   expect(Math.min(...sizes.slice(9, -1))).toBeGreaterThan(30);
 });
 
-test("large arguments are not put together", () => {
+test("limits the batch size by the size of the arguments", () => {
   const map = afterPilot(5_000, 0.5);
   const first = map.out.send[0]!;
   const packed: MapEvent = { type: "packed", bytesPerCall: mapCoreLimits.taskBytes / 2 };
@@ -336,7 +336,7 @@ test("batches short calls with large arguments only if they share the value", ()
   expect(withValues(Array(400).fill(text(10)), 0.5).calls).toEqual(Array(4).fill(100));
 });
 
-test("copies of a large value are sent as others end, and two for each slot at least", () => {
+test("sends copies of a large value as others finish, and at least two per slot", () => {
   const { at, out } = withValues(Array(400).fill(text(10)), 200);
   expect(out.send).toHaveLength(27);
   expect(at(3, ended(out.send[0]!.taskId, ok(8, 200))).send).toHaveLength(1);
@@ -367,7 +367,7 @@ test("sends more calls when the pilot phase times out", () => {
   expect(at(3_001, { type: "slots", count: 500 }).send).toHaveLength(1_000);
 });
 
-test("several calls whose task died are tried alone, and only the guilty one fails", () => {
+test("retries the calls of a dead task singly, and fails only the one that caused it", () => {
   const map = afterPilot(5_000, 0.5);
   const first = map.out.send[0]!;
   const apart = map.at(30, { type: "task-failed", taskId: first.taskId, fault });
@@ -378,7 +378,7 @@ test("several calls whose task died are tried alone, and only the guilty one fai
   expect(out.outcomes).toMatchObject([{ index: first.indexes[3], status: "failed", attempts: 1 }]);
 });
 
-test("nothing is kept of calls that have ended", () => {
+test("keeps no state for finished calls", () => {
   const { state, at } = mapOf({ maxInFlight: 100 });
   let out = at(0);
   let done = 0;
@@ -423,7 +423,7 @@ test.each([
   ["a limit of calls", 1_008, 1_000, { maxInFlight: 50 }, { tasks: 1_000, slots: 50 }],
   ["inputs without a length", Infinity, 1_000, { maxInFlight: 50 }, { tasks: 92, slots: 50 }],
   ["calls that are all sent", 100, 1_000, {}, null],
-])("tells what remains of %s", (_, total, callMs, rules, remaining) => {
+])("reports the remaining work for %s", (_, total, callMs, rules, remaining) => {
   expect(busyMap(total, callMs, rules).at(3_000).remaining).toEqual(remaining);
 });
 

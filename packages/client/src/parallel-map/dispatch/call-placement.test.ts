@@ -1,4 +1,5 @@
-// Calls of different sizes on shared workers: each asks for so much that only those that fit run at once.
+// Calls of different sizes on shared workers: each requests enough resources that only calls that
+// fit together run at once.
 import { expect, it } from "vitest";
 import { localSize } from "../../local-size.js";
 import { placeCall, type WorkerShape } from "./call-placement.js";

@@ -1,10 +1,9 @@
-// Which workers are asked whether they see the folder of a run; what they look at is tested on
-// clusters.
+// Which workers are checked for access to a run folder. The check itself is tested on clusters.
 import { expect, test } from "vitest";
 import type { Client } from "../../client.js";
 import { checkFolderAccess } from "../session/folder-views.js";
 
-test("workers of Python are not waited for: they could not answer", async () => {
+test("does not wait for Python workers, which cannot answer the check", async () => {
   const asked: unknown[] = [];
   const workers = {
     "tcp://a:1": { host: "a", lang: "js" },

@@ -19,7 +19,7 @@ it("does not count the time that a job took to start its worker", () => {
   );
 });
 
-it("goes by the end time in the queue, which a suspension moves", () => {
+it("uses the end time in the queue, which a suspension moves", () => {
   const resumed = { ...jobOf(10 * minute), endMs: 60 * minute };
   expect([10, 59].map((at) => isNearEnd(resumed, at * minute))).toEqual([false, true]);
 });
@@ -41,6 +41,6 @@ it.each([
   [{ state: "ended", mayHaveTimedOut: false }, "interrupted"],
   [{ state: "ended", mayHaveTimedOut: true }, "timed-out"],
   [undefined, "timed-out"],
-])("concludes from a job that is %j: %s", (job, fate) => {
+])("a call whose job is %j is classified as %s", (job, fate) => {
   expect(callOutcomeOf(job as RunJob | undefined)).toBe(fate);
 });

@@ -68,7 +68,7 @@ test("rejects an each() whose length is not nInputs, and names it", () => {
   expect(() => counted(3, [1, 2, 3], each([1, 2]))).toThrow("b has 2");
 });
 
-test("an array of one entry is a list of one here, and no broadcast value", () => {
+test("an array with one entry is a list, not a broadcast value", () => {
   expect(() => new ParallelMap(pair, [1, 2], Float64Array.of(7))).toThrow(/a has 2, b has 1/);
   expect(counted(2, [1, 2], Float64Array.of(7))).toEqual([
     [1, Float64Array.of(7)],
@@ -96,7 +96,7 @@ test("range is a list like any other", () => {
   ]);
 });
 
-test("combinations are made when grid() is asked for them, and never by themselves", () => {
+test("makes combinations only with grid()", () => {
   expect(() => new ParallelMap(pair, [1, 2], [3, 4, 5])).toThrow(/different length/);
   const combine = ({ x, y }: { x: number; y: number }) => x * y;
   expect(new ParallelMap(combine, grid({ x: [1, 2], y: [3, 4, 5] })).nInputs).toBe(6);
@@ -114,7 +114,7 @@ test("an optional list is whole where it is shared, and spread where it is not",
   ]);
 });
 
-test("names of options are free for the arguments of functions", () => {
+test("a function's arguments may have the names of options", () => {
   const f = (x: number, options: { nWorkers: number; outputDir: string }) => [x, options];
   const options = { nWorkers: 3, outputDir: "mine" };
   expect(callsOf(new ParallelMap(f, [1], options))).toEqual([[1, options]]);
@@ -129,7 +129,7 @@ test.each<[string, ComputeMapOptions, string[]]>([
     ["resultShape", "resultDtype"],
   ],
   ["attributes without HDF5", { output: "memory", attributes: { by: "me" } }, ["attributes"]],
-])("what does nothing is a warning and no error: %s", (_, options, names) => {
+])("an option without effect is a warning, not an error: %s", (_, options, names) => {
   const reported = names.map((name) => `${name} does nothing with output "${options.output}"`);
   expect(storageRules(options).notes).toEqual(reported);
 });

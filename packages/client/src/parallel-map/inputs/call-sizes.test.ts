@@ -1,4 +1,4 @@
-// Guessed sizes beside those of the real encoder.
+// Compares estimated sizes with those of the real encoder.
 import { encodeValue } from "@acme/serialize";
 import { expect, test } from "vitest";
 import { packedBytes } from "../../graph/task-batch.js";
@@ -25,7 +25,7 @@ const values = {
   "a list of one array again and again": () => Array(1_000).fill(new Float64Array(1e5)),
 };
 
-test.each(Object.entries(values))("guesses %s within a factor of 3", async (_, make) => {
+test.each(Object.entries(values))("estimates %s within a factor of 3", async (_, make) => {
   const row = [1, make()];
   const ratio = new CallSizes().of(row)!.newBytes / packedBytes(await encodeValue(row));
   expect(Math.max(ratio, 1 / ratio)).toBeLessThan(3);

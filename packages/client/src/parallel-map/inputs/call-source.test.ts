@@ -33,7 +33,7 @@ async function* imagesLater() {
   yield* images();
 }
 
-test.each([images, imagesLater])("of large values few are read at a time: $name", async (make) => {
+test.each([images, imagesLater])("reads large values only a few at a time: $name", async (make) => {
   const source = zipInputs(add, [each(make), 5]).open();
   for (const wanted of [100, 50]) {
     const chunks = await chunksOf(source, wanted);
@@ -43,7 +43,7 @@ test.each([images, imagesLater])("of large values few are read at a time: $name"
   }
 });
 
-test("a generator is read no further than calls are wanted", async () => {
+test("reads a generator only as far as calls are needed", async () => {
   let read = 0;
   const counted = function* () {
     for (const i of count()) {

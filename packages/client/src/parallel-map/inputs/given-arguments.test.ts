@@ -8,7 +8,7 @@ const circular: Record<string, unknown> = { name: "loop" };
 
 circular.self = circular;
 
-test("little and plain arguments are kept as they are", () => {
+test("keeps small, plain arguments unchanged", () => {
   const args = [1, "two", { three: [true, null], "4": 4.5 }];
   expect(argumentsRecord(args)).toBe(args);
   expect(argumentsRecord([])).toEqual([]);
@@ -22,7 +22,7 @@ test.each<[string, unknown, string]>([
   ["a typed array", new Float64Array(7), "Float64Array(7) [ 0, 0, 0, 0, 0, ... 2 more items ]"],
   ["a long list", new Array(10_000).fill(7), "[ 7, 7, 7, 7, 7, ... 9995 more items ]"],
   ["a long text", "x".repeat(5_000), `'${"x".repeat(1365)}…${"x".repeat(2731)}'`],
-])("of %s there is a text", (_, value, text) => {
+])("records %s as text", (_, value, text) => {
   expect(argumentsRecord([1, value])).toBe(`1, ${text}`);
 });
 

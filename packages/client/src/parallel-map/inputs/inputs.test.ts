@@ -1,4 +1,4 @@
-// Which arguments are spread, which are broadcast, what is refused and how it is said.
+// Which arguments are spread, which are broadcast, and the errors for those that are refused.
 import { expect, test } from "vitest";
 import { callArguments, repeatInputs, zipInputs } from "./inputs.js";
 import { each, grid, shared } from "./markers.js";
@@ -38,7 +38,7 @@ test.each([
   ["a data view", new DataView(new ArrayBuffer(2))],
   ["a matrix", { data: new Float64Array(2), shape: [2] }],
   ["a shared list", shared([7, 8, 9])],
-])("%s goes to every call", (_, value) => {
+])("%s is broadcast to every call", (_, value) => {
   const g = (a: unknown, b: unknown) => [a, b];
   const inputs = zipInputs(g, [[1, 2], value]);
   const given = value !== null && typeof value === "object" && "value" in value;
@@ -50,7 +50,7 @@ test.each([
   expect(inputs.description).toBe("a: one per call (2) · b: same for all calls");
 });
 
-test("each() spreads what iterates, and fields of the last argument's options", () => {
+test("each() spreads iterables, also in the fields of the last argument", () => {
   const g = (x: number, options: object) => [x, options];
   const options = { order: each(new Set([4, 5])), band: shared([1, 2]), pad: true };
   const inputs = zipInputs(g, [[1, 2], options]);
@@ -117,11 +117,11 @@ test.each([
   ["in a list", [{ y: 3 }, { y: 4 }]],
   ["shared", shared({ y: 3 })],
   ["each", each([{ y: 3 }, { y: 4 }])],
-])("an object for a number is refused: %s", (_, value) => {
+])("refuses an object where a number is expected: %s", (_, value) => {
   expect(() => zipInputs(f, [[1, 2], value])).toThrow(/^y is a number, text or boolean/);
 });
 
-test("an object where the default is an object, or there is none, is fine", () => {
+test("accepts an object if the default is an object or absent", () => {
   const g = (x: number, y = {}, z?: object) => [x, y, z];
   expect(zipInputs(g, [[1], { a: 1 }, { b: 2 }]).count).toBe(1);
 });

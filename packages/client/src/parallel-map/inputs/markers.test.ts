@@ -10,11 +10,11 @@ test.each([
   [range(5, 0, -2), [5, 3, 1]],
   [range(3, 1), []],
   [range(0), []],
-])("range %#", (made, expected) => {
+])("range yields the expected numbers: %#", (made, expected) => {
   expect(made).toEqual(expected);
 });
 
-test("a range without end is refused", () => {
+test("refuses an unbounded range", () => {
   expect(() => range(0, 3, 0)).toThrow("has no end");
   expect(() => range(Infinity)).toThrow("has no end");
 });

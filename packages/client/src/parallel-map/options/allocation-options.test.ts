@@ -1,4 +1,4 @@
-// What a map says about the allocation around it, and when a resumed run stays in one.
+// A map's messages about its enclosing allocation, and when a resumed run stays in one.
 import { expect, test } from "vitest";
 import { ParallelMap } from "../parallel-map.js";
 import { idleAllocationText } from "../report/idle-allocation.js";
@@ -33,7 +33,7 @@ test("options that describe jobs are named as ignored, and detaching is refused"
   await expect(map.detach({ allocation: true })).rejects.toThrow("submits its own jobs");
 });
 
-test("a map warns of an allocation that nothing uses, and of no other", () => {
+test("a map warns only about an unused allocation", () => {
   const login = { SLURM_JOB_ID: "7", SLURM_JOB_NUM_NODES: "1" };
   const node = { ...login, SLURMD_NODENAME: "n1" };
   const text = (local: boolean, env: Record<string, string>) =>

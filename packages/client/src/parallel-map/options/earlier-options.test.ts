@@ -1,4 +1,4 @@
-// What a map that is started again says of the sizes that an earlier start had.
+// What a restarted map reports about the job sizes of its earlier start.
 import { expect, it } from "vitest";
 import type { CallRequests } from "../inputs/call-requests.js";
 import type { ComputeMapOptions } from "./compute-options.js";
@@ -21,7 +21,7 @@ it("names the memory and walltime that fall back to the defaults", () => {
   );
 });
 
-it("says nothing of sizes that are given again, or do not apply here", () => {
+it("does not mention sizes that are given again or do not apply", () => {
   expect(defaultSizesNote(earlier, start({ walltime: "1:00:00" }, ofEachCall))).toBeUndefined();
   expect(defaultSizesNote(earlier, start({ memPerCall: "1GB", local: true }))).toBeUndefined();
 });

@@ -1,4 +1,4 @@
-// Advice in the words of a program and of the command `acme`.
+// Advice in the syntax of programs and of the `acme` command.
 
 import { join } from "node:path";
 import { CommandTimeoutError } from "@acme/calls";
@@ -40,7 +40,7 @@ test("advice for programs uses JavaScript syntax", () => {
   expect(storedFunctionText(python("m:f"), "shell")).toContain("--function FILE#f");
 });
 
-test("an error from a worker names flags for the command, and leaves the user's words alone", () => {
+test("a worker's error names flags on the command line, and keeps the user's text", () => {
   const place = { program: "sim", args: ["timeLimitMs"], host: "n1", folder: "/data" };
   const arrived = () => decodeError(encodeError(new CommandTimeoutError(place, 5, "")).frames);
   expect(adaptErrorToFrontend(arrived(), "shell").message).toMatch(
@@ -70,7 +70,7 @@ test.each([
     "x: one per call (3) · argument 2: same for all calls",
     "x: one per call (3) · argument 2: same for all calls",
   ],
-])("inputs are called what the user calls them: %s", (description, text) => {
+])("names inputs as the user does: %s", (description, text) => {
   expect(inputsText(description)).toBe(text);
 });
 
@@ -88,7 +88,7 @@ test("does not claim that all results exist if the remaining calls have failed a
   );
 });
 
-test("acme debug is named only where it can make the call", () => {
+test("suggests acme debug only where it can run the call", () => {
   const run = { paths: { folder: "/data/of all" }, nameInFolder: "fit", hasStoredInputs: true };
   expect(debugHint({ index: 17 }, run, "shell")).toMatch(/ debug '\/data\/of all' 17 --name fit$/);
   expect(debugHint({ index: 17 }, { ...run, hasStoredInputs: false }, "shell")).toBe("");

@@ -19,12 +19,12 @@ test("names the largest call, and the memory that suffices", () => {
   expect(usages.advice({ memPerCall: "5GB" })).not.toContain("next time");
 });
 
-test("says when half of the CPUs or more were idle", () => {
+test("reports when at least half of the CPUs were idle", () => {
   expect(usages.advice({ cpusPerCall: 8 })).toMatch(/1.9 of 8 CPUs .* cpusPerCall: 2$/);
   expect(usages.advice({ cpusPerCall: 3 })).not.toContain("CPUs");
 });
 
-test("says nothing of short calls that asked for nothing, or of calls that were not measured", () => {
+test("gives no advice for short calls without requests, or for unmeasured calls", () => {
   expect(usagesOf({ 0: 1 }, 5).advice({})).toBeUndefined();
   expect(usagesOf({ 0: Number.NaN }).advice({ memPerCall: "1GB" })).toBeUndefined();
 });

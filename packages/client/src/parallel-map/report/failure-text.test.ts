@@ -32,7 +32,7 @@ function failingWith(error: Error): string {
   return mapError({ ...run, resultsContainer: undefined, resumeHint: "" }).message;
 }
 
-test("counts, arguments, and the function's own error with its stack", () => {
+test("shows counts, arguments, and the function's own error with its stack", () => {
   const error = failing([3]);
   expect(error.code).toBe("MAP_FAILED");
   expect(error.message).toMatch(
@@ -61,7 +61,7 @@ test("shows an error that many calls share only once", () => {
   expect(message).toMatch(/\n {2}20 times: calls 0, 1, 2, 3, 4, 5, 6, 7, 8, 9, …$/);
 });
 
-test("equal failures are counted also where they are not kept, or differ in the call alone", () => {
+test("counts equal failures even if they are not kept, or differ only in the call", () => {
   const error = new Error("no license");
   const failures = range(100).map((index) => ({ ...nowhere, index, args: [index], error }));
   const shape = (index: number) => new ResultShapeError(index, "[4, 4]", "[15]");
@@ -83,7 +83,7 @@ test("equal failures are counted also where they are not kept, or differ in the 
   expect(message).not.toContain("… and");
 });
 
-test("is short when nobody catches it", () => {
+test("an uncaught error prints a short message", () => {
   const error = failing(range(20));
   expect(error.failures).toHaveLength(20);
   const printed = inspect(error);

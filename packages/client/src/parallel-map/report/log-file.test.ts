@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import { temporaryFolder } from "../fixtures/temporary-folder.js";
 import { checkLogfile, LogFile, logPath } from "./log-file.js";
 
-test("a log is beside results in files, and elsewhere only if it is asked for", async () => {
+test("writes a log beside file results, and otherwise only on request", async () => {
   const name = "f";
   const own = /ACME_f_\d{8}-\d{6}\.log$/;
   expect(logPath({ logfile: undefined, folder: "/out", name })).toMatch(own);

@@ -1,16 +1,16 @@
-// The bar's looks, and how seldom it writes.
+// The progress bar's format, and how rarely it writes.
 import { expect, test } from "vitest";
 import { ProgressBar, progressBar } from "./progress-bar.js";
 
 const state = { done: 21, failed: 0, total: 21, elapsedMs: 106_000 };
 
-test("looks like tqdm's", () => {
+test("formats the bar like tqdm", () => {
   expect(progressBar(state, 51)).toBe(" 100%|############| 21/21 [01:46<00:00, 5.0s/it]");
   const half = { done: 50, failed: 2, total: 100, elapsedMs: 10_000 };
   expect(progressBar(half, 62)).toBe("  50%|######      | 50/100 [00:10<00:10, 5.0it/s, 2 failed]");
 });
 
-test("fits any terminal, and shows an unknown rest as such", () => {
+test("fits any terminal, and marks an unknown remaining time", () => {
   const none = { done: 0, failed: 0, total: 7, elapsedMs: 0 };
   expect(progressBar(none, 42)).toBe("   0%|           | 0/7 [00:00<?, ?it/s]");
   expect(progressBar(none, 20)).toBe("0/7 <?");
@@ -51,7 +51,7 @@ test("without a terminal, prints periodic lines and a final line", () => {
   ]);
 });
 
-test("without a known total it counts, and knows the rate", () => {
+test("shows the count and the rate if the total is unknown", () => {
   const open = { done: 1_200, failed: 3, total: Number.POSITIVE_INFINITY, elapsedMs: 10_000 };
   expect(progressBar(open, 80)).toBe("1200 [00:10<?, 120it/s, 3 failed]");
 });

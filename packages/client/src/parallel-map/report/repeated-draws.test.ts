@@ -1,8 +1,8 @@
-// Which generator states count as repeated draws, and what the warning says.
+// Which generator states count as repeated draws, and the text of the warning.
 import { expect, it } from "vitest";
 import { RepeatedDraws } from "./repeated-draws.js";
 
-it("only another call that still has its result, and began at the same state, is a repetition", () => {
+it("reports a repeat only for another call with a stored result and an equal start state", () => {
   const draws = new RepeatedDraws();
   const states = { random: "a", "numpy.random": "b" };
   draws.set(3, states);

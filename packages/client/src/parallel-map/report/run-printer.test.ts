@@ -1,4 +1,4 @@
-// What a run prints of itself when it begins, and when it is left.
+// What a run prints when it starts, and when the program exits early.
 
 import { hostname } from "node:os";
 import { expect, onTestFinished, test, vi } from "vitest";
@@ -42,13 +42,13 @@ test("a local map prints only its progress, unless it is verbose", () => {
   expect(verbose).not.toContain("secret");
 });
 
-test("a map in batch jobs says where it runs, and what to request", () => {
+test("a map in batch jobs reports where it runs, and what to request", () => {
   expect(printed(wholeRun(undefined, true))).toMatch(
     /^acme: 3 calls of f on a cluster\nacme: 0\/3 .*\nacme: memory: 1 GB\n$/,
   );
 });
 
-test("says how arguments were spread only if that was a guess", () => {
+test("reports how arguments were spread only if that was inferred", () => {
   const spread = "acme: x: one per call (3) · y: same for all calls\n";
   expect(printed(wholeRun(zipInputs(add, [[1, 2, 3], 4])))).toContain(spread);
   expect(printed(wholeRun(zipInputs(add, [each([1, 2, 3]), 4])))).not.toContain(spread);

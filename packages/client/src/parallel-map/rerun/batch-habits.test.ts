@@ -45,7 +45,7 @@ test.each([
     /^the #SBATCH lines of job.sh are not read.*--mem-per-call/,
   ],
   ["job.sh", "#$ -l h_vmem=4G", /^the #\$ lines/],
-])("%s with %j", (name, text, warning) => {
+])("warns about %s with %j", (name, text, warning) => {
   expect(ofScript(name, text)).toEqual([expect.stringMatching(warning)]);
 });
 

@@ -9,7 +9,7 @@ import { callKeys } from "./call-keys.js";
 
 const keysOf = (...args: unknown[]) => callKeys(zipInputs((..._: unknown[]) => 0, args));
 
-test("a value in the middle of a grid's axis leaves the other calls their numbers", async () => {
+test("inserting a value into a grid's axis keeps the other calls' numbers", async () => {
   const keys = await keysOf(grid([1, 3], ["x", "y"]));
   const { ids } = matchCalls(
     { keys, removed: [], revision: 0 },
@@ -18,7 +18,7 @@ test("a value in the middle of a grid's axis leaves the other calls their number
   expect(ids).toEqual([0, 1, 4, 5, 2, 3]);
 });
 
-test("a shared value is the same argument when it becomes an axis", async () => {
+test("a shared value still matches when it becomes an axis", async () => {
   const [before] = await keysOf({ rate: each([0.1]), layers: [8, 4] });
   expect(await keysOf(grid({ layers: [[2], [8, 4]], rate: [0.1] }))).toEqual([
     expect.any(String),
@@ -26,7 +26,7 @@ test("a shared value is the same argument when it becomes an axis", async () => 
   ]);
 });
 
-test("values that only look alike have other keys", async () => {
+test("similar but unequal values have different keys", async () => {
   const values = [
     1,
     "1",

@@ -25,7 +25,7 @@ function project(files: Record<string, string>) {
   return { cwd, of };
 }
 
-test("the user's own modules that Python source imports, however it says so", async () => {
+test("finds the user's modules for every form of Python import", async () => {
   const { cwd, of } = project({
     "src/study.py": "import os, helper as h  # import unused\nfrom lab import (\n  filters,\n)\n",
     "src/helper.py": "def f():\n    import late\n",

@@ -10,7 +10,7 @@ it.each([
   ["a\nb\n", "c\na\nb\n", false],
   ["a\nb\n", "a\n", false],
   ["", "a\n", false],
-])("tells whether %j has only gained lines in %j", (before, now, expected) => {
+])("detects whether %j has only gained lines in %j", (before, now, expected) => {
   const stamp = { bytes: before.length, mtimeMs: 0, sha256: hash("sha256", before) };
   expect(continues(Buffer.from(now), stamp)).toBe(expected);
 });

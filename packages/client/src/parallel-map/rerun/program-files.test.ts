@@ -22,7 +22,7 @@ function filesOf([program = "", ...args]: string[], files: Record<string, string
 
 const empty = (names: string) => Object.fromEntries(names.split(" ").map((name) => [name, ""]));
 
-test("the files that a command's fixed words name, but not what it writes", () => {
+test("finds the files that a command's fixed arguments name, but not its outputs", () => {
   const files = empty("fit.R fit.sh a.yaml out.txt sort");
   const only = (direct: string[], data: string[] = []) => ({ direct, sourced: [], data });
   expect(filesOf(["Rscript", "fit.R", "--config=a.yaml", "{0}"], files)).toEqual(
@@ -33,7 +33,7 @@ test("the files that a command's fixed words name, but not what it writes", () =
   expect(filesOf(["sort"], files)).toEqual(only([]));
 });
 
-test("the functions that MATLAB finds by their names", () => {
+test("finds the functions that MATLAB resolves by name", () => {
   const files = {
     "score.m": "setup; y = helper(x) + pkg.fit(x); m = Model(); feval('named'); % unused(x)",
     "setup.m": "addpath(genpath('lib'), 'extra')",
@@ -46,7 +46,7 @@ test("the functions that MATLAB finds by their names", () => {
   expect(filesOf(["octave", "--eval", "named", "{0}"], files).sourced).toEqual(["named.m"]);
 });
 
-test("the modules that a Python script imports count as the script does", () => {
+test("the modules that a Python script imports count as its code", () => {
   const files = {
     "src/study.py": "import os, helper as h  # import unused\nfrom lab import (\n  filters,\n)\n",
     "src/helper.py": "def f():\n    import late\n",
@@ -125,7 +125,7 @@ test.each([
   });
 });
 
-test("scripts are followed through other languages and in circles, up to a limit", () => {
+test("follows scripts through other languages and cycles, up to a limit", () => {
   const files = {
     run: "#!/usr/bin/env bash\nRscript a.R",
     "a.R": 'source("b.R")',

@@ -53,7 +53,7 @@ test("errors that differ only in numbers and inputs are one cause, with the inpu
   ]);
 });
 
-test("programs are told apart by exit code and last line, and chance is no cause", () => {
+test("groups program failures by exit code and last line, and ignores chance patterns", () => {
   const inputs = Array.from({ length: 60 }, (_, at) => ({
     subject: `sub-${at}`,
     age: (at * 37) % 60,

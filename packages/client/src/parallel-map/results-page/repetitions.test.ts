@@ -33,7 +33,7 @@ it("averages each setting over its seeds, and counts the calls that have a value
   ]);
 });
 
-it("takes calls with equal inputs for repetitions", () => {
+it("treats calls with equal inputs as repetitions", () => {
   expect(summaryOf({}, [0, 1, 2, 3, 4, 5, 6, 7, 8, 9])?.results[0]?.means[0]?.margin).toBeCloseTo(
     2.1659,
     3,
@@ -41,7 +41,7 @@ it("takes calls with equal inputs for repetitions", () => {
 });
 
 it.each([{ seed: [0.5, 1] }, { seeds: [0, 1] }, { seed: [0, 1], rate: [3, 4] }])(
-  "finds none in %j",
+  "finds no repetitions in %j",
   (inputs) => {
     expect(summaryOf(inputs, [1, 2])).toBeUndefined();
   },

@@ -70,7 +70,7 @@ test.for<[string, Made]>([
       make: (i) => ({ data: values(2 * i, i), shape: [2, i] }),
     },
   ],
-])("an array stacked %s is the same as its view", async ([, made], context) => {
+])("an array stacked %s equals its view", async ([, made], context) => {
   const files = await runOf(made);
   const whole = runH5py(context, code, files.container.path as string);
   await linkResults(await nextContainer(files.paths.folder));

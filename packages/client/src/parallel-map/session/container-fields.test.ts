@@ -49,7 +49,7 @@ test("single values are columns, and arrays of one shape are stacked", async (co
   });
 });
 
-test("missing, mixed and ragged fields can be told from values", async (context) => {
+test("missing, mixed and ragged fields are distinguishable from values", async (context) => {
   const { container } = await runHere([
     { ok: false, score: 1, peaks: [1, 2], found: [{ at: 1 }] },
     { ok: null, score: "n/a", peaks: [], found: [{ at: 2 }, null] },
@@ -102,7 +102,7 @@ test("nested fields and odd names get names of their own", async (context) => {
   expect(Object.keys(results ?? {}).slice(-3)).toEqual(["image.data", "image.shape", "image.unit"]);
 });
 
-test("what HDF5 cannot hold is named, and costs no other field", async (context) => {
+test("a field that HDF5 cannot hold is named, and affects no other field", async (context) => {
   class Model {
     depth = 3;
   }
@@ -126,7 +126,7 @@ test("an object with a name for each word is one value", async (context) => {
   });
 });
 
-test("large arrays are right however they lie in memory", async (context) => {
+test("large arrays are stored correctly in any memory layout", async (context) => {
   const side = 100;
   const large = (k: number) => {
     const data = Float64Array.from({ length: side * side }, (_, i) => k + i);

@@ -170,7 +170,7 @@ describe("a tidy that is suspended and displaced", () => {
   });
 });
 
-it("keeps tidy out from the moment a notebook writes its pickles until its map has ended", async () => {
+it("refuses tidy from when a notebook writes its pickles until its map ends", async () => {
   const { folder: outputDir } = await runHere([1, 2]);
   const place = await makeObjectsFolder({ function: "f", outputDir } as never);
   await expect(tidy(outputDir)).rejects.toMatchObject({ code: "RUN_IN_USE" });

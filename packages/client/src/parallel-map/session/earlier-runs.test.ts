@@ -1,5 +1,4 @@
-// Folders as earlier versions left them, recorded once: they are read, gone on with and told of as
-// ever.
+// Recorded run folders of earlier versions can still be read, resumed and described.
 import { mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { inflateRawSync } from "node:zlib";
@@ -100,7 +99,7 @@ result = [shown(f["result_0"]), [f[f"comp_{i}/result_1"].asstr()[()] for i in ra
   ]);
 });
 
-test("a command that was packed as a function of another installation goes on", async () => {
+test("resumes a command that was packed as a function of another installation", async () => {
   const outputDir = temporaryFolder();
   const echo = () => command("echo", ["{0}"]);
   const inputs = zipInputs(echo(), [["a", "b"]]);

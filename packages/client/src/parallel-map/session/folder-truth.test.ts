@@ -72,7 +72,7 @@ test("the size of batch jobs is not kept for a run that moves to this machine", 
   expect(resumedOptions(here, { partition: "long" }).options).toEqual({ partition: "long" });
 });
 
-test("ranges that no memory holds are refused", () => {
+test("refuses ranges that are too large for memory", () => {
   expect(() => range(1e12)).toThrow(
     "range() would make 1000000000000 numbers, more than 100000000",
   );

@@ -1,4 +1,5 @@
-// Containers whose run was killed: behind its files until somebody looks, and left alone otherwise.
+// The container of a killed run lags behind its files until the run is next inspected. Other
+// containers are left unchanged.
 import { existsSync, readFileSync, statSync, utimesSync, writeFileSync } from "node:fs";
 import { hostname } from "node:os";
 import { join } from "node:path";
@@ -75,7 +76,7 @@ test("updating the container deletes no result file", async () => {
   await files.close("cancelled", 4);
 });
 
-test("the run of somebody else is left as it is", async () => {
+test("another user's run is left unchanged", async () => {
   const outputDir = temporaryFolder();
   const files = await killed(outputDir);
   const other = vi.spyOn(process, "getuid").mockReturnValue(process.getuid?.() === 7 ? 8 : 7);

@@ -65,7 +65,7 @@ for path in paths:
     h5py.File(path, "r").visititems(add)
     result.append(found)`;
 
-test("values, table and container are those of a run with files", async (context) => {
+test("values, table and container match those of a run with files", async (context) => {
   const files = await runHere(everyKind);
   const { folder, container } = await runHere(everyKind, packed);
   const table = async (path: string) => (await readResults(path)).rows();
@@ -86,7 +86,7 @@ test("values, table and container are those of a run with files", async (context
   expect(ours).toEqual(theirs);
 });
 
-test("a pack that is cut anywhere gives whole results only, and is not appended to", async () => {
+test("a pack truncated anywhere yields only complete results, and is not appended to", async () => {
   const { folder } = await runHere([10, 11, 12], packed);
   const [pack] = packsIn(folder) as [string];
   const whole = readFileSync(pack);
@@ -115,7 +115,7 @@ test("a pack that is cut anywhere gives whole results only, and is not appended 
 test.for([
   ["header", 9, "missing"],
   ["data", 400, "checksum"],
-] as const)("damage to the %s of a record costs that result alone", async ([, offset, problem]) => {
+] as const)("damage to the %s of a record loses only that result", async ([, offset, problem]) => {
   const { folder, container } = await runHere([10, 11, 12], packed);
   const [pack] = packsIn(folder) as [string];
   const bytes = readFileSync(pack);

@@ -175,7 +175,7 @@ test("a tidied run is read without its journal", async () => {
   expect(await results.value(1)).toEqual(values[1]);
 });
 
-test("files that go while the table is read are read from the container", async () => {
+test("files that are deleted while the table is read are read from the container", async () => {
   const { folder } = await runHere([1, 2]);
   const results = await readResults(folder);
   await tidy(folder);
@@ -246,7 +246,7 @@ test("only formula-like strings are escaped, and other tables are not unescaped"
   expect(readTable(other)).toEqual([{ name: "'=1+1", status: "done" }]);
 });
 
-test("lines of JSON have texts and large numbers as they are", async () => {
+test("JSON lines preserve strings and large numbers", async () => {
   const { folder } = await runHere([{ t: "=1", big: 2n ** 60n, inf: -Infinity, nan: Number.NaN }]);
   expect(await textOf(folder, "jsonl")).toBe(
     '{"call":0,"x":0,"t":"=1","big":1152921504606846976,"inf":-1e999,"nan":null,' +

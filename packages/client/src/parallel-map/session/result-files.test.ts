@@ -59,7 +59,7 @@ function alone(files: RunSession): RunSession {
   return { container: { path: container } } as RunSession;
 }
 
-test("the container holds what each call gave, also when it is sent alone", async (context) => {
+test("the container holds every call's result, even without the payload files", async (context) => {
   const add = (x: number) => x + 4;
   const files = await runHere(add, 12, { attributes: { seed: 42, note: "ü" } });
   const found = read(
@@ -123,7 +123,7 @@ test("with resultShape alone it has the type of the arrays that calls give", asy
   expect(read(context, code, files)).toEqual(["float32", [0, float32, 1, float32]]);
 });
 
-test("results that are large stay in their files, and the container says so", async (context) => {
+test("large results stay in their files, which the container records", async (context) => {
   const pair = (i: number) => [Float64Array.of(i, 1), `n${i}`];
   const files = await runHere(pair, 3, { resultShape: [null, 2] });
   const content = await nextContainer(files.paths.folder);
@@ -189,7 +189,7 @@ test.for([
   ]);
 });
 
-test("texts are one array too, and dimensions have the names that are given", async (context) => {
+test("strings are stacked into one array too, and dimensions get the given names", async (context) => {
   const label = (i: number) => (i === 1 ? "zweite ü" : i === 3 ? 3.5 : `n${i}`);
   const options = { resultShape: [null], resultDims: ["subject"], units: "words" };
   const files = await runHere(label, 5, options, (i) => i === 4);
@@ -210,11 +210,11 @@ test.each<[ComputeMapOptions, string]>([
   [{ resultShape: [null, 2], resultDims: ["x", "x"] }, "must be unique"],
   [{ resultShape: [null], resultDims: ["completed"] }, '"completed" is not a valid dimension name'],
   [{ resultDims: ["x"] }, "a name for each dimension"],
-])("names that cannot be are refused: %j", (options, why) => {
+])("refuses invalid dimension names: %j", (options, why) => {
   expect(() => storageRules(options)).toThrow(why);
 });
 
-test("a container that was only begun is valid and empty", async (context) => {
+test("a newly created container is valid and empty", async (context) => {
   const outputDir = temporaryFolder();
   const options = { outputDir, resultShape: [null, 2] };
   const fn = function f() {};
@@ -275,7 +275,7 @@ test("a call that returns undefined is not listed as a fallback file", async () 
   expect(files.container.fallbacks).toEqual(["saves_2.msgpack"]);
 });
 
-test("what HDF5 cannot hold becomes msgpack for that call alone", async (context) => {
+test("a result that HDF5 cannot hold is stored as msgpack, for that call only", async (context) => {
   const table = new Map([["a", new Float64Array(40_000).fill(1.5)]]);
   const mixed = (i: number) => [{ b: 2, list: [1, "x"] }, null, 5, table][i];
   const files = await runHere(mixed, 4);
@@ -359,7 +359,7 @@ test("a wrong shape writes nothing", async () => {
   expect(readdirSync(join(outputDir, "wrong_payload"))).toEqual(["wrong_1.h5"]);
 });
 
-test("the container tells what each call was given", async (context) => {
+test("the container records each call's inputs", async (context) => {
   const fn = function score(..._args: unknown[]) {};
   const text = "(subject, gain, band, mode, { depth }, host) => 0";
   Object.defineProperty(fn, "toString", { value: () => text });

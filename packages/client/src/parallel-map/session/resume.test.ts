@@ -1,4 +1,4 @@
-// Going on with a run, here in this process: what counts as done, what is refused, what is tidied.
+// Resuming a run in this process: what counts as done, what is refused, and what is tidied.
 import {
   appendFileSync,
   readdirSync,
@@ -60,7 +60,7 @@ test("a second session computes only the missing calls", async () => {
   await third.end();
 });
 
-test("a run of an earlier version, which made everything float64, goes on as it began", async () => {
+test("an earlier version's run that stored everything as float64 resumes as float64", async () => {
   const outputDir = temporaryFolder();
   const session = async (resultDtype: string | undefined, i: number) => {
     const inputs = zipInputs(double as never, [[0, 1]]);
@@ -79,7 +79,7 @@ test("a run of an earlier version, which made everything float64, goes on as it 
   await expect(session("float32", 1)).rejects.toThrow("resultDtype has changed");
 });
 
-test("files count, not the journal", async () => {
+test("result files, not the journal, decide which calls are done", async () => {
   const outputDir = temporaryFolder();
   const { journal: manifest } = runPaths(outputDir, { name: "double" });
   const first = await begin(outputDir);
@@ -135,7 +135,7 @@ test("other inputs are refused, and the first that differs is named", async () =
   await (await other([[0, 1, 2, 3, 4], { a: 1 }])).end();
 });
 
-test("another function is refused unless it is accepted, and results say who made them", async () => {
+test("refuses a changed function unless it is accepted, and records each result's version", async () => {
   const outputDir = temporaryFolder();
   const named = (fn: F) => Object.defineProperty(fn, "name", { value: "f" });
   const first = await begin(
@@ -194,7 +194,7 @@ test("a run with the former code hash resumes, and records the current hash", as
   expect(run().code).toMatchObject([{ sha256: formerHash, stored: hash }]);
 });
 
-test("a run whose owner lives is refused; one whose owner is dead is taken over", async () => {
+test("refuses a run whose owner is alive, and takes over one whose owner is dead", async () => {
   const outputDir = temporaryFolder();
   const first = await begin(outputDir);
   await expect(begin(outputDir)).rejects.toMatchObject({ code: "RUN_IN_USE", pid: process.pid });
@@ -281,7 +281,7 @@ test("a missing folder and a folder without a run give different errors", async 
   await expect(restoreRun(join(folder, "x"), {})).rejects.toThrow("there is no such folder");
 });
 
-test("without flushing, what the journal does not vouch for is computed again", async () => {
+test("without fsync, recomputes results that the journal does not confirm", async () => {
   const outputDir = temporaryFolder();
   const inputs = zipInputs(double as never, [[0, 1, 2]]);
   const options = { outputDir, fsync: false };
@@ -333,7 +333,7 @@ test("provenance.json records every session", async () => {
   expect(readdirSync(join(outputDir, ".acme", "errors"))).toEqual([]);
 });
 
-test("a journal that somebody else appended to is read as far as it makes sense", async () => {
+test("reads the valid part of a journal that another process appended to", async () => {
   const outputDir = temporaryFolder();
   const first = await begin(outputDir);
   await first.compute(0, 1);

@@ -82,7 +82,7 @@ test("a run whose files were named by an earlier version keeps them", async () =
   await other.close("cancelled", 2);
 });
 
-test("an output folder is made with all above it, and used as given", async () => {
+test("creates an output folder with its parents, and uses it as given", async () => {
   const outputDir = join(temporaryFolder(), "a", "b");
   const files = await RunSession.open({ ...map, options: { outputDir } });
   await files.begin(here);
@@ -129,7 +129,7 @@ test("an existing container is refused, and no folder is left behind", async () 
   expect(readFileSync(join(outputDir, "f.h5"), "utf8")).toBe("mine");
 });
 
-test("a container that somebody else makes meanwhile stays as it is", async () => {
+test("leaves a container unchanged that another process creates meanwhile", async () => {
   const outputDir = temporaryFolder();
   const files = await RunSession.open({ ...map, options: { outputDir } });
   writeFileSync(join(outputDir, "f.h5"), "mine");

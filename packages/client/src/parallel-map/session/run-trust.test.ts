@@ -1,4 +1,5 @@
-// Run folders that somebody else has written: nothing in them reaches outside, and they are theirs.
+// Run folders that another user has written: nothing in them can affect files outside, and they
+// remain that user's.
 import { randomUUID } from "node:crypto";
 import * as fs from "node:fs";
 import { hostname, userInfo } from "node:os";
@@ -143,7 +144,7 @@ it("works in a run folder that is itself a link", async () => {
   expect((await tidy(join(top, "link"))).removed).toBe(2);
 });
 
-it("another user sees whose run it is, and cannot end it", async () => {
+it("another user sees the run's owner, and cannot cancel the run", async () => {
   died();
   const { uid, username: owner } = userInfo();
   vi.spyOn(process, "getuid").mockReturnValue(uid + 1);

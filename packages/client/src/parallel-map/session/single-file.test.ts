@@ -1,4 +1,4 @@
-// One file for all results: what is in it, what is left of the others, and going on with it.
+// One file for all results: its content, the removal of per-call files, and resuming.
 import { cpSync, existsSync, readdirSync, renameSync } from "node:fs";
 import { join } from "node:path";
 import { verify } from "@acme/runs";
@@ -67,7 +67,7 @@ with h5py.File(paths[0]) as f:
   expect(await verify(outputDir)).toMatchObject({ ok: true, present: 3 });
 });
 
-test("a session that finds all in the file has nothing to do, and writes nothing", async () => {
+test("a session that finds all results in the file computes and writes nothing", async () => {
   const outputDir = temporaryFolder();
   const first = await begin({ outputDir, fn: odd });
   await first.compute(0, 1, 2);

@@ -21,7 +21,7 @@ test.each([
   ["a text", () => python.source(text, "scale", "mine.py")],
   ["a module", () => python("numpy.linalg:norm")],
   ["a module, with keywords", () => python("numpy:sum").with({ initial: Float64Array.of(1, 2) })],
-])("a Python function of %s is restored from its run, which goes on with it", async (_, make) => {
+])("a Python function of %s is restored from its run, which then resumes", async (_, make) => {
   const outputDir = temporaryFolder();
   const given = make();
   const options = { outputDir };

@@ -1,5 +1,4 @@
-// Runs whose results are in the container alone: what is left, what is read, and going on with
-// them.
+// Runs whose results are only in the container: what remains, what is read, and resuming.
 import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { verify } from "@acme/runs";
@@ -38,7 +37,7 @@ const values = `
 f = h5py.File(paths[0], "r")
 result = [shown(f[f"comp_{i}/result_0"]) for i in (0, 1, 3)]`;
 
-test("a run that is to clean up leaves its container and what HDF5 cannot hold", async (context) => {
+test("a run with cleanup keeps only its container and results that HDF5 cannot hold", async (context) => {
   const outputDir = temporaryFolder();
   const first = await begin(outputDir, true);
   await first.compute(0, 1, 2);

@@ -1,4 +1,4 @@
-// What is found wrong with the files of a run, and which old folders go.
+// The faults that verification finds in a run's files, and which old folders cleanup removes.
 import {
   existsSync,
   mkdirSync,
@@ -38,7 +38,7 @@ test("a complete run passes verification", async () => {
   expect(await verify({ resultsContainer: files.container.path })).toEqual(fine);
 });
 
-test("what is missing, cut, changed or left over is named", async () => {
+test("verification names missing, truncated, changed and leftover files", async () => {
   const outputDir = temporaryFolder();
   await runIn(outputDir, 6);
   const file = (name: string) => join(outputDir, "f_payload", name);

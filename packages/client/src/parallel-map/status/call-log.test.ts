@@ -72,7 +72,7 @@ test("following ends with a run that stops before the call", async () => {
 });
 
 test.for(["files", "packed"] as const)(
-  "%s: attempts and resumes are told apart",
+  "%s: the log distinguishes attempts and resumes",
   async (output) => {
     const outputDir = temporaryFolder();
     const session = await begin({ outputDir, output });

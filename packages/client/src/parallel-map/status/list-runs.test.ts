@@ -98,7 +98,7 @@ test("lists each function of a folder, newest first, and only what is still ther
   await expect(listRuns({ limit: 0 })).rejects.toThrow("give a whole number");
 });
 
-test("forgets the oldest runs, and does not mind a home that cannot be written", async () => {
+test("forgets the oldest runs, and tolerates a read-only home", async () => {
   const folder = temporaryFolder();
   const index = join(home, "runs");
   mkdirSync(index);

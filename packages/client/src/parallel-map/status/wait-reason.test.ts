@@ -1,4 +1,4 @@
-// What a detached run says that it waits for, and when its jobs must not be submitted again.
+// The reason that a detached run reports for waiting, and when its jobs must not be resubmitted.
 import { expect, it } from "vitest";
 import type { RunJob } from "../../kept-cluster.js";
 import { causeOfDeath } from "../core/run-jobs.js";
@@ -41,7 +41,7 @@ it.each([
   ["PENDING (MaxJobsPerAccount)", /your other jobs/],
   ["PENDING (JobHeldUser)", /release/],
   ["PENDING (ReqNodeNotAvail, Reserved for maintenance)", /down or reserved/],
-])("says what helps a job that is %s", (text, advice) => {
+])("gives advice for a job that is %s", (text, advice) => {
   expect(waitFor({ jobs: [job({ text })] })).toEqual({
     reason: "queue",
     text: `1 job to start: ${text}`,
@@ -62,7 +62,7 @@ it("counts a wait from the end of the last worker, not from the submission of th
   expect(waitFor({ jobs: [job({})], workedMs: 9_000 })?.since).toBe("1970-01-01T00:00:09.000Z");
 });
 
-it("waits for nothing only while it has both a worker and a coordinator", () => {
+it("reports no wait only while it has both a worker and a coordinator", () => {
   const running = job({ state: "running" });
   expect(waitFor({ jobs: [running], hasCoordinator: true })).toBeUndefined();
   expect(waitFor({ jobs: [running] })?.reason).toBe("coordinator");

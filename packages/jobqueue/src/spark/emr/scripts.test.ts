@@ -112,7 +112,7 @@ it.each([
   expect(() => checkEmrFlags({ ...usual, ...flags })).toThrow(message);
 });
 
-it("knows Graviton by its name", () => {
+it("recognizes Graviton instances by name", () => {
   for (const type of ["m7g.xlarge", "c6gn.large", "im4gn.large", "g5g.xlarge"]) {
     checkEmrFlags({ ...usual, masterType: type, coreType: "r8gd.large" });
   }

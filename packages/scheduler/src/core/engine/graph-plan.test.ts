@@ -1,5 +1,5 @@
-// A graph that Python has unfolded comes to the same whether it is applied at once or in parts, which
-// change nothing but how long one step takes; and what it lost is told as dask tells it.
+// A graph that Python has materialized gives the same result whether it is applied at once or in
+// parts, which only shorten the steps. Lost keys are reported as Dask reports them.
 import { clientId, Serialized, type TaskKey, type UnfoldedGraph } from "@acme/protocol";
 import { expect, it } from "vitest";
 import { newState, type SchedulerState } from "../features/table.js";

@@ -1,4 +1,4 @@
-// Which Python peers are let in, and that packages which differ are told in dask's own table.
+// Which Python peers are accepted, and that package mismatches are reported in Dask's own table.
 import { clientId } from "@acme/protocol";
 import { expect, it } from "vitest";
 import type { SchedulerEvent } from "../events.js";

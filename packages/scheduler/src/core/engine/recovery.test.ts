@@ -1,5 +1,5 @@
-// A scheduler that takes the place of another one: what workers hold and clients send again fits together,
-// whoever comes first, and a fresh cluster waits for nobody.
+// A scheduler that replaces another one reconciles what workers hold with what clients resend, in
+// any order of arrival. A fresh cluster does not wait.
 import { clientId, plainErrorOf, Serialized, type TaskKey } from "@acme/protocol";
 import { beforeEach, expect, test } from "vitest";
 import type { SchedulerEvent } from "../events.js";

@@ -1,4 +1,4 @@
-// Who may register, what is said about versions that differ, and that it is said once.
+// Which peers may register, and that version mismatches are reported once.
 import { acmeProtocol, type ClientId } from "@acme/protocol";
 import { expect, it } from "vitest";
 import type { SchedulerEvent, WorkerRegistration } from "../events.js";

@@ -1,5 +1,4 @@
-// Workers that fall silent: when it is looked for their machines, and what follows when nobody
-// answers there.
+// Silent workers: when their machines are probed, and what follows if the probe fails.
 import { expect, it } from "vitest";
 import { play } from "../../scenarios/run.js";
 import { coreLimits } from "../limits.js";

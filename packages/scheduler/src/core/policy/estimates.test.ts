@@ -1,4 +1,4 @@
-// Times that workers report are believed within bounds, so that sums of them stay numbers.
+// Durations that workers report are clamped, so that their sums stay finite.
 import { expect, test } from "vitest";
 import { coreLimits } from "../limits.js";
 import { reportedUs } from "./estimates.js";

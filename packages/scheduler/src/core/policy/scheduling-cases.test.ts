@@ -24,7 +24,7 @@ const rows = schedulingCases.flatMap((one) =>
   })),
 );
 
-it.each(rows)("$row", ({ one, isDask, row }) => {
+it.each(rows)("stays within a tenth of its baseline: $row", ({ one, isDask, row }) => {
   const runs = [0, 2].flatMap((phase) => [
     figuresOf(one, { workers: 4, threads: 1, isDask }, phase),
     figuresOf(one, { workers: 12, threads: 2, isDask }, phase),

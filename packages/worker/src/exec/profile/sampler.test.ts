@@ -1,5 +1,5 @@
-// Functions with known work come out with their share of the samples, in threads and in child processes;
-// tasks are told apart by function and time; and nothing is sampled once nobody asks.
+// Functions with known work get their share of the samples, in threads and in child processes.
+// Tasks are distinguished by function and time, and sampling stops when requests stop.
 import { readdirSync, readFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { afterEach, expect, it } from "vitest";
@@ -64,7 +64,7 @@ it.each(["thread", "process"] as const)("samples a busy %s", async (executor) =>
 });
 
 it.each(["thread", "process"] as const)(
-  "goes on seeing one long loop in a %s, however often it is asked",
+  "keeps sampling one long loop in a %s across requests",
   async (executor) => {
     room = await Room.open({ nthreads: 1 });
     await room.run(await room.teach(roots), [Number.POSITIVE_INFINITY], { executor });

@@ -1,5 +1,5 @@
-// Goal: a worker that dies comes back, one that was asked to go stays away, and a nanny never
-// waits for ever. Method: events in, outbox read, time as a number.
+// A worker that dies is restarted, one that was asked to stop is not, and a nanny never waits for
+// ever. The tests feed events in, read the outbox, and pass time as a number.
 import { describe, expect, it } from "vitest";
 import { nannyExitCodes } from "../../limits.js";
 import {
@@ -98,7 +98,7 @@ describe("a nanny and its child", () => {
     expect(bench.step(crash).start).toEqual({ attempt: 1 });
   });
 
-  it("gives up a child that never registers, and says what to look at", () => {
+  it("gives up on a child that never registers, and names what to check", () => {
     const bench = new Bench();
     let out = bench.step();
     for (let i = 0; i < 12; i++) {
@@ -201,7 +201,7 @@ describe("requests to a nanny", () => {
     expect(bench.step(started, registered).replies).toEqual([{ requestId: 2, reply: "running" }]);
   });
 
-  it("kill just after a crash lets the restart under way go on", () => {
+  it("kill just after a crash lets the pending restart continue", () => {
     const bench = running();
     const kill = { type: "request", requestId: 1, request: { op: "kill", timeout: 3 } } as const;
     const out = bench.step(crash, kill);

@@ -1,4 +1,4 @@
-// Events in dask's sense: set, clear, wait; and nothing is kept of those that nobody uses.
+// Events in Dask's sense: set, clear and wait. Unused events are removed.
 import { expect, it } from "vitest";
 import { ExtensionWorld } from "../../../fixtures/extension-world.js";
 

@@ -1,5 +1,5 @@
-// Progress bars are told while something changes and once when it is over; memory is sampled by the
-// time of the steps. Neither goes on when nobody is there who wants it.
+// Progress bars get updates while something changes, and once at the end. Memory is sampled by the
+// time of the steps. Both stop when no client is subscribed.
 import { clientId, taskKey } from "@acme/protocol";
 import { expect, it } from "vitest";
 import { play } from "../../../scenarios/run.js";

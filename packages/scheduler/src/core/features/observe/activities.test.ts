@@ -1,4 +1,4 @@
-// What programs tell of their maps and jobs is shown as they tell it, and what strangers tell harms nobody.
+// Programs' reports on their maps and jobs are shown as sent, and malformed reports do no harm.
 import { WholeFloat } from "@acme/protocol";
 import { expect, it } from "vitest";
 import { Turn } from "../../engine/turn.js";

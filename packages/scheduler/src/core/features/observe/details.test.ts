@@ -1,4 +1,4 @@
-// What people are told of one task, one worker, the graph and what failed, after real steps.
+// The details shown for one task, one worker, the graph and failures, after real steps.
 import { taskKey } from "@acme/protocol";
 import { expect, it } from "vitest";
 import { play } from "../../../scenarios/run.js";
@@ -94,7 +94,7 @@ it.each([
     ["graph c1 a b(a) c(b)"],
     "waiting for results of tasks that run elsewhere",
   ],
-])("says that a worker idles because %s", (_, commands, why) => {
+])("reports that a worker is idle because %s", (_, commands, why) => {
   const state = after("worker w1\nworker w2\nclient c1", ...commands);
   expect(workerNamed(state, "w2").idle).toContain(why);
 });

@@ -1,4 +1,4 @@
-// Numbers over time: sampled with heartbeats, and however long it goes on, in the same room.
+// Figures over time are sampled with heartbeats, and take constant space.
 import { expect, it } from "vitest";
 import { registered } from "../../../fixtures/crowd.js";
 import { step } from "../../engine/step.js";

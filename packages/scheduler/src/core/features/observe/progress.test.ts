@@ -1,4 +1,5 @@
-// How far a computation is, as a progress bar is told: what counts, what is done, and how it ends.
+// The progress of a computation as a progress bar receives it: what counts, what is done, and how
+// it ends.
 import { taskKey } from "@acme/protocol";
 import { expect, it } from "vitest";
 import { play } from "../../../scenarios/run.js";

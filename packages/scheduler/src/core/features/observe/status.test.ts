@@ -1,4 +1,4 @@
-// The status tells what tasks and workers do, from counts that are kept; scenarios and simulator
+// The status reports tasks and workers from maintained counts. The scenarios and the simulator
 // compare those counts with the tasks after every step.
 import { expect, it } from "vitest";
 import { play } from "../../../scenarios/run.js";

@@ -1,4 +1,5 @@
-// The task stream: each run where and when it was, however long the history; and who waits for whom.
+// The task stream: where and when each run took place, however long the history, and which tasks
+// wait for subtasks.
 import { outlineGraph, taskKey } from "@acme/protocol";
 import { BarColumns, barKinds, type Timeline } from "@acme/protocol/dashboard";
 import { expect, it } from "vitest";

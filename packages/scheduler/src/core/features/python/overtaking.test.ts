@@ -1,5 +1,5 @@
-// Data that clients of dask scatter again, in numbers that no list of arguments holds. The usual way is
-// told in scenarios/overtaking.txt.
+// Data that Dask clients scatter again, in numbers too large for an argument list.
+// scenarios/overtaking.txt covers the usual case.
 import { clientId, taskKey } from "@acme/protocol";
 import { expect, it } from "vitest";
 import { ClientState } from "../../engine/model.js";

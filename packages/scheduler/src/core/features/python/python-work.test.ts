@@ -1,5 +1,6 @@
-// Who unfolds a graph where there is a process beside the scheduler: that one first if it was chosen
-// for it, else only while no worker can, and never one of another release of dask.
+// Which process materializes a graph if there is a helper beside the scheduler: the helper first if
+// it is preferred, otherwise only while no worker can, and never a process with another release of
+// Dask.
 import { clientId, Serialized } from "@acme/protocol";
 import { expect, it } from "vitest";
 import { step } from "../../engine/step.js";

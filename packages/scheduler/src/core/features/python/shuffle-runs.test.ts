@@ -1,4 +1,4 @@
-// What heartbeats say of shuffles reaches the status, and nothing else a worker may say does.
+// Shuffle progress in heartbeats reaches the status, and other data from workers does not.
 import { Pickled, taskKey, type WorkerAddress } from "@acme/protocol";
 import { expect, it } from "vitest";
 import { play } from "../../../scenarios/run.js";

@@ -1,5 +1,5 @@
-// How many workers an adaptive cluster is told to have, and which ones may go: by work, by data, by
-// the jobs that they belong to.
+// The target size of an adaptive cluster, and which workers may be retired: by work, by data, and
+// by the jobs that they belong to.
 import { expect, it } from "vitest";
 import { play } from "../../../scenarios/run.js";
 import type { SchedulerState } from "../table.js";
@@ -15,12 +15,12 @@ const names = (prefix: string, count: number) =>
 const closing = (state: SchedulerState, options: Parameters<typeof workersToClose>[1] = {}) =>
   workersToClose(state, options).map(({ name }) => name);
 
-it("wants no workers without work, and at least one with any work", () => {
+it("targets no workers without work, and at least one with any work", () => {
   expect(adaptiveTarget(after("client c1"))).toBe(0);
   expect(adaptiveTarget(after("client c1", "graph c1 inc-1"))).toBe(1);
 });
 
-it("wants enough workers to finish in time, but no more than there are tasks", () => {
+it("targets enough workers to finish in time, but no more than there are tasks", () => {
   // Half a second each as long as nobody knows better.
   const state = after("client c1", `graph c1 ${names("inc", 40)}`);
   expect(adaptiveTarget(state)).toBe(4);
