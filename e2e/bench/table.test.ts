@@ -33,7 +33,7 @@ it("parses its medians back, and returns none for unmeasured figures", () => {
   expect(medianIn(table, "weight (kg)", "acme")).toBeUndefined();
 });
 
-it("rounds to three significant digits", () => {
+it("formats figures with at least three significant digits", () => {
   const texts = [0, 0.00123, 0.5, 9.876, 12.34, 1234.5].map(format);
   expect(texts).toEqual(["0", "0.00123", "0.5", "9.88", "12.3", "1,235"]);
 });

@@ -1,4 +1,5 @@
-// The whole of ABCpy, installed as the manual says, on our backend: as a plain script and under mpirun.
+// All of ABCpy, installed as the manual describes, on our backend: as a plain script and under
+// mpirun.
 import { afterAll, expect, it } from "vitest";
 import { TestFolder } from "../cluster-processes/processes.js";
 import { families, needLauncher } from "../mpi/launchers.js";

@@ -70,7 +70,7 @@ test("values in memory are printed although a call failed", async () => {
   expect([map.exitCode, map.stdout]).toEqual([1, "10\nnull\n30"]);
 });
 
-test("refuses too many calls at once, in command-line terms", async () => {
+test("refuses a map with too many calls, and suggests a flag", async () => {
   const { acme } = workplace({ "f.mjs": "export default () => 1;" });
   const { exitCode, stderr } = await acme("map", "./f.mjs", "--times", "1000000000000");
   expect(exitCode).toBe(2);

@@ -70,6 +70,6 @@ it("delivers the value to remaining waiters after others have given up", async (
   expect((await future.result()).at(-1)).toBe(7);
 });
 
-it("an abandoned connection attempt ends at once", async () => {
+it("connect rejects at once if its signal is already aborted", async () => {
   await expect(Client.connect(cluster, { signal: AbortSignal.abort() })).rejects.toThrow("signal");
 });

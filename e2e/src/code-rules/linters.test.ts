@@ -52,7 +52,7 @@ export const sum = (process: number, o: { Date: number }) => process + o.Date;
   expect(await linesWithFaults(path, impure + pure)).toEqual([1, 2, 3, 4, 5, 6, 7, 8]);
 });
 
-it("Biome flags disabled tests", async () => {
+it("Biome flags skipped, focused and todo tests", async () => {
   const text = `it.skip("x", f);
 describe.only("x", f);
 test.skipIf(a)("x", f);

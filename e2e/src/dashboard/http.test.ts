@@ -30,7 +30,7 @@ it("refuses requests without a token, and never reveals the token", async () => 
   expect(all).not.toContain(token);
 });
 
-it("the dashboard is not loaded before the first connection", async () => {
+it("the HTTP server is not loaded before the first connection", async () => {
   const program = `
     import { startScheduler } from "@acme/scheduler";
     const isLoaded = () => process.moduleLoadList.includes("NativeModule _http_server");

@@ -44,7 +44,7 @@ it("runs one call at a time if each needs all CPUs, with all its GPUs, also when
   expect(linesOf("seen")).toEqual(new Array(3).fill(`${cpus} 3,5`));
 });
 
-itInSoak("runs without GPUs if configured to", async () => {
+itInSoak("resumes without GPUs with --gpus-per-call 0", async () => {
   writeFileSync(join(cwd, "fails.1"), "");
   await acme([...map, "--gpus-per-call", "1"], "3");
   rmSync(join(cwd, "fails.1"));

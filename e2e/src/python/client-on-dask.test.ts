@@ -78,7 +78,7 @@ it("rethrows task errors, and cancels tasks", { timeout }, async (context) => {
   await expect(slow.result()).rejects.toMatchObject({ code: "CANCELLED" });
 });
 
-it("names a value that cannot be sent", { timeout }, async (context) => {
+it("refuses a JavaScript closure on Dask's scheduler", { timeout }, async (context) => {
   const client = await connected(context);
   const future = client.submit((x: number) => x + 1, [1]);
   await expect(future.result()).rejects.toMatchObject({

@@ -266,7 +266,7 @@ itInSoak(
   },
 );
 
-test("a folder among the fixed words of a command is input, unless the calls fill it", async () => {
+test("a folder among a command's fixed arguments is an input, unless the calls fill it", async () => {
   const prepare = 'echo $3 >> "$CALLS"; cat $1/sub-$3/scan.txt | tee $2/$3.txt';
   const scans = { "study/sub-1/scan.txt": "1", "study/sub-2/scan.txt": "2" };
   const project = new Project({ ...scans, "prepare.sh": prepare, "made/notes.txt": "" });

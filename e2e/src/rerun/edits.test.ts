@@ -41,7 +41,7 @@ test("a call that overlapped an edit runs again, and calls wait until the edit i
   expect([await resultsOf(project, "sh"), await warningsOf(project)]).toEqual([[10, 20, 30], ""]);
 });
 
-itInSoak("a run whose script stays edited stops without a failed call, and says why", async () => {
+itInSoak("a run whose script stays edited stops with the reason, and fails no call", async () => {
   vi.stubEnv("ACME_EDIT_WAIT_SECONDS", "1");
   onTestFinished(() => void vi.unstubAllEnvs());
   const edit = "echo k=20 > helper.sh";

@@ -113,7 +113,7 @@ it("times out if the processes cannot see each other's file", async () => {
   await expect.poll(() => queued(farm), { timeout: 10_000 }).toEqual([]);
 });
 
-it("without a client, serves external programs until it is shut down", async () => {
+it("without a client, serves external programs until its job is cancelled", async () => {
   const body = `
     await SLURMRunner.run({ client: false, schedulerFile: "world.json" });
     console.log("never printed");

@@ -30,7 +30,7 @@ it.for([
   ["the display, errors and interrupts on a laptop", "test_laptop"],
   ["jobs, detached runs and their ends on SLURM", "test_slurm"],
 ] as const)(
-  "passes in a Jupyter kernel: %s",
+  "in a Jupyter kernel: %s",
   { timeout: 2 * installingMs },
   async ([, module], context) => {
     installing ??= install(context);

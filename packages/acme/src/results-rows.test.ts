@@ -70,7 +70,7 @@ test("the summary shows a grid by its axes, the time and the slowest call", asyn
 const pageIn = (path: string): ResultsPage =>
   JSON.parse(/id="results">(.*?)<\/script>/s.exec(readFileSync(path, "utf8"))![1]!);
 
-test("a report shows unchanged values after tidy", async () => {
+test("a report still shows all values after tidy", async () => {
   const outputDir = join(folder, "tidied");
   const map = new ParallelMap((x: number) => [Float32Array.of(x, 2), x / 2], [1, 3]);
   await map.compute({ debug: true, progress: false, logfile: false, outputDir });

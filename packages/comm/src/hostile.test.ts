@@ -161,7 +161,7 @@ describe("malformed data", () => {
     expect(response.status).toBe(426);
   });
 
-  it.each(["http://page.example", "null"])("a web page of the origin %s", async (origin) => {
+  it.each(["http://page.example", "null"])("refuses a web page from %s", async (origin) => {
     const { listener, log } = await host("ws");
     const ws = new WebSocket(listener.address, { origin });
     const response = await new Promise<IncomingMessage>((resolve, reject) => {

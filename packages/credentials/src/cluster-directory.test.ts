@@ -53,7 +53,7 @@ it("does not modify an existing directory", () => {
   expect(openClusterDirectory("one").token).toBe(token);
 });
 
-it.each(["ca.pem", "cert.pem", "key.pem", "token"])("refuses a loosened %s", (name) => {
+it.each(["ca.pem", "cert.pem", "key.pem", "token"])("refuses a group-readable %s", (name) => {
   useOwnHome();
   const { folder } = createClusterDirectory("one");
   const path = join(folder, name);

@@ -4,7 +4,7 @@ import { crc32 } from "node:zlib";
 import { expect, test } from "vitest";
 import { crc32Combine } from "./crc32-combine.js";
 
-test.each([0, 1, 7, 4096, 999_999, 1_000_000])("a block that is cut at %i", (at) => {
+test.each([0, 1, 7, 4096, 999_999, 1_000_000])("combines a block that is split at %i", (at) => {
   const bytes = randomBytes(1_000_000);
   const [first, second] = [bytes.subarray(0, at), bytes.subarray(at)];
   expect(crc32Combine(crc32(first), crc32(second), second.length)).toBe(crc32(bytes));

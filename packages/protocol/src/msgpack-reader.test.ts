@@ -23,7 +23,7 @@ test("all number formats decode as they do in msgpackr", () => {
   );
 });
 
-test.each([0, 1, 3, 4, 15, 16, 17, 31, 64, 65, 256, 257, 5000])("text of %i letters", (length) => {
+test.each([0, 1, 3, 4, 15, 16, 17, 31, 64, 65, 256, 257, 5000])("decodes %i letters", (length) => {
   const plain = "abcdefghijklm".repeat(400).slice(0, length);
   const texts = [plain, `\ufeff${plain}`, `${plain}é`, `😀${plain}`, plain.replace("b", "c")];
   for (const text of [...texts, ...texts]) {

@@ -1,4 +1,4 @@
-// Goal: arrays recorded from NumPy are read as what they hold, and ours look to it the same.
+// Arrays recorded from NumPy are decoded correctly, and ours are encoded as NumPy's are.
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 import { decodeBytes, decodeNumpy, encodeBytes, encodeNumpy, type NumpyData } from "./numpy.js";

@@ -1,5 +1,5 @@
-// Long values arrive as lists and maps whether they were written ahead or not, and whoever writes
-// ahead is asked for a pause again and again.
+// Long values arrive as lists and maps whether or not they were encoded in advance, and encoding in
+// advance yields regularly.
 import { describe, expect, it } from "vitest";
 import { wireLimits } from "./limits.js";
 import { Serialized } from "./payloads.js";

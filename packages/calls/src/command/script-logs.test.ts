@@ -32,7 +32,7 @@ it.each([
   // sbatch overwrites these too.
   ["%a.out", false, { "4.out": "c" }],
   ["%A.out", false, { "100.out": "c" }],
-])("three attempts with %s, appending: %s", async (pattern, appends, expected) => {
+])("keeps the logs of three attempts: %s, appending: %s", async (pattern, appends, expected) => {
   const { attempt, logs } = project(pattern, appends);
   for (const text of "abc") await attempt(text);
   expect(logs()).toEqual(expected);

@@ -233,7 +233,7 @@ class Run {
   }
 }
 
-test.each(Array.from({ length: 60 }, (_, seed) => seed))("seed %i", (seed) => {
+test.each(Array.from({ length: 60 }, (_, seed) => seed))("settles all futures, seed %i", (seed) => {
   const run = new Run(seed);
   run.chaos(300);
   run.heal();

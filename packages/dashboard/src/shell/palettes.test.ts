@@ -90,7 +90,7 @@ function contrast(a = "", b = "") {
   return Math.max(ratio, 1 / ratio);
 }
 
-it.each(schemes)("everybody can tell colours apart: $name", ({ tones, functions }) => {
+it.each(schemes)("colours suit colour-blind users: $name", ({ tones, functions }) => {
   // What differs by 0.02 is seen side by side; this much is told from memory.
   const { done = "", running = "", failed = "" } = tones;
   expect(nearest([...functions, failed])).toBeGreaterThan(0.07);

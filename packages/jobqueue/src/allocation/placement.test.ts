@@ -81,7 +81,7 @@ it("gives calls of different sizes one worker with all of each node", () => {
   expect(() => placed({ needs: { gpus: 4 }, callsDiffer: true })).toThrow("need 1 CPU, 4 GPUs");
 });
 
-it("refuses a call that fits no node, and says what the nodes have", () => {
+it("refuses a call that fits no node, and lists the nodes' resources", () => {
   expect(() => placed({ needs: { cpus: 9, gpus: 1 } })).toThrow(
     "need 9 CPUs, 1 GPU on one node, and the allocation's nodes have 8 CPUs, 3 GPUs; or 4 CPUs, 0 GPUs",
   );

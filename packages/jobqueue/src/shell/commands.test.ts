@@ -95,7 +95,7 @@ describe("a command that needs a file", () => {
     expect(existsSync(path)).toBe(false);
   });
 
-  it("may fail silently if its failures are ignored", async () => {
+  it("may fail without output only if that failure is expected", async () => {
     const silent = { argv: [process.execPath, "-e", "process.exit(153)"] };
     expect(await new Commands().run({ ...silent, forgives: /^$/ })).toBe("");
     await expect(new Commands().run({ ...silent, forgives: /gone/ })).rejects.toThrow("153");

@@ -34,7 +34,7 @@ describe("partitions", () => {
     expect(all[2]).toMatchObject({ defMemPerCpuMib: null, maxMemPerNodeMib: null });
   });
 
-  it("are sized by their largest nodes, and are down if SLURM says so", () => {
+  it("are sized by their largest nodes, and are down if SLURM reports so", () => {
     const scontrol = [
       "PartitionName=big QoS=big-qos Default=NO State=UP MaxMemPerNode=64000",
       "PartitionName=old QoS=(null) State=DOWN",

@@ -1,5 +1,5 @@
-// Whatever the fields of an error say, which a peer may have chosen, its pickle names an exception of
-// Python's or dask's. What each error becomes is tested end to end, with a real dask.
+// Whatever a peer has put in the fields of an error, its pickle names an exception of Python's or
+// Dask's. What each error becomes is tested end to end, with a real Dask.
 import fc from "fast-check";
 import { expect, it } from "vitest";
 import { readPickle } from "../pickle/read-pickle.js";

@@ -1,4 +1,4 @@
-// Goal: functions work on what has arrived as quickly as on what was sent. Method: V8 says how it holds it.
+// Functions run as fast on decoded values as on the originals. The tests ask V8 how it stores them.
 import { setFlagsFromString } from "node:v8";
 import { expect, it } from "vitest";
 import { decodeValue, encodeValue } from "../index.js";

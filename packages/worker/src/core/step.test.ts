@@ -229,7 +229,7 @@ describe("reporting", () => {
     expect(bench.state.lastLink).toBeGreaterThanOrEqual(0);
   });
 
-  it.each([true, false])("tells arguments of a failed task to our scheduler alone: %s", (acme) => {
+  it.each([true, false])("reports a failed task's arguments only to acme: %s", (acme) => {
     const bench = new Bench(1, {}, acme);
     bench.step(fromScheduler(0, computeTask("a")));
     const texts = { exceptionText: "Error", tracebackText: "", argumentsText: "1, 'b'" };

@@ -1,6 +1,6 @@
-// Goal: the worker core's decisions stay what they were, told as stories. Method: each text file
-// is run and must read the same afterwards. UPDATE_SCENARIOS=1 writes what happened instead; commit
-// such a change only when the difference is understood.
+// Text scenarios pin the worker core's decisions. Each file is run, and the output must equal the
+// file. UPDATE_SCENARIOS=1 writes what happened instead; commit such a change only when the
+// difference is understood.
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import { rerun } from "./scenario.js";

@@ -163,7 +163,7 @@ it("listens on the first free address of several, and advertises the configured 
   });
 });
 
-it("fails a fetch at once when the scheduler says that the peer is gone", async () => {
+it("fails a fetch at once when the scheduler reports that the peer is gone", async () => {
   const onConnection = vi.fn();
   const silent = await listen("tcp://127.0.0.1:0", { onConnection });
   const worker = await startWorker(options());

@@ -38,7 +38,7 @@ it("keeps pickled payloads opaque", async () => {
   expect([...(back as Pickled).pickle]).toEqual([...bytes(20, 3)]);
 });
 
-it("says which file could not be written, and leaves nothing behind", async () => {
+it("names the file that could not be written, and leaves nothing behind", async () => {
   await writeFile(join(folder, "taken"), "a file where the folder should be");
   const files = new SpillFiles(join(folder, "taken"));
   const attempt = files.write(Serialized.acme([bytes(10, 3)]));

@@ -6,7 +6,7 @@ import { assessCutoff, callOutcomeOf, isNearEnd } from "./time-limit-cuts.js";
 const minute = 60_000;
 const jobOf = (walltimeMs: number) => ({ job: "7_0", startMs: 0, endMs: walltimeMs, walltimeMs });
 
-it.each([1, 3, 5, 7, 60, 1440])("finds a call too long that had all of %i minutes", (minutes) => {
+it.each([1, 3, 5, 7, 60, 1440])("a call that used all %i minutes is too long", (minutes) => {
   const job = jobOf(minutes * minute);
   expect(assessCutoff(undefined, { worker: "a", startedMs: 5_000 }, job).isFinal).toBe(true);
   expect(isNearEnd(job, job.endMs - 15_000)).toBe(true);

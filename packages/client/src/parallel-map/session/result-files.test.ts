@@ -173,7 +173,7 @@ test("the folder can be moved", async (context) => {
 test.for([
   ["float64", null],
   ["int32", 0],
-] as const)("calls without result show as %s %s, and completed says so", async (shown, context) => {
+] as const)("missing results are filled (%s, %s) and marked incomplete", async (shown, context) => {
   const [dtype, fill] = shown;
   const files = await runHere(
     (i) => i + 1,

@@ -1,5 +1,5 @@
-// Where root tasks go when many workers have room at once: each gets its share, as far as its window
-// holds it; and nobody is idle for long where the estimates were wrong.
+// Placement of root tasks when many workers have room at once: each gets its share, up to its
+// window, and no worker stays idle for long if the estimates were wrong.
 import { Serialized } from "@acme/protocol";
 import { expect, it } from "vitest";
 import { firstShares } from "../../fixtures/crowd.js";

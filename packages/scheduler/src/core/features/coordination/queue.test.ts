@@ -1,4 +1,4 @@
-// Queues as dask's clients use them: order, room, batches, waiting, and who keeps a key alive.
+// Queues as Dask's clients use them: order, capacity, batches, waiting, and what keeps a key alive.
 import { expect, it } from "vitest";
 import { ExtensionWorld } from "../../../fixtures/extension-world.js";
 

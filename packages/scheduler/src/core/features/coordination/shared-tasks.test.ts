@@ -1,5 +1,5 @@
-// What extensions do beside the task machine: tasks that are fired and forgotten, metadata of those
-// that ended, metadata under a task's name; and bounds on what anybody can leave behind.
+// Extensions beside the task machine: fire-and-forget tasks, metadata of ended tasks, metadata
+// under a task's name, and limits on what a client can leave behind.
 import { decodeMessage, encodeMessage, type TaskKey } from "@acme/protocol";
 import { expect, it } from "vitest";
 import { ExtensionWorld } from "../../../fixtures/extension-world.js";

@@ -1,4 +1,4 @@
-// Variables as dask's clients use them: data and futures, waiting, and who keeps a key alive.
+// Variables as Dask's clients use them: data and futures, waiting, and what keeps a key alive.
 import type { Serialized } from "@acme/protocol";
 import { expect, it } from "vitest";
 import { ExtensionWorld } from "../../../fixtures/extension-world.js";
