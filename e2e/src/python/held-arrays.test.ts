@@ -117,7 +117,7 @@ const bytesOf = ({ buffer, byteOffset, byteLength }: ArrayBufferView) =>
 const same = (a: unknown, b: ArrayBufferView) =>
   bytesOf(asArray(a).data as Float64Array).equals(bytesOf(b));
 
-it("writes arrays alone, in tuples and in dicts, and leaves others to the worker", async (context) => {
+it("writes bare arrays and those in tuples and dicts, and leaves others to the worker", async (context) => {
   const outputDir = join(root, "kinds");
   const cases = ["alone", "tuple", "named", "dict", "beside a dict", "rows", "unseen", "overlay"];
   const { errors, written, payload } = await run(context, cases, { outputDir });

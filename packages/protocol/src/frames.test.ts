@@ -58,7 +58,7 @@ test("any split of the stream gives the same messages", () => {
   );
 });
 
-test("byte by byte gives the same messages", () => {
+test("parsing byte by byte gives identical messages", () => {
   fc.assert(
     fc.property(fc.array(fc.array(fc.uint8Array({ maxLength: 9 }), { minLength: 1 })), (sent) => {
       const { messages, parser } = collect();

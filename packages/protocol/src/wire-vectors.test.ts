@@ -73,7 +73,7 @@ function opened(value: unknown): unknown {
   return value;
 }
 
-test("all 41 vectors are there", () => {
+test("the recording contains all 41 vectors", () => {
   expect(vectors).toHaveLength(41);
 });
 

@@ -28,7 +28,7 @@ describe("the file of a plugin that uploads one", () => {
     ["../mod.py", data],
     ["..", data],
     ["mod.py", "text"],
-  ])("is none when it is called %s and holds %s", (filename, held) => {
+  ])("is ignored if it is called %s and holds %s", (filename, held) => {
     const pickle = plugin("SchedulerUploadFile", [
       ["filename", filename],
       ["data", held],
@@ -41,7 +41,7 @@ describe("the file of a plugin that uploads one", () => {
   });
 });
 
-describe("what workers get of a plugin of the scheduler", () => {
+describe("the workers' part of a scheduler plugin", () => {
   const made = (pickle: Uint8Array) => {
     const spread = spreadPlugin(pickle);
     const { callable } = readPickle(spread!.plugin) as PyObject;

@@ -84,7 +84,7 @@ it.each([
   });
 });
 
-it("does not wait for credentials that are there and cannot be used", async () => {
+it("fails at once if credentials exist but are unusable", async () => {
   const { directory } = announce("one", "tls://127.0.0.1:9");
   chmodSync(directory.files.key, 0o644);
   for (const flags of [{ cluster: "one" }, { address: "tls://127.0.0.1:9" }]) {

@@ -45,7 +45,7 @@ test("calls that share a buffer stay together, however large it is", () => {
   expect(cutWith([a!, a!, a!, b!, b!])).toEqual([3, 2]);
 });
 
-test("what a later update needs is held until then", () => {
+test("holds results that a later update needs", () => {
   const inner = Array.from({ length: limit }, (_, i): [string, string] => [`a-${i}`, `${i}`]);
   const plan = planUpdates([
     batchOf(inner, { desired: false }),

@@ -74,7 +74,7 @@ describe("fused tasks", () => {
     expect(await evaluate("fused-data")).toEqual({ "./m.mjs#f": [7] });
   });
 
-  it("that need themselves are refused", async () => {
+  it("with a cycle are refused", async () => {
     const ref = (key: string) => pyCall("dask._task_spec", "TaskRef", key);
     const inner = new Map<PickleNode, PickleNode>([
       ["a", task([ref("b")])],

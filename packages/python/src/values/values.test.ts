@@ -21,7 +21,7 @@ const again = (value: unknown): unknown => readPython(writePython(value));
 const read = (node: PickleNode): unknown =>
   readPython(new Serialized({ serializer: "pickle", writeable: [] }, [writePickle(node).bytes]));
 
-describe("values that come back as they were", () => {
+describe("values that round-trip unchanged", () => {
   it.each([
     ["null", null],
     ["numbers", [0, -1, 1.5, 2 ** 53 - 1, Number.NaN, -0]],

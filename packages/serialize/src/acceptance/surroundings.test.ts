@@ -42,7 +42,7 @@ async function judgeAll(loader: Loader, packed: Answers<PackedCase>): Promise<vo
 const hashes = (packed: Answers<PackedCase>) =>
   Object.entries(packed).map(([name, { hash, refused }]) => [name, hash ?? refused?.code]);
 
-describe("row 52 and 59: the same functions come out, with the same hashes", () => {
+describe("row 52 and 59: packing gives equal functions and hashes", () => {
   test("in a second process", async () => {
     expect(hashes(await world.pack("plain"))).toEqual(hashes(plain));
     expect(Object.keys(plain).length).toBe(Object.keys(cases).length);

@@ -1,4 +1,4 @@
-// What makes a function another one for its results, and what does not.
+// Which changes to a function change its code hash, and which do not.
 import { execFileSync } from "node:child_process";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";

@@ -111,7 +111,7 @@ describe("handing over", () => {
 });
 
 describe("fetching", () => {
-  it("asks one peer for at most 50 MiB at once, but for one larger value alone", () => {
+  it("requests at most 50 MiB from a peer at once, except for a single larger value", () => {
     const bench = new Bench(1);
     const input = (key: string, bytes: number) =>
       computeTask(`with-${key}`, { inputs: { [key]: ["p1"] }, inputBytes: bytes });

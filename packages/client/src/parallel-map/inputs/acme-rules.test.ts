@@ -32,7 +32,7 @@ test("a number of inputs is a whole number from 1 on, or auto", () => {
   ]);
 });
 
-test("lists of the length that is asked for are spread, all others go whole to each call", () => {
+test("spreads lists of the requested length, and passes all others whole to each call", () => {
   expect(counted(2, [1, 2], [7, 8, 9])).toEqual([
     [1, [7, 8, 9]],
     [2, [7, 8, 9]],

@@ -78,7 +78,7 @@ describe.each([
     expect(read).toEqual(values);
   });
 
-  test("arrays are no column, also where one has a single element", async () => {
+  test("arrays do not become columns, even with a single element", async () => {
     const matrix = { data: Int16Array.of(1, 2, 3, 4), shape: [2, 2], dtype: "int16" };
     const long = ["a", "b".repeat(100_000), ...new Array(10).fill("")];
     const values = [

@@ -115,7 +115,7 @@ result = {"virtual": view.is_virtual, "shape": view.shape, "dtype": str(view.dty
   });
 });
 
-test("with resultShape alone it has the type of the arrays that calls give", async (context) => {
+test("resultShape without a dtype keeps the type of the calls' arrays", async (context) => {
   const third = (i: number) => Float32Array.of(i, 1 / 3);
   const files = await runHere(third, 2, { resultShape: [null, 2] });
   const code = `result = [str(f["result_0"].dtype), shown(f["result_0"])]`;
