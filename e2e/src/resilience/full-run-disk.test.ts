@@ -22,32 +22,28 @@ test.for(
     ["bytes of a packed run", "size=1m", ["--pack"]],
     ["files of a detached run", "nr_inodes=60", ["--detach"]],
   ] as const),
-)(
-  "stops and resumes without room for the %s",
-  { timeout: 120_000 },
-  async ([, limit, flags], context) => {
-    await using disk = await SmallDisk.make(context, "64m");
-    await execa("mount", ["-o", `remount,${limit}`, disk.path]);
-    const cwd = mkdtempSync(join(tmpdir(), "acme-full-"));
-    onTestFinished(() => rmSync(cwd, { recursive: true, force: true }));
-    const acme = new AcmeCommand(cwd, { ACME_HOME: join(cwd, "home") });
-    writeFileSync(join(cwd, "f.mjs"), source);
-    const out = join(disk.path, "out");
-    const map = ["map", "f.mjs#f", "-i", `0:${calls}`, "-o", out, "--local", "--retries", "3"];
-    const started = await acme.run(...map, ...flags);
-    const ended = flags[0] === "--detach" ? await acme.run("results", out, "--wait") : started;
-    expect(ended.stderr).toMatch(/the run has stopped because the disk .* \(ENOSPC\)/);
-    expect(ended.exitCode).toBe(1);
-    const { done, failed } = await acme.describe(out);
-    expect([done > 0, failed]).toEqual([true, 0]);
-    await execa("mount", ["-o", "remount,size=64m,nr_inodes=1000", disk.path]);
-    rmSync(join(cwd, "began"));
-    expect((await acme.run("resume", out)).exitCode).toBe(0);
-    expect(acme.lines("began")).toHaveLength(calls - done);
-    const values = (await acme.table(out)).map((row) => row.result_0);
-    expect(values).toEqual(Array.from({ length: calls }, (_, x) => x * 2));
-  },
-);
+)("stops if the %s do not fit", { timeout: 120_000 }, async ([, limit, flags], context) => {
+  await using disk = await SmallDisk.make(context, "64m");
+  await execa("mount", ["-o", `remount,${limit}`, disk.path]);
+  const cwd = mkdtempSync(join(tmpdir(), "acme-full-"));
+  onTestFinished(() => rmSync(cwd, { recursive: true, force: true }));
+  const acme = new AcmeCommand(cwd, { ACME_HOME: join(cwd, "home") });
+  writeFileSync(join(cwd, "f.mjs"), source);
+  const out = join(disk.path, "out");
+  const map = ["map", "f.mjs#f", "-i", `0:${calls}`, "-o", out, "--local", "--retries", "3"];
+  const started = await acme.run(...map, ...flags);
+  const ended = flags[0] === "--detach" ? await acme.run("results", out, "--wait") : started;
+  expect(ended.stderr).toMatch(/the run has stopped because the disk .* \(ENOSPC\)/);
+  expect(ended.exitCode).toBe(1);
+  const { done, failed } = await acme.describe(out);
+  expect([done > 0, failed]).toEqual([true, 0]);
+  await execa("mount", ["-o", "remount,size=64m,nr_inodes=1000", disk.path]);
+  rmSync(join(cwd, "began"));
+  expect((await acme.run("resume", out)).exitCode).toBe(0);
+  expect(acme.lines("began")).toHaveLength(calls - done);
+  const values = (await acme.table(out)).map((row) => row.result_0);
+  expect(values).toEqual(Array.from({ length: calls }, (_, x) => x * 2));
+});
 
 itInSoak("stops and resumes without room for a packed run's container", async (context) => {
   await using disk = await SmallDisk.make(context, "10m");

@@ -46,40 +46,35 @@ it.for([
   ["JavaScript", "cancelled"],
   ["JavaScript", "preempted"],
   ["Python", "cancelled"],
-] as const)(
-  "stores no partial result: %s, job %s",
-  { timeout: 240_000 },
-  async ([kind, ending], context) => {
-    const farm = await slurmFarm(context);
-    for (const [name, value] of Object.entries(farm.env)) vi.stubEnv(name, value);
-    const folder = mkdtempSync(join(farm.shared, "interrupted-"));
-    context.onTestFinished(() => {
-      vi.unstubAllEnvs();
-      rmSync(folder, { recursive: true, force: true });
-    });
-    await using cluster = await SLURMCluster.start({
-      ...{ ...small, nWorkers: 1, walltime: "00:10:00", queue: "preempt" },
-      ...(kind === "Python" && { python: { workers: 1, executable: pythonFor(context) } }),
-    });
-    const output: string[] = [];
-    cluster.on("log", ({ text }) => output.push(text));
-    await using client = await Client.connect(cluster);
-    const path = join(folder, "simulation");
-    writeFileSync(path, simulation);
-    const pmap = new ParallelMap(functions[kind] as (path: string) => unknown, [path]);
-    const outputDir = join(folder, "out");
-    const computing = pmap.compute({ client, progress: false, outputDir, output: "serialized" });
-    const jobId = () =>
-      existsSync(`${path}.job`) ? readFileSync(`${path}.job`, "utf8").trim() : "";
-    await expect.poll(jobId, { timeout: 90_000 }).not.toBe("");
-    await new Promise((resolve) => setTimeout(resolve, 2_000));
-    const [program = "", ...words] = endings[ending](jobId());
-    execFileSync(program, words);
-    const [result = ""] = await computing;
-    expect(readFileSync(result, "latin1")).toContain("whole");
-    if (ending !== "at its time limit") return;
-    await expect
-      .poll(() => output.join(), { timeout: 30_000 })
-      .toMatch(/time limit.*longer walltime/);
-  },
-);
+] as const)("reruns a %s call: job %s", { timeout: 240_000 }, async ([kind, ending], context) => {
+  const farm = await slurmFarm(context);
+  for (const [name, value] of Object.entries(farm.env)) vi.stubEnv(name, value);
+  const folder = mkdtempSync(join(farm.shared, "interrupted-"));
+  context.onTestFinished(() => {
+    vi.unstubAllEnvs();
+    rmSync(folder, { recursive: true, force: true });
+  });
+  await using cluster = await SLURMCluster.start({
+    ...{ ...small, nWorkers: 1, walltime: "00:10:00", queue: "preempt" },
+    ...(kind === "Python" && { python: { workers: 1, executable: pythonFor(context) } }),
+  });
+  const output: string[] = [];
+  cluster.on("log", ({ text }) => output.push(text));
+  await using client = await Client.connect(cluster);
+  const path = join(folder, "simulation");
+  writeFileSync(path, simulation);
+  const pmap = new ParallelMap(functions[kind] as (path: string) => unknown, [path]);
+  const outputDir = join(folder, "out");
+  const computing = pmap.compute({ client, progress: false, outputDir, output: "serialized" });
+  const jobId = () => (existsSync(`${path}.job`) ? readFileSync(`${path}.job`, "utf8").trim() : "");
+  await expect.poll(jobId, { timeout: 90_000 }).not.toBe("");
+  await new Promise((resolve) => setTimeout(resolve, 2_000));
+  const [program = "", ...words] = endings[ending](jobId());
+  execFileSync(program, words);
+  const [result = ""] = await computing;
+  expect(readFileSync(result, "latin1")).toContain("whole");
+  if (ending !== "at its time limit") return;
+  await expect
+    .poll(() => output.join(), { timeout: 30_000 })
+    .toMatch(/time limit.*longer walltime/);
+});

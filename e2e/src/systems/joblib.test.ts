@@ -27,19 +27,15 @@ it.for([
   ["joblib's own tests", ["-p", "acme_for_loky", "--pyargs", "joblib.test.test_parallel"], "0"],
   ["libraries on this machine", [libraries], "0"],
   ["libraries on SLURM", [libraries], "1"],
-] as const)(
-  "the joblib backend passes %s",
-  { timeout: 3 * installingMs },
-  async ([, args, inJobs], context) => {
-    installing ??= install(context);
-    const [{ python, env }, cwd] = await installing;
-    const options = ["-q", "--assert=plain", "-p", "no:cacheprovider", `--basetemp=${cwd}/cases`];
-    const { exitCode, stdout } = await execa(python, ["-m", "pytest", ...options, ...args], {
-      cwd,
-      env: { ...env, PYTHONPATH: cases, JOBS: inJobs },
-      reject: false,
-    });
-    expect(exitCode, stdout).toBe(0);
-    console.log(stdout.split("\n").at(-1));
-  },
-);
+] as const)("passes: %s", { timeout: 3 * installingMs }, async ([, args, inJobs], context) => {
+  installing ??= install(context);
+  const [{ python, env }, cwd] = await installing;
+  const options = ["-q", "--assert=plain", "-p", "no:cacheprovider", `--basetemp=${cwd}/cases`];
+  const { exitCode, stdout } = await execa(python, ["-m", "pytest", ...options, ...args], {
+    cwd,
+    env: { ...env, PYTHONPATH: cases, JOBS: inJobs },
+    reject: false,
+  });
+  expect(exitCode, stdout).toBe(0);
+  console.log(stdout.split("\n").at(-1));
+});

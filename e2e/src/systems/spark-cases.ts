@@ -37,12 +37,12 @@ export function itHoldsOnSpark(start: () => Promise<SparkPlace>): () => SparkPla
   }, 2 * sparkMs);
 
   const onCluster = {
-    "computes what a local cluster does": computesAsLocally,
-    "infers what a local backend does": infersAsLocally,
+    "gives the same results as a local cluster": computesAsLocally,
+    "gives the same inference as a local backend": infersAsLocally,
     "replaces a lost executor": survives(executor),
     "replaces a lost worker": survives(worker),
     "grows and shrinks": scalesUpAndDown,
-    "says that the Spark driver is gone": reportsLostDriver,
+    "reports a lost Spark driver": reportsLostDriver,
   };
   for (const [title, holds] of Object.entries(onCluster)) {
     it(title, { timeout: sparkMs }, async () => {
