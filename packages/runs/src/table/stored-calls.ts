@@ -20,7 +20,9 @@ export async function finishedCall(
   const [call] = (await state.callsAt([at], { checksSinceMs: -1, blocking: true })) as [CallState];
   if (call.result !== undefined) return call;
   const { id, failure, broken } = call;
-  const problem = broken ? "its file is damaged: resume the run" : "resume the run";
+  const problem = broken
+    ? "its file is damaged: resume the run"
+    : "resume the run, or wait for it if it is still running";
   const reason = failure === undefined ? problem : `it failed with ${failure.error}`;
   throw new NoResultError(id, reason, undefined, callName({ index: at, taskId: id }, isPython));
 }

@@ -188,6 +188,7 @@ function unwatchedFiles(
     ...(large.length === 0 ? [] : [`folders with too many files (${firstOf(large, ", ")})`]),
     ...(temporary.length === 0 ? [] : [`temporary folders (${firstOf(temporary, ", ")})`]),
     ...(ignore.length === 0 ? [] : [`ignored files (${firstOf(ignore, ", ")})`]),
+    "new files in folders that calls list by themselves",
     "installed packages",
     commandSpec(map.fn)?.script ? "variables that only its programs read" : "environment variables",
   ];
