@@ -245,7 +245,7 @@ async function bundlePage(root) {
   return true;
 }
 
-/** A page with its script and styles inside, which may load nothing. `filledPage` adds its title and data. */
+/** A page with its script and styles inside, which may load nothing. `fillPageTemplate` adds its title and data. */
 function singleFile(html, made, { entry, dataId, anyStyle = false }) {
   // The bundler leaves neither of these outside of strings.
   const script = made[`${entry}.js`]

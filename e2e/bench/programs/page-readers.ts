@@ -4,7 +4,7 @@
 import { Agent, get } from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
 import { gunzipSync } from "node:zlib";
-import { timelinePartsPerAnswer } from "@acme/protocol/dashboard";
+import { timelinePartsPerResponse } from "@acme/protocol/dashboard";
 import { parametersOf, report } from "./serve.js";
 
 const { url, token, pages } = parametersOf<{ url: string; token: string; pages: number }>();
@@ -55,7 +55,7 @@ async function openPage(): Promise<void> {
     const places = [...parts.matchAll(/"index":(\d+)/g)].map(([, index]) => index);
     const epoch = numberIn(text, /"epoch":(\d+)/);
     if (places.length > 0) next = `epoch=${epoch}&part=${places.at(-1)}`;
-    if (places.length >= timelinePartsPerAnswer) return 0;
+    if (places.length >= timelinePartsPerResponse) return 0;
     return isLarge ? 5_000 : 1_500;
   });
   const rarely = { "failures.json?": 5_000, "history.json?": 5_000 };

@@ -8,7 +8,7 @@ import {
 } from "@acme/protocol";
 import type { Profile, ProfileNode, Recording } from "@acme/protocol/dashboard";
 import { newOutbox, newState, type SchedulerEvent, step, view } from "@acme/scheduler/core";
-import { recordingOf } from "@acme/scheduler/report";
+import { buildRecording } from "@acme/scheduler/report";
 
 interface Size {
   /** Each has two threads. */
@@ -32,7 +32,7 @@ const durationsMs: Readonly<Record<string, number>> = { load: 40, simulate: 250,
  *
  * @example
  * ```ts
- * const page = await reportInSteps(await largeRecording({ workers: 100, tasks: 10_000 }));
+ * const page = await renderReport(await largeRecording({ workers: 100, tasks: 10_000 }));
  * ```
  */
 export async function largeRecording({
@@ -52,7 +52,7 @@ export async function largeRecording({
       if (next.done === true) return { ...next.value, log: [] };
     }
   });
-  const recording = await recordingOf(state, {
+  const recording = await buildRecording(state, {
     title: `${tasks} tasks on ${workers} workers`,
     startMs: startedMs,
     code: "await map(simulate, inputs);",

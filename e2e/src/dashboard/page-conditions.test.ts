@@ -3,7 +3,7 @@
 import { writeFileSync } from "node:fs";
 import { Client } from "@acme/acme";
 import type { Recording } from "@acme/protocol/dashboard";
-import { reportInSteps } from "@acme/scheduler/report";
+import { renderReport } from "@acme/scheduler/report";
 import { expect, it } from "vitest";
 import { TestFolder } from "../cluster-processes/processes.js";
 import { NamedCluster } from "../harness/named-cluster.js";
@@ -64,7 +64,7 @@ it("stays responsive with a thousand workers", async (context) => {
   await using browser = await TestBrowser.start(context);
   using folder = new TestFolder();
   const recording = await largeRecording({ workers: 1000, tasks: 100_000 });
-  writeFileSync(folder.file("report.html"), await reportInSteps(recording));
+  writeFileSync(folder.file("report.html"), await renderReport(recording));
   const page = await browser.open(`file://${folder.file("report.html")}`);
   await expect.poll(() => textOf(page, ".stream .tools")).toContain("Each row is 20 workers");
   const devtools = await page.context().newCDPSession(page);
@@ -106,7 +106,7 @@ it("works as a report without a scheduler, and by keyboard alone", async (contex
   using folder = new TestFolder();
   const made = await largeRecording({ workers: 100, tasks: 20_000 });
   const recording: Recording = JSON.parse(JSON.stringify(made).replaceAll("simulate", markup));
-  writeFileSync(folder.file("report.html"), await reportInSteps(recording));
+  writeFileSync(folder.file("report.html"), await renderReport(recording));
   const page = await browser.open(`file://${folder.file("report.html")}`);
   const done = recording.status.ended.finished.toLocaleString("en");
   await expect.poll(() => textOf(page, ".headline")).toContain(`done ${done} of`);

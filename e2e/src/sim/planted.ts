@@ -50,7 +50,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: "tasks ignore what resources they need",
     module: `${scheduler}/engine/valid-workers.js`,
-    before: "if (supplied === undefined || supplied < amount)",
+    before: "if (availableAmount === undefined || availableAmount < amount)",
     after: "if (false)",
   },
   {
@@ -69,7 +69,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: "resources are not given back",
     module: `${worker}/finish.js`,
-    before: "    useResources(core, execution, -1);\n    task.execution = null;",
+    before: "    adjustResources(core, execution, -1);\n    task.execution = null;",
     after: "    task.execution = null;",
   },
   {
@@ -87,7 +87,7 @@ export const plantedBugs: readonly PlantedBug[] = [
   {
     name: "a new scheduler does not get the graphs of the old one",
     module: `${client}/recipes.js`,
-    before: "if (isNew && state.recipes.size > 0) {",
+    before: "if (isNewScheduler && state.recipes.size > 0) {",
     after: "if (false) {",
   },
   {

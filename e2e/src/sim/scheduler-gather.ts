@@ -66,7 +66,7 @@ class Gather {
   #untried(key: TaskKey): WorkerAddress | undefined {
     const seen = this.#tried.get(key) ?? new Set();
     this.#tried.set(key, seen);
-    const holders = view.holdersOf(this.#options.state, key) as WorkerAddress[];
+    const holders = view.keyHolders(this.#options.state, key) as WorkerAddress[];
     const peer = holders.find((address) => !seen.has(address));
     if (peer !== undefined) seen.add(peer);
     return peer;

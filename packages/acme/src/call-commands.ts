@@ -4,57 +4,61 @@ import { type CallOutcome, debugCall, readCallLog, scriptCalls } from "@acme/cli
 import { indicesName } from "@acme/runtime/text";
 import type { DebugFlags, LogFlags } from "./call-options.js";
 import { MapUsageError } from "./errors.js";
-import { runFolderOf } from "./sbatch/run-folders.js";
+import { resolveRunFolder } from "./sbatch/run-folders.js";
 
 const printMessage = (text: string): void => void process.stderr.write(`acme: ${text}\n`);
 
 /**
  * Finds the call that a command means, and its name in messages.
  *
- * @param typed - a run folder or a batch script
+ * @param folderOrScript - a run folder or a batch script
  * @throws NoRunError, MapUsageError
  */
-async function findCall(typed: string, number: number | undefined, { index, name }: LogFlags) {
-  const folder = await runFolderOf(typed);
+async function findCall(
+  folderOrScript: string,
+  callNumber: number | undefined,
+  { index, name }: LogFlags,
+) {
+  const folder = await resolveRunFolder(folderOrScript);
   const calls = await scriptCalls(folder, { name });
   if (calls === undefined) {
-    if (number !== undefined) return { folder, id: number, call: `call ${number}` };
+    if (callNumber !== undefined) return { folder, id: callNumber, call: `call ${callNumber}` };
     throw new MapUsageError(
-      `--index is for runs of acme sbatch: give the number of a call of ${typed}`,
+      `--index is for runs of acme sbatch: give the number of a call of ${folderOrScript}`,
     );
   }
-  const found = calls.find((one) =>
-    number === undefined ? one.index === index : one.id === number,
+  const scriptCall = calls.find((one) =>
+    callNumber === undefined ? one.index === index : one.id === callNumber,
   );
-  if (found === undefined) {
-    const all = indicesName(calls.map((one) => one.index));
-    const lacking = number === undefined ? `index ${index}` : `call ${number}`;
+  if (scriptCall === undefined) {
+    const indicesText = indicesName(calls.map((one) => one.index));
+    const missingCall = callNumber === undefined ? `index ${index}` : `call ${callNumber}`;
     throw new MapUsageError(
-      `the run of ${typed} has no ${lacking}: choose with --index from its ${all}`,
+      `the run of ${folderOrScript} has no ${missingCall}: choose with --index from its ${indicesText}`,
     );
   }
   // The user may have taken the number for an index.
-  if (number !== undefined && number !== found.index)
-    printMessage(`call ${number} is index ${found.index}; --index selects by index`);
-  return { folder, id: found.id, call: `index ${found.index}` };
+  if (callNumber !== undefined && callNumber !== scriptCall.index)
+    printMessage(`call ${callNumber} is index ${scriptCall.index}; --index selects by index`);
+  return { folder, id: scriptCall.id, call: `index ${scriptCall.index}` };
 }
 
 /** Prints a call's log and error to stdout. @throws NoRunError, ArgumentError */
 export async function logCommand(
-  typed: string,
-  number: number | undefined,
+  folderOrScript: string,
+  callNumber: number | undefined,
   flags: LogFlags,
 ): Promise<void> {
-  const { folder, id, call } = await findCall(typed, number, flags);
-  let last = "";
+  const { folder, id, call } = await findCall(folderOrScript, callNumber, flags);
+  let lastOutput = "";
   const onOutput = (text: string) => {
-    last = text;
+    lastOutput = text;
     process.stdout.write(text);
   };
   const onWaiting = () => printMessage(`${call} has an empty log so far; waiting`);
   const outcome = await readCallLog(folder, id, { ...flags, onOutput, onWaiting });
-  if (last !== "" && !last.endsWith("\n")) process.stdout.write("\n");
-  printMessage(`${call} ${outcomeText(outcome, last !== "")}`);
+  if (lastOutput !== "" && !lastOutput.endsWith("\n")) process.stdout.write("\n");
+  printMessage(`${call} ${outcomeText(outcome, lastOutput !== "")}`);
   if (outcome.error !== undefined) process.stdout.write(`${outcome.error}\n`);
 }
 
@@ -77,12 +81,12 @@ function outcomeText({ state, host, attempt = 1 }: CallOutcome, hasPrinted: bool
  * @throws NoRunError, OtherUsersRunError, ArgumentError, FunctionShipError
  */
 export async function debugCommand(
-  typed: string,
-  number: number | undefined,
+  folderOrScript: string,
+  callNumber: number | undefined,
   flags: DebugFlags,
   handOverTerminal: () => AbortSignal,
 ): Promise<number> {
-  const { folder, id, call } = await findCall(typed, number, flags);
+  const { folder, id, call } = await findCall(folderOrScript, callNumber, flags);
   // Resolve a relative path now, because the call executes in the run's working directory.
   const python = flags.python?.includes("/") ? resolve(flags.python) : flags.python;
   const options = { ...flags, python, tell: printMessage, handOverTerminal };

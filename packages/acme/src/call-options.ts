@@ -21,11 +21,11 @@ export interface CallActions {
 }
 
 export function addCallCommands(acme: Command, actions: CallActions): void {
-  callCommand(acme, "log")
+  addCallCommand(acme, "log")
     .description("print what one call of a run has printed, and its error")
     .option("-f, --follow", "go on printing until the call or the run ends")
     .action((folder: string, call: number | undefined, flags) => actions.log(folder, call, flags));
-  callCommand(acme, "debug")
+  addCallCommand(acme, "debug")
     .description("run one call again here, with its inputs and seed, your edits and this terminal")
     .option("--inspect", "for a JavaScript function: wait for a debugger at Node's inspector")
     .option("--python <interpreter>", "Python interpreter (default: that of the run)")
@@ -34,28 +34,28 @@ export function addCallCommands(acme: Command, actions: CallActions): void {
     );
 }
 
-const callCommand = (acme: Command, name: string): Command =>
+const addCallCommand = (acme: Command, name: string): Command =>
   acme
     .command(name)
     .argument("<folder>", "run folder (the --output-dir of acme map), or the script of acme sbatch")
-    .argument("[call]", "number of the call, as in the column call of the table", callNumber)
+    .argument("[call]", "number of the call, as in the column call of the table", parseCallNumber)
     .option("--name <function>", "select a run by function name, if the folder holds several")
     .option(
       "--index <n>",
       "select the call by its index of --array, in a run of acme sbatch",
-      arrayIndex,
+      parseArrayIndex,
     )
     .hook("preAction", (command) => {
       if ((command.args[1] === undefined) !== (command.opts().index === undefined)) return;
       command.error("error: give either the number of a call or, for acme sbatch, --index");
     });
 
-function arrayIndex(text: string): number {
+function parseArrayIndex(text: string): number {
   if (/^\d+$/.test(text)) return Number(text);
   throw new InvalidArgumentError("Give one index of --array.");
 }
 
-function callNumber(text: string): number {
+function parseCallNumber(text: string): number {
   if (/^\d+$/.test(text) && Number.isSafeInteger(Number(text))) return Number(text);
   throw new InvalidArgumentError("Give a number from the column call of acme results --table.");
 }

@@ -4,8 +4,8 @@
 import { createInterface } from "node:readline/promises";
 import { cancelJobs } from "@acme/jobqueue";
 import { UsageError } from "@acme/protocol";
-import { counted } from "@acme/runtime/text";
-import { jobsText, type ListedJobs, listedJobs } from "./jobs.js";
+import { pluralize } from "@acme/runtime/text";
+import { jobsText, type ListedJobs, listJobs } from "./jobs.js";
 
 interface CleanOptions {
   /** The cluster whose jobs to cancel. If undefined, all orphaned jobs are cancelled. */
@@ -25,26 +25,28 @@ export async function cleanJobs({
   skipsConfirmation,
   print,
 }: CleanOptions): Promise<boolean> {
-  const all = await listedJobs();
-  const chosen = all.filter((job) =>
+  const allJobs = await listJobs();
+  const selectedJobs = allJobs.filter((job) =>
     cluster === undefined ? job.owner === "gone" : job.cluster === cluster,
   );
-  if (chosen.length === 0) {
-    if (cluster !== undefined) throw new UsageError(noJobs(cluster, all));
-    const others =
-      all.length > 0 ? ` ${countText(all)} of clusters that may still be running were kept.` : "";
-    print(`No orphaned jobs.${others}\n`);
+  if (selectedJobs.length === 0) {
+    if (cluster !== undefined) throw new UsageError(noJobsMessage(cluster, allJobs));
+    const keptJobsNote =
+      allJobs.length > 0
+        ? ` ${jobCountText(allJobs)} of clusters that may still be running were kept.`
+        : "";
+    print(`No orphaned jobs.${keptJobsNote}\n`);
     return true;
   }
-  print(jobsText(chosen));
-  if (!skipsConfirmation && !(await confirmCleanup(chosen, print))) return false;
-  await cancelJobs(chosen);
-  for (const { name, cluster: owner } of chosen) print(`cancelled ${name} of ${owner}\n`);
+  print(jobsText(selectedJobs));
+  if (!skipsConfirmation && !(await confirmCleanup(selectedJobs, print))) return false;
+  await cancelJobs(selectedJobs);
+  for (const { name, cluster: owner } of selectedJobs) print(`cancelled ${name} of ${owner}\n`);
   return true;
 }
 
-function noJobs(cluster: string, all: readonly ListedJobs[]): string {
-  const names = [...new Set(all.map((job) => job.cluster))].join(", ");
+function noJobsMessage(cluster: string, allJobs: readonly ListedJobs[]): string {
+  const names = [...new Set(allJobs.map((job) => job.cluster))].join(", ");
   const clustersText = names === "" ? "no cluster has any" : `clusters with jobs: ${names}`;
   return `The cluster ${cluster} has no jobs in the queue; ${clustersText}`;
 }
@@ -59,7 +61,7 @@ async function confirmCleanup(
   }
   const terminal = createInterface({ input: process.stdin, output: process.stderr });
   try {
-    const answer = await terminal.question(`Cancel ${countText(jobs)}, [y]es or [n]o? [n] `);
+    const answer = await terminal.question(`Cancel ${jobCountText(jobs)}, [y]es or [n]o? [n] `);
     if (/^y/i.test(answer.trim())) return true;
   } finally {
     terminal.close();
@@ -68,7 +70,7 @@ async function confirmCleanup(
   return false;
 }
 
-function countText(jobs: readonly ListedJobs[]): string {
+function jobCountText(jobs: readonly ListedJobs[]): string {
   const count = jobs.reduce((sum, { refs }) => sum + refs.length, 0);
-  return counted(count, "job");
+  return pluralize(count, "job");
 }

@@ -6,7 +6,7 @@ import { createRequire } from "node:module";
 import { sparkActions } from "@acme/jobqueue/spark-commands";
 import { CommanderError } from "commander";
 import type { MapOutcome } from "./map-command.js";
-import { type Actions, program } from "./program.js";
+import { type Actions, createProgram } from "./program.js";
 
 const print = (text: string): void => void process.stderr.write(text);
 
@@ -29,12 +29,12 @@ async function ignoreSighupUnderNohup(): Promise<void> {
   process.on("SIGHUP", () => {});
 }
 
-function stoppedBySignals(): AbortController {
-  const stop = new AbortController();
+function abortOnSignals(): AbortController {
+  const controller = new AbortController();
   for (const signal of ["SIGINT", "SIGUSR2", ...terminationSignals] as const) {
-    process.on(signal, () => stop.abort());
+    process.on(signal, () => controller.abort());
   }
-  return stop;
+  return controller;
 }
 
 /**
@@ -43,12 +43,12 @@ function stoppedBySignals(): AbortController {
  */
 function childStopSignal(): AbortSignal {
   const { isatty } = process.getBuiltinModule("node:tty");
-  const stop = new AbortController();
-  process.on("SIGINT", () => isatty(0) || stop.abort());
+  const controller = new AbortController();
+  process.on("SIGINT", () => isatty(0) || controller.abort());
   for (const signal of terminationSignals) {
-    process.on(signal, () => stop.abort());
+    process.on(signal, () => controller.abort());
   }
-  return stop.signal;
+  return controller.signal;
 }
 
 /** Importing the package registers the batch systems, which every command that starts or inspects a run needs. */
@@ -56,8 +56,8 @@ async function registerBatchSystems(): Promise<void> {
   await import("@acme/jobqueue");
 }
 
-const runFolderOf = async (typed: string): Promise<string> =>
-  (await import("./sbatch/run-folders.js")).runFolderOf(typed);
+const resolveRunFolder = async (folderOrScript: string): Promise<string> =>
+  (await import("./sbatch/run-folders.js")).resolveRunFolder(folderOrScript);
 
 const actions: Actions = {
   async map(target, flags) {
@@ -74,35 +74,38 @@ const actions: Actions = {
     printOutcome(await resumeCommand(folder, flags));
   },
 
-  async sbatch(words) {
+  async sbatch(args) {
     await ignoreSighupUnderNohup();
     await registerBatchSystems();
     const { sbatchCommand } = await import("./sbatch/sbatch-command.js");
-    process.exitCode = await sbatchCommand(words);
+    process.exitCode = await sbatchCommand(args);
   },
 
-  async results(typed, flags) {
+  async results(folderOrScript, flags) {
     await registerBatchSystems();
-    const folder = await runFolderOf(typed);
-    const { exitCodeAtEnd, resultsCommand } = await import("./results-report.js");
+    const folder = await resolveRunFolder(folderOrScript);
+    const { waitForExitCode, resultsCommand } = await import("./results-report.js");
     const { printRows } = await import("./results-rows.js");
-    const waited = flags.wait ? await exitCodeAtEnd(folder, flags) : 0;
+    const waitExitCode = flags.wait ? await waitForExitCode(folder, flags) : 0;
     if ((flags.table ?? flags.sort ?? flags.head) !== undefined)
       await printRows(folder, flags, print);
-    else printOutcome(await resultsCommand(folder, flags, print, typed));
-    process.exitCode ||= waited;
+    else printOutcome(await resultsCommand(folder, flags, print, folderOrScript));
+    process.exitCode ||= waitExitCode;
   },
 
-  async cancel(typed, { name }) {
+  async cancel(folderOrScript, { name }) {
     await registerBatchSystems();
     const { cancelRun } = await import("@acme/client");
-    const { detached, done, calls, fromScript } = await cancelRun(await runFolderOf(typed), {
-      name,
-    });
+    const { detached, done, calls, fromScript } = await cancelRun(
+      await resolveRunFolder(folderOrScript),
+      {
+        name,
+      },
+    );
     const state = detached?.state === "died" ? "has died" : `is ${detached?.state}`;
-    const [one, several] = fromScript ? ["index is", "indices are"] : ["call is", "calls are"];
-    const ended = `${done} of ${calls} ${calls === 1 ? one : several} done`;
-    print(`acme: the run ${state} and has no jobs; ${ended}\n`);
+    const [singular, plural] = fromScript ? ["index is", "indices are"] : ["call is", "calls are"];
+    const progressText = `${done} of ${calls} ${calls === 1 ? singular : plural} done`;
+    print(`acme: the run ${state} and has no jobs; ${progressText}\n`);
   },
 
   async log(folder, call, flags) {
@@ -134,7 +137,7 @@ const actions: Actions = {
   async serve({ fd }) {
     await ignoreSighupUnderNohup();
     const { serve } = await import("./serve/serve.js");
-    const { signal } = stoppedBySignals();
+    const { signal } = abortOnSignals();
     await serve({ fd, version, signal });
     // Exiting is the only way to cancel a wait for a run or for the first workers.
     process.exit();
@@ -158,26 +161,26 @@ const actions: Actions = {
   async top(name, flags) {
     await ignoreSighupUnderNohup();
     const { topCommand } = await import("./cluster-commands.js");
-    await topCommand(name, flags, stoppedBySignals);
+    await topCommand(name, flags, abortOnSignals);
   },
 
   async connect(target, name, flags) {
     await ignoreSighupUnderNohup();
     const { connectCommand } = await import("./cluster-commands.js");
-    await connectCommand(target, name, flags, stoppedBySignals().signal);
+    await connectCommand(target, name, flags, abortOnSignals().signal);
   },
 
   async jobs({ json }) {
-    const { jobsText, listedJobs } = await import("./jobs.js");
-    const jobs = await listedJobs();
+    const { jobsText, listJobs } = await import("./jobs.js");
+    const jobs = await listJobs();
     if (json) process.stdout.write(`${JSON.stringify(jobs, null, 2)}\n`);
     else print(jobs.length > 0 ? jobsText(jobs) : "None of your clusters has jobs in the queue.\n");
   },
 
   async cleanJobs(cluster, { yes = false }) {
     const { cleanJobs } = await import("./clean-jobs.js");
-    const wasDone = await cleanJobs({ cluster, skipsConfirmation: yes, print });
-    if (!wasDone) process.exitCode = 1;
+    const wasConfirmed = await cleanJobs({ cluster, skipsConfirmation: yes, print });
+    if (!wasConfirmed) process.exitCode = 1;
   },
 
   ...sparkActions,
@@ -187,17 +190,17 @@ const require = createRequire(import.meta.url);
 const { version } = require("@acme/acme/package.json") as { version: string };
 
 try {
-  await program(actions, version).parseAsync();
+  await createProgram(actions, version).parseAsync();
 } catch (error) {
   // Commander also throws for `--help`, with exit code 0.
   if (error instanceof CommanderError) process.exitCode = error.exitCode === 0 ? 0 : 2;
   else await reportError(error);
   if (error instanceof CommanderError && error.code === "commander.missingArgument")
-    await pointToHiddenRuns();
+    await printHiddenRunsHint();
 }
 
 /** The user of `acme sbatch` may not know that there is a run folder to name. */
-async function pointToHiddenRuns(): Promise<void> {
+async function printHiddenRunsHint(): Promise<void> {
   if (!["results", "cancel", "log", "debug"].includes(process.argv[2] ?? "")) return;
   const text = await (await import("./sbatch/run-folders.js")).hiddenRunsText();
   if (text !== undefined) print(`acme: ${text}\n`);

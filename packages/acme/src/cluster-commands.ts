@@ -3,14 +3,19 @@
 
 import { plaintextWarning } from "@acme/comm";
 import { checkClusterName } from "@acme/credentials";
-import { wayToDashboard } from "@acme/credentials/dashboard-link";
+import { getTunnelHint } from "@acme/credentials/dashboard-link";
 import { commandText } from "@acme/runtime";
-import { inspectCluster, listedClusters, listText, unnamedCluster } from "./cluster-list.js";
+import {
+  clusterListText,
+  inspectCluster,
+  inspectClusters,
+  pickDefaultCluster,
+} from "./cluster-list.js";
 import { DashboardReader } from "./dashboard-reader.js";
 import type { ConnectFlags } from "./program.js";
 import { exportLines, pythonEnvironment } from "./python-environment.js";
 import { noResponseError, openRunningCluster } from "./running-cluster.js";
-import { type StatusNumbers, statusText } from "./status-report.js";
+import { type StatusSummary, statusText } from "./status-report.js";
 import { topOnce, topOnScreen } from "./top.js";
 
 const print = (text: string): void => void process.stderr.write(text);
@@ -25,39 +30,39 @@ export async function envCommand(name: string): Promise<void> {
 }
 
 export async function listCommand({ json }: { json?: boolean }): Promise<void> {
-  const clusters = await listedClusters();
+  const clusters = await inspectClusters();
   if (json) process.stdout.write(`${JSON.stringify(clusters, null, 2)}\n`);
-  else if (clusters.length > 0) print(listText(clusters));
+  else if (clusters.length > 0) print(clusterListText(clusters));
   else print(`There are no clusters. ${commandText("acme-scheduler")} --name NAME starts one.\n`);
 }
 
 export async function statusCommand(
-  given: string | undefined,
+  nameArg: string | undefined,
   { json }: { json?: boolean },
 ): Promise<void> {
-  const name = given ?? (await unnamedCluster("status"));
+  const name = nameArg ?? (await pickDefaultCluster("status"));
   const reader = await DashboardReader.open(openRunningCluster(name));
-  const numbers = await reader.fetchPage<StatusNumbers>("status.json");
+  const status = await reader.fetchPage<StatusSummary>("status.json");
   const { dashboard } = reader;
   const { link } = dashboard;
-  if (json) process.stdout.write(`${JSON.stringify({ ...numbers, link }, null, 2)}\n`);
+  if (json) process.stdout.write(`${JSON.stringify({ ...status, link }, null, 2)}\n`);
   else {
-    print(statusText(numbers));
+    print(statusText(status));
     process.stdout.write(`${link}\n`);
-    const tunnelHint = wayToDashboard(dashboard);
+    const tunnelHint = getTunnelHint(dashboard);
     if (tunnelHint !== null) print(`${tunnelHint}\n`);
   }
 }
 
 export async function topCommand(
-  given: string | undefined,
+  nameArg: string | undefined,
   { once }: { once?: boolean },
-  stoppedBySignals: () => AbortController,
+  abortOnSignals: () => AbortController,
 ): Promise<void> {
-  const name = given ?? (await unnamedCluster("top"));
-  const isScreen = process.stdout.isTTY === true && process.env.TERM !== "dumb";
-  if (once || !isScreen) process.stdout.write(await topOnce(name));
-  else print(await topOnScreen(name, stoppedBySignals()));
+  const name = nameArg ?? (await pickDefaultCluster("top"));
+  const isTerminal = process.stdout.isTTY === true && process.env.TERM !== "dumb";
+  if (once || !isTerminal) process.stdout.write(await topOnce(name));
+  else print(await topOnScreen(name, abortOnSignals()));
 }
 
 export async function connectCommand(
@@ -67,7 +72,7 @@ export async function connectCommand(
   signal: AbortSignal,
 ): Promise<void> {
   const localName = as ?? name;
-  for (const one of [name, localName]) checkClusterName(one);
+  for (const clusterName of [name, localName]) checkClusterName(clusterName);
   // Imported lazily, because loading execa would slow down the other commands in this file.
   const { openTunnel } = await import("./tunnel.js");
   const tunnel = await openTunnel({ target, configFile: sshConfig, signal, name, localName });

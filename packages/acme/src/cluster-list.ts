@@ -6,12 +6,12 @@ import { isAcmeError } from "@acme/protocol";
 import { commandText } from "@acme/runtime";
 import { NoSchedulerError } from "./errors.js";
 import {
-  answers,
   openRunningCluster,
   type RunningCluster,
   remoteLoopbackHost,
+  schedulerResponds,
 } from "./running-cluster.js";
-import { linesText } from "./terminal-text.js";
+import { formatTable } from "./terminal-text.js";
 
 /** One row of `acme list`. */
 export interface ListedCluster {
@@ -23,7 +23,7 @@ export interface ListedCluster {
   note: string;
 }
 
-export function listedClusters(): Promise<ListedCluster[]> {
+export function inspectClusters(): Promise<ListedCluster[]> {
   return Promise.all(listClusters().map(inspectCluster));
 }
 
@@ -40,7 +40,8 @@ export async function inspectCluster(name: string): Promise<ListedCluster> {
   const { address, pid } = cluster.contact;
   const host = remoteLoopbackHost(cluster.contact);
   if (host !== null) return { name, state: "elsewhere", address, note: `on ${host}` };
-  if (await answers(cluster)) return { name, state: "alive", address, note: `process ${pid}` };
+  if (await schedulerResponds(cluster))
+    return { name, state: "alive", address, note: `process ${pid}` };
   return { name, state: "stale", address, note: `process ${pid} does not answer` };
 }
 
@@ -50,22 +51,27 @@ export async function inspectCluster(name: string): Promise<ListedCluster> {
  *
  * @throws NoSchedulerError if other clusters are running but the choice is ambiguous
  */
-export async function unnamedCluster(command: string): Promise<string> {
-  const clusters = await listedClusters();
-  const usual = clusters.find(({ name }) => name === defaultClusterName);
-  const running = clusters.filter(({ state }) => state === "alive").map(({ name }) => name);
-  const isDown = usual === undefined || usual.state === "stale" || usual.state === "no scheduler";
-  const [first] = running;
-  if (!isDown || first === undefined) return defaultClusterName;
+export async function pickDefaultCluster(command: string): Promise<string> {
+  const clusters = await inspectClusters();
+  const defaultCluster = clusters.find(({ name }) => name === defaultClusterName);
+  const runningNames = clusters.filter(({ state }) => state === "alive").map(({ name }) => name);
+  const isDefaultDown =
+    defaultCluster === undefined ||
+    defaultCluster.state === "stale" ||
+    defaultCluster.state === "no scheduler";
+  const [first] = runningNames;
+  if (!isDefaultDown || first === undefined) return defaultClusterName;
   // Fall back only if there is no default cluster, since a script may be waiting for it to start.
-  if (usual === undefined && running.length === 1) return first;
+  if (defaultCluster === undefined && runningNames.length === 1) return first;
   throw new NoSchedulerError(
     defaultClusterName,
-    `The cluster ${defaultClusterName} is not running. Name one that is (${running.join(", ")}), ` +
+    `The cluster ${defaultClusterName} is not running. Name one that is (${runningNames.join(", ")}), ` +
       `as in ${commandText("acme")} ${command} ${first}`,
   );
 }
 
 /** Formats the output of `acme list`. */
-export const listText = (clusters: readonly ListedCluster[]): string =>
-  linesText(clusters.map(({ name, state, address, note }) => [name, state, address ?? "-", note]));
+export const clusterListText = (clusters: readonly ListedCluster[]): string =>
+  formatTable(
+    clusters.map(({ name, state, address, note }) => [name, state, address ?? "-", note]),
+  );

@@ -2,15 +2,15 @@
 // belongs to the cluster.
 
 import { hostname } from "node:os";
-import { type Dashboard, dashboardOf, tunnelTo } from "@acme/credentials/dashboard-link";
+import { type Dashboard, getDashboard, sshTunnelCommand } from "@acme/credentials/dashboard-link";
 import { commandText } from "@acme/runtime";
 import { StatusError } from "./errors.js";
 import { commandLimits } from "./limits.js";
 import {
-  answers,
   noResponseError,
   type RunningCluster,
   remoteLoopbackHost,
+  schedulerResponds,
 } from "./running-cluster.js";
 
 export class DashboardReader {
@@ -32,25 +32,29 @@ export class DashboardReader {
    * @throws StatusError if the dashboard is disabled or only reachable on another machine
    */
   static async open(cluster: RunningCluster): Promise<DashboardReader> {
-    const dashboard = await reachDashboard(cluster);
+    const dashboard = await verifyDashboard(cluster);
     const { name } = cluster.directory;
-    const answer = await get(dashboard.link, { accept: "text/html" }, name);
-    const cookie = answer.headers.get("set-cookie")?.split(";", 1)[0];
-    if (cookie === undefined) throw await refusal(answer);
-    await answer.body?.cancel();
+    const response = await httpGet(dashboard.link, { accept: "text/html" }, name);
+    const cookie = response.headers.get("set-cookie")?.split(";", 1)[0];
+    if (cookie === undefined) throw await refusalError(response);
+    await response.body?.cancel();
     return new DashboardReader(dashboard, name, cookie);
   }
 
   /** @throws StatusError */
   async fetchPage<T>(page: string): Promise<T> {
     const url = new URL(page, this.dashboard.link).href;
-    const answer = await get(url, { cookie: this.#cookie }, this.#name);
-    if (!answer.ok) throw await refusal(answer);
-    return (await answer.json()) as T;
+    const response = await httpGet(url, { cookie: this.#cookie }, this.#name);
+    if (!response.ok) throw await refusalError(response);
+    return (await response.json()) as T;
   }
 }
 
-async function get(url: string, headers: Record<string, string>, name: string): Promise<Response> {
+async function httpGet(
+  url: string,
+  headers: Record<string, string>,
+  name: string,
+): Promise<Response> {
   const signal = AbortSignal.timeout(commandLimits.statusTimeoutMs);
   try {
     return await fetch(url, { headers, redirect: "manual", signal });
@@ -63,22 +67,22 @@ async function get(url: string, headers: Record<string, string>, name: string): 
   }
 }
 
-const refusal = async (answer: Response): Promise<StatusError> =>
-  new StatusError(`${new URL(answer.url).origin} refuses: ${(await answer.text()).trim()}`);
+const refusalError = async (response: Response): Promise<StatusError> =>
+  new StatusError(`${new URL(response.url).origin} refuses: ${(await response.text()).trim()}`);
 
 /**
  * Returns the dashboard, after checking that it is on this machine and that its scheduler is authentic.
  *
  * @throws the same errors as {@link DashboardReader.open}
  */
-async function reachDashboard(cluster: RunningCluster): Promise<Dashboard> {
+async function verifyDashboard(cluster: RunningCluster): Promise<Dashboard> {
   const { directory, contact } = cluster;
   const { name, token } = directory;
-  const dashboard = dashboardOf(contact, token);
+  const dashboard = getDashboard(contact, token);
   if (remoteLoopbackHost(contact) !== null && dashboard !== null)
     throw unreachableError(name, dashboard);
   // Another process may have taken over the port, and must not receive the token.
-  if (!(await answers(cluster))) throw noResponseError(cluster);
+  if (!(await schedulerResponds(cluster))) throw noResponseError(cluster);
   if (dashboard === null) {
     throw new StatusError(`The scheduler of ${name} serves no HTTP (--no-dashboard).`);
   }
@@ -89,5 +93,5 @@ async function reachDashboard(cluster: RunningCluster): Promise<Dashboard> {
 const unreachableError = (name: string, { link, machine }: Dashboard): StatusError =>
   new StatusError(
     `The dashboard of ${name} is only reachable on ${machine}. There, ${commandText("acme")} status ${name} ` +
-      `prints its link; to open that here: ${tunnelTo(link, machine)}`,
+      `prints its link; to open that here: ${sshTunnelCommand(link, machine)}`,
   );

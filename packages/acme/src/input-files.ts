@@ -18,8 +18,8 @@ import { commandLimits } from "./limits.js";
 export function matchFiles(patterns: readonly string[]): string[] {
   const names = patterns.flatMap((pattern) => {
     if (existsSync(pattern)) return pattern;
-    const found = glob(pattern.replace(/^~(?=\/)/, homeFolder()));
-    if (found.length > 0) return found;
+    const matches = glob(pattern.replace(/^~(?=\/)/, homeFolder()));
+    if (matches.length > 0) return matches;
     throw new MapUsageError(`--files ${pattern} matches no file in ${process.cwd()}`);
   });
   return [...new Set(names)].sort();
@@ -33,31 +33,31 @@ function glob(pattern: string): string[] {
   const globOptions = { absolute: isAbsolute(pattern), onlyFiles: false, expandDirectories: false };
   const names = tinyglobby().globSync(pattern, { ...globOptions, onlyDirectories });
   // Spell the paths as a shell would, so that quoting a pattern does not change the inputs.
-  const start = pattern.startsWith("./") ? "./" : "";
-  return names.map((name) => start + (onlyDirectories ? name : name.replace(/\/$/, "")));
+  const prefix = pattern.startsWith("./") ? "./" : "";
+  return names.map((name) => prefix + (onlyDirectories ? name : name.replace(/\/$/, "")));
 }
 
 /** The text of `@file`, `file` or `@-`, which is standard input. @throws MapUsageError */
-export function contentOf(word: string, warn: (message: string) => void): string {
-  const path = word.replace(/^@/, "");
+export function readInputFile(fileArg: string, warn: (message: string) => void): string {
+  const path = fileArg.replace(/^@/, "");
   try {
-    if (path !== "-" && statSync(path).size > commandLimits.listBytes) throw tooLarge(path);
+    if (path !== "-" && statSync(path).size > commandLimits.listBytes) throw tooLargeError(path);
     const { text, doubt } = readTextFile(path === "-" ? 0 : path);
     if (doubt !== undefined) warn(doubt);
     return text;
   } catch (error) {
-    throw unreadable(error, path);
+    throw toReadError(error, path);
   }
 }
 
-const tooLarge = (path: string): MapUsageError =>
+const tooLargeError = (path: string): MapUsageError =>
   new MapUsageError(
     `${path} is larger than the ${commandLimits.listBytes / 2 ** 20} MiB that a file of inputs may ` +
       "have: split it, or give calls the names of files to read with --files",
   );
 
 /** Wraps a read error in a usage error. An acme error keeps its message, which already has advice. */
-export function unreadable(error: unknown, path: string, advice = ""): Error {
+export function toReadError(error: unknown, path: string, advice = ""): Error {
   const { message } = error as Error;
   const text = isAcmeError(error) ? message : `${path} cannot be read: ${message}${advice}`;
   return new MapUsageError(text, { cause: error });

@@ -4,7 +4,7 @@ import { type CallValues, Each, each, namesColumn, type PerCallOptions } from "@
 import { isPlainObject, withPlainNumbers } from "@acme/runtime/values";
 import { MapUsageError } from "./errors.js";
 import type { ClusterFlags, MapFlags } from "./map-options.js";
-import { columnIn, specifiedFlags } from "./option-flags.js";
+import { parseColumnRef, specifiedFlags } from "./option-flags.js";
 
 const perCallFlags = (flags: ClusterFlags) => specifiedFlags(flags, ({ perCall }) => perCall);
 
@@ -38,27 +38,29 @@ export async function extractRequests(
   warn: (message: string) => void,
 ) {
   const { options, columns } = readRequests(flags, args, "name a column of a table of --input");
-  const declared = [flags.needs ?? [], flags.makes ?? []].flat().join(" ");
-  const inDeclared = new Set(declared.match(/\{[^{}]*\}/g)?.flatMap((one) => one.split(/[{}.:]/)));
-  const unused: InputColumn[] = [];
+  const filePatterns = [flags.needs ?? [], flags.makes ?? []].flat().join(" ");
+  const placeholderNames = new Set(
+    filePatterns.match(/\{[^{}]*\}/g)?.flatMap((one) => one.split(/[{}.:]/)),
+  );
+  const unusedColumns: InputColumn[] = [];
   for (const column of columns) {
     const { name, at, field, rows } = column;
     const location = { at, field: rows && field };
     const isUsed =
-      inDeclared.has(name) || (await namesColumn(fn, name, location, flags.python ?? true));
+      placeholderNames.has(name) || (await namesColumn(fn, name, location, flags.python ?? true));
     if (isUsed) continue;
-    unused.push(column);
+    unusedColumns.push(column);
     if (!readsField(fn, name)) continue;
     warn(
       `the function does not get ${name}, which says what each call needs: to use it as well, name it in ` +
         `the parameter, as in ({ ${name}, ...row })`,
     );
   }
-  const removed = unused.flatMap(({ name, rows }) => (rows === undefined ? name : []));
-  const given = flags.inputs.filter(
-    ({ text }) => !removed.includes(text.split("=")[0]?.trim() ?? ""),
+  const removedNames = unusedColumns.flatMap(({ name, rows }) => (rows === undefined ? name : []));
+  const inputFlags = flags.inputs.filter(
+    ({ text }) => !removedNames.includes(text.split("=")[0]?.trim() ?? ""),
   );
-  return { inputs: withoutColumns(args, unused), given, perCall: options };
+  return { inputs: withoutColumns(args, unusedColumns), given: inputFlags, perCall: options };
 }
 
 /**
@@ -79,7 +81,7 @@ export function resumedRequests(
   pmap: { readonly calls: readonly (readonly unknown[])[] },
   flags: ClusterFlags,
 ): PerCallOptions<unknown[]> {
-  const calls = perCallFlags(flags).some(({ value }) => columnIn(value)) ? pmap.calls : [];
+  const calls = perCallFlags(flags).some(({ value }) => parseColumnRef(value)) ? pmap.calls : [];
   const args = (calls[0] ?? []).map((_, at) => each(calls.map((call) => call[at])));
   const hint =
     "leave the option out to keep the values of the last start, or run the acme map command again " +
@@ -96,13 +98,13 @@ export function resumedRequests(
 function readRequests(flags: ClusterFlags, args: readonly unknown[], hint: string) {
   const options: Record<string, unknown> = {};
   const columns = new Map<string, InputColumn>();
-  for (const { name: option, flag, value: given } of perCallFlags(flags)) {
-    const name = columnIn(given);
+  for (const { name: option, flag, value: flagValue } of perCallFlags(flags)) {
+    const name = parseColumnRef(flagValue);
     if (name === undefined) {
-      options[option] = given;
+      options[option] = flagValue;
       continue;
     }
-    const locationText = `${flag} '${given}'`;
+    const locationText = `${flag} '${flagValue}'`;
     const column = findColumn(
       args,
       name,
@@ -134,7 +136,7 @@ function cellValue(option: string, cell: unknown, location: string): unknown {
 function findColumn(
   args: readonly unknown[],
   name: string,
-  refuse: (reason: string) => Error,
+  makeError: (reason: string) => Error,
   hint: string,
 ): InputColumn {
   const lists = args.flatMap((arg, at) => {
@@ -143,19 +145,19 @@ function findColumn(
       list instanceof Each ? { at, field, values: Array.from<unknown>(list.values ?? []) } : [],
     );
   });
-  const found = lists.flatMap(({ at, field, values }): InputColumn[] => {
+  const matches = lists.flatMap(({ at, field, values }): InputColumn[] => {
     if (field === name) return [{ name, at, field, cells: values }];
     if (!values.every(isPlainObject) || !values.some((row) => Object.hasOwn(row, name))) return [];
     return [{ name, at, field, rows: values, cells: values.map((row) => row[name]) }];
   });
-  const [column, other] = found;
-  if (other !== undefined) throw refuse(`several inputs have a column ${name}: rename one`);
+  const [column, other] = matches;
+  if (other !== undefined) throw makeError(`several inputs have a column ${name}: rename one`);
   if (column !== undefined) return column;
   const names = lists.flatMap(({ field, values: [first] }) =>
     isPlainObject(first) ? Object.keys(first) : (field ?? []),
   );
   const availableText = names.length === 0 ? "" : `, only ${names.join(", ")}`;
-  throw refuse(`the inputs have no column ${name}${availableText}: ${hint}`);
+  throw makeError(`the inputs have no column ${name}${availableText}: ${hint}`);
 }
 
 /** Returns each call's row number if calls share rows, as with `--grid`. Otherwise returns undefined. */
@@ -166,16 +168,16 @@ function rowNumbers({ rows }: InputColumn): number[] | undefined {
 
 /** Returns the arguments without these columns. An object of named inputs is dropped if it becomes empty. */
 function withoutColumns(args: readonly unknown[], columns: readonly InputColumn[]) {
-  const without = (row: Row, name: string) =>
+  const omitKey = (row: Row, name: string) =>
     Object.fromEntries(Object.entries(row).filter(([key]) => key !== name));
-  const left = [...args];
+  const remainingArgs = [...args];
   for (const { name, at, field, rows } of columns) {
-    const fields = left[at] as Row;
-    const narrowed = (list: unknown) =>
-      each(((list as Each<Row>).values as Row[]).map((row) => without(row, name)));
-    if (field === undefined) left[at] = narrowed(left[at]);
-    else if (rows === undefined) left[at] = without(fields, name);
-    else left[at] = { ...fields, [field]: narrowed(fields[field]) };
+    const fields = remainingArgs[at] as Row;
+    const dropColumn = (list: unknown) =>
+      each(((list as Each<Row>).values as Row[]).map((row) => omitKey(row, name)));
+    if (field === undefined) remainingArgs[at] = dropColumn(remainingArgs[at]);
+    else if (rows === undefined) remainingArgs[at] = omitKey(fields, name);
+    else remainingArgs[at] = { ...fields, [field]: dropColumn(fields[field]) };
   }
-  return left.filter((arg) => !isPlainObject(arg) || Object.keys(arg).length > 0);
+  return remainingArgs.filter((arg) => !isPlainObject(arg) || Object.keys(arg).length > 0);
 }

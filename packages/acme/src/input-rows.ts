@@ -4,8 +4,8 @@ import { existsSync } from "node:fs";
 import { readTable, readTableForPython, usesColumn } from "@acme/client";
 import type { ValueType } from "@acme/config";
 import { MapUsageError } from "./errors.js";
-import { contentOf, unreadable } from "./input-files.js";
-import { jsonValues, parseJson, type ValueRules } from "./input-values.js";
+import { readInputFile, toReadError } from "./input-files.js";
+import { convertJsonList, parseJson, type ValueRules } from "./input-values.js";
 import { commandLimits } from "./limits.js";
 
 /** How the rows of one input are read. */
@@ -18,25 +18,26 @@ export interface RowRules extends ValueRules {
 
 export const isTable = (text: string): boolean => /.\.(?:tsv|csv|xlsx)$/i.test(text);
 
-const jsonLines = /^(.+\.(?:jsonl|ndjson))#rows$/i;
+const jsonLinesPattern = /^(.+\.(?:jsonl|ndjson))#rows$/i;
 
 /** Whether the text has the form `book.xlsx#Sheet` or `rows.jsonl#rows` and is not itself a file name. */
-function isPartOfFile(text: string): boolean {
-  const [, file, part = ""] = /^(.+?\.xls[xm])#(.*)$/i.exec(text) ?? jsonLines.exec(text) ?? [];
+function hasRowsFragment(text: string): boolean {
+  const [, file, fragment = ""] =
+    /^(.+?\.xls[xm])#(.*)$/i.exec(text) ?? jsonLinesPattern.exec(text) ?? [];
   if (file === undefined || existsSync(text)) return false;
   // A comma separates the values of a list, but names of files and sheets may have one too.
-  return !text.includes(",") || (existsSync(file) && !/\.xls[xm]/i.test(part));
+  return !text.includes(",") || (existsSync(file) && !/\.xls[xm]/i.test(fragment));
 }
 
 /** Whether this value of `--input` stands for rows. */
 export function isRowSource(text: string): boolean {
   if (text.startsWith("@")) return false;
-  return isPartOfFile(text) || (isTable(text) && (!/[,\n]/.test(text) || existsSync(text)));
+  return hasRowsFragment(text) || (isTable(text) && (!/[,\n]/.test(text) || existsSync(text)));
 }
 
 /** @throws MapUsageError */
 export function readRows(text: string, rules: RowRules): readonly unknown[] {
-  const [, file] = jsonLines.exec(text) ?? [];
+  const [, file] = jsonLinesPattern.exec(text) ?? [];
   return file === undefined ? tableRows(text, rules) : jsonRows(file, rules);
 }
 
@@ -53,24 +54,26 @@ function tableRows(path: string, rules: RowRules): readonly object[] {
       advice: "shell",
     });
   } catch (error) {
-    throw unreadable(error, path, `; if the name itself is the input, write ["${path}"]`);
+    throw toReadError(error, path, `; if the name itself is the input, write ["${path}"]`);
   }
-  const [first] = rows;
-  if (first === undefined) {
+  const [firstRow] = rows;
+  if (firstRow === undefined) {
     throw new MapUsageError(`${path} has a header but no rows`);
   }
   // Looking up a column registers it as a valid name for `--type`.
-  for (const column of Object.keys(first)) rules.typeOf(column);
+  for (const column of Object.keys(firstRow)) rules.typeOf(column);
   return rows;
 }
 
 /** Reads a JSON Lines file. Each line is converted like an entry of a JSON list. */
 function jsonRows(file: string, rules: ValueRules): readonly unknown[] {
   const entries: unknown[] = [];
-  let line = 0;
-  for (const [, json = ""] of contentOf(file, rules.warn).matchAll(/([^\r\n]*)(?:\r\n?|\n|$)/g)) {
-    line += 1;
-    if (json.trim() !== "") entries.push(parseJson(json, rules, file, line));
+  let lineNumber = 0;
+  for (const [, json = ""] of readInputFile(file, rules.warn).matchAll(
+    /([^\r\n]*)(?:\r\n?|\n|$)/g,
+  )) {
+    lineNumber += 1;
+    if (json.trim() !== "") entries.push(parseJson(json, rules, file, lineNumber));
     if (entries.length > commandLimits.listValues) {
       throw new MapUsageError(
         `${file} has more than ${commandLimits.listValues} rows: split it into several maps`,
@@ -78,7 +81,7 @@ function jsonRows(file: string, rules: ValueRules): readonly unknown[] {
     }
   }
   if (entries.length === 0) throw new MapUsageError(`${file} is empty: there are no inputs`);
-  return jsonValues(entries, rules);
+  return convertJsonList(entries, rules);
 }
 
 /** Returns advice on how to read the rows of a table-like file, or undefined for other files. */

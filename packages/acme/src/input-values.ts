@@ -11,7 +11,7 @@ import {
   pythonNumber,
   type ValueType,
 } from "@acme/config";
-import { floatText, isWholeFloat } from "@acme/runtime/values";
+import { formatFloat, isWholeFloat } from "@acme/runtime/values";
 import { MapUsageError } from "./errors.js";
 import { commandLimits } from "./limits.js";
 
@@ -30,7 +30,7 @@ export interface ValueRules {
 }
 
 /** The values of a list of words. @throws MapUsageError for a word that is not of the stated type */
-export function wordValues(words: readonly string[], rules: ValueRules): readonly unknown[] {
+export function convertWords(words: readonly string[], rules: ValueRules): readonly unknown[] {
   const { name, warn } = rules;
   const type = rules.typeOf(name);
   if (rules.keepAsText) return words;
@@ -46,23 +46,27 @@ export function wordValues(words: readonly string[], rules: ValueRules): readonl
     if (value === undefined) return word;
     return rules.isPython ? pythonNumber(value, word) : value;
   });
-  const changed = words.find((word, at) => {
+  const alteredWord = words.find((word, at) => {
     const value = values[at];
-    const shown = isWholeFloat(value) ? floatText(value) : String(value);
-    return shown !== word && (!areNumbers || looksLikeName(word));
+    const valueText = isWholeFloat(value) ? formatFloat(value) : String(value);
+    return valueText !== word && (!areNumbers || looksLikeName(word));
   });
-  if (changed !== undefined) {
-    const number = Number(changed);
-    warn(`${changed} is read as the number ${number}; if it is a name, add --type ${name}=text`);
+  if (alteredWord !== undefined) {
+    const number = Number(alteredWord);
+    warn(
+      `${alteredWord} is read as the number ${number}; if it is a name, add --type ${name}=text`,
+    );
   }
   if (!areNumbers) (rules.isPython ? warnOfPythonValues : warnOfFalse)(words, rules);
   return values;
 }
 
 function warnOfFalse(words: readonly string[], { name, warn }: ValueRules): void {
-  const no = words.find(looksLikeFalse);
-  if (no === undefined) return;
-  warn(`${no} stays text, which is truthy in JavaScript; add --type ${name}=boolean or =text`);
+  const falseWord = words.find(looksLikeFalse);
+  if (falseWord === undefined) return;
+  warn(
+    `${falseWord} stays text, which is truthy in JavaScript; add --type ${name}=boolean or =text`,
+  );
 }
 
 /**
@@ -70,21 +74,23 @@ function warnOfFalse(words: readonly string[], { name, warn }: ValueRules): void
  * on receiving them as text.
  */
 function warnOfPythonValues(words: readonly string[], { name, warn }: ValueRules): void {
-  const orText = `; --type ${name}=text keeps the text`;
+  const keepTextHint = `; --type ${name}=text keeps the text`;
   const constant = words.find(looksLikePythonConstant);
   if (constant !== undefined) {
     const [pythonName, json] = /^n/i.test(constant) ? ["None", "null"] : booleanNames(constant);
     warn(
       `${constant} arrives as the text '${constant}'. For Python's ${pythonName} write JSON's ${json}: ` +
-        `alone after --share, or in a list such as '[${json},"auto",5]' after --input${orText}`,
+        `alone after --share, or in a list such as '[${json},"auto",5]' after --input${keepTextHint}`,
     );
   }
   const tuple = words.find((word) => /^\(\s*[-+.\d'"]/.test(word));
   if (tuple !== undefined) {
-    warn(`${tuple} arrives as text, not as a tuple. Write JSON lists, as in [64,64]${orText}`);
+    warn(
+      `${tuple} arrives as text, not as a tuple. Write JSON lists, as in [64,64]${keepTextHint}`,
+    );
   }
-  const long = words.find(isLongInteger);
-  if (long !== undefined) warnOfLongInteger(long, { name, warn });
+  const longInteger = words.find(isLongInteger);
+  if (longInteger !== undefined) warnOfLongInteger(longInteger, { name, warn });
 }
 
 const booleanNames = (word: string): readonly [python: string, json: string] =>
@@ -109,10 +115,10 @@ function hasDuplicateNumber(
   words: readonly string[],
   { name, warn, isPython }: ValueRules,
 ): boolean {
-  const same = findSameNumber(words, isPython);
-  if (same === undefined) return false;
+  const collidingWords = findSameNumber(words, isPython);
+  if (collidingWords === undefined) return false;
   warn(
-    `${same.join(" and ")} would become one number, so all values of that input stay text; ` +
+    `${collidingWords.join(" and ")} would become one number, so all values of that input stay text; ` +
       `add --type ${name}=text or =number`,
   );
   return true;
@@ -126,43 +132,42 @@ interface RawNumber {
 const isObject = (value: unknown): value is Record<string, unknown> =>
   typeof value === "object" && value !== null && !Array.isArray(value);
 
-const isRaw = (value: unknown): value is RawNumber =>
+const isRawNumber = (value: unknown): value is RawNumber =>
   isObject(value) && typeof value.rawJSON === "string";
 
-const stringsAndNumbers =
+const jsonTokenPattern =
   /"[^"\\]*(?:\\.[^"\\]*)*"|NaN|-?Infinity|-?(?:0|[1-9]\d*)(?:\.\d+)?(?:[eE][+-]?\d+)?/g;
 
 /**
  * Parses JSON, including `NaN` and `Infinity` as Python writes them. Numbers keep their digits until
- * {@link jsonValue} or {@link jsonValues} converts them.
+ * {@link convertJsonValue} or {@link convertJsonList} converts them.
  *
  * @param file - the file that the JSON came from, for error messages
- * @param onlyLine - the line number, if the JSON is a single line of that file
+ * @param lineNumber - the line number, if the JSON is a single line of that file
  * @throws MapUsageError
  */
 export function parseJson(
   json: string,
   { isPython }: Pick<ValueRules, "isPython">,
   file?: string,
-  onlyLine?: number,
+  lineNumber?: number,
 ): unknown {
-  const levels = isPython ? commandLimits.pythonJsonDepth : commandLimits.jsonDepth;
-  rejectDeepNesting(json, levels, file, onlyLine);
-  const marked = json.replaceAll(stringsAndNumbers, (token) => {
+  const maxDepth = isPython ? commandLimits.pythonJsonDepth : commandLimits.jsonDepth;
+  rejectDeepNesting(json, maxDepth, file, lineNumber);
+  const markedJson = json.replaceAll(jsonTokenPattern, (token) => {
     const isPlain = token.startsWith('"') || JSON.stringify(Number(token)) === token;
     return isPlain ? token : `{"rawJSON":"${token}"}`;
   });
   try {
-    return JSON.parse(marked);
+    return JSON.parse(markedJson);
   } catch (error) {
     const { message } = error as Error;
     const [, at] = /at position (\d+)/.exec(message) ?? [];
-    const line = onlyLine ?? marked.slice(0, Number(at ?? 0)).split(/\r\n|\r|\n/).length;
-    const location = file !== undefined && (at ?? onlyLine) !== undefined ? `, line ${line},` : "";
+    const line = lineNumber ?? markedJson.slice(0, Number(at ?? 0)).split(/\r\n|\r|\n/).length;
+    const location =
+      file !== undefined && (at ?? lineNumber) !== undefined ? `, line ${line},` : "";
     const reason = message.replace(/ (?:in JSON )?at position .*/s, "");
-    const isPythonLiteral = /\b(?:None|True|False)\b|'/.test(
-      json.replaceAll(stringsAndNumbers, ""),
-    );
+    const isPythonLiteral = /\b(?:None|True|False)\b|'/.test(json.replaceAll(jsonTokenPattern, ""));
     const hint = isPythonLiteral ? ". JSON has null, true, false and double quotes" : "";
     const text = `${file ?? json}${location} is not valid JSON: ${reason}${hint}`;
     throw new MapUsageError(text, { cause: error });
@@ -172,39 +177,39 @@ export function parseJson(
 /** Rejects JSON so deep that converting, comparing or sending it would overflow the stack. */
 function rejectDeepNesting(
   json: string,
-  levels: number,
+  maxDepth: number,
   file = "a JSON input",
   line?: number,
 ): void {
   let depth = 0;
   let isInString = false;
-  for (let at = 0; at < json.length && depth <= levels; at++) {
+  for (let at = 0; at < json.length && depth <= maxDepth; at++) {
     const char = json[at];
     if (char === '"') isInString = !isInString;
     else if (isInString) at += char === "\\" ? 1 : 0;
     else if (char === "[" || char === "{") depth += 1;
     else if (char === "]" || char === "}") depth -= 1;
   }
-  if (depth <= levels) return;
+  if (depth <= maxDepth) return;
   throw new MapUsageError(
     `${file}${line === undefined ? "" : `, line ${line},`} is nested too deeply: lists and objects ` +
-      `may have ${levels} levels at most. Flatten it, or give calls the name of a ` +
+      `may have ${maxDepth} levels at most. Flatten it, or give calls the name of a ` +
       "file to read with --files",
   );
 }
 
 const isLongId = (value: unknown): value is RawNumber =>
-  isRaw(value) && isLongInteger(value.rawJSON);
+  isRawNumber(value) && isLongInteger(value.rawJSON);
 
 /** Converts one parsed value. For a program, nested numbers stay raw so that they are written unquoted. */
-export function jsonValue(
+export function convertJsonValue(
   value: unknown,
   rules: Pick<ValueRules, "keepAsText" | "isPython">,
 ): unknown {
-  if (isRaw(value)) {
-    const written = value.rawJSON;
-    if (rules.keepAsText || isLongInteger(written)) return written;
-    return rules.isPython ? pythonNumber(Number(written), written) : Number(written);
+  if (isRawNumber(value)) {
+    const literal = value.rawJSON;
+    if (rules.keepAsText || isLongInteger(literal)) return literal;
+    return rules.isPython ? pythonNumber(Number(literal), literal) : Number(literal);
   }
   if (rules.keepAsText) return value;
   // A long integer is a plain number here if JavaScript prints it unchanged. Convert it to a BigInt,
@@ -212,44 +217,53 @@ export function jsonValue(
   if (rules.isPython && typeof value === "number" && isLongInteger(String(value))) {
     return BigInt(String(value));
   }
-  if (Array.isArray(value)) return value.map((entry) => jsonValue(entry, rules));
+  if (Array.isArray(value)) return value.map((entry) => convertJsonValue(entry, rules));
   if (!isObject(value)) return value;
-  const fields = Object.entries(value).map(([name, field]) => [name, jsonValue(field, rules)]);
+  const fields = Object.entries(value).map(([name, field]) => [
+    name,
+    convertJsonValue(field, rules),
+  ]);
   return Object.fromEntries(fields);
 }
 
 /** Converts a parsed list, with one entry per call. Object fields are converted like table columns. */
-export function jsonValues(list: readonly unknown[], rules: ValueRules): readonly unknown[] {
-  if (rules.keepAsText || !list.every((entry) => isObject(entry) && !isRaw(entry))) {
-    return jsonColumn(list, rules);
+export function convertJsonList(list: readonly unknown[], rules: ValueRules): readonly unknown[] {
+  if (rules.keepAsText || !list.every((entry) => isObject(entry) && !isRawNumber(entry))) {
+    return convertJsonColumn(list, rules);
   }
   const rows = list as readonly Record<string, unknown>[];
   for (const name of new Set(rows.flatMap(Object.keys))) {
-    const having = rows.filter((row) => Object.hasOwn(row, name));
-    const column = having.map((row) => row[name]);
-    const values = jsonColumn(column, { ...rules, name });
-    for (const [at, row] of having.entries()) row[name] = values[at];
+    const rowsWithField = rows.filter((row) => Object.hasOwn(row, name));
+    const column = rowsWithField.map((row) => row[name]);
+    const values = convertJsonColumn(column, { ...rules, name });
+    for (const [at, row] of rowsWithField.entries()) row[name] = values[at];
   }
   return rows;
 }
 
-function jsonColumn(values: readonly unknown[], rules: ValueRules): readonly unknown[] {
+function convertJsonColumn(values: readonly unknown[], rules: ValueRules): readonly unknown[] {
   const { keepAsText, name } = rules;
-  const written = (value: unknown): string | undefined => {
-    if (isRaw(value)) return value.rawJSON;
+  const numberLiteral = (value: unknown): string | undefined => {
+    if (isRawNumber(value)) return value.rawJSON;
     return typeof value === "number" ? String(value) : undefined;
   };
-  const stated = rules.typeOf(name);
-  if (stated !== undefined && !keepAsText) {
+  const declaredType = rules.typeOf(name);
+  if (declaredType !== undefined && !keepAsText) {
     return values.map((value) => {
-      const word = typeof value === "string" ? value : written(value);
-      return word === undefined ? jsonValue(value, rules) : convertValue(word, stated, rules);
+      const word = typeof value === "string" ? value : numberLiteral(value);
+      return word === undefined
+        ? convertJsonValue(value, rules)
+        : convertValue(word, declaredType, rules);
     });
   }
-  const numbers = values.some(isRaw) ? values.flatMap((value) => written(value) ?? []) : [];
+  const numbers = values.some(isRawNumber)
+    ? values.flatMap((value) => numberLiteral(value) ?? [])
+    : [];
   const id = values.find(isLongId);
   if (id !== undefined && rules.isPython) warnOfLongInteger(id.rawJSON, rules);
   const staysText =
     numbers.length > 0 && (keepAsText || id !== undefined || hasDuplicateNumber(numbers, rules));
-  return values.map((value) => (staysText ? written(value) : undefined) ?? jsonValue(value, rules));
+  return values.map(
+    (value) => (staysText ? numberLiteral(value) : undefined) ?? convertJsonValue(value, rules),
+  );
 }

@@ -8,13 +8,13 @@ import { isAcmeError } from "@acme/protocol";
 import { inspectCluster, type ListedCluster } from "./cluster-list.js";
 import { NoQueueError } from "./errors.js";
 import { openRunningCluster } from "./running-cluster.js";
-import { linesText } from "./terminal-text.js";
+import { formatTable } from "./terminal-text.js";
 
 /** One row of `acme jobs`. */
 export interface ListedJobs extends QueuedJobs {
   /**
    * The state of the cluster that owns the jobs. It is `gone` if its directory is missing or its scheduler
-   * does not respond, and `unknown` if it cannot be checked from this machine or uses another `ACME_HOME`.
+   * does not respond, and `unknownOwner` if it cannot be checked from this machine or uses another `ACME_HOME`.
    */
   readonly owner: "alive" | "gone" | "unknown";
   /** Where the owner is, or what is wrong. */
@@ -24,13 +24,13 @@ export interface ListedJobs extends QueuedJobs {
 }
 
 /** @throws NoQueueError, CommandError, BatchOutputError */
-export async function listedJobs(): Promise<ListedJobs[]> {
+export async function listJobs(): Promise<ListedJobs[]> {
   const jobs = await queuedJobs();
   if (jobs === null) throw new NoQueueError();
-  const known = new Set(listClusters());
-  const names = [...new Set(jobs.map(directoryOf))].filter((name) => known.has(name));
+  const clusterNames = new Set(listClusters());
+  const names = [...new Set(jobs.map(clusterDirName))].filter((name) => clusterNames.has(name));
   const clusters = await Promise.all(
-    names.map(async (name) => ({ ...(await inspectCluster(name)), ...processOf(name) })),
+    names.map(async (name) => ({ ...(await inspectCluster(name)), ...schedulerProcess(name) })),
   );
   const attached = clusters.length === 0 ? [] : await liveRuns();
   const listed: ListedJobs[] = [];
@@ -41,29 +41,31 @@ export async function listedJobs(): Promise<ListedJobs[]> {
 }
 
 /** Returns the name of the cluster directory. Jobs that join an existing scheduler add a suffix to it. */
-const directoryOf = ({ cluster }: QueuedJobs): string => cluster.split(":")[0] as string;
+const clusterDirName = ({ cluster }: QueuedJobs): string => cluster.split(":")[0] as string;
 
-/** Changes the owner from `gone` to `unknown` if the jobs may belong to a cluster in another `ACME_HOME`. */
+/** Changes the owner from `gone` to `unknownOwner` if the jobs may belong to a cluster in another `ACME_HOME`. */
 async function recheckOwner(job: QueuedJobs): Promise<Partial<ListedJobs>> {
-  const unknown = (note: string) => ({ owner: "unknown", note }) as const;
+  const unknownOwner = (note: string) => ({ owner: "unknown", note }) as const;
   let home: string | null;
   try {
     home = await homeOfJobs(job);
   } catch (error) {
     if (!isAcmeError(error, "BATCH_COMMAND")) throw error;
-    return unknown("its job script cannot be read");
+    return unknownOwner("its job script cannot be read");
   }
   if (home === null) {
-    return directoryOf(job) === job.cluster ? {} : unknown("only its scheduler's address is known");
+    return clusterDirName(job) === job.cluster
+      ? {}
+      : unknownOwner("only its scheduler's address is known");
   }
-  const isOwn = resolve(home) === dirname(resolve(clustersFolder()));
-  return isOwn ? {} : unknown(`started with ACME_HOME=${home}`);
+  const isSameHome = resolve(home) === dirname(resolve(clustersFolder()));
+  return isSameHome ? {} : unknownOwner(`started with ACME_HOME=${home}`);
 }
 
 /** A cluster, and the process that runs its scheduler. */
 type OwningCluster = ListedCluster & Partial<Pick<Contact, "host" | "pid">>;
 
-function processOf(name: string): Partial<Pick<Contact, "host" | "pid">> {
+function schedulerProcess(name: string): Partial<Pick<Contact, "host" | "pid">> {
   try {
     const { host, pid } = openRunningCluster(name).contact;
     return { host, pid };
@@ -83,10 +85,10 @@ export interface Owners {
 
 export function withOwners(jobs: readonly QueuedJobs[], owners: Owners): ListedJobs[] {
   // A coordinator job proves that a detached run exists, even one with another ACME_HOME.
-  const coordinated = jobs
+  const coordinatorRuns = jobs
     .filter((job) => job.isCoordinator)
     .map(({ cluster }) => ({ cluster, folder: null }));
-  const detached = [...owners.detached, ...coordinated];
+  const detached = [...owners.detached, ...coordinatorRuns];
   return jobs.map((job): ListedJobs => {
     // Check detached runs first, because they have no scheduler while all their jobs are queued.
     const run = detached.find(({ cluster }) => job.cluster.startsWith(cluster));
@@ -94,25 +96,28 @@ export function withOwners(jobs: readonly QueuedJobs[], owners: Owners): ListedJ
       const role = job.isCoordinator ? "coordinator" : "workers";
       return { ...job, owner: "alive", note: `${role} of a detached run`, folder: run.folder };
     }
-    const cluster = owners.clusters.find(({ name }) => name === directoryOf(job));
-    const folder = cluster ? folderOf(cluster, owners) : null;
-    return { ...job, ...ownerOf(cluster), folder };
+    const cluster = owners.clusters.find(({ name }) => name === clusterDirName(job));
+    const folder = cluster ? findRunFolder(cluster, owners) : null;
+    return { ...job, ...ownerState(cluster), folder };
   });
 }
 
 /** Returns the folder of the run that uses a cluster, or null if there is none or more than one. */
-function folderOf({ address, host, pid }: OwningCluster, { attached }: Owners): string | null {
-  const onIt = attached.filter(({ scheduler }) => scheduler !== null && scheduler === address);
+function findRunFolder({ address, host, pid }: OwningCluster, { attached }: Owners): string | null {
+  const runsOnScheduler = attached.filter(
+    ({ scheduler }) => scheduler !== null && scheduler === address,
+  );
   // Also match by process: a run records its scheduler only once it has a worker, and never records the
   // separate schedulers of its larger jobs.
-  const ofProcess = attached.filter((run) => run.host === host && run.pid === pid);
-  const waiting = ofProcess.filter(({ scheduler }) => scheduler === null);
-  const candidates = [onIt, waiting, ofProcess].find((runs) => runs.length > 0) ?? [];
+  const runsInProcess = attached.filter((run) => run.host === host && run.pid === pid);
+  const waitingRuns = runsInProcess.filter(({ scheduler }) => scheduler === null);
+  const candidates =
+    [runsOnScheduler, waitingRuns, runsInProcess].find((runs) => runs.length > 0) ?? [];
   const [folder = null, ...others] = new Set(candidates.map((run) => run.folder));
   return others.length === 0 ? folder : null;
 }
 
-function ownerOf(cluster: ListedCluster | undefined): Pick<ListedJobs, "owner" | "note"> {
+function ownerState(cluster: ListedCluster | undefined): Pick<ListedJobs, "owner" | "note"> {
   if (cluster === undefined) return { owner: "gone", note: "" };
   const { state, note } = cluster;
   if (state === "alive") return { owner: "alive", note };
@@ -131,7 +136,7 @@ export function jobsText(jobs: readonly ListedJobs[], nowMs = Date.now()): strin
     note === "" ? owner : `${owner}: ${note}`,
     folder ?? "-",
   ]);
-  return linesText([["JOBS", "STATE", "NODES", "START", "CLUSTER", "OWNER", "RUN"], ...rows]);
+  return formatTable([["JOBS", "STATE", "NODES", "START", "CLUSTER", "OWNER", "RUN"], ...rows]);
 }
 
 /** Formats a time as `14:03:20 (in 5 min)`, with the date unless it is today. */
@@ -142,11 +147,11 @@ export function timeText(ms: number, nowMs: number): string {
   const minutes = Math.round(seconds / 60);
   const hours = Math.round(minutes / 60);
   const span = seconds < 90 ? `${seconds} s` : minutes < 120 ? `${minutes} min` : `${hours} h`;
-  const distance = ms > nowMs ? `in ${span}` : `${span} ago`;
-  return `${date === today ? "" : `${date} `}${time} (${distance})`;
+  const relativeTime = ms > nowMs ? `in ${span}` : `${span} ago`;
+  return `${date === today ? "" : `${date} `}${time} (${relativeTime})`;
 }
 
 function localTime(ms: number): [date: string, time: string] {
-  const at = new Date(ms - new Date(ms).getTimezoneOffset() * 60_000).toISOString();
-  return [at.slice(0, 10), at.slice(11, 19)];
+  const isoTime = new Date(ms - new Date(ms).getTimezoneOffset() * 60_000).toISOString();
+  return [isoTime.slice(0, 10), isoTime.slice(11, 19)];
 }

@@ -5,7 +5,7 @@ import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
 import { createClusterDirectory, makeCertificates, openClusterDirectory } from "@acme/credentials";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { clearName, makeLocalCopy, removeLocalCopy } from "./local-copy.js";
+import { ensureNameFree, makeLocalCopy, removeLocalCopy } from "./local-copy.js";
 import type { RemoteCluster } from "./remote-cluster.js";
 
 const ends = { address: "tls://127.0.0.1:4000", httpPort: 4001 };
@@ -32,14 +32,14 @@ function remote(): RemoteCluster {
 }
 
 it("creates a private copy that is found by name and can be removed", () => {
-  clearName("far");
+  ensureNameFree("far");
   const copy = makeLocalCopy("far", remote(), ends);
   const found = openClusterDirectory("far");
   expect(found.token).toBe("a-token-from-far-away");
   expect(found.contact()).toMatchObject({ ...ends, host: hostname(), pid: process.pid });
   expect(found.contact()?.httpHost).toBe("127.0.0.1");
   expect(statSync(copy.folder).mode & 0o777).toBe(0o700);
-  expect(() => clearName("far")).toThrow(/--as OTHER/);
+  expect(() => ensureNameFree("far")).toThrow(/--as OTHER/);
   removeLocalCopy(copy);
   expect(existsSync(copy.folder)).toBe(false);
 });
@@ -49,10 +49,10 @@ it("removes only a copy left behind by a dead tunnel on this machine", () => {
   const mark = (pid: number, host: string) =>
     writeFileSync(join(folder, "tunnel.json"), JSON.stringify({ pid, host }), { mode: 0o600 });
   mark(4_194_304 + 1, "another-machine");
-  expect(() => clearName("far")).toThrow(/--as OTHER/);
+  expect(() => ensureNameFree("far")).toThrow(/--as OTHER/);
   mark(4_194_304 + 1, hostname());
-  clearName("far");
+  ensureNameFree("far");
   expect(existsSync(folder)).toBe(false);
   createClusterDirectory("own");
-  expect(() => clearName("own")).toThrow(/There is a cluster own on this machine already/);
+  expect(() => ensureNameFree("own")).toThrow(/There is a cluster own on this machine already/);
 });

@@ -21,9 +21,9 @@ interface TunnelEndpoints {
 }
 
 /** The file that marks a directory as a local copy and records the process that owns the tunnel. */
-const markFile = "tunnel.json";
+const markerFile = "tunnel.json";
 
-/** Creates the local copy. Call {@link clearName} first. @throws UsageError if the name is taken */
+/** Creates the local copy. Call {@link ensureNameFree} first. @throws UsageError if the name is taken */
 export function makeLocalCopy(
   name: string,
   remote: RemoteCluster,
@@ -31,18 +31,18 @@ export function makeLocalCopy(
 ): ClusterDirectory {
   const { certificates, token, contact } = remote;
   const directory = createClusterDirectory(name, { certificates, token });
-  const mark = JSON.stringify({ pid: process.pid, host: hostname() });
-  writeFileSync(join(directory.folder, markFile), mark, { mode: 0o600 });
+  const marker = JSON.stringify({ pid: process.pid, host: hostname() });
+  writeFileSync(join(directory.folder, markerFile), marker, { mode: 0o600 });
   const { id } = contact;
-  const web = { httpPort, httpHost: "127.0.0.1" };
-  const source = { id, address, addresses: [address], ...web, version: "tunnel" };
-  writeContactFile(directory.files.contact, { ...source, folder: directory.folder });
+  const httpEndpoint = { httpPort, httpHost: "127.0.0.1" };
+  const localContact = { id, address, addresses: [address], ...httpEndpoint, version: "tunnel" };
+  writeContactFile(directory.files.contact, { ...localContact, folder: directory.folder });
   return directory;
 }
 
 /** Whether a directory is that of a remote cluster whose tunnel ends on this machine. */
 export const isLocalCopy = ({ folder }: ClusterDirectory): boolean =>
-  existsSync(join(folder, markFile));
+  existsSync(join(folder, markerFile));
 
 export function removeLocalCopy({ folder }: ClusterDirectory): void {
   rmSync(folder, { recursive: true, force: true });
@@ -53,10 +53,10 @@ export function removeLocalCopy({ folder }: ClusterDirectory): void {
  *
  * @throws UsageError if a cluster or another tunnel has the name
  */
-export function clearName(name: string): void {
+export function ensureNameFree(name: string): void {
   const folder = join(clustersFolder(), name);
   if (!existsSync(folder)) return;
-  if (!isAbandoned(join(folder, markFile))) {
+  if (!isAbandoned(join(folder, markerFile))) {
     throw new UsageError(
       `There is a cluster ${name} on this machine already: choose another local name with --as OTHER`,
     );

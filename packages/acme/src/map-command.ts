@@ -29,17 +29,17 @@ import { FunctionEditedError, MapUsageError } from "./errors.js";
 import { extractRequests, resumedRequests } from "./input-requests.js";
 import { readInputs } from "./map-inputs.js";
 import type { ClusterFlags, MapFlags, ResumeFlags } from "./map-options.js";
-import { readShape, splitWords } from "./map-words.js";
-import { memoryLine } from "./memory-output.js";
+import { parseShape, splitWords } from "./map-words.js";
+import { resultToJsonLine } from "./memory-output.js";
 import { optionsFromFlags } from "./option-flags.js";
 import { pythonMap } from "./python-map.js";
 import { shellCommand } from "./shell-line.js";
-import { checkShellSigns } from "./shell-signs.js";
+import { checkShellSyntax } from "./shell-signs.js";
 
 type AnyFunction = (...args: unknown[]) => unknown;
 type AnyMap = ParallelMap<readonly unknown[], unknown>;
 type Warn = (message: string) => void;
-type WhichMap = NonNullable<Parameters<typeof ParallelMap.open>[1]>;
+type OpenOptions = NonNullable<Parameters<typeof ParallelMap.open>[1]>;
 
 /** The output and exit code of a command. */
 export interface MapOutcome {
@@ -60,7 +60,7 @@ export async function mapCommand(target: string | undefined, flags: MapFlags): P
     inputWarnings.push(message);
     process.stderr.write(`acme: WARNING: ${message}\n`);
   };
-  const fn = await functionOf(target, flags, warn);
+  const fn = await resolveFunction(target, flags, warn);
   const isPython = isPythonTarget(target ?? "");
   if (flags.python !== undefined && !isPython) {
     throw new MapUsageError("--python is for a function of a Python file, as analysis.py#compute");
@@ -74,20 +74,20 @@ export async function mapCommand(target: string | undefined, flags: MapFlags): P
   const rules = { fn, keepAsText, isPython, isGrid: flags.grid, types: flags.type, warn };
   const args = readInputs(flags.inputs, rules);
   const { inputs, given, perCall } = await extractRequests(fn, args, flags, warn);
-  const mapOf = (mapped: AnyFunction, args: readonly unknown[]) =>
+  const createMap = (mapFn: AnyFunction, args: readonly unknown[]) =>
     (flags.times === undefined
-      ? new ParallelMap(mapped as never, ...args)
-      : ParallelMap.times(flags.times, mapped as never, ...args)) as unknown as AnyMap;
+      ? new ParallelMap(mapFn as never, ...args)
+      : ParallelMap.times(flags.times, mapFn as never, ...args)) as unknown as AnyMap;
   const pmap = isPython
-    ? await pythonMap({ fn, inputs, mapOf }, { ...flags, inputs: given }, warn)
-    : mapOf(fn, inputs);
+    ? await pythonMap({ fn, inputs, createMap }, { ...flags, inputs: given }, warn)
+    : createMap(fn, inputs);
   const lists = flags.inputs.filter(({ isShared }) => !isShared);
   if (lists.length > 1 && pmap.nInputs > 1 && !flags.grid && !flags.quiet) {
     process.stderr.write("acme: the inputs are paired in order; --grid makes all combinations\n");
   }
   const { resultShape } = flags;
   return compute(pmap, flags, {
-    // Request one CPU per MPI rank of a program. An explicit CPU count in `perCall` overrides this.
+    // Request one CPU per MPI rank of a program. An explicit CPU count in `groupsByCall` overrides this.
     ...(flags.command && flags.ranks && { cpusPerCall: flags.ranks }),
     ...perCall,
     output: flags.pack ? "packed" : flags.output,
@@ -96,7 +96,7 @@ export async function mapCommand(target: string | undefined, flags: MapFlags): P
     python: isPython ? (flags.python ?? true) : undefined,
     // For a program, these options have already been passed to `command()`.
     ...(flags.command !== undefined && { needs: undefined, makes: undefined, ranks: undefined }),
-    resultShape: resultShape === undefined ? undefined : readShape(resultShape),
+    resultShape: resultShape === undefined ? undefined : parseShape(resultShape),
   }).catch((error: unknown) => {
     const hasWorkbook = flags.inputs.some(({ text }) => /\.xlsx$/i.test(text));
     if (hasWorkbook && isAcmeError(error, "INPUTS_CHANGED")) warn(workbookNote);
@@ -120,12 +120,12 @@ export async function resumeCommand(folder: string, flags: ResumeFlags): Promise
     process.chdir(cwd);
   }
   const reload = update || dryRun || acceptNewCode;
-  const which = { name, fn, reload, interactive: flags.interactive };
+  const openOptions = { name, fn, reload, interactive: flags.interactive };
   if (fn && isPythonTarget(target ?? "")) {
-    const { calls } = await openStoredMap(path, folder, which);
-    which.fn = calledFromShell(fn, calls, (await storedShellRun(path, name))?.namedArguments);
+    const { calls } = await openStoredMap(path, folder, openOptions);
+    openOptions.fn = calledFromShell(fn, calls, (await storedShellRun(path, name))?.namedArguments);
   }
-  const pmap = await openStoredMap(path, folder, which);
+  const pmap = await openStoredMap(path, folder, openOptions);
   return compute(pmap, flags, resumedRequests(pmap, flags));
 }
 
@@ -134,58 +134,66 @@ export async function resumeCommand(folder: string, flags: ResumeFlags): Promise
  *
  * @param folder - the path as the user typed it, for the error message
  */
-async function openStoredMap(path: string, folder: string, which: WhichMap): Promise<AnyMap> {
+async function openStoredMap(
+  path: string,
+  folder: string,
+  openOptions: OpenOptions,
+): Promise<AnyMap> {
   try {
-    return await ParallelMap.open(path, which);
+    return await ParallelMap.open(path, openOptions);
   } catch (error) {
     if (!isAcmeError(error, "MODULE_MISMATCH")) throw error;
-    const run = await describeRun(path, which);
+    const run = await describeRun(path, openOptions);
     const { location = "its file" } = error as FunctionShipError;
-    const place = which.name === undefined ? folder : `${folder} --name ${which.name}`;
-    throw new FunctionEditedError(place, run.function, location, error);
+    const runArgs =
+      openOptions.name === undefined ? folder : `${folder} --name ${openOptions.name}`;
+    throw new FunctionEditedError(runArgs, run.function, location, error);
   }
 }
 
-async function functionOf(
+async function resolveFunction(
   target: string | undefined,
   flags: MapFlags,
   warn: Warn,
 ): Promise<AnyFunction> {
-  const line = flags.command;
-  if (target !== undefined && line !== undefined) {
+  const commandLine = flags.command;
+  if (target !== undefined && commandLine !== undefined) {
     throw new MapUsageError(
       `unexpected argument ${target} with --command: separate --input values with commas, and ` +
         "quote the whole --command line. For file names: --files *.nii",
     );
   }
-  if (target === undefined && line === undefined) {
+  if (target === undefined && commandLine === undefined) {
     throw new MapUsageError(
       "give a function, as ./analysis.ts#compute or analysis.py#compute, or a program with " +
         `--command; see ${commandText("acme")} map --help`,
     );
   }
   if (target !== undefined) {
-    const useless = programFlags.filter((name) => flags[name] !== undefined);
-    if (useless.length === 0 && Object.keys(flags.env).length === 0) return importExport(target);
-    throw new MapUsageError(`${[...useless, "env"].join(", ")}: for programs only, see --command`);
+    const misplacedFlags = programFlags.filter((name) => flags[name] !== undefined);
+    if (misplacedFlags.length === 0 && Object.keys(flags.env).length === 0)
+      return importExport(target);
+    throw new MapUsageError(
+      `${[...misplacedFlags, "env"].join(", ")}: for programs only, see --command`,
+    );
   }
-  return programOf(line as string, flags, warn);
+  return createCommandFn(commandLine as string, flags, warn);
 }
 
-function programOf(line: string, flags: MapFlags, warn: Warn): AnyFunction {
-  if (!flags.shell) checkShellSigns(line, warn);
+function createCommandFn(commandLine: string, flags: MapFlags, warn: Warn): AnyFunction {
+  if (!flags.shell) checkShellSyntax(commandLine, warn);
   if (flags.shell && flags.ranks !== undefined) {
     throw new MapUsageError(
       "with --ranks, every rank would run the whole line of --shell: write mpirun in the line, " +
         "and ask for its tasks with --job-option=--ntasks=N",
     );
   }
-  const { words, env: values } = flags.shell
-    ? shellCommand(line)
-    : { words: splitWords(line), env: {} };
+  const { words, env: shellEnv } = flags.shell
+    ? shellCommand(commandLine)
+    : { words: splitWords(commandLine), env: {} };
   const [program = "", ...args] = words;
   const { reads, exitCodes, cwd, stdin, log, inputs, needs, makes, ranks } = flags;
-  const env = { ...flags.env, ...values };
+  const env = { ...flags.env, ...shellEnv };
   const fn = command(program, args, {
     output: reads,
     ranks,
@@ -199,38 +207,40 @@ function programOf(line: string, flags: MapFlags, warn: Warn): AnyFunction {
   });
   const texts = [program, ...args, ...Object.values(env), cwd, stdin];
   if (inputs.length > 0 && !texts.some((text) => /\{[^{}]/.test(text ?? ""))) {
-    warn(`${line} has no placeholder for the inputs, as in ${line} {0}: all calls are the same`);
+    warn(
+      `${commandLine} has no placeholder for the inputs, as in ${commandLine} {0}: all calls are the same`,
+    );
   }
   return fn;
 }
 
-const pythonTarget = /^(.+\.py)(?:[#:](.*))?$/;
+const pythonFilePattern = /^(.+\.py)(?:[#:](.*))?$/;
 
-const moduleTarget = /^([A-Za-z_]\w*(?:\.[A-Za-z_]\w*)*)[#:]([\w.]+)$/;
+const pythonModulePattern = /^([A-Za-z_]\w*(?:\.[A-Za-z_]\w*)*)[#:]([\w.]+)$/;
 
 /** Returns `package.module:function` if the target names a Python module, and undefined otherwise. */
-function pythonModuleOf(target: string): string | undefined {
-  const [, module, name] = moduleTarget.exec(target) ?? [];
+function parseModuleTarget(target: string): string | undefined {
+  const [, module, name] = pythonModulePattern.exec(target) ?? [];
   if (module === undefined || /\.[cm]?[jt]sx?$/.test(module)) return undefined;
   const isFile = target.includes("#") && existsSync(module) && !existsSync(`${module}/__init__.py`);
   return isFile ? undefined : `${module}:${name}`;
 }
 
 const isPythonTarget = (target: string): boolean =>
-  pythonTarget.test(target) || pythonModuleOf(target) !== undefined;
+  pythonFilePattern.test(target) || parseModuleTarget(target) !== undefined;
 
 const programFlags = ["shell", "reads", "exitCodes", "cwd", "stdin", "log"] as const;
 
 async function importExport(target: string): Promise<AnyFunction> {
-  const [, script, inScript] = pythonTarget.exec(target) ?? [];
-  if (script !== undefined && !inScript) {
+  const [, script, functionName] = pythonFilePattern.exec(target) ?? [];
+  if (script !== undefined && !functionName) {
     throw new MapUsageError(
       `name a function of the file, as ${script}#compute; to run it whole: --command "python3 ${script} {0}"`,
     );
   }
-  if (script !== undefined) return python(`${script}:${inScript}`);
-  const inModule = pythonModuleOf(target);
-  if (inModule !== undefined) return python(inModule);
+  if (script !== undefined) return python(`${script}:${functionName}`);
+  const moduleSpec = parseModuleTarget(target);
+  if (moduleSpec !== undefined) return python(moduleSpec);
   const at = target.lastIndexOf("#");
   const [file, name] = at < 0 ? [target, "default"] : [target.slice(0, at), target.slice(at + 1)];
   if (!existsSync(file))
@@ -242,9 +252,10 @@ async function importExport(target: string): Promise<AnyFunction> {
     ...(namespace.default as object | undefined),
     ...namespace,
   };
-  const inner = (namespace.default as { readonly default?: unknown } | undefined)?.default;
-  const found = name === "default" && typeof inner === "function" ? inner : module[name];
-  if (typeof found === "function") return found as AnyFunction;
+  const nestedDefault = (namespace.default as { readonly default?: unknown } | undefined)?.default;
+  const exportedValue =
+    name === "default" && typeof nestedDefault === "function" ? nestedDefault : module[name];
+  if (typeof exportedValue === "function") return exportedValue as AnyFunction;
   const functions = Object.keys(module).filter((each) => typeof module[each] === "function");
   const availableText = functions.length === 0 ? "no function at all" : functions.join(", ");
   throw new MapUsageError(`${file} exports no function ${name}; it exports ${availableText}`);
@@ -266,8 +277,8 @@ async function compute(
   options: WithPerCall<ComputeMapOptions, unknown[]>,
 ): Promise<MapOutcome> {
   const { detach } = flags;
-  const ofDetached = optionsFromFlags(flags, "detach");
-  if (!detach && Object.keys(ofDetached).length > 0) {
+  const detachOptions = optionsFromFlags(flags, "detach");
+  if (!detach && Object.keys(detachOptions).length > 0) {
     throw new MapUsageError("--then, --coordinator and --coordinator-option need --detach");
   }
   if (flags.json && !flags.dryRun) {
@@ -276,33 +287,37 @@ async function compute(
     );
   }
   const client = await connectIfRequested(flags);
-  let failed = 0;
+  let failedCount = 0;
   const onProgress = (progress: { readonly failed: number }) => {
-    failed = progress.failed;
+    failedCount = progress.failed;
   };
-  const isValues = options.output === "memory" || options.output === "none";
-  const linesOf = (results: readonly unknown[] | StackedResults | string) => {
+  const printsValues = options.output === "memory" || options.output === "none";
+  const outputLines = (results: readonly unknown[] | StackedResults | string) => {
     if (typeof results === "string") return [results];
-    return isValues ? values(results, options) : resultLocationLines(pmap, flags, results);
+    return printsValues ? valueLines(results, options) : resultLocationLines(pmap, flags, results);
   };
   // Drop undefined options, because the checks for conflicting options would count them as given.
-  const all = definedOnly({ ...optionsOf(flags), ...options, client });
+  const computeOptions = definedOnly({ ...toComputeOptions(flags), ...options, client });
   try {
     if (detach)
-      return { lines: [(await pmap.detach({ ...all, ...ofDetached })).folder], exitCode: 0 };
-    if (flags.json) return { lines: [JSON.stringify(await pmap.plan(all), null, 2)], exitCode: 0 };
-    const computed = await pmap.compute<Output, OnError>({ ...all, onProgress });
-    return { lines: linesOf(computed ?? []), exitCode: failed === 0 ? 0 : 1 };
+      return {
+        lines: [(await pmap.detach({ ...computeOptions, ...detachOptions })).folder],
+        exitCode: 0,
+      };
+    if (flags.json)
+      return { lines: [JSON.stringify(await pmap.plan(computeOptions), null, 2)], exitCode: 0 };
+    const computed = await pmap.compute<Output, OnError>({ ...computeOptions, onProgress });
+    return { lines: outputLines(computed ?? []), exitCode: failedCount === 0 ? 0 : 1 };
   } catch (error) {
     if (!(error instanceof MapError) && !isAcmeError(error, "MAP_FAILED")) throw error;
     process.stderr.write(`acme: ${error.message}\n`);
-    return { lines: linesOf((error as MapError).partial), exitCode: 1 };
+    return { lines: outputLines((error as MapError).partial), exitCode: 1 };
   } finally {
     await client?.close();
   }
 }
 
-function optionsOf(flags: ClusterFlags): ComputeMapOptions {
+function toComputeOptions(flags: ClusterFlags): ComputeMapOptions {
   const resume = optionsFromFlags(flags, "resume");
   return {
     ...optionsFromFlags(flags),
@@ -324,13 +339,13 @@ async function connectIfRequested({
   return scheduler === undefined ? undefined : Client.connect(scheduler);
 }
 
-function values(
+function valueLines(
   results: readonly unknown[] | StackedResults,
   { output, python }: Pick<ComputeMapOptions, "output" | "python">,
 ) {
   if (output === "none") return [];
-  const all = Array.isArray(results) ? results : [results];
-  return all.map((result) => memoryLine(result, python !== undefined));
+  const resultList = Array.isArray(results) ? results : [results];
+  return resultList.map((result) => resultToJsonLine(result, python !== undefined));
 }
 
 function resultLocationLines(
@@ -338,8 +353,8 @@ function resultLocationLines(
   { paths }: ClusterFlags,
   results: readonly unknown[] | StackedResults,
 ): string[] {
-  const all = Array.isArray(results) ? results : [];
-  const files = all.filter((path) => typeof path === "string");
+  const resultList = Array.isArray(results) ? results : [];
+  const files = resultList.filter((path) => typeof path === "string");
   const { resultsContainer } = pmap;
   if (paths || resultsContainer === undefined) return files;
   return [resultsContainer];

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { Each, Shared } from "@acme/client";
 import { expect, it, onTestFinished } from "vitest";
 import { readInputs } from "./map-inputs.js";
-import { readShape, splitWords } from "./map-words.js";
+import { parseShape, splitWords } from "./map-words.js";
 
 const warn = (message: string) => expect.fail(message);
 const list = (text: string, keepAsText = false, print: (message: string) => void = warn) => {
@@ -186,9 +186,9 @@ it("refuses malformed ranges", () => {
 });
 
 it("reads shapes", () => {
-  expect(readShape("28,28,_")).toEqual([28, 28, null]);
-  expect(readShape("null, inf")).toEqual([null, Infinity]);
-  expect(() => readShape("28,x")).toThrow('"x" is not a size');
+  expect(parseShape("28,28,_")).toEqual([28, 28, null]);
+  expect(parseShape("null, inf")).toEqual([null, Infinity]);
+  expect(() => parseShape("28,x")).toThrow('"x" is not a size');
 });
 
 it("splits a command line into words without expanding them", () => {

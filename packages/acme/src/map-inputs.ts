@@ -3,12 +3,18 @@
 
 import { existsSync } from "node:fs";
 import { each, grid, range, shared } from "@acme/client";
-import { counted, shortenMiddle } from "@acme/runtime/text";
+import { pluralize, shortenMiddle } from "@acme/runtime/text";
 import { asFloat, isWholeFloat } from "@acme/runtime/values";
 import { MapUsageError } from "./errors.js";
-import { contentOf, matchesFile, matchFiles } from "./input-files.js";
+import { matchesFile, matchFiles, readInputFile } from "./input-files.js";
 import { adviceForRows, isRowSource, isTable, type RowRules, readRows } from "./input-rows.js";
-import { jsonValue, jsonValues, parseJson, type ValueRules, wordValues } from "./input-values.js";
+import {
+  convertJsonList,
+  convertJsonValue,
+  convertWords,
+  parseJson,
+  type ValueRules,
+} from "./input-values.js";
 import { commandLimits } from "./limits.js";
 
 /** One `--input`, `--files` or `--share`, in the order in which they were given. */
@@ -34,27 +40,30 @@ type List = readonly unknown[];
  *
  * @throws MapUsageError
  */
-export function readInputs(given: readonly InputFlag[], reading: ReadingRules): unknown[] {
-  const types = new Map(Object.entries(reading.types ?? {}));
-  const known = new Set<string>();
-  const typeOf = (name: string) => known.add(name) && types.get(name);
+export function readInputs(
+  inputFlags: readonly InputFlag[],
+  readingRules: ReadingRules,
+): unknown[] {
+  const types = new Map(Object.entries(readingRules.types ?? {}));
+  const knownNames = new Set<string>();
+  const typeOf = (name: string) => knownNames.add(name) && types.get(name);
   let position = 0;
-  const inputs = given.map(({ text, isShared, morePatterns }) => {
-    const [name, value] = nameAndValue(text, isShared, morePatterns !== undefined);
-    const rules = { ...reading, typeOf, name: name ?? String(position++) };
+  const inputs = inputFlags.map(({ text, isShared, morePatterns }) => {
+    const [name, value] = splitNameAndValue(text, isShared, morePatterns !== undefined);
+    const rules = { ...readingRules, typeOf, name: name ?? String(position++) };
     if (isShared) return { text, name, whole: readShared(value, rules) };
     const list = morePatterns && matchFiles([value, ...morePatterns]);
     return { text, name, list: list ?? readList(value.trim(), rules) };
   });
-  rejectUnknownTypes([...types.keys()], known);
+  rejectUnknownTypes([...types.keys()], knownNames);
   const lists = inputs.flatMap(({ text, list }) => (list === undefined ? [] : { text, list }));
-  const columns = columnsOf(lists, reading.isGrid).values();
+  const columns = combineLists(lists, readingRules.isGrid).values();
   const positional: unknown[] = [];
   const fields: Record<string, unknown> = {};
   for (const { name, whole, list } of inputs) {
-    const read = list === undefined ? shared(whole) : each(columns.next().value as List);
-    if (name === undefined) positional.push(read);
-    else fields[name] = read;
+    const argument = list === undefined ? shared(whole) : each(columns.next().value as List);
+    if (name === undefined) positional.push(argument);
+    else fields[name] = argument;
   }
   return Object.keys(fields).length === 0 ? positional : [...positional, fields];
 }
@@ -63,9 +72,9 @@ export function readInputs(given: readonly InputFlag[], reading: ReadingRules): 
  * Counts the trailing arguments that a Python function receives as keyword arguments: the object of named
  * inputs, and a table row directly before it.
  */
-export function countNamedArguments(given: readonly InputFlag[]): number {
-  const inputs = given.map(({ text, isShared, morePatterns }) => {
-    const [name, value] = nameAndValue(text, isShared, morePatterns !== undefined);
+export function countNamedArguments(inputFlags: readonly InputFlag[]): number {
+  const inputs = inputFlags.map(({ text, isShared, morePatterns }) => {
+    const [name, value] = splitNameAndValue(text, isShared, morePatterns !== undefined);
     return { name, isRows: !isShared && morePatterns === undefined && isRowSource(value.trim()) };
   });
   const hasNames = inputs.some(({ name }) => name !== undefined);
@@ -74,7 +83,7 @@ export function countNamedArguments(given: readonly InputFlag[]): number {
 }
 
 /** Splits `name=value`, unless the whole text names an existing file, such as `rate=1.nii`. */
-function nameAndValue(
+function splitNameAndValue(
   text: string,
   isShared: boolean,
   isPattern: boolean,
@@ -91,17 +100,17 @@ function existingNames(text: string): string[] | undefined {
   return lines.every((line) => existsSync(line)) ? lines : undefined;
 }
 
-function rejectUnknownTypes(stated: readonly string[], known: ReadonlySet<string>): void {
-  const unknown = stated.find((name) => !known.has(name));
+function rejectUnknownTypes(typedNames: readonly string[], knownNames: ReadonlySet<string>): void {
+  const unknown = typedNames.find((name) => !knownNames.has(name));
   if (unknown === undefined) return;
-  const names = [...known].join(", ") || "none";
+  const names = [...knownNames].join(", ") || "none";
   throw new MapUsageError(
     `--type ${unknown}: no input or column has that name; available: ${names}`,
   );
 }
 
 /** Zips or combines the lists into columns with one value per call. @throws MapUsageError */
-function columnsOf(
+function combineLists(
   inputs: readonly { readonly text: string; readonly list: List }[],
   isGrid = false,
 ): readonly List[] {
@@ -118,8 +127,8 @@ function columnsOf(
   if (lists.every(({ length }) => length === first.length)) return lists;
   const { inputChars } = commandLimits;
   const lengths = inputs.map(({ text, list }) => {
-    const shown = shortenMiddle(text, inputChars);
-    return `--input ${shown.replaceAll("\n", " ")} has ${list.length}`;
+    const shortText = shortenMiddle(text, inputChars);
+    return `--input ${shortText.replaceAll("\n", " ")} has ${list.length}`;
   });
   throw new MapUsageError(
     `a call gets one value of each input, but ${lengths.join(", ")}: give as many of each, or add ` +
@@ -134,26 +143,27 @@ function columnsOf(
 function readList(text: string, rules: RowRules): List {
   const names = /[,\n]/.test(text) ? existingNames(text) : undefined;
   if (names !== undefined && !(names.length === 1 && isDataFile(text))) {
-    return wordValues(names, rules);
+    return convertWords(names, rules);
   }
   const range = text.replaceAll(/\s*:\s*/g, ":");
   if (/^[-+.:\deE]*:[-+.:\deE]*$/.test(range) && /\d/.test(range)) return readRange(range, rules);
-  if (text.startsWith("[") && !existsSync(text)) return listIn(parseJson(text, rules), text, rules);
+  if (text.startsWith("[") && !existsSync(text))
+    return requireJsonList(parseJson(text, rules), text, rules);
   const isOneFile = names !== undefined || !/[,\n]/.test(text);
   if (isOneFile && isJsonFile(text)) {
-    return listIn(parseJson(contentOf(text, rules.warn), rules, text), text, rules);
+    return requireJsonList(parseJson(readInputFile(text, rules.warn), rules, text), text, rules);
   }
-  if (text.startsWith("@")) return wordValues(linesOf(text, rules), rules);
+  if (text.startsWith("@")) return convertWords(readLines(text, rules), rules);
   if (isRowSource(text)) return readRows(text, rules);
   if (text === "") {
     throw new MapUsageError('an --input is empty; if an empty text is meant, write [""]');
   }
   // Split at newlines too, for "$(ls)". Ignore a trailing comma.
   const words = text.replace(/,$/, "").split(/\s*,\s*|\n/);
-  const hint = words.length === 1 ? hintFor(text) : undefined;
+  const hint = words.length === 1 ? singleValueHint(text) : undefined;
   if (hint !== undefined) rules.warn(`--input ${text} makes one call, with that ${hint}`);
   else if (isArrayIndices(text)) rules.warn(arrayIndicesText(text, words));
-  return wordValues(
+  return convertWords(
     words.map((word) => word.trim()),
     rules,
   );
@@ -166,21 +176,21 @@ function isArrayIndices(text: string): boolean {
     .replace(/,$/, "")
     .split(/\s*,\s*/);
   const ranges = parts.map((part) => /^(\d+)(?:-(\d+)(?::\d+)?)?$/.exec(part));
-  const isRising = (range: RegExpExecArray | null) => Number(range?.[1]) < Number(range?.[2]);
-  return !ranges.includes(null) && ranges.some(isRising);
+  const isAscending = (range: RegExpExecArray | null) => Number(range?.[1]) < Number(range?.[2]);
+  return !ranges.includes(null) && ranges.some(isAscending);
 }
 
 function arrayIndicesText(text: string, words: readonly string[]): string {
   const [range = "", first, last, step] = /(\d+)-(\d+)(:\d+)?/.exec(text) ?? [];
   return (
-    `--input ${text} makes ${counted(words.length, "call")}, with ranges as text: sbatch's form is not ` +
+    `--input ${text} makes ${pluralize(words.length, "call")}, with ranges as text: sbatch's form is not ` +
     `read. The numbers ${range} are written ${first}:${Number(last) + 1}${step ?? ""}; others can be ` +
     `listed, as in 1,2,3,7. If texts are meant, write them as JSON: '["${words[0]}", …]'`
   );
 }
 
 /** Returns a hint if a single value was probably meant as a list. */
-function hintFor(text: string): string | undefined {
+function singleValueHint(text: string): string | undefined {
   const [, first, last] = /^(\d+)\s*(?:-|\.\.)\s*(\d+)$/.exec(text) ?? [];
   if (Number(first) < Number(last)) {
     return `text; for the numbers from ${first} to ${last} write ${first}:${Number(last) + 1}`;
@@ -193,12 +203,12 @@ function hintFor(text: string): string | undefined {
   return advice && `name; ${advice}, and --files passes the name without this warning`;
 }
 
-function linesOf(text: string, { warn }: ValueRules): string[] {
+function readLines(text: string, { warn }: ValueRules): string[] {
   const path = text.slice(1);
   const lines: string[] = [];
-  for (const [line] of contentOf(text, warn).matchAll(/[^\r\n]+/g)) {
+  for (const [line] of readInputFile(text, warn).matchAll(/[^\r\n]+/g)) {
     if (line.trim() !== "") lines.push(line.trim());
-    if (lines.length > commandLimits.listValues) throw tooMany(`${path} has`, "lines");
+    if (lines.length > commandLimits.listValues) throw tooManyError(`${path} has`, "lines");
   }
   if (lines.length === 0) throw new MapUsageError(`${path} is empty: there are no inputs`);
   if (isTable(text) && /[\t;,]/.test(lines[0] as string)) {
@@ -207,7 +217,7 @@ function linesOf(text: string, { warn }: ValueRules): string[] {
   return lines;
 }
 
-const tooMany = (label: string, what: string): MapUsageError =>
+const tooManyError = (label: string, what: string): MapUsageError =>
   new MapUsageError(
     `${label} more than ${commandLimits.listValues} ${what}: split it into several maps, or let one ` +
       "call do more",
@@ -227,40 +237,49 @@ function readRange(text: string, rules: ValueRules): List {
         `${example}, or a list if it is a text: ["${text}"]`,
     );
   }
-  const places = Math.max(...words.map((word) => word.split(".")[1]?.length ?? 0));
-  const toInteger = (word: string) => Math.round(Number(word) * 10 ** places);
-  const [start, stop, by] = [...words.map(toInteger), 10 ** places] as [number, number, number];
+  const decimalPlaces = Math.max(...words.map((word) => word.split(".")[1]?.length ?? 0));
+  const toInteger = (word: string) => Math.round(Number(word) * 10 ** decimalPlaces);
+  const [start, stop, stepSize] = [...words.map(toInteger), 10 ** decimalPlaces] as [
+    number,
+    number,
+    number,
+  ];
   if (![start, stop].every(Number.isSafeInteger)) {
     throw new MapUsageError(`--input ${text} has too many digits for a range: list the values`);
   }
-  const count = by === 0 ? Infinity : Math.ceil((stop - start) / by);
-  if (count > commandLimits.listValues) throw tooMany(`--input ${text} has`, "numbers");
-  const numbers = range(start, stop, by).map((each) => each / 10 ** places);
-  const model = words.slice(0, 2).find((word) => /^0\d+$/.test(word));
-  const values = zeroPad(numbers, model, rules);
+  const count = stepSize === 0 ? Infinity : Math.ceil((stop - start) / stepSize);
+  if (count > commandLimits.listValues) throw tooManyError(`--input ${text} has`, "numbers");
+  const numbers = range(start, stop, stepSize).map((each) => each / 10 ** decimalPlaces);
+  const paddedBound = words.slice(0, 2).find((word) => /^0\d+$/.test(word));
+  const values = zeroPad(numbers, paddedBound, rules);
   // As in numpy.arange, one float among start, end and step makes all values floats.
   const type = rules.typeOf(rules.name) ?? "number";
   const areFloats = rules.isPython && type === "number" && text.includes(".");
   return areFloats ? values.map((value) => asFloat(value as number)) : values;
 }
 
-/** @param model - an end of the range that was written with leading zeros, as `008` */
-function zeroPad(numbers: readonly number[], model: string | undefined, rules: ValueRules): List {
+/** @param paddedBound - an end of the range that was written with leading zeros, as `008` */
+function zeroPad(
+  numbers: readonly number[],
+  paddedBound: string | undefined,
+  rules: ValueRules,
+): List {
   const { name, keepAsText } = rules;
   const type = rules.typeOf(name);
-  const texts = () => numbers.map((n) => String(n).padStart(n < 0 ? 0 : (model?.length ?? 0), "0"));
-  if (keepAsText) return model === undefined ? numbers : texts();
-  if (type !== undefined) return wordValues(texts(), rules);
-  if (model !== undefined) {
+  const texts = () =>
+    numbers.map((n) => String(n).padStart(n < 0 ? 0 : (paddedBound?.length ?? 0), "0"));
+  if (keepAsText) return paddedBound === undefined ? numbers : texts();
+  if (type !== undefined) return convertWords(texts(), rules);
+  if (paddedBound !== undefined) {
     rules.warn(
-      `${model} is read as the number ${Number(model)}; --type ${name}=text keeps the zeros`,
+      `${paddedBound} is read as the number ${Number(paddedBound)}; --type ${name}=text keeps the zeros`,
     );
   }
   return numbers;
 }
 
-function listIn(list: unknown, location: string, rules: ValueRules): List {
-  if (Array.isArray(list)) return jsonValues(list, rules);
+function requireJsonList(list: unknown, location: string, rules: ValueRules): List {
+  if (Array.isArray(list)) return convertJsonList(list, rules);
   throw new MapUsageError(
     `--input ${location} is not a list: use --share to pass one value to all calls`,
   );
@@ -269,14 +288,15 @@ function listIn(list: unknown, location: string, rules: ValueRules): List {
 /** Parses a `--share` value: JSON, text, or the content of a file. */
 function readShared(text: string, rules: ValueRules): unknown {
   const word = text.trim();
-  const isStated = rules.typeOf(rules.name) !== undefined;
-  if (isStated) return rules.keepAsText ? text : wordValues([word], rules)[0];
+  const hasDeclaredType = rules.typeOf(rules.name) !== undefined;
+  if (hasDeclaredType) return rules.keepAsText ? text : convertWords([word], rules)[0];
   if (isJsonFile(word) && !word.includes(",")) {
-    return jsonValue(parseJson(contentOf(word, rules.warn), rules, word), rules);
+    return convertJsonValue(parseJson(readInputFile(word, rules.warn), rules, word), rules);
   }
-  if (word.startsWith("@")) return contentOf(word, rules.warn);
+  if (word.startsWith("@")) return readInputFile(word, rules.warn);
   if (word === "null" && rules.keepAsText) return text;
-  if (/^[[{"]|^(?:true|false|null)$/.test(word)) return jsonValue(parseJson(word, rules), rules);
-  const [value] = wordValues([word], rules);
+  if (/^[[{"]|^(?:true|false|null)$/.test(word))
+    return convertJsonValue(parseJson(word, rules), rules);
+  const [value] = convertWords([word], rules);
   return typeof value === "number" || isWholeFloat(value) ? value : text;
 }

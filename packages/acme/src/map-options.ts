@@ -6,7 +6,7 @@ import { type ValueType, valueTypes } from "@acme/config/names";
 import { mapFlagGroups as groups, type MapOption } from "@acme/runtime/text";
 import { type Command, InvalidArgumentError, Option } from "commander";
 import type { InputFlag } from "./map-inputs.js";
-import { addFlags, count, counts } from "./option-flags.js";
+import { addFlags, parseCount, parseCountList } from "./option-flags.js";
 
 /**
  * The flags common to `acme map` and `acme resume` that the commands read directly. All other flags are
@@ -131,22 +131,22 @@ export function addMapCommands(acme: Command, actions: MapActions): void {
 
 function addMap(acme: Command, actions: MapActions): void {
   const inputs: InputFlag[] = [];
-  const noteInput = (isShared: boolean) => (text: string) => {
+  const inputCollector = (isShared: boolean) => (text: string) => {
     inputs.push({ text, isShared });
     return inputs;
   };
   // Commander passes the values of a variadic option one by one, without marking where each `--files`
   // begins, so count the values on the command line.
   let patterns: string[] = [];
-  let left = 0;
-  const noteFiles = (text: string) => {
-    if (left-- > 0) return patterns.push(text);
-    const before = inputs.filter(({ morePatterns }) => morePatterns !== undefined).length;
-    left = (filesCounts(acme.args)[before] ?? 1) - 1;
+  let remainingCount = 0;
+  const collectFiles = (text: string) => {
+    if (remainingCount-- > 0) return patterns.push(text);
+    const filesFlagIndex = inputs.filter(({ morePatterns }) => morePatterns !== undefined).length;
+    remainingCount = (countFilesValues(acme.args)[filesFlagIndex] ?? 1) - 1;
     patterns = [];
     return inputs.push({ text, isShared: false, morePatterns: patterns });
   };
-  const input = noteInput(false);
+  const collectInput = inputCollector(false);
   const types = valueTypes.join(", ");
   const map = acme
     .command("map")
@@ -157,25 +157,29 @@ function addMap(acme: Command, actions: MapActions): void {
       "function to run, as a.ts#compute, a.py#compute, package.module:compute or a.ts (default export)",
     )
     .optionsGroup("Inputs:")
-    .option("-i, --input <values>", "values to map over, one per call; repeatable", input)
-    .option("--files <patterns...>", "file names to map over, one per call; repeatable", noteFiles)
-    .option("-s, --share <value>", "value passed to every call; repeatable", noteInput(true))
+    .option("-i, --input <values>", "values to map over, one per call; repeatable", collectInput)
+    .option(
+      "--files <patterns...>",
+      "file names to map over, one per call; repeatable",
+      collectFiles,
+    )
+    .option("-s, --share <value>", "value passed to every call; repeatable", inputCollector(true))
     .option("--grid", "run every combination of the inputs (parameter sweep)")
-    .option("--times <n>", "number of calls, if no input determines it", count)
+    .option("--times <n>", "number of calls, if no input determines it", parseCount)
     .option("--type <name=type>", `type of an input or column: ${types}`, parseTypeFlag);
   addFlags(map, Object.values(groups.inputs));
   addFlags(map.optionsGroup("Results:"), Object.values(groups.results));
-  addProgram(map);
+  addProgramFlags(map);
   addSharedFlags(map);
   map.addHelpText("after", mapHelp).action((target: string | undefined, options) => {
-    const given = [...inputs];
+    const inputFlags = [...inputs];
     inputs.length = 0;
-    return actions.map(target, { env: {}, ...options, inputs: given });
+    return actions.map(target, { env: {}, ...options, inputs: inputFlags });
   });
 }
 
 /** Returns the number of values of each `--files` on a command line. */
-function filesCounts(words: readonly string[]): number[] {
+function countFilesValues(words: readonly string[]): number[] {
   return words.flatMap((word, at) => {
     if (word !== "--files") return word.startsWith("--files=") ? 1 : [];
     const end = words.findIndex((next, i) => i > at + 1 && /^-./.test(next));
@@ -183,22 +187,22 @@ function filesCounts(words: readonly string[]): number[] {
   });
 }
 
-function parseTypeFlag(text: string, before: Readonly<Record<string, ValueType>> = {}) {
+function parseTypeFlag(text: string, previous: Readonly<Record<string, ValueType>> = {}) {
   const at = text.lastIndexOf("=");
   const type = valueTypes.find((one) => one === text.slice(at + 1));
-  if (at > 0 && type !== undefined) return { ...before, [text.slice(0, at)]: type };
+  if (at > 0 && type !== undefined) return { ...previous, [text.slice(0, at)]: type };
   throw new InvalidArgumentError(`Give NAME=${valueTypes.join("|")}; the first input is called 0.`);
 }
 
-function addProgram(map: Command): void {
+function addProgramFlags(map: Command): void {
   const reads = new Option("--reads <kind>", "how to parse the program's stdout (default: text)");
   map
     .optionsGroup("Programs:")
     .option("-c, --command <line>", "run a program; {0} and {name} are replaced by inputs")
     .option("--shell", "run the command with bash; each input is passed as one quoted value")
     .addOption(reads.choices(["text", "lines", "json", "numbers", "none"]))
-    .option("--exit-codes <codes>", "exit codes that count as success (default: 0)", counts)
-    .option("--env <name=value>", "environment variable for the program; repeatable", variable)
+    .option("--exit-codes <codes>", "exit codes that count as success (default: 0)", parseCountList)
+    .option("--env <name=value>", "environment variable for the program; repeatable", parseEnvFlag)
     .option("--cwd <folder>", "working directory of the program")
     .option("--stdin <text>", "text for the program's standard input, as {0}")
     .option("--log <file>", "file for the program's stdout and stderr, as logs/{subject}.log");
@@ -211,10 +215,10 @@ function addResume(acme: Command, actions: MapActions): void {
     .argument("<folder>", folderHelp)
     .option("--name <function>", nameHelp)
     .option("--function <function>", "use the current version of the function, as ./a.ts#compute");
-  const ofResults: MapOption[] = Object.values(groups.results);
+  const resultOptions: MapOption[] = Object.values(groups.results);
   addFlags(
     resume.optionsGroup("Results:"),
-    ofResults.filter(({ kept }) => kept),
+    resultOptions.filter(({ kept }) => kept),
   );
   addSharedFlags(resume);
   resume.action((folder: string, options) => actions.resume(folder, options));
@@ -243,7 +247,9 @@ function addResults(acme: Command, actions: MapActions): void {
       ).conflicts(nonRowFlags),
     )
     .addOption(
-      new Option("--head <n>", "print only the first rows").argParser(count).conflicts(nonRowFlags),
+      new Option("--head <n>", "print only the first rows")
+        .argParser(parseCount)
+        .conflicts(nonRowFlags),
     )
     .addOption(
       new Option(
@@ -275,8 +281,8 @@ function addSharedFlags(command: Command): void {
     .option("-q, --quiet", "print no progress messages, only errors and warnings of wrong values");
 }
 
-function variable(text: string, before: Readonly<Record<string, string>> = {}) {
+function parseEnvFlag(text: string, previous: Readonly<Record<string, string>> = {}) {
   const at = text.indexOf("=");
   if (at < 1 || /\s/.test(text.slice(0, at))) throw new InvalidArgumentError("Give NAME=value.");
-  return { ...before, [text.slice(0, at)]: text.slice(at + 1) };
+  return { ...previous, [text.slice(0, at)]: text.slice(at + 1) };
 }

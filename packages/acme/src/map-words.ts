@@ -2,7 +2,7 @@
 import { MapUsageError } from "./errors.js";
 
 /** Parses a shape such as `28,28,_`. `_` becomes null and `inf` Infinity. @throws MapUsageError */
-export function readShape(text: string): (number | null)[] {
+export function parseShape(text: string): (number | null)[] {
   return text.split(",").map((word) => {
     const size = word.trim();
     if (size === "_" || size === "null") return null;
@@ -35,7 +35,7 @@ export function splitWords(line: string): string[] {
 function unquote(word: string): string {
   return word.replaceAll(
     /\\([\s\S])|"((?:[^"\\]|\\[\s\S])*)"|'([^']*)'/g,
-    (_, escaped?: string, double?: string, single?: string) =>
-      escaped ?? single ?? (double as string).replaceAll(/\\(["\\])/g, "$1"),
+    (_, escaped?: string, doubleQuoted?: string, singleQuoted?: string) =>
+      escaped ?? singleQuoted ?? (doubleQuoted as string).replaceAll(/\\(["\\])/g, "$1"),
   );
 }

@@ -7,17 +7,20 @@ import { isList, temporalType } from "@acme/runtime/values";
  *
  * @param isPython - whether the result is from Python; if so, bigints are written as numbers, not strings
  */
-export function memoryLine(result: unknown, isPython: boolean): string {
+export function resultToJsonLine(result: unknown, isPython: boolean): string {
   /** Converts a value to plain data. Typed arrays, sets and maps become arrays. */
-  function plain(value: unknown): unknown {
+  function toPlainData(value: unknown): unknown {
     if (typeof value === "bigint") return isPython ? value : String(value);
-    if (value instanceof PythonObject) return plain(pythonFields(value) ?? `<${value.typeName}>`);
+    if (value instanceof PythonObject)
+      return toPlainData(pythonFields(value) ?? `<${value.typeName}>`);
     if (isList(value) || value instanceof Set || value instanceof Map) {
-      return Array.from(value as Iterable<unknown>, plain);
+      return Array.from(value as Iterable<unknown>, toPlainData);
     }
     if (temporalType(value) !== undefined) return String(value);
     if (typeof value !== "object" || value === null || value instanceof Date) return value;
-    return Object.fromEntries(Object.entries(value).map(([name, field]) => [name, plain(field)]));
+    return Object.fromEntries(
+      Object.entries(value).map(([name, field]) => [name, toPlainData(field)]),
+    );
   }
-  return jsonText(plain(result));
+  return jsonText(toPlainData(result));
 }

@@ -2,32 +2,32 @@
 import { isInMilliseconds, longFlag, type MapOption, mapOptions } from "@acme/runtime/text";
 import { type Command, InvalidArgumentError, Option } from "commander";
 
-export function count(text: string): number {
+export function parseCount(text: string): number {
   if (/^\d+$/.test(text)) return Number(text);
   throw new InvalidArgumentError("Give a whole number.");
 }
 
-function seconds(text: string): number {
+function parseSeconds(text: string): number {
   if (Number(text) > 0) return Number(text);
   throw new InvalidArgumentError("Give seconds, above 0.");
 }
 
 /** Returns `mem` for the value `{mem}`, and undefined for a value that names no column. */
-export const columnIn = (value: unknown): string | undefined =>
+export const parseColumnRef = (value: unknown): string | undefined =>
   typeof value === "string" ? /^\{([^{}]+)\}$/.exec(value)?.[1] : undefined;
 
-export function counts(text: string): number[] {
-  return text.split(",").map((word) => count(word.trim()));
+export function parseCountList(text: string): number[] {
+  return text.split(",").map((word) => parseCount(word.trim()));
 }
 
-type Parser = (text: string, before?: readonly string[]) => unknown;
+type Parser = (text: string, previous?: readonly string[]) => unknown;
 
 const parsers: Readonly<Record<NonNullable<MapOption["parse"]>, Parser>> = {
-  count,
-  counts,
-  seconds,
+  count: parseCount,
+  counts: parseCountList,
+  seconds: parseSeconds,
   names: (text) => text.split(",").map((name) => name.trim()),
-  repeatable: (text, before = []) => [...before, text],
+  repeatable: (text, previous = []) => [...previous, text],
 };
 
 /** Adds the flags of these options to the command's current section of `--help`. */
@@ -39,8 +39,10 @@ export function addFlags(command: Command, options: readonly MapOption[]): Comma
     if (flagDefault) option.default(flagDefault);
     if (conflicts) option.conflicts(conflicts);
     if (parse) {
-      option.argParser<unknown>((text, before) =>
-        perCall && columnIn(text) ? text : parsers[parse](text, before as string[] | undefined),
+      option.argParser<unknown>((text, previous) =>
+        perCall && parseColumnRef(text)
+          ? text
+          : parsers[parse](text, previous as string[] | undefined),
       );
     }
     command.addOption(option);
@@ -55,11 +57,12 @@ export function addFlags(command: Command, options: readonly MapOption[]): Comma
 export function specifiedFlags(flags: object, test: (option: MapOption) => unknown) {
   return Object.entries(mapOptions).flatMap(([name, option]) => {
     if (option.flag === undefined || !test(option)) return [];
-    const parsed = new Option(option.flag);
-    const given: unknown = Reflect.get(flags, parsed.attributeName());
+    const commanderOption = new Option(option.flag);
+    const flagValue: unknown = Reflect.get(flags, commanderOption.attributeName());
     // Commander sets a flag such as `--no-observe` to true if it is not given.
-    if (given === undefined || (parsed.negate && given)) return [];
-    const value = typeof given === "number" && isInMilliseconds(name) ? given * 1_000 : given;
+    if (flagValue === undefined || (commanderOption.negate && flagValue)) return [];
+    const value =
+      typeof flagValue === "number" && isInMilliseconds(name) ? flagValue * 1_000 : flagValue;
     return { name, flag: longFlag(option.flag), value };
   });
 }
@@ -69,6 +72,6 @@ export function specifiedFlags(flags: object, test: (option: MapOption) => unkno
  * `compute()`. Options that may differ between calls are handled by `input-requests.ts`.
  */
 export function optionsFromFlags(flags: object, target?: MapOption["target"]): object {
-  const given = specifiedFlags(flags, (option) => option.target === target && !option.perCall);
-  return Object.fromEntries(given.map(({ name, value }) => [name, value]));
+  const specified = specifiedFlags(flags, (option) => option.target === target && !option.perCall);
+  return Object.fromEntries(specified.map(({ name, value }) => [name, value]));
 }

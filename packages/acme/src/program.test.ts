@@ -1,7 +1,7 @@
 // Parsing of the command line, and the text that commands print.
 import { expect, it } from "vitest";
-import { listText } from "./cluster-list.js";
-import { type Actions, program } from "./program.js";
+import { clusterListText } from "./cluster-list.js";
+import { type Actions, createProgram } from "./program.js";
 import { statusText } from "./status-report.js";
 
 async function called(...words: string[]): Promise<unknown[]> {
@@ -33,7 +33,7 @@ async function called(...words: string[]): Promise<unknown[]> {
     emrRender: note("emrRender"),
   };
   const quiet = { writeErr: () => {}, writeOut: () => {} };
-  const acme = program(actions, "1.2.3").configureOutput(quiet);
+  const acme = createProgram(actions, "1.2.3").configureOutput(quiet);
   for (const command of acme.commands) command.configureOutput(quiet);
   await acme.parseAsync(words, { from: "user" });
   return call;
@@ -82,7 +82,7 @@ it("parses each command with its arguments and flags", async () => {
 
 it.each(["--report", "--table"])("shows where the folder goes when it follows %s", async (flag) => {
   let printed = "";
-  const acme = program({} as Actions, "1.2.3");
+  const acme = createProgram({} as Actions, "1.2.3");
   for (const command of acme.commands) {
     command.configureOutput({ writeErr: (text) => (printed += text) });
   }
@@ -91,7 +91,7 @@ it.each(["--report", "--table"])("shows where the folder goes when it follows %s
 });
 
 it("lists clusters in columns", () => {
-  const text = listText([
+  const text = clusterListText([
     { name: "a", state: "alive", address: "tls://127.0.0.1:8786", note: "process 1" },
     { name: "longer", state: "no scheduler", address: null, note: "" },
   ]);

@@ -8,7 +8,7 @@ import { addCallCommands, type CallActions } from "./call-options.js";
 import { addMapCommands, type MapActions } from "./map-options.js";
 import { addSbatchCommand, type SbatchActions } from "./sbatch/sbatch-options.js";
 
-const watchedCluster =
+const clusterArgHelp =
   "cluster name or scheduler address " +
   `(default: "${defaultClusterName}", else the only running one)`;
 
@@ -30,7 +30,7 @@ export interface ConnectFlags {
   sshConfig?: string;
 }
 
-export function program(actions: Actions, version: string): Command {
+export function createProgram(actions: Actions, version: string): Command {
   const acme = new Command("acme")
     .description("Run functions and programs over many inputs, and monitor clusters.")
     .version(version, "--version")
@@ -57,13 +57,13 @@ export function program(actions: Actions, version: string): Command {
   acme
     .command("status")
     .description("show one cluster's workers, tasks and dashboard link, once")
-    .argument("[name]", watchedCluster)
+    .argument("[name]", clusterArgHelp)
     .option("--json", "print JSON to stdout")
     .action((name: string | undefined, options) => actions.status(name, options));
   acme
     .command("top")
     .description("monitor a cluster live: progress, functions, failures, jobs, workers")
-    .argument("[name]", watchedCluster)
+    .argument("[name]", clusterArgHelp)
     .option("--once", "print one snapshot to stdout and exit")
     .action((name: string | undefined, options) => actions.top(name, options));
   acme
@@ -92,13 +92,13 @@ const commandGroups = {
 };
 
 function groupCommands(acme: Command): void {
-  const other = "Other:";
+  const fallbackTitle = "Other:";
   for (const command of acme.commands) {
-    const [title = other] =
+    const [title = fallbackTitle] =
       Object.entries(commandGroups).find(([, names]) => names.includes(command.name())) ?? [];
     command.helpGroup(title);
   }
-  acme.commandsGroup(other).helpCommand(true);
+  acme.commandsGroup(fallbackTitle).helpCommand(true);
 }
 
 function addJobs(acme: Command, actions: Actions): void {

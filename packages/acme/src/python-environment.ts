@@ -11,7 +11,10 @@ import { isEncrypted, type RunningCluster } from "./running-cluster.js";
 export function pythonEnvironment({ directory, contact }: RunningCluster): Map<string, string> {
   const { address } = contact;
   const variables = daskEnvironment(address, isEncrypted(address) ? directory.files : undefined);
-  const [name, link] = daskDashboardLink(pageOf(contact, isLocalCopy(directory)), directory.token);
+  const [name, link] = daskDashboardLink(
+    dashboardHostPort(contact, isLocalCopy(directory)),
+    directory.token,
+  );
   return variables.set(name, link);
 }
 
@@ -19,14 +22,14 @@ export function pythonEnvironment({ directory, contact }: RunningCluster): Map<s
  * Returns the dashboard's `host:port` for Dask's link template, or null if it is unreachable. Dask fills in
  * `{port}` from the scheduler, so the link survives a restart. A tunnel needs its local port instead.
  */
-function pageOf(contact: Contact, isTunnel: boolean): string | null {
+function dashboardHostPort(contact: Contact, isTunnel: boolean): string | null {
   const { httpPort, httpHost } = contact;
   const host = httpHostFrom(hostname(), contact);
   if (httpPort === null || host === null) return null;
-  const shown = urlHost(host);
-  if (isTunnel) return `${shown}:${httpPort}`;
-  const isWhereTheSchedulerIs = httpHost !== null && !isLoopback(httpHost) && !host.includes(":");
-  return `${isWhereTheSchedulerIs ? "{host}" : shown}:{port}`;
+  const hostText = urlHost(host);
+  if (isTunnel) return `${hostText}:${httpPort}`;
+  const usesSchedulerHost = httpHost !== null && !isLoopback(httpHost) && !host.includes(":");
+  return `${usesSchedulerHost ? "{host}" : hostText}:{port}`;
 }
 
 /** Lines for a shell to evaluate. */

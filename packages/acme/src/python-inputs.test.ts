@@ -1,13 +1,13 @@
 // How typed inputs are converted for a Python function, which distinguishes floats from ints.
 import type { Each, Shared } from "@acme/client";
 import type { ValueType } from "@acme/config";
-import { floatText, isWholeFloat } from "@acme/runtime/values";
+import { formatFloat, isWholeFloat } from "@acme/runtime/values";
 import { expect, it } from "vitest";
 import { readInputs } from "./map-inputs.js";
 
 /** Floats with their point, texts in quotes. */
 function shown(value: unknown): string {
-  if (isWholeFloat(value)) return floatText(value);
+  if (isWholeFloat(value)) return formatFloat(value);
   if (Array.isArray(value)) return `[${value.map(shown).join(",")}]`;
   if (typeof value === "string") return `'${value}'`;
   if (typeof value !== "object" || value === null) return String(value);

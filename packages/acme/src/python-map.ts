@@ -13,31 +13,31 @@ interface MapParts {
   readonly fn: AnyFunction;
   /** The arguments returned by `readInputs`. */
   readonly inputs: readonly unknown[];
-  readonly mapOf: (fn: AnyFunction, inputs: readonly unknown[]) => AnyMap;
+  readonly createMap: (fn: AnyFunction, inputs: readonly unknown[]) => AnyMap;
 }
 
 export async function pythonMap(
-  { fn, inputs, mapOf }: MapParts,
+  { fn, inputs, createMap }: MapParts,
   flags: MapFlags,
   warn: (message: string) => void,
 ): Promise<AnyMap> {
-  const { calls } = mapOf(fn, inputs);
+  const { calls } = createMap(fn, inputs);
   const isUpdate = flags.update || flags.dryRun;
-  const earlier = isUpdate ? undefined : await earlierCalls(fn, flags.outputDir);
-  if (earlier === undefined || !isDeepStrictEqual(earlier, withPlainNumbers(calls))) {
-    return mapOf(calledFromShell(fn, calls, countNamedArguments(flags.inputs)), inputs);
+  const legacyCalls = isUpdate ? undefined : await readLegacyCalls(fn, flags.outputDir);
+  if (legacyCalls === undefined || !isDeepStrictEqual(legacyCalls, withPlainNumbers(calls))) {
+    return createMap(calledFromShell(fn, calls, countNamedArguments(flags.inputs)), inputs);
   }
-  if (!isDeepStrictEqual(earlier, calls)) {
+  if (!isDeepStrictEqual(legacyCalls, calls)) {
     warn(
       `${flags.outputDir} was started by an earlier version, which passed floats such as 1.0 as ints. ` +
         "Its calls keep those types; add --update to compute the affected ones again with floats",
     );
   }
-  return mapOf(calledFromShell(fn, calls, undefined), inputs.map(withoutFloats));
+  return createMap(calledFromShell(fn, calls, undefined), inputs.map(withoutFloats));
 }
 
 /** Returns the stored calls if the folder has a run from a release that passed `1.0` as an int. */
-async function earlierCalls(fn: AnyFunction, folder: string | undefined) {
+async function readLegacyCalls(fn: AnyFunction, folder: string | undefined) {
   if (folder === undefined) return undefined;
   const run = await storedShellRun(folder, fn.name);
   return run?.namedArguments === undefined ? run?.calls() : undefined;

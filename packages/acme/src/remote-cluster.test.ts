@@ -5,7 +5,7 @@ import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
 import { createClusterDirectory, writeContactFile } from "@acme/credentials";
 import { afterAll, beforeAll, expect, it } from "vitest";
-import { isComplete, parseRemoteCluster, readingScript } from "./remote-cluster.js";
+import { buildDumpScript, hasEndMarker, parseRemoteCluster } from "./remote-cluster.js";
 
 const mark = "acme-0123";
 const contact = { id: "S", address: "tls://127.0.0.1:1", addresses: [], httpPort: 2, version: "0" };
@@ -22,7 +22,7 @@ function made(name: string) {
 
 function printed(name: string, before = ""): string {
   const env = { ...process.env, ACME_HOME: home };
-  const input = `${before}${readingScript(name, mark)}`;
+  const input = `${before}${buildDumpScript(name, mark)}`;
   return execFileSync("sh", ["-s"], { env, input, encoding: "utf8", stdio: "pipe" });
 }
 
@@ -34,8 +34,8 @@ it("reads a remote directory despite output from login scripts", () => {
   expect(remote.certificates).toEqual(directory.security);
   expect([remote.token, remote.host]).toEqual([directory.token, hostname()]);
   expect(remote.contact).toMatchObject({ address: "tls://127.0.0.1:1", httpPort: 2 });
-  expect(isComplete(text, mark)).toBe(true);
-  expect(isComplete(text.slice(0, -2), mark)).toBe(false);
+  expect(hasEndMarker(text, mark)).toBe(true);
+  expect(hasEndMarker(text.slice(0, -2), mark)).toBe(false);
 });
 
 it("reports a missing cluster or scheduler", () => {

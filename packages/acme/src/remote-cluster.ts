@@ -13,58 +13,62 @@ export interface RemoteCluster {
   readonly host: string;
 }
 
-const files = ["ca.pem", "cert.pem", "key.pem", "token", "scheduler.json"];
+const clusterFiles = ["ca.pem", "cert.pem", "key.pem", "token", "scheduler.json"];
 
 /**
  * Returns a POSIX shell script that prints the files of a cluster directory between marker lines.
  *
  * @param name - the cluster name; letters, digits, "-", "_" and "." only
- * @param mark - a unique word that starts each marker line
+ * @param marker - a unique word that starts each marker line
  */
-export function readingScript(name: string, mark: string): string {
+export function buildDumpScript(name: string, marker: string): string {
   return [
     `if cd "\${ACME_HOME:-$HOME/.acme}/clusters/${name}" 2>/dev/null; then`,
-    `echo "${mark} host"; uname -n`,
-    `echo "${mark} user"; id -u`,
-    `echo "${mark} modes"; ls -ldn . ${files.join(" ")}`,
-    ...files.map((file) => `echo "${mark} ${file}"; cat ${file}`),
-    `else echo "${mark} missing"; fi`,
-    `echo "${mark} end"`,
+    `echo "${marker} host"; uname -n`,
+    `echo "${marker} user"; id -u`,
+    `echo "${marker} modes"; ls -ldn . ${clusterFiles.join(" ")}`,
+    ...clusterFiles.map((file) => `echo "${marker} ${file}"; cat ${file}`),
+    `else echo "${marker} missing"; fi`,
+    `echo "${marker} end"`,
     "",
   ].join("\n");
 }
 
-export const isComplete = (text: string, mark: string): boolean =>
-  text.includes(`\n${mark} end\n`) || text.startsWith(`${mark} end\n`);
+export const hasEndMarker = (text: string, marker: string): boolean =>
+  text.includes(`\n${marker} end\n`) || text.startsWith(`${marker} end\n`);
 
 /**
- * Reads what {@link readingScript} printed.
+ * Reads what {@link buildDumpScript} printed.
  *
  * @throws TunnelError if there is no such cluster, it has no scheduler, or others can read it
  */
-export function parseRemoteCluster(text: string, mark: string, name: string): RemoteCluster {
-  const parts = partsOf(text, mark);
-  if (parts.has("missing")) {
+export function parseRemoteCluster(text: string, marker: string, name: string): RemoteCluster {
+  const sections = splitSections(text, marker);
+  if (sections.has("missing")) {
     throw new TunnelError(
       `There is no cluster ${name} on that machine: acme list shows them there.`,
     );
   }
-  checkModes(parts.get("modes") ?? "", (parts.get("user") ?? "").trim(), name);
-  const part = (file: string): string => {
-    const found = parts.get(file) ?? "";
-    if (found.trim() !== "") return found;
+  checkModes(sections.get("modes") ?? "", (sections.get("user") ?? "").trim(), name);
+  const requireFile = (file: string): string => {
+    const content = sections.get(file) ?? "";
+    if (content.trim() !== "") return content;
     const reason = file === "scheduler.json" ? "it has no scheduler" : `its ${file} is missing`;
     throw new TunnelError(`The cluster ${name} on that machine cannot be used: ${reason}.`);
   };
   return {
-    certificates: { ca: part("ca.pem"), cert: part("cert.pem"), key: part("key.pem") },
-    token: part("token").trim(),
-    contact: contactIn(part("scheduler.json"), name),
-    host: (parts.get("host") ?? "").trim(),
+    certificates: {
+      ca: requireFile("ca.pem"),
+      cert: requireFile("cert.pem"),
+      key: requireFile("key.pem"),
+    },
+    token: requireFile("token").trim(),
+    contact: parseRemoteContact(requireFile("scheduler.json"), name),
+    host: (sections.get("host") ?? "").trim(),
   };
 }
 
-function contactIn(text: string, name: string): Contact {
+function parseRemoteContact(text: string, name: string): Contact {
   try {
     return parseContact(text);
   } catch (cause) {
@@ -73,16 +77,17 @@ function contactIn(text: string, name: string): Contact {
   }
 }
 
-function partsOf(text: string, mark: string): Map<string, string> {
-  const parts = new Map<string, string>();
-  let part = "";
+function splitSections(text: string, marker: string): Map<string, string> {
+  const sections = new Map<string, string>();
+  let sectionName = "";
   for (const line of text.split("\n")) {
-    if (line.startsWith(`${mark} `)) {
-      part = line.slice(mark.length + 1);
-      parts.set(part, "");
-    } else if (part !== "") parts.set(part, `${parts.get(part)}${line}\n`);
+    if (line.startsWith(`${marker} `)) {
+      sectionName = line.slice(marker.length + 1);
+      sections.set(sectionName, "");
+    } else if (sectionName !== "")
+      sections.set(sectionName, `${sections.get(sectionName)}${line}\n`);
   }
-  return parts;
+  return sections;
 }
 
 /** Rejects credentials that other users can read or change, as acme does for a local cluster. */

@@ -16,14 +16,14 @@ import {
   waitForRun,
   writeReport,
 } from "@acme/client";
-import { wayToDashboard } from "@acme/credentials/dashboard-link";
+import { getTunnelHint } from "@acme/credentials/dashboard-link";
 import { commandText } from "@acme/runtime";
 import {
   callName,
-  counted,
   formatBytes,
   formatClock,
   indicesName,
+  pluralize,
   shellQuote,
   shortenEnd,
 } from "@acme/runtime/text";
@@ -32,10 +32,10 @@ import { commandLimits } from "./limits.js";
 import type { MapOutcome } from "./map-command.js";
 import type { ResultsFlags } from "./map-options.js";
 import { alignedRows } from "./results-rows.js";
-import { linesText, visible } from "./terminal-text.js";
+import { escapeControlChars, formatTable } from "./terminal-text.js";
 
 /**
- * @param typed - the user's word for the folder, which may be a batch script
+ * @param folderOrScript - the user's word for the folder, which may be a batch script
  * @throws NoRunError; RunInUseError, ArgumentError if it cannot be consolidated
  */
 export async function resultsCommand(
@@ -44,59 +44,59 @@ export async function resultsCommand(
     name,
     json,
     paths,
-    verify: verifies,
-    consolidate: consolidates,
-    tidy: tidies,
+    verify: shouldVerify,
+    consolidate: shouldConsolidate,
+    tidy: shouldTidy,
     report,
   }: ResultsFlags,
   print: (text: string) => void,
-  typed = folder,
+  folderOrScript = folder,
 ): Promise<MapOutcome> {
   if (report !== undefined) {
     const file = report === true ? undefined : report;
     return { lines: [await writeReport(folder, { name, file })], exitCode: 0 };
   }
   await updateContainer(folder, { name });
-  if (consolidates) print(`consolidated ${await consolidate(folder, { name })}\n`);
-  const tidied = tidies ? await tidy(folder, { name }) : undefined;
+  if (shouldConsolidate) print(`consolidated ${await consolidate(folder, { name })}\n`);
+  const tidyResult = shouldTidy ? await tidy(folder, { name }) : undefined;
   const preview = json ? undefined : await previewRun(folder, { name });
   const run = preview?.run ?? (await describeRun(folder, { name }));
-  if (tidied !== undefined) print(tidiedText(tidied.removed, run));
-  const checked = verifies ? await verify(folder, { name }) : undefined;
-  const isWhole = checked?.ok ?? true;
-  const exitCode = isWhole ? 0 : 1;
+  if (tidyResult !== undefined) print(tidiedText(tidyResult.removed, run));
+  const verification = shouldVerify ? await verify(folder, { name }) : undefined;
+  const isIntact = verification?.ok ?? true;
+  const exitCode = isIntact ? 0 : 1;
   if (preview === undefined) {
     const { paths: _paths, ...fields } = run;
-    const all = checked === undefined ? fields : { ...fields, verified: checked };
-    return { lines: [JSON.stringify(all, null, 2)], exitCode };
+    const summary = verification === undefined ? fields : { ...fields, verified: verification };
+    return { lines: [JSON.stringify(summary, null, 2)], exitCode };
   }
-  const words = [typed, ...(name === undefined ? [] : ["--name", name])];
-  print(runText(preview, words.map(shellQuote).join(" ")));
-  if (checked !== undefined) {
-    const { problems } = checked;
-    const shown = problems
+  const runArgs = [folderOrScript, ...(name === undefined ? [] : ["--name", name])];
+  print(runText(preview, runArgs.map(shellQuote).join(" ")));
+  if (verification !== undefined) {
+    const { problems } = verification;
+    const problemLines = problems
       .slice(0, commandLimits.maxListedProblems)
       .map(({ text }) => `  ${text}\n`);
-    const more = problems.length - shown.length;
-    const all = `verified: ${verifiedText(checked.checked, run)}, ${counted(problems.length, "problem")}\n`;
-    print(all + shown.join("") + (more > 0 ? `  and ${more} more\n` : ""));
+    const omittedCount = problems.length - problemLines.length;
+    const line = `verified: ${verifiedText(verification.checked, run)}, ${pluralize(problems.length, "problem")}\n`;
+    print(line + problemLines.join("") + (omittedCount > 0 ? `  and ${omittedCount} more\n` : ""));
   }
   return { lines: paths ? run.paths : [], exitCode };
 }
 
 const verifiedText = (files: number, { done }: RunDescription): string =>
-  files === 0 && done > 0 ? "the container" : counted(files, "file");
+  files === 0 && done > 0 ? "the container" : pluralize(files, "file");
 
 function tidiedText(removed: number, { container, notHdf5, name }: RunDescription): string {
   const rest =
     notHdf5 === 0
       ? `all results are in ${container}`
-      : `keep ${name}_payload: it holds ${counted(notHdf5, "result")} that HDF5 cannot store whole`;
-  return `tidied: ${counted(removed, "file")} removed, ${rest}\n`;
+      : `keep ${name}_payload: it holds ${pluralize(notHdf5, "result")} that HDF5 cannot store whole`;
+  return `tidied: ${pluralize(removed, "file")} removed, ${rest}\n`;
 }
 
 /** Waits for a run to end, and returns the exit code that `acme map` would have had. */
-export async function exitCodeAtEnd(folder: string, { name }: ResultsFlags): Promise<number> {
+export async function waitForExitCode(folder: string, { name }: ResultsFlags): Promise<number> {
   const { detached, failed, missing } = await waitForRun(folder, { name });
   if (detached?.state === "cancelled") return 130;
   return failed > 0 || missing || detached?.state === "died" ? 1 : 0;
@@ -105,9 +105,9 @@ export async function exitCodeAtEnd(folder: string, { name }: ResultsFlags): Pro
 /**
  * Formats the summary of a run, with its first results and failures.
  *
- * @param words - the arguments that select the run in a command, as the user has typed them
+ * @param runArgs - the arguments that select the run in a command, as the user has typed them
  */
-function runText(preview: RunPreview, words: string): string {
+function runText(preview: RunPreview, runArgs: string): string {
   const { run } = preview;
   const { calls, done, failed, missing, bytes, container } = run;
   const rows: [string, string][] = [
@@ -127,8 +127,8 @@ function runText(preview: RunPreview, words: string): string {
     ["container", container ?? "none"],
     ...resultRows(run),
   ];
-  const hints = warningsText(run) + adviceText(run, words) + inspectHint(run, words);
-  return [linesText(rows), firstRowsText(preview), failuresText(run), hints]
+  const hints = warningsText(run) + adviceText(run, runArgs) + inspectHint(run, runArgs);
+  return [formatTable(rows), firstRowsText(preview), failuresText(run), hints]
     .filter(Boolean)
     .join("\n");
 }
@@ -138,18 +138,18 @@ function firstRowsText(preview: RunPreview): string {
   if (rows.length === 0 || resultColumns.length === 0) return "";
   const width = process.stderr.columns || commandLimits.summaryColumns;
   const { lines, hidden } = alignedRows(preview, rows, { width });
-  const more = [
-    ...(run.done > rows.length ? [counted(run.done - rows.length, "more result")] : []),
-    ...(hidden.length > 0 ? [counted(hidden.length, "more column")] : []),
+  const omittedTexts = [
+    ...(run.done > rows.length ? [pluralize(run.done - rows.length, "more result")] : []),
+    ...(hidden.length > 0 ? [pluralize(hidden.length, "more column")] : []),
   ];
-  if (more.length > 0) lines.push(`… and ${more.join(", ")}: --table prints all`);
+  if (omittedTexts.length > 0) lines.push(`… and ${omittedTexts.join(", ")}: --table prints all`);
   return `${lines.join("\n")}\n`;
 }
 
 const warningsText = ({ warnings, detached }: RunDescription): string =>
   warnings
     .filter((text) => text !== detached?.cause)
-    .map((text) => `warning: ${visible(text)}\n`)
+    .map((text) => `warning: ${escapeControlChars(text)}\n`)
     .join("");
 
 const ownerRows = ({ owner }: RunDescription): [string, string][] =>
@@ -167,7 +167,9 @@ const attachedRows = ({ detached, computedBy, missing }: RunDescription): [strin
 function detachedRows({ detached }: RunDescription): [string, string][] {
   if (detached === null) return [];
   const { state, waitingFor, coordinator, jobs = [], secondsLeft, dashboard, log } = detached;
-  const alike = [...groupBy(jobs, (text) => text)].map(([text, all]) => `${all.length} ${text}`);
+  const jobCounts = [...groupBy(jobs, (text) => text)].map(
+    ([text, all]) => `${all.length} ${text}`,
+  );
   const rows = [
     ["state", state],
     [
@@ -175,15 +177,15 @@ function detachedRows({ detached }: RunDescription): [string, string][] {
       detached.leftOut &&
         `for the last submission, which left out ${detached.leftOut} without a result`,
     ],
-    ["waiting for", waitingFor && visible(waitingFor.text)],
+    ["waiting for", waitingFor && escapeControlChars(waitingFor.text)],
     ["since", waitingFor?.since && sinceText(waitingFor.since)],
     ["what helps", waitingFor?.advice],
     ["time left", secondsLeft !== undefined && `about ${formatClock(secondsLeft)}`],
     ["coordinator", coordinator],
-    ["worker jobs", alike.join(", ")],
+    ["worker jobs", jobCounts.join(", ")],
     ["queued", detached.queued?.join(", ")],
     ["dashboard", dashboard?.link],
-    ["", dashboard && wayToDashboard(dashboard)],
+    ["", dashboard && getTunnelHint(dashboard)],
     ["log", log],
   ];
   return rows.filter((row): row is [string, string] => Boolean(row[1]));
@@ -213,19 +215,19 @@ const indexRows = ({ inputs }: RunDescription): [string, string][] =>
 /** Lists the distinct values of each input. Only `--json` lists the inputs call by call. */
 function inputRows({ inputs, fromPython }: RunDescription): [string, string][] {
   const { maxListedInputs } = commandLimits;
-  const all = Object.entries(inputs ?? {}).map(([name, values]) => ({
+  const inputSummaries = Object.entries(inputs ?? {}).map(([name, values]) => ({
     name,
-    values: [...groupBy(values, keyOf).values()].map(([first]) => first),
-    keys: values.map(keyOf),
+    values: [...groupBy(values, valueKey).values()].map(([first]) => first),
+    keys: values.map(valueKey),
   }));
-  const lines = all.map(({ name, values }) => {
-    const shown = values
+  const lines = inputSummaries.map(({ name, values }) => {
+    const valuesText = values
       .slice(0, maxListedInputs)
       .map((value) => shortText(value, fromPython))
       .join(", ");
-    return `${name}: ${shown}${values.length > maxListedInputs ? `, … (${values.length} values)` : ""}`;
+    return `${name}: ${valuesText}${values.length > maxListedInputs ? `, … (${values.length} values)` : ""}`;
   });
-  const axes = all.filter(({ values }) => values.length > 1);
+  const axes = inputSummaries.filter(({ values }) => values.length > 1);
   const sizes = axes.map(({ values }) => values.length);
   const combinations = new Set(
     axes[0]?.keys.map((_, at) => axes.map(({ keys }) => keys[at]).join("\n")),
@@ -237,7 +239,7 @@ function inputRows({ inputs, fromPython }: RunDescription): [string, string][] {
   return [...title, ...lines].map((line, at) => [at === 0 ? "inputs" : "", line]);
 }
 
-const keyOf = (value: unknown): string => JSON.stringify(value) ?? "";
+const valueKey = (value: unknown): string => JSON.stringify(value) ?? "";
 
 function timeRows(run: RunDescription): [string, string][] {
   const { totalSeconds, slowest, done, failed } = run;
@@ -260,10 +262,10 @@ function secondsText(seconds: number): string {
 }
 
 function shortText(value: unknown, fromPython = false): string {
-  const written = fromPython ? pythonText : JSON.stringify;
+  const stringify = fromPython ? pythonText : JSON.stringify;
   const { inputChars } = commandLimits;
   // Quote strings that contain a comma, because commas separate the listed values.
-  const text = typeof value === "string" && !value.includes(",") ? value : written(value);
+  const text = typeof value === "string" && !value.includes(",") ? value : stringify(value);
   return shortenEnd(text, inputChars);
 }
 
@@ -283,20 +285,20 @@ function failuresText(run: RunDescription): string {
   const { failures, failuresFile } = run;
   if (failures.length === 0) return "";
   const { maxListedFailures, errorChars } = commandLimits;
-  const alike = groupBy(failures, ({ error }) => error.split("\n", 1)[0] ?? "");
-  const shown = [...alike].slice(0, maxListedFailures);
-  const lines = shown.map(([error, group]) => {
+  const failuresByError = groupBy(failures, ({ error }) => error.split("\n", 1)[0] ?? "");
+  const listedGroups = [...failuresByError].slice(0, maxListedFailures);
+  const lines = listedGroups.map(([error, group]) => {
     const [first] = group;
     const others = run.fromScript
       ? indicesName(group.slice(1).flatMap(({ arrayIndex }) => arrayIndex ?? []))
-      : counted(group.length - 1, "more call");
-    const times = group.length === 1 ? "" : ` (and ${others})`;
+      : pluralize(group.length - 1, "more call");
+    const othersNote = group.length === 1 ? "" : ` (and ${others})`;
     const call = callName(first, run.fromPython) + inputsText(run, first.index);
-    return `  ${call}: ${shortenEnd(error, errorChars)}${times}\n${lastOutputText(first.error)}`;
+    return `  ${call}: ${shortenEnd(error, errorChars)}${othersNote}\n${lastOutputText(first.error)}`;
   });
-  const more = failures.length - shown.flatMap(([, group]) => group).length;
+  const omittedCount = failures.length - listedGroups.flatMap(([, group]) => group).length;
   const location = failuresFile === null ? "--json" : basename(failuresFile);
-  const rest = more > 0 ? `  and ${more} more, see ${location}\n` : "";
+  const rest = omittedCount > 0 ? `  and ${omittedCount} more, see ${location}\n` : "";
   return `failures:\n${lines.join("")}${rest}`;
 }
 
@@ -305,23 +307,23 @@ function lastOutputText(error: string): string {
   const [heading, ...output] = error.trimEnd().split("\n");
   const line = output.at(-1);
   if (line === undefined || !heading?.endsWith("last output:")) return "";
-  return `    ${shortenEnd(visible(line), commandLimits.errorChars)}\n`;
+  return `    ${shortenEnd(escapeControlChars(line), commandLimits.errorChars)}\n`;
 }
 
-const adviceText = (run: RunDescription, words: string): string =>
+const adviceText = (run: RunDescription, runArgs: string): string =>
   (run.advice === null ? "" : `${run.advice}\n`) +
   (run.detached?.cause === undefined ? "" : `${run.detached.state}: ${run.detached.cause}\n`) +
   (isInProgress(run)
     ? ""
-    : separateFilesText(run, words) + linksText(run, words) + resumeHint(run, words));
+    : separateFilesText(run, runArgs) + linksText(run, runArgs) + resumeHint(run, runArgs));
 
 const isInProgress = ({ detached }: RunDescription): boolean =>
   detached?.state === "waiting" || detached?.state === "running";
 
-function linksText(run: RunDescription, words: string): string {
+function linksText(run: RunDescription, runArgs: string): string {
   const { holdsResults, lost, output, done, computedBy } = run;
   if (output === "packed" && holdsResults === null && done > 0 && computedBy === null) {
-    return `the container is missing, perhaps for lack of room: ${commandText("acme")} resume ${words} writes it\n`;
+    return `the container is missing, perhaps for lack of room: ${commandText("acme")} resume ${runArgs} writes it\n`;
   }
   if (holdsResults !== false) return "";
   if (lost > 0) {
@@ -332,21 +334,25 @@ function linksText(run: RunDescription, words: string): string {
   }
   return (
     "the container links to the per-call files, which must stay next to it; to copy them into one " +
-    `file: ${commandText("acme")} results ${words} --consolidate\n`
+    `file: ${commandText("acme")} results ${runArgs} --consolidate\n`
   );
 }
 
-function separateFilesText({ notHdf5, fields, computedBy }: RunDescription, words: string): string {
+function separateFilesText(
+  { notHdf5, fields, computedBy }: RunDescription,
+  runArgs: string,
+): string {
   if (fields?.leftOut.length) {
-    const lacking = namesText(fields.leftOut);
-    return `the container lacks ${lacking} of the results: readResults() reads all from the folder\n`;
+    const missingFields = namesText(fields.leftOut);
+    return `the container lacks ${missingFields} of the results: readResults() reads all from the folder\n`;
   }
   if (notHdf5 === 0 || fields !== null) return "";
-  const hint = computedBy === null ? `: ${commandText("acme")} results ${words} --consolidate` : "";
+  const hint =
+    computedBy === null ? `: ${commandText("acme")} results ${runArgs} --consolidate` : "";
   return `${notHdf5} results are objects, which --table shows; they are not in the container yet${hint}\n`;
 }
 
-function resumeHint(run: RunDescription, words: string): string {
+function resumeHint(run: RunDescription, runArgs: string): string {
   const { failed, missing, computedBy, detached, owner } = run;
   // Ignore `computedBy` for detached runs: a dead coordinator on another machine appears alive for a while.
   if (computedBy !== null && detached === null) {
@@ -354,27 +360,27 @@ function resumeHint(run: RunDescription, words: string): string {
   }
   if (owner !== null) return `this run belongs to ${owner}\n`;
   if (failed === 0 && (missing ?? 0) === 0) return "";
-  if (run.fromScript) return repeatText(run);
-  return `to resume: ${commandText("acme")} resume ${words}\n`;
+  if (run.fromScript) return resubmitHint(run);
+  return `to resume: ${commandText("acme")} resume ${runArgs}\n`;
 }
 
-function repeatText({ detached }: RunDescription): string {
+function resubmitHint({ detached }: RunDescription): string {
   const hint = detached?.leftOut ? " without --only" : "";
   return `to compute the rest: repeat your ${commandText("acme")} sbatch command${hint}\n`;
 }
 
-function inspectHint(run: RunDescription, words: string): string {
+function inspectHint(run: RunDescription, runArgs: string): string {
   const acme = commandText("acme");
   const [first] = run.failures;
   const id = run.fromScript ? `--index ${first?.arrayIndex}` : (first?.taskId ?? first?.index);
-  const which = first && callName(first, run.fromPython);
-  const ofFailure = `to see why ${which} failed: ${acme} log ${words} ${id}, or ${acme} debug ${words} ${id}\n`;
-  const ofResults = `for plots and a table: ${acme} results ${words} --report (or --sort COLUMN --head 5)\n`;
-  return (first === undefined ? "" : ofFailure) + (run.done + run.failed === 0 ? "" : ofResults);
+  const callLabel = first && callName(first, run.fromPython);
+  const hint = `to see why ${callLabel} failed: ${acme} log ${runArgs} ${id}, or ${acme} debug ${runArgs} ${id}\n`;
+  const resultsHint = `for plots and a table: ${acme} results ${runArgs} --report (or --sort COLUMN --head 5)\n`;
+  return (first === undefined ? "" : hint) + (run.done + run.failed === 0 ? "" : resultsHint);
 }
 
-function percent(part: number, all: number): string {
-  if (all === 0) return "";
+function percent(part: number, total: number): string {
+  if (total === 0) return "";
   // Never round an incomplete run up to 100 %.
-  return ` (${Math.min(Math.round((100 * part) / all), part < all ? 99 : 100)} %)`;
+  return ` (${Math.min(Math.round((100 * part) / total), part < total ? 99 : 100)} %)`;
 }

@@ -8,7 +8,7 @@ import type { ResultsPage } from "@acme/protocol/dashboard";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { resultsCommand } from "./results-report.js";
 import { alignedRows } from "./results-rows.js";
-import { widthOf } from "./terminal-text.js";
+import { displayWidth } from "./terminal-text.js";
 
 const folder = mkdtempSync(join(tmpdir(), "acme-rows-"));
 afterAll(() => rmSync(folder, { recursive: true, force: true }));
@@ -51,7 +51,7 @@ test("the aligned table fits the terminal, and keeps the sorted column and the e
   const results = await readResults(folder);
   const rows = await results.rows({ sort: "-loss" });
   const { lines, hidden } = alignedRows(results, rows, { sort: "-loss", width: 44 });
-  expect(Math.max(...lines.map(widthOf))).toBeLessThanOrEqual(44);
+  expect(Math.max(...lines.map(displayWidth))).toBeLessThanOrEqual(44);
   expect(lines[0]).toMatch(/^call +size +path +loss +status$/);
   expect(lines[1]).toMatch(/^ {3}0 {4}10 .*….*sub-10 +3\.33333 {2}done$/);
   expect(hidden).toEqual(["seconds", "error"]);

@@ -5,7 +5,7 @@ import { roundedText, shortenMiddle } from "@acme/runtime/text";
 import { numberIn } from "@acme/runtime/values";
 import { commandLimits } from "./limits.js";
 import type { ResultsFlags } from "./map-options.js";
-import { cut, visible, widthOf } from "./terminal-text.js";
+import { displayWidth, escapeControlChars, truncateToWidth } from "./terminal-text.js";
 
 type Row = Readonly<Record<string, unknown>>;
 
@@ -23,7 +23,9 @@ export async function printRows(
   const { lines, hidden } = alignedRows(results, rows, { sort, width });
   await print(lines.map((line) => `${line}\n`));
   if (hidden.length > 0)
-    warn(`${cut(`no room for ${visible(hidden.join(", "))}`, width - 21)}: --table prints all\n`);
+    warn(
+      `${truncateToWidth(`no room for ${escapeControlChars(hidden.join(", "))}`, width - 21)}: --table prints all\n`,
+    );
 }
 
 async function print(texts: AsyncIterable<string> | Iterable<string>): Promise<void> {
@@ -48,86 +50,91 @@ const gap = "  ";
 /** Lays out rows as aligned lines, and returns them with the names of the columns that did not fit. */
 export function alignedRows(
   {
-    columns: all,
+    columns: allColumns,
     inputColumns,
     resultColumns,
   }: Pick<RunResults, "columns" | "inputColumns" | "resultColumns">,
   rows: readonly Row[],
   { sort = "", width }: { readonly sort?: string | undefined; readonly width: number },
 ): { lines: string[]; hidden: string[] } {
-  const sorted = all.includes(sort) ? sort : sort.slice(1);
-  const hasOthers = rows.some(({ status }) => status !== "done");
+  const sortColumn = allColumns.includes(sort) ? sort : sort.slice(1);
+  const hasNonDoneRows = rows.some(({ status }) => status !== "done");
   const varies = (name: string) =>
-    rows.some((row) => textOf(row[name]) !== textOf(rows[0]?.[name]));
+    rows.some((row) => cellText(row[name]) !== cellText(rows[0]?.[name]));
   // Columns in order of importance. An input with the same value in all shown rows has low priority, but is
   // still included because it may explain why these rows rank highest.
-  const wanted = [
-    ...["call", sorted, ...(hasOthers ? ["status"] : [])],
+  const rankedNames = [
+    ...["call", sortColumn, ...(hasNonDoneRows ? ["status"] : [])],
     ...[...inputColumns.filter(varies), ...resultColumns, ...inputColumns],
-    ...["seconds", ...(hasOthers ? ["error"] : [])],
+    ...["seconds", ...(hasNonDoneRows ? ["error"] : [])],
   ];
-  const columns = [...new Set(wanted)]
-    .filter((name) => all.includes(name))
-    .map((name) => columnOf(name, rows));
-  const shown = fitColumns(columns, width).sort((a, b) => placeOf(a.name) - placeOf(b.name));
-  function placeOf(name: string): number {
-    return name === "error" ? all.length : all.indexOf(name);
+  const columns = [...new Set(rankedNames)]
+    .filter((name) => allColumns.includes(name))
+    .map((name) => buildColumn(name, rows));
+  const visibleColumns = fitColumns(columns, width).sort(
+    (a, b) => displayOrder(a.name) - displayOrder(b.name),
+  );
+  function displayOrder(name: string): number {
+    return name === "error" ? allColumns.length : allColumns.indexOf(name);
   }
   const lines = Array.from({ length: rows.length + 1 }, (_, at) =>
-    shown
-      .map((column) => cellAt(column, at))
+    visibleColumns
+      .map((column) => formatCell(column, at))
       .join(gap)
       .trimEnd(),
   );
-  return { lines, hidden: columns.filter((one) => !shown.includes(one)).map(({ name }) => name) };
+  return {
+    lines,
+    hidden: columns.filter((one) => !visibleColumns.includes(one)).map(({ name }) => name),
+  };
 }
 
-function textOf(value: unknown): string {
+function cellText(value: unknown): string {
   if (typeof value === "number") return roundedText(value);
   const text =
     typeof value === "object" && value !== null ? JSON.stringify(value) : String(value ?? "");
-  return visible(text.trim());
+  return escapeControlChars(text.trim());
 }
 
-function columnOf(name: string, rows: readonly Row[]): Column {
+function buildColumn(name: string, rows: readonly Row[]): Column {
   const values = rows.map((row) => row[name] ?? null);
   const chars = name === "error" ? commandLimits.errorChars : commandLimits.inputChars;
-  const cells = [name, ...values].map((value) => shortenMiddle(textOf(value), chars));
+  const cells = [name, ...values].map((value) => shortenMiddle(cellText(value), chars));
   const isNumeric = values.every((value) => value === null || numberIn(value) !== undefined);
   return {
     name,
     cells,
     isNumeric,
-    width: cells.reduce((most, one) => Math.max(most, widthOf(one)), 0),
+    width: cells.reduce((most, one) => Math.max(most, displayWidth(one)), 0),
   };
 }
 
 /** Selects the columns that fit at their minimum width, then widens them with the remaining space. */
 function fitColumns(columns: readonly Column[], width: number): Column[] {
-  const least = (column: Column) =>
+  const minWidth = (column: Column) =>
     column.isNumeric ? column.width : Math.min(column.width, commandLimits.narrowColumnChars);
-  let room = width + gap.length;
-  const shown = columns.filter((column, at) => {
-    const fits = at < 2 || least(column) + gap.length <= room;
-    if (fits) room -= least(column) + gap.length;
+  let freeWidth = width + gap.length;
+  const visibleColumns = columns.filter((column, at) => {
+    const fits = at < 2 || minWidth(column) + gap.length <= freeWidth;
+    if (fits) freeWidth -= minWidth(column) + gap.length;
     return fits;
   });
-  for (const column of shown) {
-    const more = Math.max(0, Math.min(room, column.width - least(column)));
-    column.width = least(column) + more;
-    room -= more;
+  for (const column of visibleColumns) {
+    const extraWidth = Math.max(0, Math.min(freeWidth, column.width - minWidth(column)));
+    column.width = minWidth(column) + extraWidth;
+    freeWidth -= extraWidth;
   }
-  return shown;
+  return visibleColumns;
 }
 
 /** Formats a cell. Errors are cut at the end; other text in the middle, since paths differ at the end. */
-function cellAt({ name, cells, isNumeric, width }: Column, at: number): string {
+function formatCell({ name, cells, isNumeric, width }: Column, at: number): string {
   const fullText = cells[at] ?? "";
-  let text = name === "error" ? cut(fullText, width) : fullText;
+  let text = name === "error" ? truncateToWidth(fullText, width) : fullText;
   // A character may take two columns.
-  for (let chars = width - 1; chars > 0 && widthOf(text) > width; chars--) {
+  for (let chars = width - 1; chars > 0 && displayWidth(text) > width; chars--) {
     text = shortenMiddle(fullText, chars);
   }
-  const padding = " ".repeat(Math.max(0, width - widthOf(text)));
+  const padding = " ".repeat(Math.max(0, width - displayWidth(text)));
   return isNumeric ? padding + text : text + padding;
 }

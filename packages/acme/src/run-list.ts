@@ -1,7 +1,7 @@
 // Formats the output of `acme runs`.
 import type { ListedRun } from "@acme/client";
 import { timeText } from "./jobs.js";
-import { linesText, visible } from "./terminal-text.js";
+import { escapeControlChars, formatTable } from "./terminal-text.js";
 
 /** Formats runs as a table, followed by the reason for each unknown state. */
 export function runsText(runs: readonly ListedRun[], nowMs = Date.now()): string {
@@ -14,9 +14,9 @@ export function runsText(runs: readonly ListedRun[], nowMs = Date.now()): string
   ]);
   const causes = runs
     .filter(({ state, cause }) => state === "unknown" && cause !== null)
-    .map(({ folder, cause }) => `${visible(`${folder}: ${cause}`)}\n`);
+    .map(({ folder, cause }) => `${escapeControlChars(`${folder}: ${cause}`)}\n`);
   const titles = ["FOLDER", "FUNCTION", "STATE", "PROGRESS", "STARTED"];
-  return linesText([titles, ...rows]) + causes.join("");
+  return formatTable([titles, ...rows]) + causes.join("");
 }
 
 function progressText({ calls, done, failed }: ListedRun): string {

@@ -30,7 +30,7 @@ export interface RunningCluster {
  */
 export function openRunningCluster(nameOrAddress: string): RunningCluster {
   rejectRunFolder(nameOrAddress);
-  const directory = openClusterDirectory(nameOf(nameOrAddress));
+  const directory = openClusterDirectory(resolveClusterName(nameOrAddress));
   const { name } = directory;
   const contact = directory.contact();
   if (contact === null) throw new NoSchedulerError(name, `The cluster ${name} has no scheduler`);
@@ -38,18 +38,22 @@ export function openRunningCluster(nameOrAddress: string): RunningCluster {
 }
 
 /** Rejects a run folder given in place of a cluster, unless a cluster has the same name. */
-function rejectRunFolder(given: string): void {
-  if (!existsSync(join(given, ".acme", "run.json")) || listClusters().includes(given)) return;
+function rejectRunFolder(nameOrAddress: string): void {
+  if (
+    !existsSync(join(nameOrAddress, ".acme", "run.json")) ||
+    listClusters().includes(nameOrAddress)
+  )
+    return;
   throw new UsageError(
-    `${given} is a run folder, but this command takes a cluster. For the state of the run: ` +
-      `${commandText("acme")} results ${shellQuote(given)}`,
+    `${nameOrAddress} is a run folder, but this command takes a cluster. For the state of the run: ` +
+      `${commandText("acme")} results ${shellQuote(nameOrAddress)}`,
   );
 }
 
-function nameOf(nameOrAddress: string): string {
+function resolveClusterName(nameOrAddress: string): string {
   if (!/^(\w+:\/\/)?[^/]+:\d+$/.test(nameOrAddress)) return nameOrAddress;
-  const found = findClusterByAddress(nameOrAddress);
-  if (found !== undefined) return found.folder;
+  const cluster = findClusterByAddress(nameOrAddress);
+  if (cluster !== undefined) return cluster.folder;
   throw new UsageError(
     `No cluster of yours is at ${nameOrAddress}; ${commandText("acme")} list shows all of them`,
   );
@@ -69,7 +73,7 @@ export function noResponseError({
 }
 
 /** Whether the scheduler is reachable and, if it uses TLS, has the cluster's certificate. */
-export async function answers({ directory, contact }: RunningCluster): Promise<boolean> {
+export async function schedulerResponds({ directory, contact }: RunningCluster): Promise<boolean> {
   const { address } = contact;
   const security = isEncrypted(address) ? directory.security : undefined;
   const timeoutMs = commandLimits.aliveTimeoutMs;

@@ -5,13 +5,13 @@ import { MapUsageError } from "./errors.js";
 const placeholderPattern = String.raw`\{(?:\d+|[\p{L}_][\p{L}\p{M}\p{N}_]*)(?:\.[\p{L}\p{M}\p{N}_]+)*(?:\.\.\.)?\}`;
 /** A placeholder with the plain text around it, so that the file `data/{0}.nii` is still watched. */
 const valuePattern = String.raw`(?:[\w./-]*${placeholderPattern})+[\w./-]*`;
-const tokens = new RegExp(
+const tokenPattern = new RegExp(
   String.raw`(?<literal>\$?\{\{[^{}]*\}\})|\$\{[#!]?\w*:?[-=+?#%/]*|\$[\w(']\w*|~\w*/|(?<value>${valuePattern})|[^]`,
   "guy",
 );
 
 const commandStart = /(?:^|[;&|({`\n]|\b(?:then|do|else|if|while|time|command|builtin))/.source;
-const reference = String.raw`\$\{(?:ACME_VALUE_\d+|@)\}`;
+const valueRefPattern = String.raw`\$\{(?:ACME_VALUE_\d+|@)\}`;
 /** Constructs in which bash evaluates a value as code. Each pattern matches the part that is evaluated. */
 const evaluatingConstructs: readonly (readonly [name: string, pattern: RegExp])[] = [
   [
@@ -37,46 +37,57 @@ const evaluatingConstructs: readonly (readonly [name: string, pattern: RegExp])[
  */
 export function shellCommand(line: string) {
   const env: Record<string, string> = {};
-  const spread = new Set<string>();
+  const spreadValues = new Set<string>();
   /** The quotes and parentheses that are open. */
-  const open: string[] = [];
+  const openDelimiters: string[] = [];
   let script = "";
   for (let at = 0; at < line.length; ) {
-    const quote = open.at(-1);
-    tokens.lastIndex = at;
-    const { 0: found, groups: { literal, value } = {} } = tokens.exec(line) as RegExpExecArray;
-    const token = found === "\\" && quote !== "'" ? line.slice(at, at + 2) : found;
+    const quote = openDelimiters.at(-1);
+    tokenPattern.lastIndex = at;
+    const { 0: matchedText, groups: { literal, value } = {} } = tokenPattern.exec(
+      line,
+    ) as RegExpExecArray;
+    const token = matchedText === "\\" && quote !== "'" ? line.slice(at, at + 2) : matchedText;
     at += token.length;
     if (value === undefined) {
       script += literal?.replace("{{", "{").slice(0, -1) ?? token;
-      trackQuotes(open, token);
+      trackQuotes(openDelimiters, token);
       continue;
     }
     if (/(?<!<)<<(?!<).*\n/.test(script))
       throwUnsafe("a here-document", "pass it with --stdin or printf");
     const name = value.includes("...}") ? "@" : `ACME_VALUE_${Object.keys(env).length + 1}`;
-    if (name === "@") spread.add(value);
+    if (name === "@") spreadValues.add(value);
     else env[name] = value;
     script += quoteVariable(`\${${name}}`, quote);
   }
-  if (spread.size > 1) throw new MapUsageError("with --shell, only one placeholder can end in ...");
+  if (spreadValues.size > 1)
+    throw new MapUsageError("with --shell, only one placeholder can end in ...");
   rejectEvaluation(script);
   return {
-    words: ["bash", "-o", "pipefail", "-c", script.replaceAll(/[{}]/g, "$&$&"), "bash", ...spread],
+    words: [
+      "bash",
+      "-o",
+      "pipefail",
+      "-c",
+      script.replaceAll(/[{}]/g, "$&$&"),
+      "bash",
+      ...spreadValues,
+    ],
     env,
   };
 }
 
-function trackQuotes(open: string[], token: string): void {
-  const inner = open.at(-1);
-  if (inner?.endsWith("'")) {
-    if (/^\$?'/.test(token)) open.pop();
-  } else if (token === inner) open.pop();
-  else if (token.startsWith("$(")) open.push(")");
-  else if (token === "`") open.push(token);
-  else if (inner === '"') return;
-  else if (token === "(") open.push(")");
-  else if (/^(?:"|\$?')/.test(token)) open.push(token.slice(0, 2));
+function trackQuotes(openDelimiters: string[], token: string): void {
+  const innermost = openDelimiters.at(-1);
+  if (innermost?.endsWith("'")) {
+    if (/^\$?'/.test(token)) openDelimiters.pop();
+  } else if (token === innermost) openDelimiters.pop();
+  else if (token.startsWith("$(")) openDelimiters.push(")");
+  else if (token === "`") openDelimiters.push(token);
+  else if (innermost === '"') return;
+  else if (token === "(") openDelimiters.push(")");
+  else if (/^(?:"|\$?')/.test(token)) openDelimiters.push(token.slice(0, 2));
 }
 
 function quoteVariable(variable: string, quote: string | undefined): string {
@@ -86,14 +97,14 @@ function quoteVariable(variable: string, quote: string | undefined): string {
 
 /** Also follows values through assignments, as in `n={0}; echo $((n + 1))`. */
 function rejectEvaluation(script: string): void {
-  const carriers = [reference];
-  const hasValue = (text: string) => new RegExp(carriers.join("|")).test(text);
+  const taintedPatterns = [valueRefPattern];
+  const isTainted = (text: string) => new RegExp(taintedPatterns.join("|")).test(text);
   const assignments = /\b(\w+)=(?!\$\(|"\$\()((?:"[^"]*"|[^\s;&|])*)|\bfor\s+(\w+)\s+in([^;\n]*)/g;
   for (const [, name, value, loopName, list] of script.matchAll(assignments)) {
-    if (hasValue(value ?? list ?? "")) carriers.push(`\\b${name ?? loopName}\\b`);
+    if (isTainted(value ?? list ?? "")) taintedPatterns.push(`\\b${name ?? loopName}\\b`);
   }
   for (const [name, pattern] of evaluatingConstructs) {
-    if (script.match(pattern)?.some(hasValue))
+    if (script.match(pattern)?.some(isTainted))
       throwUnsafe(name, "pass it as an argument, as in expr {0} + 1");
   }
 }

@@ -1,10 +1,10 @@
 // Command lines that were written for a shell, and those that only resemble them.
 import { expect, it } from "vitest";
-import { checkShellSigns } from "./shell-signs.js";
+import { checkShellSyntax } from "./shell-signs.js";
 
 function warningFor(line: string): string | undefined {
   let reported: string | undefined;
-  checkShellSigns(line, (message) => {
+  checkShellSyntax(line, (message) => {
     reported = message;
   });
   return reported;
@@ -22,8 +22,8 @@ it.each([
   ["fit `date`", "`date`"],
   ["~/bin/fit {0}", "~/bin/fit"],
 ])("refuses %s", (line, sign) => {
-  expect(() => checkShellSigns(line, () => {})).toThrow(`${sign} would be passed`);
-  expect(() => checkShellSigns(line, () => {})).toThrow("add --shell");
+  expect(() => checkShellSyntax(line, () => {})).toThrow(`${sign} would be passed`);
+  expect(() => checkShellSyntax(line, () => {})).toThrow("add --shell");
 });
 
 it.each(["ls *.nii {0}", "fit ~/data/{0}", "echo {0}>out.txt", "fit {0}; echo done"])(

@@ -3,42 +3,45 @@
 import { MapUsageError } from "./errors.js";
 
 /** Matches redirections, pipes and separators, which are almost never meant as arguments. */
-const operators = /^(?:\d*>{1,2}(?!=)|&>|<{1,3}(?!=)|(?:\|\|?|&&?|;)$)/;
+const operatorPattern = /^(?:\d*>{1,2}(?!=)|&>|<{1,3}(?!=)|(?:\|\|?|&&?|;)$)/;
 /** Matches shell variables, but not R's `data$column` or the `$` that ends a regular expression. */
-const variable = /(?:^|[=:,/])\$[A-Za-z_{(]/;
+const variablePattern = /(?:^|[=:,/])\$[A-Za-z_{(]/;
 /** Matches syntax that may be intended, because programs such as find and R interpret it themselves. */
-const perhaps = /^~(?:\/|$)|[=:]~\/|\*|[^-=<>]>[^=>]|;$/;
+const ambiguousPattern = /^~(?:\/|$)|[=:]~\/|\*|[^-=<>]>[^=>]|;$/;
 
 /**
  * Rejects a command line that clearly needs a shell, and warns about one that might.
  *
  * @throws MapUsageError
  */
-export function checkShellSigns(line: string, warn: (message: string) => void): void {
+export function checkShellSyntax(line: string, warn: (message: string) => void): void {
   // Mask quoted and escaped text, which is meant literally.
-  const unquoted = line.replaceAll(/\\[\s\S]|"(?:[^"\\]|\\[\s\S])*"|'[^']*'/g, (part) =>
+  const maskedLine = line.replaceAll(/\\[\s\S]|"(?:[^"\\]|\\[\s\S])*"|'[^']*'/g, (part) =>
     "_".repeat(part.length),
   );
-  const words = [...unquoted.matchAll(/\S+/g)];
-  const written = ({ index, 0: word }: RegExpExecArray) => line.slice(index, index + word.length);
-  const isSure = (word: RegExpExecArray, at: number) =>
+  const words = [...maskedLine.matchAll(/\S+/g)];
+  const originalText = ({ index, 0: word }: RegExpExecArray) =>
+    line.slice(index, index + word.length);
+  const needsShell = (word: RegExpExecArray, at: number) =>
     // Allow a final `;`, which ends `find -exec`.
-    (operators.test(word[0]) && !(word[0] === ";" && at === words.length - 1)) ||
-    variable.test(word[0]) ||
+    (operatorPattern.test(word[0]) && !(word[0] === ";" && at === words.length - 1)) ||
+    variablePattern.test(word[0]) ||
     word[0].includes("`") ||
     (at === 0 && word[0].startsWith("~"));
-  const sure = words.find(isSure);
+  const shellWord = words.find(needsShell);
   const prefix = "--command is not run by a shell, so";
-  if (sure !== undefined) {
-    const sign = written(sure);
+  if (shellWord !== undefined) {
+    const syntaxText = originalText(shellWord);
     throw new MapUsageError(
-      `${prefix} ${sign} would be passed as an argument. To use a shell, add --shell` +
-        `\nIf ${sign} is meant literally, quote it`,
+      `${prefix} ${syntaxText} would be passed as an argument. To use a shell, add --shell` +
+        `\nIf ${syntaxText} is meant literally, quote it`,
     );
   }
-  const maybe = words.find(
-    ([word], at) => perhaps.test(word) && at < words.length - Number(word.endsWith(";")),
+  const ambiguousWord = words.find(
+    ([word], at) => ambiguousPattern.test(word) && at < words.length - Number(word.endsWith(";")),
   );
-  if (maybe === undefined) return;
-  warn(`${prefix} the program gets ${written(maybe)} as it is. To use a shell, add --shell`);
+  if (ambiguousWord === undefined) return;
+  warn(
+    `${prefix} the program gets ${originalText(ambiguousWord)} as it is. To use a shell, add --shell`,
+  );
 }

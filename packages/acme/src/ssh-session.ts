@@ -13,23 +13,23 @@ import { execa } from "execa";
 import { TunnelError } from "./errors.js";
 import { commandLimits } from "./limits.js";
 import {
-  isComplete,
+  buildDumpScript,
+  hasEndMarker,
   parseRemoteCluster,
   type RemoteCluster,
-  readingScript,
 } from "./remote-cluster.js";
 
 const folderPrefix = "acme-ssh-";
 
 /** Removes the empty control folders left by killed acme processes. ssh removes its own socket on exit. */
 function removeStaleFolders(): void {
-  const before = Date.now() - commandLimits.sshFolderAgeMs;
+  const cutoffMs = Date.now() - commandLimits.sshFolderAgeMs;
   for (const name of readdirSync(tmpdir())) {
     if (!name.startsWith(folderPrefix)) continue;
     const folder = join(tmpdir(), name);
     try {
       // A folder in use contains a socket, so `rmdir` fails on it.
-      if (statSync(folder).mtimeMs < before) rmdirSync(folder);
+      if (statSync(folder).mtimeMs < cutoffMs) rmdirSync(folder);
     } catch {
       // The folder is in use or belongs to another user.
     }
@@ -45,8 +45,8 @@ export interface SshOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
-const startSsh = (words: readonly string[]) =>
-  execa("ssh", words, { stderr: "inherit", buffer: false, reject: false });
+const startSsh = (sshArgs: readonly string[]) =>
+  execa("ssh", sshArgs, { stderr: "inherit", buffer: false, reject: false });
 
 export class SshSession {
   /** Resolves when ssh has ended, with its exit code. */
@@ -64,11 +64,11 @@ export class SshSession {
     this.#options = options;
     removeStaleFolders();
     this.#folder = mkdtempSync(join(tmpdir(), folderPrefix));
-    const alive = ["-o", `ServerAliveInterval=${commandLimits.sshAliveS}`];
-    const master = ["-M", "-T", ...alive, "-o", "ControlPersist=no"];
+    const keepAliveArgs = ["-o", `ServerAliveInterval=${commandLimits.sshAliveS}`];
+    const masterArgs = ["-M", "-T", ...keepAliveArgs, "-o", "ControlPersist=no"];
     // The remote shell reads its script from stdin.
-    const words = [...this.#commonArgs(), ...master, "--", options.target, "sh", "-s"];
-    this.#process = startSsh(words);
+    const sshArgs = [...this.#commonArgs(), ...masterArgs, "--", options.target, "sh", "-s"];
+    this.#process = startSsh(sshArgs);
     if (options.signal?.aborted) this.#process.kill();
     options.signal?.addEventListener("abort", () => this.#process.kill());
     this.ended = this.#process.then(({ exitCode = null }) => {
@@ -79,13 +79,13 @@ export class SshSession {
 
   /** @throws TunnelError */
   async readCluster(name: string): Promise<RemoteCluster> {
-    const mark = `acme-${randomBytes(12).toString("hex")}`;
-    this.#process.stdin.write(readingScript(name, mark));
+    const marker = `acme-${randomBytes(12).toString("hex")}`;
+    this.#process.stdin.write(buildDumpScript(name, marker));
     let text = "";
     // Leave the stream open, because the connection is still needed for forwarding.
-    for await (const piece of this.#process.stdout.iterator({ destroyOnReturn: false })) {
-      text += String(piece);
-      if (isComplete(text, mark)) return parseRemoteCluster(text, mark, name);
+    for await (const chunk of this.#process.stdout.iterator({ destroyOnReturn: false })) {
+      text += String(chunk);
+      if (hasEndMarker(text, marker)) return parseRemoteCluster(text, marker, name);
       if (text.length > commandLimits.remoteBytes) break;
     }
     if (text.length > commandLimits.remoteBytes) {
@@ -108,10 +108,10 @@ export class SshSession {
     const remote = `${urlHost(host)}:${port}`;
     let reason = "";
     for (let attempt = 0; attempt < commandLimits.portTries; attempt++) {
-      const localPort = await freePort(attempt === 0 ? port : 0);
+      const localPort = await findFreePort(attempt === 0 ? port : 0);
       const args = ["-O", "forward", "-L", `127.0.0.1:${localPort}:${remote}`];
-      const words = [...this.#commonArgs(), ...args, "--", this.#options.target];
-      const { failed, stderr, shortMessage } = await execa("ssh", words, { reject: false });
+      const sshArgs = [...this.#commonArgs(), ...args, "--", this.#options.target];
+      const { failed, stderr, shortMessage } = await execa("ssh", sshArgs, { reject: false });
       if (!failed) return localPort;
       reason = stderr.trim() || String(shortMessage);
     }
@@ -133,10 +133,10 @@ export class SshSession {
 }
 
 /** Returns the given port if it is free. Otherwise, or for 0, returns any free port. */
-function freePort(preferredPort: number): Promise<number> {
+function findFreePort(preferredPort: number): Promise<number> {
   return new Promise((resolve) => {
     const server = createServer();
-    server.on("error", () => resolve(freePort(0)));
+    server.on("error", () => resolve(findFreePort(0)));
     server.listen(preferredPort, "127.0.0.1", () => {
       const { port } = server.address() as { port: number };
       server.close(() => resolve(port));

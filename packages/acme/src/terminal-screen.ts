@@ -1,7 +1,7 @@
 // Draws full-screen output on the terminal's alternate screen, and restores the terminal afterwards.
 import type { ReadStream, WriteStream } from "node:tty";
 
-const enter = "\u001b[?1049h\u001b[?25l";
+const enterScreen = "\u001b[?1049h\u001b[?25l";
 const leaveScreen = "\u001b[?25h\u001b[?1049l";
 const ctrlC = "\u0003";
 
@@ -19,7 +19,7 @@ export class TerminalScreen {
   constructor(options: ScreenOptions) {
     const { input, output, onResize } = options;
     this.#options = options;
-    output.write(enter);
+    output.write(enterScreen);
     output.on("resize", onResize);
     // If stdin is not a terminal, the user quits with a signal instead of a key.
     if (!input.isTTY) return;
@@ -37,8 +37,8 @@ export class TerminalScreen {
   draw(lines: readonly string[]): void {
     // Clear each line before writing it. Clearing afterwards would erase the last character of a full line.
     const text = lines.map((line) => `\u001b[K${line}`).join("\r\n");
-    const rest = lines.length < this.size.rows ? "\r\n\u001b[J" : "";
-    this.#options.output.write(`\u001b[H${text}${rest}`);
+    const clearBelow = lines.length < this.size.rows ? "\r\n\u001b[J" : "";
+    this.#options.output.write(`\u001b[H${text}${clearBelow}`);
   }
 
   close(): void {

@@ -1,6 +1,6 @@
 // User-supplied text is laid out in terminal columns, and its control sequences have no effect.
 import { expect, it } from "vitest";
-import { cut, tableLines, visible, widthOf } from "./terminal-text.js";
+import { displayWidth, escapeControlChars, tableLines, truncateToWidth } from "./terminal-text.js";
 
 it.each([
   ["\u001b[2J\u001b]0;title\u0007x", "\ufffd[2J\ufffd]0;title\ufffdx"],
@@ -9,14 +9,14 @@ it.each([
   ["user\u202egnp.exe", "user\ufffdgnp.exe"],
   ["größe 数 👩‍🔬", "größe 数 👩‍🔬"],
 ])("shows %j without control characters", (text, shown) => {
-  expect(visible(text)).toBe(shown);
+  expect(escapeControlChars(text)).toBe(shown);
 });
 
 it("measures display width, and truncates between characters", () => {
-  expect(["abc", "größe", "数学", "👩‍🔬x", "e\u0301"].map(widthOf)).toEqual([3, 5, 4, 3, 1]);
-  expect(cut("数学と計算", 5)).toBe("数学…");
-  expect(cut("abc", 3)).toBe("abc");
-  expect(cut("abcd", 3)).toBe("ab…");
+  expect(["abc", "größe", "数学", "👩‍🔬x", "e\u0301"].map(displayWidth)).toEqual([3, 5, 4, 3, 1]);
+  expect(truncateToWidth("数学と計算", 5)).toBe("数学…");
+  expect(truncateToWidth("abc", 3)).toBe("abc");
+  expect(truncateToWidth("abcd", 3)).toBe("ab…");
 });
 
 const rows = [
@@ -36,6 +36,7 @@ it("narrows the first column, then leaves out the last ones", () => {
 
 it("never makes a line wider than the terminal", () => {
   for (let width = 0; width < 60; width++) {
-    for (const line of tableLines(rows, width)) expect(widthOf(line)).toBeLessThanOrEqual(width);
+    for (const line of tableLines(rows, width))
+      expect(displayWidth(line)).toBeLessThanOrEqual(width);
   }
 });

@@ -5,42 +5,44 @@
 const controlCharacters = /(?![\u200d\ufe0e\ufe0f])[\p{Cc}\p{Cf}\p{Cs}\p{Zl}\p{Zp}]/gu;
 
 /** Returns the text on one line, with control characters replaced. */
-export const visible = (text: string): string =>
+export const escapeControlChars = (text: string): string =>
   text.replace(/[\t\r\n]+/g, " ").replace(controlCharacters, "\ufffd");
 
-const scripts = ["Han", "Hiragana", "Katakana", "Hangul"].map((name) => `\\p{sc=${name}}`).join("");
-const wide = new RegExp(
-  `\\p{Emoji_Presentation}|\\ufe0f|[${scripts}\\u3000-\\u303e\\uff01-\\uff60\\uffe0-\\uffe6]`,
+const wideScripts = ["Han", "Hiragana", "Katakana", "Hangul"]
+  .map((name) => `\\p{sc=${name}}`)
+  .join("");
+const wideCharPattern = new RegExp(
+  `\\p{Emoji_Presentation}|\\ufe0f|[${wideScripts}\\u3000-\\u303e\\uff01-\\uff60\\uffe0-\\uffe6]`,
   "u",
 );
 const graphemes = new Intl.Segmenter("en", { granularity: "grapheme" });
 
-const cellsOf = (grapheme: string): number => (wide.test(grapheme) ? 2 : 1);
+const graphemeWidth = (grapheme: string): number => (wideCharPattern.test(grapheme) ? 2 : 1);
 
 /** How many columns of a terminal a text takes. */
-export function widthOf(text: string): number {
+export function displayWidth(text: string): number {
   if (/^[\x20-\x7e]*$/.test(text)) return text.length;
   let width = 0;
-  for (const { segment } of graphemes.segment(text)) width += cellsOf(segment);
+  for (const { segment } of graphemes.segment(text)) width += graphemeWidth(segment);
   return width;
 }
 
 /** Truncates text to a display width, ending it with an ellipsis. */
-export function cut(text: string, width: number): string {
-  if (widthOf(text) <= width) return text;
-  let room = width - 1;
-  let shown = "";
+export function truncateToWidth(text: string, width: number): string {
+  if (displayWidth(text) <= width) return text;
+  let remainingWidth = width - 1;
+  let prefix = "";
   for (const { segment } of graphemes.segment(text)) {
-    room -= cellsOf(segment);
-    if (room < 0) break;
-    shown += segment;
+    remainingWidth -= graphemeWidth(segment);
+    if (remainingWidth < 0) break;
+    prefix += segment;
   }
-  return width > 0 ? `${shown}…` : "";
+  return width > 0 ? `${prefix}…` : "";
 }
 
 const gap = "  ";
 /** The width to which the first column may shrink before trailing columns are dropped. */
-const firstWidth = 16;
+const minFirstColumnWidth = 16;
 
 /**
  * Formats a table, with each column as wide as its widest cell.
@@ -53,28 +55,33 @@ export function tableLines(
   rows: readonly (readonly string[])[],
   width: number = Number.POSITIVE_INFINITY,
 ): string[] {
-  const cells = rows.map((row) => row.map(visible));
+  const cells = rows.map((row) => row.map(escapeControlChars));
   const count = Math.max(0, ...cells.map((row) => row.length));
   const widths = Array.from({ length: count }, (_, column) =>
-    Math.max(0, ...cells.map((row) => widthOf(row[column] ?? ""))),
+    Math.max(0, ...cells.map((row) => displayWidth(row[column] ?? ""))),
   );
-  const others = () => widths.slice(1).reduce((sum, one) => sum + one + gap.length, 0);
-  const [full = 0] = widths;
-  while (widths.length > 1 && Math.min(full, firstWidth) + others() > width) widths.pop();
-  if (full + others() > width) widths[0] = Math.max(0, width - others());
+  const otherColumnsWidth = () => widths.slice(1).reduce((sum, one) => sum + one + gap.length, 0);
+  const [firstColumnWidth = 0] = widths;
+  while (
+    widths.length > 1 &&
+    Math.min(firstColumnWidth, minFirstColumnWidth) + otherColumnsWidth() > width
+  )
+    widths.pop();
+  if (firstColumnWidth + otherColumnsWidth() > width)
+    widths[0] = Math.max(0, width - otherColumnsWidth());
   return cells.map((row) =>
     widths
-      .map((room, column) => pad(cut(row[column] ?? "", room), room))
+      .map((room, column) => pad(truncateToWidth(row[column] ?? "", room), room))
       .join(gap)
       .trimEnd(),
   );
 }
 
 /** Formats a table as a single string, without a width limit. */
-export const linesText = (rows: readonly (readonly string[])[]): string =>
+export const formatTable = (rows: readonly (readonly string[])[]): string =>
   tableLines(rows)
     .map((line) => `${line}\n`)
     .join("");
 
 const pad = (text: string, width: number): string =>
-  text + " ".repeat(Math.max(0, width - widthOf(text)));
+  text + " ".repeat(Math.max(0, width - displayWidth(text)));

@@ -6,17 +6,17 @@ import {
   errorKind,
   type Failures,
   type FunctionStatus,
+  getTotals,
   type JobStatus,
   type LongRun,
   type MapStatus,
   type Status,
-  totalsOf,
   type WorkerStatus,
 } from "@acme/protocol/dashboard";
 import { barText, formatBytes, shortenMiddle } from "@acme/runtime/text";
 import { timeText } from "./jobs.js";
 import { commandLimits } from "./limits.js";
-import { cut, tableLines, visible } from "./terminal-text.js";
+import { escapeControlChars, tableLines, truncateToWidth } from "./terminal-text.js";
 
 /** The data fetched from the scheduler. */
 export interface Overview {
@@ -46,107 +46,113 @@ const unbounded: Size = { columns: Number.POSITIVE_INFINITY, rows: Number.POSITI
 /** Formats the overview. Without `size`, only the row limit of each table applies. */
 export function overviewLines(overview: Overview, size: Size = unbounded): string[] {
   const { status, failures } = overview;
-  const all: Section[] = [
-    mapsOf(status),
-    longestOf(status, size),
-    functionsOf(status),
-    failuresOf(status, failures, size),
-    jobsOf(status),
-    workersOf(status),
+  const allSections: Section[] = [
+    mapsSection(status),
+    longestSection(status, size),
+    functionsSection(status),
+    failuresSection(status, failures, size),
+    jobsSection(status),
+    workersSection(status),
   ];
-  const head = headLines(overview).map((line) => cut(visible(line), size.columns));
-  const sections = all.filter(({ rows }) => rows.length > 0);
+  const head = headLines(overview).map((line) =>
+    truncateToWidth(escapeControlChars(line), size.columns),
+  );
+  const sections = allSections.filter(({ rows }) => rows.length > 0);
   // Each section needs a blank line and a title line.
-  const room = size.rows - head.length - 2 * sections.length;
-  const wanted = sections.map(({ rows }) => Math.min(rows.length, commandLimits.topRows));
-  const given = shares(wanted, room);
+  const availableRows = size.rows - head.length - 2 * sections.length;
+  const neededRows = sections.map(({ rows }) => Math.min(rows.length, commandLimits.topRows));
+  const allocatedRows = allocateRows(neededRows, availableRows);
   const lines = sections.flatMap(({ titles, rows, count, weights = [] }, at) => {
-    const shown = rows.slice(0, given[at]);
-    const [what = "", ...others] = titles;
-    const listed = shown.reduce((sum, _, row) => sum + (weights[row] ?? 1), 0);
-    const title = listed < count ? `${what} (${number(listed)} of ${number(count)})` : what;
-    return shown.length === 0
+    const visibleRows = rows.slice(0, allocatedRows[at]);
+    const [heading = "", ...others] = titles;
+    const listedCount = visibleRows.reduce((sum, _, row) => sum + (weights[row] ?? 1), 0);
+    const title =
+      listedCount < count
+        ? `${heading} (${formatNumber(listedCount)} of ${formatNumber(count)})`
+        : heading;
+    return visibleRows.length === 0
       ? []
-      : ["", ...tableLines([[title, ...others], ...shown], size.columns)];
+      : ["", ...tableLines([[title, ...others], ...visibleRows], size.columns)];
   });
   return [...head, ...lines].slice(0, size.rows);
 }
 
 /** Divides the available rows evenly among sections, giving none more than it needs. */
-function shares(wanted: readonly number[], room: number): number[] {
-  const given = wanted.map(() => 0);
-  let left = Math.min(
-    room,
-    wanted.reduce((sum, one) => sum + one, 0),
+function allocateRows(neededRows: readonly number[], availableRows: number): number[] {
+  const allocatedRows = neededRows.map(() => 0);
+  let remainingRows = Math.min(
+    availableRows,
+    neededRows.reduce((sum, one) => sum + one, 0),
   );
-  while (left > 0) {
-    for (const [at, most] of wanted.entries()) {
-      if (left <= 0 || (given[at] as number) >= most) continue;
-      given[at] = (given[at] as number) + 1;
-      left -= 1;
+  while (remainingRows > 0) {
+    for (const [at, maxRows] of neededRows.entries()) {
+      if (remainingRows <= 0 || (allocatedRows[at] as number) >= maxRows) continue;
+      allocatedRows[at] = (allocatedRows[at] as number) + 1;
+      remainingRows -= 1;
     }
   }
-  return given;
+  return allocatedRows;
 }
 
 function headLines({ name, status }: Overview): string[] {
   const { workerCount, threads, busyThreads, memory, clients, timeLeftMs } = status;
   const limit = memory.limitBytes ? ` of ${formatBytes(memory.limitBytes)}` : "";
-  const { done, failed, skipped, open } = totalsOf(status);
-  const unknown = status.longest?.some((run) => run.isOverdue) ? ", overdue" : "";
-  const left = timeLeftMs === null ? unknown : `, about ${formatDuration(timeLeftMs)} left`;
-  const ofInputs = skipped === 0 ? "" : ` (${number(skipped)} due to failed dependencies)`;
+  const { done, failed, skipped, open } = getTotals(status);
+  const overdueText = status.longest?.some((run) => run.isOverdue) ? ", overdue" : "";
+  const timeLeftText =
+    timeLeftMs === null ? overdueText : `, about ${formatDuration(timeLeftMs)} left`;
+  const skippedText = skipped === 0 ? "" : ` (${formatNumber(skipped)} due to failed dependencies)`;
   return [
     `${name}, up ${formatDuration(status.atMs - status.startedMs)}`,
-    `${count(workerCount, "worker")}, ${busyThreads} of ${count(threads, "thread")} busy, ` +
-      `${formatBytes(memory.usedBytes)}${limit} used, ${count(clients, "client")}`,
-    `tasks: ${number(done)} done, ${number(failed)} failed${ofInputs}, ` +
-      `${number(open)} remaining${open === 0 ? "" : left}`,
+    `${formatCount(workerCount, "worker")}, ${busyThreads} of ${formatCount(threads, "thread")} busy, ` +
+      `${formatBytes(memory.usedBytes)}${limit} used, ${formatCount(clients, "client")}`,
+    `tasks: ${formatNumber(done)} done, ${formatNumber(failed)} failed${skippedText}, ` +
+      `${formatNumber(open)} remaining${open === 0 ? "" : timeLeftText}`,
   ];
 }
 
-const number = (value: number): string => value.toLocaleString("en");
-const count = (value: number, what: string): string =>
-  `${number(value)} ${what}${value === 1 ? "" : "s"}`;
+const formatNumber = (value: number): string => value.toLocaleString("en");
+const formatCount = (value: number, noun: string): string =>
+  `${formatNumber(value)} ${noun}${value === 1 ? "" : "s"}`;
 
 const barWidth = 10;
 
-const bar = (done: number, all: number): string =>
-  `[${barText(all === 0 ? 1 : done / all, barWidth, ".")}]`;
+const bar = (done: number, total: number): string =>
+  `[${barText(total === 0 ? 1 : done / total, barWidth, ".")}]`;
 
-function mapsOf({ maps, atMs }: Status): Section {
+function mapsSection({ maps, atMs }: Status): Section {
   const row = (map: MapStatus): string[] => {
     const { name, calls, done, failed, state, startedMs, endedMs, folder } = map;
     const progress = calls === null ? "" : bar(done + failed, calls);
-    const of = calls === null ? "" : `/${calls}`;
+    const totalText = calls === null ? "" : `/${calls}`;
     const time = formatDuration(Math.max(0, (endedMs ?? atMs) - startedMs));
-    return [name, progress, `${done}${of}`, `${failed}`, state, time, folder ?? "-"];
+    return [name, progress, `${done}${totalText}`, `${failed}`, state, time, folder ?? "-"];
   };
   const titles = ["MAPS", "PROGRESS", "DONE", "FAILED", "STATE", "TIME", "RESULTS"];
   return { titles, rows: maps.map(row), count: maps.length };
 }
 
-function functionsOf({ functions, functionCount }: Status): Section {
+function functionsSection({ functions, functionCount }: Status): Section {
   const row = ({ name, made, open, failed, states, durationMs }: FunctionStatus): string[] => {
     const done = Math.max(0, made - open - failed);
-    const each = durationMs === null ? "-" : formatDuration(durationMs);
+    const perTaskText = durationMs === null ? "-" : formatDuration(durationMs);
     const running = `${states.processing ?? 0}`;
-    return [name, bar(done + failed, made), `${done}/${made}`, running, `${failed}`, each];
+    return [name, bar(done + failed, made), `${done}/${made}`, running, `${failed}`, perTaskText];
   };
   const titles = ["FUNCTIONS", "PROGRESS", "DONE", "RUNNING", "FAILED", "PER TASK"];
   return { titles, rows: functions.map(row), count: functionCount };
 }
 
 /** Shortens inputs to fit beside other text. Cuts the middle, so that the end of a path stays visible. */
-const inputsText = (inputs: string, { columns }: Size, besides: number): string =>
-  shortenMiddle(inputs, Math.max(commandLimits.topInputChars, columns - besides - 1));
+const inputsText = (inputs: string, { columns }: Size, reservedWidth: number): string =>
+  shortenMiddle(inputs, Math.max(commandLimits.topInputChars, columns - reservedWidth - 1));
 
-function longestOf({ longest = [] }: Status, size: Size): Section {
+function longestSection({ longest = [] }: Status, size: Size): Section {
   const row = ({ key, function: name, call, inputs, runningMs, usualMs }: LongRun): string[] => {
-    const what = call === null ? key : `${name} call ${call}`;
-    const besides = `${what}:   00h 00m 00s  000.00 ms`.length;
+    const label = call === null ? key : `${name} call ${call}`;
+    const reservedWidth = `${label}:   00h 00m 00s  000.00 ms`.length;
     return [
-      inputs === null ? what : `${what}: ${inputsText(inputs, size, besides)}`,
+      inputs === null ? label : `${label}: ${inputsText(inputs, size, reservedWidth)}`,
       formatDuration(runningMs),
       usualMs === null ? "-" : formatDuration(usualMs),
     ];
@@ -156,17 +162,17 @@ function longestOf({ longest = [] }: Status, size: Size): Section {
 }
 
 /** Groups failures by function and error. For a map, the first failed calls are listed under each error. */
-function failuresOf({ maps }: Status, failures: Failures, size: Size): Section {
-  const lines: [text: string, times: number][] = [];
+function failuresSection({ maps }: Status, failures: Failures, size: Size): Section {
+  const lines: [text: string, countsByLine: number][] = [];
   const times = new Map<string, number>();
   for (const { function: name, error } of failures.failures) {
-    times.set(lineOf(name, error), (times.get(lineOf(name, error)) ?? 0) + 1);
+    times.set(failureLine(name, error), (times.get(failureLine(name, error)) ?? 0) + 1);
   }
   lines.push(...times);
-  for (const { name, kinds, failures: first } of maps) {
+  for (const { name, kinds, failures: failedCalls } of maps) {
     for (const { kind, count } of kinds) {
-      const calls = first.filter(({ error }) => errorKind(error) === kind);
-      lines.push([lineOf(name, count === 1 ? (calls[0]?.error ?? kind) : kind), count]);
+      const calls = failedCalls.filter(({ error }) => errorKind(error) === kind);
+      lines.push([failureLine(name, count === 1 ? (calls[0]?.error ?? kind) : kind), count]);
       for (const { index, inputs } of calls.slice(0, commandLimits.topFailedCalls)) {
         const call = `  call ${index}: `;
         lines.push([call + inputsText(inputs, size, call.length), 0]);
@@ -182,10 +188,10 @@ function failuresOf({ maps }: Status, failures: Failures, size: Size): Section {
   };
 }
 
-const lineOf = (name: string, error: string): string =>
+const failureLine = (name: string, error: string): string =>
   `${name}: ${error.trim().split("\n", 1)[0]}`;
 
-function jobsOf({ jobs, atMs }: Status): Section {
+function jobsSection({ jobs, atMs }: Status): Section {
   const row = ({ id, state, reason, expectedStartMs, workers, name }: JobStatus): string[] => [
     id,
     reason === null ? state : `${state} (${reason})`,
@@ -197,7 +203,7 @@ function jobsOf({ jobs, atMs }: Status): Section {
   return { titles, rows: jobs.map(row), count: jobs.length };
 }
 
-function workersOf({ workers, workerCount }: Status): Section {
+function workersSection({ workers, workerCount }: Status): Section {
   const row = (worker: WorkerStatus): string[] => {
     const { name, address, cpuPercent, memoryBytes, memoryLimitBytes, executing } = worker;
     const limit = memoryLimitBytes ? ` of ${formatBytes(memoryLimitBytes)}` : "";

@@ -7,7 +7,7 @@ import { DashboardReader } from "./dashboard-reader.js";
 import { commandLimits } from "./limits.js";
 import { openRunningCluster } from "./running-cluster.js";
 import { TerminalScreen } from "./terminal-screen.js";
-import { cut, visible } from "./terminal-text.js";
+import { escapeControlChars, truncateToWidth } from "./terminal-text.js";
 import { type Overview, overviewLines } from "./top-text.js";
 
 /** @throws NoSchedulerError, StatusError */
@@ -29,12 +29,15 @@ async function fetchOverview(name: string, reader: DashboardReader): Promise<Ove
 }
 
 /**
- * Shows the overview full-screen until `stop` is aborted.
+ * Shows the overview full-screen until `controller` is aborted.
  *
  * @returns a message to print afterwards, which may be empty
  * @throws NoSchedulerError, StatusError if the cluster is unreachable at the start, or later for too long
  */
-export async function topOnScreen(nameOrAddress: string, stop: AbortController): Promise<string> {
+export async function topOnScreen(
+  nameOrAddress: string,
+  controller: AbortController,
+): Promise<string> {
   const { directory } = openRunningCluster(nameOrAddress);
   const { name, folder } = directory;
   let reader: DashboardReader | undefined = await DashboardReader.open(openRunningCluster(folder));
@@ -42,24 +45,24 @@ export async function topOnScreen(nameOrAddress: string, stop: AbortController):
   let problem = "";
   const draw = () => screen.draw(screenLines(overview, problem, screen.size));
   const { stdin: input, stdout: output } = process;
-  const onQuit = () => stop.abort();
+  const onQuit = () => controller.abort();
   const screen = new TerminalScreen({ input, output, onQuit, onResize: draw });
   try {
-    let seenMs = performance.now();
-    while (!stop.signal.aborted) {
+    let lastSuccessMs = performance.now();
+    while (!controller.signal.aborted) {
       draw();
-      await sleep(commandLimits.topMs, undefined, { signal: stop.signal }).catch(() => {});
-      if (stop.signal.aborted) break;
+      await sleep(commandLimits.topMs, undefined, { signal: controller.signal }).catch(() => {});
+      if (controller.signal.aborted) break;
       try {
         // Log in again after a failure, because the scheduler may have been restarted.
         reader ??= await DashboardReader.open(openRunningCluster(folder));
         overview = await fetchOverview(name, reader);
         problem = "";
-        seenMs = performance.now();
+        lastSuccessMs = performance.now();
       } catch (error) {
         if (isAcmeError(error, "CLUSTER_NOT_FOUND")) return `The cluster ${name} has ended.\n`;
-        const hasEnded = performance.now() - seenMs > commandLimits.topUnreachableMs;
-        if (!isAcmeError(error) || hasEnded) throw error;
+        const hasTimedOut = performance.now() - lastSuccessMs > commandLimits.topUnreachableMs;
+        if (!isAcmeError(error) || hasTimedOut) throw error;
         reader = undefined;
         problem = error.message;
       }
@@ -77,6 +80,6 @@ function screenLines(
   { columns, rows }: TerminalScreen["size"],
 ): string[] {
   const lines = overviewLines(overview, { columns, rows: rows - 1 });
-  const last = problem === "" ? "press q to quit" : `showing old data: ${problem}`;
-  return [...lines, cut(visible(last), columns)];
+  const footer = problem === "" ? "press q to quit" : `showing old data: ${problem}`;
+  return [...lines, truncateToWidth(escapeControlChars(footer), columns)];
 }

@@ -5,7 +5,7 @@ import { isLoopback, parseAddress } from "@acme/comm";
 import { httpHostFrom } from "@acme/credentials/dashboard-link";
 import { commandText } from "@acme/runtime";
 import { TunnelError } from "./errors.js";
-import { clearName, makeLocalCopy, removeLocalCopy } from "./local-copy.js";
+import { ensureNameFree, makeLocalCopy, removeLocalCopy } from "./local-copy.js";
 import type { RemoteCluster } from "./remote-cluster.js";
 import { type SshOptions, SshSession } from "./ssh-session.js";
 
@@ -29,11 +29,11 @@ interface Tunnel {
 
 /** @throws TunnelError, UsageError */
 export async function openTunnel(options: TunnelOptions): Promise<Tunnel> {
-  clearName(options.localName);
+  ensureNameFree(options.localName);
   const session = new SshSession(options);
   try {
     const remote = await session.readCluster(options.name);
-    const { address, httpPort } = await forwardAll(session, remote, options);
+    const { address, httpPort } = await forwardPorts(session, remote, options);
     const directory = makeLocalCopy(options.localName, remote, { address, httpPort });
     const close = async () => {
       removeLocalCopy(directory);
@@ -46,7 +46,7 @@ export async function openTunnel(options: TunnelOptions): Promise<Tunnel> {
   }
 }
 
-async function forwardAll(
+async function forwardPorts(
   session: SshSession,
   { contact, host }: RemoteCluster,
   { name, target }: TunnelOptions,
@@ -63,7 +63,7 @@ async function forwardAll(
   const localPort = await session.forward(schedulerHost, port);
   const { httpPort } = contact;
   const webHost = httpHostFrom(host, contact);
-  const web =
+  const localHttpPort =
     httpPort === null || webHost === null ? null : await session.forward(webHost, httpPort);
-  return { address: `${scheme}://127.0.0.1:${localPort}`, httpPort: web };
+  return { address: `${scheme}://127.0.0.1:${localPort}`, httpPort: localHttpPort };
 }

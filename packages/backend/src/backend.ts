@@ -13,7 +13,7 @@ import {
 import { checkOptions, expectKind, wrongArgument } from "@acme/protocol";
 import { defaultedParameter } from "@acme/serialize";
 import { BroadcastValue, isRegistered, registerValue } from "./broadcast-value.js";
-import { asThrown, callModel, type ModelJob, thrownBy } from "./call-model.js";
+import { callModel, extractThrown, type ModelJob, toOriginalError } from "./call-model.js";
 import { BackendClosedError, BackendInCallError } from "./errors.js";
 import { ParallelData } from "./parallel-data.js";
 
@@ -55,14 +55,14 @@ export class Backend {
   readonly #seed: number;
   readonly #broadcasts = new Set<WeakRef<BroadcastValue<unknown>>>();
   readonly #warned = new Set<string>();
-  #maps = 0;
+  #mapCount = 0;
   #closing: Promise<void> | undefined;
 
   /** @internal */
   constructor(parts: BackendParts | Pick<BackendParts, "size">) {
     this.#localParts = "client" in parts ? parts : undefined;
     this.#size = Math.min(parts.size, this.#localParts?.parallelism ?? parts.size);
-    this.#seed = this.#localParts?.seed ?? randomInt(seeds);
+    this.#seed = this.#localParts?.seed ?? randomInt(seedRange);
   }
 
   /** @internal Serializes only the size, so that a user's object that holds a backend can be sent to workers. */
@@ -119,16 +119,16 @@ export class Backend {
    */
   map<T, R>(model: Model<T, R>, data: ParallelData<T>): ParallelData<Awaited<R>> {
     this.#assertOpen();
-    const right = "backend.map(simulate, backend.parallelize([1, 2, 3]))";
-    expectKind(["the first argument of map()", model], "function", right);
-    expectData("the second argument of map()", data, right);
+    const example = "backend.map(simulate, backend.parallelize([1, 2, 3]))";
+    expectKind(["the first argument of map()", model], "function", example);
+    expectData("the second argument of map()", data, example);
     const { parallelism } = data;
-    const seed = seedOfMap(this.#seed, this.#maps++);
+    const seed = deriveMapSeed(this.#seed, this.#mapCount++);
     const { client, ranks, verbose = false } = this.#parts;
-    const called = this.#wrapModel(model) as (item: unknown) => unknown;
+    const wrappedModel = this.#wrapModel(model) as (item: unknown) => unknown;
     // Plan the run now, to snapshot the captured variables. Items that come from another map may not be
     // computed yet, so they are read lazily.
-    const planned = new ParallelMap(called, each<unknown>(data.items ?? read)).run({
+    const plannedRun = new ParallelMap(wrappedModel, each<unknown>(data.items ?? readItems)).run({
       client,
       output: "memory",
       seed,
@@ -139,9 +139,9 @@ export class Backend {
       ranks: ranks > 1 ? ranks : undefined,
     });
     // A run can be iterated only once, so each attempt to collect starts a new run.
-    return new ParallelData(() => collectResults<Awaited<R>>(planned.clone()), parallelism);
+    return new ParallelData(() => collectResults<Awaited<R>>(plannedRun.clone()), parallelism);
 
-    async function* read() {
+    async function* readItems() {
       yield* await data.values();
     }
   }
@@ -164,10 +164,10 @@ export class Backend {
    */
   async broadcast<T>(value: T): Promise<BroadcastValue<T>> {
     this.#assertOpen();
-    const [copies] = await this.#parts.client.scatter([value], { broadcast: true });
-    if (copies === undefined) throw new TypeError("a value was scattered and has no future");
-    const broadcast = new BroadcastValue<T>(`${this.#id} ${copies.key}`);
-    registerValue(broadcast, { value, free: () => copies.release() });
+    const [future] = await this.#parts.client.scatter([value], { broadcast: true });
+    if (future === undefined) throw new TypeError("a value was scattered and has no future");
+    const broadcast = new BroadcastValue<T>(`${this.#id} ${future.key}`);
+    registerValue(broadcast, { value, free: () => future.release() });
     this.#broadcasts.add(new WeakRef<BroadcastValue<unknown>>(broadcast));
     return broadcast;
   }
@@ -192,7 +192,7 @@ export class Backend {
   #wrapModel<T, R>(model: Model<T, R>): (...args: never[]) => unknown {
     // Python functions run on Python workers, which have no task context.
     if ("with" in model) return model;
-    this.#warnOfDefault(model);
+    this.#warnOfDefaultParam(model);
     const broadcasts: string[] = [];
     for (const reference of this.#broadcasts) {
       const broadcast = reference.deref();
@@ -206,7 +206,7 @@ export class Backend {
   }
 
   /** Warns about a model like `(x, sigma = 1) => …`, which would receive the context as `sigma` and compute NaN. */
-  #warnOfDefault(model: Model<never, unknown>): void {
+  #warnOfDefaultParam(model: Model<never, unknown>): void {
     const name = model.length < 2 ? defaultedParameter(model, 1) : undefined;
     if (name === undefined || /context|ctx/i.test(name)) return;
     const message =
@@ -217,18 +217,18 @@ export class Backend {
   }
 }
 
-const seeds = 2 ** 32;
+const seedRange = 2 ** 32;
 
 /** Derives a seed that differs for each map of a program, but is the same each time the program runs. */
-function seedOfMap(seed: number, map: number): number {
-  let bits = Math.imul(seed ^ (seed >>> 16), 0x7feb352d) ^ Math.imul(map + 1, 0x9e3779b1);
+function deriveMapSeed(seed: number, mapIndex: number): number {
+  let bits = Math.imul(seed ^ (seed >>> 16), 0x7feb352d) ^ Math.imul(mapIndex + 1, 0x9e3779b1);
   bits = Math.imul(bits ^ (bits >>> 15), 0x846ca68b);
   return (bits ^ (bits >>> 16)) >>> 0;
 }
 
-function expectData(what: string, data: unknown, right: string): void {
+function expectData(label: string, data: unknown, example: string): void {
   if (data instanceof ParallelData) return;
-  throw wrongArgument(what, data, `what parallelize() or map() has given, as in ${right}`);
+  throw wrongArgument(label, data, `what parallelize() or map() has given, as in ${example}`);
 }
 
 type Outcomes = AsyncIterable<{ readonly index: number; readonly status: string }>;
@@ -239,14 +239,14 @@ async function collectResults<R>(run: Outcomes): Promise<R[]> {
   try {
     for await (const { index, ...call } of run) {
       const value = "value" in call ? call.value : undefined;
-      const thrown = thrownBy(value);
+      const thrown = extractThrown(value);
       if (thrown === undefined) values[index] = value as R;
       else failures.set(index, thrown.error);
     }
   } catch (error) {
     if (!isAcmeError(error, "MAP_FAILED")) throw error;
     for (const failure of (error as unknown as MapError).failures) {
-      failures.set(failure.index, await asThrown(failure.error));
+      failures.set(failure.index, await toOriginalError(failure.error));
     }
   }
   if (failures.size > 0) throw failures.get([...failures.keys()].reduce((a, b) => Math.min(a, b)));

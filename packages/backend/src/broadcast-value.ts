@@ -35,8 +35,8 @@ export class BroadcastValue<T> {
 
   /** Returns the value; in the main program, the original object. @throws BroadcastLostError if it was deleted */
   value(): T {
-    const held = sourceValues.get(this) ?? fetchedValues.get(this.name);
-    if (held !== undefined) return held.value as T;
+    const entry = sourceValues.get(this) ?? fetchedValues.get(this.name);
+    if (entry !== undefined) return entry.value as T;
     throw new BroadcastLostError(
       this.name,
       "it was deleted, or this is not a call of backend.map()",
@@ -56,8 +56,8 @@ export class BroadcastValue<T> {
 }
 
 /** Associates a handle with its value in the main program. */
-export const registerValue = (broadcast: BroadcastValue<unknown>, what: SourceValue): void =>
-  void sourceValues.set(broadcast, what);
+export const registerValue = (broadcast: BroadcastValue<unknown>, source: SourceValue): void =>
+  void sourceValues.set(broadcast, source);
 
 export const isRegistered = (broadcast: BroadcastValue<unknown>): boolean =>
   sourceValues.has(broadcast);
@@ -66,7 +66,7 @@ export const isRegistered = (broadcast: BroadcastValue<unknown>): boolean =>
  * Fetches a value into this executor. A lost value is not an error here, because the next calls may not
  * need it: `value()` throws if they do.
  */
-export async function receive(name: string): Promise<void> {
+export async function ensureFetched(name: string): Promise<void> {
   if (fetchedValues.has(name)) return;
   const { fetchBroadcast } = await import("./fetch-broadcast.js");
   try {
@@ -78,8 +78,8 @@ export async function receive(name: string): Promise<void> {
 
 /** Drops the cached values that a backend has deleted. `names` lists the values that still exist. */
 export function dropDeletedValues(backend: string, names: readonly string[]): void {
-  const kept = new Set(names);
+  const liveNames = new Set(names);
   for (const name of fetchedValues.keys()) {
-    if (name.startsWith(backend) && !kept.has(name)) fetchedValues.delete(name);
+    if (name.startsWith(backend) && !liveNames.has(name)) fetchedValues.delete(name);
   }
 }

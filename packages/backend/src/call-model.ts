@@ -4,7 +4,7 @@
 import { getTaskContext, type TaskContext } from "@acme/client/task-context";
 import { isAcmeError } from "@acme/protocol";
 import { decodeValue, encodeValue } from "@acme/serialize";
-import { dropDeletedValues, receive } from "./broadcast-value.js";
+import { dropDeletedValues, ensureFetched } from "./broadcast-value.js";
 import { recordCall } from "./last-call.js";
 
 /** The data shared by all calls of a map. */
@@ -19,13 +19,13 @@ export interface ModelJob {
 /** The field in which a call returns its error as a value. An error thrown by a task would lose its class. */
 const thrownField = "acme.backend.thrown";
 
-let latest: ModelJob | undefined;
+let lastJob: ModelJob | undefined;
 
 export async function callModel(job: ModelJob, item: unknown): Promise<unknown> {
-  if (job !== latest) {
+  if (job !== lastJob) {
     dropDeletedValues(job.backend, job.broadcasts);
-    for (const name of job.broadcasts) await receive(name);
-    latest = job;
+    for (const name of job.broadcasts) await ensureFetched(name);
+    lastJob = job;
   }
   const context = getTaskContext();
   recordCall(context.taskId, job.model.name);
@@ -49,7 +49,7 @@ export async function callModel(job: ModelJob, item: unknown): Promise<unknown> 
 }
 
 /** Extracts the error that a call returned in place of a result. Returns undefined if the call succeeded. */
-export function thrownBy(result: unknown): { readonly error: unknown } | undefined {
+export function extractThrown(result: unknown): { readonly error: unknown } | undefined {
   if (typeof result !== "object" || result === null || !Object.hasOwn(result, thrownField)) {
     return undefined;
   }
@@ -57,7 +57,7 @@ export function thrownBy(result: unknown): { readonly error: unknown } | undefin
 }
 
 /** Restores the original error of a call from its attached serialized copy, if there is one. */
-export async function asThrown(error: unknown): Promise<unknown> {
-  const frames = thrownBy(error)?.error as readonly Uint8Array[] | undefined;
-  return frames === undefined ? error : thrownBy(await decodeValue(frames))?.error;
+export async function toOriginalError(error: unknown): Promise<unknown> {
+  const frames = extractThrown(error)?.error as readonly Uint8Array[] | undefined;
+  return frames === undefined ? error : extractThrown(await decodeValue(frames))?.error;
 }

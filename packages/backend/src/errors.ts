@@ -10,13 +10,16 @@ export class WorldSizeError extends AcmeError {
   readonly processPerModel: number;
 
   constructor(size: number, processPerModel: number) {
-    const each = processPerModel === 1 ? "one process" : `${processPerModel} processes`;
-    const fewer = size - ((size - 1) % processPerModel);
-    const right = fewer > processPerModel ? `${fewer} or ${fewer + processPerModel}` : undefined;
-    const started = size === 1 ? "1 process was" : `${size} processes were`;
+    const perModelText = processPerModel === 1 ? "one process" : `${processPerModel} processes`;
+    const lowerValidSize = size - ((size - 1) % processPerModel);
+    const validSizesText =
+      lowerValidSize > processPerModel
+        ? `${lowerValidSize} or ${lowerValidSize + processPerModel}`
+        : undefined;
+    const startedText = size === 1 ? "1 process was" : `${size} processes were`;
     super(
-      `${started} started: the first runs the program, and each model takes ${each} more, so start ` +
-        `${right ?? processPerModel + 1}, as in mpirun -np ${processPerModel + 1}`,
+      `${startedText} started: the first runs the program, and each model takes ${perModelText} more, so start ` +
+        `${validSizesText ?? processPerModel + 1}, as in mpirun -np ${processPerModel + 1}`,
     );
     this.size = size;
     this.processPerModel = processPerModel;

@@ -21,11 +21,11 @@ export async function fetchBroadcast(name: string): Promise<unknown> {
   pool ??= new RpcPool({ security });
   const keys = [wireKey(taskKey(name.slice(name.indexOf(" ") + 1)))];
   // A worker that joined after the broadcast has no copy, so fall back to gathering through the scheduler.
-  const found =
+  const serialized =
     (await callPeer(task.workerAddress, { op: "get_data", keys, who: null }, true)) ??
     (await callPeer(address, { op: "gather", keys }, false));
-  if (found === undefined) throw new BroadcastLostError(name, "no worker has it");
-  return decodeValue(found.frames, { copyBuffers: false });
+  if (serialized === undefined) throw new BroadcastLostError(name, "no worker has it");
+  return decodeValue(serialized.frames, { copyBuffers: false });
 }
 
 async function callPeer(

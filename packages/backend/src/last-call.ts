@@ -6,16 +6,16 @@ import { join } from "node:path";
 import { cleanUpSync } from "@acme/runtime/files";
 
 /** The environment variable that passes the file's path to the process that runs the calls. */
-const variable = "ACME_LAST_CALL";
+const pathVariable = "ACME_LAST_CALL";
 
-let file: number | undefined;
+let fd: number | undefined;
 
 /** Records that a call is starting. Does nothing unless a `LastCall` has set up the file. */
 export function recordCall(index: number, name: string): void {
-  const path = process.env[variable];
+  const path = process.env[pathVariable];
   if (path === undefined) return;
-  file ??= openSync(path, "r+");
-  writeSync(file, `call ${index} of ${name || "anonymous"}\n`, 0);
+  fd ??= openSync(path, "r+");
+  writeSync(fd, `call ${index} of ${name || "anonymous"}\n`, 0);
 }
 
 /** Sets up and reads the file. Child processes that are started afterwards record their calls in it. */
@@ -29,7 +29,7 @@ export class LastCall {
     this.#path = join(folder, "last-call");
     mkdirSync(folder, { mode: 0o700 });
     closeSync(openSync(this.#path, "w", 0o600));
-    process.env[variable] = this.#path;
+    process.env[pathVariable] = this.#path;
   }
 
   /** Returns a description of the last call, or undefined if no call has started. */

@@ -20,7 +20,7 @@ import {
 } from "@acme/protocol";
 import { Backend } from "./backend.js";
 import { backendLimits } from "./limits.js";
-import { launcherOfProgram } from "./ranks/program-launcher.js";
+import { detectLauncher } from "./ranks/program-launcher.js";
 import { type RankOptions, setThreads } from "./ranks/rank-options.js";
 
 /** Options of {@link openBackend}. */
@@ -69,21 +69,21 @@ const optionNames: Readonly<Record<keyof BackendOptions, true>> = {
  * ```
  */
 export async function openBackend(options: BackendOptions = {}): Promise<Backend> {
-  check(options);
-  const launcher = launcherOfProgram(process.env);
-  const isOneOfMany = launcher !== null && launcher.size > 1;
-  if (isOneOfMany) rejectClusterOptions(options, launcher);
-  const found = isOneOfMany ? undefined : await existingCluster(options);
-  if (found !== undefined) return backendOn(found, options);
+  checkBackendOptions(options);
+  const launcher = detectLauncher(process.env);
+  const isMultiRank = launcher !== null && launcher.size > 1;
+  if (isMultiRank) rejectClusterOptions(options, launcher);
+  const cluster = isMultiRank ? undefined : await findExistingCluster(options);
+  if (cluster !== undefined) return createBackend(cluster, options);
   if (launcher !== null) {
     const { openRanks } = await import("./ranks/open-ranks.js");
     const { seed, parallelism, verbose } = options;
     return new Backend({ ...(await openRanks(launcher, options)), seed, parallelism, verbose });
   }
-  return backendOn(await startOwnCluster(options), options);
+  return createBackend(await startOwnCluster(options), options);
 }
 
-function check(options: BackendOptions): void {
+function checkBackendOptions(options: BackendOptions): void {
   expectKind(["the options of openBackend()", options], "object", "openBackend({ seed: 7 })");
   checkOptions(Object.keys(optionNames), options);
   for (const name of ["parallelism", "processPerModel", "threadsPerRank"] as const) {
@@ -95,8 +95,8 @@ function check(options: BackendOptions): void {
   if (typeof verbose !== "boolean")
     throw wrongArgument("the option verbose", verbose, "true or false");
   if (spark !== undefined && typeof Object(spark).schedulerAddress !== "string") {
-    const right = "a cluster, as in { spark: await LocalCluster.start() }";
-    throw wrongArgument("the option spark", spark, right);
+    const example = "a cluster, as in { spark: await LocalCluster.start() }";
+    throw wrongArgument("the option spark", spark, example);
   }
   if (client !== undefined && spark !== undefined) {
     throw new ArgumentError("openBackend() is given a client and a cluster: leave out one of them");
@@ -113,9 +113,9 @@ function check(options: BackendOptions): void {
 /** Rejects a `client` or `spark` option under a launcher, since every rank would run the whole program on it. */
 function rejectClusterOptions({ client, spark }: BackendOptions, { size }: Launcher): void {
   if (client === undefined && spark === undefined) return;
-  const what = client === undefined ? "cluster" : "client";
+  const optionKind = client === undefined ? "cluster" : "client";
   throw new ArgumentError(
-    `${size} processes were started, and openBackend() is given a ${what}: leave out the ${what} ` +
+    `${size} processes were started, and openBackend() is given a ${optionKind}: leave out the ${optionKind} ` +
       "to compute on these processes, or start the program as one",
   );
 }
@@ -130,13 +130,13 @@ interface ResolvedCluster {
 }
 
 /** Finds the cluster that the options specify or that the program runs in, if any. */
-async function existingCluster(options: BackendOptions) {
+async function findExistingCluster(options: BackendOptions) {
   const { client, spark, parallelism: workers, host } = options;
   if (spark !== undefined) return connectTo(spark, { closesCluster: false });
-  const existing = client ?? currentClient() ?? (await clientOfTask());
-  if (existing !== undefined) return { client: existing, close: async () => {} };
-  const started = await clusterOfStarter({ workers, host, interface: options.interface });
-  return started && connectTo(started.cluster, { closesCluster: true });
+  const existingClient = client ?? currentClient() ?? (await clientOfTask());
+  if (existingClient !== undefined) return { client: existingClient, close: async () => {} };
+  const launched = await clusterOfStarter({ workers, host, interface: options.interface });
+  return launched && connectTo(launched.cluster, { closesCluster: true });
 }
 
 async function startOwnCluster(options: BackendOptions): Promise<ResolvedCluster> {
@@ -147,12 +147,12 @@ async function startOwnCluster(options: BackendOptions): Promise<ResolvedCluster
   const { threadsPerRank, processPerModel: ranks = 1 } = options;
   setThreads(threadsPerRank);
   const cores = availableParallelism();
-  const models = Math.max(1, Math.floor(cores / ((threadsPerRank ?? 1) * ranks)));
+  const modelCount = Math.max(1, Math.floor(cores / ((threadsPerRank ?? 1) * ranks)));
   const cluster =
     ranks === 1
-      ? await LocalCluster.start({ nWorkers: models })
-      : await MPICluster.start({ teams: models, ranks });
-  return { ...(await connectTo(cluster, { closesCluster: true })), slots: models * ranks };
+      ? await LocalCluster.start({ nWorkers: modelCount })
+      : await MPICluster.start({ teams: modelCount, ranks });
+  return { ...(await connectTo(cluster, { closesCluster: true })), slots: modelCount * ranks };
 }
 
 async function connectTo(
@@ -160,11 +160,11 @@ async function connectTo(
   options: { readonly closesCluster: boolean },
 ): Promise<ResolvedCluster> {
   const client = await Client.connect(cluster, options);
-  const found = { client, endsWithProgram: true, close: () => client.close() };
-  if (!("nRegistered" in cluster)) return { ...found, slots: cluster.nWorkers };
+  const resolvedCluster = { client, endsWithProgram: true, close: () => client.close() };
+  if (!("nRegistered" in cluster)) return { ...resolvedCluster, slots: cluster.nWorkers };
   try {
     await awaitWorkers(cluster as ClusterHandle & RequestedWorkers);
-    return found;
+    return resolvedCluster;
   } catch (error) {
     await client.close();
     throw error;
@@ -191,7 +191,7 @@ async function awaitWorkers(cluster: RequestedWorkers): Promise<void> {
   }
 }
 
-async function backendOn(
+async function createBackend(
   { client, close, slots = 0, endsWithProgram = false }: ResolvedCluster,
   options: BackendOptions,
 ): Promise<Backend> {

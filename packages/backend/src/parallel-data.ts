@@ -7,7 +7,7 @@ const rejectInCall = () => Promise.reject(new BackendInCallError("a list of the 
 /** A lazily computed, cached list; created by {@link Backend.parallelize} and {@link Backend.map}. */
 export class ParallelData<T> {
   readonly #compute: () => Promise<readonly T[]>;
-  #computed: Promise<readonly T[]> | undefined;
+  #valuesPromise: Promise<readonly T[]> | undefined;
   /** The items, if they are available without computation. */
   readonly items: readonly T[] | undefined;
   /** Maximum number of items computed at once; undefined means one per worker. */
@@ -15,11 +15,11 @@ export class ParallelData<T> {
 
   /** @internal Created by backends. The copy that is sent to a worker is constructed without arguments. */
   constructor(
-    from: readonly T[] | (() => Promise<readonly T[]>) = rejectInCall,
+    source: readonly T[] | (() => Promise<readonly T[]>) = rejectInCall,
     parallelism?: number,
   ) {
-    this.items = typeof from === "function" ? undefined : from;
-    this.#compute = typeof from === "function" ? from : async () => from;
+    this.items = typeof source === "function" ? undefined : source;
+    this.#compute = typeof source === "function" ? source : async () => source;
     this.parallelism = parallelism;
   }
 
@@ -30,13 +30,13 @@ export class ParallelData<T> {
 
   /** @internal Returns the values, computing them if necessary. After a failure, the next call retries. */
   values(): Promise<readonly T[]> {
-    if (this.#computed === undefined) {
-      const computed = this.#compute();
-      this.#computed = computed;
-      computed.catch(() => {
-        if (this.#computed === computed) this.#computed = undefined;
+    if (this.#valuesPromise === undefined) {
+      const promise = this.#compute();
+      this.#valuesPromise = promise;
+      promise.catch(() => {
+        if (this.#valuesPromise === promise) this.#valuesPromise = undefined;
       });
     }
-    return this.#computed;
+    return this.#valuesPromise;
   }
 }

@@ -8,9 +8,9 @@ import { threadId } from "node:worker_threads";
 import { makeSubfolder, namesInSync } from "@acme/runtime/files";
 
 /** The variable that holds the folder for the notes. A job's launcher sets it for the worker. */
-export const begunCallsVariable = "ACME_BEGUN_CALLS";
+export const startedCallsVariable = "ACME_BEGUN_CALLS";
 
-export const begunCallsFolder = (privateFolder: string, job: string): string =>
+export const startedCallsFolder = (privateFolder: string, job: string): string =>
   join(privateFolder, "begun", job);
 
 /** Wide enough for any call number, so that each note fully overwrites the previous one. */
@@ -20,25 +20,25 @@ const recordChars = 16;
 let descriptor: number | null | undefined;
 
 /** Notes are sent to the file server at most this often, so that short calls cost it little. */
-const flushMs = 1_000;
-let flushedMs = Number.NEGATIVE_INFINITY;
+const flushIntervalMs = 1_000;
+let lastFlushMs = Number.NEGATIVE_INFINITY;
 let flushTimer: NodeJS.Timeout | undefined;
 
 /** Syncs the note. The kernel's own write-back might come after the next coordinator has read the file. */
-function scheduleFlush(file: number): void {
+function scheduleFlush(fd: number): void {
   const flush = () => {
     clearTimeout(flushTimer);
     flushTimer = undefined;
-    flushedMs = performance.now();
-    fdatasync(file, () => {});
+    lastFlushMs = performance.now();
+    fdatasync(fd, () => {});
   };
-  if (performance.now() - flushedMs >= flushMs) flush();
-  else flushTimer ??= setTimeout(flush, flushMs).unref();
+  if (performance.now() - lastFlushMs >= flushIntervalMs) flush();
+  else flushTimer ??= setTimeout(flush, flushIntervalMs).unref();
 }
 
 /** Records that a call is starting, without waiting for the file server. */
 export function recordCallStart(taskId: number): void {
-  const folder = process.env[begunCallsVariable];
+  const folder = process.env[startedCallsVariable];
   if (folder === undefined || descriptor === null) return;
   try {
     if (descriptor === undefined) {
@@ -55,7 +55,7 @@ export function recordCallStart(taskId: number): void {
 }
 
 /** Returns the number of the last call started by each executor of a job. Some of these calls may have finished. */
-export function begunCalls(folder: string): number[] {
+export function readStartedCalls(folder: string): number[] {
   try {
     const notes = namesInSync(folder).map((name) => readFileSync(join(folder, name), "utf8"));
     return [...new Set(notes.filter((note) => note !== "").map(Number))];

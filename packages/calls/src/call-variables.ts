@@ -16,15 +16,16 @@ export function setCallVariables({ threads, gpus, isExact }: CallShare): () => v
   const { env } = process;
   const values = threads === undefined ? [] : threadVariables.map((name) => [name, `${threads}`]);
   // By default a slot sees only its share of the worker's GPUs, even if its task has reserved them all.
-  const all = env.ACME_WORKER_GPUS;
-  if (all && (gpus ?? 0) >= all.split(",").length) values.push(["CUDA_VISIBLE_DEVICES", all]);
+  const workerGpus = env.ACME_WORKER_GPUS;
+  if (workerGpus && (gpus ?? 0) >= workerGpus.split(",").length)
+    values.push(["CUDA_VISIBLE_DEVICES", workerGpus]);
   const assignedGpus = gpus === 0 ? [] : runningTask()?.gpus?.slice(0, gpus);
   if (isExact && assignedGpus) values.push(["CUDA_VISIBLE_DEVICES", assignedGpus.join(",")]);
-  const wanted: Record<string, string> = Object.fromEntries(values);
-  const before = Object.keys(wanted).map((name) => [name, env[name]] as const);
-  Object.assign(env, wanted);
+  const overrides: Record<string, string> = Object.fromEntries(values);
+  const previousValues = Object.keys(overrides).map((name) => [name, env[name]] as const);
+  Object.assign(env, overrides);
   return () => {
-    for (const [name, value] of before) {
+    for (const [name, value] of previousValues) {
       if (value === undefined) delete env[name];
       else env[name] = value;
     }

@@ -20,9 +20,12 @@ function mixBits(runSeed: number, index: number, mask: number): number {
  * Derives a run seed and call number from the key of a task outside a map. Keys of `client.map` end in a
  * UUID and a number.
  */
-export function seedSourceOfKey(key: string): { readonly runSeed: number; readonly index: number } {
-  const [, run = key, index = 0] = /^(.*-[\da-f]{12})-(\d+)$/s.exec(key) ?? [];
+export function seedSourceFromKey(key: string): {
+  readonly runSeed: number;
+  readonly index: number;
+} {
+  const [, keyPrefix = key, index = 0] = /^(.*-[\da-f]{12})-(\d+)$/s.exec(key) ?? [];
   let runSeed = 0;
-  for (let at = 0; at < run.length; at++) runSeed = seedOf(runSeed, run.charCodeAt(at));
+  for (let at = 0; at < keyPrefix.length; at++) runSeed = seedOf(runSeed, keyPrefix.charCodeAt(at));
   return { runSeed, index: Number(index) };
 }

@@ -6,7 +6,7 @@ import type { HeldArrays } from "@acme/python";
 import type { CallUsage, PythonEnvironment } from "@acme/runs";
 import type { FileRead } from "@acme/runs/write";
 import { callStorage, runningTask } from "@acme/runtime/task";
-import { seed31Of, seedOf, seedSourceOfKey } from "./seeds.js";
+import { seed31Of, seedOf, seedSourceFromKey } from "./seeds.js";
 
 /** Information about the running call; see {@link getTaskContext}. */
 export interface TaskContext {
@@ -107,7 +107,7 @@ export function programContext(): ProgramContext {
   const current = callStorage<TaskContext>().getStore();
   if (current !== undefined) return current;
   const task = runningTask();
-  const { runSeed, index } = seedSourceOfKey(task?.key ?? "");
+  const { runSeed, index } = seedSourceFromKey(task?.key ?? "");
   return {
     taskId: index,
     seed: seedOf(runSeed, index),

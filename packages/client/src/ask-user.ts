@@ -28,37 +28,37 @@ export const hasTerminal = (): boolean =>
  * ```
  */
 export async function askUser(question: Question): Promise<string> {
-  const right = 'askUser({ text: "Go on?", answers: ["y", "n"], waitMs: 60_000 })';
-  expectKind(["the question of askUser()", question], "object", right);
+  const example = 'askUser({ text: "Go on?", answers: ["y", "n"], waitMs: 60_000 })';
+  expectKind(["the question of askUser()", question], "object", example);
   const { text, answers, waitMs } = question;
-  expectKind(["the text of askUser()", text], "text", right);
-  expectKind(["the answers of askUser()", answers], "texts", right);
-  expectKind(["waitMs of askUser()", waitMs], "count", right);
+  expectKind(["the text of askUser()", text], "text", example);
+  expectKind(["the answers of askUser()", answers], "texts", example);
+  expectKind(["waitMs of askUser()", waitMs], "count", example);
   const fallback = answers[0] as string;
   const terminal = createInterface({ input: process.stdin, output: process.stderr });
   const timeout = AbortSignal.timeout(waitMs);
-  const left = new AbortController();
-  const interrupted = new InterruptedError("SIGINT");
+  const inputClosed = new AbortController();
+  const interruptError = new InterruptedError("SIGINT");
   terminal.on("SIGINT", () => {
     // Abort first: closing also aborts, and only the first reason is kept.
-    left.abort(interrupted);
+    inputClosed.abort(interruptError);
     terminal.close();
     // readline intercepts Ctrl-C, so raise the signal that the terminal would normally send.
     process.kill(process.pid, "SIGINT");
   });
   // No answer can arrive once the input has closed.
-  terminal.on("close", () => left.abort());
-  const signal = AbortSignal.any([timeout, left.signal]);
+  terminal.on("close", () => inputClosed.abort());
+  const signal = AbortSignal.any([timeout, inputClosed.signal]);
   const seconds = Math.round(waitMs / 1000);
   const prompt = `${text} [${fallback}, chosen in ${seconds} s] `;
   try {
     for (;;) {
-      const given = (await terminal.question(prompt, { signal })).trim();
-      const answer = given.toLowerCase().slice(0, 1) || fallback;
+      const reply = (await terminal.question(prompt, { signal })).trim();
+      const answer = reply.toLowerCase().slice(0, 1) || fallback;
       if (answers.includes(answer)) return answer;
     }
   } catch (error) {
-    if (left.signal.reason === interrupted) throw interrupted;
+    if (inputClosed.signal.reason === interruptError) throw interruptError;
     if (!signal.aborted) throw error;
     process.stderr.write("\n");
     return fallback;

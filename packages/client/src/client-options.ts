@@ -2,9 +2,14 @@
 
 import { checkOptions, wrongArgument } from "@acme/protocol";
 import type { Futures } from "./delayed.js";
-import type { All } from "./known-options.js";
+import type { AllOptions } from "./known-options.js";
 import type { ConnectOptions } from "./target.js";
-import { type CallLimits, ofLimits, ofTasks, type TaskOptions } from "./task-options.js";
+import {
+  type CallLimits,
+  limitOptionKeys,
+  type TaskOptions,
+  taskOptionKeys,
+} from "./task-options.js";
 
 /** Options of {@link Client.submit}. */
 export interface SubmitOptions extends TaskOptions, CallLimits {
@@ -33,7 +38,7 @@ export interface ComputeOptions extends TaskOptions, CallLimits {
 }
 
 // The name lists are built once, because a program may call `submit` very many times.
-const connectNames = Object.keys({
+const connectOptionNames = Object.keys({
   security: true,
   directToWorkers: true,
   timeoutMs: true,
@@ -43,11 +48,11 @@ const connectNames = Object.keys({
   reconnectMs: true,
   maxPending: true,
   collectGarbage: true,
-} satisfies All<ConnectOptions>);
+} satisfies AllOptions<ConnectOptions>);
 
 /** @throws ArgumentError */
 export function checkConnectOptions(options: ConnectOptions): void {
-  checkOptions(connectNames, options);
+  checkOptions(connectOptionNames, options);
   // Check this now. Otherwise a bad value would go unnoticed until the client failed to reconnect.
   const reconnectMs = options.reconnectMs ?? 0;
   if (typeof reconnectMs !== "number" || Number.isNaN(reconnectMs)) {
@@ -59,12 +64,20 @@ export function checkConnectOptions(options: ConnectOptions): void {
   }
 }
 
-const ofSubmit = { key: true, pure: true, ...ofLimits, ...ofTasks } satisfies All<SubmitOptions>;
-export const submitNames = Object.keys(ofSubmit);
-export const mapNames = Object.keys({ args: true, ...ofSubmit } satisfies All<MapOptions>);
-export const computeNames = Object.keys({
+const submitOptionKeys = {
+  key: true,
+  pure: true,
+  ...limitOptionKeys,
+  ...taskOptionKeys,
+} satisfies AllOptions<SubmitOptions>;
+export const submitOptionNames = Object.keys(submitOptionKeys);
+export const mapOptionNames = Object.keys({
+  args: true,
+  ...submitOptionKeys,
+} satisfies AllOptions<MapOptions>);
+export const computeOptionNames = Object.keys({
   keys: true,
   pure: true,
-  ...ofLimits,
-  ...ofTasks,
-} satisfies All<ComputeOptions>);
+  ...limitOptionKeys,
+  ...taskOptionKeys,
+} satisfies AllOptions<ComputeOptions>);

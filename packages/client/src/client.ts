@@ -7,9 +7,9 @@ import {
   type ComputeOptions,
   checkConnectOptions,
   type MapOptions,
-  mapNames,
+  mapOptionNames,
   type SubmitOptions,
-  submitNames,
+  submitOptionNames,
 } from "./client-options.js";
 import { clusterOfStarter, startLocalCluster } from "./cluster-provider.js";
 import { computeGraph } from "./compute-graph.js";
@@ -24,21 +24,21 @@ import type {
   ParametersForLists,
   Scattered,
 } from "./delayed.js";
-import { endWithProcess, forget } from "./end-with-process.js";
+import { cancelCloseOnExit, closeOnExit } from "./end-with-process.js";
 import { ArgumentError } from "./errors.js";
 import {
   type CancelOptions,
   cancelFutures,
-  cancelNames,
+  cancelOptionNames,
   Future,
   type KeyLike,
-  keysLike,
+  toKeyLikeList,
 } from "./future.js";
 import { type GatherOptions, gather } from "./gather.js";
 import { assertFunction, functionName, mapKeys, uniqueKey, zip } from "./graph/call-keys.js";
-import { packerOf } from "./graph/packers.js";
+import { getPacker } from "./graph/packers.js";
 import type { TaskGraph } from "./graph/task-graph.js";
-import { clusterOfTask } from "./in-task.js";
+import { currentTaskCluster } from "./in-task.js";
 import * as inspection from "./inspection.js";
 import { report } from "./report.js";
 import { type ScatterOptions, scatter } from "./scatter.js";
@@ -47,12 +47,12 @@ import { Session } from "./shell/session.js";
 import { submitCalls } from "./shell/submit.js";
 import type { ConnectOptions } from "./target.js";
 import {
+  asClusterHandle,
   type ClusterHandle,
   type ConnectTarget,
   configuredAddress,
   findContact,
-  handleFor,
-  handleOf,
+  taskClusterHandle,
 } from "./target.js";
 
 /**
@@ -73,9 +73,9 @@ export class Client {
   readonly #session: Session;
   readonly #ownedCluster: ClusterHandle | undefined;
 
-  private constructor(session: Session, owned: ClusterHandle | undefined) {
+  private constructor(session: Session, ownedCluster: ClusterHandle | undefined) {
     this.#session = session;
-    this.#ownedCluster = owned;
+    this.#ownedCluster = ownedCluster;
   }
 
   /**
@@ -89,28 +89,38 @@ export class Client {
    */
   static async connect(target?: ConnectTarget, options: ConnectOptions = {}): Promise<Client> {
     checkConnectOptions(options);
-    const taskCluster = await clusterOfTask();
-    const given = target === undefined ? taskCluster && handleFor(taskCluster) : target;
-    const known = given === undefined ? configuredAddress() : given;
-    const fromStarter = given === undefined ? (await clusterOfStarter())?.cluster : undefined;
-    const owned = fromStarter ?? (known === undefined ? await startLocalCluster() : undefined);
+    const taskCluster = await currentTaskCluster();
+    const explicitTarget =
+      target === undefined ? taskCluster && taskClusterHandle(taskCluster) : target;
+    const resolvedTarget = explicitTarget === undefined ? configuredAddress() : explicitTarget;
+    const launcherCluster =
+      explicitTarget === undefined ? (await clusterOfStarter())?.cluster : undefined;
+    const ownedCluster =
+      launcherCluster ?? (resolvedTarget === undefined ? await startLocalCluster() : undefined);
     try {
       const { onLog = warnOnStandardError, security } = options;
       const warn = (message: string) => onLog({ level: "warn", event: "credentials", message });
-      const contact = await findContact(owned ?? (known as ConnectTarget), warn, {
+      const contact = await findContact(ownedCluster ?? (resolvedTarget as ConnectTarget), warn, {
         ...options,
         security,
       });
       const ownTask = contact.address === taskCluster?.address ? taskCluster.task : undefined;
-      const found = { ...contact, ownTask, cluster: owned ?? handleOf(target) };
+      const connectionInfo = {
+        ...contact,
+        ownTask,
+        cluster: ownedCluster ?? asClusterHandle(target),
+      };
       const session = await Session.open({
         onLog: warnOnStandardError,
         ...options,
-        ...found,
+        ...connectionInfo,
       });
-      return new Client(session, owned ?? (options.closesCluster ? handleOf(target) : undefined));
+      return new Client(
+        session,
+        ownedCluster ?? (options.closesCluster ? asClusterHandle(target) : undefined),
+      );
     } catch (error) {
-      await owned?.close();
+      await ownedCluster?.close();
       throw error;
     }
   }
@@ -165,7 +175,7 @@ export class Client {
     if (!Array.isArray(args)) {
       throw new ArgumentError("the arguments of submit() are one array, as in submit(f, [1, 2])");
     }
-    checkOptions(submitNames, options);
+    checkOptions(submitOptionNames, options);
     const { key, pure = false } = options;
     let keys: TaskKey[] | null = null;
     if (key !== undefined) {
@@ -211,14 +221,14 @@ export class Client {
         "the lists of map() are one array, a list per argument: map(f, [[1, 2, 3], [4, 5, 6]])",
       );
     }
-    checkOptions(mapNames, options);
+    checkOptions(mapOptionNames, options);
     if (options.args !== undefined)
       expectKind(["the option args", options.args], "list", "{ args: [5] }");
     const callArgs = zip(lists);
     if (callArgs.length === 0) return [];
     const keys = mapKeys(fn, callArgs.length, options);
     const calls = { fn, callArgs, shared: (options.args ?? []) as readonly unknown[] };
-    packerOf(fn).checkMap?.({
+    getPacker(fn).checkMap?.({
       count: callArgs.length,
       argumentsOf: (index) => [...(callArgs[index] as unknown[]), ...calls.shared],
       areNumbered: keys !== null && !Array.isArray(options.key),
@@ -295,17 +305,17 @@ export class Client {
 
   /** Cancels tasks. @param options - `force`: cancel them even if other clients still need them */
   async cancel(futures: KeyLike | Iterable<KeyLike>, options: CancelOptions = {}): Promise<void> {
-    checkOptions(cancelNames, options);
-    const handles = keysLike("cancel()", futures);
+    checkOptions(cancelOptionNames, options);
+    const handles = toKeyLikeList("cancel()", futures);
     const keys = handles.filter((each) => typeof each === "string");
     this.#session.cancel(keys.map(taskKey), options.force ?? false);
-    const rest = handles.filter((each) => typeof each !== "string");
-    await cancelFutures(this.#session, rest, options.force ?? false);
+    const futureHandles = handles.filter((each) => typeof each !== "string");
+    await cancelFutures(this.#session, futureHandles, options.force ?? false);
   }
 
   /** Reruns failed tasks. */
   async retry(futures: KeyLike | Iterable<KeyLike>): Promise<void> {
-    const keys = await inspection.keysOf(keysLike("retry()", futures), "retry()");
+    const keys = await inspection.resolveKeys(toKeyLikeList("retry()", futures), "retry()");
     await this.#session.call({ op: "retry", keys, client: this.id });
   }
 
@@ -351,14 +361,14 @@ export class Client {
 
   /** Returns the state transitions of tasks, as rows of key, old state, new state, details, cause and time. */
   async story(...futures: KeyLike[]): Promise<unknown[]> {
-    const keys = await inspection.keysOf(futures, "story()");
+    const keys = await inspection.resolveKeys(futures, "story()");
     const request = { op: "get_story", keys_or_stimuli: keys };
     return (await inspection.query(this.#session, request)) as unknown[];
   }
 
   /** Explains in plain text why a task is in its current state. */
   async explain(future: KeyLike): Promise<string> {
-    const [key] = (await inspection.keysOf([future], "explain()")) as string[];
+    const [key] = (await inspection.resolveKeys([future], "explain()")) as string[];
     return String(await inspection.query(this.#session, { op: "explain", key }));
   }
 
@@ -434,7 +444,7 @@ export class Client {
   unref(): this {
     this.#session.unref();
     this.#ownedCluster?.unref?.();
-    endWithProcess(this);
+    closeOnExit(this);
     return this;
   }
 
@@ -444,7 +454,7 @@ export class Client {
    * open client keeps the process alive unless {@link unref} was called.
    */
   async close(): Promise<void> {
-    forget(this);
+    cancelCloseOnExit(this);
     const { underWay } = this.#session.fired;
     if (underWay !== undefined) await underWay;
     await this.#session.close("closed by close()");

@@ -47,12 +47,12 @@ const registryKey = Symbol.for("acme.client.cluster-providers");
 
 /** Shared by all copies of this package in the process. */
 function registry(): ClusterProvider[] {
-  const shared = globalThis as { [registryKey]?: ClusterProvider[] };
-  shared[registryKey] ??= [];
-  return shared[registryKey];
+  const globals = globalThis as { [registryKey]?: ClusterProvider[] };
+  globals[registryKey] ??= [];
+  return globals[registryKey];
 }
 
-export const providerNamed = (name: string | undefined): ClusterProvider | undefined =>
+export const findProvider = (name: string | undefined): ClusterProvider | undefined =>
   registry().find((provider) => provider.name === name);
 
 /**
@@ -68,11 +68,11 @@ export const providerNamed = (name: string | undefined): ClusterProvider | undef
  * ```
  */
 export function registerClusterProvider(provider: ClusterProvider): void {
-  const right = "{ name, isAvailable: () => true, start: (options) => cluster }";
-  expectKind(["a cluster provider", provider], "object", right);
-  expectKind(["the name of a cluster provider", provider.name], "text", right);
-  expectKind(["isAvailable of a cluster provider", provider.isAvailable], "function", right);
-  expectKind(["start of a cluster provider", provider.start], "function", right);
+  const example = "{ name, isAvailable: () => true, start: (options) => cluster }";
+  expectKind(["a cluster provider", provider], "object", example);
+  expectKind(["the name of a cluster provider", provider.name], "text", example);
+  expectKind(["isAvailable of a cluster provider", provider.isAvailable], "function", example);
+  expectKind(["start of a cluster provider", provider.start], "function", example);
   const providers = registry();
   const others = providers.filter(({ name }) => name !== provider.name);
   if (others.length >= clientLimits.clusterProviders) {
@@ -87,7 +87,7 @@ export function registerClusterProvider(provider: ClusterProvider): void {
  * @throws NoClusterError if the provider fails to start its cluster
  */
 export async function provideCluster(options: ProvideOptions = {}): Promise<ProvidedCluster> {
-  const provider = await providerFor(options);
+  const provider = await chooseProvider(options);
   if (provider !== undefined) return startWith(provider, options);
   return { cluster: await startLocalCluster(options), title: thisMachineTitle };
 }
@@ -97,20 +97,24 @@ export async function provideCluster(options: ProvideOptions = {}): Promise<Prov
  *
  * @throws NoClusterError if the requested batch system is unavailable
  */
-export async function providerFor(options: ProvideOptions): Promise<ClusterProvider | undefined> {
+export async function chooseProvider(
+  options: ProvideOptions,
+): Promise<ClusterProvider | undefined> {
   const { batchSystem } = options;
   if (batchSystem === undefined) {
     checkOptions(provideNames, options);
-    return (await firstOf(starters(), options)) ?? firstOf(registry(), options);
+    return (
+      (await firstAvailable(launcherProviders(), options)) ?? firstAvailable(registry(), options)
+    );
   }
-  const named = registry().filter(({ name }) => name === batchSystem);
-  const provider = await firstOf(named, options);
+  const matchingProviders = registry().filter(({ name }) => name === batchSystem);
+  const provider = await firstAvailable(matchingProviders, options);
   if (provider !== undefined) return provider;
   // Do not fall back to this machine, which is probably a login node.
-  const known = registry().flatMap(({ name }) => (name === "allocation" ? [] : name));
+  const providerNames = registry().flatMap(({ name }) => (name === "allocation" ? [] : name));
   throw new NoClusterError(
-    named.length === 0
-      ? `there is no batch system "${batchSystem}": give one of ${known.sort().join(", ")}`
+    matchingProviders.length === 0
+      ? `there is no batch system "${batchSystem}": give one of ${providerNames.sort().join(", ")}`
       : `${batchSystem} does not answer on this machine: run the map on a node that may submit jobs`,
   );
 }
@@ -125,13 +129,14 @@ export async function clusterOfStarter(
   options: ProvideOptions = {},
 ): Promise<ProvidedCluster | undefined> {
   checkOptions(provideNames, options);
-  const provider = await firstOf(starters(), options);
+  const provider = await firstAvailable(launcherProviders(), options);
   return provider && startWith(provider, options);
 }
 
-const starters = (): ClusterProvider[] => registry().filter((one) => one.startedProgram?.());
+const launcherProviders = (): ClusterProvider[] =>
+  registry().filter((one) => one.startedProgram?.());
 
-async function firstOf(
+async function firstAvailable(
   providers: readonly ClusterProvider[],
   options: ProvideOptions,
 ): Promise<ClusterProvider | undefined> {

@@ -8,14 +8,14 @@ import { Client } from "./client.js";
 import { Delayed } from "./delayed.js";
 import { NoClusterError } from "./errors.js";
 import { isInTask } from "./in-task.js";
-import type { All } from "./known-options.js";
+import type { AllOptions } from "./known-options.js";
 
 /** A client in an options object. */
 export interface ClientOption {
   readonly client?: Client | undefined;
 }
 
-const clientNames = Object.keys({ client: true } satisfies All<ClientOption>);
+const clientOptionNames = Object.keys({ client: true } satisfies AllOptions<ClientOption>);
 
 /** Recognizes a client by its members, because `instanceof` fails across two copies of this package. */
 export const isClient = (value: unknown): value is Client =>
@@ -27,45 +27,45 @@ export const isClient = (value: unknown): value is Client =>
 /**
  * Returns the client from an argument that is a client, `{ client }` or undefined.
  *
- * @param whose - the receiver of the argument, such as `"a Queue"`, for the error message
- * @param right - an example of correct usage
+ * @param receiver - the receiver of the argument, such as `"a Queue"`, for the error message
+ * @param example - an example of correct usage
  * @throws ArgumentError for any other value
  */
 export function clientFromArgument(
-  given: unknown,
-  whose: string,
-  right: string,
+  argument: unknown,
+  receiver: string,
+  example: string,
 ): Client | undefined {
-  if (given === undefined || isClient(given)) return given;
-  if (isPlainObject(given) && "client" in given) {
-    checkOptions(clientNames, given);
-    const { client } = given as ClientOption;
+  if (argument === undefined || isClient(argument)) return argument;
+  if (isPlainObject(argument) && "client" in argument) {
+    checkOptions(clientOptionNames, argument);
+    const { client } = argument as ClientOption;
     if (client === undefined || isClient(client)) return client;
   }
-  throw wrongArgument(`the client of ${whose}`, given, `a Client, as in ${right}`);
+  throw wrongArgument(`the client of ${receiver}`, argument, `a Client, as in ${example}`);
 }
 
 /** Accepts both `(client, options)` and `({ client, ...options })`. */
-export function withOptions<O extends object>(
+export function splitClientOptions<O extends object>(
   client: Client | (ClientOption & O) | undefined,
   options: O,
 ): { client: Client | undefined; options: O } {
   if (!isPlainObject(client)) return { client: client as Client | undefined, options };
-  const { client: given, ...others } = client as ClientOption;
-  return { client: given, options: { ...(others as O), ...options } };
+  const { client: optionClient, ...others } = client as ClientOption;
+  return { client: optionClient, options: { ...(others as O), ...options } };
 }
 
 const currentKey = Symbol.for("acme.client.current");
 
-function stack(): Client[] {
-  const shared = globalThis as { [currentKey]?: Client[] };
-  shared[currentKey] ??= [];
-  return shared[currentKey];
+function clientStack(): Client[] {
+  const globals = globalThis as { [currentKey]?: Client[] };
+  globals[currentKey] ??= [];
+  return globals[currentKey];
 }
 
 /** Returns the default client: the most recent open one from a setup function, or undefined. */
 export function currentClient(): Client | undefined {
-  const clients = stack();
+  const clients = clientStack();
   while (clients.length > 0 && clients.at(-1)?.isOpen === false) clients.pop();
   return clients.at(-1);
 }
@@ -75,7 +75,7 @@ export function setCurrentClient(client: Client): void {
   if (!isClient(client)) {
     throw wrongArgument("the argument of setCurrentClient()", client, "a Client");
   }
-  const clients = stack();
+  const clients = clientStack();
   const others = clients.filter((each) => each !== client && each.isOpen);
   clients.splice(0, clients.length, ...others, client);
 }
@@ -111,10 +111,10 @@ export interface LocalSetupOptions {
   readonly memPerWorker?: string | number | undefined;
 }
 
-const setupNames = Object.keys({
+const setupOptionNames = Object.keys({
   nWorkers: true,
   memPerWorker: true,
-} satisfies All<LocalSetupOptions>);
+} satisfies AllOptions<LocalSetupOptions>);
 
 /**
  * Starts a local cluster and returns its client, which becomes the default for maps. The workers stop when the client
@@ -128,7 +128,7 @@ const setupNames = Object.keys({
  * ```
  */
 export async function localClusterSetup(options: LocalSetupOptions = {}): Promise<Client> {
-  checkOptions(setupNames, options);
+  checkOptions(setupOptionNames, options);
   const taskClient = await clientOfTask("localClusterSetup");
   if (taskClient !== undefined) return taskClient;
   const { nWorkers, memPerWorker } = options;
@@ -157,14 +157,14 @@ export async function localClusterSetup(options: LocalSetupOptions = {}): Promis
  * ```
  */
 export async function clusterCleanup(client?: Client): Promise<void> {
-  const closing =
+  const targetClient =
     clientFromArgument(client, "clusterCleanup()", "clusterCleanup(client)") ?? currentClient();
-  if (closing === undefined) {
+  if (targetClient === undefined) {
     standardError.write("acme: there is no client, so nothing was cleaned up\n");
     return;
   }
-  const address = closing.schedulerAddress;
-  await closing.close();
+  const address = targetClient.schedulerAddress;
+  await targetClient.close();
   standardError.write(`acme: the client of ${address} is closed\n`);
 }
 
@@ -197,19 +197,27 @@ export function compute<D extends readonly Delayed[]>(...calls: D): Promise<Valu
 export async function compute(
   ...callsAndOptions: readonly (Delayed | ComputeCallsOptions)[]
 ): Promise<unknown> {
-  const last = callsAndOptions.at(-1);
-  const isCall = last === undefined || last instanceof Delayed;
-  const calls = (isCall ? callsAndOptions : callsAndOptions.slice(0, -1)) as readonly Delayed[];
-  const wrong = calls.find((call) => !(call instanceof Delayed));
-  if (wrong !== undefined) {
-    throw wrongArgument("a call of compute()", wrong, "a delayed() call");
+  const lastArgument = callsAndOptions.at(-1);
+  const hasNoOptions = lastArgument === undefined || lastArgument instanceof Delayed;
+  const calls = (
+    hasNoOptions ? callsAndOptions : callsAndOptions.slice(0, -1)
+  ) as readonly Delayed[];
+  const invalidCall = calls.find((call) => !(call instanceof Delayed));
+  if (invalidCall !== undefined) {
+    throw wrongArgument("a call of compute()", invalidCall, "a delayed() call");
   }
-  const given = isPlainObject(last) ? { client: undefined, ...last } : last;
+  const clientOption = isPlainObject(lastArgument)
+    ? { client: undefined, ...lastArgument }
+    : lastArgument;
   if (calls.length === 0) {
     throw wrongArgument("the first call of compute()", undefined, "a delayed() call");
   }
   const client =
-    clientFromArgument(isCall ? undefined : given, "compute()", "compute(call, { client })") ??
+    clientFromArgument(
+      hasNoOptions ? undefined : clientOption,
+      "compute()",
+      "compute(call, { client })",
+    ) ??
     currentClient() ??
     (await clientOfTask());
   if (client === undefined) {

@@ -6,10 +6,10 @@ import type { Future } from "./future.js";
 import { functionName, uniqueKey } from "./graph/call-keys.js";
 import { RemoteValue } from "./graph/references.js";
 import type { AnyFunction } from "./graph/task-batch.js";
-import { type TaskOptions, taskNames } from "./task-options.js";
+import { type TaskOptions, taskOptionNames } from "./task-options.js";
 
 /** Types that are treated as a whole and not searched for nested futures. */
-type Whole =
+type Opaque =
   | ((...args: never[]) => unknown)
   | ArrayBufferView
   | ArrayBufferLike
@@ -21,7 +21,7 @@ type Whole =
 /** A value, or a future or delayed call in its place, also nested in arrays, objects, maps and sets. */
 export type Futurable<T> = T | Future<T> | Delayed<T> | Nested<T>;
 
-type Nested<T> = T extends Whole
+type Nested<T> = T extends Opaque
   ? never
   : T extends readonly unknown[]
     ? { readonly [K in keyof T]: Futurable<T[K]> }
@@ -52,17 +52,17 @@ export type AssignableOr<Given, Wanted> = [Given] extends [Wanted] ? Given : Wan
 /** Parameters of a function that is given these arguments, and may have more with defaults. */
 export type ParametersFor<P extends readonly unknown[]> = [
   ...{ -readonly [K in keyof P]: Gathered<P[K]> },
-  ...Defaults,
+  ...OptionalParameters,
 ];
 
 /** The parameters of a function that receives one entry of each list. */
 export type ParametersForLists<P extends readonly ArrayLike<unknown>[]> = [
   ...{ -readonly [K in keyof P]: Gathered<P[K][number]> },
-  ...Defaults,
+  ...OptionalParameters,
 ];
 
 // biome-ignore lint/suspicious/noExplicitAny: nothing else lets `(x: number, gain = 2) => x * gain` be.
-type Defaults = any[];
+type OptionalParameters = any[];
 
 /**
  * A type with every future replaced by its value.
@@ -72,7 +72,7 @@ type Defaults = any[];
 export type Gathered<T, Missing = never> =
   T extends Future<infer R>
     ? R | Missing
-    : T extends Whole
+    : T extends Opaque
       ? T
       : T extends readonly unknown[]
         ? { -readonly [K in keyof T]: Gathered<T[K], Missing> }
@@ -88,7 +88,7 @@ export type Gathered<T, Missing = never> =
  * The result of `scatter`: a future per field for a plain object, and otherwise one future. TypeScript
  * cannot identify plain objects, so any object with methods counts as a class instance.
  */
-export type Scattered<T> = T extends Whole
+export type Scattered<T> = T extends Opaque
   ? Future<T>
   : T extends object
     ? Extract<T[keyof T], (...args: never[]) => unknown> extends never
@@ -144,6 +144,6 @@ export function delayed<A extends any[], R>(
   options: TaskOptions = {},
 ): (...args: Futures<A>) => Delayed<Awaited<R>> {
   expectKind(["the argument of delayed()", fn], "function", "delayed((a, b) => a + b)");
-  checkOptions(taskNames, options);
+  checkOptions(taskOptionNames, options);
   return (...args) => new Delayed<Awaited<R>>(fn, args, options);
 }

@@ -4,18 +4,19 @@ interface Closable {
   close(): Promise<void>;
 }
 
-const closeAtExit = new Set<Closable>();
+const clientsToClose = new Set<Closable>();
 
-/** Closes the client when nothing else keeps the process alive. {@link forget} undoes this. */
-export function endWithProcess(client: Closable): void {
-  if (closeAtExit.size === 0) process.on("beforeExit", closeAll);
-  closeAtExit.add(client);
+/** Closes the client when nothing else keeps the process alive. {@link cancelCloseOnExit} undoes this. */
+export function closeOnExit(client: Closable): void {
+  if (clientsToClose.size === 0) process.on("beforeExit", closeAll);
+  clientsToClose.add(client);
 }
 
-export function forget(client: Closable): void {
-  if (closeAtExit.delete(client) && closeAtExit.size === 0) process.off("beforeExit", closeAll);
+export function cancelCloseOnExit(client: Closable): void {
+  if (clientsToClose.delete(client) && clientsToClose.size === 0)
+    process.off("beforeExit", closeAll);
 }
 
 function closeAll(): void {
-  for (const client of closeAtExit) void client.close();
+  for (const client of clientsToClose) void client.close();
 }

@@ -6,20 +6,25 @@ import { checkOptions, type TaskKey, wrongArgument } from "@acme/protocol";
 import type { FutureStatus } from "./core/index.js";
 import { FutureUseError } from "./errors.js";
 import { RemoteValue } from "./graph/references.js";
-import type { All } from "./known-options.js";
-import { droppedFutures, type Ticket } from "./shell/dropped-futures.js";
+import type { AllOptions } from "./known-options.js";
+import { droppedFutures, type RegistryEntry } from "./shell/dropped-futures.js";
 import type { FutureRecord } from "./shell/future-record.js";
-import { limitedWait, type OnAbandon, type WaitOptions, waitingNames } from "./shell/limited.js";
+import {
+  type OnAbandon,
+  type WaitOptions,
+  waitOptionNames,
+  waitWithCleanup,
+} from "./shell/limited.js";
 import type { Session } from "./shell/session.js";
 import type { Submission } from "./shell/submission.js";
-import { failureOf, openValue, valueOfRecord } from "./values.js";
+import { awaitRecordValue, decodeResult, getFailure } from "./values.js";
 
 /** A future's internal state. It outlives the future, so that the finalization registry can release it. */
-class Hold {
+class FutureState {
   readonly session: Session;
   readonly submission: Submission;
   readonly index: number;
-  readonly ticket: Ticket = { held: this };
+  readonly ticket: RegistryEntry = { held: this };
   released = false;
   /** The number of unsent submissions that have this future as an argument. */
   borrowCount = 0;
@@ -56,20 +61,20 @@ class Hold {
   /**
    * Calls `done` once the task has settled, and returns a function that stops waiting.
    *
-   * @param isAwaited - whether the program is waiting; if the program is itself a task, it then secedes
+   * @param hasUnsettledRecords - whether the program is waiting; if the program is itself a task, it then secedes
    */
-  whenDone(done: () => void, isAwaited: boolean): () => void {
+  whenDone(callback: () => void, isAwaited: boolean): () => void {
     let isStopped = false;
     let unwatch: (() => void) | undefined;
     void this.submission.done.then(() => {
       if (isStopped) return;
       const { record, session } = this;
-      if (record === undefined || record.isSettled) return done();
+      if (record === undefined || record.isSettled) return callback();
       if (isAwaited) session.waits();
       unwatch = record.watch(() => {
         if (!record.isSettled) return;
         unwatch?.();
-        done();
+        callback();
       });
     });
     return () => {
@@ -91,28 +96,28 @@ class Hold {
  * release that reached the scheduler first would cancel the calls.
  */
 export class BorrowedFutures {
-  #holds: Set<Hold> | undefined;
+  #states: Set<FutureState> | undefined;
   #hasEnded = false;
 
   /** Borrows a future. Returns false if it was released before this submission first borrowed it. */
-  borrow(hold: Hold): boolean {
-    if (this.#holds?.has(hold)) return true;
-    if (hold.released) return false;
+  borrow(state: FutureState): boolean {
+    if (this.#states?.has(state)) return true;
+    if (state.released) return false;
     // One part of a graph has failed, and others are still being packed.
     if (this.#hasEnded) return true;
-    this.#holds ??= new Set();
-    this.#holds.add(hold);
-    hold.borrowCount += 1;
+    this.#states ??= new Set();
+    this.#states.add(state);
+    state.borrowCount += 1;
     return true;
   }
 
   /** Ends all loans, after the calls have been sent or have failed. */
   end(): void {
-    for (const hold of this.#holds ?? []) {
-      hold.borrowCount -= 1;
-      hold.releaseIfUnused();
+    for (const state of this.#states ?? []) {
+      state.borrowCount -= 1;
+      state.releaseIfUnused();
     }
-    this.#holds = undefined;
+    this.#states = undefined;
     this.#hasEnded = true;
   }
 }
@@ -131,14 +136,14 @@ export class BorrowedFutures {
  * ```
  */
 export class Future<T = unknown> extends RemoteValue {
-  readonly #hold: Hold;
+  readonly #state: FutureState;
   declare private readonly resultType: T;
 
   /** @internal Futures are made by clients. */
   constructor(session: Session, submission: Submission, index: number) {
     super();
-    this.#hold = new Hold(session, submission, index);
-    droppedFutures.register(this, this.#hold.ticket, session);
+    this.#state = new FutureState(session, submission, index);
+    droppedFutures.register(this, this.#state.ticket, session);
   }
 
   /**
@@ -157,19 +162,19 @@ export class Future<T = unknown> extends RemoteValue {
 
   /** The task's state: `pending`, `finished`, `error`, `cancelled`, or `lost` while it is being recomputed. */
   get status(): FutureStatus {
-    const { record, submission } = this.#hold;
+    const { record, submission } = this.#state;
     if (submission.hasFailed || (record?.givenUp ?? null) !== null) return "error";
     return record?.status ?? "pending";
   }
 
   /** Whether the task has finished, failed or been cancelled. */
   get isDone(): boolean {
-    return this.#hold.submission.hasFailed || this.#hold.record?.isSettled === true;
+    return this.#state.submission.hasFailed || this.#state.record?.isSettled === true;
   }
 
   /** Whether {@link Future.release} has been called. */
   get isReleased(): boolean {
-    return this.#hold.released;
+    return this.#state.released;
   }
 
   /**
@@ -178,13 +183,13 @@ export class Future<T = unknown> extends RemoteValue {
    * @throws FunctionShipError if function or arguments cannot be sent
    */
   async submitted(): Promise<string> {
-    await this.#hold.submission.named;
+    await this.#state.submission.named;
     return this.key;
   }
 
   /** @internal Resolves once the call has been queued for sending or has failed. This is later than `submitted`. */
   async whenQueued(): Promise<void> {
-    await this.#hold.submission.done;
+    await this.#state.submission.done;
   }
 
   /**
@@ -196,8 +201,8 @@ export class Future<T = unknown> extends RemoteValue {
    *   task continues at lower priority
    */
   result(options: WaitOptions = {}): Promise<T> {
-    const what = () => `the result of ${this.describe()}`;
-    return limitedWait((onAbandon) => this.#result(options, onAbandon), what, options);
+    const describeWait = () => `the result of ${this.describe()}`;
+    return waitWithCleanup((onAbandon) => this.#result(options, onAbandon), describeWait, options);
   }
 
   /**
@@ -206,33 +211,41 @@ export class Future<T = unknown> extends RemoteValue {
    * @throws CancelledError; WaitTimeoutError or the signal's reason
    */
   exception(options: WaitOptions = {}): Promise<Error | undefined> {
-    const what = () => `the end of ${this.describe()}`;
-    return limitedWait((onAbandon) => this.#exception(options, onAbandon), what, options);
+    const describeWait = () => `the end of ${this.describe()}`;
+    return waitWithCleanup(
+      (onAbandon) => this.#exception(options, onAbandon),
+      describeWait,
+      options,
+    );
   }
 
   /** Waits until the task is done, without fetching its value or throwing its error. */
   wait(options: WaitOptions = {}): Promise<void> {
-    const what = () => `the end of ${this.describe()}`;
-    return limitedWait((onAbandon) => this.#waitUntilSettled(options, onAbandon), what, options);
+    const describeWait = () => `the end of ${this.describe()}`;
+    return waitWithCleanup(
+      (onAbandon) => this.#waitUntilSettled(options, onAbandon),
+      describeWait,
+      options,
+    );
   }
 
   /** Cancels the task, unless others still need it. @param options - `force`: cancel it even then */
   async cancel(options: CancelOptions = {}): Promise<void> {
-    checkOptions(cancelNames, options);
-    await this.#hold.submission.done;
-    if (this.#hold.submission.hasFailed || this.#hold.released) return;
-    await cancelFutures(this.#hold.session, [this], options.force ?? false);
+    checkOptions(cancelOptionNames, options);
+    await this.#state.submission.done;
+    if (this.#state.submission.hasFailed || this.#state.released) return;
+    await cancelFutures(this.#state.session, [this], options.force ?? false);
   }
 
   /** Reruns the task if it failed. */
   async retry(): Promise<void> {
     const key = await this.submitted();
-    await this.#hold.session.call({ op: "retry", keys: [key], client: this.#hold.session.id });
+    await this.#state.session.call({ op: "retry", keys: [key], client: this.#state.session.id });
   }
 
   /** @internal See `fireAndForget`. */
   fire(): void {
-    const { session, submission, index, released } = this.#hold;
+    const { session, submission, index, released } = this.#state;
     if (released)
       throw new FutureUseError(
         `${this.describe()} was released: call fireAndForget() before release()`,
@@ -245,7 +258,7 @@ export class Future<T = unknown> extends RemoteValue {
    * `ParallelMap` submits its calls gradually, so keep futures that it uses until it has finished.
    */
   release(): void {
-    this.#hold.release();
+    this.#state.release();
   }
 
   /** Releases the future at the end of a `using` block. */
@@ -271,11 +284,11 @@ export class Future<T = unknown> extends RemoteValue {
 
   /** @internal Returns the key to use in an argument, or a promise that resolves once the key is usable. */
   override keyFor(session: Session, loans?: BorrowedFutures): string | Promise<void> {
-    const { submission, released } = this.#hold;
-    if (this.#hold.session !== session) {
+    const { submission, released } = this.#state;
+    if (this.#state.session !== session) {
       throw new FutureUseError(`${this.describe()} belongs to another client: gather it first`);
     }
-    const isUsable = loans?.borrow(this.#hold) ?? !released;
+    const isUsable = loans?.borrow(this.#state) ?? !released;
     if (!isUsable) throw new FutureUseError(`${this.describe()} was released and cannot be used`);
     if (submission.hasFailed) throw submission.failure;
     return this.#key !== undefined && submission.isNamed ? this.#key : submission.named;
@@ -283,63 +296,63 @@ export class Future<T = unknown> extends RemoteValue {
 
   /** @internal */
   get session(): Session {
-    return this.#hold.session;
+    return this.#state.session;
   }
 
   /** @internal */
   get record(): FutureRecord | undefined {
-    return this.#hold.record;
+    return this.#state.record;
   }
 
   /** @internal Returns the future's record once it exists. @throws the error that prevented packing */
   async whenRecorded(): Promise<FutureRecord> {
-    const { submission, released } = this.#hold;
+    const { submission, released } = this.#state;
     if (released) throw new FutureUseError(`${this.describe()} was released`);
     await submission.done;
     if (submission.hasFailed) throw submission.failure;
-    return this.#hold.record as FutureRecord;
+    return this.#state.record as FutureRecord;
   }
 
   get #key(): TaskKey | undefined {
-    return this.#hold.submission.keys?.[this.#hold.index];
+    return this.#state.submission.keys?.[this.#state.index];
   }
 
   async #result(options: WaitOptions, onAbandon: OnAbandon): Promise<T> {
-    checkOptions(waitingNames, options);
+    checkOptions(waitOptionNames, options);
     const record = this.record ?? (await this.whenRecorded());
     if (this.isReleased) throw new FutureUseError(`${record.key} was released`);
-    const { session } = this.#hold;
+    const { session } = this.#state;
     session.awaited(record, true);
     onAbandon(() => {
       if (!record.isSettled) session.awaited(record, false);
     });
-    return (await openValue(await valueOfRecord(session, record, onAbandon))) as T;
+    return (await decodeResult(await awaitRecordValue(session, record, onAbandon))) as T;
   }
 
   async #exception(options: WaitOptions, onAbandon: OnAbandon): Promise<Error | undefined> {
     await this.#waitUntilSettled(options, onAbandon);
-    const { failure, hasFailed } = this.#hold.submission;
+    const { failure, hasFailed } = this.#state.submission;
     if (hasFailed) return failure as Error;
-    const { record } = this.#hold;
+    const { record } = this.#state;
     if (record?.status === "finished") return undefined;
-    const error = failureOf(record as FutureRecord);
+    const error = getFailure(record as FutureRecord);
     if (this.status === "error") return error;
     throw error;
   }
 
   async #waitUntilSettled(options: WaitOptions, onAbandon: OnAbandon): Promise<void> {
-    checkOptions(waitingNames, options);
+    checkOptions(waitOptionNames, options);
     await new Promise<void>((resolve) => onAbandon(this.whenDone(resolve)));
   }
 
   /**
-   * @internal Calls `done` once, asynchronously, when the task has settled. Unlike a promise handler, the
+   * @internal Calls `callback` once, asynchronously, when the task has settled. Unlike a promise handler, the
    * callback can be removed, so abandoned waits do not leak.
    *
    * @returns a function that removes the callback
    */
-  whenDone(done: () => void): () => void {
-    return this.#hold.whenDone(done, true);
+  whenDone(callback: () => void): () => void {
+    return this.#state.whenDone(callback, true);
   }
 }
 
@@ -349,29 +362,31 @@ export class Future<T = unknown> extends RemoteValue {
  * @param call - the caller's name for error messages, such as `"wait()"`
  * @throws ArgumentError
  */
-export function futuresOf<F extends Future>(call: string, given: F | Iterable<F>): F[] {
-  return handlesOf(call, given, (each) => each instanceof Future);
+export function toFutureList<F extends Future>(call: string, input: F | Iterable<F>): F[] {
+  return toHandleList(call, input, (each) => each instanceof Future);
 }
 
-/** Like {@link futuresOf}, but also accepts keys. @throws ArgumentError */
-export function keysLike(call: string, given: KeyLike | Iterable<KeyLike>): KeyLike[] {
-  return handlesOf(call, given, (each) => each instanceof Future || typeof each === "string");
+/** Like {@link toFutureList}, but also accepts keys. @throws ArgumentError */
+export function toKeyLikeList(call: string, input: KeyLike | Iterable<KeyLike>): KeyLike[] {
+  return toHandleList(call, input, (each) => each instanceof Future || typeof each === "string");
 }
 
-function handlesOf<T>(
+function toHandleList<T>(
   call: string,
-  given: T | Iterable<T>,
-  isRight: (one: unknown) => boolean,
+  input: T | Iterable<T>,
+  isValid: (one: unknown) => boolean,
 ): T[] {
-  if (isRight(given)) return [given as T];
-  const isList = typeof given === "object" && given !== null && Symbol.iterator in given;
-  const all = isList ? [...(given as Iterable<T>)] : [];
-  const wrong = isList ? all.findIndex((one) => !isRight(one)) : 0;
-  if (isList && wrong < 0) return all;
-  const what = isList ? `entry ${wrong} of the futures of ${call}` : `what ${call} is given`;
+  if (isValid(input)) return [input as T];
+  const isList = typeof input === "object" && input !== null && Symbol.iterator in input;
+  const items = isList ? [...(input as Iterable<T>)] : [];
+  const invalidIndex = isList ? items.findIndex((one) => !isValid(one)) : 0;
+  if (isList && invalidIndex < 0) return items;
+  const label = isList
+    ? `entry ${invalidIndex} of the futures of ${call}`
+    : `what ${call} is given`;
   throw wrongArgument(
-    what,
-    isList ? all[wrong] : given,
+    label,
+    isList ? items[invalidIndex] : input,
     "futures, as client.submit() returns them",
   );
 }
@@ -403,7 +418,7 @@ export interface CancelOptions {
   readonly force?: boolean | undefined;
 }
 
-export const cancelNames = Object.keys({ force: true } satisfies All<CancelOptions>);
+export const cancelOptionNames = Object.keys({ force: true } satisfies AllOptions<CancelOptions>);
 
 /** A future or a task key. */
 export type KeyLike = Future | string;
@@ -420,5 +435,5 @@ export type KeyLike = Future | string;
  * ```
  */
 export function fireAndForget(futures: Future | Iterable<Future>): void {
-  for (const future of futuresOf("fireAndForget()", futures)) future.fire();
+  for (const future of toFutureList("fireAndForget()", futures)) future.fire();
 }

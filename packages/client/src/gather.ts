@@ -4,10 +4,15 @@ import { checkOptions } from "@acme/protocol";
 import type { Gathered } from "./delayed.js";
 import { ArgumentError } from "./errors.js";
 import { Future } from "./future.js";
-import { type All, requireOneOf } from "./known-options.js";
+import { type AllOptions, requireOneOf } from "./known-options.js";
 import { clientLimits } from "./limits.js";
 import type { FutureRecord } from "./shell/future-record.js";
-import { limitedWait, type OnAbandon, ofWaiting, type WaitOptions } from "./shell/limited.js";
+import {
+  type OnAbandon,
+  type WaitOptions,
+  waitOptionKeys,
+  waitWithCleanup,
+} from "./shell/limited.js";
 import type { Session } from "./shell/session.js";
 import { type Collector, collect } from "./values.js";
 
@@ -17,28 +22,31 @@ export interface GatherOptions extends WaitOptions {
   readonly errors?: "raise" | "skip" | undefined;
 }
 
-const gatherNames = Object.keys({ errors: true, ...ofWaiting } satisfies All<GatherOptions>);
+const gatherOptionNames = Object.keys({
+  errors: true,
+  ...waitOptionKeys,
+} satisfies AllOptions<GatherOptions>);
 
 export function gather<T>(
   session: Session,
   nested: T,
   options: GatherOptions,
 ): Promise<Gathered<T, undefined>> {
-  const begin = (onAbandon: OnAbandon) => gatherNow(session, nested, options, onAbandon);
-  return limitedWait(begin, () => "gathering", options) as Promise<Gathered<T, undefined>>;
+  const begin = (onAbandon: OnAbandon) => gatherValues(session, nested, options, onAbandon);
+  return waitWithCleanup(begin, () => "gathering", options) as Promise<Gathered<T, undefined>>;
 }
 
-async function gatherNow(
+async function gatherValues(
   session: Session,
   nested: unknown,
   options: GatherOptions,
   onAbandon: OnAbandon,
 ): Promise<unknown> {
-  checkOptions(gatherNames, options);
+  checkOptions(gatherOptionNames, options);
   const { errors = "raise" } = options;
   requireOneOf("errors", errors, ["raise", "skip"]);
   const values = new Map<Future, unknown>();
-  rebuild(nested, 0, (future) => void values.set(future, undefined));
+  replaceFutures(nested, 0, (future) => void values.set(future, undefined));
   const futures: Future[] = [];
   const records: FutureRecord[] = [];
   for (const future of values.keys()) {
@@ -55,7 +63,7 @@ async function gatherNow(
     },
   };
   await collect(session, records, collector, onAbandon);
-  return rebuild(nested, 0, (future) => values.get(future));
+  return replaceFutures(nested, 0, (future) => values.get(future));
 
   function onFailed(error: unknown): undefined {
     if (errors === "raise") throw error;
@@ -64,16 +72,20 @@ async function gatherNow(
 }
 
 /** A copy of arrays, plain objects, maps and sets in which every future is replaced. */
-function rebuild(value: unknown, depth: number, replace: (future: Future) => unknown): unknown {
+function replaceFutures(
+  value: unknown,
+  depth: number,
+  replace: (future: Future) => unknown,
+): unknown {
   if (typeof value !== "object" || value === null) return value;
   if (value instanceof Future) return replace(value);
   if (depth > clientLimits.nestingDepth) {
     throw new ArgumentError(`futures are nested deeper than ${clientLimits.nestingDepth} levels`);
   }
-  const below = (each: unknown) => rebuild(each, depth + 1, replace);
-  if (Array.isArray(value)) return value.map(below);
-  if (value instanceof Map) return new Map([...value].map(([key, each]) => [key, below(each)]));
-  if (value instanceof Set) return new Set([...value].map(below));
+  const recurse = (each: unknown) => replaceFutures(each, depth + 1, replace);
+  if (Array.isArray(value)) return value.map(recurse);
+  if (value instanceof Map) return new Map([...value].map(([key, each]) => [key, recurse(each)]));
+  if (value instanceof Set) return new Set([...value].map(recurse));
   if (Object.getPrototypeOf(value) !== Object.prototype) return value;
-  return Object.fromEntries(Object.entries(value).map(([key, each]) => [key, below(each)]));
+  return Object.fromEntries(Object.entries(value).map(([key, each]) => [key, recurse(each)]));
 }

@@ -12,7 +12,7 @@ export interface TaskCluster extends ClusterAccess {
 export const isInTask = (): boolean => runningTask() !== undefined;
 
 /** The cluster that runs this code; undefined outside of tasks. */
-export async function clusterOfTask(): Promise<TaskCluster | undefined> {
+export async function currentTaskCluster(): Promise<TaskCluster | undefined> {
   const task = runningTask();
   const cluster = await task?.cluster();
   return task && cluster?.address ? { ...cluster, task: task.key } : undefined;

@@ -9,28 +9,28 @@ import {
   type WireValue,
 } from "@acme/protocol";
 import { WaitTimeoutError, WorkersNotStartedError } from "./errors.js";
-import { type KeyLike, keysLike } from "./future.js";
-import type { All } from "./known-options.js";
+import { type KeyLike, toKeyLikeList } from "./future.js";
+import type { AllOptions } from "./known-options.js";
 import { clientLimits } from "./limits.js";
 import {
-  answeredBy,
-  ofWaiting,
+  replyDeadline,
   timeoutSeconds,
   type WaitOptions,
-  waitingNames,
+  waitOptionKeys,
+  waitOptionNames,
 } from "./shell/limited.js";
 import { hostVersions } from "./shell/scheduler-link.js";
 import type { CallOptions, SchedulerCall, Session } from "./shell/session.js";
 
-export async function keysOf(
+export async function resolveKeys(
   futures: KeyLike | Iterable<KeyLike> | undefined,
   call: string,
 ): Promise<string[] | undefined> {
   if (futures === undefined) return undefined;
-  const named = keysLike(call, futures).map((each) =>
+  const pendingKeys = toKeyLikeList(call, futures).map((each) =>
     typeof each === "string" ? each : each.submitted(),
   );
-  return Promise.all(named);
+  return Promise.all(pendingKeys);
 }
 
 /** Options of scheduler queries: `timeoutMs` (default 30 s) and `signal`. */
@@ -42,7 +42,7 @@ export function query(
   request: SchedulerCall,
   options: CallOptions = {},
 ): Promise<WireValue> {
-  checkOptions(waitingNames, options);
+  checkOptions(waitOptionNames, options);
   return session.call(request, { ...options, timeoutMs: options.timeoutMs ?? clientLimits.askMs });
 }
 
@@ -52,7 +52,7 @@ export async function queryKeys<T>(
   futures: KeyLike | Iterable<KeyLike> | undefined,
   options?: CallOptions,
 ): Promise<Map<string, T>> {
-  const keys = await keysOf(futures, `the question for ${op}`);
+  const keys = await resolveKeys(futures, `the question for ${op}`);
   const reply = await query(session, { op, keys }, options);
   return reply as unknown as Map<string, T>;
 }
@@ -95,8 +95,8 @@ export async function schedulerInfo(
   options?: CallOptions,
 ): Promise<SchedulerInfo> {
   const request = { op: "identity", n_workers: nWorkers };
-  const which = ["how many workers to list", nWorkers] as const;
-  if (nWorkers !== -1) expectKind(which, "count", "schedulerInfo(10)");
+  const argument = ["how many workers to list", nWorkers] as const;
+  if (nWorkers !== -1) expectKind(argument, "count", "schedulerInfo(10)");
   const identity = (await query(session, request, options)) as WireMap;
   const workers = [...(identity.get("workers") as WireMap)];
   return {
@@ -129,14 +129,14 @@ export interface ClientHealth {
 }
 
 export async function health(session: Session, options: CallOptions): Promise<ClientHealth> {
-  checkOptions(waitingNames, options);
+  checkOptions(waitOptionNames, options);
   const { isOpen, isConnected, pending } = session;
   const emptyHealth = { ok: false, workers: 0, threads: 0, waiting: null, pending };
   if (!isOpen) return { ...emptyHealth, state: "closed" };
   if (!isConnected) return { ...emptyHealth, state: "reconnecting" };
-  const limits = { ...options, timeoutMs: options.timeoutMs ?? clientLimits.healthMs };
+  const callOptions = { ...options, timeoutMs: options.timeoutMs ?? clientLimits.healthMs };
   try {
-    const identity = (await session.call({ op: "identity", n_workers: 0 }, limits)) as WireMap;
+    const identity = (await session.call({ op: "identity", n_workers: 0 }, callOptions)) as WireMap;
     const workers = Number(identity.get("n_workers"));
     const threads = Number(identity.get("total_threads"));
     const acmeInfo = identity.get("acme");
@@ -162,22 +162,22 @@ export interface RetireOptions extends CallOptions {
   readonly closeWorkers?: boolean | undefined;
 }
 
-const retiringNames = Object.keys({
+const retireOptionNames = Object.keys({
   workers: true,
   names: true,
   n: true,
   closeWorkers: true,
-  ...ofWaiting,
-} satisfies All<RetireOptions>);
+  ...waitOptionKeys,
+} satisfies AllOptions<RetireOptions>);
 
 /** Retires workers and returns their addresses. */
 export async function retireWorkers(session: Session, options: RetireOptions): Promise<string[]> {
-  checkOptions(retiringNames, options);
-  const { workers, names, n, closeWorkers = true, ...limits } = options;
+  checkOptions(retireOptionNames, options);
+  const { workers, names, n, closeWorkers = true, ...callOptions } = options;
   expectWorkers(workers);
   if (n !== undefined) expectKind(["the option n", n], "count", "{ n: 2 }");
   const request = { op: "retire_workers", workers, names, n, close_workers: closeWorkers };
-  const retired = (await session.call({ ...request, remove: true }, limits)) as WireMap;
+  const retired = (await session.call({ ...request, remove: true }, callOptions)) as WireMap;
   return [...retired.keys()] as string[];
 }
 
@@ -187,18 +187,18 @@ export interface RestartOptions extends CallOptions {
   readonly waitForWorkers?: boolean | undefined;
 }
 
-const restartNames = Object.keys({
+const restartOptionNames = Object.keys({
   waitForWorkers: true,
-  ...ofWaiting,
-} satisfies All<RestartOptions>);
+  ...waitOptionKeys,
+} satisfies AllOptions<RestartOptions>);
 
 export async function restart(session: Session, options: RestartOptions): Promise<void> {
-  checkOptions(restartNames, options);
+  checkOptions(restartOptionNames, options);
   const { waitForWorkers: wait = true, timeoutMs, signal } = options;
   const timeout = timeoutSeconds(timeoutMs);
   const request = { op: "restart", client: session.id, timeout, wait_for_workers: wait };
-  const endMs = performance.now() + (timeoutMs ?? Number.POSITIVE_INFINITY);
-  await session.call(request, answeredBy(endMs, signal));
+  const deadlineMs = performance.now() + (timeoutMs ?? Number.POSITIVE_INFINITY);
+  await session.call(request, replyDeadline(deadlineMs, signal));
 }
 
 /**
@@ -212,15 +212,15 @@ export async function waitForWorkers(
   options: WaitOptions,
 ): Promise<void> {
   expectKind(["how many workers to wait for", count], "count", "waitForWorkers(2)");
-  checkOptions(waitingNames, options);
+  checkOptions(waitOptionNames, options);
   const { signal, timeoutMs } = options;
   const untilMs = performance.now() + (timeoutMs ?? Number.POSITIVE_INFINITY);
-  const deadline = () => answeredBy(untilMs, signal);
-  for (let polls = 1; ; polls++) {
+  const deadline = () => replyDeadline(untilMs, signal);
+  for (let pollCount = 1; ; pollCount++) {
     const running = (await session.call({ op: "ncores_running" }, deadline())) as WireMap;
     if (running.size >= count) return;
     const hasTimedOut = performance.now() >= untilMs;
-    if (hasTimedOut || polls % clientLimits.waitForWorkersWhyLooks === 0) {
+    if (hasTimedOut || pollCount % clientLimits.waitForWorkersWhyLooks === 0) {
       const { coming, why, never } = await expectedWorkers(session, deadline());
       if (never && running.size + coming < count) {
         const connectedText = `${running.size} of ${count} workers are connected`;
@@ -240,8 +240,8 @@ async function expectedWorkers(session: Session, options: CallOptions) {
   const identity = (await session.call({ op: "identity", n_workers: 0 }, options)) as WireMap;
   const acmeInfo = identity.get("acme");
   const expected = acmeInfo instanceof Map ? acmeInfo.get("expected") : null;
-  const versions = expected instanceof Map ? expected : new Map();
-  const [coming, reason, never] = ["coming", "why", "never"].map((name) => versions.get(name));
+  const fields = expected instanceof Map ? expected : new Map();
+  const [coming, reason, never] = ["coming", "why", "never"].map((name) => fields.get(name));
   return { coming: Number(coming ?? 0), why: String(reason ?? ""), never: never === true };
 }
 

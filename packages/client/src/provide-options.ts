@@ -2,7 +2,7 @@
 import type { ScriptJobShape } from "@acme/calls";
 import type { Frontend } from "@acme/runtime/text";
 import type { KeptCluster } from "./kept-cluster.js";
-import type { All } from "./known-options.js";
+import type { AllOptions } from "./known-options.js";
 
 /** The resources that one call requires. */
 export interface CallNeeds {
@@ -125,4 +125,4 @@ export const provideNames = Object.keys({
   optionStyle: true,
   isQuiet: true,
   signal: true,
-} satisfies All<ProvideOptions>);
+} satisfies AllOptions<ProvideOptions>);

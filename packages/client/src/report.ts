@@ -25,17 +25,17 @@ export async function report<T>(session: Session, file: string, run: () => T): P
   assertFunction("report", run);
   const path = resolve(file);
   await assertWritable(path);
-  const recording = await begin(session, path, run);
+  const recording = await startRecording(session, path, run);
   let value: Awaited<T>;
   try {
     value = await run();
   } catch (error) {
-    await write(session, path, recording).catch(({ message }: Error) => {
+    await writeRecording(session, path, recording).catch(({ message }: Error) => {
       process.emitWarning(message, "AcmeWarning");
     });
     throw error;
   }
-  await write(session, path, recording);
+  await writeRecording(session, path, recording);
   return value;
 }
 
@@ -58,19 +58,23 @@ interface Recording {
   readonly code: string;
 }
 
-async function begin(session: Session, path: string, run: () => unknown): Promise<Recording> {
+async function startRecording(
+  session: Session,
+  path: string,
+  run: () => unknown,
+): Promise<Recording> {
   const recording = { start: Date.now() / 1000, last_count: 0, code: String(run) };
   const identity = await queryScheduler(session, path, { op: "identity", n_workers: 0 });
   if (identity instanceof Map && identity.has("acme")) {
-    const number = await queryScheduler(session, path, { op: "start_performance_report" });
-    return { ...recording, last_count: Number(number) };
+    const lastCount = await queryScheduler(session, path, { op: "start_performance_report" });
+    return { ...recording, last_count: Number(lastCount) };
   }
   // Dask's scheduler starts recording the task stream on the first request for it.
   await queryScheduler(session, path, { op: "get_task_stream", start: 0, stop: 0 });
   return recording;
 }
 
-async function write(session: Session, path: string, recording: Recording): Promise<void> {
+async function writeRecording(session: Session, path: string, recording: Recording): Promise<void> {
   // Without `inline`, Dask's page would load its scripts from the network.
   const request = { op: "performance_report", ...recording, mode: "inline" };
   const page = await queryScheduler(session, path, request);

@@ -17,14 +17,14 @@ import { encodeValues } from "@acme/serialize";
 import { WaitTimeoutError } from "./errors.js";
 import { Future } from "./future.js";
 import { contentKeys } from "./graph/call-keys.js";
-import { ReferenceNames, rejectRemote } from "./graph/references.js";
+import { ReferenceResolver, rejectRemote } from "./graph/references.js";
 import { packedBytes } from "./graph/task-batch.js";
-import type { All } from "./known-options.js";
+import type { AllOptions } from "./known-options.js";
 import { clientLimits } from "./limits.js";
-import { ofWaiting, timeoutSeconds, withDeadline } from "./shell/limited.js";
+import { timeoutSeconds, waitOptionKeys, withDeadline } from "./shell/limited.js";
 import type { CallOptions, Session } from "./shell/session.js";
 import { Submission } from "./shell/submission.js";
-import { bytesOf, type WorkerPeers } from "./shell/worker-peers.js";
+import { totalBytes, type WorkerPeers } from "./shell/worker-peers.js";
 
 /** Options of {@link Client.scatter}. */
 export interface ScatterOptions extends CallOptions {
@@ -36,12 +36,12 @@ export interface ScatterOptions extends CallOptions {
   readonly hash?: boolean | undefined;
 }
 
-const scatterNames = Object.keys({
+const scatterOptionNames = Object.keys({
   workers: true,
   broadcast: true,
   hash: true,
-  ...ofWaiting,
-} satisfies All<ScatterOptions>);
+  ...waitOptionKeys,
+} satisfies AllOptions<ScatterOptions>);
 
 /** A future per entry of an array or plain object, or one for anything else. */
 export async function scatter(
@@ -49,7 +49,7 @@ export async function scatter(
   data: unknown,
   options: ScatterOptions = {},
 ): Promise<unknown> {
-  checkOptions(scatterNames, options);
+  checkOptions(scatterOptionNames, options);
   if (Array.isArray(data)) return scatterValues(session, data, options);
   if (!isPlainObject(data)) return (await scatterValues(session, [data], options))[0];
   const futures = await scatterValues(session, Object.values(data), options);
@@ -68,7 +68,7 @@ async function scatterValues(
     expectKind(["the option workers", workers], "texts", '{ workers: ["name"] }');
   if (session.isDask) return scatterToDask(session, values, options);
   // Large buffers are not copied, because they have been sent by the time this function returns.
-  const { refOf } = new ReferenceNames({ name: rejectRemote });
+  const { refOf } = new ReferenceResolver({ name: rejectRemote });
   const encoded = await encodeValues(values, { refOf });
   for (const { warnings } of encoded) {
     for (const { code, message } of warnings) session.warnOnce(code, message);
@@ -103,19 +103,21 @@ async function sendBatches(
   batches: readonly ScatterBatch[],
   options: ScatterOptions,
 ): Promise<Future[]> {
-  const sent: Future[][] = [];
+  const futuresByBatch: Future[][] = [];
   const errors: unknown[] = [];
-  const unsent = batches.entries();
-  const lane = async () => {
-    for (const [at, batch] of unsent) {
+  const pendingBatches = batches.entries();
+  const sendPending = async () => {
+    for (const [at, batch] of pendingBatches) {
       if (errors.length > 0) return;
-      sent[at] = await send(session, batch, options);
+      futuresByBatch[at] = await sendBatch(session, batch, options);
     }
   };
-  const { scatterParts: length } = clientLimits;
-  await Promise.all(Array.from({ length }, () => lane().catch((error) => errors.push(error))));
-  if (errors.length === 0) return sent.flat();
-  for (const future of sent.flat()) future.release();
+  const { scatterParts: concurrency } = clientLimits;
+  await Promise.all(
+    Array.from({ length: concurrency }, () => sendPending().catch((error) => errors.push(error))),
+  );
+  if (errors.length === 0) return futuresByBatch.flat();
+  for (const future of futuresByBatch.flat()) future.release();
   throw errors[0];
 }
 
@@ -127,26 +129,27 @@ async function scatterToDask(
 ): Promise<Future[]> {
   const keys = values.map(() => taskKey(`data-${randomUUID()}`));
   const data = new Map(values.map((value, index) => [keys[index] as TaskKey, writePython(value)]));
-  await throughScheduler(session, data, { ...options, workers: options.workers ?? null });
-  const submission = Submission.ofRecords(session.desire(keys));
+  await scatterViaScheduler(session, data, { ...options, workers: options.workers ?? null });
+  const submission = Submission.fromRecords(session.desire(keys));
   return keys.map((_, index) => new Future(session, submission, index));
 }
 
-async function send(
+async function sendBatch(
   session: Session,
   { data, keys }: ScatterBatch,
   options: ScatterOptions,
 ): Promise<Future[]> {
   const { workers: peers } = session;
   try {
-    const left = peers === undefined ? data : await scatterDirect(session, data, peers, options);
-    if (left.size > 0) {
+    const undelivered =
+      peers === undefined ? data : await scatterDirect(session, data, peers, options);
+    if (undelivered.size > 0) {
       // Use one queue per worker set, so that requests waiting for specific workers do not block others.
       const destination = `scheduler ${options.workers ?? ""}`;
       await withBackpressure(
         session,
-        { ...options, destination, bytes: bytesOf(left) },
-        (timeoutMs) => throughScheduler(session, left, { ...options, timeoutMs }),
+        { ...options, destination, bytes: totalBytes(undelivered) },
+        (timeoutMs) => scatterViaScheduler(session, undelivered, { ...options, timeoutMs }),
       );
     }
   } catch (error) {
@@ -154,7 +157,7 @@ async function send(
     if (!options.hash) releaseLater(session, keys);
     throw error;
   }
-  const submission = Submission.ofRecords(session.desire(keys));
+  const submission = Submission.fromRecords(session.desire(keys));
   return keys.map((_, index) => new Future(session, submission, index));
 }
 
@@ -173,24 +176,24 @@ function releaseLater(session: Session, keys: readonly TaskKey[]): void {
  * Limits the bytes in flight to one destination. This provides backpressure: a worker that is behind with
  * spilling replies late, and further values wait here.
  *
- * @param give - sends the values; receives the remaining timeout
+ * @param sendValues - sends the values; receives the remaining timeout
  * @throws WaitTimeoutError, the signal's reason
  */
 async function withBackpressure<T>(
-  { scatterLines: lines }: Session,
+  { scatterLines: waitQueues }: Session,
   { destination, bytes, timeoutMs, signal }: CallOptions & { destination: string; bytes: number },
-  give: (timeoutMs: number | undefined) => Promise<T>,
+  sendValues: (timeoutMs: number | undefined) => Promise<T>,
 ): Promise<T> {
-  if (bytes <= clientLimits.smallScatterBytes) return give(timeoutMs);
+  if (bytes <= clientLimits.smallScatterBytes) return sendValues(timeoutMs);
   const startMs = performance.now();
-  if (!(await lines.enter(destination, { timeoutMs, signal }, bytes)))
+  if (!(await waitQueues.enter(destination, { timeoutMs, signal }, bytes)))
     throw new WaitTimeoutError("scatter", timeoutMs as number);
   const waitedMs = Math.floor(performance.now() - startMs);
-  const leftMs = timeoutMs && Math.max(1, timeoutMs - waitedMs);
-  return give(leftMs).finally(() => lines.leave(destination, bytes));
+  const remainingMs = timeoutMs && Math.max(1, timeoutMs - waitedMs);
+  return sendValues(remainingMs).finally(() => waitQueues.leave(destination, bytes));
 }
 
-async function throughScheduler(
+async function scatterViaScheduler(
   session: Session,
   data: Map<TaskKey, Serialized>,
   {
@@ -239,33 +242,43 @@ async function scatterDirect(
     except: peers.unreachable(),
   };
   const holders = (await session.call(request, options)) as Holders;
-  const parcels = new Map<string, Map<TaskKey, Serialized>>();
+  const valuesByWorker = new Map<string, Map<TaskKey, Serialized>>();
   for (const [wire, addresses] of holders) {
     const key = taskKey(wire);
     for (const address of addresses) {
-      const parcel = getOrInsert(parcels, address, () => new Map());
-      parcel.set(key, values.get(key) as Serialized);
+      const workerValues = getOrInsert(valuesByWorker, address, () => new Map());
+      workerValues.set(key, values.get(key) as Serialized);
     }
   }
-  const given = await withDeadline(deliver(session, parcels, peers), () => "scatter", {
-    signal: options.signal,
-  });
-  return new Map([...values].filter(([key]) => !given.has(key)));
+  const deliveredKeys = await withDeadline(
+    deliver(session, valuesByWorker, peers),
+    () => "scatter",
+    {
+      signal: options.signal,
+    },
+  );
+  return new Map([...values].filter(([key]) => !deliveredKeys.has(key)));
 }
 
 /** @returns the keys that some worker took */
 async function deliver(
   session: Session,
-  parcels: ReadonlyMap<string, ReadonlyMap<TaskKey, Serialized>>,
+  valuesByWorker: ReadonlyMap<string, ReadonlyMap<TaskKey, Serialized>>,
   peers: WorkerPeers,
 ): Promise<Set<TaskKey>> {
-  const given = new Set<TaskKey>();
-  const work = [...parcels].map(async ([address, parcel]) => {
-    const give = async () => peers.isReachable(address) && peers.give(address, parcel);
-    if (!(await withBackpressure(session, { destination: address, bytes: bytesOf(parcel) }, give)))
+  const deliveredKeys = new Set<TaskKey>();
+  const transfers = [...valuesByWorker].map(async ([address, workerValues]) => {
+    const sendValues = async () => peers.isReachable(address) && peers.give(address, workerValues);
+    if (
+      !(await withBackpressure(
+        session,
+        { destination: address, bytes: totalBytes(workerValues) },
+        sendValues,
+      ))
+    )
       return;
-    for (const key of parcel.keys()) given.add(key);
+    for (const key of workerValues.keys()) deliveredKeys.add(key);
   });
-  await Promise.all(work);
-  return given;
+  await Promise.all(transfers);
+  return deliveredKeys;
 }

@@ -5,10 +5,10 @@ import { setTimeout as delay } from "node:timers/promises";
 import { plaintextWarning, readSecurity, type Security } from "@acme/comm";
 import { loadConfig } from "@acme/config";
 import type { Access, ClusterDirectory } from "@acme/credentials";
-import { type Dashboard, dashboardOf } from "@acme/credentials/dashboard-link";
+import { type Dashboard, getDashboard } from "@acme/credentials/dashboard-link";
 import { isAcmeError, wrongArgument } from "@acme/protocol";
 import type { ClientLogEntry } from "./core/index.js";
-import { clusterOfTask, type TaskCluster } from "./in-task.js";
+import { currentTaskCluster, type TaskCluster } from "./in-task.js";
 import { clientLimits } from "./limits.js";
 import type { ProvideOptions } from "./provide-options.js";
 
@@ -119,7 +119,7 @@ export interface Contact {
   readonly timeoutMs?: number | undefined;
 }
 
-interface Search {
+interface FindContactOptions {
   /** Credentials to use instead of searching for them. */
   readonly security?: Security | undefined;
   /** How long to wait for a scheduler that has not announced itself; default: not at all. */
@@ -139,18 +139,18 @@ const notStartedCodes = ["CONTACT_FILE", "NO_CREDENTIALS", "CLUSTER_NOT_FOUND"];
 export async function findContact(
   target: ConnectTarget,
   warn: (text: string) => void,
-  { security, timeoutMs, signal }: Search = {},
+  { security, timeoutMs, signal }: FindContactOptions = {},
 ): Promise<Contact> {
   const untilMs = performance.now() + (timeoutMs ?? 0);
   for (;;) {
     try {
       const contact = await lookUp(target, warn, security);
       if (plaintextWarning(contact.address) !== undefined) {
-        const { refuseUnlessEncrypted } = await credentials();
+        const { refuseUnlessEncrypted } = await loadCredentials();
         await refuseUnlessEncrypted([contact.address]);
       }
       const leftMs = timeoutMs === undefined ? undefined : Math.max(1, untilMs - performance.now());
-      if (isFixed(target)) return { ...contact, timeoutMs: leftMs };
+      if (isAddress(target)) return { ...contact, timeoutMs: leftMs };
       const locate = async () => (await lookUp(target, warn, security)).address;
       return { ...contact, timeoutMs: leftMs, locate };
     } catch (error) {
@@ -162,90 +162,99 @@ export async function findContact(
 }
 
 /** Whether the target is an address. Any other target may resolve differently after a restart. */
-const isFixed = (target: ConnectTarget): boolean =>
+const isAddress = (target: ConnectTarget): boolean =>
   typeof target === "string" && target.includes(":");
 
 async function lookUp(
   target: ConnectTarget,
   warn: (text: string) => void,
-  given: Security | undefined,
+  explicitSecurity: Security | undefined,
 ): Promise<Contact> {
   if (typeof target === "string") {
-    return target.includes(":") ? atAddress(target, warn, given) : inCluster(target, given);
+    return target.includes(":")
+      ? contactByAddress(target, warn, explicitSecurity)
+      : contactByName(target, explicitSecurity);
   }
   const names = ["schedulerAddress", "schedulerFile", "name"];
-  const isTarget = typeof target === "object" && target !== null;
-  if (!isTarget || !names.some((name) => name in target) || "submit" in target) {
-    const right =
+  const isObject = typeof target === "object" && target !== null;
+  if (!isObject || !names.some((name) => name in target) || "submit" in target) {
+    const expected =
       '"tls://host:port", the name of a cluster, { schedulerFile }, or a cluster that was started';
-    throw wrongArgument("what connect() is to connect to", target, right);
+    throw wrongArgument("what connect() is to connect to", target, expected);
   }
   if ("schedulerAddress" in target) {
     const { schedulerAddress: address, security } = target;
-    return { address, security: given ?? security, dashboard: await dashboardFrom(target) };
+    return {
+      address,
+      security: explicitSecurity ?? security,
+      dashboard: await makeDashboardGetter(target),
+    };
   }
-  if ("name" in target) return inCluster(target.name, given);
-  const { accessByFile, readContactFile } = await credentials();
-  if (given === undefined) return contactOf(accessByFile(target.schedulerFile));
+  if ("name" in target) return contactByName(target.name, explicitSecurity);
+  const { accessByFile, readContactFile } = await loadCredentials();
+  if (explicitSecurity === undefined) return toContact(accessByFile(target.schedulerFile));
   const { address } = readContactFile(target.schedulerFile);
-  return { address, security: given, dashboard: unknown };
+  return { address, security: explicitSecurity, dashboard: noDashboard };
 }
 
 /** Returns a getter for a cluster's dashboard. For a remote scheduler, it reads the cluster directory. */
-async function dashboardFrom(cluster: ClusterHandle): Promise<Contact["dashboard"]> {
+async function makeDashboardGetter(cluster: ClusterHandle): Promise<Contact["dashboard"]> {
   if (cluster.dashboardLink !== null) {
     return () => {
       const link = cluster.dashboardLink;
       return link ? { link, machine: hostname() } : null;
     };
   }
-  const { findClusterByAddress } = await credentials();
+  const { findClusterByAddress } = await loadCredentials();
   const directory = findClusterByAddress(cluster.schedulerAddress);
-  return () => dashboardIn(directory);
+  return () => readDashboard(directory);
 }
 
-const unknown = (): null => null;
+const noDashboard = (): null => null;
 
-const contactOf = (access: Access): Contact => ({
+const toContact = (access: Access): Contact => ({
   address: access.address,
   security: access.security,
-  dashboard: () => dashboardIn(access.directory),
+  dashboard: () => readDashboard(access.directory),
 });
 
 /** Reads the contact file each time, because a restarted scheduler has a different port. */
-function dashboardIn(directory: ClusterDirectory | undefined): Dashboard | null {
+function readDashboard(directory: ClusterDirectory | undefined): Dashboard | null {
   const contact = directory?.contact() ?? null;
-  return contact && dashboardOf(contact, (directory as ClusterDirectory).token);
+  return contact && getDashboard(contact, (directory as ClusterDirectory).token);
 }
 
 /** Loaded lazily, because most programs start their own cluster. */
-const credentials = () => import("@acme/credentials");
+const loadCredentials = () => import("@acme/credentials");
 
-async function inCluster(name: string, given: Security | undefined): Promise<Contact> {
-  const contact = contactOf((await credentials()).accessByName(name));
-  return { ...contact, security: given ?? contact.security };
+async function contactByName(
+  name: string,
+  explicitSecurity: Security | undefined,
+): Promise<Contact> {
+  const contact = toContact((await loadCredentials()).accessByName(name));
+  return { ...contact, security: explicitSecurity ?? contact.security };
 }
 
 /** Finds the credentials for an address. The user's cluster directories take precedence over the settings. */
-async function atAddress(
+async function contactByAddress(
   address: string,
   warn: (text: string) => void,
-  given: Security | undefined,
+  explicitSecurity: Security | undefined,
 ): Promise<Contact> {
-  if (given !== undefined && address.includes("://")) {
-    return { address, security: given, dashboard: unknown };
+  if (explicitSecurity !== undefined && address.includes("://")) {
+    return { address, security: explicitSecurity, dashboard: noDashboard };
   }
-  const { accessByAddress } = await credentials();
+  const { accessByAddress } = await loadCredentials();
   try {
-    return contactOf(accessByAddress(address));
+    return toContact(accessByAddress(address));
   } catch (error) {
     if (!isAcmeError(error, "NO_CREDENTIALS")) throw error;
     // A task has its own cluster's credentials, even if no cluster directory lists that cluster.
-    const taskCluster = await clusterOfTask();
+    const taskCluster = await currentTaskCluster();
     const security =
       taskCluster?.address === address ? taskCluster.security : configuredSecurity(warn);
     if (security === undefined || !address.includes("://")) throw error;
-    return { address, security, dashboard: unknown };
+    return { address, security, dashboard: noDashboard };
   }
 }
 
@@ -261,12 +270,12 @@ function configuredSecurity(warn: (text: string) => void): Security | undefined 
 }
 
 /** Returns the target if it is a cluster object, and otherwise undefined. */
-export function handleOf(target: ConnectTarget | undefined): ClusterHandle | undefined {
+export function asClusterHandle(target: ConnectTarget | undefined): ClusterHandle | undefined {
   return typeof target === "object" && "schedulerAddress" in target ? target : undefined;
 }
 
 /** Returns a handle for the cluster that runs the current task. Closing the handle does nothing. */
-export const handleFor = ({ address, security }: TaskCluster): ClusterHandle => ({
+export const taskClusterHandle = ({ address, security }: TaskCluster): ClusterHandle => ({
   schedulerAddress: address,
   security,
   close: async () => {},

@@ -2,9 +2,9 @@
 import { inspect } from "node:util";
 import type { ConstraintSpec } from "@acme/protocol";
 import { ArgumentError } from "./errors.js";
-import { type Packer, packerOf } from "./graph/packers.js";
+import { getPacker, type Packer } from "./graph/packers.js";
 import type { AnyFunction, BatchOptions } from "./graph/task-batch.js";
-import type { All } from "./known-options.js";
+import type { AllOptions } from "./known-options.js";
 import { teamPacker } from "./mpi/pack-for-team.js";
 
 /** Scheduling options of tasks. Those that Dask also has mean the same. */
@@ -45,7 +45,7 @@ export interface CallLimits {
 }
 
 /** Names of the options that every way of calling functions has. */
-export const ofTasks = {
+export const taskOptionKeys = {
   retries: true,
   priority: true,
   workers: true,
@@ -57,11 +57,14 @@ export const ofTasks = {
   maxDurationMs: true,
   memoryBytes: true,
   signal: true,
-} satisfies All<TaskOptions>;
+} satisfies AllOptions<TaskOptions>;
 
-export const taskNames = Object.keys(ofTasks);
+export const taskOptionNames = Object.keys(taskOptionKeys);
 
-export const ofLimits = { timeLimitMs: true, maxPending: true } satisfies All<CallLimits>;
+export const limitOptionKeys = {
+  timeLimitMs: true,
+  maxPending: true,
+} satisfies AllOptions<CallLimits>;
 
 /**
  * Validates task options and converts them to batch options.
@@ -69,46 +72,50 @@ export const ofLimits = { timeLimitMs: true, maxPending: true } satisfies All<Ca
  * @throws ArgumentError for an invalid value
  */
 export function batchOptions(options: TaskOptions): BatchOptions {
-  check(options);
+  validateTaskOptions(options);
   return {
-    constraint: constraintOf(options),
+    constraint: toConstraint(options),
     retries: options.retries ?? 0,
     userPriority: options.priority ?? 0,
   };
 }
 
-const isCount = (value: unknown): boolean => Number.isSafeInteger(value) && (value as number) >= 0;
-const isAmount = (value: unknown): boolean => Number.isFinite(value) && (value as number) >= 0;
-const isText = (value: unknown): boolean => typeof value === "string";
+const isNonNegativeInteger = (value: unknown): boolean =>
+  Number.isSafeInteger(value) && (value as number) >= 0;
+const isNonNegativeNumber = (value: unknown): boolean =>
+  Number.isFinite(value) && (value as number) >= 0;
+const isString = (value: unknown): boolean => typeof value === "string";
 
 /** The checks for each option. The scheduler would close the connection on an invalid value. */
 const rules: readonly [keyof (TaskOptions & CallLimits), (value: unknown) => boolean, string][] = [
-  ["retries", isCount, "a whole number of at least 0"],
+  ["retries", isNonNegativeInteger, "a whole number of at least 0"],
   ["priority", (value) => Number.isFinite(value), "a number"],
-  ["workers", (value) => [value].flat().every(isText), "a string or a list of strings"],
+  ["workers", (value) => [value].flat().every(isString), "a string or a list of strings"],
   ["allowOtherWorkers", (value) => typeof value === "boolean", "true or false"],
-  ["resources", areAmounts, "an object of numbers of at least 0, such as { GPU: 1 }"],
-  ["slots", (value) => isCount(value) && value !== 0, "a whole number of at least 1"],
-  ["ranks", (value) => isCount(value) && value !== 0, "a whole number of at least 1"],
+  ["resources", isResourceMap, "an object of numbers of at least 0, such as { GPU: 1 }"],
+  ["slots", (value) => isNonNegativeInteger(value) && value !== 0, "a whole number of at least 1"],
+  ["ranks", (value) => isNonNegativeInteger(value) && value !== 0, "a whole number of at least 1"],
   ["executor", (value) => value === "thread" || value === "process", '"thread" or "process"'],
-  ["maxDurationMs", isAmount, "a number of at least 0"],
-  ["memoryBytes", isAmount, "a number of at least 0"],
-  ["timeLimitMs", isAmount, "milliseconds, as a number of at least 0"],
+  ["maxDurationMs", isNonNegativeNumber, "a number of at least 0"],
+  ["memoryBytes", isNonNegativeNumber, "a number of at least 0"],
+  ["timeLimitMs", isNonNegativeNumber, "milliseconds, as a number of at least 0"],
 ];
 
-function areAmounts(value: unknown): boolean {
-  return typeof value === "object" && value !== null && Object.values(value).every(isAmount);
+function isResourceMap(value: unknown): boolean {
+  return (
+    typeof value === "object" && value !== null && Object.values(value).every(isNonNegativeNumber)
+  );
 }
 
-function check(options: TaskOptions & CallLimits): void {
-  for (const [name, isRight, wanted] of rules) {
+function validateTaskOptions(options: TaskOptions & CallLimits): void {
+  for (const [name, isValid, expected] of rules) {
     const value = options[name];
-    if (value === undefined || isRight(value)) continue;
-    throw new ArgumentError(`the option ${name} is ${inspect(value)}: give ${wanted}`);
+    if (value === undefined || isValid(value)) continue;
+    throw new ArgumentError(`the option ${name} is ${inspect(value)}: give ${expected}`);
   }
 }
 
-function constraintOf(options: TaskOptions): ConstraintSpec | null {
+function toConstraint(options: TaskOptions): ConstraintSpec | null {
   const { workers, ranks } = options;
   // An MPI worker offers one slot and one `MPI` resource per rank.
   const resources = ranks === undefined ? options.resources : { MPI: ranks, ...options.resources };
@@ -121,10 +128,10 @@ function constraintOf(options: TaskOptions): ConstraintSpec | null {
     ["max_duration_ms", options.maxDurationMs],
     ["memory_bytes", options.memoryBytes],
   ];
-  const given = fields.filter(([, value]) => value !== undefined);
-  return given.length === 0 ? null : (Object.fromEntries(given) as ConstraintSpec);
+  const definedFields = fields.filter(([, value]) => value !== undefined);
+  return definedFields.length === 0 ? null : (Object.fromEntries(definedFields) as ConstraintSpec);
 }
 
 /** Returns the serializer for a function's calls: the MPI packer if `ranks` is set, or else the function's own. */
 export const packerFor = (fn: AnyFunction, { ranks }: TaskOptions): Packer =>
-  ranks === undefined ? packerOf(fn) : teamPacker(ranks);
+  ranks === undefined ? getPacker(fn) : teamPacker(ranks);

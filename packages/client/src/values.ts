@@ -28,13 +28,13 @@ interface ValueSource {
 }
 
 /** @throws what the task threw, CancelledError, LostDataError, ClientClosedError */
-export function valueOfRecord(
+export function awaitRecordValue(
   session: ValueSource,
   record: FutureRecord,
   onAbandon: OnAbandon,
 ): Promise<DeliveredValue> {
   return new Promise((resolve, reject) => {
-    const waiter = { value: resolve, failed: () => reject(failureOf(record)) };
+    const waiter = { value: resolve, failed: () => reject(getFailure(record)) };
     requestValue(session, record, waiter);
     onAbandon(() => record.removeWaiters((one) => one === waiter));
   });
@@ -62,7 +62,7 @@ function startWaiting(session: ValueSource, record: FutureRecord, waiter: ValueW
 }
 
 /** Returns the error that explains why a record has no result. */
-export function failureOf(record: FutureRecord): Error {
+export function getFailure(record: FutureRecord): Error {
   const { key, failure, cancelled, lostBecause, givenUp } = record;
   if (givenUp !== null) return givenUp;
   if (failure !== null) return remoteError(key, failure.exception, failure.traceback);
@@ -71,15 +71,15 @@ export function failureOf(record: FutureRecord): Error {
 }
 
 /** Decodes a result into a value that the caller owns. Returns a promise only if a module must be loaded. */
-export function openValue({ value, isShared }: DeliveredValue): unknown {
+export function decodeResult({ value, isShared }: DeliveredValue): unknown {
   const { frames } = value;
-  if (!value.isAcme) return openPython(value, isShared);
-  const isOurs = !isShared && frames.every((frame, at) => at === 0 || ownsBuffer(frame));
-  return decodeValue(frames, { copyBuffers: !isOurs });
+  if (!value.isAcme) return decodePythonResult(value, isShared);
+  const ownsFrames = !isShared && frames.every((frame, at) => at === 0 || ownsBuffer(frame));
+  return decodeValue(frames, { copyBuffers: !ownsFrames });
 }
 
 /** Decodes a Python result. Its arrays may be views of the received frames, unless those are shared. */
-function openPython(value: Serialized, isShared: boolean): unknown {
+function decodePythonResult(value: Serialized, isShared: boolean): unknown {
   const ownedFrames = value.frames.map((frame) =>
     !isShared && ownsBuffer(frame) ? frame : frame.slice(),
   );
@@ -116,33 +116,34 @@ export function collect(
 ): Promise<void> {
   if (records.length === 0) return Promise.resolve();
   return new Promise((resolve, reject) => {
-    const due: Notify[] = [];
-    let open = records.length;
+    const pendingNotifies: Notify[] = [];
+    let remainingCount = records.length;
     let hasFailed = false;
     const notifyAll = () => {
       try {
-        for (const notify of due.splice(0)) {
+        for (const notify of pendingNotifies.splice(0)) {
           if (hasFailed) return;
           notify(collector);
-          open -= 1;
+          remainingCount -= 1;
         }
-        if (open === 0) resolve();
+        if (remainingCount === 0) resolve();
       } catch (error) {
         hasFailed = true;
         reject(error);
       }
     };
     // Call the collector after the current batch, because it may call back into the client.
-    const later = (notify: Notify) => {
-      if (due.push(notify) === 1) queueMicrotask(notifyAll);
+    const deferNotify = (notify: Notify) => {
+      if (pendingNotifies.push(notify) === 1) queueMicrotask(notifyAll);
     };
-    const unasked = records.filter((record, index) =>
-      startWaiting(session, record, new ValueSlot(later, record, index)),
+    const recordsToRequest = records.filter((record, index) =>
+      startWaiting(session, record, new ValueSlot(deferNotify, record, index)),
     );
-    if (unasked.length > 0) session.want(unasked);
-    const isOurs = (waiter: ValueWaiter) => waiter instanceof ValueSlot && waiter.defer === later;
+    if (recordsToRequest.length > 0) session.want(recordsToRequest);
+    const isFromThisCall = (waiter: ValueWaiter) =>
+      waiter instanceof ValueSlot && waiter.defer === deferNotify;
     onAbandon(() => {
-      for (const record of records) record.removeWaiters(isOurs);
+      for (const record of records) record.removeWaiters(isFromThisCall);
     });
   });
 }
@@ -155,26 +156,26 @@ class ValueSlot implements ValueWaiter {
   readonly #record: FutureRecord;
   readonly #index: number;
 
-  constructor(later: (notify: Notify) => void, record: FutureRecord, index: number) {
-    this.defer = later;
+  constructor(deferNotify: (notify: Notify) => void, record: FutureRecord, index: number) {
+    this.defer = deferNotify;
     this.#record = record;
     this.#index = index;
   }
 
   value(delivered: DeliveredValue): void {
-    const opened = (value: unknown) => this.defer((to) => to.value(this.#index, value));
-    const unreadable = (error: Error) => this.defer((to) => to.unreadable(this.#index, error));
+    const onDecoded = (value: unknown) => this.defer((to) => to.value(this.#index, value));
+    const onUnreadable = (error: Error) => this.defer((to) => to.unreadable(this.#index, error));
     try {
-      const value = openValue(delivered);
-      if (isPromise(value)) value.then(opened, unreadable);
-      else opened(value);
+      const value = decodeResult(delivered);
+      if (isPromise(value)) value.then(onDecoded, onUnreadable);
+      else onDecoded(value);
     } catch (error) {
-      unreadable(error as Error);
+      onUnreadable(error as Error);
     }
   }
 
   failed(): void {
-    const error = failureOf(this.#record);
+    const error = getFailure(this.#record);
     this.defer((to) => to.failed(this.#index, error));
   }
 }

@@ -1,13 +1,13 @@
 // Implements `wait` and `asCompleted`, which wait for futures without fetching their results.
 import { checkOptions } from "@acme/protocol";
-import { type Future, futuresOf } from "./future.js";
-import { type All, requireOneOf } from "./known-options.js";
+import { type Future, toFutureList } from "./future.js";
+import { type AllOptions, requireOneOf } from "./known-options.js";
 import {
-  limitedWait,
   type OnAbandon,
-  ofWaiting,
   type WaitOptions,
-  waitingNames,
+  waitOptionKeys,
+  waitOptionNames,
+  waitWithCleanup,
   withDeadline,
 } from "./shell/limited.js";
 
@@ -17,10 +17,10 @@ export interface WaitForOptions extends WaitOptions {
   readonly returnWhen?: "ALL_COMPLETED" | "FIRST_COMPLETED" | "FIRST_EXCEPTION" | undefined;
 }
 
-const waitNames = Object.keys({
+const waitForOptionNames = Object.keys({
   returnWhen: true,
-  ...ofWaiting,
-} satisfies All<WaitForOptions>);
+  ...waitOptionKeys,
+} satisfies AllOptions<WaitForOptions>);
 
 /** The result of {@link wait}. */
 export interface WaitResult<F> {
@@ -44,37 +44,42 @@ export async function wait<F extends Future>(
   futures: F | Iterable<F>,
   options: WaitForOptions = {},
 ): Promise<WaitResult<F>> {
-  checkOptions(waitNames, options);
+  checkOptions(waitForOptionNames, options);
   const { returnWhen = "ALL_COMPLETED" } = options;
   requireOneOf("returnWhen", returnWhen, ["ALL_COMPLETED", "FIRST_COMPLETED", "FIRST_EXCEPTION"]);
-  const all = futuresOf("wait()", futures);
+  const futureList = toFutureList("wait()", futures);
   // Always remove the listeners, because programs call this in a loop with mostly the same futures.
   let stop = (): void => {};
-  const enough = new Promise<void>((resolve) => {
-    if (returnWhen === "ALL_COMPLETED" || all.length === 0) stop = whenAllDone(all, resolve);
+  const condition = new Promise<void>((resolve) => {
+    if (returnWhen === "ALL_COMPLETED" || futureList.length === 0)
+      stop = whenAllDone(futureList, resolve);
     else
-      stop = whenOneDone(all, returnWhen === "FIRST_COMPLETED" ? () => true : hasFailed, resolve);
+      stop = whenOneDone(
+        futureList,
+        returnWhen === "FIRST_COMPLETED" ? () => true : hasFailed,
+        resolve,
+      );
   });
   try {
-    await withDeadline(enough, () => `the end of ${all.length} futures`, options);
+    await withDeadline(condition, () => `the end of ${futureList.length} futures`, options);
   } finally {
     stop();
   }
   const result = { done: new Set<F>(), notDone: new Set<F>() };
-  for (const future of all) (future.isDone ? result.done : result.notDone).add(future);
+  for (const future of futureList) (future.isDone ? result.done : result.notDone).add(future);
   return result;
 }
 
 const hasFailed = ({ status }: Future): boolean => status === "error" || status === "cancelled";
 
 /** Waits for futures one at a time, so that most need no listener. Returns a function that stops waiting. */
-function whenAllDone(all: readonly Future[], enough: () => void): () => void {
+function whenAllDone(futureList: readonly Future[], onDone: () => void): () => void {
   let at = 0;
   let stop: (() => void) | undefined;
   const next = (): void => {
-    while (all[at]?.isDone) at += 1;
-    stop = all[at++]?.whenDone(next);
-    if (stop === undefined) enough();
+    while (futureList[at]?.isDone) at += 1;
+    stop = futureList[at++]?.whenDone(next);
+    if (stop === undefined) onDone();
   };
   next();
   return () => stop?.();
@@ -82,15 +87,15 @@ function whenAllDone(all: readonly Future[], enough: () => void): () => void {
 
 /** Waits until a matching future is done, or all are. Returns a function that stops waiting. */
 function whenOneDone(
-  all: readonly Future[],
-  counts: (future: Future) => boolean,
-  enough: () => void,
+  futureList: readonly Future[],
+  matches: (future: Future) => boolean,
+  onDone: () => void,
 ): () => void {
-  let open = all.length;
-  const stops = all.map((future) =>
+  let remainingCount = futureList.length;
+  const stops = futureList.map((future) =>
     future.whenDone(() => {
-      open -= 1;
-      if (open === 0 || counts(future)) enough();
+      remainingCount -= 1;
+      if (remainingCount === 0 || matches(future)) onDone();
     }),
   );
   return () => {
@@ -111,9 +116,9 @@ export function asCompleted<F extends Future>(
   futures: F | Iterable<F>,
   options: WaitOptions = {},
 ): CompletionOrder<F> {
-  checkOptions(waitingNames, options);
+  checkOptions(waitOptionNames, options);
   const order = new CompletionOrder<F>(options);
-  for (const future of futuresOf("asCompleted()", futures)) order.add(future);
+  for (const future of toFutureList("asCompleted()", futures)) order.add(future);
   return order;
 }
 
@@ -123,9 +128,9 @@ export class CompletionOrder<F extends Future> implements AsyncIterableIterator<
   /** A queue made of two arrays, since `shift` is slow on long arrays. The next future is last in `#ready`. */
   #ready: F[] = [];
   #queued: F[] = [];
-  #running = 0;
+  #pendingCount = 0;
   /** The callbacks that resume pending `next()` calls. */
-  readonly #wakes = new Set<() => void>();
+  readonly #waiters = new Set<() => void>();
 
   /** @internal */
   constructor(options: WaitOptions) {
@@ -134,12 +139,12 @@ export class CompletionOrder<F extends Future> implements AsyncIterableIterator<
 
   /** Adds a future to wait for. */
   add(future: F): void {
-    this.#running += 1;
+    this.#pendingCount += 1;
     future.whenDone(() => {
-      this.#running -= 1;
+      this.#pendingCount -= 1;
       this.#queued.push(future);
-      for (const wake of this.#wakes) wake();
-      this.#wakes.clear();
+      for (const wake of this.#waiters) wake();
+      this.#waiters.clear();
     });
   }
 
@@ -149,13 +154,13 @@ export class CompletionOrder<F extends Future> implements AsyncIterableIterator<
       if (this.#ready.length === 0) [this.#ready, this.#queued] = [this.#queued.reverse(), []];
       const value = this.#ready.pop();
       if (value !== undefined) return { done: false, value };
-      if (this.#running === 0) return { done: true, value: undefined };
-      const ended = (onAbandon: OnAbandon) =>
+      if (this.#pendingCount === 0) return { done: true, value: undefined };
+      const waitForNext = (onAbandon: OnAbandon) =>
         new Promise<void>((resolve) => {
-          this.#wakes.add(resolve);
-          onAbandon(() => this.#wakes.delete(resolve));
+          this.#waiters.add(resolve);
+          onAbandon(() => this.#waiters.delete(resolve));
         });
-      await limitedWait(ended, () => "the end of another future", this.#options);
+      await waitWithCleanup(waitForNext, () => "the end of another future", this.#options);
     }
   }
 

@@ -33,27 +33,27 @@ const inspectSymbol = Symbol.for("nodejs.util.inspect.custom");
  */
 export function displayAs<T extends object>(
   type: { readonly prototype: T },
-  displayInfoOf: (one: T) => DisplayInfo,
+  getDisplayInfo: (one: T) => DisplayInfo,
 ): void {
-  const ownLine = Reflect.get(type.prototype, inspectSymbol) as Inspect | undefined;
+  const customInspect = Reflect.get(type.prototype, inspectSymbol) as Inspect | undefined;
   const methods = {
     [inspectSymbol](this: T, depth: number, options: InspectOptions) {
-      const info = displayInfoOf(this);
+      const info = getDisplayInfo(this);
       // Show a table only for a top-level object, not a nested one.
       if (depth === options.depth) showInTslab(info);
-      return ownLine?.call(this, depth, options) ?? lineOf(info);
+      return customInspect?.call(this, depth, options) ?? formatLine(info);
     },
     [Symbol.for("Jupyter.display")](this: T) {
-      const info = displayInfoOf(this);
-      return { "text/plain": lineOf(info), "text/html": tableOf(info) };
+      const info = getDisplayInfo(this);
+      return { "text/plain": formatLine(info), "text/html": formatTable(info) };
     },
   };
   Object.defineProperties(type.prototype, Object.getOwnPropertyDescriptors(methods));
 }
 
-const lineOf = ({ name, summary }: DisplayInfo): string => `${name} <${summary}>`;
+const formatLine = ({ name, summary }: DisplayInfo): string => `${name} <${summary}>`;
 
-function tableOf({ name, summary, rows = {}, link }: DisplayInfo): string {
+function formatTable({ name, summary, rows = {}, link }: DisplayInfo): string {
   const cells = Object.entries(rows).map(([title, value]) => [title, escapeHtml(String(value))]);
   if (link) cells.push(["dashboard", `<a href="${escapeHtml(link)}" target="_blank">open</a>`]);
   const body = cells.map(([title, value]) => `<tr><th>${title}</th><td>${value}</td></tr>`);
@@ -69,5 +69,5 @@ interface Tslab {
 /** Displays the table in tslab, which prints a cell's result as text and shows HTML only on request. */
 function showInTslab(info: DisplayInfo): void {
   const { __tslab__: tslab } = globalThis as { __tslab__?: Tslab };
-  tslab?.require("tslab").display.html(tableOf(info));
+  tslab?.require("tslab").display.html(formatTable(info));
 }

@@ -10,7 +10,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import type { Security } from "@acme/comm";
 import { dashboardLink } from "@acme/credentials/dashboard-link";
 import type { LogRecord } from "@acme/runtime";
-import { counted } from "@acme/runtime/text";
+import { pluralize } from "@acme/runtime/text";
 import type { HostedScheduler } from "@acme/scheduler/host";
 import type { NannyServer, NannyServerOptions, WorkerServerOptions } from "@acme/worker/nanny";
 import { type Cluster, warnInTask } from "./cluster.js";
@@ -18,14 +18,14 @@ import { displayAs } from "./display.js";
 import { clusterLimits } from "./limits.js";
 import { DirectoryEntry } from "./local-directory.js";
 import {
+  type ClusterShape,
   checkCount,
+  computeShape,
   LocalClusterError,
   memoryLimitBytes,
   type PythonWorkersOptions,
-  pythonOptions,
+  pythonOptionNames,
   rejectUnknownOptions,
-  type Shape,
-  shapeOf,
 } from "./local-shape.js";
 import type { PythonWorkers } from "./python-workers.js";
 
@@ -67,7 +67,7 @@ export interface LocalClusterOptions {
   validate?: boolean | undefined;
 }
 
-const ofCluster = Object.keys({
+const clusterOptionNames = Object.keys({
   nWorkers: true,
   firstWorkers: true,
   threadsPerWorker: true,
@@ -99,16 +99,16 @@ type WorkerTemplate = Omit<WorkerServerOptions, "name">;
  * ```
  */
 export class LocalCluster implements Cluster {
-  readonly #starting: Promise<HostedScheduler>;
-  readonly #worker: WorkerTemplate;
+  readonly #schedulerStart: Promise<HostedScheduler>;
+  readonly #workerTemplate: WorkerTemplate;
   readonly #onLog: LocalClusterOptions["onLog"];
   #scheduler!: HostedScheduler;
-  #entry: DirectoryEntry | undefined;
+  #directoryEntry: DirectoryEntry | undefined;
   readonly #nannies: NannyServer[] = [];
   /** The groups of GPUs that are not assigned to a worker. */
   #freeGpus: (readonly string[])[] = [];
   #python: PythonWorkers | undefined;
-  #started = 0;
+  #startedCount = 0;
   #hadWorker = false;
   #keepsAlive = true;
   /** The latest scaling operation. Each operation waits for the previous one. */
@@ -120,14 +120,14 @@ export class LocalCluster implements Cluster {
     worker: WorkerTemplate,
     onLog: LocalClusterOptions["onLog"],
   ) {
-    this.#starting = starting;
-    this.#worker = worker;
+    this.#schedulerStart = starting;
+    this.#workerTemplate = worker;
     this.#onLog = onLog;
   }
 
   /** TLS credentials for clients and workers, including a private key; undefined without encryption. */
   get security(): Security | undefined {
-    return this.#worker.security;
+    return this.#workerTemplate.security;
   }
 
   /** @internal The advice shown when a user tries to send the cluster to a task or return it from one. */
@@ -135,9 +135,9 @@ export class LocalCluster implements Cluster {
     return "await Client.connect() inside of the function connects to the cluster that runs it";
   }
 
-  #use(scheduler: HostedScheduler): void {
+  #attachScheduler(scheduler: HostedScheduler): void {
     this.#scheduler = scheduler;
-    this.#entry = this.security && new DirectoryEntry(scheduler, this.security);
+    this.#directoryEntry = this.security && new DirectoryEntry(scheduler, this.security);
     void scheduler.ended.then(({ reason, error }) => {
       if (this.#closing !== undefined) return;
       if (error !== undefined) {
@@ -153,15 +153,15 @@ export class LocalCluster implements Cluster {
    * @throws LocalClusterError for invalid options, SchedulerStartError, WorkFolderError, TlsRequiredError
    */
   static async start(options: LocalClusterOptions = {}): Promise<LocalCluster> {
-    rejectUnknownOptions("", options, ofCluster);
-    rejectUnknownOptions("python.", options.python ?? {}, pythonOptions);
+    rejectUnknownOptions("", options, clusterOptionNames);
+    rejectUnknownOptions("python.", options.python ?? {}, pythonOptionNames);
     const { logLevel = "warn" } = options;
     if (!logLevels.includes(logLevel)) {
       throw new LocalClusterError(`logLevel: it is ${logLevel}; give ${logLevels.join(", ")}`);
     }
     warnInTask("a cluster on its own machine");
     const cores = availableParallelism();
-    const shape = shapeOf(options, cores);
+    const shape = computeShape(options, cores);
     // Spawn workers now, so that they load their code while the scheduler starts. Leave one core free for
     // the scheduler's start, which would otherwise compete with the workers and delay the first result.
     const { firstWorkers = shape.nWorkers } = options;
@@ -177,10 +177,10 @@ export class LocalCluster implements Cluster {
   static async #startWithSpares(
     spares: ChildProcess[],
     options: LocalClusterOptions,
-    shape: Shape,
+    shape: ClusterShape,
   ): Promise<LocalCluster> {
     const { logLevel = "warn", onLog, validate, python } = options;
-    const security = await securityOf(options);
+    const security = await resolveSecurity(options);
     const listen = [listenAddress(security)];
     // The scheduler and the workers start in parallel. Workers receive its address once it is known.
     const { hostScheduler } = await import("@acme/scheduler/host");
@@ -202,7 +202,7 @@ export class LocalCluster implements Cluster {
     try {
       cluster.#scaling = cluster.#scale(options.firstWorkers ?? shape.nWorkers, spares);
       cluster.#scaling.catch(() => {});
-      cluster.#use(await starting);
+      cluster.#attachScheduler(await starting);
       if (python !== undefined) {
         cluster.#python = await startPython(python, cluster, worker.localDirectory);
       }
@@ -232,7 +232,7 @@ export class LocalCluster implements Cluster {
 
   /** Number of tasks that each worker runs at once. */
   get threadsPerWorker(): number {
-    return this.#worker.nthreads;
+    return this.#workerTemplate.nthreads;
   }
 
   /** Whether the cluster was started with the `python` option. */
@@ -295,25 +295,32 @@ export class LocalCluster implements Cluster {
     if (this.#closing !== undefined) {
       throw new LocalClusterError("the cluster is closed: start another one");
     }
-    const leaving = this.#nannies.splice(nWorkers);
+    const retiringNannies = this.#nannies.splice(nWorkers);
     const { retireGraceMs, retireExtraMs } = clusterLimits;
-    for (const nanny of leaving) nanny.leave(retireGraceMs + retireExtraMs);
-    const missing = Math.max(0, nWorkers - this.#nannies.length - spares.length);
+    for (const nanny of retiringNannies) nanny.leave(retireGraceMs + retireExtraMs);
+    const missingCount = Math.max(0, nWorkers - this.#nannies.length - spares.length);
     const prestarted = spares.splice(0).map((spare) => this.#startWorker({ spare }));
-    const startAfter = prestarted.length === 0 ? undefined : firstOf(prestarted);
-    const others = Array.from({ length: missing }, () => this.#startWorker({ startAfter }));
-    await Promise.all([...prestarted, ...others]);
-    await Promise.all(leaving.map((nanny) => nanny.ended));
+    const startAfter = prestarted.length === 0 ? undefined : firstWorkerReady(prestarted);
+    const additionalStarts = Array.from({ length: missingCount }, () =>
+      this.#startWorker({ startAfter }),
+    );
+    await Promise.all([...prestarted, ...additionalStarts]);
+    await Promise.all(retiringNannies.map((nanny) => nanny.ended));
   }
 
-  async #startWorker(when: Pick<NannyServerOptions, "spare" | "startAfter">): Promise<NannyServer> {
+  async #startWorker(
+    startOptions: Pick<NannyServerOptions, "spare" | "startAfter">,
+  ): Promise<NannyServer> {
     const { startNanny } = await import("@acme/worker/nanny");
-    const name = `local-${this.#started}`;
-    this.#started += 1;
+    const name = `local-${this.#startedCount}`;
+    this.#startedCount += 1;
     const gpus = this.#freeGpus.shift();
-    const ofGpus = gpus && { gpus, resources: { ...this.#worker.resources, GPU: gpus.length } };
+    const gpuOptions = gpus && {
+      gpus,
+      resources: { ...this.#workerTemplate.resources, GPU: gpus.length },
+    };
     const nanny = await startNanny({
-      listen: this.#worker.listen,
+      listen: this.#workerTemplate.listen,
       security: this.security,
       entry: workerEntry(),
       onLog: this.#onLog,
@@ -321,8 +328,8 @@ export class LocalCluster implements Cluster {
       onRegistered: () => {
         this.#hadWorker = true;
       },
-      ...when,
-      worker: { ...this.#worker, ...ofGpus, name },
+      ...startOptions,
+      worker: { ...this.#workerTemplate, ...gpuOptions, name },
     });
     this.#nannies.push(nanny);
     if (!this.#keepsAlive) nanny.unref();
@@ -347,34 +354,34 @@ export class LocalCluster implements Cluster {
   /** Shuts down the whole cluster without handing over results. Closing the scheduler also closes its workers. */
   async #close(reason: string): Promise<void> {
     // Keep the process alive until the cluster has closed, even after `unref()`.
-    const awake = setInterval(() => {}, clusterLimits.closeGraceMs);
+    const keepAliveTimer = setInterval(() => {}, clusterLimits.closeGraceMs);
     try {
-      await this.#end(reason);
+      await this.#shutDown(reason);
     } finally {
-      clearInterval(awake);
+      clearInterval(keepAliveTimer);
     }
   }
 
-  async #end(reason: string): Promise<void> {
+  async #shutDown(reason: string): Promise<void> {
     await this.#scaling.catch(() => {});
     const nannies = [...this.#nannies];
-    const scheduler = await this.#starting.catch(() => undefined);
+    const scheduler = await this.#schedulerStart.catch(() => undefined);
     await scheduler?.close(reason);
     for (const nanny of nannies) nanny.leave(clusterLimits.closeGraceMs, { clusterEnds: true });
     await Promise.all([this.#python?.close(), ...nannies.map((nanny) => nanny.ended)]);
-    await this.#entry?.remove();
-    await rm(this.#worker.localDirectory, { recursive: true, force: true }).catch(() => {});
+    await this.#directoryEntry?.remove();
+    await rm(this.#workerTemplate.localDirectory, { recursive: true, force: true }).catch(() => {});
   }
 }
 
 displayAs(LocalCluster, ({ schedulerAddress, nWorkers, dashboardLink: link }) => ({
   name: "LocalCluster",
-  summary: `${schedulerAddress}, ${counted(nWorkers, "worker")}`,
+  summary: `${schedulerAddress}, ${pluralize(nWorkers, "worker")}`,
   link,
 }));
 
 /** Resolves when the first worker is ready, or after `firstWorkerMs`. */
-function firstOf(starting: readonly Promise<NannyServer>[]): Promise<unknown> {
+function firstWorkerReady(starting: readonly Promise<NannyServer>[]): Promise<unknown> {
   // A nanny that cannot listen fails the whole start, and `#scale()` reports that error.
   const ready = starting.map((nanny) => nanny.then((started) => started.ready).catch(() => {}));
   const timeout = sleep(clusterLimits.firstWorkerMs, undefined, { ref: false });
@@ -401,7 +408,9 @@ async function spawnWorkers(count: number): Promise<ChildProcess[]> {
 }
 
 /** Returns the TLS credentials. Certificates are generated in memory, because the whole start waits for them. */
-async function securityOf({ security = true }: LocalClusterOptions): Promise<Security | undefined> {
+async function resolveSecurity({
+  security = true,
+}: LocalClusterOptions): Promise<Security | undefined> {
   if (security === false) {
     const { refuseUnlessEncrypted } = await import("@acme/credentials");
     await refuseUnlessEncrypted([listenAddress(undefined)]);
@@ -419,7 +428,7 @@ const listenAddress = (security: Security | undefined): string =>
 /** @throws LocalClusterError, WorkFolderError */
 async function workerTemplate(
   options: LocalClusterOptions,
-  shape: Shape,
+  shape: ClusterShape,
   security: Security | undefined,
 ): Promise<Omit<WorkerTemplate, "scheduler">> {
   const { claimWorkFolder, defaultWorkFolder, machineMemoryBytes } = await import(

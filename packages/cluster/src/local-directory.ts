@@ -9,37 +9,37 @@ import { clusterLimits } from "./limits.js";
 
 /** A cluster's directory entry, which is written after a short delay. */
 export class DirectoryEntry {
-  readonly #removed = new AbortController();
-  readonly #written: Promise<PassingCluster | undefined>;
+  readonly #removeController = new AbortController();
+  readonly #pendingWrite: Promise<PassingCluster | undefined>;
 
   /** @param security - must include the CA certificate, the certificate and the key */
   constructor(scheduler: SchedulerServer, security: Security) {
-    this.#written = this.#write(scheduler, security as Certificates);
+    this.#pendingWrite = this.#write(scheduler, security as Certificates);
     // Avoid an unhandled rejection. `remove()` throws the error when the cluster closes.
-    this.#written.catch(() => {});
+    this.#pendingWrite.catch(() => {});
   }
 
   /** Removes the entry, or cancels it if it has not been written yet. */
   async remove(): Promise<void> {
-    this.#removed.abort();
-    (await this.#written)?.remove();
+    this.#removeController.abort();
+    (await this.#pendingWrite)?.remove();
   }
 
   async #write(
     scheduler: SchedulerServer,
     certificates: Certificates,
   ): Promise<PassingCluster | undefined> {
-    const { signal } = this.#removed;
-    const timer = { signal, ref: false };
-    await sleep(clusterLimits.announceAfterMs, undefined, timer).catch(() => {});
+    const { signal } = this.#removeController;
+    const timerOptions = { signal, ref: false };
+    await sleep(clusterLimits.announceAfterMs, undefined, timerOptions).catch(() => {});
     if (signal.aborted) return undefined;
     const credentials = await import("@acme/credentials");
-    return signal.aborted ? undefined : enter(credentials, scheduler, certificates);
+    return signal.aborted ? undefined : writeEntry(credentials, scheduler, certificates);
   }
 }
 
 /** Writes the entry. Returns undefined on failure, because a local cluster must work without a writable home. */
-async function enter(
+async function writeEntry(
   { createPassingCluster, writeContactFile }: typeof import("@acme/credentials"),
   { id, address, addresses, httpPort, httpToken: token }: SchedulerServer,
   certificates: Certificates,
@@ -53,8 +53,8 @@ async function enter(
   } catch (error) {
     if (!isAcmeError(error)) throw error;
     if (error.code === "CREDENTIALS_LOOSE") {
-      const lost = "acme status and acme top will not find this local cluster";
-      process.emitWarning(`${lost}. ${error.message}`, "AcmeWarning");
+      const consequence = "acme status and acme top will not find this local cluster";
+      process.emitWarning(`${consequence}. ${error.message}`, "AcmeWarning");
     }
     return undefined;
   }

@@ -18,9 +18,9 @@ export class LocalClusterError extends AcmeError {
 export function rejectUnknownOptions(
   prefix: string,
   options: object,
-  known: readonly string[],
+  knownNames: readonly string[],
 ): void {
-  const unknown = unknownOption(options, known);
+  const unknown = unknownOption(options, knownNames);
   if (unknown === undefined) return;
   throw new LocalClusterError(`${prefix}${unknown.name}: ${unknown.why}`);
 }
@@ -42,7 +42,7 @@ export interface PythonWorkersOptions {
 }
 
 /** The valid keys of `PythonWorkersOptions`. */
-export const pythonOptions = Object.keys({
+export const pythonOptionNames = Object.keys({
   workers: true,
   executable: true,
   threadsPerWorker: true,
@@ -51,7 +51,7 @@ export const pythonOptions = Object.keys({
   env: true,
 } satisfies Record<keyof PythonWorkersOptions, true>);
 
-export interface Shape {
+export interface ClusterShape {
   readonly nWorkers: number;
   readonly threadsPerWorker: number;
 }
@@ -62,7 +62,10 @@ export interface ShapeOptions {
 }
 
 /** @throws LocalClusterError naming the option */
-export function shapeOf({ nWorkers, threadsPerWorker }: ShapeOptions, cores: number): Shape {
+export function computeShape(
+  { nWorkers, threadsPerWorker }: ShapeOptions,
+  cores: number,
+): ClusterShape {
   checkCount("nWorkers", nWorkers ?? 0, 0);
   checkCount("threadsPerWorker", threadsPerWorker ?? 1, 1);
   const workers = nWorkers ?? Math.max(1, Math.floor(cores / (threadsPerWorker ?? 1)));
@@ -71,10 +74,10 @@ export function shapeOf({ nWorkers, threadsPerWorker }: ShapeOptions, cores: num
 }
 
 /** @throws LocalClusterError */
-export function checkCount(name: string, value: number, least: 0 | 1): void {
-  if (Number.isSafeInteger(value) && value >= least) return;
+export function checkCount(name: string, value: number, minimum: 0 | 1): void {
+  if (Number.isSafeInteger(value) && value >= minimum) return;
   throw new LocalClusterError(
-    (spell) => `${spell(name)} must be a whole number of at least ${least}, not ${value}`,
+    (spell) => `${spell(name)} must be a whole number of at least ${minimum}, not ${value}`,
   );
 }
 
@@ -85,7 +88,7 @@ export function checkCount(name: string, value: number, least: 0 | 1): void {
  */
 export function memoryLimitBytes(
   memoryLimit: string | number | undefined,
-  { nWorkers }: Shape,
+  { nWorkers }: ClusterShape,
   machineBytes: number,
 ): number | null {
   if (memoryLimit === undefined || memoryLimit === "auto") {

@@ -13,7 +13,7 @@ import { signalGroup } from "@acme/runtime";
 import { clusterLimits } from "./limits.js";
 import { checkCount, LocalClusterError, type PythonWorkersOptions } from "./local-shape.js";
 
-interface Site {
+interface ClusterContext {
   readonly schedulerAddress: string;
   readonly security: Security | undefined;
   /** A folder that only this cluster uses. */
@@ -27,15 +27,15 @@ export class PythonWorkers {
   readonly #args: readonly string[];
   readonly #env: Readonly<Record<string, string | undefined>>;
   #child: ChildProcess | undefined;
-  #tail = "";
-  #restarts = 0;
+  #stderrTail = "";
+  #restartCount = 0;
   #isClosing = false;
   #keepsAlive = true;
   readonly #onExit = (): void => void signalGroup(this.#child?.pid, "SIGTERM");
 
-  private constructor(options: PythonWorkersOptions, words: readonly string[], env: object) {
+  private constructor(options: PythonWorkersOptions, args: readonly string[], env: object) {
     this.#executable = options.executable ?? "python3";
-    this.#args = words;
+    this.#args = args;
     this.#env = { ...process.env, ...env, ...options.env };
     process.on("exit", this.#onExit);
   }
@@ -46,18 +46,21 @@ export class PythonWorkers {
    * @throws LocalClusterError if the options are invalid, or the interpreter cannot be started or lacks
    *   Dask
    */
-  static async start(options: PythonWorkersOptions, site: Site): Promise<PythonWorkers> {
+  static async start(
+    options: PythonWorkersOptions,
+    context: ClusterContext,
+  ): Promise<PythonWorkers> {
     checkCount("python.workers", options.workers, 1);
     checkCount("python.threadsPerWorker", options.threadsPerWorker ?? 1, 1);
-    const env = await environmentOf(site);
-    const started = new PythonWorkers(options, workerArgs(options, site), env);
+    const env = await prepareEnvironment(context);
+    const workers = new PythonWorkers(options, workerArgs(options, context), env);
     try {
-      await started.#start();
+      await workers.#start();
     } catch (error) {
-      await started.close();
+      await workers.close();
       throw error;
     }
-    return started;
+    return workers;
   }
 
   /** Process id of the command, while it runs. */
@@ -80,12 +83,12 @@ export class PythonWorkers {
     process.off("exit", this.#onExit);
     const child = this.#child;
     if (child === undefined || hasEnded(child)) return;
-    const ended = once(child, "exit");
+    const exitEvent = once(child, "exit");
     // Signal the whole group. Otherwise the workers would try to retire through a scheduler that has
     // closed.
     signalGroup(child?.pid, "SIGTERM");
     const timer = setTimeout(() => child.kill("SIGKILL"), clusterLimits.pythonCloseMs);
-    await ended;
+    await exitEvent;
     clearTimeout(timer);
     // Give the remaining helper processes time to clean up and exit on their own.
     const untilMs = performance.now() + clusterLimits.pythonExitMs;
@@ -116,42 +119,49 @@ export class PythonWorkers {
     if (!this.#keepsAlive) this.unref();
     child.stderr.setEncoding("utf8");
     child.stderr.on("data", (text: string) => {
-      this.#tail = (this.#tail + text).slice(-clusterLimits.pythonTailCharacters);
+      this.#stderrTail = (this.#stderrTail + text).slice(-clusterLimits.pythonTailCharacters);
     });
     const problem = await this.#checkRequirements(child);
     if (problem !== undefined) throw new LocalClusterError(problem);
-    const ended = (code: number | null, signal: string | null) => {
+    const onExit = (code: number | null, signal: string | null) => {
       // Kill any workers that outlive the command, since nothing supervises them now.
       signalGroup(child?.pid, "SIGKILL");
       this.#child = undefined;
-      if (!this.#isClosing) void this.#ended(String(code ?? signal), startedMs);
+      if (!this.#isClosing) void this.#restartAfterExit(String(code ?? signal), startedMs);
     };
-    if (hasEnded(child)) ended(child.exitCode, child.signalCode);
-    else child.once("exit", ended);
+    if (hasEnded(child)) onExit(child.exitCode, child.signalCode);
+    else child.once("exit", onExit);
   }
 
   /** Reads the interpreter's version report. Returns why it cannot run workers, or undefined if it can. */
   async #checkRequirements(child: ChildProcess): Promise<string | undefined> {
-    this.#tail = "";
+    this.#stderrTail = "";
     const signal = AbortSignal.timeout(clusterLimits.pythonAnswerMs);
-    const ended = once(child, "close", { signal }).catch(() => {});
+    const closeEvent = once(child, "close", { signal }).catch(() => {});
     // Other output, such as warnings, may precede the report.
-    const answer = /^\{"dask".*\n/m;
-    while (!answer.test(this.#tail) && !child.stderr?.readableEnded && !signal.aborted) {
-      await Promise.race([once(child.stderr as Socket, "data", { signal }).catch(() => {}), ended]);
+    const reportPattern = /^\{"dask".*\n/m;
+    while (
+      !reportPattern.test(this.#stderrTail) &&
+      !child.stderr?.readableEnded &&
+      !signal.aborted
+    ) {
+      await Promise.race([
+        once(child.stderr as Socket, "data", { signal }).catch(() => {}),
+        closeEvent,
+      ]);
     }
-    const line = answer.exec(this.#tail)?.[0] ?? this.#tail.trim();
-    this.#tail = this.#tail.replace(answer, "");
+    const line = reportPattern.exec(this.#stderrTail)?.[0] ?? this.#stderrTail.trim();
+    this.#stderrTail = this.#stderrTail.replace(reportPattern, "");
     return missingRequirement(line, this.#executable);
   }
 
-  async #ended(exitText: string, startedMs: number): Promise<void> {
-    const isSteady = performance.now() - startedMs > clusterLimits.pythonStableMs;
-    this.#restarts = isSteady ? 1 : this.#restarts + 1;
-    if (this.#restarts > clusterLimits.pythonRestarts) {
-      const output = this.#tail.trim();
+  async #restartAfterExit(exitText: string, startedMs: number): Promise<void> {
+    const wasStable = performance.now() - startedMs > clusterLimits.pythonStableMs;
+    this.#restartCount = wasStable ? 1 : this.#restartCount + 1;
+    if (this.#restartCount > clusterLimits.pythonRestarts) {
+      const output = this.#stderrTail.trim();
       this.#giveUp(
-        `The Python workers ended ${this.#restarts} times (${exitText}) and are not restarted again. ${output}`,
+        `The Python workers ended ${this.#restartCount} times (${exitText}) and are not restarted again. ${output}`,
       );
       return;
     }
@@ -174,55 +184,57 @@ const installCommand = (executable: string): string =>
 
 /** @param line - the JSON version report that the `workers` script prints at its start */
 function missingRequirement(line: string, executable: string): string | undefined {
-  let have: Readonly<Record<string, string | null>>;
+  let versions: Readonly<Record<string, string | null>>;
   try {
-    have = JSON.parse(line);
+    versions = JSON.parse(line);
   } catch {
     const output = line === "" ? "no output" : `output: ${line}`;
     return `${executable} is not a Python that can run workers (${output}): name one as python.executable`;
   }
-  const mend =
+  const fixHint =
     `install it there with: ${installCommand(executable)}\n` +
     "or name another interpreter as python.executable";
-  const interpreter = `${executable} (Python ${have.python})`;
-  const missing = ["dask", "distributed"].filter((name) => have[name] === null);
+  const interpreter = `${executable} (Python ${versions.python})`;
+  const missing = ["dask", "distributed"].filter((name) => versions[name] === null);
   if (missing.length > 0) {
-    return `Python workers need ${missing.join(" and ")}, which ${interpreter} does not have: ${mend}`;
+    return `Python workers need ${missing.join(" and ")}, which ${interpreter} does not have: ${fixHint}`;
   }
-  const { distributed } = have;
+  const { distributed } = versions;
   if (typeof distributed !== "string" || !isOldDask(distributed)) return undefined;
-  const oldest = `${oldestDask.join(".")} or newer, for which Python must be 3.10 or newer`;
-  return `${interpreter} has distributed ${distributed}, and workers need ${oldest}: ${mend}`;
+  const minVersionText = `${oldestDask.join(".")} or newer, for which Python must be 3.10 or newer`;
+  return `${interpreter} has distributed ${distributed}, and workers need ${minVersionText}: ${fixHint}`;
 }
 
-function workerArgs(options: PythonWorkersOptions, site: Site): string[] {
+function workerArgs(options: PythonWorkersOptions, context: ClusterContext): string[] {
   const { workers, threadsPerWorker = 1, memoryLimit, args = [] } = options;
   return [
-    ...["-c", pythonText("workers"), site.schedulerAddress, "--name", "python"],
+    ...["-c", pythonText("workers"), context.schedulerAddress, "--name", "python"],
     ...["--nworkers", `${workers}`, "--nthreads", `${threadsPerWorker}`, "--host", "127.0.0.1"],
     // Even without a dashboard, a Dask worker serves unauthenticated metrics, so bind them to loopback.
     ...["--no-dashboard", "--dashboard-address", "127.0.0.1:0"],
     ...["--death-timeout", `${clusterLimits.pythonDeathSeconds}`],
-    ...["--local-directory", join(site.localDirectory, "python")],
+    ...["--local-directory", join(context.localDirectory, "python")],
     ...(memoryLimit === undefined ? [] : ["--memory-limit", memoryLimit]),
     ...args,
   ];
 }
 
 /** Returns the workers' environment. Writes the certificates to files first, since Dask reads only files. */
-async function environmentOf({ schedulerAddress, security, localDirectory }: Site) {
+async function prepareEnvironment({ schedulerAddress, security, localDirectory }: ClusterContext) {
   const { daskEnvironment, makePrivateFolder, pythonFolderEnvironment, writePrivateFile } =
     await import("@acme/credentials");
   makePrivateFolder(join(localDirectory, "python"));
   const folder = join(localDirectory, "python-tls");
-  const file = (name: "ca" | "cert" | "key"): string => {
+  const writePem = (name: "ca" | "cert" | "key"): string => {
     const path = join(folder, `${name}.pem`);
     writePrivateFile(path, String(security?.[name] ?? ""));
     return path;
   };
   if (security !== undefined) makePrivateFolder(folder);
   const files =
-    security === undefined ? undefined : { ca: file("ca"), cert: file("cert"), key: file("key") };
+    security === undefined
+      ? undefined
+      : { ca: writePem("ca"), cert: writePem("cert"), key: writePem("key") };
   const variables = daskEnvironment(schedulerAddress, files);
   const workerEnv = {
     // Show the output of tasks immediately.

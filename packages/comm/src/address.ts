@@ -37,8 +37,9 @@ export function parseAddress(address: string): Address {
 
 /** Formats an address. IPv6 hosts get brackets, and IPv4-mapped IPv6 addresses become plain IPv4. */
 export function formatAddress(scheme: Scheme, host: string, port: number): string {
-  const plain = host.startsWith("::ffff:") && isIP(host.slice(7)) === 4 ? host.slice(7) : host;
-  return `${scheme}://${urlHost(plain)}:${port}`;
+  const unmappedHost =
+    host.startsWith("::ffff:") && isIP(host.slice(7)) === 4 ? host.slice(7) : host;
+  return `${scheme}://${urlHost(unmappedHost)}:${port}`;
 }
 
 /** Formats a host for use in a URL, with brackets around IPv6 addresses. */
@@ -48,10 +49,10 @@ export function urlHost(host: string): string {
 }
 
 /** Resolves a host name to an IP address. An IP address is returned unchanged. */
-export async function numericHost(host: string): Promise<string> {
+export async function resolveHost(host: string): Promise<string> {
   if (isIP(host) !== 0) return host;
-  const found = await lookup(host, { verbatim: false });
-  return found.address;
+  const lookupResult = await lookup(host, { verbatim: false });
+  return lookupResult.address;
 }
 
 /** True for hosts that mean all interfaces. */
@@ -63,15 +64,15 @@ export const isLoopback = (host: string): boolean => /^(127\.|::1$|localhost$)/i
 
 /** Returns the IP addresses of a wildcard listener: external addresses first, loopback last. */
 export function contactHosts(wildcard: string): string[] {
-  const outside: string[] = [];
+  const externalHosts: string[] = [];
   for (const entries of Object.values(networkInterfaces())) {
     for (const entry of entries ?? []) {
-      if (entry.family === "IPv4" && !entry.internal) outside.push(entry.address);
-      else if (wildcard === "::" && isGlobalIPv6(entry)) outside.push(entry.address);
+      if (entry.family === "IPv4" && !entry.internal) externalHosts.push(entry.address);
+      else if (wildcard === "::" && isGlobalIPv6(entry)) externalHosts.push(entry.address);
     }
   }
-  outside.sort((a, b) => isIP(a) - isIP(b));
-  return [...outside, "127.0.0.1"];
+  externalHosts.sort((a, b) => isIP(a) - isIP(b));
+  return [...externalHosts, "127.0.0.1"];
 }
 
 function isGlobalIPv6(entry: { family: string; internal: boolean; address: string }): boolean {

@@ -13,7 +13,7 @@ export class CallDeadline {
   readonly #onTimeout: (afterMs: number) => void;
   #stopWatching: (() => void) | undefined;
   #timer: Timer | undefined;
-  #stop: ((error: AcmeError) => void) | undefined;
+  #onFire: ((error: AcmeError) => void) | undefined;
 
   constructor(address: string, op: string, options: CallOptions) {
     const { timeoutMs, signal } = options;
@@ -26,8 +26,8 @@ export class CallDeadline {
   }
 
   /** Sets the function to call when the deadline fires. Calls it at once if the deadline has already fired. */
-  stops(stop: (error: AcmeError) => void): void {
-    this.#stop = stop;
+  onFire(stop: (error: AcmeError) => void): void {
+    this.#onFire = stop;
     if (this.error !== undefined) stop(this.error);
   }
 
@@ -36,7 +36,7 @@ export class CallDeadline {
     this.#stopWatching = connection.onStall(stallMs, () => this.#onTimeout(stallMs));
   }
 
-  /** Gives the call a grace period after the deadline has fired, and then calls `stop`. */
+  /** Gives the call a grace period after the deadline has fired, and then calls `onFire`. */
   extend(timeoutMs: number, stop: () => void): void {
     this.end();
     this.#timer = new Timer(stop, timeoutMs);
@@ -44,7 +44,7 @@ export class CallDeadline {
 
   /** Cancels all timers and listeners, once the call has finished. */
   end(): void {
-    this.#stop = undefined;
+    this.#onFire = undefined;
     this.#timer?.clear();
     this.#stopListening?.();
     this.#stopWatching?.();
@@ -53,6 +53,6 @@ export class CallDeadline {
 
   #fire(error: AcmeError): void {
     this.error ??= error;
-    this.#stop?.(this.error);
+    this.#onFire?.(this.error);
   }
 }

@@ -5,9 +5,9 @@
 import { setTimeout as delay } from "node:timers/promises";
 import { type AcmeError, isAcmeError } from "@acme/protocol";
 import { Timer } from "@acme/runtime";
-import { type Address, formatAddress, numericHost, parseAddress } from "./address.js";
+import { type Address, formatAddress, parseAddress, resolveHost } from "./address.js";
 import { ConnectError, HandshakeError } from "./errors.js";
-import { shakeHands } from "./handshake.js";
+import { performHandshake } from "./handshake.js";
 import { connectInproc } from "./inproc.js";
 import { commLimits } from "./limits.js";
 import { MessageConnection } from "./message-connection.js";
@@ -39,7 +39,7 @@ const pauseMaxMs = 1000;
 export async function connect(address: string, options: ConnectOptions = {}): Promise<Connection> {
   const parsed = parseAddress(address);
   checkSecurity(parsed, options.security);
-  const attempt = new Attempt(address, options);
+  const attempt = new ConnectAttempt(address, options);
   try {
     let pauseMs = firstPauseMs;
     for (;;) {
@@ -47,7 +47,7 @@ export async function connect(address: string, options: ConnectOptions = {}): Pr
         return await tryOnce(parsed, options, attempt.signal);
       } catch (error) {
         attempt.recordFailure(error);
-        const mayRetry = error instanceof SlowHandshake || (options.retry && isRefusal(error));
+        const mayRetry = error instanceof SlowHandshake || (options.retry && isRetryable(error));
         if (!mayRetry || attempt.isCertificateInvalid) throw attempt.failure();
       }
       await attempt.pause(pauseMs);
@@ -59,7 +59,7 @@ export async function connect(address: string, options: ConnectOptions = {}): Pr
 }
 
 /** The time limit, the caller's signal and the last error of one `connect`. */
-class Attempt {
+class ConnectAttempt {
   readonly signal: AbortSignal;
   readonly #address: string;
   /** Undefined unless the connection is encrypted. */
@@ -101,8 +101,8 @@ class Attempt {
       return new ConnectError(this.#address, reason, { cause });
     }
     if (isAcmeError(cause)) return cause;
-    const refused = tlsFailure(this.#address, cause);
-    return refused ?? new ConnectError(this.#address, this.#explain(cause), { cause });
+    const tlsError = tlsFailure(this.#address, cause);
+    return tlsError ?? new ConnectError(this.#address, this.#explain(cause), { cause });
   }
 
   /** Whether our own certificate is expired or not yet valid, so that retrying cannot help. */
@@ -115,15 +115,15 @@ class Attempt {
    * reject a certificate by disconnecting.
    */
   #explain(cause: unknown): string {
-    const hungUp = (cause as { code?: unknown }).code === "ECONNRESET";
-    return hungUp && this.#security !== undefined
+    const wasDisconnected = (cause as { code?: unknown }).code === "ECONNRESET";
+    return wasDisconnected && this.#security !== undefined
       ? explainDisconnect(this.#security)
-      : explain(cause);
+      : explainConnectError(cause);
   }
 
   async pause(pauseMs: number): Promise<void> {
-    const jittered = pauseMs * (0.5 + Math.random());
-    await delay(jittered, undefined, { signal: this.signal }).catch((error) =>
+    const jitteredMs = pauseMs * (0.5 + Math.random());
+    await delay(jitteredMs, undefined, { signal: this.signal }).catch((error) =>
       this.recordFailure(error),
     );
   }
@@ -162,7 +162,7 @@ async function tryOnce(
   signal.addEventListener("abort", onAbort, { once: true });
   try {
     const openMs = performance.now();
-    connection.isAcmePeer = await shakeHands(connection, address, {
+    connection.isAcmePeer = await performHandshake(connection, address, {
       timeoutMs,
       explainDisconnect: () =>
         isEncrypted(parsed) ? explainDisconnect(options.security) : tlsHint,
@@ -172,8 +172,8 @@ async function tryOnce(
     connection.abort("the handshake timed out");
     throw new SlowHandshake();
   } catch (error) {
-    const hungUp = error instanceof HandshakeError && !error.speaksOther;
-    throw hungUp && isSlow() && (await connection.closed).by !== "us"
+    const wasDisconnected = error instanceof HandshakeError && !error.speaksOther;
+    throw wasDisconnected && isSlow() && (await connection.closed).by !== "us"
       ? new SlowHandshake(error)
       : error;
   } finally {
@@ -187,7 +187,7 @@ async function openTransport(
   signal: AbortSignal,
 ): Promise<Transport> {
   if (parsed.scheme === "inproc") return connectInproc(parsed.host);
-  const host = await raceWithAbort(numericHost(parsed.host || "127.0.0.1"), signal);
+  const host = await raceWithAbort(resolveHost(parsed.host || "127.0.0.1"), signal);
   const address = { ...parsed, host };
   const isSocket = address.scheme === "tcp" || address.scheme === "tls";
   if (isSocket) return connectSocket(address, options, signal);
@@ -205,7 +205,7 @@ function raceWithAbort<T>(work: Promise<T>, signal: AbortSignal): Promise<T> {
   });
 }
 
-function isRefusal(error: unknown): boolean {
+function isRetryable(error: unknown): boolean {
   if (error instanceof HandshakeError) return !error.speaksOther;
   const code = (error as { code?: unknown }).code;
   return (
@@ -216,7 +216,7 @@ function isRefusal(error: unknown): boolean {
   );
 }
 
-function explain(error: unknown): string {
+function explainConnectError(error: unknown): string {
   const { code, message } = error as { code?: unknown; message?: string };
   if (code === "ECONNREFUSED")
     return "nothing is listening there; is it running, is the port right?";

@@ -8,7 +8,7 @@ export function logComm(logger: Logger, { level, message, error, ...fields }: Co
   logger[level](error === undefined ? fields : { ...fields, err: error }, message);
 }
 
-interface Budget {
+interface RateWindow {
   windowEndsMs: number;
   used: number;
   /** Number of entries suppressed in the current window. */
@@ -40,8 +40,8 @@ export function limitRate<E extends { readonly event: string }>(
 ): (entry: E) => void {
   const { write, sumUp } = options;
   const { logEntries, logWindowMs } = { ...commLimits, ...options.limits };
-  const budgets = new Map<string, Budget>();
-  const end = (event: string, { suppressed, timer }: Budget): void => {
+  const budgets = new Map<string, RateWindow>();
+  const endWindow = (event: string, { suppressed, timer }: RateWindow): void => {
     clearTimeout(timer);
     budgets.delete(event);
     if (suppressed === 0) return;
@@ -50,8 +50,9 @@ export function limitRate<E extends { readonly event: string }>(
   return (entry) => {
     const { event } = entry;
     const nowMs = performance.now();
-    const known = budgets.get(event);
-    if (known !== undefined && nowMs >= known.windowEndsMs) end(event, known);
+    const currentBudget = budgets.get(event);
+    if (currentBudget !== undefined && nowMs >= currentBudget.windowEndsMs)
+      endWindow(event, currentBudget);
     const budget = budgets.get(event) ?? {
       windowEndsMs: nowMs + logWindowMs,
       used: 0,
@@ -63,7 +64,10 @@ export function limitRate<E extends { readonly event: string }>(
     if (budget.used <= logEntries) write(entry);
     else {
       budget.suppressed += 1;
-      budget.timer ??= setTimeout(() => end(event, budget), budget.windowEndsMs - nowMs).unref();
+      budget.timer ??= setTimeout(
+        () => endWindow(event, budget),
+        budget.windowEndsMs - nowMs,
+      ).unref();
     }
   };
 }

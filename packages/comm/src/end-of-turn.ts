@@ -10,10 +10,10 @@ let pendingFlushes: Flushable[] = [];
 
 /** Calls `flush` once at the end of this turn; call it only once per turn and item. */
 export function flushAfterTurn(item: Flushable): void {
-  if (pendingFlushes.push(item) === 1) setImmediate(flushWaiting);
+  if (pendingFlushes.push(item) === 1) setImmediate(flushPending);
 }
 
-function flushWaiting(): void {
+function flushPending(): void {
   try {
     // The list can grow during this loop, because flushing a stream queues a message on its connection.
     for (let i = 0; i < pendingFlushes.length; i++) pendingFlushes[i]!.flush();

@@ -3,7 +3,7 @@
 import type { Pickled, Serialized, WireMap, WireValue } from "@acme/protocol";
 import { RpcError } from "./errors.js";
 
-const uncaught = "uncaught-error";
+const uncaughtStatus = "uncaught-error";
 
 /** Builds the reply that reports an error to the caller. */
 export function errorReply(
@@ -11,7 +11,7 @@ export function errorReply(
   encode: (error: unknown) => Serialized | Pickled,
 ): object {
   return {
-    status: uncaught,
+    status: uncaughtStatus,
     exception: encode(error),
     traceback: null,
     exception_text: error instanceof Error ? `${error.name}: ${error.message}` : String(error),
@@ -24,7 +24,7 @@ export function rpcErrorOf(
   reply: WireValue,
   call: { address: string; op: string },
 ): RpcError | undefined {
-  if (!(reply instanceof Map) || reply.get("status") !== uncaught) return undefined;
+  if (!(reply instanceof Map) || reply.get("status") !== uncaughtStatus) return undefined;
   const fields: WireMap = reply;
   const text = (name: string): string => {
     const value = fields.get(name);

@@ -11,7 +11,7 @@ let collector: GarbageCollector | undefined;
  * Attempts to get the collector. V8 flags are shared by all threads, so another thread may clear
  * `--expose-gc` just after this thread has set it.
  */
-const triesMax = 1_000;
+const maxAttempts = 1_000;
 
 /**
  * Returns the `gc` function of `--expose-gc`. If that flag is off, sets it just long enough to get the
@@ -27,7 +27,7 @@ export function garbageCollector(): GarbageCollector {
   // If the collector is already exposed, the user has set the flag, so leave it set.
   collector ??= (globalThis.gc as GarbageCollector | undefined) ?? exposedCollector();
   for (let tries = 0; collector === undefined; tries++) {
-    if (tries === triesMax) throw new Error("this engine does not expose its garbage collector");
+    if (tries === maxAttempts) throw new Error("this engine does not expose its garbage collector");
     setFlagsFromString("--expose-gc");
     collector = exposedCollector();
     // Restore the flag. Node's code cache, which halves the startup time of threads, is valid only with

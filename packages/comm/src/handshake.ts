@@ -31,7 +31,7 @@ export interface HandshakeOptions {
  * @returns whether the peer speaks our version of acme's protocol
  * @throws HandshakeError; TlsRequiredError if the peer answers in TLS
  */
-export async function shakeHands(
+export async function performHandshake(
   connection: Connection,
   address: string,
   { timeoutMs, explainDisconnect }: HandshakeOptions,
@@ -52,18 +52,26 @@ export async function shakeHands(
     if (isAcmeError(error.cause, "TLS_EXPECTED")) {
       throw new TlsRequiredError(address, error.reason, { cause: error });
     }
-    throw failure(error, address, error.reason === timeoutText ? undefined : explainDisconnect?.());
+    throw toHandshakeError(
+      error,
+      address,
+      error.reason === timeoutText ? undefined : explainDisconnect?.(),
+    );
   } finally {
     clearTimeout(timer);
     clearImmediate(finalPoll);
   }
 }
 
-function failure(error: ConnectionClosedError, address: string, also?: string): HandshakeError {
+function toHandshakeError(
+  error: ConnectionClosedError,
+  address: string,
+  hint?: string,
+): HandshakeError {
   const speaksOther =
     isAcmeError(error.cause, "LIMIT_EXCEEDED") || isAcmeError(error.cause, "WIRE_FORMAT");
   const reason = speaksOther ? wrongProtocolText : error.reason;
-  const message = also === undefined ? reason : `${reason}; ${also}`;
+  const message = hint === undefined ? reason : `${reason}; ${hint}`;
   return new HandshakeError(address, message, { cause: error, speaksOther });
 }
 

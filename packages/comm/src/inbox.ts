@@ -8,11 +8,11 @@ interface Batch {
   bytes: number;
 }
 
-export class Unread {
+export class Inbox {
   readonly #limits: CommLimits;
   #batches: Batch[] = [];
   /** Number of messages already taken from the first batch. */
-  #taken = 0;
+  #readIndex = 0;
   #count = 0;
   #bytes = 0;
 
@@ -37,20 +37,20 @@ export class Unread {
   /** Removes and returns the oldest message. The queue must not be empty. */
   take(): WireValue {
     const batch = this.#batches[0]!;
-    const message = batch.messages[this.#taken]!;
-    this.#taken += 1;
+    const message = batch.messages[this.#readIndex]!;
+    this.#readIndex += 1;
     this.#count -= 1;
-    if (this.#taken === batch.messages.length) {
+    if (this.#readIndex === batch.messages.length) {
       this.#batches.shift();
-      this.#taken = 0;
+      this.#readIndex = 0;
       this.#bytes -= batch.bytes;
     }
     return message;
   }
 
   takeAll(): WireValue[] {
-    const all: WireValue[] = [];
-    while (this.#count > 0) all.push(this.take());
-    return all;
+    const messages: WireValue[] = [];
+    while (this.#count > 0) messages.push(this.take());
+    return messages;
   }
 }

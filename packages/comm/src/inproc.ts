@@ -4,7 +4,7 @@ import { ConnectError, ListenError } from "./errors.js";
 import type { Accept, Frames, Transport, TransportSink } from "./types.js";
 
 const listeners = new Map<string, Accept>();
-let lastName = 0;
+let nameCounter = 0;
 
 /**
  * Registers an in-process listener.
@@ -13,8 +13,8 @@ let lastName = 0;
  * @returns the registered name
  */
 export function listenInproc(name: string, accept: Accept): string {
-  lastName += 1;
-  const resolvedName = name === "" || name === "0" ? `${process.pid}-${lastName}` : name;
+  nameCounter += 1;
+  const resolvedName = name === "" || name === "0" ? `${process.pid}-${nameCounter}` : name;
   const address = `inproc://${resolvedName}`;
   if (listeners.has(resolvedName))
     throw new ListenError(address, "this name is taken in this process");
@@ -33,13 +33,13 @@ export function connectInproc(name: string): Transport {
   if (accept === undefined) {
     throw new ConnectError(address, "nothing in this process listens under that name");
   }
-  lastName += 1;
-  const near = new InprocTransport(`inproc://${process.pid}-${lastName}`, address);
-  const far = new InprocTransport(address, near.localAddress);
-  near.peer = far;
-  far.peer = near;
-  accept(far);
-  return near;
+  nameCounter += 1;
+  const clientEnd = new InprocTransport(`inproc://${process.pid}-${nameCounter}`, address);
+  const serverEnd = new InprocTransport(address, clientEnd.localAddress);
+  clientEnd.peer = serverEnd;
+  serverEnd.peer = clientEnd;
+  accept(serverEnd);
+  return clientEnd;
 }
 
 class InprocTransport implements Transport {

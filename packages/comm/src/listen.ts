@@ -3,7 +3,7 @@
 
 import { parseAddress } from "./address.js";
 import { ListenError } from "./errors.js";
-import { shakeHands } from "./handshake.js";
+import { performHandshake } from "./handshake.js";
 import { listenInproc, stopInproc } from "./inproc.js";
 import { commLimits } from "./limits.js";
 import { listenServer } from "./listening-socket.js";
@@ -48,7 +48,7 @@ async function acceptConnection(transport: Transport, options: ListenOptions): P
   const limits = { ...commLimits, ...options.limits };
   try {
     const { handshakeTimeoutMs: timeoutMs } = limits;
-    connection.isAcmePeer = await shakeHands(connection, peerAddress, { timeoutMs });
+    connection.isAcmePeer = await performHandshake(connection, peerAddress, { timeoutMs });
   } catch (caught) {
     const error = caught as Error;
     const info = await connection.closed;

@@ -9,15 +9,15 @@ import {
   contactHosts,
   formatAddress,
   isWildcard,
-  numericHost,
+  resolveHost,
   type Scheme,
 } from "./address.js";
 import { ListenError } from "./errors.js";
 import { commLimits } from "./limits.js";
 import { isEncrypted, tlsServerOptions } from "./security.js";
 import { SocketReader } from "./socket-reader.js";
-import { endAddress, SocketTransport, socketOptions } from "./socket-transport.js";
-import { explainRefused, noTlsAlert } from "./tls-errors.js";
+import { endpointAddress, SocketTransport, socketOptions } from "./socket-transport.js";
+import { explainServerFailure, noTlsAlert } from "./tls-errors.js";
 import type { Accept, Listener, ListenOptions, OnSocket } from "./types.js";
 
 /** First byte of every TLS connection: the record type of a handshake. */
@@ -31,28 +31,31 @@ export async function listenServer(
   accept: Accept,
 ): Promise<Listener> {
   const limits = { ...commLimits, ...options.limits };
-  const take = await pipeline(parsed.scheme, options, accept);
-  const server = createTcpServer({ ...socketOptions }, take);
-  const text = formatAddress(parsed.scheme, parsed.host, parsed.port);
+  const onSocket = await makeSocketHandler(parsed.scheme, options, accept);
+  const server = createTcpServer({ ...socketOptions }, onSocket);
+  const addressText = formatAddress(parsed.scheme, parsed.host, parsed.port);
   try {
     const host = isWildcard(parsed.host)
       ? parsed.host || "0.0.0.0"
-      : await numericHost(parsed.host);
+      : await resolveHost(parsed.host);
     // Without `exclusive`, the processes of `node:cluster` would share a port and get each other's
     // connections.
     server.listen({ host, port: parsed.port, backlog: limits.backlog, exclusive: true });
     await once(server, "listening");
   } catch (error) {
-    throw new ListenError(text, explain(error), { cause: error });
+    throw new ListenError(addressText, explain(error), { cause: error });
   }
   return makeListener(server, parsed.scheme, options);
 }
 
 function makeListener(server: Server, scheme: Scheme, options: ListenOptions): Listener {
-  const bound = server.address();
-  if (bound === null || typeof bound === "string") throw new TypeError("a server without port");
-  const hosts = isWildcard(bound.address) ? contactHosts(bound.address) : [bound.address];
-  const addresses = hosts.map((host) => formatAddress(scheme, host, bound.port));
+  const boundAddress = server.address();
+  if (boundAddress === null || typeof boundAddress === "string")
+    throw new TypeError("a server without port");
+  const hosts = isWildcard(boundAddress.address)
+    ? contactHosts(boundAddress.address)
+    : [boundAddress.address];
+  const addresses = hosts.map((host) => formatAddress(scheme, host, boundAddress.port));
   const address = addresses[0]!;
   server.on("error", (error) => {
     const message = `accepting on ${address} failed: ${error.message}`;
@@ -68,22 +71,28 @@ function makeListener(server: Server, scheme: Scheme, options: ListenOptions): L
 }
 
 /** Returns a function that turns an accepted TCP socket into a transport, adding TLS and WebSocket as needed. */
-async function pipeline(scheme: Scheme, options: ListenOptions, accept: Accept): Promise<OnSocket> {
+async function makeSocketHandler(
+  scheme: Scheme,
+  options: ListenOptions,
+  accept: Accept,
+): Promise<OnSocket> {
   const isWs = scheme === "ws" || scheme === "wss";
-  const last = isWs
-    ? (await import("./ws-upgrade.js")).upgradeTo(scheme, options, accept)
+  const toTransport = isWs
+    ? (await import("./ws-upgrade.js")).makeUpgradeHandler(scheme, options, accept)
     : (socket: Socket): void => {
         accept(new SocketTransport(socket, scheme, new SocketReader(options), options));
       };
-  return isEncrypted({ scheme, host: "", port: 0 }) ? decrypt(scheme, options, last) : last;
+  return isEncrypted({ scheme, host: "", port: 0 })
+    ? wrapWithTls(scheme, options, toTransport)
+    : toTransport;
 }
 
-function decrypt(scheme: Scheme, options: ListenOptions, next: OnSocket): OnSocket {
+function wrapWithTls(scheme: Scheme, options: ListenOptions, next: OnSocket): OnSocket {
   const limits = { ...commLimits, ...options.limits };
   // Remember peer addresses, because a closed socket no longer reports them.
-  const peers = new WeakMap<Socket, string>();
+  const peerAddresses = new WeakMap<Socket, string>();
   const refuse = (event: string, reason: string, socket: Socket, error?: Error): void => {
-    const peerAddress = peers.get(socket) ?? formatAddress(scheme, "unknown", 0);
+    const peerAddress = peerAddresses.get(socket) ?? formatAddress(scheme, "unknown", 0);
     const message = `refused ${peerAddress}: ${reason}`;
     options.onLog?.({ level: "warn", event, message, peerAddress, error });
   };
@@ -96,25 +105,25 @@ function decrypt(scheme: Scheme, options: ListenOptions, next: OnSocket): OnSock
     next,
   );
   server.on("tlsClientError", (error, socket) => {
-    const reason = explainRefused(error, socket.authorizationError, options.security);
-    refuse("tls-failed", reason, acceptedOf(socket), error);
+    const reason = explainServerFailure(error, socket.authorizationError, options.security);
+    refuse("tls-failed", reason, underlyingSocket(socket), error);
     socket.destroy();
   });
   return (socket) => {
-    peers.set(socket, endAddress(scheme, socket.remoteAddress, socket.remotePort));
+    peerAddresses.set(socket, endpointAddress(scheme, socket.remoteAddress, socket.remotePort));
     socket.on("error", () => socket.destroy());
     socket.setTimeout(limits.handshakeTimeoutMs, () => socket.destroy());
     socket.once("readable", () => {
-      const first: Buffer | null = socket.read(1);
-      if (first === null) return;
-      if (first[0] !== tlsFirstByte) {
-        const must = `it must connect with ${scheme}:// and the credentials of this cluster`;
-        refuse("plaintext-on-tls", `it speaks no TLS; ${must}`, socket);
+      const firstByte: Buffer | null = socket.read(1);
+      if (firstByte === null) return;
+      if (firstByte[0] !== tlsFirstByte) {
+        const hint = `it must connect with ${scheme}:// and the credentials of this cluster`;
+        refuse("plaintext-on-tls", `it speaks no TLS; ${hint}`, socket);
         rejectWithAlert(socket);
         return;
       }
       socket.setTimeout(0);
-      socket.unshift(first);
+      socket.unshift(firstByte);
       server.emit("connection", socket);
     });
   };
@@ -124,7 +133,7 @@ function decrypt(scheme: Scheme, options: ListenOptions, next: OnSocket): OnSock
  * Returns the TCP socket under a TLS socket, using Node's undocumented `_parent`. Error events provide only
  * the TLS socket.
  */
-const acceptedOf = (socket: TLSSocket): Socket =>
+const underlyingSocket = (socket: TLSSocket): Socket =>
   (socket as { readonly _parent?: Socket })._parent ?? socket;
 
 /** Sends a TLS alert and closes. Drains the input, since destroying a socket with unread data loses the alert. */

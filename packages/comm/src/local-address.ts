@@ -38,15 +38,15 @@ export async function addressTowards(host: string): Promise<string> {
 
 /**
  * Returns an address at which other machines can reach this one. Prefers the first non-loopback address
- * that routes to one of `others`, then any external IPv4 address, and finally loopback.
+ * that routes to one of `peerHosts`, then any external IPv4 address, and finally loopback.
  *
  * @example
  * ```ts
  * await outwardAddress(["node001", "node002"]); // "10.0.0.5"
  * ```
  */
-export async function outwardAddress(others: readonly string[]): Promise<string> {
-  for (const host of [...others, hostname()]) {
+export async function outwardAddress(peerHosts: readonly string[]): Promise<string> {
+  for (const host of [...peerHosts, hostname()]) {
     const address = await addressTowards(host).catch(() => null);
     if (address !== null && !isLoopback(address)) return address;
   }
@@ -73,8 +73,10 @@ export class InterfaceError extends AcmeError {
  * ```
  */
 export function interfaceAddress(name: string): string {
-  const found = networkInterfaces()[name]?.find((address) => address.family === "IPv4");
-  if (found !== undefined) return found.address;
-  const known = Object.keys(networkInterfaces()).join(", ");
-  throw new InterfaceError(`No interface ${name} has an IPv4 address; choose one of: ${known}`);
+  const ipv4Entry = networkInterfaces()[name]?.find((address) => address.family === "IPv4");
+  if (ipv4Entry !== undefined) return ipv4Entry.address;
+  const interfaceNames = Object.keys(networkInterfaces()).join(", ");
+  throw new InterfaceError(
+    `No interface ${name} has an IPv4 address; choose one of: ${interfaceNames}`,
+  );
 }

@@ -25,16 +25,16 @@ export class StreamBatch {
 
   /** Adds one encoded message. Returns false if it does not fit, in which case the batch must be sent first. */
   add(frames: readonly Uint8Array[]): boolean {
-    return this.#join(frames, frames[0]!, 1);
+    return this.#append(frames, frames[0]!, 1);
   }
 
   /** Adds the elements of an encoded array message. Returns false if the batch must be sent first. */
   addArray(frames: readonly Uint8Array[], count: number): boolean {
     const document = frames[0]!;
-    const first = this.#count === 0;
-    const joined = this.#join(frames, document.subarray(arrayHeaderBytes(document)), count);
-    if (first) this.#originalFrames = frames;
-    return joined;
+    const wasEmpty = this.#count === 0;
+    const didFit = this.#append(frames, document.subarray(arrayHeaderBytes(document)), count);
+    if (wasEmpty) this.#originalFrames = frames;
+    return didFit;
   }
 
   /** Returns the frames of the array message, and empties the batch. */
@@ -49,7 +49,7 @@ export class StreamBatch {
     return frames;
   }
 
-  #join(frames: readonly Uint8Array[], document: Uint8Array, count: number): boolean {
+  #append(frames: readonly Uint8Array[], document: Uint8Array, count: number): boolean {
     if (this.#count > 0) {
       if (frames.length > 1 && this.#payload.length > 0) return false;
       if (this.#bytes + document.byteLength > batchBytesMax) return false;
@@ -77,9 +77,9 @@ function arrayHeader(count: number): Uint8Array {
 }
 
 function arrayHeaderBytes(document: Uint8Array): number {
-  const first = document[0]!;
-  if (first >> 4 === 0x9) return 1;
-  if (first === 0xdc) return 3;
-  assert(first === 0xdd, "the encoded message is not an array");
+  const firstByte = document[0]!;
+  if (firstByte >> 4 === 0x9) return 1;
+  if (firstByte === 0xdc) return 3;
+  assert(firstByte === 0xdd, "the encoded message is not an array");
   return 5;
 }

@@ -13,7 +13,7 @@ import {
 import { type Deferred, deferred } from "@acme/runtime";
 import { type Flushable, flushAfterTurn } from "./end-of-turn.js";
 import { ConnectionClosedError } from "./errors.js";
-import { Unread } from "./inbox.js";
+import { Inbox } from "./inbox.js";
 import { type CommLimits, commLimits } from "./limits.js";
 import type {
   CloseInfo,
@@ -29,33 +29,33 @@ import type {
 export class MessageConnection implements Connection, TransportSink, Flushable {
   readonly peerAddress: string;
   readonly localAddress: string;
-  readonly #resolveClosed = deferred<CloseInfo>();
-  readonly closed = this.#resolveClosed.promise;
+  readonly #closedDeferred = deferred<CloseInfo>();
+  readonly closed = this.#closedDeferred.promise;
   isAcmePeer = false;
   readonly #transport: Transport;
   #limits: CommLimits;
   readonly #onLog: OnLog | undefined;
   readonly #keepsFloats: boolean;
   readonly #counters = { bytesSent: 0, bytesReceived: 0, messagesSent: 0, messagesReceived: 0 };
-  readonly #unread: Unread;
+  readonly #inbox: Inbox;
   #outgoing: Frames[] = [];
   #outgoingBytes = 0;
   #callback: ((messages: WireValue[]) => void) | undefined;
-  #reader: Deferred<WireValue> | undefined;
-  #drained: Deferred | undefined;
+  #pendingRead: Deferred<WireValue> | undefined;
+  #drainWaiter: Deferred | undefined;
   #state: "open" | "closing" | "closed" = "open";
   #pausedByOwner = false;
   /** Bytes received since the last complete message. */
-  #partBytes = 0;
+  #partialBytes = 0;
   #closeReason = "closed";
-  #info: CloseInfo | undefined;
+  #closeInfo: CloseInfo | undefined;
 
   constructor(transport: Transport, options: CommOptions = {}) {
     this.#transport = transport;
     this.#limits = { ...commLimits, ...options.limits };
     this.#onLog = options.onLog;
     this.#keepsFloats = options.keepsFloats ?? false;
-    this.#unread = new Unread(this.#limits);
+    this.#inbox = new Inbox(this.#limits);
     this.peerAddress = transport.peerAddress;
     this.localAddress = transport.localAddress;
     transport.start(this);
@@ -74,7 +74,7 @@ export class MessageConnection implements Connection, TransportSink, Flushable {
   }
 
   get unreadCount(): number {
-    return this.#unread.count;
+    return this.#inbox.count;
   }
 
   send(message: WireValue | object): void {
@@ -83,12 +83,12 @@ export class MessageConnection implements Connection, TransportSink, Flushable {
   }
 
   sendEncoded(frames: Frames): void {
-    this.#queue(frames);
+    this.#enqueue(frames);
     if (this.#outgoing.length === 1) flushAfterTurn(this);
   }
 
   writeEncoded(frames: Frames): void {
-    this.#queue(frames);
+    this.#enqueue(frames);
     this.flush();
   }
 
@@ -108,28 +108,28 @@ export class MessageConnection implements Connection, TransportSink, Flushable {
 
   drained(): Promise<void> {
     if (this.#isDrained()) return Promise.resolve();
-    this.#drained ??= deferred();
-    return this.#drained.promise;
+    this.#drainWaiter ??= deferred();
+    return this.#drainWaiter.promise;
   }
 
   onMessages(callback: (messages: WireValue[]) => void): void {
-    assert(this.#reader === undefined, "onMessages while a read() is waiting");
+    assert(this.#pendingRead === undefined, "onMessages while a read() is waiting");
     this.#callback = callback;
     // Deliver later, because the caller may still be constructing objects that the callback uses.
-    if (this.#unread.count > 0) queueMicrotask(() => this.#deliverUnread());
+    if (this.#inbox.count > 0) queueMicrotask(() => this.#deliverUnread());
   }
 
   read(): Promise<WireValue> {
     assert(this.#callback === undefined, "read() on a connection that delivers to a callback");
-    assert(this.#reader === undefined, "read() while another read() is waiting");
-    if (this.#unread.count > 0) {
-      const message = this.#unread.take();
+    assert(this.#pendingRead === undefined, "read() while another read() is waiting");
+    if (this.#inbox.count > 0) {
+      const message = this.#inbox.take();
       this.#applyPause();
       return Promise.resolve(message);
     }
-    if (this.#info !== undefined) return Promise.reject(this.#closedError());
-    this.#reader = deferred();
-    return this.#reader.promise;
+    if (this.#closeInfo !== undefined) return Promise.reject(this.#closedError());
+    this.#pendingRead = deferred();
+    return this.#pendingRead.promise;
   }
 
   pause(): void {
@@ -177,7 +177,7 @@ export class MessageConnection implements Connection, TransportSink, Flushable {
     this.#counters.bytesReceived += bytes;
     // After close(), discard incoming data. It is read only to detect when the peer closes.
     if (this.#state !== "open") return;
-    this.#partBytes += bytes;
+    this.#partialBytes += bytes;
     if (messages.length === 0) return;
     this.#counters.messagesReceived += messages.length;
     const batch: WireValue[] = [];
@@ -187,14 +187,14 @@ export class MessageConnection implements Connection, TransportSink, Flushable {
     } catch (caught) {
       error = caught;
     }
-    const batchBytes = this.#partBytes;
-    this.#partBytes = 0;
+    const batchBytes = this.#partialBytes;
+    this.#partialBytes = 0;
     if (batch.length > 0) this.#deliver(batch, batchBytes);
     if (error !== undefined) this.onInvalidData(error);
   }
 
   onDrain(): void {
-    if (this.#drained !== undefined && this.#isDrained()) this.#resolveDrained();
+    if (this.#drainWaiter !== undefined && this.#isDrained()) this.#resolveDrained();
   }
 
   onInvalidData(error: unknown): void {
@@ -212,11 +212,11 @@ export class MessageConnection implements Connection, TransportSink, Flushable {
     else this.#finish({ by: "error", reason: error.message, error });
   }
 
-  #queue(frames: Frames): void {
+  #enqueue(frames: Frames): void {
     this.#assertOpen();
-    const queued = this.writableLength;
-    if (queued > this.#limits.queuedBytes) {
-      const error = new LimitError("queuedBytes", queued, this.#limits.queuedBytes);
+    const queuedByteCount = this.writableLength;
+    if (queuedByteCount > this.#limits.queuedBytes) {
+      const error = new LimitError("queuedBytes", queuedByteCount, this.#limits.queuedBytes);
       this.#fail(error, "queue-full", "does not read what is sent to it");
       throw error;
     }
@@ -225,31 +225,31 @@ export class MessageConnection implements Connection, TransportSink, Flushable {
   }
 
   #deliver(batch: WireValue[], bytes: number): void {
-    if (this.#callback !== undefined && this.#unread.count === 0) {
+    if (this.#callback !== undefined && this.#inbox.count === 0) {
       this.#callback(batch);
       return;
     }
     let rest = batch;
-    if (this.#reader !== undefined) {
-      const reader = this.#reader;
-      this.#reader = undefined;
+    if (this.#pendingRead !== undefined) {
+      const reader = this.#pendingRead;
+      this.#pendingRead = undefined;
       reader.resolve(batch[0]!);
       rest = batch.slice(1);
     }
     if (rest.length === 0) return;
-    this.#unread.add(rest, bytes);
+    this.#inbox.add(rest, bytes);
     this.#applyPause();
   }
 
   #deliverUnread(): void {
-    const messages = this.#unread.takeAll();
+    const messages = this.#inbox.takeAll();
     this.#applyPause();
     if (messages.length > 0) this.#callback?.(messages);
   }
 
   #applyPause(): void {
     if (this.#state !== "open") return;
-    if (this.#pausedByOwner || this.#unread.isFull) this.#transport.pause();
+    if (this.#pausedByOwner || this.#inbox.isFull) this.#transport.pause();
     else this.#transport.resume();
   }
 
@@ -258,14 +258,14 @@ export class MessageConnection implements Connection, TransportSink, Flushable {
   }
 
   #resolveDrained(): void {
-    this.#drained?.resolve();
-    this.#drained = undefined;
+    this.#drainWaiter?.resolve();
+    this.#drainWaiter = undefined;
   }
 
-  #fail(error: AcmeError, event: string, what: string): void {
+  #fail(error: AcmeError, event: string, problem: string): void {
     if (this.#state === "closed") return;
     const { peerAddress } = this;
-    const message = `closed the connection with ${peerAddress}, which ${what}: ${error.message}`;
+    const message = `closed the connection with ${peerAddress}, which ${problem}: ${error.message}`;
     this.#finish({ by: "error", reason: error.message, error });
     this.#transport.destroy();
     this.#onLog?.({ level: "warn", event, message, peerAddress, error });
@@ -274,13 +274,13 @@ export class MessageConnection implements Connection, TransportSink, Flushable {
   #finish(info: CloseInfo): void {
     if (this.#state === "closed") return;
     this.#state = "closed";
-    this.#info = info;
+    this.#closeInfo = info;
     this.#outgoing = [];
     this.#outgoingBytes = 0;
-    this.#resolveClosed.resolve(info);
+    this.#closedDeferred.resolve(info);
     this.#resolveDrained();
-    this.#reader?.reject(this.#closedError());
-    this.#reader = undefined;
+    this.#pendingRead?.reject(this.#closedError());
+    this.#pendingRead = undefined;
   }
 
   #assertOpen(): void {
@@ -288,7 +288,7 @@ export class MessageConnection implements Connection, TransportSink, Flushable {
   }
 
   #closedError(): ConnectionClosedError {
-    const info = this.#info;
+    const info = this.#closeInfo;
     const reason = info?.reason ?? this.#closeReason;
     return new ConnectionClosedError(this.peerAddress, reason, { cause: info?.error });
   }

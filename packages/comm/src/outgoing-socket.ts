@@ -17,8 +17,8 @@ export function connectSocket(
   const reader = new SocketReader(options);
   const { host, port } = address;
   const target = { host, port, ...socketOptions, onread: reader.onread };
-  const encrypted = address.scheme === "tls";
-  const socket: Socket = encrypted
+  const isTls = address.scheme === "tls";
+  const socket: Socket = isTls
     ? connectTls({ ...target, ...tlsClientOptions(options.security!) })
     : connectTcp(target);
   return new Promise((resolve, reject) => {
@@ -35,7 +35,7 @@ export function connectSocket(
     signal.addEventListener("abort", onAbort, { once: true });
     socket.once("error", fail);
     socket.once("close", onClose);
-    socket.once(encrypted ? "secureConnect" : "connect", () => {
+    socket.once(isTls ? "secureConnect" : "connect", () => {
       signal.removeEventListener("abort", onAbort);
       socket.off("close", onClose);
       // Set these explicitly, because TLS sockets ignore them in their constructor options.

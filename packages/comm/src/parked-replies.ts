@@ -34,46 +34,46 @@ interface PendingReply {
 
 /** The pending requests of a shell, by id. */
 export class ParkedReplies {
-  readonly #waiting = new Map<RequestId, PendingReply>();
-  readonly #settled = new Map<RequestId, () => void>();
-  #last = 0;
+  readonly #pending = new Map<RequestId, PendingReply>();
+  readonly #settledCallbacks = new Map<RequestId, () => void>();
+  #lastId = 0;
 
   next(): RequestId {
-    this.#last += 1;
-    return this.#last;
+    this.#lastId += 1;
+    return this.#lastId;
   }
 
   /** Resolves when the core answers this request. */
   wait(requestId: RequestId): Promise<unknown> {
-    return new Promise((resolve, reject) => this.#waiting.set(requestId, { resolve, reject }));
+    return new Promise((resolve, reject) => this.#pending.set(requestId, { resolve, reject }));
   }
 
   /** Like `wait`, but calls back synchronously, before the core's other outgoing messages are sent. */
-  onReply(requestId: RequestId, answered: PendingReply): void {
-    this.#waiting.set(requestId, answered);
+  onReply(requestId: RequestId, handlers: PendingReply): void {
+    this.#pending.set(requestId, handlers);
   }
 
   /** Calls back when the request is answered or forgotten. */
-  onSettled(requestId: RequestId, settled: () => void): void {
-    this.#settled.set(requestId, settled);
+  onSettled(requestId: RequestId, callback: () => void): void {
+    this.#settledCallbacks.set(requestId, callback);
   }
 
   answer(reply: ParkedReply): void {
-    const waiting = this.#waiting.get(reply.requestId);
-    if (waiting === undefined || !this.forget(reply.requestId)) return;
-    if ("error" in reply) waiting.reject(new RequestRefusedError(reply.error, reply.raises));
-    else waiting.resolve(reply.reply);
+    const pending = this.#pending.get(reply.requestId);
+    if (pending === undefined || !this.forget(reply.requestId)) return;
+    if ("error" in reply) pending.reject(new RequestRefusedError(reply.error, reply.raises));
+    else pending.resolve(reply.reply);
   }
 
   /** Stops waiting for a reply. Returns false if the request was already answered. */
   forget(requestId: RequestId): boolean {
-    this.#settled.get(requestId)?.();
-    this.#settled.delete(requestId);
-    return this.#waiting.delete(requestId);
+    this.#settledCallbacks.get(requestId)?.();
+    this.#settledCallbacks.delete(requestId);
+    return this.#pending.delete(requestId);
   }
 
   rejectAll(message: string): void {
-    for (const { reject } of this.#waiting.values()) reject(new RequestRefusedError(message));
-    this.#waiting.clear();
+    for (const { reject } of this.#pending.values()) reject(new RequestRefusedError(message));
+    this.#pending.clear();
   }
 }

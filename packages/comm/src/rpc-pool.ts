@@ -8,7 +8,7 @@ import { connect } from "./connect.js";
 import { rpcErrorOf } from "./error-reply.js";
 import { ConnectionClosedError } from "./errors.js";
 import { type CommLimits, commLimits } from "./limits.js";
-import { withdrawal } from "./rpc-server.js";
+import { withdrawMessage } from "./rpc-server.js";
 import type { CallOptions } from "./rpc-types.js";
 import type { CommOptions, Connection } from "./types.js";
 
@@ -36,7 +36,7 @@ export type RpcRequest = { readonly op: string } | WireMap;
 export class RpcPool {
   readonly #options: RpcPoolOptions;
   readonly #slots: PoolSlots;
-  readonly #turns: ConnectTurns;
+  readonly #connectLimiter: ConnectLimiter;
   readonly #limits: CommLimits;
   /** Abort controllers of connection attempts that have outlived their calls. */
   readonly #orphanedAttempts = new Set<AbortController>();
@@ -45,7 +45,7 @@ export class RpcPool {
     this.#options = options;
     this.#limits = { ...commLimits, ...options.limits };
     this.#slots = new PoolSlots(this.#limits);
-    this.#turns = new ConnectTurns(this.#limits.poolConnecting);
+    this.#connectLimiter = new ConnectLimiter(this.#limits.poolConnecting);
   }
 
   /** Number of connections that are open or about to be opened. */
@@ -69,10 +69,11 @@ export class RpcPool {
     try {
       if (deadline.error !== undefined) throw deadline.error;
       const connection = await this.#acquire(address, deadline);
-      const withdraws = options.withdraw && connection.isAcmePeer && deadline.error === undefined;
-      deadline.stops((error) => {
+      const shouldWithdraw =
+        options.withdraw && connection.isAcmePeer && deadline.error === undefined;
+      deadline.onFire((error) => {
         const canSend = connection.isOpen && connection.writableLength <= this.#limits.queuedBytes;
-        if (withdraws && canSend) this.#withdraw(connection, deadline);
+        if (shouldWithdraw && canSend) this.#withdraw(connection, deadline);
         else connection.abort(error.message);
       });
       if (options.stallMs !== undefined) deadline.watch(connection, options.stallMs);
@@ -81,7 +82,7 @@ export class RpcPool {
       // Cancel the deadline before freeing the connection. Its timers must not interfere with the next call
       // on that connection, or with the timeout for closing it.
       deadline.end();
-      this.#free(address, connection);
+      this.#releaseConnection(address, connection);
       const failure = rpcErrorOf(reply, { address, op });
       if (failure !== undefined) throw failure;
       return reply;
@@ -95,33 +96,33 @@ export class RpcPool {
   /** Aborts all connections to a server that is known to be dead, so that pending calls fail at once. */
   forget(address: string): void {
     const reason = "the peer is known to be gone";
-    this.#turns.failWaiters(address, new ConnectionClosedError(address, reason));
+    this.#connectLimiter.failWaiters(address, new ConnectionClosedError(address, reason));
     this.#slots.forget(address, reason);
   }
 
   /** Closes all connections. Pending calls fail with ConnectionClosedError. */
   close(): Promise<void> {
-    this.#turns.close();
-    for (const stop of this.#orphanedAttempts) stop.abort();
+    this.#connectLimiter.close();
+    for (const controller of this.#orphanedAttempts) controller.abort();
     return this.#slots.close();
   }
 
   #withdraw(connection: Connection, deadline: CallDeadline): void {
-    connection.send(withdrawal);
-    const cut = () => connection.abort("no reply to a request that was withdrawn");
-    deadline.extend(this.#limits.withdrawTimeoutMs, cut);
+    connection.send(withdrawMessage);
+    const abortConnection = () => connection.abort("no reply to a request that was withdrawn");
+    deadline.extend(this.#limits.withdrawTimeoutMs, abortConnection);
   }
 
   async #acquire(address: string, deadline: CallDeadline): Promise<Connection> {
     const slot = await this.#slots.acquire(address, deadline);
     if (slot !== "may-connect") return slot;
-    let turn: Slot | undefined;
+    let permit: Slot | undefined;
     try {
-      turn = await this.#turns.acquire(address, deadline);
+      permit = await this.#connectLimiter.acquire(address, deadline);
     } finally {
-      if (turn !== "may-connect") this.#slots.releaseSlot();
+      if (permit !== "may-connect") this.#slots.releaseSlot();
     }
-    return turn === "may-connect" ? this.#connectFor(address, deadline) : turn;
+    return permit === "may-connect" ? this.#connectFor(address, deadline) : permit;
   }
 
   /**
@@ -129,21 +130,23 @@ export class RpcPool {
    * timeout is shorter than the time to connect would never get a connection.
    */
   #connectFor(address: string, deadline: CallDeadline): Promise<Connection> {
-    const stop = new AbortController();
+    const controller = new AbortController();
     let timer: Timer | undefined;
     return new Promise((resolve, reject) => {
-      deadline.stops((error) => {
+      deadline.onFire((error) => {
         reject(error);
-        this.#orphanedAttempts.add(stop);
-        timer ??= new Timer(() => stop.abort(error), this.#limits.poolLeftOverMs);
+        this.#orphanedAttempts.add(controller);
+        timer ??= new Timer(() => controller.abort(error), this.#limits.poolLeftOverMs);
       });
       const onConnected = (connection: Connection) =>
-        deadline.error === undefined ? resolve(connection) : this.#free(address, connection);
-      void this.#connect(address, stop.signal)
+        deadline.error === undefined
+          ? resolve(connection)
+          : this.#releaseConnection(address, connection);
+      void this.#connect(address, controller.signal)
         .then(onConnected, reject)
         .finally(() => {
           timer?.clear();
-          this.#orphanedAttempts.delete(stop);
+          this.#orphanedAttempts.delete(controller);
         });
     });
   }
@@ -157,15 +160,15 @@ export class RpcPool {
     } catch (error) {
       this.#slots.releaseSlot();
       // Fail the other calls that wait for this address, since their attempts would fail in the same way.
-      if (!signal.aborted) this.#turns.failWaiters(address, error as Error);
+      if (!signal.aborted) this.#connectLimiter.failWaiters(address, error as Error);
       throw error;
     } finally {
-      this.#turns.end(address);
+      this.#connectLimiter.end(address);
     }
   }
 
-  #free(address: string, connection: Connection): void {
-    if (!this.#turns.offerToWaiter(address, connection)) this.#slots.release(connection);
+  #releaseConnection(address: string, connection: Connection): void {
+    if (!this.#connectLimiter.offerToWaiter(address, connection)) this.#slots.release(connection);
   }
 }
 
@@ -205,7 +208,7 @@ function enqueueWaiter(
   return new Promise((resolve, reject) => {
     const waiter = { address, resolve, reject };
     waiters.add(waiter);
-    deadline.stops((error) => {
+    deadline.onFire((error) => {
       if (waiters.delete(waiter)) reject(error);
     });
   });
@@ -217,13 +220,13 @@ function takeFirst(waiters: Set<Waiter>): Waiter | undefined {
   return waiter;
 }
 
-const poolClosed = (address: string) =>
+const poolClosedError = (address: string) =>
   new ConnectionClosedError(address, "the rpc pool is closed");
 
 class PoolSlots {
   readonly #limits: CommLimits;
   /** All connections of the pool, with the address that each was opened for. */
-  readonly #members = new Map<Connection, string>();
+  readonly #addressByConnection = new Map<Connection, string>();
   readonly #idle = new Map<string, Connection[]>();
   readonly #waiters = new Set<Waiter>();
   /** Number of connections plus outstanding permissions to connect. */
@@ -241,9 +244,9 @@ class PoolSlots {
 
   /** Returns an idle connection to the address, or permission to open one. Waits if the pool is full. */
   acquire(address: string, deadline: CallDeadline): Slot | Promise<Slot> {
-    if (this.#isClosed) throw poolClosed(address);
-    const reused = this.#acquireIdle(address);
-    if (reused !== undefined) return reused;
+    if (this.#isClosed) throw poolClosedError(address);
+    const idleConnection = this.#acquireIdle(address);
+    if (idleConnection !== undefined) return idleConnection;
     if (this.#inUse >= this.#limits.poolConnections && !this.#evictIdle()) {
       return this.#wait(address, deadline);
     }
@@ -253,14 +256,14 @@ class PoolSlots {
 
   /** Adds a newly opened connection, which stays in the pool until it closes. */
   addConnection(connection: Connection, address: string): void {
-    this.#members.set(connection, address);
+    this.#addressByConnection.set(connection, address);
     void connection.closed.then(() => this.#remove(connection));
     if (this.#isClosed) connection.abort("the rpc pool is closed");
   }
 
   /** Returns a connection to the pool after its call has finished. */
   release(connection: Connection): void {
-    const address = this.#members.get(connection);
+    const address = this.#addressByConnection.get(connection);
     if (address === undefined || !connection.isOpen) return;
     if (connection.unreadCount > 0) {
       connection.abort("the peer sent more than the reply");
@@ -272,7 +275,7 @@ class PoolSlots {
       return;
     }
     if (waiter !== undefined) {
-      this.#members.delete(connection);
+      this.#addressByConnection.delete(connection);
       void connection.close({ reason: "the rpc pool is full" });
       waiter.resolve("may-connect");
       return;
@@ -284,21 +287,24 @@ class PoolSlots {
 
   /** Aborts all connections to the address, including those in use. */
   forget(address: string, reason: string): void {
-    for (const [connection, of] of this.#members) if (of === address) connection.abort(reason);
+    for (const [connection, peerAddress] of this.#addressByConnection)
+      if (peerAddress === address) connection.abort(reason);
   }
 
   async close(): Promise<void> {
     this.#isClosed = true;
     for (const waiter of this.#waiters) {
-      waiter.reject(poolClosed(waiter.address));
+      waiter.reject(poolClosedError(waiter.address));
     }
     this.#waiters.clear();
     const idle = [...this.#idle.values()].flat();
-    const ends = idle.map((connection) => connection.close({ reason: "the rpc pool is closed" }));
-    for (const connection of this.#members.keys()) {
+    const closePromises = idle.map((connection) =>
+      connection.close({ reason: "the rpc pool is closed" }),
+    );
+    for (const connection of this.#addressByConnection.keys()) {
       if (!idle.includes(connection)) connection.abort("the rpc pool is closed");
     }
-    await Promise.all(ends);
+    await Promise.all(closePromises);
   }
 
   #wait(address: string, deadline: CallDeadline): Promise<Slot> {
@@ -310,12 +316,16 @@ class PoolSlots {
 
   #acquireIdle(address: string): Connection | undefined {
     const idle = this.#idle.get(address) ?? [];
-    for (let reused = idle.pop(); reused !== undefined; reused = idle.pop()) {
-      if (reused.unreadCount === 0 && reused.isOpen) {
-        reused.ref();
-        return reused;
+    for (
+      let idleConnection = idle.pop();
+      idleConnection !== undefined;
+      idleConnection = idle.pop()
+    ) {
+      if (idleConnection.unreadCount === 0 && idleConnection.isOpen) {
+        idleConnection.ref();
+        return idleConnection;
       }
-      reused.abort("the peer sent an unexpected message");
+      idleConnection.abort("the peer sent an unexpected message");
     }
     return undefined;
   }
@@ -325,7 +335,7 @@ class PoolSlots {
       const connection = idle.shift();
       if (idle.length === 0) this.#idle.delete(address);
       if (connection === undefined) continue;
-      this.#members.delete(connection);
+      this.#addressByConnection.delete(connection);
       this.#inUse -= 1;
       void connection.close({ reason: "the rpc pool is full" });
       return true;
@@ -334,9 +344,9 @@ class PoolSlots {
   }
 
   #remove(connection: Connection): void {
-    const address = this.#members.get(connection);
+    const address = this.#addressByConnection.get(connection);
     if (address === undefined) return;
-    this.#members.delete(connection);
+    this.#addressByConnection.delete(connection);
     const rest = this.#idle.get(address)?.filter((other) => other !== connection) ?? [];
     if (rest.length === 0) this.#idle.delete(address);
     else this.#idle.set(address, rest);
@@ -353,51 +363,56 @@ class PoolSlots {
 
 // Limits how many connections are being opened to one address at a time, since opening one takes as long as
 // dozens of calls. A waiting call takes the first connection that another call releases.
-class ConnectTurns {
-  readonly #most: number;
+class ConnectLimiter {
+  readonly #maxConnecting: number;
   /** The connection attempts in progress and the waiting calls, by address. */
-  readonly #lines = new Map<string, { connecting: number; readonly waiters: Set<Waiter> }>();
+  readonly #queues = new Map<string, { connecting: number; readonly waiters: Set<Waiter> }>();
   #isClosed = false;
 
-  constructor(most: number) {
-    this.#most = most;
+  constructor(maxConnecting: number) {
+    this.#maxConnecting = maxConnecting;
   }
 
   /** Returns a released connection, or permission to open one. Call `end` when that attempt has finished. */
   acquire(address: string, deadline: CallDeadline): Slot | Promise<Slot> {
-    if (this.#isClosed) throw poolClosed(address);
-    const line = this.#lines.get(address) ?? { connecting: 0, waiters: new Set() };
-    this.#lines.set(address, line);
-    if (line.connecting >= this.#most) return enqueueWaiter(line.waiters, address, deadline);
-    line.connecting += 1;
+    if (this.#isClosed) throw poolClosedError(address);
+    const queue = this.#queues.get(address) ?? { connecting: 0, waiters: new Set() };
+    this.#queues.set(address, queue);
+    if (queue.connecting >= this.#maxConnecting)
+      return enqueueWaiter(queue.waiters, address, deadline);
+    queue.connecting += 1;
     return "may-connect";
   }
 
   end(address: string): void {
-    const line = this.#lines.get(address);
-    if (line === undefined || this.#serve(address, "may-connect")) return;
-    line.connecting -= 1;
-    if (line.connecting === 0) this.#lines.delete(address);
+    const queue = this.#queues.get(address);
+    if (queue === undefined || this.#resolveFirstWaiter(address, "may-connect")) return;
+    queue.connecting -= 1;
+    if (queue.connecting === 0) this.#queues.delete(address);
   }
 
   /** Offers a released connection to a waiting call. Returns whether a call took it. */
   offerToWaiter(address: string, connection: Connection): boolean {
-    return connection.isOpen && connection.unreadCount === 0 && this.#serve(address, connection);
+    return (
+      connection.isOpen &&
+      connection.unreadCount === 0 &&
+      this.#resolveFirstWaiter(address, connection)
+    );
   }
 
   failWaiters(address: string, error: Error): void {
-    const waiters = this.#lines.get(address)?.waiters;
+    const waiters = this.#queues.get(address)?.waiters;
     for (const waiter of waiters ?? []) waiter.reject(error);
     waiters?.clear();
   }
 
   close(): void {
     this.#isClosed = true;
-    for (const address of this.#lines.keys()) this.failWaiters(address, poolClosed(address));
+    for (const address of this.#queues.keys()) this.failWaiters(address, poolClosedError(address));
   }
 
-  #serve(address: string, slot: Slot): boolean {
-    const waiters = this.#lines.get(address)?.waiters;
+  #resolveFirstWaiter(address: string, slot: Slot): boolean {
+    const waiters = this.#queues.get(address)?.waiters;
     const waiter = waiters && takeFirst(waiters);
     waiter?.resolve(slot);
     return waiter !== undefined;

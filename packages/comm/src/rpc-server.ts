@@ -23,10 +23,10 @@ export type ServeEnd = "closed" | "taken-over";
  * The message with which a caller stops waiting and asks for an immediate reply. It is sent on the same
  * connection as the request, so it always arrives after the request. Older servers ignore it.
  */
-export const withdrawal = { op: "withdraw", reply: false } as const;
+export const withdrawMessage = { op: "withdraw", reply: false } as const;
 
 const isWithdrawal = (message: WireValue): boolean =>
-  message instanceof Map && message.get("op") === withdrawal.op;
+  message instanceof Map && message.get("op") === withdrawMessage.op;
 
 /**
  * Serves requests until the connection closes or a handler takes it over.
@@ -52,16 +52,16 @@ export function serve(
 
 class RpcServer {
   readonly #connection: Connection;
-  readonly #find: (op: string) => RpcHandler | undefined;
+  readonly #findHandler: (op: string) => RpcHandler | undefined;
   readonly #encodeError: (error: unknown) => Serialized | Pickled;
   readonly #options: ServeOptions;
-  readonly #disconnected = new AbortController();
+  readonly #disconnectController = new AbortController();
   /** The next message, if the previous handler already started reading it in `withdrawn()`. */
   #readAhead: Promise<WireValue> | undefined;
 
   constructor(connection: Connection, handlers: RpcHandlers, options: ServeOptions) {
     this.#connection = connection;
-    this.#find = handlerLookup(handlers);
+    this.#findHandler = handlerLookup(handlers);
     const { encodeError } = options;
     this.#encodeError = (error) =>
       encodeError === undefined ? encodePlainError(error) : encodeError(error, connection);
@@ -69,7 +69,9 @@ class RpcServer {
   }
 
   async run(): Promise<ServeEnd> {
-    void this.#connection.closed.then((info) => this.#disconnected.abort(new Error(info.reason)));
+    void this.#connection.closed.then((info) =>
+      this.#disconnectController.abort(new Error(info.reason)),
+    );
     try {
       for (;;) {
         const message = await (this.#readAhead ?? this.#connection.read());
@@ -85,50 +87,50 @@ class RpcServer {
     }
   }
 
-  async #answer(request: Request): Promise<ServeEnd | undefined> {
+  async #answer(request: ParsedRequest): Promise<ServeEnd | undefined> {
     if (request.op === "close") {
       if (request.reply) this.#connection.send("OK");
       await this.#connection.close({ reason: "the peer asked for it" });
       return "closed";
     }
-    const turn = new ActiveRequest(this.#connection, this.#disconnected.signal);
-    const reply = await this.#handle(request, turn);
-    this.#readAhead = turn.readAhead;
-    if (turn.takenOver) return this.#finishTakeover(turn);
+    const activeRequest = new ActiveRequest(this.#connection, this.#disconnectController.signal);
+    const reply = await this.#handle(request, activeRequest);
+    this.#readAhead = activeRequest.readAhead;
+    if (activeRequest.takenOver) return this.#finishTakeover(activeRequest);
     if (request.reply) this.#reply(request, reply);
     if (request.close) {
       await this.#connection.close({ reason: "the peer asked for it with its request" });
-      turn.ackFailed();
+      activeRequest.failAck();
       return "closed";
     }
-    await turn.settleAck();
+    await activeRequest.settleAck();
     return undefined;
   }
 
-  async #handle(request: Request, turn: ActiveRequest): Promise<WireValue | object> {
+  async #handle(request: ParsedRequest, activeRequest: ActiveRequest): Promise<WireValue | object> {
     try {
-      const handler = this.#find(request.op);
+      const handler = this.#findHandler(request.op);
       if (handler === undefined) throw new UnknownOpError(request.op);
-      return (await handler(request.fields, turn)) ?? null;
+      return (await handler(request.fields, activeRequest)) ?? null;
     } catch (error) {
-      turn.fail();
+      activeRequest.fail();
       // Do not log the timeout of a request that can be withdrawn. Such timeouts are routine for clients
       // that poll an empty queue.
       const isTimeout = error instanceof RequestRefusedError && error.raises === "TimeoutError";
-      if (!isTimeout || turn.readAhead === undefined) this.#logFailure(request.op, error);
+      if (!isTimeout || activeRequest.readAhead === undefined) this.#logFailure(request.op, error);
       return errorReply(error, this.#encodeError);
     }
   }
 
   /** Finishes a takeover. Aborts the connection if the handler failed, since nothing else would close it. */
-  #finishTakeover(turn: ActiveRequest): ServeEnd {
-    if (!turn.failed) return "taken-over";
+  #finishTakeover(activeRequest: ActiveRequest): ServeEnd {
+    if (!activeRequest.failed) return "taken-over";
     this.#connection.abort("its handler failed after taking the connection over");
     return "closed";
   }
 
   /** Sends a reply. If it cannot be encoded, sends an error instead, so that the caller does not wait forever. */
-  #reply(request: Request, reply: WireValue | object): void {
+  #reply(request: ParsedRequest, reply: WireValue | object): void {
     try {
       this.#connection.send(reply);
     } catch (error) {
@@ -190,10 +192,10 @@ class ActiveRequest implements RpcContext {
 
   fail(): void {
     this.failed = true;
-    this.ackFailed();
+    this.failAck();
   }
 
-  ackFailed(): void {
+  failAck(): void {
     this.#onAck?.(false);
     this.#onAck = undefined;
   }
@@ -204,25 +206,25 @@ class ActiveRequest implements RpcContext {
     try {
       message = await this.connection.read();
     } catch (error) {
-      this.ackFailed();
+      this.failAck();
       throw error;
     }
     if (message !== "OK") {
-      this.ackFailed();
+      this.failAck();
       throw new WireFormatError('expected the bare "OK" that confirms the reply before');
     }
     this.#onAck(true);
   }
 }
 
-interface Request {
+interface ParsedRequest {
   op: string;
   reply: boolean;
   close: boolean;
   fields: WireMap;
 }
 
-function readRequest(message: WireValue): Request {
+function readRequest(message: WireValue): ParsedRequest {
   const op = message instanceof Map ? (message.get("op") as WireValue | undefined) : undefined;
   if (!(message instanceof Map) || typeof op !== "string") {
     throw new WireFormatError("a request must be a map with an op");

@@ -38,42 +38,42 @@ export function readSecurity(
 ): Security | undefined {
   const { tlsCaFile, tlsCert, tlsKey } = files;
   if (tlsCaFile === undefined && tlsCert === undefined && tlsKey === undefined) return undefined;
-  if (tlsCaFile === undefined || tlsCert === undefined) throw incomplete();
-  const cert = read(tlsCert);
+  if (tlsCaFile === undefined || tlsCert === undefined) throw incompleteFilesError();
+  const cert = readPemFile(tlsCert);
   // As in Dask, the certificate and the key may be in one file.
-  if (tlsKey === undefined && !/PRIVATE KEY/.test(cert)) throw incomplete();
-  const key = tlsKey === undefined ? cert : read(tlsKey);
+  if (tlsKey === undefined && !/PRIVATE KEY/.test(cert)) throw incompleteFilesError();
+  const key = tlsKey === undefined ? cert : readPemFile(tlsKey);
   const keyFile = tlsKey ?? tlsCert;
   const warning = warnedKeyFiles.has(keyFile) ? undefined : keyPermissionWarning(keyFile);
   if (warning !== undefined) {
     warnedKeyFiles.add(keyFile);
     warn(warning);
   }
-  return { ca: read(tlsCaFile), cert, key };
+  return { ca: readPemFile(tlsCaFile), cert, key };
 }
 
 function keyPermissionWarning(path: string): string | undefined {
-  const found = statSync(path, { throwIfNoEntry: false });
+  const stats = statSync(path, { throwIfNoEntry: false });
   const currentUid = process.getuid?.();
   // File modes are meaningless on systems without user ids, such as Windows.
-  if (found === undefined || currentUid === undefined) return undefined;
-  const isOwn = found.uid === currentUid;
+  if (stats === undefined || currentUid === undefined) return undefined;
+  const isOwnedByUser = stats.uid === currentUid;
   // Allow group access to another user's file, since an administrator may have shared it deliberately.
-  if ((found.mode & (isOwn ? 0o077 : 0o007)) === 0) return undefined;
-  const mode = (found.mode & 0o777).toString(8).padStart(3, "0");
-  const remedy = isOwn
+  if ((stats.mode & (isOwnedByUser ? 0o077 : 0o007)) === 0) return undefined;
+  const mode = (stats.mode & 0o777).toString(8).padStart(3, "0");
+  const remedy = isOwnedByUser
     ? "chmod 600"
-    : `its owner (user ${found.uid}) can keep it to a group: chmod o=`;
+    : `its owner (user ${stats.uid}) can keep it to a group: chmod o=`;
   return (
     `others may use the private key in ${path} (mode ${mode}), and with it get into the cluster ` +
     `and run code there; ${remedy} ${shellQuote(path)}`
   );
 }
 
-const incomplete = (): SecurityFilesError =>
+const incompleteFilesError = (): SecurityFilesError =>
   new SecurityFilesError("--tls-ca-file, --tls-cert and --tls-key go together: give all three");
 
-function read(path: string): string {
+function readPemFile(path: string): string {
   try {
     return readFileSync(path, "utf8");
   } catch (cause) {

@@ -12,9 +12,9 @@ const minVersion = "TLSv1.2";
  * The cipher that our servers prefer. Encryption is a large part of the transfer time of large values, and
  * AES-128 takes a third less time than AES-256, which Node prefers by default.
  */
-const quickCipher = "TLS_AES_128_GCM_SHA256";
+const preferredCipher = "TLS_AES_128_GCM_SHA256";
 const ciphers = DEFAULT_CIPHERS.split(":")
-  .sort((a, b) => Number(b === quickCipher) - Number(a === quickCipher))
+  .sort((a, b) => Number(b === preferredCipher) - Number(a === preferredCipher))
   .join(":");
 /** Creating a context takes milliseconds, so one is cached per `Security` object. */
 const contexts = new WeakMap<Security, SecureContext>();
@@ -36,38 +36,41 @@ export function plaintextWarning(address: string): string | undefined {
 
 /** @throws TlsRequiredError if the address may not be used with this security */
 export function checkSecurity(address: Address, security: Security | undefined): void {
-  const text = formatAddress(address.scheme, address.host, address.port);
+  const addressText = formatAddress(address.scheme, address.host, address.port);
   if (isEncrypted(address)) {
     if (security?.ca !== undefined && security.cert !== undefined && security.key !== undefined) {
       return;
     }
-    throw new TlsRequiredError(text, "tls needs certificates: give security { ca, cert, key }");
+    throw new TlsRequiredError(
+      addressText,
+      "tls needs certificates: give security { ca, cert, key }",
+    );
   }
   if (security?.requireEncryption && address.scheme !== "inproc") {
     throw new TlsRequiredError(
-      text,
+      addressText,
       "encryption is required here: use tls:// or wss://, or leave requireEncryption out",
     );
   }
 }
 
-const bothRoles = {
+const mutualTlsOptions = {
   requestCert: true,
   rejectUnauthorized: true,
 } as const;
 
 /** Returns the TLS options for a client. Call {@link checkSecurity} first. */
 export function tlsClientOptions(security: Security) {
-  const secureContext = secureContextOf(security);
-  return { ...bothRoles, secureContext, checkServerIdentity: () => undefined };
+  const secureContext = getSecureContext(security);
+  return { ...mutualTlsOptions, secureContext, checkServerIdentity: () => undefined };
 }
 
 /** Returns the TLS options for a server, which creates its own secure context. */
 export function tlsServerOptions({ ca, cert, key }: Security) {
-  return { ...bothRoles, ca, cert, key, minVersion, ciphers } as const;
+  return { ...mutualTlsOptions, ca, cert, key, minVersion, ciphers } as const;
 }
 
-function secureContextOf(security: Security): SecureContext {
+function getSecureContext(security: Security): SecureContext {
   const { ca, cert, key } = security;
   return getOrInsert(contexts, security, () => createSecureContext({ ca, cert, key, minVersion }));
 }

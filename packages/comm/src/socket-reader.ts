@@ -25,10 +25,10 @@ const placeholderBuffer = { value: new ArrayBuffer(0) };
  * dummy `buffer` property, which does not affect where the bytes are written.
  */
 export function readTarget(frame: Uint8Array): Uint8Array {
-  const room = frame.subarray(0, readBytesMax);
-  if (room.buffer instanceof SharedArrayBuffer)
-    Object.defineProperty(room, "buffer", placeholderBuffer);
-  return room;
+  const view = frame.subarray(0, readBytesMax);
+  if (view.buffer instanceof SharedArrayBuffer)
+    Object.defineProperty(view, "buffer", placeholderBuffer);
+  return view;
 }
 
 export class SocketReader {
@@ -49,7 +49,7 @@ export class SocketReader {
   #isYielding = false;
   #socket: Socket | undefined;
   /** True until the first bytes arrive. */
-  #isFresh = true;
+  #isFirstChunk = true;
 
   constructor(options: CommOptions) {
     const { allocate, wireLimits: limits } = options;
@@ -112,26 +112,26 @@ export class SocketReader {
   }
 
   #push(chunk: Uint8Array): void {
-    const expectsTls = this.#isFresh && isTlsAlert(chunk);
-    this.#isFresh = false;
+    const expectsTls = this.#isFirstChunk && isTlsAlert(chunk);
+    this.#isFirstChunk = false;
     if (expectsTls) this.#sink?.onInvalidData(new TlsExpectedError());
     else this.#deliver(() => this.#parser.push(chunk), chunk.byteLength);
   }
 
   /** Parses and delivers messages. Complete messages are delivered before a parse error is reported. */
   #deliver(parse: () => void, bytes: number): void {
-    let fault: unknown;
+    let parseError: unknown;
     try {
       parse();
     } catch (error) {
-      fault = error;
+      parseError = error;
     }
     const messages = this.#messages;
     this.#messages = [];
     this.#sink?.onFrames(messages, bytes);
     for (const [document] of messages) this.#documentBytes += document?.byteLength ?? 0;
     if (this.#documentBytes > this.#bytesPerTurn) this.#yieldToLoop();
-    if (fault !== undefined) this.#sink?.onInvalidData(fault);
+    if (parseError !== undefined) this.#sink?.onInvalidData(parseError);
   }
 
   #yieldToLoop(): void {
@@ -152,10 +152,10 @@ export class SocketReader {
 // them, the socket delivers ordinary chunks.
 
 type OnRead = OnReadOpts & { buffer: () => Uint8Array };
-type Fields = Record<symbol, unknown>;
+type SocketInternals = Record<symbol, unknown>;
 
 /** Node's internal `onread` fields: the buffer, the callback, and the function that returns the next buffer. */
-const names = ["kBuffer", "kBufferCb", "kBufferGen"] as const;
+const onreadFieldNames = ["kBuffer", "kBufferCb", "kBufferGen"] as const;
 
 let cachedSymbols: readonly symbol[] | undefined;
 
@@ -167,21 +167,23 @@ let cachedSymbols: readonly symbol[] | undefined;
 export function readInPlace(socket: Socket, { buffer, callback }: OnRead): boolean {
   const handle = Reflect.get(socket, "_handle") as { useUserBuffer?: unknown } | null;
   if (typeof handle?.useUserBuffer !== "function" || socket.readableLength > 0) return false;
-  cachedSymbols ??= fieldsOf(socket);
+  cachedSymbols ??= findOnreadSymbols(socket);
   const [kBuffer, kBufferCb, kBufferGen] = cachedSymbols;
   if (kBuffer === undefined || kBufferCb === undefined || kBufferGen === undefined) return false;
-  const fields = socket as unknown as Fields;
+  const fields = socket as unknown as SocketInternals;
   if (fields[kBuffer] !== null) return false;
-  const first = buffer();
-  fields[kBuffer] = first;
+  const firstBuffer = buffer();
+  fields[kBuffer] = firstBuffer;
   fields[kBufferCb] = callback;
   fields[kBufferGen] = buffer;
-  handle.useUserBuffer(first);
+  handle.useUserBuffer(firstBuffer);
   return true;
 }
 
-function fieldsOf(socket: Socket): readonly symbol[] {
+function findOnreadSymbols(socket: Socket): readonly symbol[] {
   const symbols = Object.getOwnPropertySymbols(socket);
-  const found = names.map((name) => symbols.find(({ description }) => description === name));
-  return found.every((symbol) => symbol !== undefined) ? found : [];
+  const fieldSymbols = onreadFieldNames.map((name) =>
+    symbols.find(({ description }) => description === name),
+  );
+  return fieldSymbols.every((symbol) => symbol !== undefined) ? fieldSymbols : [];
 }

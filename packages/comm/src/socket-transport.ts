@@ -26,8 +26,8 @@ export abstract class SocketTransportBase {
 
   constructor(socket: Socket, scheme: Scheme) {
     this.socket = socket;
-    this.peerAddress = endAddress(scheme, socket.remoteAddress, socket.remotePort);
-    this.localAddress = endAddress(scheme, socket.localAddress, socket.localPort);
+    this.peerAddress = endpointAddress(scheme, socket.remoteAddress, socket.remotePort);
+    this.localAddress = endpointAddress(scheme, socket.localAddress, socket.localPort);
     if (socket instanceof TLSSocket) writeInPieces(socket);
   }
 
@@ -37,8 +37,8 @@ export abstract class SocketTransportBase {
     return () => void this.socket.setTimeout(0, callback);
   }
 
-  keepAlive(yes: boolean): void {
-    if (yes) this.socket.ref();
+  keepAlive(shouldKeepAlive: boolean): void {
+    if (shouldKeepAlive) this.socket.ref();
     else this.socket.unref();
   }
 }
@@ -74,7 +74,7 @@ export class SocketTransport extends SocketTransportBase implements Transport {
 
   write(messages: readonly Frames[]): number {
     if (!this.socket.writable) return 0;
-    const chunks = gather(messages, this.#gatherFrameBytes);
+    const chunks = coalesceFrames(messages, this.#gatherFrameBytes);
     let bytes = 0;
     if (chunks.length > 1) this.socket.cork();
     for (const chunk of chunks) {
@@ -99,11 +99,11 @@ export class SocketTransport extends SocketTransportBase implements Transport {
 
   end(_reason: string, timeoutMs: number): void {
     const socket = this.socket;
-    const cut = (): void => void socket.destroy();
+    const destroySocket = (): void => void socket.destroy();
     // Node's socket timeout does not fire while the write queue is shrinking.
-    socket.setTimeout(timeoutMs, cut);
+    socket.setTimeout(timeoutMs, destroySocket);
     socket.end(() => {
-      const timer = setTimeout(cut, timeoutMs);
+      const timer = setTimeout(destroySocket, timeoutMs);
       socket.once("close", () => clearTimeout(timer));
     });
   }
@@ -122,29 +122,29 @@ export class SocketTransport extends SocketTransportBase implements Transport {
   }
 }
 
-export const endAddress = (scheme: Scheme, host = "unknown", port = 0): string =>
+export const endpointAddress = (scheme: Scheme, host = "unknown", port = 0): string =>
   formatAddress(scheme, host, port);
 
 // The code below splits large writes to a TLS socket into pieces. Otherwise Node copies all pending data
 // into one buffer, and encrypts it all before sending any, in a single call that fails beyond 2 GiB.
 
-type Done = (error?: Error | null) => void;
+type WriteCallback = (error?: Error | null) => void;
 
 /** The documented methods through which a Node stream writes. */
-interface Writes {
-  _write(chunk: Uint8Array, encoding: BufferEncoding, done: Done): void;
-  _writev(chunks: readonly { chunk: Uint8Array }[], done: Done): void;
+interface WritableInternals {
+  _write(chunk: Uint8Array, encoding: BufferEncoding, done: WriteCallback): void;
+  _writev(chunks: readonly { chunk: Uint8Array }[], done: WriteCallback): void;
 }
 
 /** Patches a socket so that later writes are split into pieces of at most `tlsPieceBytes`. */
 function writeInPieces(socket: TLSSocket): void {
-  const writes = socket as unknown as Writes;
-  const { _write: write, _writev: writeMany } = writes;
+  const internals = socket as unknown as WritableInternals;
+  const { _write: write, _writev: writeMany } = internals;
   const { tlsPieceBytes } = commLimits;
-  const writeAll = (all: readonly Uint8Array[], done: Done): void => {
-    const pieces = piecesOf(all, tlsPieceBytes);
+  const writeAll = (buffers: readonly Uint8Array[], done: WriteCallback): void => {
+    const pieces = splitIntoPieces(buffers, tlsPieceBytes);
     // Loop instead of recursing, since thousands of pieces may complete synchronously.
-    const go = (): void => {
+    const writeNext = (): void => {
       for (let isWritten = true; isWritten; ) {
         const { value: piece } = pieces.next();
         if (piece === undefined) {
@@ -155,19 +155,19 @@ function writeInPieces(socket: TLSSocket): void {
         isWritten = false;
         write.call(socket, piece, "buffer" as BufferEncoding, (error) => {
           if (error) done(error);
-          else if (isWaiting) go();
+          else if (isWaiting) writeNext();
           else isWritten = true;
         });
         isWaiting = true;
       }
     };
-    go();
+    writeNext();
   };
-  writes._write = (chunk, encoding, done) => {
+  internals._write = (chunk, encoding, done) => {
     if (chunk.byteLength <= tlsPieceBytes) write.call(socket, chunk, encoding, done);
     else writeAll([chunk], done);
   };
-  writes._writev = (chunks, done) => {
+  internals._writev = (chunks, done) => {
     const bytes = chunks.reduce((sum, { chunk }) => sum + chunk.byteLength, 0);
     if (bytes <= tlsPieceBytes) writeMany.call(socket, chunks, done);
     else
@@ -178,9 +178,12 @@ function writeInPieces(socket: TLSSocket): void {
   };
 }
 
-function* piecesOf(all: readonly Uint8Array[], bytes: number): Generator<Uint8Array, undefined> {
-  for (const one of all) {
-    for (let at = 0; at < one.byteLength; at += bytes) yield one.subarray(at, at + bytes);
+function* splitIntoPieces(
+  buffers: readonly Uint8Array[],
+  bytes: number,
+): Generator<Uint8Array, undefined> {
+  for (const buffer of buffers) {
+    for (let at = 0; at < buffer.byteLength; at += bytes) yield buffer.subarray(at, at + bytes);
   }
 }
 
@@ -195,30 +198,33 @@ const gatheredBytesMax = 2 ** 20;
  *
  * @param gatherFrameBytes - frames smaller than this are copied
  */
-function gather(messages: readonly Frames[], gatherFrameBytes: number): Uint8Array[] {
+function coalesceFrames(messages: readonly Frames[], gatherFrameBytes: number): Uint8Array[] {
   const chunks: Uint8Array[] = [];
-  let run: Uint8Array[] = [];
-  let runBytes = 0;
-  const endRun = (): void => {
-    if (run.length > 0) chunks.push(run.length === 1 ? run[0]! : Buffer.concat(run, runBytes));
-    run = [];
-    runBytes = 0;
+  let smallFrames: Uint8Array[] = [];
+  let smallBytes = 0;
+  const flushSmallFrames = (): void => {
+    if (smallFrames.length > 0)
+      chunks.push(
+        smallFrames.length === 1 ? smallFrames[0]! : Buffer.concat(smallFrames, smallBytes),
+      );
+    smallFrames = [];
+    smallBytes = 0;
   };
   const add = (piece: Uint8Array): void => {
     if (piece.byteLength >= gatherFrameBytes) {
-      endRun();
+      flushSmallFrames();
       chunks.push(piece);
       return;
     }
     if (piece.byteLength === 0) return;
-    run.push(piece);
-    runBytes += piece.byteLength;
-    if (runBytes >= gatheredBytesMax) endRun();
+    smallFrames.push(piece);
+    smallBytes += piece.byteLength;
+    if (smallBytes >= gatheredBytesMax) flushSmallFrames();
   };
   for (const frames of messages) {
     add(frameHeader(frames));
     for (const frame of frames) add(frame);
   }
-  endRun();
+  flushSmallFrames();
   return chunks;
 }

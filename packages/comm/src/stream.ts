@@ -33,10 +33,10 @@ export class Stream implements Flushable {
   readonly #options: StreamOptions;
   #pending = new StreamBatch();
   /** Set when the peer ended the stream with `close-stream`, before its connection ends. */
-  #peerEnd: CloseInfo | undefined;
+  #peerCloseInfo: CloseInfo | undefined;
   #ended = false;
   /** Whether a flush is scheduled for the end of this turn. */
-  #isTurnOpen = false;
+  #isFlushScheduled = false;
   #flushTimer: NodeJS.Timeout | undefined;
   #flushAtMs = 0;
 
@@ -46,7 +46,7 @@ export class Stream implements Flushable {
     connection.onMessages((messages) => this.#receive(messages));
     void connection.closed.then((info) => {
       this.#ended = true;
-      this.#options.onClose?.(this.#peerEnd ?? info);
+      this.#options.onClose?.(this.#peerCloseInfo ?? info);
     });
   }
 
@@ -118,13 +118,13 @@ export class Stream implements Flushable {
    */
   pushEncoded(frames: readonly Uint8Array[], count: number): void {
     if (!this.isOpen || count === 0) return;
-    this.#startTurn();
+    this.#scheduleFlush();
     this.#add(frames, count);
   }
 
   /** Sends the queued messages now instead of at the end of the turn. */
   flush(): void {
-    this.#isTurnOpen = false;
+    this.#isFlushScheduled = false;
     if (this.#pending.count === 0) return;
     const frames = this.#pending.takeFrames();
     this.#trySend(() => this.connection.writeEncoded(frames));
@@ -144,16 +144,16 @@ export class Stream implements Flushable {
   }
 
   #queue(frames: Uint8Array[]): void {
-    this.#startTurn();
+    this.#scheduleFlush();
     if (!this.#pending.add(frames)) {
       this.#sendPending();
       this.#pending.add(frames);
     }
   }
 
-  #startTurn(): void {
-    if (this.#isTurnOpen) return;
-    this.#isTurnOpen = true;
+  #scheduleFlush(): void {
+    if (this.#isFlushScheduled) return;
+    this.#isFlushScheduled = true;
     flushAfterTurn(this);
   }
 
@@ -176,22 +176,22 @@ export class Stream implements Flushable {
     const batch: WireMap[] = [];
     let end: EndReason | undefined;
     for (const message of messages) {
-      end = collect(message, batch);
+      end = appendToBatch(message, batch);
       if (end !== undefined) break;
     }
     if (this.#ended) return;
     if (batch.length > 0) this.#options.onBatch(batch);
     if (end === "close-stream") this.#endByPeer();
-    else if (end === "odd") this.#endOdd();
+    else if (end === "odd") this.#abortOnBadMessage();
   }
 
   #endByPeer(): void {
     this.#ended = true;
-    this.#peerEnd = { by: "peer", reason: "the peer closed the stream" };
-    void this.connection.close({ reason: this.#peerEnd.reason });
+    this.#peerCloseInfo = { by: "peer", reason: "the peer closed the stream" };
+    void this.connection.close({ reason: this.#peerCloseInfo.reason });
   }
 
-  #endOdd(): void {
+  #abortOnBadMessage(): void {
     const { peerAddress } = this.connection;
     const reason = "the stream carried something other than a map with an op";
     this.#ended = true;
@@ -204,7 +204,7 @@ export class Stream implements Flushable {
 type EndReason = "close-stream" | "odd";
 
 /** Appends the elements of a message to `batch`. As in Dask, a bare "OK" ends the array. */
-function collect(message: WireValue, batch: WireMap[]): EndReason | undefined {
+function appendToBatch(message: WireValue, batch: WireMap[]): EndReason | undefined {
   const items: readonly WireValue[] = Array.isArray(message) ? message : [message];
   for (const item of items) {
     if (item === "OK") return undefined;

@@ -5,12 +5,12 @@ import type { Security } from "./types.js";
 
 const wrongClusterText =
   "belongs to another cluster: both sides need the same cluster's credentials";
-const clocks = "Are the clocks of both machines correct?";
+const clockHint = "Are the clocks of both machines correct?";
 
 /** Explanations of why a certificate was rejected, by error code. */
-const verdicts: Readonly<Record<string, string>> = {
-  CERT_HAS_EXPIRED: `has expired: start the scheduler again, so that it makes new ones. ${clocks}`,
-  CERT_NOT_YET_VALID: `is not valid yet. ${clocks}`,
+const certErrorTexts: Readonly<Record<string, string>> = {
+  CERT_HAS_EXPIRED: `has expired: start the scheduler again, so that it makes new ones. ${clockHint}`,
+  CERT_NOT_YET_VALID: `is not valid yet. ${clockHint}`,
   SELF_SIGNED_CERT_IN_CHAIN: wrongClusterText,
   DEPTH_ZERO_SELF_SIGNED_CERT: wrongClusterText,
   UNABLE_TO_GET_ISSUER_CERT: wrongClusterText,
@@ -26,20 +26,20 @@ const plaintextPeerCodes = new Set([
 
 /** Returns a `TlsError` if a client's TLS failure is permanent, and otherwise undefined. */
 export function tlsFailure(address: string, cause: unknown): TlsError | undefined {
-  const reason = explainRefusal(cause);
+  const reason = explainClientFailure(cause);
   return reason === undefined ? undefined : new TlsError(address, reason, { cause });
 }
 
-function explainRefusal(cause: unknown): string | undefined {
+function explainClientFailure(cause: unknown): string | undefined {
   const code = String((cause as { code?: unknown }).code);
   if (plaintextPeerCodes.has(code)) {
     return "the peer does not speak TLS; use tcp:// or ws://, or start it with certificates";
   }
-  if (verdicts[code] !== undefined) return `its certificate ${verdicts[code]}`;
+  if (certErrorTexts[code] !== undefined) return `its certificate ${certErrorTexts[code]}`;
   // The peer has rejected our certificate with a TLS alert.
   if (/^ERR_SSL_.*ALERT_CERTIFICATE_REQUIRED$/.test(code)) return "it requires a certificate";
   if (/^ERR_SSL_.*ALERT_UNKNOWN_CA$/.test(code)) return `it says that ours ${wrongClusterText}`;
-  if (/^ERR_SSL_.*ALERT_.*CERTIFICATE/.test(code)) return `it refuses ours. ${clocks}`;
+  if (/^ERR_SSL_.*ALERT_.*CERTIFICATE/.test(code)) return `it refuses ours. ${clockHint}`;
   return undefined;
 }
 
@@ -61,26 +61,27 @@ export function explainInvalidCertificate(
 ): string | undefined {
   if (security?.cert === undefined) return undefined;
   const { validFrom, validTo } = new X509Certificate(security.cert);
-  if (nowMs > Date.parse(validTo)) return `expired at ${iso(validTo)}. ${clocks}`;
+  if (nowMs > Date.parse(validTo)) return `expired at ${toIsoTime(validTo)}. ${clockHint}`;
   return nowMs < Date.parse(validFrom)
-    ? `is valid from ${iso(validFrom)} on. ${clocks}`
+    ? `is valid from ${toIsoTime(validFrom)} on. ${clockHint}`
     : undefined;
 }
 
-const iso = (date: string): string => new Date(date).toISOString();
+const toIsoTime = (date: string): string => new Date(date).toISOString();
 
 /**
  * Explains why a server's TLS handshake with a peer failed.
  *
- * @param verdict - the error code from verifying the peer's certificate, if the handshake got that far
+ * @param verifyError - the error code from verifying the peer's certificate, if the handshake got that far
  */
-export function explainRefused(
+export function explainServerFailure(
   error: Error,
-  verdict: unknown,
+  verifyError: unknown,
   security: Security | undefined,
 ): string {
   const code = (error as { code?: string }).code ?? "";
-  if (typeof verdict === "string") return `its certificate ${verdicts[verdict] ?? verdict}`;
+  if (typeof verifyError === "string")
+    return `its certificate ${certErrorTexts[verifyError] ?? verifyError}`;
   if (code === "ERR_SSL_PEER_DID_NOT_RETURN_A_CERTIFICATE") {
     return "it has no certificate: give it the credentials of this cluster";
   }

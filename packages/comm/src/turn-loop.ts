@@ -42,7 +42,7 @@ export interface TurnLoopOptions<Event, Out extends Wakeable> {
 export class TurnLoop<Event, Out extends Wakeable> {
   readonly #options: TurnLoopOptions<Event, Out>;
   #events: Event[] = [];
-  #turn: NodeJS.Immediate | undefined;
+  #immediate: NodeJS.Immediate | undefined;
   #timer: NodeJS.Timeout | undefined;
   #timerAtMs = Number.POSITIVE_INFINITY;
   #stepping = false;
@@ -63,19 +63,19 @@ export class TurnLoop<Event, Out extends Wakeable> {
   post(event: Event): void {
     if (this.#stopped) return;
     this.#events.push(event);
-    this.#turn ??= setImmediate(this.#run);
+    this.#immediate ??= setImmediate(this.#run);
   }
 
   /** Steps at the end of this turn even if nothing happened. */
   wake(): void {
-    if (!this.#stopped) this.#turn ??= setImmediate(this.#run);
+    if (!this.#stopped) this.#immediate ??= setImmediate(this.#run);
   }
 
   /** Postpones a scheduled step until after the `setImmediate` callbacks that are already queued. */
   yield(): void {
-    if (this.#turn === undefined) return;
-    clearImmediate(this.#turn);
-    this.#turn = setImmediate(this.#run);
+    if (this.#immediate === undefined) return;
+    clearImmediate(this.#immediate);
+    this.#immediate = setImmediate(this.#run);
   }
 
   /** Runs a step immediately, with the pending events followed by the given ones. */
@@ -83,18 +83,18 @@ export class TurnLoop<Event, Out extends Wakeable> {
     if (this.#stopped) return;
     if (this.#stepping) throw new ProgramError("a step was asked for inside a step");
     this.#events.push(...events);
-    clearImmediate(this.#turn);
+    clearImmediate(this.#immediate);
     this.#run();
   }
 
   stop(): void {
     this.#stopped = true;
-    clearImmediate(this.#turn);
+    clearImmediate(this.#immediate);
     clearTimeout(this.#timer);
   }
 
   readonly #run = (): void => {
-    this.#turn = undefined;
+    this.#immediate = undefined;
     const events = this.#events;
     this.#events = [];
     const startedMs = performance.now();
@@ -110,7 +110,7 @@ export class TurnLoop<Event, Out extends Wakeable> {
       this.#options.onCrash(error);
       return;
     }
-    this.#count(events.length, performance.now() - startedMs);
+    this.#recordStep(events.length, performance.now() - startedMs);
   };
 
   #wakeAt(wakeAtMs: number): void {
@@ -128,11 +128,11 @@ export class TurnLoop<Event, Out extends Wakeable> {
     this.wake();
   };
 
-  #count(events: number, tookMs: number): void {
+  #recordStep(eventCount: number, durationMs: number): void {
     const { counters } = this;
     counters.steps += 1;
-    counters.events += events;
-    counters.busyMs += tookMs;
-    if (tookMs > counters.longestStepMs) counters.longestStepMs = tookMs;
+    counters.events += eventCount;
+    counters.busyMs += durationMs;
+    if (durationMs > counters.longestStepMs) counters.longestStepMs = durationMs;
   }
 }

@@ -175,7 +175,7 @@ export interface Transport {
   pause(): void;
   resume(): void;
   /** Sets whether the transport keeps the process alive, which it does initially. */
-  keepAlive(yes: boolean): void;
+  keepAlive(shouldKeepAlive: boolean): void;
   /** See {@link Connection.onStall}. */
   onStall(stallMs: number, callback: () => void): () => void;
   /**

@@ -18,7 +18,7 @@ import { SocketTransportBase, socketOptions } from "./socket-transport.js";
 import type { CommOptions, Frames, Transport, TransportSink } from "./types.js";
 
 const smallFrameBytes = 64 * 2 ** 10;
-const normalEnd = 1000;
+const normalCloseCode = 1000;
 const hourMs = 3_600_000;
 const reasonBytesMax = 100;
 
@@ -38,8 +38,8 @@ export class WsTransport extends SocketTransportBase implements Transport {
   #bytes = 0;
   #isScheduled = false;
   #isClosed = false;
-  #error: Error | undefined;
-  #fault: unknown;
+  #socketError: Error | undefined;
+  #protocolError: unknown;
 
   /** Must be called before the WebSocket opens, since the first message may arrive with the upgrade. */
   constructor(ws: WebSocket, socket: Socket, scheme: Scheme, options: CommOptions) {
@@ -91,7 +91,7 @@ export class WsTransport extends SocketTransportBase implements Transport {
       .subarray(0, reasonBytesMax)
       .toString()
       .replaceAll("\ufffd", "");
-    this.#ws.close(normalEnd, text);
+    this.#ws.close(normalCloseCode, text);
   }
 
   destroy(): void {
@@ -99,7 +99,7 @@ export class WsTransport extends SocketTransportBase implements Transport {
   }
 
   #onMessage(data: RawData, isBinary: boolean): void {
-    if (this.#fault !== undefined) return;
+    if (this.#protocolError !== undefined) return;
     try {
       if (!isBinary) throw new WireFormatError("a text message on the websocket");
       const bytes = data as Buffer;
@@ -108,7 +108,7 @@ export class WsTransport extends SocketTransportBase implements Transport {
       if (frames === undefined) return;
       this.#messages.push(this.#copyToAllocated(frames));
     } catch (error) {
-      this.#fault = error;
+      this.#protocolError = error;
     }
     this.#schedule();
   }
@@ -141,14 +141,14 @@ export class WsTransport extends SocketTransportBase implements Transport {
     this.#messages = [];
     this.#bytes = 0;
     if (messages.length > 0 || bytes > 0) this.#sink?.onFrames(messages, bytes);
-    if (this.#fault !== undefined) this.#sink?.onInvalidData(this.#fault);
+    if (this.#protocolError !== undefined) this.#sink?.onInvalidData(this.#protocolError);
     if (this.#isClosed) this.#sink?.onEnd(this.#endError());
   }
 
   #onError(error: Error & { code?: string }): void {
-    this.#error = error;
+    this.#socketError = error;
     if (!error.code?.startsWith("WS_ERR_")) return;
-    this.#fault ??= new WireFormatError(error.message, { cause: error });
+    this.#protocolError ??= new WireFormatError(error.message, { cause: error });
     this.#schedule();
   }
 
@@ -158,9 +158,9 @@ export class WsTransport extends SocketTransportBase implements Transport {
   }
 
   #endError(): AcmeError | undefined {
-    if (this.#error !== undefined) {
-      return new ConnectionClosedError(this.peerAddress, this.#error.message, {
-        cause: this.#error,
+    if (this.#socketError !== undefined) {
+      return new ConnectionClosedError(this.peerAddress, this.#socketError.message, {
+        cause: this.#socketError,
       });
     }
     try {

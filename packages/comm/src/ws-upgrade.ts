@@ -5,11 +5,15 @@ import type { Socket } from "node:net";
 import { type VerifyClientCallbackAsync, WebSocketServer } from "ws";
 import type { Scheme } from "./address.js";
 import { commLimits } from "./limits.js";
-import { endAddress } from "./socket-transport.js";
+import { endpointAddress } from "./socket-transport.js";
 import type { Accept, ListenOptions, OnSocket } from "./types.js";
 import { WsTransport, wsOptions } from "./ws-transport.js";
 
-export function upgradeTo(scheme: Scheme, options: ListenOptions, accept: Accept): OnSocket {
+export function makeUpgradeHandler(
+  scheme: Scheme,
+  options: ListenOptions,
+  accept: Accept,
+): OnSocket {
   const http = createHttpServer((_request, response) => {
     response.writeHead(426, { "Content-Type": "text/plain" });
     response.end("This address speaks websockets only.\n");
@@ -36,13 +40,13 @@ export function upgradeTo(scheme: Scheme, options: ListenOptions, accept: Accept
 function rejectBrowserOrigins(scheme: Scheme, { onLog }: ListenOptions): VerifyClientCallbackAsync {
   return ({ req: { headers, socket } }, answer) => {
     if (headers.origin === undefined) return answer(true);
-    const peerAddress = endAddress(scheme, socket.remoteAddress, socket.remotePort);
+    const peerAddress = endpointAddress(scheme, socket.remoteAddress, socket.remotePort);
     const message = `refused ${peerAddress}: a web page in a browser wanted to connect`;
     onLog?.({ level: "warn", event: "web-page", message, peerAddress });
-    answer(false, 403, noWebPages, { "Content-Type": "text/plain" });
+    answer(false, 403, originRejectedText, { "Content-Type": "text/plain" });
   };
 }
 
-const noWebPages =
+const originRejectedText =
   "Web pages may not connect here: this address is for acme's and dask's programs, which send no " +
   "Origin header.\n";

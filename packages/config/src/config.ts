@@ -7,7 +7,7 @@ import {
   mergeInto,
   type Tree,
   toPlainValue,
-  treeOf,
+  toTree,
 } from "./settings-tree.js";
 import {
   type ParseBytesOptions,
@@ -124,7 +124,7 @@ export class Config {
   with(overrides: Readonly<Record<string, unknown>>): Config {
     const tree: Tree = new Map();
     mergeInto(tree, this.#tree);
-    mergeInto(tree, treeOf(overrides));
+    mergeInto(tree, toTree(overrides));
     return new Config(tree);
   }
 
@@ -153,13 +153,13 @@ export class Config {
   }
 }
 
-function asQuantity(value: unknown, wanted: string): number | string {
+function asQuantity(value: unknown, expected: string): number | string {
   if (typeof value === "number" || typeof value === "string") return value;
-  throw typeError(value, wanted);
+  throw typeError(value, expected);
 }
 
-function typeError(value: unknown, wanted: string): ConfigError {
-  return new ConfigError(`${wanted} is needed here, not ${describeKind(value)}`, {
+function typeError(value: unknown, expected: string): ConfigError {
+  return new ConfigError(`${expected} is needed here, not ${describeKind(value)}`, {
     code: "CONFIG_VALUE",
   });
 }

@@ -1,6 +1,6 @@
 // Reads settings from environment variables. For example, `DASK_JOBQUEUE__SLURM__QUEUE=x` sets
 // `jobqueue.slurm.queue`.
-import { isPlainObject, setPath, type Tree, treeOf } from "./settings-tree.js";
+import { isPlainObject, setPath, type Tree, toTree } from "./settings-tree.js";
 
 /** Variables that control how the configuration is loaded, and are not settings themselves. */
 const controlVariables = new Set(["CONFIG", "ROOT_CONFIG", "INTERNAL_INHERIT_CONFIG"]);
@@ -22,7 +22,7 @@ export function environmentTree(
     setPath(
       tree,
       name.toLowerCase().replaceAll("__", "."),
-      isPlainObject(value) ? treeOf(value, origin) : { value, origin },
+      isPlainObject(value) ? toTree(value, origin) : { value, origin },
     );
   }
   return tree;
@@ -39,17 +39,18 @@ const literalKeywords = new Map<string, boolean | null>([
   ["false", false],
 ]);
 
-const closers: Readonly<Record<string, string>> = { "[": "]", "(": ")", "{": "}" };
-const token = /\s*(?:([[\](){},:])|("(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*')|([^\s[\](){},:'"]+))/y;
-const number = /^[+-]?(?:\d+(?:_\d+)*\.?\d*|\.\d+)(?:e[+-]?\d+)?$/i;
+const closingBrackets: Readonly<Record<string, string>> = { "[": "]", "(": ")", "{": "}" };
+const tokenPattern =
+  /\s*(?:([[\](){},:])|("(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*')|([^\s[\](){},:'"]+))/y;
+const numberPattern = /^[+-]?(?:\d+(?:_\d+)*\.?\d*|\.\d+)(?:e[+-]?\d+)?$/i;
 
 /** Thrown internally when a text is not a Python literal. */
 class NotALiteral extends Error {}
 
 /** Parses a variable's value as a Python literal. Returns the text unchanged if it is not a literal. */
 export function interpretLiteral(text: string): unknown {
-  const word = literalKeywords.get(text.trim().toLowerCase());
-  if (word !== undefined) return word;
+  const keywordValue = literalKeywords.get(text.trim().toLowerCase());
+  if (keywordValue !== undefined) return keywordValue;
   try {
     const tokens = tokenize(text);
     const value = readValue(tokens);
@@ -69,9 +70,9 @@ interface Tokens {
 function tokenize(text: string): Tokens {
   const texts: string[] = [];
   const end = text.trimEnd().length;
-  token.lastIndex = 0;
-  while (token.lastIndex < end) {
-    const match = token.exec(text);
+  tokenPattern.lastIndex = 0;
+  while (tokenPattern.lastIndex < end) {
+    const match = tokenPattern.exec(text);
     if (match === null) throw new NotALiteral();
     texts.push(match[1] ?? match[2] ?? match[3]!);
   }
@@ -82,10 +83,10 @@ function readValue(tokens: Tokens): unknown {
   const text = tokens.texts[tokens.position];
   if (text === undefined) throw new NotALiteral();
   tokens.position += 1;
-  if (text in closers) return readContainer(tokens, text);
+  if (text in closingBrackets) return readContainer(tokens, text);
   if (text[0] === '"' || text[0] === "'") return unquote(text);
-  const word = literalKeywords.get(text.toLowerCase());
-  if (word !== undefined) return word;
+  const keywordValue = literalKeywords.get(text.toLowerCase());
+  if (keywordValue !== undefined) return keywordValue;
   return readNumber(text);
 }
 
@@ -95,7 +96,7 @@ function readNumber(text: string): number {
     if (Number.isSafeInteger(value)) return value;
   }
   // Python does not allow integers with leading zeros, so "007" stays a string.
-  if (!number.test(text) || /^[+-]?0\d+$/.test(text)) throw new NotALiteral();
+  if (!numberPattern.test(text) || /^[+-]?0\d+$/.test(text)) throw new NotALiteral();
   const value = Number(text.replaceAll("_", ""));
   const isInteger = /^[+-]?[\d_]+$/.test(text);
   if (isInteger && !Number.isSafeInteger(value)) throw new NotALiteral();
@@ -103,7 +104,7 @@ function readNumber(text: string): number {
 }
 
 function readContainer(tokens: Tokens, opener: string): unknown {
-  const closer = closers[opener]!;
+  const closer = closingBrackets[opener]!;
   const items: unknown[] = [];
   const entries: [string, unknown][] = [];
   let trailingComma = false;

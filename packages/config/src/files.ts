@@ -38,9 +38,9 @@ export function configLocations(
   env: Readonly<Record<string, string | undefined>>,
   homeDir: string,
 ): ConfigLocation[] {
-  const places = ["dask", "acme"].flatMap((system): ConfigLocation[] => {
+  const locations = ["dask", "acme"].flatMap((system): ConfigLocation[] => {
     const prefix = system.toUpperCase();
-    const named = env[`${prefix}_CONFIG`];
+    const configuredPath = env[`${prefix}_CONFIG`];
     return [
       { path: env[`${prefix}_ROOT_CONFIG`] || `/etc/${system}`, required: false },
       // HPC sites often put their configuration into the Python environment that they provide.
@@ -50,12 +50,12 @@ export function configLocations(
       { path: join(homeDir, ".config", system), required: false },
       // A missing ACME_CONFIG path is an error. A missing DASK_CONFIG path is not, because Dask may create
       // it later.
-      ...(named ? [{ path: named, required: system === "acme" }] : []),
+      ...(configuredPath ? [{ path: configuredPath, required: system === "acme" }] : []),
     ];
   });
   // If a path is listed twice, keep its last occurrence.
-  return places.filter(
-    ({ path }, index) => !places.some((other, at) => at > index && other.path === path),
+  return locations.filter(
+    ({ path }, index) => !locations.some((other, at) => at > index && other.path === path),
   );
 }
 
@@ -63,8 +63,9 @@ export function configLocations(
 export function readLocation(location: ConfigLocation): Tree {
   const tree: Tree = new Map();
   for (const file of listFiles(location)) {
-    const read = readText(file, location.required);
-    if (read !== undefined) mergeInto(tree, parseConfigText(read.text, file, read.doubt));
+    const textFile = readText(file, location.required);
+    if (textFile !== undefined)
+      mergeInto(tree, parseConfigText(textFile.text, file, textFile.doubt));
   }
   return tree;
 }
@@ -78,7 +79,7 @@ function listFiles({ path, required }: ConfigLocation): string[] {
       .map((name) => join(path, name));
   } catch (cause) {
     if (!required) return [];
-    throw unreadable(path, cause);
+    throw unreadableError(path, cause);
   }
 }
 
@@ -88,11 +89,11 @@ function readText(file: string, required: boolean): TextFile | undefined {
   } catch (cause) {
     if (cause instanceof ConfigError) throw cause;
     if (!required) return undefined;
-    throw unreadable(file, cause);
+    throw unreadableError(file, cause);
   }
 }
 
-function unreadable(file: string, cause: unknown): ConfigError {
+function unreadableError(file: string, cause: unknown): ConfigError {
   return new ConfigError("the configuration cannot be read; correct or unset ACME_CONFIG", {
     code: "CONFIG_UNREADABLE",
     file,
@@ -142,7 +143,7 @@ export function parseConfigText(text: string, file: string, doubt?: string): Tre
     `the top level of a configuration file must hold names and values, not ${describeKind(
       contents.toJS(document),
     )}`,
-    { code: "CONFIG_NOT_A_MAP", ...originOf(contents, source) },
+    { code: "CONFIG_NOT_A_MAP", ...nodeOrigin(contents, source) },
   );
 }
 
@@ -163,7 +164,7 @@ function syntaxError(cause: Error, origin: Origin): ConfigError {
   });
 }
 
-function originOf(node: Node, { lines, file }: Source): Origin {
+function nodeOrigin(node: Node, { lines, file }: Source): Origin {
   const offset = node.range?.[0];
   return offset === undefined ? { file } : { file, line: lines.linePos(offset).line };
 }
@@ -172,14 +173,14 @@ function readMap(map: YAMLMap, source: Source): Tree {
   source.depth += 1;
   if (source.depth > configLimits.depth) {
     const message = `settings are nested more than ${configLimits.depth} levels deep`;
-    throw syntaxError(new Error(message), originOf(map, source));
+    throw syntaxError(new Error(message), nodeOrigin(map, source));
   }
   const tree: Tree = new Map();
   for (const { key, value } of map.items) {
     if (!yaml().isScalar(key)) continue;
-    const node = yaml().isNode(value) ? resolve(value, source) : undefined;
+    const node = yaml().isNode(value) ? resolveAlias(value, source) : undefined;
     if (key.source === "<<") {
-      for (const base of basesOf(node, source)) mergeInto(tree, withoutExisting(base, tree));
+      for (const base of readMergeBases(node, source)) mergeInto(tree, withoutExisting(base, tree));
       continue;
     }
     // The name as written: YAML 1.1 would turn a setting named `y` into `true`.
@@ -187,7 +188,7 @@ function readMap(map: YAMLMap, source: Source): Tree {
     if (yaml().isMap(node)) tree.set(name, readMap(node, source));
     else {
       const value = readLeaf(node, source);
-      const origin = originOf(key, source);
+      const origin = nodeOrigin(key, source);
       rejectGuessedEncoding([name, value], origin, source);
       tree.set(name, { value, origin });
     }
@@ -207,21 +208,21 @@ function rejectGuessedEncoding(
   throw new ConfigError(message, { code: "TEXT_ENCODING", ...origin });
 }
 
-function resolve(node: Node, source: Source): Node {
+function resolveAlias(node: Node, source: Source): Node {
   if (!yaml().isAlias(node)) return node;
   const target = node.resolve(source.document);
   if (target !== undefined) return target;
-  throw syntaxError(new Error(`nothing is anchored as &${node.source}`), originOf(node, source));
+  throw syntaxError(new Error(`nothing is anchored as &${node.source}`), nodeOrigin(node, source));
 }
 
-function basesOf(node: Node | undefined, source: Source): Tree[] {
+function readMergeBases(node: Node | undefined, source: Source): Tree[] {
   const nodes = yaml().isSeq(node)
     ? node.items.filter(yaml().isNode)
     : node === undefined
       ? []
       : [node];
   return nodes
-    .map((item) => resolve(item, source))
+    .map((item) => resolveAlias(item, source))
     .filter((item) => yaml().isMap(item))
     .map((item) => readMap(item, source));
 }
@@ -235,7 +236,7 @@ function readLeaf(node: Node | undefined, source: Source): unknown {
   try {
     return node.toJS(source.document);
   } catch (cause) {
-    throw syntaxError(cause as Error, originOf(node, source));
+    throw syntaxError(cause as Error, nodeOrigin(node, source));
   }
 }
 

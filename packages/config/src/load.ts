@@ -4,7 +4,7 @@
 import { Config } from "./config.js";
 import { environmentTree } from "./environment.js";
 import { configLocations, homeFolder, readLocation } from "./files.js";
-import { mergeInto, type Tree, treeOf } from "./settings-tree.js";
+import { mergeInto, type Tree, toTree } from "./settings-tree.js";
 
 export interface LoadConfigOptions {
   /** Environment variables; those of this process by default. */
@@ -35,9 +35,9 @@ export interface LoadConfigOptions {
  */
 export function loadConfig(options: LoadConfigOptions = {}): Config {
   const { env = process.env, homeDir = homeFolder(), defaults = {}, overrides = {} } = options;
-  const tree: Tree = treeOf(defaults);
+  const tree: Tree = toTree(defaults);
   for (const location of configLocations(env, homeDir)) mergeInto(tree, readLocation(location));
   for (const prefix of ["DASK", "ACME"]) mergeInto(tree, environmentTree(env, prefix));
-  mergeInto(tree, treeOf(overrides));
+  mergeInto(tree, toTree(overrides));
   return new Config(tree);
 }

@@ -12,24 +12,25 @@ interface Leaf {
 }
 
 /** Returns the spelling of `name` that the section already uses, or `name` if it is new. */
-export function canonicalName(level: Tree, name: string): string {
-  if (level.has(name)) return name;
+export function canonicalName(section: Tree, name: string): string {
+  if (section.has(name)) return name;
   const dashed = name.replaceAll("_", "-");
-  if (level.has(dashed)) return dashed;
+  if (section.has(dashed)) return dashed;
   const underscored = name.replaceAll("-", "_");
-  if (level.has(underscored)) return underscored;
-  for (const known of level.keys()) if (known.replaceAll("_", "-") === dashed) return known;
+  if (section.has(underscored)) return underscored;
+  for (const existingName of section.keys())
+    if (existingName.replaceAll("_", "-") === dashed) return existingName;
   return name;
 }
 
-/** Merges `above` into `below` recursively. Values in `above` take precedence. */
-export function mergeInto(below: Tree, above: Tree): void {
-  for (const [name, node] of above) {
-    const known = canonicalName(below, name);
-    const old = below.get(known);
-    if (!(node instanceof Map)) below.set(known, node);
-    else if (old instanceof Map) mergeInto(old, node);
-    else below.set(known, copyTree(node));
+/** Merges `overrides` into `target` recursively. Values in `overrides` take precedence. */
+export function mergeInto(target: Tree, overrides: Tree): void {
+  for (const [name, node] of overrides) {
+    const existingName = canonicalName(target, name);
+    const existing = target.get(existingName);
+    if (!(node instanceof Map)) target.set(existingName, node);
+    else if (existing instanceof Map) mergeInto(existing, node);
+    else target.set(existingName, copyTree(node));
   }
 }
 
@@ -42,16 +43,16 @@ function copyTree(tree: Tree): Tree {
 /** Sets a value by its dotted path, creating sections as needed. */
 export function setPath(tree: Tree, path: string, node: Leaf | Tree): void {
   const names = path.split(".");
-  const last = names.pop()!;
-  let level = tree;
+  const leafName = names.pop()!;
+  let section = tree;
   for (const name of names) {
-    const known = canonicalName(level, name);
-    const next = level.get(known);
+    const existingName = canonicalName(section, name);
+    const next = section.get(existingName);
     const child: Tree = next instanceof Map ? next : new Map();
-    if (child !== next) level.set(known, child);
-    level = child;
+    if (child !== next) section.set(existingName, child);
+    section = child;
   }
-  mergeInto(level, new Map([[last, node]]));
+  mergeInto(section, new Map([[leafName, node]]));
 }
 
 /** Returns the value or section at a dotted path, or undefined. */
@@ -65,11 +66,11 @@ export function findPath(tree: Tree, path: string): Leaf | Tree | undefined {
 }
 
 /** Converts an object to a tree. Keys may be dotted paths, as in Dask's `config.set`. */
-export function treeOf(values: Readonly<Record<string, unknown>>, origin: Origin = {}): Tree {
+export function toTree(values: Readonly<Record<string, unknown>>, origin: Origin = {}): Tree {
   const tree: Tree = new Map();
   for (const [path, value] of Object.entries(values)) {
     if (value === undefined) continue;
-    setPath(tree, path, isPlainObject(value) ? treeOf(value, origin) : { value, origin });
+    setPath(tree, path, isPlainObject(value) ? toTree(value, origin) : { value, origin });
   }
   return tree;
 }

@@ -15,11 +15,11 @@ const isIntegerText = (text: string): boolean => /^[+-]?\d+$/.test(text);
 /**
  * A number with the type that Python would give its text: `1` is an int, `1.0` and `1e3` are floats.
  *
- * @param written - the text that the number was read from
+ * @param sourceText - the text that the number was read from
  */
-export function pythonNumber(value: number, written: string): number | WholeFloat {
+export function pythonNumber(value: number, sourceText: string): number | WholeFloat {
   // Adding zero turns -0 into 0, since Python's ints have no negative zero.
-  return isIntegerText(written) ? value + 0 : asFloat(value);
+  return isIntegerText(sourceText) ? value + 0 : asFloat(value);
 }
 
 /** Whether a table cell stands for a missing value: `n/a`, `NA`, `NaN` or an empty string. */
@@ -43,16 +43,17 @@ export function findSameNumber(
   // Two different texts in canonical form (`1.1`, but not `1.10`) never give the same number. So the first
   // pass collects only non-canonical texts, and the second compares the canonical ones with them. Most
   // lists have only canonical texts, and skip the second pass.
-  for (const isShortest of [false, true]) {
-    if (isShortest && seen.size === 0) break;
+  for (const isCanonical of [false, true]) {
+    if (isCanonical && seen.size === 0) break;
     for (const text of texts) {
       const value = Number(text);
-      if ((String(value) === text) !== isShortest || parseExactNumber(text) === undefined) continue;
+      if ((String(value) === text) !== isCanonical || parseExactNumber(text) === undefined)
+        continue;
       // Skip -0.0, which is a distinct number although a Map treats it as 0.
       if (Object.is(value, -0)) continue;
       const other = seen.get(value);
       if (other !== undefined && other !== text) return [other, text];
-      if (!isShortest) seen.set(value, text);
+      if (!isCanonical) seen.set(value, text);
     }
   }
   return undefined;
@@ -86,22 +87,22 @@ export function convertText(
   if (type === "text") return text;
   if (text === "None" || text === "null") return null;
   if (isMissingText(text)) return type === "number" || type === "float" ? Number.NaN : null;
-  if (type === "boolean") return booleanOf(text);
+  if (type === "boolean") return parseBoolean(text);
   const digits = text.replace(/^([+-]?)0+(?=\d)/, "$1");
-  if (type === "int") return integerOf(digits);
+  if (type === "int") return parseInteger(digits);
   const isLongInteger = type === "float" && isIntegerText(digits);
   const value = isLongInteger ? Number(digits) : parseInputNumber(digits);
   if (value === undefined || !isPython) return value;
   return type === "float" ? asFloat(value) : pythonNumber(value, digits);
 }
 
-function booleanOf(text: string): boolean | undefined {
+function parseBoolean(text: string): boolean | undefined {
   if (/^(?:true|t|yes|y|1)$/i.test(text)) return true;
   return /^(?:false|f|no|n|0)$/i.test(text) ? false : undefined;
 }
 
 /** Parses an integer. Accepts `1e6` and `3.0`, since pandas writes int columns with missing values as floats. */
-function integerOf(text: string): number | bigint | undefined {
+function parseInteger(text: string): number | bigint | undefined {
   const value = parseExactNumber(text);
   if (Number.isSafeInteger(value)) return (value as number) + 0;
   return isIntegerText(text) ? BigInt(text) : undefined;

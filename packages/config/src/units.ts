@@ -2,12 +2,12 @@
 // clock times of batch systems.
 import { ConfigError } from "./errors.js";
 
-const letters = "kmgtp";
+const prefixLetters = "kmgtp";
 const byteUnits = new Map<string, number>([
   ["", 1],
   ["b", 1],
 ]);
-for (const [index, letter] of [...letters].entries()) {
+for (const [index, letter] of [...prefixLetters].entries()) {
   // As in dask a lone letter is decimal: "4G" is 4·10⁹, only "4Gi" and "4GiB" are binary.
   byteUnits.set(letter, 1000 ** (index + 1)).set(`${letter}b`, 1000 ** (index + 1));
   byteUnits.set(`${letter}i`, 1024 ** (index + 1)).set(`${letter}ib`, 1024 ** (index + 1));
@@ -28,7 +28,7 @@ for (const [names, valueMs] of [
   for (const name of names.split(" ")) durationUnits.set(name, valueMs);
 }
 
-const quantity = /^([+-]?(?:\d[\d_]*(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?)?(\p{L}*|%)$/iu;
+const quantityPattern = /^([+-]?(?:\d[\d_]*(?:\.\d*)?|\.\d+)(?:e[+-]?\d+)?)?(\p{L}*|%)$/iu;
 
 interface Quantity {
   amount: number;
@@ -36,7 +36,7 @@ interface Quantity {
 }
 
 function parseQuantity(text: string): Quantity | undefined {
-  const match = quantity.exec(text.replaceAll(/\s/g, ""));
+  const match = quantityPattern.exec(text.replaceAll(/\s/g, ""));
   if (match === null || match[0] === "") return undefined;
   // As in Dask, the number defaults to 1, so "MB" is one megabyte.
   const amount = match[1] === undefined ? 1 : Number(match[1].replaceAll("_", ""));
@@ -125,8 +125,9 @@ export function parseDurationMs(
 }
 
 function parseClockMs(text: string): number | undefined {
-  const dated = /^(\d+)-(\d+)(?::(\d+))?(?::(\d+))?$/.exec(text);
-  if (dated) return clockMs(dated[1], dated[2], dated[3], dated[4]);
+  const matchWithDays = /^(\d+)-(\d+)(?::(\d+))?(?::(\d+))?$/.exec(text);
+  if (matchWithDays)
+    return clockMs(matchWithDays[1], matchWithDays[2], matchWithDays[3], matchWithDays[4]);
   const clock = /^(?:(\d+):)?(\d+):(\d+)$/.exec(text);
   return clock ? clockMs(undefined, clock[1], clock[2], clock[3]) : undefined;
 }
@@ -149,15 +150,15 @@ export { formatBytes } from "@acme/runtime/text";
  * ```
  */
 export function formatDuration(durationMs: number): string {
-  const count = (value: number, unit: number) => Math.trunc(value / unit);
+  const wholeUnits = (value: number, unit: number) => Math.trunc(value / unit);
   if (durationMs > 2 * day) {
-    return `${count(durationMs, day)}d ${count(durationMs % day, hour)}hr`;
+    return `${wholeUnits(durationMs, day)}d ${wholeUnits(durationMs % day, hour)}hr`;
   }
   if (durationMs > 2 * hour) {
-    return `${count(durationMs, hour)}hr ${count(durationMs % hour, minute)}m`;
+    return `${wholeUnits(durationMs, hour)}hr ${wholeUnits(durationMs % hour, minute)}m`;
   }
   if (durationMs > 10 * minute) {
-    return `${count(durationMs, minute)}m ${count(durationMs % minute, second)}s`;
+    return `${wholeUnits(durationMs, minute)}m ${wholeUnits(durationMs % minute, second)}s`;
   }
   if (durationMs >= second) return `${(durationMs / second).toFixed(2)} s`;
   if (durationMs >= 1) return `${durationMs.toFixed(2)} ms`;
@@ -173,9 +174,9 @@ export function formatDuration(durationMs: number): string {
  * ```
  */
 export function formatStamp(time: Date): string {
-  const two = (value: number) => String(value).padStart(2, "0");
-  const day = `${time.getFullYear()}${two(time.getMonth() + 1)}${two(time.getDate())}`;
-  return `${day}-${two(time.getHours())}${two(time.getMinutes())}${two(time.getSeconds())}`;
+  const padTwo = (value: number) => String(value).padStart(2, "0");
+  const day = `${time.getFullYear()}${padTwo(time.getMonth() + 1)}${padTwo(time.getDate())}`;
+  return `${day}-${padTwo(time.getHours())}${padTwo(time.getMinutes())}${padTwo(time.getSeconds())}`;
 }
 
 /**

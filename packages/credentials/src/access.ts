@@ -31,7 +31,7 @@ export interface Access {
 export function accessByName(nameOrFolder: string): Access {
   const directory = openClusterDirectory(nameOrFolder);
   const contact = directory.contact();
-  if (contact !== null) return accessOf(contact.address, directory);
+  if (contact !== null) return toAccess(contact.address, directory);
   throw new ContactFileError(
     directory.files.contact,
     `The cluster ${directory.name} has no scheduler now: ${commandText("acme-scheduler")} --name ${directory.name}`,
@@ -46,7 +46,7 @@ export function accessByName(nameOrFolder: string): Access {
  */
 export function accessByFile(path: string): Access {
   const contact = readContactFile(path);
-  return accessOf(contact.address, directoryOf(resolve(path), contact));
+  return toAccess(contact.address, findDirectory(resolve(path), contact));
 }
 
 /**
@@ -58,14 +58,14 @@ export function accessByFile(path: string): Access {
 export function accessByAddress(address: string): Access {
   if (isUnencrypted(address)) return { address, security: undefined, directory: undefined };
   const directory = findClusterByAddress(address);
-  if (address.includes("://")) return accessOf(address, directory);
-  const wanted = address.replace(/^localhost:/, "127.0.0.1:");
+  if (address.includes("://")) return toAccess(address, directory);
+  const targetAddress = address.replace(/^localhost:/, "127.0.0.1:");
   const contact = directory?.contact();
-  const full = contact?.addresses.find((each) => each.endsWith(`://${wanted}`));
-  return accessOf(full ?? `tls://${address}`, directory);
+  const fullAddress = contact?.addresses.find((each) => each.endsWith(`://${targetAddress}`));
+  return toAccess(fullAddress ?? `tls://${address}`, directory);
 }
 
-function directoryOf(path: string, contact: Contact): ClusterDirectory | undefined {
+function findDirectory(path: string, contact: Contact): ClusterDirectory | undefined {
   const folder = dirname(path);
   if (existsSync(join(folder, fileNames.key)) && existsSync(join(folder, fileNames.token))) {
     return openClusterDirectory(folder);
@@ -77,7 +77,7 @@ function directoryOf(path: string, contact: Contact): ClusterDirectory | undefin
 }
 
 /** @throws NoCredentialsError if the address needs credentials and there are none */
-function accessOf(address: string, directory: ClusterDirectory | undefined): Access {
+function toAccess(address: string, directory: ClusterDirectory | undefined): Access {
   if (directory !== undefined || isUnencrypted(address)) {
     return { address, security: directory?.security, directory };
   }
@@ -97,12 +97,12 @@ function accessOf(address: string, directory: ClusterDirectory | undefined): Acc
  * ```
  */
 export function findClusterByAddress(address: string): ClusterDirectory | undefined {
-  const wanted = normalizeAddress(address);
+  const targetAddress = normalizeAddress(address);
   // A killed scheduler leaves its contact file behind, so prefer the newest.
   const [newest] = listClusters()
     .map((name) => join(clustersFolder(), name))
-    .filter((folder) => addressesIn(folder).some((each) => isSameAddress(each, wanted)))
-    .sort((a, b) => writtenMs(b) - writtenMs(a));
+    .filter((folder) => addressesIn(folder).some((each) => isSameAddress(each, targetAddress)))
+    .sort((a, b) => contactMtimeMs(b) - contactMtimeMs(a));
   return newest === undefined ? undefined : openClusterDirectory(newest);
 }
 
@@ -111,12 +111,14 @@ function addressesIn(folder: string): readonly string[] {
   return orElse(() => readContactFile(join(folder, fileNames.contact)).addresses, []);
 }
 
-const isSameAddress = (listed: string, wanted: string): boolean => {
-  const given = normalizeAddress(listed);
-  return wanted.includes("://") ? given === wanted : given.endsWith(`://${wanted}`);
+const isSameAddress = (listedAddress: string, targetAddress: string): boolean => {
+  const normalized = normalizeAddress(listedAddress);
+  return targetAddress.includes("://")
+    ? normalized === targetAddress
+    : normalized.endsWith(`://${targetAddress}`);
 };
 
-const writtenMs = (folder: string): number =>
+const contactMtimeMs = (folder: string): number =>
   statNow(join(folder, fileNames.contact))?.mtimeMs ?? 0;
 
 /** Normalizes an address for comparison. */
@@ -124,7 +126,7 @@ function normalizeAddress(address: string): string {
   return address.replace(/\/$/, "").replace(/(^|:\/\/)localhost:/, "$1127.0.0.1:");
 }
 
-const setting = "distributed.comm.require-encryption";
+const encryptionSetting = "distributed.comm.require-encryption";
 
 /**
  * Rejects unencrypted addresses if Dask's `require-encryption` setting is true, in a file or in
@@ -137,25 +139,25 @@ const setting = "distributed.comm.require-encryption";
  * ```
  */
 export async function refuseUnlessEncrypted(addresses: readonly string[]): Promise<void> {
-  const plain = addresses.find((address) => plaintextWarning(address) !== undefined);
-  if (plain === undefined) return;
+  const plaintextAddress = addresses.find((address) => plaintextWarning(address) !== undefined);
+  if (plaintextAddress === undefined) return;
   // Load the configuration only now, so that encrypted clusters do not pay for it.
   const { describeOrigin, loadConfig } = await import("@acme/config");
   const config = loadConfig();
-  if (!isRequired(config)) return;
-  const location = describeOrigin(config.origin(setting) ?? {});
+  if (!isEncryptionRequired(config)) return;
+  const location = describeOrigin(config.origin(encryptionSetting) ?? {});
   throw new TlsRequiredError(
-    plain,
-    `only encrypted connections are allowed by the setting ${setting}` +
+    plaintextAddress,
+    `only encrypted connections are allowed by the setting ${encryptionSetting}` +
       `${location === undefined ? "" : ` (${location})`}. Start the scheduler without --insecure ` +
       "(security: false) and use its tls:// address, or set this to False",
   );
 }
 
 /** Returns whether encryption is required. An unset value and None both mean false. */
-function isRequired(config: Config): boolean {
-  const value = config.get(setting, null);
+function isEncryptionRequired(config: Config): boolean {
+  const value = config.get(encryptionSetting, null);
   // Dask accepts 1 for True.
   if (typeof value === "number") return value !== 0;
-  return config.getBoolean(setting, null) === true;
+  return config.getBoolean(encryptionSetting, null) === true;
 }

@@ -15,7 +15,7 @@ export {
 } from "./check-certificates.js";
 export type { Certificates, Validity };
 
-const ids = {
+const objectIds = {
   commonName: "2.5.4.3",
   ecdsaWithSha256: "1.2.840.10045.4.3.2",
   subjectKeyIdentifier: "2.5.29.14",
@@ -44,7 +44,7 @@ const sequence = (...parts: Uint8Array[]): Buffer => element(tags.sequence, ...p
 const set = (...parts: Uint8Array[]): Buffer => element(tags.set, ...parts);
 const octetString = (bytes: Uint8Array): Buffer => element(tags.octetString, bytes);
 const utf8String = (text: string): Buffer => element(tags.utf8String, Buffer.from(text));
-const yes = (): Buffer => element(tags.boolean, Buffer.of(0xff));
+const booleanTrue = (): Buffer => element(tags.boolean, Buffer.of(0xff));
 
 /** Encodes a context-specific field, such as `[0]`, that contains other elements. */
 const tagged = (number: number, ...parts: Uint8Array[]): Buffer => element(0xa0 | number, ...parts);
@@ -60,9 +60,9 @@ function integer(bytes: Uint8Array): Buffer {
   return element(tags.integer, Buffer.of(...((rest[0] ?? 0) > 0x7f ? [0] : [])), rest);
 }
 
-/** @param unused - the number of padding bits in the last byte */
-const bitString = (bytes: Uint8Array, unused = 0): Buffer =>
-  element(tags.bitString, Buffer.of(unused), bytes);
+/** @param paddingBits - the number of padding bits in the last byte */
+const bitString = (bytes: Uint8Array, paddingBits = 0): Buffer =>
+  element(tags.bitString, Buffer.of(paddingBits), bytes);
 
 /** @param dotted - such as `2.5.29.19` */
 function objectId(dotted: string): Buffer {
@@ -86,10 +86,10 @@ function base128(value: number): number[] {
 
 function element(tag: number, ...parts: Uint8Array[]): Buffer {
   const content = Buffer.concat(parts);
-  return Buffer.concat([Buffer.of(tag, ...lengthOf(content.length)), content]);
+  return Buffer.concat([Buffer.of(tag, ...encodeLength(content.length)), content]);
 }
 
-function lengthOf(length: number): number[] {
+function encodeLength(length: number): number[] {
   if (length < 0x80) return [length];
   return length < 0x100 ? [0x81, length] : [0x82, length >> 8, length & 0xff];
 }
@@ -123,10 +123,15 @@ export function makeCertificates(name: string, validity = validityFrom(Date.now(
   // Give each authority a unique name. Otherwise, using another cluster's certificate by mistake would be
   // reported only as a bad signature.
   const issuer = `acme authority ${randomBytes(6).toString("hex")} ${name}`;
-  const signed = { issuer, signer: authority, validity };
-  const ca = certificate({ ...signed, subject: issuer, owner: authority, isAuthority: true });
+  const signingFields = { issuer, signer: authority, validity };
+  const ca = certificate({
+    ...signingFields,
+    subject: issuer,
+    owner: authority,
+    isAuthority: true,
+  });
   const subject = `acme cluster ${name}`;
-  const cert = certificate({ ...signed, subject, owner: peer, isAuthority: false });
+  const cert = certificate({ ...signingFields, subject, owner: peer, isAuthority: false });
   return {
     ca,
     cert,
@@ -150,7 +155,7 @@ interface CertificateParts {
 
 function certificate(parts: CertificateParts): string {
   const { subject, owner, issuer, signer, validity } = parts;
-  const algorithm = sequence(objectId(ids.ecdsaWithSha256));
+  const algorithm = sequence(objectId(objectIds.ecdsaWithSha256));
   const body = sequence(
     tagged(0, integer(Buffer.of(2))),
     integer(serialNumber()),
@@ -168,33 +173,38 @@ function certificate(parts: CertificateParts): string {
 /** Returns the extensions that strict verifiers require, such as OpenSSL as used by Python 3.13. */
 function extensions({ owner, signer, isAuthority }: CertificateParts): Buffer[] {
   const authorityKey = sequence(taggedBytes(0, keyIdentifier(signer)));
-  const both = [
-    extension(ids.subjectKeyIdentifier, octetString(keyIdentifier(owner))),
-    extension(ids.authorityKeyIdentifier, authorityKey),
+  const keyIdExtensions = [
+    extension(objectIds.subjectKeyIdentifier, octetString(keyIdentifier(owner))),
+    extension(objectIds.authorityKeyIdentifier, authorityKey),
   ];
   if (isAuthority) {
-    const signsNoAuthority = integer(Buffer.of(0));
+    const pathLengthZero = integer(Buffer.of(0));
     return [
-      criticalExtension(ids.basicConstraints, sequence(yes(), signsNoAuthority)),
-      criticalExtension(ids.keyUsage, signCertificates),
-      ...both,
+      criticalExtension(objectIds.basicConstraints, sequence(booleanTrue(), pathLengthZero)),
+      criticalExtension(objectIds.keyUsage, signCertificates),
+      ...keyIdExtensions,
     ];
   }
   return [
-    criticalExtension(ids.basicConstraints, sequence()),
-    criticalExtension(ids.keyUsage, digitalSignature),
-    extension(ids.extendedKeyUsage, sequence(objectId(ids.serverAuth), objectId(ids.clientAuth))),
-    ...both,
+    criticalExtension(objectIds.basicConstraints, sequence()),
+    criticalExtension(objectIds.keyUsage, digitalSignature),
+    extension(
+      objectIds.extendedKeyUsage,
+      sequence(objectId(objectIds.serverAuth), objectId(objectIds.clientAuth)),
+    ),
+    ...keyIdExtensions,
   ];
 }
 
 const extension = (id: string, value: Buffer): Buffer => sequence(objectId(id), octetString(value));
 
 const criticalExtension = (id: string, value: Buffer): Buffer =>
-  sequence(objectId(id), yes(), octetString(value));
+  sequence(objectId(id), booleanTrue(), octetString(value));
 
 const commonName = (text: string): Buffer =>
-  sequence(set(sequence(objectId(ids.commonName), utf8String(text.slice(0, commonNameLength)))));
+  sequence(
+    set(sequence(objectId(objectIds.commonName), utf8String(text.slice(0, commonNameLength)))),
+  );
 
 const encodedKey = ({ publicKey }: KeyPair): Buffer =>
   publicKey.export({ type: "spki", format: "der" });

@@ -3,7 +3,7 @@
 import { createPrivateKey, X509Certificate } from "node:crypto";
 import { commandText } from "@acme/runtime";
 import { CredentialsError } from "./errors.js";
-import { nameOf } from "./places.js";
+import { clusterNameFromFolder } from "./places.js";
 
 /** The credentials shared by all peers of a cluster, as PEM text. */
 export interface Certificates {
@@ -32,7 +32,7 @@ export const inFolder = (folder: string): CertificateOrigin => ({
   folder,
   where: `in ${folder}`,
   remedy:
-    `Start its scheduler again (${commandText("acme-scheduler")} --name ${nameOf(folder)}), ` +
+    `Start its scheduler again (${commandText("acme-scheduler")} --name ${clusterNameFromFolder(folder)}), ` +
     "which makes new ones",
 });
 
@@ -81,9 +81,9 @@ export function validityOf(
     const authorities = parsePemChain(ca);
     const chain = parsePemChain(cert);
     const [peer] = chain;
-    const last = chain.at(-1);
+    const topCertificate = chain.at(-1);
     // A chain supplied by the user may include intermediate authorities.
-    const isSigned = authorities.some((authority) => last?.verify(authority.publicKey));
+    const isSigned = authorities.some((authority) => topCertificate?.verify(authority.publicKey));
     if (!isSigned || !peer?.checkPrivateKey(createPrivateKey(key))) {
       throw new Error("they do not belong together");
     }

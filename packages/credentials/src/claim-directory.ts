@@ -25,7 +25,7 @@ import {
 import type { Contact } from "./contact-file.js";
 import { ClusterNameError } from "./errors.js";
 import { credentialLimits } from "./limits.js";
-import { checkClusterName, folderOf, nameOf } from "./places.js";
+import { checkClusterName, clusterNameFromFolder, resolveClusterFolder } from "./places.js";
 import { writePrivateFile } from "./private-files.js";
 
 /** A batch job's id and restart count. */
@@ -57,35 +57,44 @@ export interface ClaimOptions {
  */
 export async function claimClusterDirectory(
   nameOrFolder: string,
-  { certificates: given, job, takesOver = false }: ClaimOptions = {},
+  { certificates: userCertificates, job, takesOver = false }: ClaimOptions = {},
 ): Promise<ClusterDirectory> {
-  const folder = folderOf(nameOrFolder);
-  checkClusterName(nameOf(folder));
+  const folder = resolveClusterFolder(nameOrFolder);
+  checkClusterName(clusterNameFromFolder(folder));
   // Validate the given certificates before they replace existing ones.
-  if (given !== undefined) checkCertificates(given, commandLineOrigin(folder), Date.now());
+  if (userCertificates !== undefined)
+    checkCertificates(userCertificates, commandLineOrigin(folder), Date.now());
   if (!existsSync(folder)) {
-    return remember(given, createClusterDirectory(folder, { certificates: given }));
+    return markIfUserSupplied(
+      userCertificates,
+      createClusterDirectory(folder, { certificates: userCertificates }),
+    );
   }
-  const found = readClusterDirectory(folder);
-  const contact = found.contact();
+  const existingDirectory = readClusterDirectory(folder);
+  const contact = existingDirectory.contact();
   // Keep the certificates, because the running scheduler's workers and clients have no others.
-  if (contact !== null && takesOver) return found;
+  if (contact !== null && takesOver) return existingDirectory;
   if (contact !== null) {
-    if (!isFromEarlierStart(contact, job)) await assertSchedulerGone(contact, found);
-    removeFileSync(found.files.contact);
+    if (!isFromEarlierStart(contact, job)) await assertSchedulerGone(contact, existingDirectory);
+    removeFileSync(existingDirectory.files.contact);
   }
   // A user who no longer supplies certificates expects a private cluster, so do not reuse the supplied
   // ones.
-  const wereGiven = existsSync(join(folder, userSuppliedMarker));
-  if (given === undefined && !wereGiven && isUsable(found)) return found;
-  return remember(given, renewClusterDirectory(folder, given));
+  const wereUserSupplied = existsSync(join(folder, userSuppliedMarker));
+  if (userCertificates === undefined && !wereUserSupplied && isUsable(existingDirectory))
+    return existingDirectory;
+  return markIfUserSupplied(userCertificates, renewClusterDirectory(folder, userCertificates));
 }
 
 /** A marker file that says the certificates were supplied by the user, so other people may have matching ones. */
 const userSuppliedMarker = "given";
 
-function remember(given: Certificates | undefined, directory: ClusterDirectory): ClusterDirectory {
-  if (given !== undefined) writePrivateFile(join(directory.folder, userSuppliedMarker), "");
+function markIfUserSupplied(
+  userCertificates: Certificates | undefined,
+  directory: ClusterDirectory,
+): ClusterDirectory {
+  if (userCertificates !== undefined)
+    writePrivateFile(join(directory.folder, userSuppliedMarker), "");
   return directory;
 }
 
@@ -107,31 +116,31 @@ function isUsable({ security, folder }: ClusterDirectory): boolean {
 /** @throws ClusterNameError */
 async function assertSchedulerGone(contact: Contact, directory: ClusterDirectory): Promise<void> {
   const { name, files } = directory;
-  const elsewhere = contact.host !== null && contact.host !== hostname();
-  const owner = `process ${contact.pid ?? "?"}${elsewhere ? ` on ${contact.host}` : ""}`;
-  const other = "give this one another name with --name";
-  if (elsewhere && contact.addresses.every((address) => isLoopback(parseAddress(address).host))) {
+  const isOtherHost = contact.host !== null && contact.host !== hostname();
+  const owner = `process ${contact.pid ?? "?"}${isOtherHost ? ` on ${contact.host}` : ""}`;
+  const renameHint = "give this one another name with --name";
+  if (isOtherHost && contact.addresses.every((address) => isLoopback(parseAddress(address).host))) {
     throw new ClusterNameError(
       `The cluster ${name} belongs to a scheduler on another machine (${owner}), and from here ` +
-        `it is unknown whether it still runs: ${other}, or, if it is gone, rm ${files.contact}`,
+        `it is unknown whether it still runs: ${renameHint}, or, if it is gone, rm ${files.contact}`,
     );
   }
-  const answers = await Promise.all(
-    contact.addresses.map((address) => answerAt(address, directory, contact)),
+  const probeResults = await Promise.all(
+    contact.addresses.map((address) => probeScheduler(address, directory, contact)),
   );
-  const holds = `The cluster ${name} has a scheduler already, at ${contact.address} (${owner})`;
-  if (answers.includes("yes")) {
-    throw new ClusterNameError(`${holds}: stop that one, or ${other}`);
+  const inUseText = `The cluster ${name} has a scheduler already, at ${contact.address} (${owner})`;
+  if (probeResults.includes("yes")) {
+    throw new ClusterNameError(`${inUseText}: stop that one, or ${renameHint}`);
   }
-  if (answers.includes("silence")) {
+  if (probeResults.includes("silence")) {
     throw new ClusterNameError(
-      `${holds}, which does not answer: ${other}, or, if it is gone, rm ${files.contact}`,
+      `${inUseText}, which does not answer: ${renameHint}, or, if it is gone, rm ${files.contact}`,
     );
   }
 }
 
 /** Probes an address. Only this cluster's scheduler can complete a handshake with its certificates. */
-async function answerAt(
+async function probeScheduler(
   address: string,
   { security }: ClusterDirectory,
   contact: Contact,

@@ -20,7 +20,12 @@ import {
   LooseCredentialsError,
 } from "./errors.js";
 import { credentialLimits } from "./limits.js";
-import { checkClusterName, fileNames, folderOf, nameOf } from "./places.js";
+import {
+  checkClusterName,
+  clusterNameFromFolder,
+  fileNames,
+  resolveClusterFolder,
+} from "./places.js";
 import {
   checkPrivateFolder,
   makePrivateFolder,
@@ -68,14 +73,14 @@ export function createClusterDirectory(
   nameOrFolder: string,
   options: CreateOptions = {},
 ): ClusterDirectory {
-  const folder = folderOf(nameOrFolder);
-  checkClusterName(nameOf(folder));
+  const folder = resolveClusterFolder(nameOrFolder);
+  checkClusterName(clusterNameFromFolder(folder));
   if (existsSync(folder)) throw nameTakenError(folder);
-  const fresh = writeFresh(folder, options);
+  const stagingFolder = writeStagingFolder(folder, options);
   try {
-    renameSync(fresh, folder);
+    renameSync(stagingFolder, folder);
   } catch (cause) {
-    cleanUpSync(fresh);
+    cleanUpSync(stagingFolder);
     const { code } = cause as NodeJS.ErrnoException;
     if (code === "ENOTEMPTY" || code === "EEXIST") throw nameTakenError(folder);
     throw cause;
@@ -90,11 +95,11 @@ export function renewClusterDirectory(
 ): ClusterDirectory {
   checkPrivateFolder(folder);
   const token = readPrivateFile(join(folder, fileNames.token)).trim();
-  const fresh = writeFresh(folder, { token, certificates });
-  const old = `${fresh}-old`;
-  renameSync(folder, old);
-  renameSync(fresh, folder);
-  cleanUpSync(old);
+  const stagingFolder = writeStagingFolder(folder, { token, certificates });
+  const oldFolder = `${stagingFolder}-old`;
+  renameSync(folder, oldFolder);
+  renameSync(stagingFolder, folder);
+  cleanUpSync(oldFolder);
   return openClusterDirectory(folder);
 }
 
@@ -110,7 +115,7 @@ export function renewClusterDirectory(
  * ```
  */
 export function openClusterDirectory(nameOrFolder: string): ClusterDirectory {
-  const folder = folderOf(nameOrFolder);
+  const folder = resolveClusterFolder(nameOrFolder);
   const directory = readClusterDirectory(folder);
   checkCertificates(directory.security, inFolder(folder), Date.now());
   return directory;
@@ -119,12 +124,12 @@ export function openClusterDirectory(nameOrFolder: string): ClusterDirectory {
 /** Like `openClusterDirectory`, but does not validate the certificates. */
 export function readClusterDirectory(folder: string): ClusterDirectory {
   checkPrivateFolder(folder);
-  const files = filesIn(folder);
+  const files = clusterFilePaths(folder);
   const { ca, cert, key, token, contact } = files;
   return {
     // Keep the private key out of printed output.
     [Symbol.for("nodejs.util.inspect.custom")]: () => `ClusterDirectory <${folder}>`,
-    name: nameOf(folder),
+    name: clusterNameFromFolder(folder),
     folder,
     security: { ca: readPrivateFile(ca), cert: readPrivateFile(cert), key: readPrivateFile(key) },
     token: readPrivateFile(token).trim(),
@@ -133,7 +138,7 @@ export function readClusterDirectory(folder: string): ClusterDirectory {
   };
 }
 
-function filesIn(folder: string): ClusterFiles {
+function clusterFilePaths(folder: string): ClusterFiles {
   const paths = Object.entries(fileNames).map(([what, name]) => [what, join(folder, name)]);
   return Object.fromEntries(paths) as ClusterFiles;
 }
@@ -150,20 +155,24 @@ function readContact(path: string): Contact | null {
 }
 
 /** Writes a complete directory under a temporary name next to `folder`, and returns its path. */
-function writeFresh(folder: string, options: CreateOptions): string {
+function writeStagingFolder(folder: string, options: CreateOptions): string {
   const { validity = validityFrom(Date.now()), token = newToken() } = options;
-  const certificates = options.certificates ?? makeCertificates(nameOf(folder), validity);
-  const fresh = join(dirname(folder), `.${nameOf(folder)}-${randomBytes(4).toString("hex")}`);
-  const { ca, cert, key, token: tokenFile } = filesIn(fresh);
+  const certificates =
+    options.certificates ?? makeCertificates(clusterNameFromFolder(folder), validity);
+  const stagingFolder = join(
+    dirname(folder),
+    `.${clusterNameFromFolder(folder)}-${randomBytes(4).toString("hex")}`,
+  );
+  const { ca, cert, key, token: tokenFile } = clusterFilePaths(stagingFolder);
   try {
-    makePrivateFolder(fresh);
+    makePrivateFolder(stagingFolder);
     writePrivateFile(ca, certificates.ca);
     writePrivateFile(cert, certificates.cert);
     writePrivateFile(key, certificates.key);
     writePrivateFile(tokenFile, `${token}\n`);
-    return fresh;
+    return stagingFolder;
   } catch (cause) {
-    cleanUpSync(fresh);
+    cleanUpSync(stagingFolder);
     if (cause instanceof LooseCredentialsError) throw cause;
     throw new CredentialsError(
       folder,

@@ -63,11 +63,11 @@ export function writeContactFile(
   { exclusive = false }: { exclusive?: boolean | undefined } = {},
 ): void {
   // Use an unpredictable name, so that other users of a shared folder cannot plant a symlink there.
-  const temporary = `${path}.${randomUUID()}.tmp`;
+  const tempPath = `${path}.${randomUUID()}.tmp`;
   try {
-    writePrivateFile(temporary, `${JSON.stringify(contactOf(source), null, 2)}\n`);
-    if (exclusive) linkSync(temporary, path);
-    else renameSync(temporary, path);
+    writePrivateFile(tempPath, `${JSON.stringify(toContactJson(source), null, 2)}\n`);
+    if (exclusive) linkSync(tempPath, path);
+    else renameSync(tempPath, path);
   } catch (cause) {
     const { code, message } = cause as NodeJS.ErrnoException;
     const reason = code === "EEXIST" ? "another scheduler wrote it first" : message;
@@ -77,14 +77,14 @@ export function writeContactFile(
       cause,
     );
   } finally {
-    cleanUpSync(temporary);
+    cleanUpSync(tempPath);
   }
 }
 
 const require = createRequire(import.meta.url);
 const { version } = require("@acme/credentials/package.json") as { version: string };
 
-function contactOf(source: ContactSource): object {
+function toContactJson(source: ContactSource): object {
   const { id, address, addresses, httpPort, host, jobId, restarts, folder } = source;
   return {
     type: "Scheduler",
@@ -153,8 +153,8 @@ function checkWriter(path: string, { uid, mode }: Stats, address: string): void 
 
 /** Parses the text of a contact file. @throws SyntaxError, or an Error if it has no address */
 export function parseContact(text: string): Contact {
-  const found = JSON.parse(text) as Record<string, unknown> | null;
-  const { address, addresses, id, pid, host, services, cluster, jobId, restarts } = found ?? {};
+  const fields = JSON.parse(text) as Record<string, unknown> | null;
+  const { address, addresses, id, pid, host, services, cluster, jobId, restarts } = fields ?? {};
   if (typeof address !== "string") throw new Error("it has no address");
   const port = (services as { dashboard?: unknown } | undefined)?.dashboard;
   return {
@@ -166,7 +166,7 @@ export function parseContact(text: string): Contact {
     jobId: typeof jobId === "string" ? jobId : null,
     restarts: typeof restarts === "number" ? restarts : 0,
     httpPort: typeof port === "number" ? port : null,
-    httpHost: typeof found?.httpHost === "string" ? found.httpHost : null,
+    httpHost: typeof fields?.httpHost === "string" ? fields.httpHost : null,
     folder: typeof cluster === "string" ? cluster : null,
   };
 }

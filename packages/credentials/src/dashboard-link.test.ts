@@ -2,7 +2,7 @@
 import { hostname, userInfo } from "node:os";
 import { expect, it } from "vitest";
 import type { Contact } from "./contact-file.js";
-import { dashboardLink, dashboardOf, httpHostFrom, wayToDashboard } from "./dashboard-link.js";
+import { dashboardLink, getDashboard, getTunnelHint, httpHostFrom } from "./dashboard-link.js";
 
 const away = "another-machine";
 const contact: Contact = {
@@ -36,17 +36,17 @@ const { username } = userInfo();
 const tunnel = (target: string) => `-L 8787:127.0.0.1:8787 ${username}@${target}`;
 
 it("explains tunnelling to remote users only", () => {
-  const here = dashboardOf({ ...contact, host: hostname() }, "t");
-  const far = dashboardOf(contact, "t");
+  const here = getDashboard({ ...contact, host: hostname() }, "t");
+  const far = getDashboard(contact, "t");
   expect(here).toEqual({ link: "http://127.0.0.1:8787/status?token=t", machine: hostname() });
   expect(far).toEqual({ link: "http://127.0.0.1:8787/status?token=t", machine: away });
   const ssh = { SSH_CONNECTION: "10.0.0.1 50000 10.0.0.2 22" };
-  expect(wayToDashboard(here!, {})).toBeNull();
-  expect(wayToDashboard(here!, ssh)).toContain(`run there: ssh ${tunnel(hostname())}`);
-  expect(wayToDashboard(far!, {})).toBe(`to open it here: ssh ${tunnel(away)}`);
-  expect(wayToDashboard(far!, ssh)).toContain(`ssh -J ${username}@${hostname()} ${tunnel(away)}`);
+  expect(getTunnelHint(here!, {})).toBeNull();
+  expect(getTunnelHint(here!, ssh)).toContain(`run there: ssh ${tunnel(hostname())}`);
+  expect(getTunnelHint(far!, {})).toBe(`to open it here: ssh ${tunnel(away)}`);
+  expect(getTunnelHint(far!, ssh)).toContain(`ssh -J ${username}@${hostname()} ${tunnel(away)}`);
 });
 
 it("returns no link without an HTTP server", () => {
-  expect(dashboardOf({ ...contact, httpPort: null }, "t")).toBeNull();
+  expect(getDashboard({ ...contact, httpPort: null }, "t")).toBeNull();
 });

@@ -15,21 +15,21 @@ export interface Dashboard {
 }
 
 /** Where an HTTP server listens. */
-interface HttpPlace {
+interface HttpEndpoint {
   /** An IP address, or null for loopback. */
   readonly host: string | null;
   readonly port: number;
 }
 
 /** @param token - omit it if other users may see the link */
-export function dashboardLink({ host, port }: HttpPlace, token?: string): string {
-  const shown = host === null || isWildcard(host) ? "127.0.0.1" : host;
+export function dashboardLink({ host, port }: HttpEndpoint, token?: string): string {
+  const linkHost = host === null || isWildcard(host) ? "127.0.0.1" : host;
   const query = token === undefined ? "" : `?token=${encodeURIComponent(token)}`;
-  return `http://${urlHost(shown)}:${port}/status${query}`;
+  return `http://${urlHost(linkHost)}:${port}/status${query}`;
 }
 
 /** Returns the dashboard of the scheduler in a contact file, or null if it has none. */
-export function dashboardOf(contact: Contact, token: string): Dashboard | null {
+export function getDashboard(contact: Contact, token: string): Dashboard | null {
   const { httpPort: port, host: machine } = contact;
   if (port === null) return null;
   const localHost = hostname();
@@ -46,10 +46,10 @@ export function dashboardOf(contact: Contact, token: string): Dashboard | null {
  */
 export function httpHostFrom(machine: string, contact: Contact): string | null {
   const { host, httpHost, address } = contact;
-  const listens = httpHost ?? "127.0.0.1";
-  if (host === null || host === machine) return isWildcard(listens) ? "127.0.0.1" : listens;
-  const outside = isWildcard(listens) ? parseAddress(address).host : listens;
-  return isLoopback(outside) ? null : outside;
+  const listenHost = httpHost ?? "127.0.0.1";
+  if (host === null || host === machine) return isWildcard(listenHost) ? "127.0.0.1" : listenHost;
+  const externalHost = isWildcard(listenHost) ? parseAddress(address).host : listenHost;
+  return isLoopback(externalHost) ? null : externalHost;
 }
 
 /**
@@ -57,12 +57,16 @@ export function httpHostFrom(machine: string, contact: Contact): string | null {
  * machine.
  *
  * @param machine - the machine on which the link works; default: this one
- * @param through - a jump host
+ * @param jumpHost - a jump host
  */
-export function tunnelTo(link: string, machine: string = hostname(), through?: string): string {
+export function sshTunnelCommand(
+  link: string,
+  machine: string = hostname(),
+  jumpHost?: string,
+): string {
   const { hostname: host, port } = new URL(link);
-  const jump = through === undefined ? "" : ` -J ${login(through)}`;
-  return `ssh${jump} -L ${port}:${host}:${port} ${login(machine)}`;
+  const jump = jumpHost === undefined ? "" : ` -J ${sshLogin(jumpHost)}`;
+  return `ssh${jump} -L ${port}:${host}:${port} ${sshLogin(machine)}`;
 }
 
 /**
@@ -70,37 +74,41 @@ export function tunnelTo(link: string, machine: string = hostname(), through?: s
  *
  * @param environment - the environment of the user's process, used to detect an SSH session
  */
-export function wayToDashboard(
+export function getTunnelHint(
   { link, machine }: Dashboard,
   environment: NodeJS.ProcessEnv = process.env,
 ): string | null {
   const localHost = hostname();
-  const through = machine === localHost ? undefined : localHost;
+  const jumpHost = machine === localHost ? undefined : localHost;
   if (environment.SSH_CONNECTION !== undefined) {
-    return `to open it on your own computer, run there: ${tunnelTo(link, machine, through)}`;
+    return `to open it on your own computer, run there: ${sshTunnelCommand(link, machine, jumpHost)}`;
   }
-  return through === undefined ? null : `to open it here: ${tunnelTo(link, machine)}`;
+  return jumpHost === undefined ? null : `to open it here: ${sshTunnelCommand(link, machine)}`;
 }
 
 /**
  * Returns the lines that a long-running program prints about its dashboard.
  *
  * @param cluster - the cluster's name or address
- * @param isSeen - whether the output is a terminal. If not, the token is omitted, since others may read the
+ * @param isTerminal - whether the output is a terminal. If not, the token is omitted, since others may read the
  *   file.
  */
-export function dashboardLines(dashboard: Dashboard, cluster: string, isSeen: boolean): string[] {
+export function dashboardLines(
+  dashboard: Dashboard,
+  cluster: string,
+  isTerminal: boolean,
+): string[] {
   const { link } = dashboard;
   const page = link.replace(/\?.*/, "");
-  const token = `${commandText("acme")} status ${cluster} prints the link with the token`;
-  const tunnelHint = wayToDashboard(dashboard);
+  const tokenHint = `${commandText("acme")} status ${cluster} prints the link with the token`;
+  const tunnelHint = getTunnelHint(dashboard);
   return [
-    `dashboard: ${isSeen ? link : `${page} (${token})`}`,
+    `dashboard: ${isTerminal ? link : `${page} (${tokenHint})`}`,
     ...(tunnelHint === null ? [] : [tunnelHint]),
   ];
 }
 
-function login(machine: string): string {
+function sshLogin(machine: string): string {
   // A container may run under a user id that has no name.
   return orElse(() => `${userInfo().username}@${machine}`, machine);
 }

@@ -4,7 +4,7 @@
 import { statSync } from "node:fs";
 import { loadConfig } from "@acme/config";
 
-const comm = "DASK_DISTRIBUTED__COMM__";
+const commPrefix = "DASK_DISTRIBUTED__COMM__";
 
 /** The paths of a cluster's PEM files. */
 export interface CertificateFiles {
@@ -24,14 +24,14 @@ export function daskEnvironment(
 ): Map<string, string> {
   const variables = new Map([["DASK_SCHEDULER_ADDRESS", address]]);
   if (files !== undefined) {
-    variables.set(`${comm}TLS__CA_FILE`, files.ca);
+    variables.set(`${commPrefix}TLS__CA_FILE`, files.ca);
     for (const role of ["CLIENT", "WORKER", "SCHEDULER"]) {
-      variables.set(`${comm}TLS__${role}__CERT`, files.cert);
-      variables.set(`${comm}TLS__${role}__KEY`, files.key);
+      variables.set(`${commPrefix}TLS__${role}__CERT`, files.cert);
+      variables.set(`${commPrefix}TLS__${role}__KEY`, files.key);
     }
   }
   // Set this even if it is false, since the shell may still have the variables of another cluster.
-  variables.set(`${comm}REQUIRE_ENCRYPTION`, files === undefined ? "False" : "True");
+  variables.set(`${commPrefix}REQUIRE_ENCRYPTION`, files === undefined ? "False" : "True");
   return variables;
 }
 
@@ -42,19 +42,19 @@ const plainLink = "{scheme}://{host}:{port}/status";
 /**
  * Returns the name and value of the variable that makes Dask's clients show a working dashboard link.
  *
- * @param page - the dashboard's host and port, or `"{host}:{port}"` for Dask to fill in. Null if this
+ * @param hostAndPort - the dashboard's host and port, or `"{host}:{port}"` for Dask to fill in. Null if this
  *   machine cannot reach the dashboard, in which case the token is omitted.
  */
-export function daskDashboardLink(page: string | null, token: string): [string, string] {
-  if (page === null) return [linkVariable, plainLink];
-  const statusLink = `http://${page}/status`;
+export function daskDashboardLink(hostAndPort: string | null, token: string): [string, string] {
+  if (hostAndPort === null) return [linkVariable, plainLink];
+  const statusLink = `http://${hostAndPort}/status`;
   const query = `token=${encodeURIComponent(token)}`;
-  const chosen = loadConfig().getString("distributed.dashboard.link", null);
-  const [before, hadToken] = withoutToken(chosen ?? plainLink);
+  const configuredLink = loadConfig().getString("distributed.dashboard.link", null);
+  const [baseLink, hadToken] = withoutToken(configuredLink ?? plainLink);
   // Keep a link that the user has configured, but replace one that we set earlier for another cluster.
   const wasSetByAcme =
-    before === plainLink || (hadToken && /^http:\/\/[^/]*\/status$/.test(before));
-  const link = wasSetByAcme ? statusLink : before;
+    baseLink === plainLink || (hadToken && /^http:\/\/[^/]*\/status$/.test(baseLink));
+  const link = wasSetByAcme ? statusLink : baseLink;
   return [linkVariable, `${link}${link.includes("?") ? "&" : "?"}${query}`];
 }
 
@@ -65,7 +65,7 @@ function withoutToken(link: string): [string, boolean] {
   return [rest, rest !== link];
 }
 
-const writableForAll = 0o002;
+const worldWritableBit = 0o002;
 
 /**
  * Returns variables that stop Python from importing modules from a folder that other users control. `python
@@ -80,6 +80,6 @@ const writableForAll = 0o002;
  */
 export function pythonFolderEnvironment(folder: string = process.cwd()): Record<string, string> {
   const { uid, mode } = statSync(folder);
-  const isOwn = uid === (process.getuid?.() ?? uid) && (mode & writableForAll) === 0;
-  return isOwn ? {} : { PYTHONSAFEPATH: "1" };
+  const isTrusted = uid === (process.getuid?.() ?? uid) && (mode & worldWritableBit) === 0;
+  return isTrusted ? {} : { PYTHONSAFEPATH: "1" };
 }

@@ -36,13 +36,13 @@ export function checkClusterName(name: string): void {
 }
 
 /** Returns the directory for a cluster name or a path. Any string with a slash is a path. */
-export function folderOf(nameOrFolder: string): string {
+export function resolveClusterFolder(nameOrFolder: string): string {
   if (nameOrFolder.includes("/")) return resolve(nameOrFolder);
   checkClusterName(nameOrFolder);
   return join(clustersFolder(), nameOrFolder);
 }
 
-export const nameOf = (folder: string): string => basename(folder);
+export const clusterNameFromFolder = (folder: string): string => basename(folder);
 
 /** Lists the names of the user's clusters, running or not. Works even if a directory cannot be opened. */
 export function listClusters(): string[] {

@@ -24,28 +24,29 @@ import { makeFolder } from "./process-space.js";
 
 const groupAndOtherBits = 0o077;
 
-const sticky = 0o1000;
+const stickyBit = 0o1000;
 const groupAndOtherWriteBits = 0o022;
 
 /** Whether any of the mode bits is set. Always false on Windows, which reports 666 for every writable file. */
-const allows = ({ mode }: Stats, bits: number): boolean =>
+const hasModeBits = ({ mode }: Stats, bits: number): boolean =>
   process.getuid !== undefined && (mode & bits) !== 0;
 
 /** Creates a folder, and any missing parents, with access only for its owner. @throws LooseCredentialsError */
 export function makePrivateFolder(path: string): void {
-  const above = dirname(path);
-  makeFolder(above);
-  checkClustersFolder(above);
+  const parent = dirname(path);
+  makeFolder(parent);
+  checkClustersFolder(parent);
   makeFolder(path);
 }
 
 /** Checks that other users cannot rename entries in the clusters folder, and so swap one cluster for another. */
 function checkClustersFolder(path: string): void {
   if (path !== clustersFolder()) return;
-  const found = statSync(path);
-  if (found.uid !== 0) checkOwner(path, found);
-  const isOpen = allows(found, groupAndOtherWriteBits) && (found.mode & sticky) === 0;
-  if (isOpen) throw permissionsError(path, found, "go-w");
+  const stats = statSync(path);
+  if (stats.uid !== 0) checkOwner(path, stats);
+  const isWritableByOthers =
+    hasModeBits(stats, groupAndOtherWriteBits) && (stats.mode & stickyBit) === 0;
+  if (isWritableByOthers) throw permissionsError(path, stats, "go-w");
 }
 
 /** Creates a file that only its owner can access. Fails if the file exists. */
@@ -55,9 +56,9 @@ export function writePrivateFile(path: string, text: string): void {
 
 /** @throws ClusterNotFoundError, LooseCredentialsError */
 export function checkPrivateFolder(path: string): void {
-  let found: Stats;
+  let stats: Stats;
   try {
-    found = lstatSync(path);
+    stats = lstatSync(path);
   } catch (cause) {
     throw new ClusterNotFoundError(
       path,
@@ -65,12 +66,12 @@ export function checkPrivateFolder(path: string): void {
       cause,
     );
   }
-  if (found.isSymbolicLink()) throw symlinkError(path);
-  if (!found.isDirectory()) {
+  if (stats.isSymbolicLink()) throw symlinkError(path);
+  if (!stats.isDirectory()) {
     throw new LooseCredentialsError(path, `${path} is not a directory: name a cluster's directory`);
   }
-  checkOwner(path, found);
-  if (allows(found, groupAndOtherBits)) throw permissionsError(path, found, "700");
+  checkOwner(path, stats);
+  if (hasModeBits(stats, groupAndOtherBits)) throw permissionsError(path, stats, "700");
   checkClustersFolder(dirname(path));
 }
 
@@ -89,8 +90,8 @@ export function noHomeHint(): string {
 function otherClustersText(): string {
   const names = listClusters();
   if (names.length === 0) return noHomeHint();
-  const shown = names.slice(0, credentialLimits.maxListedClusters);
-  return `; there are ${shown.join(", ")}${names.length > shown.length ? ", …" : ""}`;
+  const listedNames = names.slice(0, credentialLimits.maxListedClusters);
+  return `; there are ${listedNames.join(", ")}${names.length > listedNames.length ? ", …" : ""}`;
 }
 
 /** @throws ClusterNotFoundError, LooseCredentialsError */
@@ -103,10 +104,10 @@ export function readPrivateFile(path: string): string {
     throw new ClusterNotFoundError(path, `Cannot read ${path}: ${(cause as Error).message}`, cause);
   }
   try {
-    const found = fstatSync(file);
-    if (!found.isFile()) throw new LooseCredentialsError(path, `${path} is not a regular file`);
-    checkOwner(path, found);
-    if (allows(found, groupAndOtherBits)) throw permissionsError(path, found, "600");
+    const stats = fstatSync(file);
+    if (!stats.isFile()) throw new LooseCredentialsError(path, `${path} is not a regular file`);
+    checkOwner(path, stats);
+    if (hasModeBits(stats, groupAndOtherBits)) throw permissionsError(path, stats, "600");
     return readAll(path, file);
   } finally {
     closeSync(file);
@@ -130,12 +131,16 @@ function checkOwner(path: string, { uid }: Stats): void {
   );
 }
 
-function permissionsError(path: string, { mode }: Stats, wanted: string): LooseCredentialsError {
-  const found = (mode & 0o777).toString(8).padStart(3, "0");
+function permissionsError(
+  path: string,
+  { mode }: Stats,
+  requiredMode: string,
+): LooseCredentialsError {
+  const modeText = (mode & 0o777).toString(8).padStart(3, "0");
   return new LooseCredentialsError(
     path,
-    `Other users can access ${path} (mode ${found}), so it is not trusted. If it was not compromised: ` +
-      `chmod ${wanted} ${shellQuote(path)}\nIf its file system ignores chmod, set ACME_HOME to a ` +
+    `Other users can access ${path} (mode ${modeText}), so it is not trusted. If it was not compromised: ` +
+      `chmod ${requiredMode} ${shellQuote(path)}\nIf its file system ignores chmod, set ACME_HOME to a ` +
       "folder on another one",
   );
 }

@@ -29,7 +29,7 @@ const groupAndOtherWriteBits = 0o022;
  * @param pid - the owning process on this machine; default: this one
  */
 export function nameForProcess(kind: string, pid: number = process.pid): string {
-  return `${kind}-${processSpace()}-${pid}-${randomUUID().slice(0, 8)}`;
+  return `${kind}-${pidNamespaceHash()}-${pid}-${randomUUID().slice(0, 8)}`;
 }
 
 /**
@@ -56,7 +56,7 @@ export function makeFolder(path: string, mode = 0o700): void {
  * @param kinds - the name prefixes to look for
  */
 export async function removeLeftovers(base: string, kinds: readonly string[]): Promise<void> {
-  for (const name of leftovers(base, kinds)) {
+  for (const name of listLeftovers(base, kinds)) {
     try {
       await removeIfOwned(join(base, name));
     } catch (error) {
@@ -84,8 +84,8 @@ async function removeIfOwned(path: string): Promise<void> {
 }
 
 /** Lists the folders whose processes no longer exist. */
-function leftovers(base: string, kinds: readonly string[]): string[] {
-  const pattern = new RegExp(`^(?:${kinds.join("|")})-${processSpace()}-(\\d+)-[0-9a-f]{8}$`);
+function listLeftovers(base: string, kinds: readonly string[]): string[] {
+  const pattern = new RegExp(`^(?:${kinds.join("|")})-${pidNamespaceHash()}-(\\d+)-[0-9a-f]{8}$`);
   return readdirSync(base).filter((name) => {
     const pid = Number(pattern.exec(name)?.[1]);
     return Number.isInteger(pid) && !processExists(pid);
@@ -93,7 +93,7 @@ function leftovers(base: string, kinds: readonly string[]): string[] {
 }
 
 /** Returns a hash that is equal for all processes on the same host and in the same PID namespace. */
-function processSpace(): string {
+function pidNamespaceHash(): string {
   let namespace = "";
   try {
     namespace = readlinkSync("/proc/self/ns/pid");

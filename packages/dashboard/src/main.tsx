@@ -9,10 +9,10 @@ import { Overview } from "./overview/overview.js";
 import { TasksView } from "./overview/tasks.js";
 import { WorkersView } from "./overview/workers.js";
 import { ProfileView } from "./profile/profile.js";
-import { InquirerContext, QueryClient } from "./shell/asking.js";
+import { QueryClient, QueryClientContext } from "./shell/asking.js";
 import { Shell } from "./shell/shell.js";
 import { linkTo, type View } from "./shell/views.js";
-import { recordedSource, scheduler } from "./source.js";
+import { recordedSource, schedulerSource } from "./source.js";
 // Imported last, so that these styles override those of the libraries.
 import "./page.css";
 
@@ -39,11 +39,11 @@ if (view !== undefined && location.hash === "") history.replaceState(null, "", l
 
 const recording = document.getElementById("recording")?.textContent;
 const queryClient = new QueryClient(
-  recording ? recordedSource(JSON.parse(recording)) : scheduler(),
+  recording ? recordedSource(JSON.parse(recording)) : schedulerSource(),
 );
 render(
-  <InquirerContext.Provider value={queryClient}>
+  <QueryClientContext.Provider value={queryClient}>
     <Shell views={views} />
-  </InquirerContext.Provider>,
+  </QueryClientContext.Provider>,
   document.body,
 );

@@ -18,7 +18,7 @@ import { taskInGraph } from "./details/recorded-task.js";
 import { awaitFinalState } from "./shell/ending.js";
 
 /** The response type of each endpoint. */
-export interface Answers {
+export interface Responses {
   "status.json": Status;
   "workers.json": Workers;
   "timeline.json": Timeline;
@@ -37,24 +37,24 @@ export interface Source {
   /** Aborted when the scheduler has shut down cleanly. Responses are final from then on. */
   readonly ended?: AbortSignal;
   /** @throws Error with a message for the user if the request fails */
-  fetch<P extends keyof Answers>(path: P, query?: Record<string, string>): Promise<Answers[P]>;
+  fetch<P extends keyof Responses>(path: P, query?: Record<string, string>): Promise<Responses[P]>;
 }
 
 const timeoutMs = 10_000;
 
-export function scheduler(): Source {
+export function schedulerSource(): Source {
   const ended = new AbortController();
-  let final: Details | undefined;
-  void awaitFinalState(tokenInAddress()).then((finalState) => {
-    final = finalAnswers(finalState);
+  let finalResponses: PartialResponses | undefined;
+  void awaitFinalState(authHeaders()).then((finalState) => {
+    finalResponses = toFinalResponses(finalState);
     ended.abort();
   });
   return {
     isRecorded: false,
     ended: ended.signal,
     async fetch(path, query = {}) {
-      if (final === undefined) return request(path, query);
-      const answer = final[path];
+      if (finalResponses === undefined) return request(path, query);
+      const answer = finalResponses[path];
       if (answer === undefined)
         throw new Error("This is not available: the cluster has shut down.");
       return answer;
@@ -62,7 +62,13 @@ export function scheduler(): Source {
   };
 }
 
-const finalAnswers = ({ status, failures, history, events, timeline }: Ending): Details => ({
+const toFinalResponses = ({
+  status,
+  failures,
+  history,
+  events,
+  timeline,
+}: Ending): PartialResponses => ({
   "status.json": status,
   "failures.json": failures,
   "history.json": history,
@@ -71,31 +77,31 @@ const finalAnswers = ({ status, failures, history, events, timeline }: Ending): 
 });
 
 /** Paths are relative, so that the page works behind a proxy too. */
-async function request<P extends keyof Answers>(
+async function request<P extends keyof Responses>(
   path: P,
   query: Record<string, string>,
-): Promise<Answers[P]> {
+): Promise<Responses[P]> {
   const signal = AbortSignal.timeout(timeoutMs);
-  const options = { signal, headers: tokenInAddress() };
-  const answer = await fetch(`${path}?${new URLSearchParams(query)}`, options).catch(() => {
+  const options = { signal, headers: authHeaders() };
+  const response = await fetch(`${path}?${new URLSearchParams(query)}`, options).catch(() => {
     // Replace the browser's error message, which varies and is unhelpful.
     throw new Error(signal.aborted ? "the request timed out" : "it cannot be reached");
   });
-  if (answer.ok) return answer.json();
-  throw new Error((await answer.text()).trim() || `it answers with status ${answer.status}`);
+  if (response.ok) return response.json();
+  throw new Error((await response.text()).trim() || `it answers with status ${response.status}`);
 }
 
 /** Reads the token from the URL. A page embedded in another site cannot use cookies. */
-function tokenInAddress(): Record<string, string> {
+function authHeaders(): Record<string, string> {
   const token = new URLSearchParams(location.search).get("token");
   return token === null ? {} : { authorization: `Bearer ${token}` };
 }
 
-type Details = { [P in keyof Answers]?: Answers[P] | undefined };
+type PartialResponses = { [P in keyof Responses]?: Responses[P] | undefined };
 
 export function recordedSource(recording: Recording): Source {
   const { status, allWorkers, timeline, history, failures, graph, profile, events } = recording;
-  const answers: Partial<Answers> = {
+  const answers: Partial<Responses> = {
     "status.json": status,
     "workers.json": allWorkers,
     "timeline.json": timeline,
@@ -106,7 +112,7 @@ export function recordedSource(recording: Recording): Source {
     "events.json": events,
   };
   /** Looks up a task or worker. A report records details for only some of them. */
-  const details = ({ key, address }: Record<string, string>): Details => ({
+  const lookUpDetails = ({ key, address }: Record<string, string>): PartialResponses => ({
     "task.json":
       recording.tasks.find((task) => task.key === key) ?? taskInGraph(recording.graph, key),
     "worker.json": recording.workers.find(({ worker }) => worker.address === address),
@@ -114,7 +120,7 @@ export function recordedSource(recording: Recording): Source {
   return {
     isRecorded: true,
     async fetch(path, query = {}) {
-      const answer = answers[path] ?? details(query)[path];
+      const answer = answers[path] ?? lookUpDetails(query)[path];
       if (answer === undefined) throw new Error("The report has no further details.");
       return answer;
     },

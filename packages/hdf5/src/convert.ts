@@ -20,7 +20,7 @@ export interface ConvertOptions {
   readonly lossy?: boolean;
 }
 
-type Numbers = Exclude<TypedArray, BigInt64Array | BigUint64Array>;
+type NumberArray = Exclude<TypedArray, BigInt64Array | BigUint64Array>;
 
 /**
  * Converts an array to another dtype; returns the same object when there is nothing to do.
@@ -40,8 +40,8 @@ export function convert(array: NDArray, dtype: string, options: ConvertOptions =
   const { dtype: from, data, shape } = array;
   if (from === to) return array;
   if (isNumericDtype(from) && isNumericDtype(to)) {
-    const job = new Conversion(from, to, options.lossy ?? false);
-    return { data: job.run(data as TypedArray), shape, dtype: to };
+    const conversion = new Conversion(from, to, options.lossy ?? false);
+    return { data: conversion.run(data as TypedArray), shape, dtype: to };
   }
   const isText = (name: string) => name === "str" || isFixedString(name);
   if (isText(from) && isText(to)) return { data, shape, dtype: to };
@@ -70,39 +70,39 @@ class Conversion {
   run(data: TypedArray): TypedArray {
     const from = numericInfo(this.#from);
     const to = numericInfo(this.#to);
-    if (from.entries === to.entries) return this.#entries(data);
-    if (to.entries === 1) return this.#entries(this.#realParts(data as Numbers));
-    const parts = this.#entries(data) as Numbers;
+    if (from.entries === to.entries) return this.#convertEntries(data);
+    if (to.entries === 1) return this.#convertEntries(this.#realParts(data as NumberArray));
+    const parts = this.#convertEntries(data) as NumberArray;
     const out = to.create(parts.length);
     for (let i = 0; i < parts.length; i++) out[2 * i] = parts[i]!;
     return out;
   }
 
-  #realParts(data: Numbers): Numbers {
+  #realParts(data: NumberArray): NumberArray {
     const out = new Float64Array(data.length / 2);
     for (let i = 0; i < out.length; i++) {
-      if (!this.#lossy && data[2 * i + 1] !== 0) throw this.#loss(`${data[2 * i + 1]}j`, i);
+      if (!this.#lossy && data[2 * i + 1] !== 0) throw this.#lossError(`${data[2 * i + 1]}j`, i);
       out[i] = data[2 * i]!;
     }
     return out;
   }
 
-  #entries(data: TypedArray): TypedArray {
+  #convertEntries(data: TypedArray): TypedArray {
     const source =
       this.#from === "float16" ? Float32Array.from(data as Uint16Array, float16ToNumber) : data;
-    const big = source instanceof BigInt64Array || source instanceof BigUint64Array;
+    const isBigInt = source instanceof BigInt64Array || source instanceof BigUint64Array;
     switch (this.#to) {
       case "int64":
       case "uint64":
-        return big ? this.#bigToBig(source) : this.#numbersToBig(source);
+        return isBigInt ? this.#bigToBig(source) : this.#numbersToBig(source);
       case "bool":
         return this.#toBool(source);
       default:
-        return this.#toNumbers(big ? this.#bigToFloat64(source) : source);
+        return this.#toNumbers(isBigInt ? this.#bigToFloat64(source) : source);
     }
   }
 
-  #toNumbers(source: Numbers): TypedArray {
+  #toNumbers(source: NumberArray): TypedArray {
     const kind = numericInfo(this.#to).kind;
     const isFloat = kind === "float" || kind === "complex";
     const target = this.#createEntries(source.length);
@@ -112,22 +112,22 @@ class Conversion {
       const value = source[i]!;
       target[i] = value;
       if (target[i] === value) continue;
-      if (!this.#lossy) throw this.#loss(value, i);
+      if (!this.#lossy) throw this.#lossError(value, i);
       target[i] = Math.min(Math.max(Math.trunc(value), low), high);
     }
     return target;
   }
 
-  #toFloats(source: Numbers, target: Numbers): TypedArray {
-    const half = this.#to === "float16";
+  #toFloats(source: NumberArray, target: NumberArray): TypedArray {
+    const isFloat16 = this.#to === "float16";
     const fromFloat = !["int", "uint", "bool"].includes(numericInfo(this.#from).kind);
     for (let i = 0; i < source.length; i++) {
       const value = source[i]!;
-      target[i] = half ? numberToFloat16(value) : value;
+      target[i] = isFloat16 ? numberToFloat16(value) : value;
       if (this.#lossy) continue;
-      const stored = half ? float16ToNumber(target[i]!) : target[i]!;
+      const stored = isFloat16 ? float16ToNumber(target[i]!) : target[i]!;
       if (stored === value || Number.isNaN(value)) continue;
-      if (!fromFloat || !Number.isFinite(stored)) throw this.#loss(value, i);
+      if (!fromFloat || !Number.isFinite(stored)) throw this.#lossError(value, i);
     }
     return target;
   }
@@ -136,7 +136,7 @@ class Conversion {
     const out = new Float64Array(source.length);
     for (let i = 0; i < source.length; i++) {
       out[i] = Number(source[i]!);
-      if (!this.#lossy && BigInt(out[i]!) !== source[i]) throw this.#loss(source[i]!, i);
+      if (!this.#lossy && BigInt(out[i]!) !== source[i]) throw this.#lossError(source[i]!, i);
     }
     return out;
   }
@@ -148,13 +148,13 @@ class Conversion {
     for (let i = 0; i < source.length; i++) {
       const value = source[i]!;
       const clamped = value < low ? low : value > high ? high : value;
-      if (clamped !== value && !this.#lossy) throw this.#loss(value, i);
+      if (clamped !== value && !this.#lossy) throw this.#lossError(value, i);
       out[i] = clamped;
     }
     return out;
   }
 
-  #numbersToBig(source: Numbers): TypedArray {
+  #numbersToBig(source: NumberArray): TypedArray {
     const [low, high] =
       this.#to === "int64" ? [-(2n ** 63n), 2n ** 63n - 1n] : [0n, 2n ** 64n - 1n];
     const out = numericInfo(this.#to).create(source.length) as BigInt64Array;
@@ -167,7 +167,7 @@ class Conversion {
       } else if (this.#lossy) {
         out[i] = value > 0 ? high : value < 0 ? low : 0n;
       }
-      if (!this.#lossy) throw this.#loss(value, i);
+      if (!this.#lossy) throw this.#lossError(value, i);
     }
     return out;
   }
@@ -176,15 +176,18 @@ class Conversion {
     const out = new Uint8Array(source.length);
     for (let i = 0; i < source.length; i++) {
       const value = Number(source[i]!);
-      if (!this.#lossy && value !== 0 && value !== 1) throw this.#loss(value, i);
+      if (!this.#lossy && value !== 0 && value !== 1) throw this.#lossError(value, i);
       out[i] = value === 0 ? 0 : 1;
     }
     return out;
   }
 
-  #createEntries(length: number): Numbers {
+  #createEntries(length: number): NumberArray {
     const { create, entries } = numericInfo(this.#to);
-    return create(entries === 2 ? Math.ceil(length / 2) : length).subarray(0, length) as Numbers;
+    return create(entries === 2 ? Math.ceil(length / 2) : length).subarray(
+      0,
+      length,
+    ) as NumberArray;
   }
 
   #range(): [low: number, high: number] {
@@ -193,7 +196,7 @@ class Conversion {
     return kind === "int" ? [-span / 2, span / 2 - 1] : [0, span - 1];
   }
 
-  #loss(value: number | bigint | string, index: number): Hdf5Error {
+  #lossError(value: number | bigint | string, index: number): Hdf5Error {
     return new Hdf5Error(
       "lossy-conversion",
       `element ${index} (${value}) changes when converted from ${this.#from} to ${this.#to}; ` +

@@ -9,8 +9,12 @@ const X_TO_THE_8 = 0x00800000;
 export function crc32Combine(first: number, second: number, secondBytes: number): number {
   let shifted = first;
   let power = X_TO_THE_8;
-  for (let left = secondBytes; left > 0; left = Math.floor(left / 2)) {
-    if (left % 2 === 1) shifted = multiply(shifted, power);
+  for (
+    let remainingBytes = secondBytes;
+    remainingBytes > 0;
+    remainingBytes = Math.floor(remainingBytes / 2)
+  ) {
+    if (remainingBytes % 2 === 1) shifted = multiply(shifted, power);
     power = multiply(power, power);
   }
   return (shifted ^ second) >>> 0;

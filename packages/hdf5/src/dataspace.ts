@@ -38,8 +38,8 @@ export function selectAll(): Uint8Array {
 /** Encodes the selection of one block. A `count` of `Infinity` selects to the end of an unlimited dimension. */
 export function selectBlock(start: readonly number[], count: readonly number[]): Uint8Array {
   const rank = start.length;
-  const far = start.some((from, i) => from + count[i]! > 0xffff_ffff);
-  if (!far) {
+  const exceeds32Bits = start.some((from, i) => from + count[i]! > 0xffff_ffff);
+  if (!exceeds32Bits) {
     const writer = new ByteWriter()
       .u32(HYPERSLAB)
       .u32(1)
@@ -50,17 +50,17 @@ export function selectBlock(start: readonly number[], count: readonly number[]):
     for (const [i, from] of start.entries()) writer.u32(from + count[i]! - 1);
     return writer.finish();
   }
-  const regular = 1;
+  const regularFlag = 1;
   const writer = new ByteWriter()
     .u32(HYPERSLAB)
     .u32(2)
-    .u8(regular)
+    .u8(regularFlag)
     .u32(4 + 32 * rank);
   writer.u32(rank);
   for (const [i, from] of start.entries()) {
-    const endless = count[i] === Infinity;
+    const isUnlimited = count[i] === Infinity;
     writer.u64(from).u64(1);
-    writer.u64(endless ? UNDEFINED : 1).u64(endless ? 1 : count[i]!);
+    writer.u64(isUnlimited ? UNDEFINED : 1).u64(isUnlimited ? 1 : count[i]!);
   }
   return writer.finish();
 }

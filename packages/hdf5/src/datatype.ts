@@ -37,7 +37,7 @@ const FLOATS: Readonly<Record<number, FloatLayout>> = {
 
 /** The datatype message body for `dtype`. */
 export function encodeDatatype(dtype: Dtype): Uint8Array {
-  if (dtype === "str") return variableString();
+  if (dtype === "str") return encodeVariableString();
   if (isNumericDtype(dtype)) return encodeNumeric(dtype);
   const charset = dtype.startsWith("A") ? ASCII : UTF8;
   // Declare the string NUL-terminated, or h5dump would print the padding. Readers also stop at the field's
@@ -46,21 +46,21 @@ export function encodeDatatype(dtype: Dtype): Uint8Array {
 }
 
 /** The name of the type that a datatype message describes; undefined for text of variable length. */
-export function dtypeOf(
+export function decodeDtype(
   datatype: Uint8Array,
 ): NumericDtype | `S${number}` | `A${number}` | undefined {
-  if (datatype[0] !== STRING) return numericDtypeOf(datatype);
+  if (datatype[0] !== STRING) return decodeNumericDtype(datatype);
   const width = new DataView(datatype.buffer, datatype.byteOffset).getUint32(4, true);
   return datatype[1]! & UTF8 ? `S${width}` : `A${width}`;
 }
 
-let names: ReadonlyMap<string, NumericDtype> | undefined;
+let dtypeByMessage: ReadonlyMap<string, NumericDtype> | undefined;
 
 /** Returns the numpy name of a numeric datatype message that this package wrote. */
-function numericDtypeOf(datatype: Uint8Array): NumericDtype | undefined {
+function decodeNumericDtype(datatype: Uint8Array): NumericDtype | undefined {
   const text = (bytes: Uint8Array) => Buffer.from(bytes).toString("latin1");
-  names ??= new Map(numericDtypes.map((dtype) => [text(encodeNumeric(dtype)), dtype]));
-  return names.get(text(datatype));
+  dtypeByMessage ??= new Map(numericDtypes.map((dtype) => [text(encodeNumeric(dtype)), dtype]));
+  return dtypeByMessage.get(text(datatype));
 }
 
 function encodeNumeric(dtype: NumericDtype): Uint8Array {
@@ -73,9 +73,9 @@ function encodeNumeric(dtype: NumericDtype): Uint8Array {
         .u16(bytes * 8)
         .finish();
     case "float":
-      return float(bytes);
+      return encodeFloat(bytes);
     case "complex":
-      return complex(bytes / 2);
+      return encodeComplex(bytes / 2);
     case "bool":
       return header(ENUM_V3, 2, 1)
         .bytes(encodeNumeric("int8"))
@@ -91,7 +91,7 @@ function header(classAndVersion: number, bits: number, bytes: number): ByteWrite
   return new ByteWriter().u8(classAndVersion).u8(bits).u8(0).u8(0).u32(bytes);
 }
 
-function float(bytes: number): Uint8Array {
+function encodeFloat(bytes: number): Uint8Array {
   const { exponentAt, exponentBits, bias } = FLOATS[bytes]!;
   const signAt = bytes * 8 - 1;
   const impliedLeadingBit = 0x20;
@@ -111,8 +111,8 @@ function float(bytes: number): Uint8Array {
     .finish();
 }
 
-function complex(partBytes: number): Uint8Array {
-  const part = float(partBytes);
+function encodeComplex(partBytes: number): Uint8Array {
+  const part = encodeFloat(partBytes);
   return header(COMPOUND_V3, 2, partBytes * 2)
     .cString("r")
     .u8(0)
@@ -123,7 +123,7 @@ function complex(partBytes: number): Uint8Array {
     .finish();
 }
 
-function variableString(): Uint8Array {
+function encodeVariableString(): Uint8Array {
   const isString = 0x01;
   const isUtf8 = 0x01;
   const character = header(STRING, NULL_TERMINATED | UTF8, 1).finish();

@@ -48,18 +48,18 @@ function encodeHeap(
   links: readonly EncodedLink[],
   body: FileBody,
 ): { heapAddress: number; offsets: number[] } {
-  let used = BLOCK_OVERHEAD_BYTES;
+  let usedBytes = BLOCK_OVERHEAD_BYTES;
   const offsets = links.map(({ message }) => {
-    used += message.length;
-    return used - message.length;
+    usedBytes += message.length;
+    return usedBytes - message.length;
   });
-  const blockBytes = Math.max(BLOCK_MIN_BYTES, 2 ** Math.ceil(Math.log2(used)));
+  const blockBytes = Math.max(BLOCK_MIN_BYTES, 2 ** Math.ceil(Math.log2(usedBytes)));
   if (blockBytes > LINK_BLOCK_MAX_BYTES) {
     throw new Hdf5Error(
       "message-too-large",
-      `the ${links.length} links of a group take ${used} bytes, more than HDF5's ` +
+      `the ${links.length} links of a group take ${usedBytes} bytes, more than HDF5's ` +
         `${LINK_BLOCK_MAX_BYTES}; spread them over several groups`,
-      { links: links.length, bytes: used, limitBytes: LINK_BLOCK_MAX_BYTES },
+      { links: links.length, bytes: usedBytes, limitBytes: LINK_BLOCK_MAX_BYTES },
     );
   }
   const blockAddress = alignTo8(body.end);
@@ -69,11 +69,11 @@ function encodeHeap(
   const checksumAt = block.length;
   block.u32(0);
   for (const { message } of links) block.bytes(message);
-  const bytes = block.zeros(blockBytes - used).finish();
+  const bytes = block.zeros(blockBytes - usedBytes).finish();
   // The checksum covers the whole block, with the checksum field set to zero.
   bytes.set(new ByteWriter().u32(lookup3(bytes)).finish(), checksumAt);
   body.append(bytes);
-  body.append(heapHeader({ blockBytes, used, count: links.length, blockAddress }));
+  body.append(heapHeader({ blockBytes, used: usedBytes, count: links.length, blockAddress }));
   return { heapAddress, offsets };
 }
 
@@ -100,8 +100,8 @@ function heapHeader({ blockBytes, used, count, blockAddress }: HeapLayout): Uint
 
 function encodeIndex(records: Uint8Array, body: FileBody): number {
   const count = records.length / RECORD_BYTES;
-  const small = innerCapacity(SMALL_NODE_BYTES) * leafCapacity(SMALL_NODE_BYTES);
-  const nodeBytes = count <= small ? SMALL_NODE_BYTES : LARGE_NODE_BYTES;
+  const smallTreeCapacity = innerCapacity(SMALL_NODE_BYTES) * leafCapacity(SMALL_NODE_BYTES);
+  const nodeBytes = count <= smallTreeCapacity ? SMALL_NODE_BYTES : LARGE_NODE_BYTES;
   const capacity = leafCapacity(nodeBytes);
   const isLeaf = count <= capacity;
   const root = isLeaf
@@ -124,20 +124,24 @@ function encodeInner(
   body: FileBody,
 ): { address: number; count: number } {
   const count = records.length / RECORD_BYTES;
-  const leaves = Math.ceil((count + 1) / (leafCapacity(nodeBytes) + 1));
+  const leafCount = Math.ceil((count + 1) / (leafCapacity(nodeBytes) + 1));
   const node = new ByteWriter(nodeBytes).ascii("BTIN").u8(0).u8(NAME_INDEX);
   const pointers = new ByteWriter();
   let from = 0;
-  for (let i = 0; i < leaves; i++) {
-    const end = Math.floor(((i + 1) * (count + 1)) / leaves) - 1;
+  for (let i = 0; i < leafCount; i++) {
+    const end = Math.floor(((i + 1) * (count + 1)) / leafCount) - 1;
     const leaf = records.subarray(from * RECORD_BYTES, end * RECORD_BYTES);
     pointers.u64(encodeLeaf(leaf, nodeBytes, body)).u16(end - from);
-    if (i < leaves - 1) node.bytes(records.subarray(end * RECORD_BYTES, (end + 1) * RECORD_BYTES));
+    if (i < leafCount - 1)
+      node.bytes(records.subarray(end * RECORD_BYTES, (end + 1) * RECORD_BYTES));
     from = end + 1;
   }
   node.bytes(pointers.finish());
   node.u32(lookup3(node.finish()));
-  return { address: body.append(node.zeros(nodeBytes - node.length).finish()), count: leaves - 1 };
+  return {
+    address: body.append(node.zeros(nodeBytes - node.length).finish()),
+    count: leafCount - 1,
+  };
 }
 
 function encodeLeaf(records: Uint8Array, nodeBytes: number, body: FileBody): number {

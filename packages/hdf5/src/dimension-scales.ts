@@ -12,10 +12,10 @@ import {
   Allocate,
   addAttributes,
   attributeMessage,
-  closeHeader,
   encodeFill,
   MessageType,
   ObjectHeader,
+  updateHeaderChecksum,
 } from "./object-header.js";
 import type { DatasetNode, GroupNode, Member } from "./tree.js";
 
@@ -36,19 +36,19 @@ interface PendingScale {
 export class DimensionScales implements ScaleAddresses {
   readonly #scales = new Map<string, DatasetNode>();
   /** The number of dimensions that use each scale. */
-  readonly #uses = new Map<string, number>();
+  readonly #useCounts = new Map<string, number>();
   readonly #pendingScales = new Map<DatasetNode, PendingScale>();
 
   constructor(root: GroupNode) {
-    for (const [name, member] of membersOf(root)) {
+    for (const [name, member] of memberEntries(root)) {
       if (member.type === "dataset" && member.isScale) this.#scales.set(name, member);
     }
-    if (this.#scales.size > 0) this.#count(root);
+    if (this.#scales.size > 0) this.#countUses(root);
   }
 
   /** Returns the address of a scale's header, writing the scale on first use. */
   addressOf(node: DatasetNode, context: FileContext): number {
-    const pending = getOrInsert(this.#pendingScales, node, () => this.#begin(node, context));
+    const pending = getOrInsert(this.#pendingScales, node, () => this.#writeScale(node, context));
     return pending.location.address;
   }
 
@@ -69,26 +69,26 @@ export class DimensionScales implements ScaleAddresses {
 
   finish(): void {
     for (const { header, location } of this.#pendingScales.values()) {
-      closeHeader(header, { address: 0, bytes: location.bytes });
+      updateHeaderChecksum(header, { address: 0, bytes: location.bytes });
     }
   }
 
-  #count(group: GroupNode): void {
-    for (const [, member] of membersOf(group)) {
-      if (member.type === "group") this.#count(member);
+  #countUses(group: GroupNode): void {
+    for (const [, member] of memberEntries(group)) {
+      if (member.type === "group") this.#countUses(member);
       const names = "dimensions" in member ? (member.dimensions ?? []) : [];
-      for (const name of names) this.#uses.set(name, (this.#uses.get(name) ?? 0) + 1);
+      for (const name of names) this.#useCounts.set(name, (this.#useCounts.get(name) ?? 0) + 1);
     }
   }
 
-  #begin(node: DatasetNode, context: FileContext): PendingScale {
+  #writeScale(node: DatasetNode, context: FileContext): PendingScale {
     const { array, attributes } = node;
     const [name = ""] = [...this.#scales].find(([, scale]) => scale === node) ?? [];
     const elements = elementBlocks(array, context.heap);
     const bytes = totalBytes(elements);
     const address = bytes === 0 ? UNDEFINED : context.body.appendElements(elements);
     const layout = new ByteWriter().u8(3).u8(LAYOUT_CONTIGUOUS).u64(address).u64(bytes);
-    const uses = this.#uses.get(name) ?? 0;
+    const useCount = this.#useCounts.get(name) ?? 0;
     const header = new ObjectHeader()
       .add(MessageType.dataspace, encodeDataspace(array.shape))
       .addConstant(MessageType.datatype, encodeDatatype(array.dtype))
@@ -97,14 +97,14 @@ export class DimensionScales implements ScaleAddresses {
     addAttributes(header, attributes, context.heap);
     header.add(MessageType.attribute, textAttribute("CLASS", "DIMENSION_SCALE"));
     header.add(MessageType.attribute, textAttribute("NAME", name));
-    if (uses > 0) header.add(MessageType.attribute, referenceList(uses));
+    if (useCount > 0) header.add(MessageType.attribute, referenceListAttribute(useCount));
     const headerBytes = Buffer.from(header.finish());
     const location = { address: context.body.appendShared(headerBytes), bytes: headerBytes.length };
     const end = headerBytes.length - ObjectHeader.checksumBytes;
     return {
       header: headerBytes,
       location,
-      referencesAt: end - uses * REFERENCE_BYTES,
+      referencesAt: end - useCount * REFERENCE_BYTES,
       references: 0,
     };
   }
@@ -126,7 +126,7 @@ export function appendWithDimensions(
   // The format allows several scales per dimension, so write a list of one.
   for (const { address, index } of heap.store(addresses)) lists.u32(1).u64(address).u32(index);
   const list = {
-    datatype: listOfReferences(),
+    datatype: referenceListType(),
     shape: [nodes.length],
     elements: [lists.finish()],
   };
@@ -136,7 +136,7 @@ export function appendWithDimensions(
   return address;
 }
 
-const membersOf = ({ members }: GroupNode): Iterable<[string, Member]> =>
+const memberEntries = ({ members }: GroupNode): Iterable<[string, Member]> =>
   members instanceof Map ? members : Object.entries(members);
 
 /** Encodes a text attribute as NUL-terminated ASCII, the exact type that HDF5's own functions expect. */
@@ -147,13 +147,13 @@ function textAttribute(name: string, text: string): Uint8Array {
 }
 
 /** The datatype of an address in the file. */
-const reference = (): Uint8Array =>
+const referenceType = (): Uint8Array =>
   new ByteWriter().u8(0x17).u8(0).u8(0).u8(0).u32(ADDRESS_BYTES).finish();
 
-const listOfReferences = (): Uint8Array =>
-  new ByteWriter().u8(0x19).u8(0).u8(0).u8(0).u32(16).bytes(reference()).finish();
+const referenceListType = (): Uint8Array =>
+  new ByteWriter().u8(0x19).u8(0).u8(0).u8(0).u32(16).bytes(referenceType()).finish();
 
-function referenceList(count: number): Uint8Array {
+function referenceListAttribute(count: number): Uint8Array {
   const datatype = new ByteWriter()
     .u8(0x36)
     .u8(2)
@@ -162,7 +162,7 @@ function referenceList(count: number): Uint8Array {
     .u32(REFERENCE_BYTES)
     .cString("dataset")
     .u8(0)
-    .bytes(reference())
+    .bytes(referenceType())
     .cString("dimension")
     .u8(ADDRESS_BYTES)
     .bytes(encodeDatatype("int32"))

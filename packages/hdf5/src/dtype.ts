@@ -148,9 +148,9 @@ export function itemBytes(dtype: Dtype): number {
  * parseDtype("<f8"); // "float64"
  */
 export function parseDtype(name: string): Dtype {
-  const bare = name.replace(/^[<=|]/, "");
-  if (isNumericDtype(bare) || bare === "str" || isFixedString(bare)) return bare;
-  const alias = Object.hasOwn(ALIASES, bare) ? ALIASES[bare] : undefined;
+  const bareName = name.replace(/^[<=|]/, "");
+  if (isNumericDtype(bareName) || bareName === "str" || isFixedString(bareName)) return bareName;
+  const alias = Object.hasOwn(ALIASES, bareName) ? ALIASES[bareName] : undefined;
   if (alias !== undefined) return alias;
   throw new Hdf5Error(
     "unknown-dtype",
@@ -186,10 +186,10 @@ const BY_TAG: Readonly<Record<string, readonly [NumericDtype, ViewConstructor]>>
  * Returns the dtype and data of a typed array. Arrays from other realms (vm contexts) and the Float16Array
  * of newer Node versions get a new view, so that `instanceof` works on the result.
  */
-export function nativeArray(given: TypedArray): { data: TypedArray; dtype: NumericDtype } {
-  const [dtype, View] = BY_TAG[given[Symbol.toStringTag]]!;
-  if (given instanceof View) return { data: given, dtype };
-  return { data: new View(given.buffer, given.byteOffset, given.length), dtype };
+export function nativeArray(array: TypedArray): { data: TypedArray; dtype: NumericDtype } {
+  const [dtype, View] = BY_TAG[array[Symbol.toStringTag]]!;
+  if (array instanceof View) return { data: array, dtype };
+  return { data: new View(array.buffer, array.byteOffset, array.length), dtype };
 }
 
 /** A C-ordered, contiguous array: `data` holds exactly the elements of `shape`. */

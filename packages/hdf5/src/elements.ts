@@ -13,8 +13,8 @@ const littleEndian = new Uint8Array(Uint16Array.of(1).buffer)[0] === 1;
 export function elementBlocks(array: NDArray, heap: GlobalHeap): Uint8Array[] {
   if (isNumericDtype(array.dtype)) return numericBlocks(array.data as TypedArray);
   const texts = array.data as readonly string[];
-  if (array.dtype === "str") return [variableText(texts, heap)];
-  return [fixedText(texts, array.dtype)];
+  if (array.dtype === "str") return [encodeVariableText(texts, heap)];
+  return [encodeFixedText(texts, array.dtype)];
 }
 
 /** The bytes of one fill value of the given dtype. */
@@ -35,7 +35,7 @@ export function numericBlocks(data: TypedArray): Uint8Array[] {
   return blocks;
 }
 
-function variableText(texts: readonly string[], heap: GlobalHeap): Uint8Array {
+function encodeVariableText(texts: readonly string[], heap: GlobalHeap): Uint8Array {
   const encoded = texts.map(encodeText);
   const references = heap.store(encoded);
   const writer = new ByteWriter(16 * Math.max(1, texts.length));
@@ -46,7 +46,7 @@ function variableText(texts: readonly string[], heap: GlobalHeap): Uint8Array {
 }
 
 /** Encodes strings as NUL-padded fields of a fixed width. */
-export function fixedText(texts: readonly string[], dtype: Dtype): Uint8Array {
+export function encodeFixedText(texts: readonly string[], dtype: Dtype): Uint8Array {
   const width = itemBytes(dtype);
   const isAscii = dtype.startsWith("A");
   const bytes = Buffer.alloc(texts.length * width);

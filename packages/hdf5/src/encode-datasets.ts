@@ -110,8 +110,10 @@ function addChunk(
   context: FileContext,
 ): void {
   const size = itemBytes(node.array.dtype);
-  const shuffled = node.shuffle && size > 1;
-  const deflated = deflateSync(shuffled ? shuffle(elements, size) : elements, { level: node.gzip });
+  const usesShuffle = node.shuffle && size > 1;
+  const deflated = deflateSync(usesShuffle ? shuffle(elements, size) : elements, {
+    level: node.gzip,
+  });
   const address = context.body.append(deflated);
   const dimensions = [...node.array.shape, size];
   // HDF5 2.0 rejects dimensions encoded in more bytes than the largest dimension needs.
@@ -121,7 +123,7 @@ function addChunk(
   for (const n of dimensions) layout.uint(n, width);
   layout.u8(INDEX_SINGLE_CHUNK).u64(deflated.length).u32(0).u64(address);
   header.add(MessageType.layout, layout.finish());
-  header.addConstant(MessageType.filters, encodeFilters(shuffled ? size : 0, node.gzip));
+  header.addConstant(MessageType.filters, encodeFilters(usesShuffle ? size : 0, node.gzip));
   context.needsHdf5v110 = true;
 }
 
@@ -147,8 +149,8 @@ function shuffle(bytes: Uint8Array, size: number): Uint8Array {
 
 /** Leaves room for the elements and writes the header; returns the address of the header. */
 export function encodeStreamedDataset(node: StreamedDatasetNode, context: FileContext): number {
-  const { datatype, size: item, fill } = elementOf(node.dtype);
-  const bytes = node.shape.reduce((product, size) => product * size, item);
+  const { datatype, size: elementBytes, fill } = describeElement(node.dtype);
+  const bytes = node.shape.reduce((product, size) => product * size, elementBytes);
   const header = new ObjectHeader()
     .add(MessageType.dataspace, encodeDataspace(node.shape))
     .addConstant(MessageType.datatype, datatype)
@@ -163,13 +165,17 @@ export function encodeStreamedDataset(node: StreamedDatasetNode, context: FileCo
 /** The offset of the element size in a datatype message. */
 const ITEM_BYTES_AT = 4;
 
-function elementOf(dtype: string | Uint8Array) {
+function describeElement(dtype: string | Uint8Array) {
   if (typeof dtype !== "string") {
     const view = new DataView(dtype.buffer, dtype.byteOffset, dtype.byteLength);
     return { datatype: dtype, size: view.getUint32(ITEM_BYTES_AT, true), fill: undefined };
   }
-  const known = parseDtype(dtype);
-  return { datatype: encodeDatatype(known), size: itemBytes(known), fill: missingElement(known) };
+  const parsedDtype = parseDtype(dtype);
+  return {
+    datatype: encodeDatatype(parsedDtype),
+    size: itemBytes(parsedDtype),
+    fill: missingElement(parsedDtype),
+  };
 }
 
 /**

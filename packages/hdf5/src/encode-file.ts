@@ -15,7 +15,7 @@ import { SIGNATURE, SUPERBLOCK_BYTES } from "./inspect-file.js";
 import { COMPACT_LINKS_MAX, DENSE_LINKS_MIN } from "./limits.js";
 import { type EncodedLink, encodeLink, type LinkTarget } from "./links.js";
 import { lookup3 } from "./lookup3.js";
-import { addAttributes, closeHeader, MessageType, ObjectHeader } from "./object-header.js";
+import { addAttributes, MessageType, ObjectHeader, updateHeaderChecksum } from "./object-header.js";
 import {
   type FilledGroupNode,
   type GroupNode,
@@ -44,11 +44,11 @@ const END_OF_FILE_AT = 28;
  * const bytes = Buffer.concat(encodeFile(file({ members: { x: dataset([1, 2, 3]) } })));
  */
 export function encodeFile(root: GroupNode): Uint8Array[] {
-  return encodeParts(root).map(bytesNow);
+  return encodeParts(root).map(requireBytes);
 }
 
 /** @throws Hdf5Error if the part is streamed */
-function bytesNow(part: Part): Uint8Array {
+function requireBytes(part: Part): Uint8Array {
   if (part instanceof Uint8Array) return part;
   const message = "a streamed dataset has no bytes yet; publish the file";
   throw new Hdf5Error("invalid-option", message);
@@ -57,12 +57,12 @@ function bytesNow(part: Part): Uint8Array {
 /**
  * Like {@link encodeFile}, but also allows streamed parts.
  *
- * @param places - collects the location of each array, with a group's members before its attributes
+ * @param locations - collects the location of each array, with a group's members before its attributes
  */
-export function encodeParts(root: GroupNode, places?: Locations): Part[] {
+export function encodeParts(root: GroupNode, locations?: Locations): Part[] {
   const scales = new DimensionScales(root);
   const draft = (root.draft as FileDraft | undefined) ?? new FileDraft();
-  const context: FileContext = { ...draft.context, places, scales };
+  const context: FileContext = { ...draft.context, places: locations, scales };
   const { body } = context;
   const rootAddress = encodeMember("", root, context);
   scales.finish();
@@ -145,11 +145,11 @@ function encodeGroup(path: string, node: GroupNode, context: FileContext): numbe
   const links: EncodedLink[] = [];
   const members = node.members instanceof Map ? node.members : Object.entries(node.members);
   for (const [name, member] of members as Iterable<[string, Member]>) {
-    const target = targetOf(`${path}/${name}`, member, context);
+    const target = encodeLinkTarget(`${path}/${name}`, member, context);
     links.push(encodeLink(name, target, links.length));
   }
-  const dense = links.length > COMPACT_LINKS_MAX;
-  const addresses = dense ? encodeDenseLinks(links, context.body) : undefined;
+  const isDense = links.length > COMPACT_LINKS_MAX;
+  const addresses = isDense ? encodeDenseLinks(links, context.body) : undefined;
   const linkInfo = new ByteWriter()
     .u8(0)
     .u8(TRACK_CREATION_ORDER)
@@ -161,7 +161,7 @@ function encodeGroup(path: string, node: GroupNode, context: FileContext): numbe
   const header = new ObjectHeader()
     .add(MessageType.linkInfo, linkInfo.finish())
     .add(MessageType.groupInfo, groupInfo.finish());
-  if (!dense) for (const link of links) addLink(header, link);
+  if (!isDense) for (const link of links) addLink(header, link);
   addAttributes(header, node.attributes, context.heap);
   return header.appendTo(context);
 }
@@ -171,7 +171,7 @@ function addLink(header: ObjectHeader, { message, isHard }: EncodedLink): void {
   else header.add(MessageType.link, message);
 }
 
-function targetOf(path: string, member: Member, context: FileContext): LinkTarget {
+function encodeLinkTarget(path: string, member: Member, context: FileContext): LinkTarget {
   if (member.type === "soft-link" || member.type === "external-link") return member;
   return { type: "hard", address: encodeMember(path, member, context) };
 }
@@ -204,7 +204,7 @@ export class Stencil {
    */
   constructor(root: GroupNode) {
     const places = { values: [], addresses: [], headers: [], omitsLarge: true };
-    this.#pattern = Buffer.concat(encodeParts(root, places).map(bytesNow));
+    this.#pattern = Buffer.concat(encodeParts(root, places).map(requireBytes));
     this.#locations = (places.values as ValueLocation[]).filter(({ isNumbers }) => isNumbers);
   }
 
@@ -217,36 +217,36 @@ export class Stencil {
    * @throws Hdf5Error `invalid-option` if the number or sizes of the arrays differ from the template's
    */
   fill(numbers: readonly TypedArray[], copiedTo = 0): Uint8Array[] {
-    const places = this.#locations;
-    if (numbers.length !== places.length)
-      throw sizeMismatchError(numbers.length, places.length, "arrays");
+    const locations = this.#locations;
+    if (numbers.length !== locations.length)
+      throw sizeMismatchError(numbers.length, locations.length, "arrays");
     const file = Buffer.from(this.#pattern);
-    let rest: FileBody | undefined;
-    for (let i = 0; i < places.length; i++) {
+    let largeArrays: FileBody | undefined;
+    for (let i = 0; i < locations.length; i++) {
       const array = numbers[i] as TypedArray;
       const { buffer, byteOffset, byteLength } = array;
-      const { address, bytes, isOmitted } = places[i] as ValueLocation;
+      const { address, bytes, isOmitted } = locations[i] as ValueLocation;
       if (byteLength !== bytes) throw sizeMismatchError(byteLength, bytes, "bytes");
       if (isOmitted) {
-        rest ??= new FileBody(file.length);
-        const at = rest.appendElements(numericBlocks(array), i === 0 ? copiedTo : 0);
+        largeArrays ??= new FileBody(file.length);
+        const at = largeArrays.appendElements(numericBlocks(array), i === 0 ? copiedTo : 0);
         file.writeBigUInt64LE(BigInt(at), address);
       } else file.set(new Uint8Array(buffer, byteOffset, byteLength), address);
     }
-    for (let i = 0; i < places.length; i++) {
-      const header = places[i]?.header;
-      if (header === undefined || header === places[i + 1]?.header) continue;
-      closeHeader(file, header);
+    for (let i = 0; i < locations.length; i++) {
+      const header = locations[i]?.header;
+      if (header === undefined || header === locations[i + 1]?.header) continue;
+      updateHeaderChecksum(file, header);
     }
-    if (rest === undefined) return [file];
-    file.writeBigUInt64LE(BigInt(rest.end), END_OF_FILE_AT);
+    if (largeArrays === undefined) return [file];
+    file.writeBigUInt64LE(BigInt(largeArrays.end), END_OF_FILE_AT);
     // The superblock ends with the same checksum as a header.
-    closeHeader(file, { address: 0, bytes: SUPERBLOCK_BYTES });
-    return [file, ...rest.finish().map(bytesNow)];
+    updateHeaderChecksum(file, { address: 0, bytes: SUPERBLOCK_BYTES });
+    return [file, ...largeArrays.finish().map(requireBytes)];
   }
 }
 
-function sizeMismatchError(given: number, wanted: number, what: string): Hdf5Error {
-  const message = `${given} ${what} were given where the pattern has ${wanted}`;
-  return new Hdf5Error("invalid-option", message, { given, wanted });
+function sizeMismatchError(actual: number, expected: number, what: string): Hdf5Error {
+  const message = `${actual} ${what} were given where the pattern has ${expected}`;
+  return new Hdf5Error("invalid-option", message, { given: actual, wanted: expected });
 }

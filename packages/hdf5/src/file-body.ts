@@ -16,7 +16,7 @@ interface DeferredBytes {
 
 export type Part = Uint8Array | DeferredBytes;
 
-export const bytesOf = (parts: readonly Part[]): number =>
+export const totalPartBytes = (parts: readonly Part[]): number =>
   parts.reduce((sum, { length }) => sum + length, 0);
 
 export class FileBody {
@@ -49,8 +49,8 @@ export class FileBody {
     if (this.#pending.length > PENDING_BYTES) this.#flush();
     this.#pending.bytes(bytes);
     this.#end += bytes.length;
-    const all = this.#pending.finish() as Buffer;
-    return { address, copy: all.subarray(all.length - bytes.length) };
+    const pendingBytes = this.#pending.finish() as Buffer;
+    return { address, copy: pendingBytes.subarray(pendingBytes.length - bytes.length) };
   }
 
   /**
@@ -98,9 +98,9 @@ export class FileBody {
     return this.#end;
   }
 
-  /** Pads until the end address modulo `unit` equals `past`. */
-  #padTo(unit: number, past: number): void {
-    const padding = (unit + past - (this.#end % unit)) % unit;
+  /** Pads until the end address modulo `unit` equals `remainder`. */
+  #padTo(unit: number, remainder: number): void {
+    const padding = (unit + remainder - (this.#end % unit)) % unit;
     this.#pending.zeros(padding);
     this.#end += padding;
   }

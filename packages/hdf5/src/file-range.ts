@@ -22,14 +22,18 @@ export type CopyFrom = (range: { fd: number; at: number; length: number }) => Pr
 /** Copies as much as `copy` can, and returns the byte count. The caller must read and write the rest. */
 export async function copyRange({ path, at, length }: FileRange, copy: CopyFrom): Promise<number> {
   const fd = openSync(path, "r");
-  let done = 0;
+  let doneBytes = 0;
   try {
-    while (done < length) {
-      const copied = await copy({ fd, at: at + done, length: nextPiece(at + done, length - done) });
+    while (doneBytes < length) {
+      const copied = await copy({
+        fd,
+        at: at + doneBytes,
+        length: nextCopyLength(at + doneBytes, length - doneBytes),
+      });
       if (copied === 0) break;
-      done += copied;
+      doneBytes += copied;
     }
-    return done;
+    return doneBytes;
   } finally {
     closeSync(fd);
   }
@@ -39,10 +43,13 @@ export async function copyRange({ path, at, length }: FileRange, copy: CopyFrom)
  * Returns the length of the next range to copy. Some file systems share whole blocks between files instead
  * of copying them. To allow that, the partial blocks at both ends are copied separately.
  */
-function nextPiece(at: number, left: number): number {
-  const intoBlock = at % SHARED_BLOCK_BYTES;
-  if (intoBlock > 0) return Math.min(left, SHARED_BLOCK_BYTES - intoBlock);
-  return Math.min(FLUSH_AHEAD_BYTES, left - (left % SHARED_BLOCK_BYTES)) || left;
+function nextCopyLength(at: number, remainingBytes: number): number {
+  const blockOffset = at % SHARED_BLOCK_BYTES;
+  if (blockOffset > 0) return Math.min(remainingBytes, SHARED_BLOCK_BYTES - blockOffset);
+  return (
+    Math.min(FLUSH_AHEAD_BYTES, remainingBytes - (remainingBytes % SHARED_BLOCK_BYTES)) ||
+    remainingBytes
+  );
 }
 
 /**
@@ -56,11 +63,12 @@ function nextPiece(at: number, left: number): number {
 export function readInto(path: string, start: number, buffer: Uint8Array): Uint8Array {
   const fd = openSync(path, "r");
   try {
-    for (let done = 0; done < buffer.length; ) {
-      const wanted = Math.min(buffer.length - done, WRITE_CALL_MAX_BYTES);
-      const got = readSync(fd, buffer, done, wanted, start + done);
-      if (got === 0) throw new Hdf5Error("read-failed", `${path} has been truncated`, { path });
-      done += got;
+    for (let doneBytes = 0; doneBytes < buffer.length; ) {
+      const readLength = Math.min(buffer.length - doneBytes, WRITE_CALL_MAX_BYTES);
+      const bytesRead = readSync(fd, buffer, doneBytes, readLength, start + doneBytes);
+      if (bytesRead === 0)
+        throw new Hdf5Error("read-failed", `${path} has been truncated`, { path });
+      doneBytes += bytesRead;
     }
     return buffer;
   } finally {

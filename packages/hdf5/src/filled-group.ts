@@ -3,13 +3,13 @@
 
 import { getOrInsert } from "@acme/runtime/values";
 import { ByteWriter } from "./bytes.js";
-import { encodeText, fixedText } from "./elements.js";
+import { encodeFixedText, encodeText } from "./elements.js";
 import { Hdf5Error } from "./errors.js";
 import { FileBody } from "./file-body.js";
 import type { FileContext, GroupTemplate, Locations, ValueLocation } from "./file-context.js";
 import type { HeapReference } from "./global-heap.js";
 import { COMPACT_LINKS_MAX } from "./limits.js";
-import { closeHeader } from "./object-header.js";
+import { updateHeaderChecksum } from "./object-header.js";
 import type { FilledGroupNode, FilledValue, GroupNode } from "./tree.js";
 
 /** Writes a group; returns the address of its header. */
@@ -25,7 +25,7 @@ export function encodeFilledGroup(
     makeTemplate(node.template, context, encode),
   );
   // Store the strings first, because they take up file space and so affect the group's address.
-  const values = withTexts(node, template, context);
+  const values = storeTexts(node, template, context);
   const { address: base, copy: bytes } = context.body.appendCopy(template.bytes);
   for (const at of template.addresses) {
     const address = template.bytes.readUInt32LE(at) + base;
@@ -34,21 +34,21 @@ export function encodeFilledGroup(
   }
   for (let i = 0; i < values.length; i++) {
     const value = values[i];
-    if (value !== undefined) putValue(bytes, template.values[i] as ValueLocation, value);
+    if (value !== undefined) writeValue(bytes, template.values[i] as ValueLocation, value);
   }
-  for (const header of template.headers) closeHeader(bytes, header);
+  for (const header of template.headers) updateHeaderChecksum(bytes, header);
   return base + template.root;
 }
 
 /** Returns the values with variable-length strings replaced by heap references. */
-function withTexts(
+function storeTexts(
   { values }: FilledGroupNode,
-  { values: places }: GroupTemplate,
+  { values: locations }: GroupTemplate,
   { heap }: FileContext,
 ): readonly FilledValue[] {
-  if (values.length !== places.length) {
+  if (values.length !== locations.length) {
     throw invalidOptionError(
-      `${values.length} values were given, the template has ${places.length}`,
+      `${values.length} values were given, the template has ${locations.length}`,
     );
   }
   if (!values.some((value) => typeof value === "string")) return values;
@@ -60,14 +60,14 @@ function withTexts(
   });
 }
 
-function putValue(bytes: Buffer, location: ValueLocation, value: NonNullable<FilledValue>): void {
+function writeValue(bytes: Buffer, location: ValueLocation, value: NonNullable<FilledValue>): void {
   const { address } = location;
   if (Array.isArray(value) && typeof value[0] !== "string") {
     if (8 * value.length !== location.bytes) throw sizeError(8 * value.length, location);
     for (let k = 0; k < value.length; k++) bytes.writeDoubleLE(value[k], address + 8 * k);
   } else if (!ArrayBuffer.isView(value)) {
     const texts = value as readonly string[];
-    bytes.set(fixedText(texts, `S${location.bytes / Math.max(1, texts.length)}`), address);
+    bytes.set(encodeFixedText(texts, `S${location.bytes / Math.max(1, texts.length)}`), address);
   } else {
     const { buffer, byteOffset, byteLength } = value;
     if (byteLength !== location.bytes) throw sizeError(byteLength, location);
@@ -97,7 +97,7 @@ function makeTemplate(
   return { ...places, bytes: Buffer.concat(parts), root };
 }
 
-const sizeError = (given: number, { bytes }: ValueLocation): Hdf5Error =>
-  invalidOptionError(`a value takes ${given} bytes, not ${bytes}`);
+const sizeError = (actualBytes: number, { bytes }: ValueLocation): Hdf5Error =>
+  invalidOptionError(`a value takes ${actualBytes} bytes, not ${bytes}`);
 
 const invalidOptionError = (message: string): Hdf5Error => new Hdf5Error("invalid-option", message);

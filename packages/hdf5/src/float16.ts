@@ -17,20 +17,20 @@ export function float16ToNumber(bits: number): number {
 export function numberToFloat16(value: number): number {
   if (Number.isNaN(value)) return 0x7e00;
   const sign = value < 0 || Object.is(value, -0) ? 0x8000 : 0;
-  const size = Math.abs(value);
-  if (size >= 65520) return sign | 0x7c00;
-  if (size < 2 ** -14) return sign | roundToEven(size * 2 ** 24);
+  const magnitude = Math.abs(value);
+  if (magnitude >= 65520) return sign | 0x7c00;
+  if (magnitude < 2 ** -14) return sign | roundToEven(magnitude * 2 ** 24);
   // Round down to float32 before reading the exponent, because rounding up could increase it.
-  single[0] = size;
-  if (single[0]! > size) word[0] = word[0]! - 1;
+  single[0] = magnitude;
+  if (single[0]! > magnitude) word[0] = word[0]! - 1;
   const exponent = (word[0]! >>> 23) - 127;
-  const mantissa = roundToEven((size / 2 ** exponent - 1) * 1024);
+  const mantissa = roundToEven((magnitude / 2 ** exponent - 1) * 1024);
   return sign | (((exponent + 15) << 10) + mantissa);
 }
 
 function roundToEven(value: number): number {
   const floor = Math.floor(value);
-  const rest = value - floor;
-  if (rest !== 0.5) return rest < 0.5 ? floor : floor + 1;
+  const fraction = value - floor;
+  if (fraction !== 0.5) return fraction < 0.5 ? floor : floor + 1;
   return floor % 2 === 0 ? floor : floor + 1;
 }

@@ -33,35 +33,45 @@ export class GlobalHeap {
     const references: HeapReference[] = [];
     let first = 0;
     while (first < objects.length) {
-      let room = 0;
+      let neededBytes = 0;
       let end = first;
       while (end < objects.length && end - first < HEAP_OBJECTS_MAX) {
-        const next = room + storedSize(objects[end]!);
+        const next = neededBytes + storedSize(objects[end]!);
         if (end > first && next > HEAP_COLLECTION_BYTES) break;
-        room = next;
+        neededBytes = next;
         end++;
       }
-      this.#storeBatch(objects.slice(first, end), room, references);
+      this.#storeBatch(objects.slice(first, end), neededBytes, references);
       first = end;
     }
     return references;
   }
 
-  #storeBatch(objects: readonly Uint8Array[], room: number, references: HeapReference[]): void {
-    const sharedRoom = HEAP_COLLECTION_MIN_BYTES - HEADER_BYTES - OBJECT_HEADER_BYTES;
-    const collection = room <= sharedRoom ? this.#sharedWith(room) : this.#create(room);
+  #storeBatch(
+    objects: readonly Uint8Array[],
+    neededBytes: number,
+    references: HeapReference[],
+  ): void {
+    const sharedCapacity = HEAP_COLLECTION_MIN_BYTES - HEADER_BYTES - OBJECT_HEADER_BYTES;
+    const collection =
+      neededBytes <= sharedCapacity
+        ? this.#sharedCollection(neededBytes)
+        : this.#create(neededBytes);
     for (const object of objects) references.push(collection.add(object));
   }
 
-  #sharedWith(room: number): Collection {
-    if (this.#shared === undefined || this.#shared.free < room) {
+  #sharedCollection(neededBytes: number): Collection {
+    if (this.#shared === undefined || this.#shared.free < neededBytes) {
       this.#shared = this.#create(HEAP_COLLECTION_MIN_BYTES - HEADER_BYTES - OBJECT_HEADER_BYTES);
     }
     return this.#shared;
   }
 
-  #create(room: number): Collection {
-    const bytes = Math.max(HEAP_COLLECTION_MIN_BYTES, HEADER_BYTES + room + OBJECT_HEADER_BYTES);
+  #create(neededBytes: number): Collection {
+    const bytes = Math.max(
+      HEAP_COLLECTION_MIN_BYTES,
+      HEADER_BYTES + neededBytes + OBJECT_HEADER_BYTES,
+    );
     return new Collection(this.#body, bytes);
   }
 }
@@ -70,7 +80,7 @@ export class GlobalHeap {
 class Collection {
   readonly #bytes: Buffer;
   readonly #address: number;
-  #used = HEADER_BYTES;
+  #usedBytes = HEADER_BYTES;
   #count = 0;
 
   constructor(body: FileBody, bytes: number) {
@@ -83,22 +93,22 @@ class Collection {
 
   /** Bytes left for objects and their headers. */
   get free(): number {
-    return this.#bytes.length - this.#used - OBJECT_HEADER_BYTES;
+    return this.#bytes.length - this.#usedBytes - OBJECT_HEADER_BYTES;
   }
 
   add(object: Uint8Array): HeapReference {
     const index = ++this.#count;
     const header = new ByteWriter().u16(index).u16(0).u32(0).u64(object.length).finish();
-    this.#bytes.set(header, this.#used);
-    this.#bytes.set(object, this.#used + OBJECT_HEADER_BYTES);
-    this.#used += storedSize(object);
+    this.#bytes.set(header, this.#usedBytes);
+    this.#bytes.set(object, this.#usedBytes + OBJECT_HEADER_BYTES);
+    this.#usedBytes += storedSize(object);
     this.#markFree();
     return { address: this.#address, index };
   }
 
   #markFree(): void {
     // Object 0 is the free space; its size counts its own header.
-    this.#bytes.fill(0, this.#used, this.#used + 8);
-    this.#bytes.writeBigUInt64LE(BigInt(this.#bytes.length - this.#used), this.#used + 8);
+    this.#bytes.fill(0, this.#usedBytes, this.#usedBytes + 8);
+    this.#bytes.writeBigUInt64LE(BigInt(this.#bytes.length - this.#usedBytes), this.#usedBytes + 8);
   }
 }

@@ -2,11 +2,11 @@
 // attributes. Only files written by this package are supported; other files yield undefined.
 
 import { type FileHandle, open } from "node:fs/promises";
-import { isGone, statOpened, systemCodeOf } from "@acme/runtime/files";
-import { dtypeOf } from "./datatype.js";
+import { isGone, statOpened, systemErrorCode } from "@acme/runtime/files";
+import { decodeDtype } from "./datatype.js";
 import { isNumericDtype, itemBytes, type NumericDtype } from "./dtype.js";
 import { Hdf5Error } from "./errors.js";
-import { INSPECTED_AT_ONCE_BYTES, INSPECTED_LINKS_MAX } from "./limits.js";
+import { INSPECT_READ_BYTES, INSPECTED_LINKS_MAX } from "./limits.js";
 import { lookup3 } from "./lookup3.js";
 import { MessageType } from "./object-header.js";
 
@@ -64,20 +64,30 @@ export function inspectFile(
   names?: readonly string[],
 ): Promise<FileSummary | undefined> {
   return withRoot(source, async (file, messages) => {
-    const all = await linksIn(file, messages);
-    const hard = all.filter((link) => link !== undefined);
-    const wanted = hard.filter(({ name }) => names?.includes(name) ?? true);
-    const found = await datasetsAt(file, wanted);
-    const datasets = isEmbedded(source) ? found.map((one) => locatedIn(source, one)) : found;
-    const hasLinks = hard.length < all.length;
-    return { bytes: file.size, datasets, hasLinks, attributes: await attributes(file, messages) };
+    const allLinks = await readLinks(file, messages);
+    const hardLinks = allLinks.filter((link) => link !== undefined);
+    const selectedLinks = hardLinks.filter(({ name }) => names?.includes(name) ?? true);
+    const summaries = await readDatasets(file, selectedLinks);
+    const datasets = isEmbedded(source)
+      ? summaries.map((one) => rebaseToOuterFile(source, one))
+      : summaries;
+    const hasLinks = hardLinks.length < allLinks.length;
+    return {
+      bytes: file.size,
+      datasets,
+      hasLinks,
+      attributes: await readAttributes(file, messages),
+    };
   });
 }
 
 const isEmbedded = (source: string | Buffer | EmbeddedFile): source is EmbeddedFile =>
   typeof source === "object" && "size" in source;
 
-function locatedIn({ path, at, size }: EmbeddedFile, summary: DatasetSummary): DatasetSummary {
+function rebaseToOuterFile(
+  { path, at, size }: EmbeddedFile,
+  summary: DatasetSummary,
+): DatasetSummary {
   const { contiguous } = summary;
   if (contiguous?.at === undefined) return summary;
   const within = { path, at, size };
@@ -100,18 +110,20 @@ export type GroupIndex = (
  * console.log(groups?.get("comp_1")?.map(({ name }) => name));
  */
 export async function indexGroups(path: string): Promise<GroupIndex | undefined> {
-  const links = await withRoot(path, linksIn);
+  const links = await withRoot(path, readLinks);
   if (links === undefined) return undefined;
-  const places = new Map(links.filter((link) => link !== undefined).map((l) => [l.name, l.at]));
+  const addressByName = new Map(
+    links.filter((link) => link !== undefined).map((l) => [l.name, l.at]),
+  );
   return (names) =>
     withRoot(path, async (file) => {
       const groups = new Map<string, readonly DatasetSummary[]>();
       for (const name of names) {
-        const at = places.get(name);
+        const at = addressByName.get(name);
         if (at === undefined) continue;
-        const members = await linksIn(file, await header(file, at));
-        const hard = members.filter((link) => link !== undefined);
-        groups.set(name, await datasetsAt(file, hard));
+        const members = await readLinks(file, await readHeader(file, at));
+        const hardLinks = members.filter((link) => link !== undefined);
+        groups.set(name, await readDatasets(file, hardLinks));
       }
       return groups;
     });
@@ -121,19 +133,19 @@ async function withRoot<T>(
   source: string | Buffer | EmbeddedFile,
   read: (file: FileBytes, messages: readonly Message[]) => Promise<T>,
 ): Promise<T | undefined> {
-  const part = isEmbedded(source) ? source : undefined;
-  const path = typeof source === "string" ? source : (part?.path ?? "a file in memory");
-  const content = Buffer.isBuffer(source) ? source : part?.content;
+  const embedded = isEmbedded(source) ? source : undefined;
+  const path = typeof source === "string" ? source : (embedded?.path ?? "a file in memory");
+  const content = Buffer.isBuffer(source) ? source : embedded?.content;
   try {
     const handle = content === undefined ? await open(path, "r") : undefined;
     try {
       // Refresh the file system's cached attributes, because another host may have replaced the file.
       const file = handle
-        ? await FileBytes.of(handle, statOpened(handle.fd, path).size, part)
+        ? await FileBytes.of(handle, statOpened(handle.fd, path).size, embedded)
         : new FileBytes(content as Buffer);
       const { size, start } = file;
       assertOwnFormat(endOfFile(start.subarray(0, 64)) === size && start[8]! >= 2);
-      return await read(file, await header(file, address(start, SUPERBLOCK_BYTES - 12)));
+      return await read(file, await readHeader(file, readUint64(start, SUPERBLOCK_BYTES - 12)));
     } finally {
       await handle?.close();
     }
@@ -141,8 +153,8 @@ async function withRoot<T>(
     if (isGone(error) || error instanceof ForeignFileError) return undefined;
     throw new Hdf5Error(
       "read-failed",
-      `could not read ${path} (${systemCodeOf(error) || error}); check that it is a readable file`,
-      { path, systemCode: systemCodeOf(error) ?? "" },
+      `could not read ${path} (${systemErrorCode(error) || error}); check that it is a readable file`,
+      { path, systemCode: systemErrorCode(error) ?? "" },
       error,
     );
   }
@@ -151,8 +163,8 @@ async function withRoot<T>(
 /** An internal signal that the bytes were not written by this package. */
 class ForeignFileError extends Error {}
 
-function assertOwnFormat(holds: boolean): asserts holds {
-  if (!holds) throw new ForeignFileError();
+function assertOwnFormat(condition: boolean): asserts condition {
+  if (!condition) throw new ForeignFileError();
 }
 
 interface Message {
@@ -160,10 +172,13 @@ interface Message {
   readonly body: Buffer;
 }
 
-async function datasetsAt(file: FileBytes, links: readonly HardLink[]): Promise<DatasetSummary[]> {
+async function readDatasets(
+  file: FileBytes,
+  links: readonly HardLink[],
+): Promise<DatasetSummary[]> {
   const datasets: DatasetSummary[] = [];
   for (const { name, at } of links) {
-    const summary = datasetSummary(name, await header(file, at));
+    const summary = datasetSummary(name, await readHeader(file, at));
     if (summary !== undefined) datasets.push(withElements(summary, file));
   }
   return datasets;
@@ -184,12 +199,16 @@ class FileBytes {
     this.start = start;
   }
 
-  static async of(handle: FileHandle, fileBytes: number, part?: EmbeddedFile): Promise<FileBytes> {
-    const start = Buffer.allocUnsafe(Math.min(INSPECTED_AT_ONCE_BYTES, part?.size ?? Infinity));
-    const { bytesRead } = await handle.read(start, 0, start.length, part?.at ?? 0);
-    const isAll = bytesRead < start.length;
-    const size = isAll ? bytesRead : (part?.size ?? fileBytes);
-    return new FileBytes(start.subarray(0, bytesRead), size, handle, part?.at);
+  static async of(
+    handle: FileHandle,
+    fileBytes: number,
+    embedded?: EmbeddedFile,
+  ): Promise<FileBytes> {
+    const start = Buffer.allocUnsafe(Math.min(INSPECT_READ_BYTES, embedded?.size ?? Infinity));
+    const { bytesRead } = await handle.read(start, 0, start.length, embedded?.at ?? 0);
+    const reachedEnd = bytesRead < start.length;
+    const size = reachedEnd ? bytesRead : (embedded?.size ?? fileBytes);
+    return new FileBytes(start.subarray(0, bytesRead), size, handle, embedded?.at);
   }
 
   get isComplete(): boolean {
@@ -215,16 +234,21 @@ function withElements(summary: DatasetSummary, file: FileBytes): DatasetSummary 
 }
 
 /** Verifies an object header's checksum and returns its messages. */
-async function header(file: FileBytes, at: number): Promise<Message[]> {
+async function readHeader(file: FileBytes, at: number): Promise<Message[]> {
   const start = await file.read(at, 10);
   assertOwnFormat(start.toString("latin1", 0, 4) === "OHDR" && start[4] === 2 && start[5] === 2);
   const length = start.readUInt32LE(6);
-  const whole = await file.read(at, 10 + length + 4);
-  assertOwnFormat(whole.readUInt32LE(10 + length) === lookup3(whole.subarray(0, 10 + length)));
+  const headerBytes = await file.read(at, 10 + length + 4);
+  assertOwnFormat(
+    headerBytes.readUInt32LE(10 + length) === lookup3(headerBytes.subarray(0, 10 + length)),
+  );
   const messages: Message[] = [];
   for (let from = 10; from < 10 + length; ) {
-    const bytes = whole.readUInt16LE(from + 1);
-    messages.push({ type: whole[from]!, body: whole.subarray(from + 4, from + 4 + bytes) });
+    const bytes = headerBytes.readUInt16LE(from + 1);
+    messages.push({
+      type: headerBytes[from]!,
+      body: headerBytes.subarray(from + 4, from + 4 + bytes),
+    });
     from += 4 + bytes;
   }
   return messages;
@@ -236,28 +260,29 @@ interface HardLink {
 }
 
 /** Returns a group's links, with undefined for each soft or external link. */
-async function linksIn(
+async function readLinks(
   file: FileBytes,
   messages: readonly Message[],
 ): Promise<readonly (HardLink | undefined)[]> {
   const compact = messages.filter(({ type }) => type === MessageType.link);
   const info = messages.find(({ type }) => type === MessageType.linkInfo)?.body;
   assertOwnFormat(info !== undefined);
-  const found = info.readBigUInt64LE(10) === UNDEFINED ? [] : await dense(file, address(info, 10));
-  return [...compact.map(({ body }) => linkOf(body).link), ...found];
+  const denseLinks =
+    info.readBigUInt64LE(10) === UNDEFINED ? [] : await readDenseLinks(file, readUint64(info, 10));
+  return [...compact.map(({ body }) => parseLink(body).link), ...denseLinks];
 }
 
 /** Reads the links of a large group, which are stored consecutively in one heap block; see dense-links.ts. */
-async function dense(file: FileBytes, at: number): Promise<(HardLink | undefined)[]> {
+async function readDenseLinks(file: FileBytes, at: number): Promise<(HardLink | undefined)[]> {
   const heap = await file.read(at, 146);
   assertOwnFormat(heap.toString("latin1", 0, 4) === "FRHP");
-  const count = address(heap, 70);
+  const count = readUint64(heap, 70);
   assertOwnFormat(count <= INSPECTED_LINKS_MAX);
-  const used = address(heap, 46) - address(heap, 30);
-  const block = await file.read(address(heap, 132), used);
+  const usedBytes = readUint64(heap, 46) - readUint64(heap, 30);
+  const block = await file.read(readUint64(heap, 132), usedBytes);
   const links: (HardLink | undefined)[] = [];
   for (let from = 21; links.length < count; ) {
-    const { link, bytes } = linkOf(block.subarray(from));
+    const { link, bytes } = parseLink(block.subarray(from));
     links.push(link);
     from += bytes;
   }
@@ -265,23 +290,23 @@ async function dense(file: FileBytes, at: number): Promise<(HardLink | undefined
 }
 
 /** Parses a link message. `link` is undefined for a soft or external link. */
-function linkOf(body: Buffer): { readonly link: HardLink | undefined; readonly bytes: number } {
+function parseLink(body: Buffer): { readonly link: HardLink | undefined; readonly bytes: number } {
   assertOwnFormat(body.length > 14 && body[0] === 1 && body[1] === 0x1d);
   const nameBytes = body.readUInt16LE(12);
   const end = 14 + nameBytes;
   const name = body.toString("utf8", 14, end);
-  if (body[2] === 0) return { link: { name, at: address(body, end) }, bytes: end + 8 };
+  if (body[2] === 0) return { link: { name, at: readUint64(body, end) }, bytes: end + 8 };
   return { link: undefined, bytes: end + 2 + body.readUInt16LE(end) };
 }
 
 function datasetSummary(name: string, messages: readonly Message[]): DatasetSummary | undefined {
-  const bodyOf = (wanted: number) => messages.find(({ type }) => type === wanted)?.body;
+  const bodyOf = (messageType: number) => messages.find(({ type }) => type === messageType)?.body;
   const space = bodyOf(MessageType.dataspace);
   const datatype = bodyOf(MessageType.datatype);
   const layout = bodyOf(MessageType.layout);
   if (space === undefined || datatype === undefined || layout === undefined) return undefined;
-  const shape = Array.from({ length: space[1]! }, (_, i) => address(space, 4 + 8 * i));
-  const type = dtypeOf(datatype);
+  const shape = Array.from({ length: space[1]! }, (_, i) => readUint64(space, 4 + 8 * i));
+  const type = decodeDtype(datatype);
   const types =
     type === undefined || isNumericDtype(type)
       ? { dtype: type, textType: undefined }
@@ -289,15 +314,15 @@ function datasetSummary(name: string, messages: readonly Message[]): DatasetSumm
   // Copy the datatype, since a view would keep the whole start of the file in memory.
   const summary = { name, shape, datatype: Buffer.from(datatype), ...types };
   if (layout[0] !== 3 || layout[1] !== 1) return summary;
-  const at = layout.readBigUInt64LE(2) === UNDEFINED ? undefined : address(layout, 2);
-  return { ...summary, contiguous: { at, bytes: address(layout, 10) } };
+  const at = layout.readBigUInt64LE(2) === UNDEFINED ? undefined : readUint64(layout, 2);
+  return { ...summary, contiguous: { at, bytes: readUint64(layout, 10) } };
 }
 
-async function attributes(
+async function readAttributes(
   file: FileBytes,
   messages: readonly Message[],
 ): Promise<Map<string, string | bigint>> {
-  const found = new Map<string, string | bigint>();
+  const values = new Map<string, string | bigint>();
   for (const { type, body } of messages) {
     if (type !== MessageType.attribute) continue;
     const [nameBytes, typeBytes, spaceBytes] = [2, 4, 6].map((at) => body.readUInt16LE(at));
@@ -307,10 +332,10 @@ async function attributes(
     const name = body.toString("utf8", 9, typeAt - 1);
     const value = body.subarray(spaceAt + spaceBytes!);
     const kind = body[typeAt]! & 0x0f;
-    if (isScalar && kind === 9) found.set(name, await heapText(file, value));
-    if (isScalar && kind === 0 && value.length === 8) found.set(name, value.readBigInt64LE(0));
+    if (isScalar && kind === 9) values.set(name, await readHeapText(file, value));
+    if (isScalar && kind === 0 && value.length === 8) values.set(name, value.readBigInt64LE(0));
   }
-  return found;
+  return values;
 }
 
 /** Reads the variable-length strings whose references are in the given byte range. */
@@ -322,29 +347,29 @@ export async function readTexts(
 ): Promise<string[]> {
   const texts = await withRoot(within ?? path, async (file) => {
     const references = await file.read(at - (within?.at ?? 0), bytes);
-    const found: string[] = [];
+    const strings: string[] = [];
     for (let from = 0; from < bytes; from += itemBytes("str")) {
-      found.push(await heapText(file, references.subarray(from)));
+      strings.push(await readHeapText(file, references.subarray(from)));
     }
-    return found;
+    return strings;
   });
   if (texts !== undefined) return texts;
   throw new Hdf5Error("read-failed", `${path} is gone or damaged`, { path });
 }
 
 /** Reads a string from its reference, which holds the length, the collection's address and the object's index. */
-async function heapText(file: FileBytes, reference: Buffer): Promise<string> {
+async function readHeapText(file: FileBytes, reference: Buffer): Promise<string> {
   const length = reference.readUInt32LE(0);
-  const wanted = reference.readUInt32LE(12);
+  const objectIndex = reference.readUInt32LE(12);
   if (length === 0) return "";
-  const at = address(reference, 4);
+  const at = readUint64(reference, 4);
   const start = await file.read(at, 16);
   assertOwnFormat(start.toString("latin1", 0, 4) === "GCOL");
-  const collection = await file.read(at, address(start, 8));
+  const collection = await file.read(at, readUint64(start, 8));
   for (let from = 16; from + 16 <= collection.length; ) {
-    const bytes = address(collection, from + 8);
+    const bytes = readUint64(collection, from + 8);
     const index = collection.readUInt16LE(from);
-    if (index === wanted) return collection.toString("utf8", from + 16, from + 16 + length);
+    if (index === objectIndex) return collection.toString("utf8", from + 16, from + 16 + length);
     assertOwnFormat(index !== 0);
     from += 16 + Math.ceil(bytes / 8) * 8;
   }
@@ -353,7 +378,7 @@ async function heapText(file: FileBytes, reference: Buffer): Promise<string> {
 
 const UNDEFINED = 0xffff_ffff_ffff_ffffn;
 
-function address(bytes: Buffer, at: number): number {
+function readUint64(bytes: Buffer, at: number): number {
   const value = Number(bytes.readBigUInt64LE(at));
   assertOwnFormat(Number.isSafeInteger(value));
   return value;
@@ -392,8 +417,8 @@ export async function isCompleteFile(path: string): Promise<boolean> {
     if (isGone(error)) return false;
     throw new Hdf5Error(
       "read-failed",
-      `could not read ${path} (${systemCodeOf(error)}); check that it is a readable file`,
-      { path, systemCode: systemCodeOf(error) ?? "" },
+      `could not read ${path} (${systemErrorCode(error)}); check that it is a readable file`,
+      { path, systemCode: systemErrorCode(error) ?? "" },
       error,
     );
   }

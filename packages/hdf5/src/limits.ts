@@ -50,7 +50,7 @@ export const FLUSH_AHEAD_BYTES = 2 ** 24;
  * A batch starts to flush a file of this size as soon as it is written, so that the disk works during the
  * next call. For smaller files the cost is in the number of flushes, so they are flushed together.
  */
-export const FLUSH_AT_ONCE_BYTES = 2 ** 18;
+export const EAGER_FLUSH_MIN_BYTES = 2 ** 18;
 
 /** The usual block size of XFS and Btrfs. Two files can share data that has the same offset within a block. */
 export const SHARED_BLOCK_BYTES = 4096;
@@ -74,4 +74,4 @@ export const VIRTUAL_SOURCES_SAFE_MAX = 900;
 export const INSPECTED_LINKS_MAX = 10_000_000;
 
 /** The size of the first read when inspecting a file. It covers a result's headers, and its array if that is small. */
-export const INSPECTED_AT_ONCE_BYTES = 16_384;
+export const INSPECT_READ_BYTES = 16_384;

@@ -30,7 +30,7 @@ export interface EncodedLink {
 
 /** One link; `order` is its position in the group, for readers that list in creation order. */
 export function encodeLink(name: string, target: LinkTarget, order: number): EncodedLink {
-  const nameBytes = checkedName(name);
+  const nameBytes = encodeName(name);
   const flags = NAME_LENGTH_2_BYTES | HAS_CREATION_ORDER | HAS_TYPE | HAS_CHARSET;
   const writer = new ByteWriter(48 + nameBytes.length).u8(VERSION).u8(flags);
   writer.u8(typeCode(target)).u64(order).u8(UTF8).u16(nameBytes.length).bytes(nameBytes);
@@ -39,19 +39,19 @@ export function encodeLink(name: string, target: LinkTarget, order: number): Enc
       writer.u64(target.address);
       break;
     case "soft-link":
-      addValue(writer, checkedPath(target.path));
+      addValue(writer, encodePath(target.path));
       break;
     case "external-link":
       addValue(writer, externalValue(target));
       break;
   }
   const message = writer.finish();
-  if (message.length > MESSAGE_MAX_BYTES) throw tooLong(name);
+  if (message.length > MESSAGE_MAX_BYTES) throw tooLongError(name);
   return { name: nameBytes, message, isHard: target.type === "hard" };
 }
 
 /** Returns `file` after checking that it is a relative path. */
-export function relativeFile(file: string): string {
+export function requireRelativePath(file: string): string {
   const absolute = file.startsWith("/") || /^[A-Za-z]:[\\/]/.test(file) || file.startsWith("\\\\");
   if (file !== "" && !absolute) return file;
   throw new Hdf5Error(
@@ -74,8 +74,8 @@ function typeCode(target: LinkTarget): number {
 }
 
 function externalValue(target: ExternalLinkNode): Uint8Array {
-  const file = encodeText(relativeFile(target.file));
-  const path = checkedPath(target.path);
+  const file = encodeText(requireRelativePath(target.file));
+  const path = encodePath(target.path);
   return new ByteWriter(file.length + path.length + 3)
     .u8(0)
     .bytes(file)
@@ -86,13 +86,13 @@ function externalValue(target: ExternalLinkNode): Uint8Array {
 }
 
 function addValue(writer: ByteWriter, value: Uint8Array): void {
-  if (value.length > MESSAGE_MAX_BYTES) throw tooLong("");
+  if (value.length > MESSAGE_MAX_BYTES) throw tooLongError("");
   writer.u16(value.length).bytes(value);
 }
 
-function checkedName(name: string): Uint8Array {
+function encodeName(name: string): Uint8Array {
   const bytes = encodeText(name);
-  if (bytes.length > MESSAGE_MAX_BYTES) throw tooLong(name);
+  if (bytes.length > MESSAGE_MAX_BYTES) throw tooLongError(name);
   if (name !== "" && name !== "." && !name.includes("/")) return bytes;
   throw new Hdf5Error(
     "invalid-name",
@@ -102,12 +102,12 @@ function checkedName(name: string): Uint8Array {
   );
 }
 
-function checkedPath(path: string): Uint8Array {
+function encodePath(path: string): Uint8Array {
   if (path !== "") return encodeText(path);
   throw new Hdf5Error("invalid-path", `a link has an empty path; use "/" for the root`, { path });
 }
 
-function tooLong(name: string): Hdf5Error {
+function tooLongError(name: string): Hdf5Error {
   return new Hdf5Error(
     "message-too-large",
     `a link's name and target exceed ${MESSAGE_MAX_BYTES} bytes; shorten them`,

@@ -120,8 +120,9 @@ function fromView(view: NDArrayLike): NDArray {
   const shape = checkedShape(view.shape);
   const { data, dtype } = interpret(view);
   const entries = isNumericDtype(dtype) ? numericInfo(dtype).entries : 1;
-  const given = view.stride ?? view.strides;
-  const strides = given === undefined ? stridesOf(shape, "C") : Array.from(given);
+  const declaredStrides = view.stride ?? view.strides;
+  const strides =
+    declaredStrides === undefined ? stridesOf(shape, "C") : Array.from(declaredStrides);
   const layout = { shape, strides, offset: view.offset ?? 0, entries };
   const areIntegers = [layout.offset, ...strides].every(Number.isSafeInteger);
   const [first, last] = viewRange(layout);
@@ -143,8 +144,8 @@ function fromView(view: NDArrayLike): NDArray {
   };
 }
 
-function checkedShape(given: ArrayLike<number>): number[] {
-  const shape = Array.from(given);
+function checkedShape(dimensions: ArrayLike<number>): number[] {
+  const shape = Array.from(dimensions);
   if (shape.every((n) => Number.isSafeInteger(n) && n >= 0)) return shape;
   throw new Hdf5Error(
     "invalid-view",
@@ -155,15 +156,15 @@ function checkedShape(given: ArrayLike<number>): number[] {
 
 function interpret(view: NDArrayLike): Pick<NDArray, "data" | "dtype"> {
   const declared = view.dtype;
-  const known = declared === undefined || declared === "generic" || declared === "array";
+  const isUnspecified = declared === undefined || declared === "generic" || declared === "array";
   if (!isTypedArray(view.data)) {
     const flat = fromNested(Array.from(view.data));
-    return known ? flat : convert(flat, declared);
+    return isUnspecified ? flat : convert(flat, declared);
   }
   const { data, dtype: native } = nativeArray(view.data);
-  const dtype = known ? native : parseDtype(declared);
+  const dtype = isUnspecified ? native : parseDtype(declared);
   if (dtype === native) return { data, dtype };
-  if (!CARRIERS[dtype]?.includes(native)) {
+  if (!STORAGE_DTYPES[dtype]?.includes(native)) {
     throw new Hdf5Error(
       "invalid-view",
       `a ${native} array cannot carry ${dtype} elements; convert it or correct its dtype`,
@@ -180,7 +181,7 @@ function interpret(view: NDArrayLike): Pick<NDArray, "data" | "dtype"> {
 }
 
 /** The storage types allowed for dtypes that have no typed array of their own. */
-const CARRIERS: Readonly<Record<string, readonly NumericDtype[]>> = {
+const STORAGE_DTYPES: Readonly<Record<string, readonly NumericDtype[]>> = {
   float16: ["uint16"],
   bool: ["uint8", "int8"],
   complex64: ["float32"],
@@ -201,7 +202,7 @@ function fromNested(value: unknown): NDArray {
   const leaves: Leaf[] = [];
   if (shape.length === 0) leaves.push(checkedLeaf(value, undefined));
   else flatten(value as readonly unknown[], shape, 0, leaves);
-  return { shape, ...store(leaves) };
+  return { shape, ...packLeaves(leaves) };
 }
 
 function flatten(
@@ -254,7 +255,7 @@ function raggedError(shape: readonly number[], depth: number): Hdf5Error {
   );
 }
 
-function store(leaves: readonly Leaf[]): { data: NDArray["data"]; dtype: Dtype } {
+function packLeaves(leaves: readonly Leaf[]): { data: NDArray["data"]; dtype: Dtype } {
   switch ((leaves.length === 0 ? "number" : typeof leaves[0]) as LeafType) {
     case "number":
       return { data: Float64Array.from(leaves as number[]), dtype: "float64" };
@@ -263,11 +264,11 @@ function store(leaves: readonly Leaf[]): { data: NDArray["data"]; dtype: Dtype }
     case "string":
       return { data: leaves as string[], dtype: "str" };
     case "bigint":
-      return storeBigInts(leaves as bigint[]);
+      return packBigInts(leaves as bigint[]);
   }
 }
 
-function storeBigInts(values: readonly bigint[]): { data: NDArray["data"]; dtype: Dtype } {
+function packBigInts(values: readonly bigint[]): { data: NDArray["data"]; dtype: Dtype } {
   let low = 0n;
   let high = 0n;
   for (const value of values) {
@@ -297,14 +298,14 @@ function stackRows(list: readonly unknown[], read: (row: unknown) => NDArray): N
   const rows = list.map((row) => (Array.isArray(row) ? stackRows(row, read) : read(row)));
   const [first] = rows;
   if (first === undefined) throw mismatchError("an empty list", "an array");
-  const kind = kindOf(first);
-  const odd = rows.find((row) => kindOf(row) !== kind);
-  if (odd !== undefined) throw mismatchError(kind, kindOf(odd));
+  const kind = describeArray(first);
+  const mismatchedRow = rows.find((row) => describeArray(row) !== kind);
+  if (mismatchedRow !== undefined) throw mismatchError(kind, describeArray(mismatchedRow));
   const { shape, dtype } = first;
   return { data: concatRows(rows), shape: [rows.length, ...shape], dtype };
 }
 
-const kindOf = ({ dtype, shape }: NDArray): string => `${dtype} [${shape}]`;
+const describeArray = ({ dtype, shape }: NDArray): string => `${dtype} [${shape}]`;
 
 const mismatchError = (first: string, other: string): Hdf5Error =>
   new Hdf5Error(
@@ -318,14 +319,14 @@ function concatRows(rows: readonly NDArray[]): NDArray["data"] {
   if (!ArrayBuffer.isView(parts[0])) return (parts as readonly (readonly string[])[]).flat();
   const typed = parts as readonly TypedArray[];
   const length = typed.reduce((sum, part) => sum + part.length, 0);
-  const Kind = (typed[0] as TypedArray).constructor as new (length: number) => Float64Array;
-  const all = new Kind(length);
+  const ArrayType = (typed[0] as TypedArray).constructor as new (length: number) => Float64Array;
+  const joined = new ArrayType(length);
   let at = 0;
   for (const part of typed as readonly Float64Array[]) {
-    all.set(part, at);
+    joined.set(part, at);
     at += part.length;
   }
-  return all;
+  return joined;
 }
 
 interface StridedLayout {
@@ -345,9 +346,9 @@ function viewRange(layout: StridedLayout): [first: number, end: number] {
   let low = offset;
   let high = offset;
   for (const [i, stride] of strides.entries()) {
-    const reach = ((shape[i] ?? 1) - 1) * stride;
-    if (reach < 0) low += reach;
-    else high += reach;
+    const extent = ((shape[i] ?? 1) - 1) * stride;
+    if (extent < 0) low += extent;
+    else high += extent;
   }
   return [low * entries, (high + 1) * entries];
 }
@@ -356,8 +357,8 @@ function viewRange(layout: StridedLayout): [first: number, end: number] {
 function gather<T extends TypedArray | readonly string[]>(data: T, layout: StridedLayout): T {
   const { shape, strides, entries } = layout;
   const size = sizeOf(shape) * entries;
-  const make = data.constructor as new (length: number) => T;
-  const out = new make(size) as unknown as Record<number, unknown>;
+  const ArrayType = data.constructor as new (length: number) => T;
+  const out = new ArrayType(size) as unknown as Record<number, unknown>;
   const source = data as unknown as Record<number, unknown>;
   const inner = shape.at(-1)!;
   const innerStep = strides.at(-1)! * entries;

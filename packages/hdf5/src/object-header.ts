@@ -37,7 +37,7 @@ const PREFIX_BYTES = 10;
 const CHECKSUM_BYTES = 4;
 
 /** Recomputes the checksum of a modified header. */
-export function closeHeader(file: Buffer, { address, bytes }: HeaderLocation): void {
+export function updateHeaderChecksum(file: Buffer, { address, bytes }: HeaderLocation): void {
   const end = address + bytes - CHECKSUM_BYTES;
   file.writeUInt32LE(lookup3(file.subarray(address, end)), end);
 }
@@ -88,8 +88,8 @@ export class ObjectHeader {
     const header = { address, bytes: bytes.length };
     const start = address + PREFIX_BYTES;
     places.headers.push(header);
-    for (const { at, ...what } of this.#values) {
-      places.values.push({ address: start + at, ...what, header });
+    for (const { at, ...valueInfo } of this.#values) {
+      places.values.push({ address: start + at, ...valueInfo, header });
     }
     for (const at of this.#addresses) places.addresses.push(start + at);
     return address;
@@ -126,13 +126,13 @@ export const Allocate = { early: 1, late: 2, incremental: 3 } as const;
 /** The body of a fill value message; without `fill` readers use zero. */
 export function encodeFill(fill: Uint8Array | undefined, allocate: number): Uint8Array {
   const writeIfSet = 2 << 2;
-  const defined = 1 << 5;
+  const definedFlag = 1 << 5;
   if (fill === undefined)
     return new ByteWriter()
       .u8(3)
       .u8(allocate | writeIfSet)
       .finish();
-  const flags = allocate | writeIfSet | defined;
+  const flags = allocate | writeIfSet | definedFlag;
   return new ByteWriter().u8(3).u8(flags).u32(fill.length).bytes(fill).finish();
 }
 

@@ -7,10 +7,10 @@ import { expect, onTestFinished, test, vi } from "vitest";
 import { temporaryFolder } from "./fixtures/temporary-folder.js";
 import { dataset, file } from "./index.js";
 import { isCompleteFile } from "./inspect-file.js";
-import { FLUSH_AT_ONCE_BYTES } from "./limits.js";
+import { EAGER_FLUSH_MIN_BYTES } from "./limits.js";
 import { PublishBatch, type PublishedFile } from "./publish-file.js";
 import { isTemporaryName } from "./temporary-files.js";
-import { blockingCalls, type FlushedFile } from "./write-parts.js";
+import { type BlockingFile, blockingCalls } from "./write-parts.js";
 
 const tree = (value: number) => file({ members: { result_0: dataset([value]) } });
 
@@ -72,14 +72,14 @@ function heldFlushes(): ((error: Error | null) => void)[] {
   const flushes: ((error: Error | null) => void)[] = [];
   const { open } = blockingCalls;
   const spy = vi.spyOn(blockingCalls, "open").mockImplementation((path, flags) => ({
-    ...(open(path, flags) as FlushedFile),
+    ...(open(path, flags) as BlockingFile),
     syncInBackground: (done) => void flushes.push(done),
   }));
   onTestFinished(() => spy.mockRestore());
   return flushes;
 }
 
-const large = [new Uint8Array(FLUSH_AT_ONCE_BYTES)];
+const large = [new Uint8Array(EAGER_FLUSH_MIN_BYTES)];
 
 test("a large file is flushed at once, and named only if that has succeeded", async () => {
   const folder = temporaryFolder();

@@ -5,23 +5,23 @@ import { randomBytes } from "node:crypto";
 import { createReadStream } from "node:fs";
 import { dirname } from "node:path";
 import { crc32 } from "node:zlib";
-import { systemCodeOf } from "@acme/runtime/files";
+import { systemErrorCode } from "@acme/runtime/files";
 import { encodeParts } from "./encode-file.js";
-import { bytesOf, type Part } from "./file-body.js";
-import { FLUSH_AT_ONCE_BYTES, WRITE_CALL_MAX_BYTES } from "./limits.js";
+import { type Part, totalPartBytes } from "./file-body.js";
+import { EAGER_FLUSH_MIN_BYTES, WRITE_CALL_MAX_BYTES } from "./limits.js";
 import { openTemporary, type TemporaryFile } from "./temporary-files.js";
 import type { GroupNode } from "./tree.js";
 import { writeError } from "./write-errors.js";
 import {
   afterCall,
+  type BlockingFile,
   backgroundCalls,
   blockingCalls,
   blockingExceptFlushes,
   type FileCalls,
-  type FlushedFile,
   type MaybePromise,
   type OpenFile,
-  type Written,
+  type WriteResult,
   withBackgroundFlush,
   writeParts,
 } from "./write-parts.js";
@@ -109,15 +109,15 @@ export async function publishBytes(
   parts: readonly Part[],
   options: PublishOptions = {},
 ): Promise<PublishedFile> {
-  const [before, own] = await Promise.allSettled([
+  const [prerequisite, publication] = await Promise.allSettled([
     options.after,
     publishParts(path, parts, options),
   ]);
-  if (before.status === "rejected") throw before.reason;
-  if (own.status === "fulfilled") return own.value;
+  if (prerequisite.status === "rejected") throw prerequisite.reason;
+  if (publication.status === "fulfilled") return publication.value;
   // Whatever the guard refuses also explains a failed write.
   options.guard?.();
-  throw writeError(path, bytesOf(parts), own.reason);
+  throw writeError(path, totalPartBytes(parts), publication.reason);
 }
 
 /**
@@ -148,19 +148,19 @@ async function publishParts(
     options.guard?.();
     const published = await claimName({ temporary: temporary.path, path, replace }, calls);
     if (syncsFolder) await syncFolder(dirname(path), calls);
-    return { path, published, ...(published ? written : await describe(path)) };
+    return { path, published, ...(published ? written : await measureFile(path)) };
   } finally {
     await removeTemporary(temporary.path, calls);
   }
 }
 
 async function writeAndClose(
-  opened: OpenFile,
+  openFile: OpenFile,
   parts: readonly Part[],
   { syncsFile = true, checksums }: PublishOptions,
-): Promise<Written> {
-  const handle = syncsFile ? withBackgroundFlush(opened) : opened;
-  let written: Written;
+): Promise<WriteResult> {
+  const handle = syncsFile ? withBackgroundFlush(openFile) : openFile;
+  let written: WriteResult;
   try {
     written = await writeParts(handle, parts, checksums);
     if (syncsFile) await handle.sync();
@@ -191,8 +191,8 @@ export interface PublishBatchOptions {
 /** A file that has been written under a temporary name. */
 interface StagedFile {
   readonly path: string;
-  readonly temporary: TemporaryFile<FlushedFile>;
-  readonly written: Written;
+  readonly temporary: TemporaryFile<BlockingFile>;
+  readonly written: WriteResult;
   /** Set once the file's flush has started. Resolves to its error, if any. */
   readonly flushing: Promise<unknown> | undefined;
 }
@@ -262,12 +262,12 @@ export class PublishBatch {
       const temporary = openTemporary(path, attempt, blockingCalls) as StagedFile["temporary"];
       try {
         const { handle } = temporary;
-        let written: Written;
+        let written: WriteResult;
         if (holder !== undefined) written = await writeWithHolder(temporary, parts, holder);
         else if (isOneBlock(parts)) written = handle.writeWhole(parts[0]);
         else written = await writeParts(handle, parts);
         const flushing =
-          this.#syncs && written.bytes >= FLUSH_AT_ONCE_BYTES
+          this.#syncs && written.bytes >= EAGER_FLUSH_MIN_BYTES
             ? new Promise((resolve) => handle.syncInBackground(resolve))
             : undefined;
         this.#staged.push({ path, temporary, written, flushing });
@@ -278,7 +278,7 @@ export class PublishBatch {
         throw error;
       }
     } catch (error) {
-      throw writeError(path, bytesOf(parts), error);
+      throw writeError(path, totalPartBytes(parts), error);
     }
   }
 
@@ -306,60 +306,63 @@ export class PublishBatch {
    * @returns the file at each path, or the error that prevented publication, in the order of `add`
    */
   async publish(): Promise<PromiseSettledResult<PublishedFile>[]> {
-    const waiting = this.#staged;
+    const stagedFiles = this.#staged;
     this.#staged = [];
     this.#bytes = 0;
-    const unflushed = await this.#flush(waiting);
+    const flushErrors = await this.#flush(stagedFiles);
     const outcomes: PromiseSettledResult<PublishedFile>[] = [];
-    for (const one of waiting) {
-      const { path, written } = one;
+    for (const staged of stagedFiles) {
+      const { path, written } = staged;
       try {
         let published: boolean;
         try {
-          const claim = this.#name(one, unflushed.get(one));
+          const claim = this.#claimName(staged, flushErrors.get(staged));
           published = claim === true || (await claim);
         } finally {
-          removeTemporary(one.temporary.path, blockingCalls);
+          removeTemporary(staged.temporary.path, blockingCalls);
         }
         this.keepName(path);
-        const value = { path, published, ...(published ? written : await describe(path)) };
+        const value = { path, published, ...(published ? written : await measureFile(path)) };
         outcomes.push({ status: "fulfilled", value });
       } catch (error) {
         outcomes.push({ status: "rejected", reason: writeError(path, written.bytes, error) });
       }
     }
-    const unsure = await this.#syncFolders();
+    const folderSyncFailure = await this.#syncFolders();
     return outcomes.map((outcome, at) => {
-      if (outcome.status === "rejected" || unsure === undefined) return outcome;
-      const { path, written } = waiting[at] as StagedFile;
-      return { status: "rejected", reason: writeError(path, written.bytes, unsure.error) };
+      if (outcome.status === "rejected" || folderSyncFailure === undefined) return outcome;
+      const { path, written } = stagedFiles[at] as StagedFile;
+      return {
+        status: "rejected",
+        reason: writeError(path, written.bytes, folderSyncFailure.error),
+      };
     });
   }
 
   /** Flushes the files concurrently, and returns the error for each file that failed. */
-  #flush(waiting: readonly StagedFile[]): Promise<ReadonlyMap<StagedFile, unknown>> {
+  #flush(stagedFiles: readonly StagedFile[]): Promise<ReadonlyMap<StagedFile, unknown>> {
     const failures = new Map<StagedFile, unknown>();
     return new Promise((resolve) => {
-      if (!this.#syncs || waiting.length === 0) return resolve(failures);
-      let left = waiting.length;
-      for (const one of waiting) {
+      if (!this.#syncs || stagedFiles.length === 0) return resolve(failures);
+      let remainingCount = stagedFiles.length;
+      for (const staged of stagedFiles) {
         const done = (error: unknown) => {
-          if (error != null) failures.set(one, error);
-          if (--left === 0) resolve(failures);
+          if (error != null) failures.set(staged, error);
+          if (--remainingCount === 0) resolve(failures);
         };
-        const { handle } = one.temporary;
-        if (one.flushing !== undefined) void one.flushing.then(done);
+        const { handle } = staged.temporary;
+        if (staged.flushing !== undefined) void staged.flushing.then(done);
         // Flush a single file synchronously, which is faster than using the thread pool.
-        else if (waiting.length === 1) afterCall(handle.sync, done, done);
+        else if (stagedFiles.length === 1) afterCall(handle.sync, done, done);
         else handle.syncInBackground(done);
       }
     });
   }
 
   /** @returns false when the name was taken */
-  #name({ path, temporary }: StagedFile, notFlushed: unknown): MaybePromise<boolean> {
-    if (notFlushed !== undefined) {
-      return closeQuietly(temporary.handle).then(() => Promise.reject(notFlushed));
+  #claimName({ path, temporary }: StagedFile, flushError: unknown): MaybePromise<boolean> {
+    if (flushError !== undefined) {
+      return closeQuietly(temporary.handle).then(() => Promise.reject(flushError));
     }
     // Network file systems report an exceeded quota on close, so errors here must propagate.
     temporary.handle.close();
@@ -412,8 +415,8 @@ async function claimWithoutLink({ temporary, path }: Claim, error: unknown, call
     temporaryStats.dev === targetStats.dev
   )
     return true;
-  if (systemCodeOf(error) === "EEXIST") return false;
-  if (!NO_HARD_LINKS.has(systemCodeOf(error) ?? "")) throw error;
+  if (systemErrorCode(error) === "EEXIST") return false;
+  if (!NO_HARD_LINKS.has(systemErrorCode(error) ?? "")) throw error;
   if (targetStats !== undefined) return false;
   await calls.rename(temporary, path);
   return true;
@@ -448,12 +451,12 @@ export async function syncFolder(
       await handle.close();
     }
   } catch (error) {
-    if (!NO_FOLDER_SYNC.has(systemCodeOf(error) ?? "")) throw error;
+    if (!NO_FOLDER_SYNC.has(systemErrorCode(error) ?? "")) throw error;
   }
 }
 
 /** Returns the size and checksum of an existing file. */
-async function describe(path: string): Promise<Written> {
+async function measureFile(path: string): Promise<WriteResult> {
   let bytes = 0;
   let sum = 0;
   for await (const chunk of createReadStream(path, { highWaterMark: 1 << 20 })) {

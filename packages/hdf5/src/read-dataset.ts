@@ -22,9 +22,9 @@ export function arrayOfBytes(bytes: Uint8Array, dtype: Dtype, shape: readonly nu
     const data = new View(buffer as ArrayBuffer, byteOffset, length / View.BYTES_PER_ELEMENT);
     return { data, shape, dtype };
   }
-  const [all, width] = [Buffer.from(buffer, byteOffset, length), itemBytes(dtype)];
+  const [allBytes, width] = [Buffer.from(buffer, byteOffset, length), itemBytes(dtype)];
   const data = Array.from({ length: length / width }, (_, i) => {
-    const field = all.subarray(i * width, (i + 1) * width);
+    const field = allBytes.subarray(i * width, (i + 1) * width);
     const end = field.indexOf(0);
     return field.toString("utf8", 0, end < 0 ? width : end);
   });

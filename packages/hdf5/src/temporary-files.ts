@@ -3,7 +3,7 @@
 import { hostname } from "node:os";
 import { basename } from "node:path";
 import { pid } from "node:process";
-import { systemCodeOf } from "@acme/runtime/files";
+import { systemErrorCode } from "@acme/runtime/files";
 import { Hdf5Error } from "./errors.js";
 import { TEMPORARY_NAMES_MAX } from "./limits.js";
 import { afterCall, type FileCalls, type MaybePromise, type OpenFile } from "./write-parts.js";
@@ -43,16 +43,16 @@ export function openTemporary<F extends OpenFile>(
   const stem = `${folder}.${name}.${hostname()}.${pid}.${attempt}`;
   const tryName = (i: number): MaybePromise<TemporaryFile<F>> => {
     const path = i === 1 ? `${stem}.tmp` : `${stem}-${i}.tmp`;
-    const failed = (error: unknown) => {
+    const onError = (error: unknown) => {
       // Never reuse an existing file. It may be stale, from a process with the same id, but another thread
       // of this process may also be writing it.
-      if (systemCodeOf(error) !== "EEXIST" || i === TEMPORARY_NAMES_MAX) throw error;
+      if (systemErrorCode(error) !== "EEXIST" || i === TEMPORARY_NAMES_MAX) throw error;
       return tryName(i + 1);
     };
     return afterCall(
       () => calls.open(path, "wx"),
       (handle) => ({ path, handle }),
-      failed,
+      onError,
     );
   };
   return tryName(1);

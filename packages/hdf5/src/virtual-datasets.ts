@@ -10,7 +10,7 @@ import { encodeText, fillBytes } from "./elements.js";
 import { missingElement } from "./encode-datasets.js";
 import { Hdf5Error } from "./errors.js";
 import type { FileContext } from "./file-context.js";
-import { relativeFile } from "./links.js";
+import { requireRelativePath } from "./links.js";
 import { lookup3 } from "./lookup3.js";
 import { Allocate, addAttributes, encodeFill, MessageType, ObjectHeader } from "./object-header.js";
 import type { VirtualDatasetNode, VirtualSource } from "./tree.js";
@@ -31,14 +31,17 @@ export function encodeVirtualDataset(node: VirtualDatasetNode, context: FileCont
   const header = new ObjectHeader()
     .add(MessageType.dataspace, encodeDataspace(node.shape, node.maxShape))
     .addConstant(MessageType.datatype, encodeDatatype(dtype))
-    .addConstant(MessageType.fillValue, encodeFill(fillOf(node, dtype), Allocate.incremental))
+    .addConstant(
+      MessageType.fillValue,
+      encodeFill(resolveFillBytes(node, dtype), Allocate.incremental),
+    )
     .add(MessageType.layout, layout.finish());
   addAttributes(header, node.attributes ?? {}, context.heap);
   context.needsHdf5v110 = true;
   return appendWithDimensions(header, node.dimensions, context);
 }
 
-function fillOf(node: VirtualDatasetNode, dtype: Dtype): Uint8Array | undefined {
+function resolveFillBytes(node: VirtualDatasetNode, dtype: Dtype): Uint8Array | undefined {
   if (!isNumericDtype(dtype)) {
     throw new Hdf5Error("invalid-option", `a virtual dataset cannot hold ${dtype}; use numbers`, {
       dtype,
@@ -51,7 +54,7 @@ function encodeMapping(sources: readonly VirtualSource[]): Uint8Array {
   const writer = new ByteWriter(128 * (sources.length + 1)).u8(0).u64(sources.length);
   for (const source of sources) {
     // Escape "%", which starts a printf-style block number in source names.
-    writer.bytes(encodeText(relativeFile(source.file).replaceAll("%", "%%"))).u8(0);
+    writer.bytes(encodeText(requireRelativePath(source.file).replaceAll("%", "%%"))).u8(0);
     writer.bytes(encodeText(source.dataset.replaceAll("%", "%%"))).u8(0);
     const part = source.selection;
     writer.bytes(part === undefined ? selectAll() : selectBlock(part.start, part.count));
@@ -63,8 +66,13 @@ function encodeMapping(sources: readonly VirtualSource[]): Uint8Array {
 function checkShapes(node: VirtualDatasetNode): void {
   const { shape, maxShape } = node;
   const isValid = shape.every((n) => Number.isSafeInteger(n) && n >= 0);
-  const room = maxShape?.every((n, i) => n >= shape[i]!) ?? true;
-  if (isValid && room && shape.length > 0 && (maxShape?.length ?? shape.length) === shape.length) {
+  const fitsMaxShape = maxShape?.every((n, i) => n >= shape[i]!) ?? true;
+  if (
+    isValid &&
+    fitsMaxShape &&
+    shape.length > 0 &&
+    (maxShape?.length ?? shape.length) === shape.length
+  ) {
     return;
   }
   throw new Hdf5Error(
@@ -78,21 +86,22 @@ function checkShapes(node: VirtualDatasetNode): void {
 function checkSource(source: VirtualSource, node: VirtualDatasetNode): void {
   const { start, count, selection } = source;
   const limits = node.maxShape ?? node.shape;
-  const endless = count.filter((n) => n === Infinity).length;
-  const sourceEndless = selection?.count.filter((n) => n === Infinity).length ?? 0;
+  const unlimitedCount = count.filter((n) => n === Infinity).length;
+  const sourceUnlimitedCount = selection?.count.filter((n) => n === Infinity).length ?? 0;
   const fits =
     start.length === limits.length &&
     count.length === limits.length &&
     limits.every((limit, i) => isRange(start[i]!, count[i]!) && start[i]! + count[i]! <= limit);
-  const part =
+  const isSelectionValid =
     selection === undefined ||
     (selection.start.length === selection.count.length &&
       selection.start.every((from, i) => isRange(from, selection.count[i]!)));
-  if (fits && part && endless <= 1 && endless === sourceEndless) return;
+  if (fits && isSelectionValid && unlimitedCount <= 1 && unlimitedCount === sourceUnlimitedCount)
+    return;
   throw new Hdf5Error(
     "invalid-selection",
     `source "${source.file}" cannot fill [${count}] at [${start}] of a view of [${limits}]` +
-      (endless === sourceEndless
+      (unlimitedCount === sourceUnlimitedCount
         ? "; start and count must lie inside it"
         : "; count and selection.count must both have one unlimited dimension, or neither"),
     { file: source.file, start: start.join(), count: count.join() },

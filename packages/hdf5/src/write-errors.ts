@@ -1,5 +1,5 @@
 // Turns write failures into errors that name the file, the cause and a remedy.
-import { isOutOfSpace, systemCodeOf } from "@acme/runtime/files";
+import { isOutOfSpace, systemErrorCode } from "@acme/runtime/files";
 import { Hdf5Error } from "./errors.js";
 
 /**
@@ -10,10 +10,10 @@ import { Hdf5Error } from "./errors.js";
  */
 export function writeError(path: string, bytes: number, error: unknown): Hdf5Error {
   if (error instanceof Hdf5Error) return error;
-  const system = systemCodeOf(error) ?? "";
-  const fields = { path, bytes, systemCode: system };
+  const systemCode = systemErrorCode(error) ?? "";
+  const fields = { path, bytes, systemCode };
   if (isOutOfSpace(error)) {
-    const message = `not enough disk space for the ${bytes} bytes of ${path} (${system}); free space or quota`;
+    const message = `not enough disk space for the ${bytes} bytes of ${path} (${systemCode}); free space or quota`;
     return new Hdf5Error("disk-full", `${message} and try again`, fields, error);
   }
   const reason = error instanceof Error ? error.message : String(error);

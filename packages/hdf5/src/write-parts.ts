@@ -27,7 +27,7 @@ import {
   WRITE_PIECES_MAX,
 } from "./limits.js";
 
-export interface Written {
+export interface WriteResult {
   readonly bytes: number;
   readonly crc32: number;
 }
@@ -41,7 +41,7 @@ export async function writeParts(
   handle: Pick<OpenFile, "writev" | "copyFrom">,
   parts: readonly Part[],
   checksums = true,
-): Promise<Written> {
+): Promise<WriteResult> {
   let buffer: Uint8Array | undefined;
   let bytes = 0;
   let sum = 0;
@@ -54,13 +54,13 @@ export async function writeParts(
       await writeBatch(handle, batch);
     }
   };
-  const copy = async (range: FileRange, through: Uint8Array) => {
+  const copy = async (range: FileRange, copyBuffer: Uint8Array) => {
     const { path, at, length } = range;
     const copyFrom = checksums || length < SHARED_MIN_BYTES ? undefined : handle.copyFrom;
     const copied = copyFrom === undefined ? 0 : await copyRange(range, copyFrom);
     bytes += copied;
-    for (let done = copied; done < length; done += through.length) {
-      await write([readInto(path, at + done, through.subarray(0, length - done))]);
+    for (let done = copied; done < length; done += copyBuffer.length) {
+      await write([readInto(path, at + done, copyBuffer.subarray(0, length - done))]);
     }
   };
   let from = 0;
@@ -82,21 +82,21 @@ export async function writeParts(
 
 /** Wraps a file so that it is flushed during writing. Otherwise the kernel buffers gigabytes until the final sync. */
 export function withBackgroundFlush(handle: OpenFile): OpenFile {
-  let unflushed = 0;
+  let unflushedBytes = 0;
   let flushing: Promise<void> | undefined;
   // Remember the failure, because the kernel reports a failed flush only once.
   let failure: { readonly error: unknown } | undefined;
   const flush = async () => {
-    unflushed = 0;
+    unflushedBytes = 0;
     try {
       await handle.sync();
     } catch (error) {
       failure ??= { error };
     }
   };
-  const wrote = (bytes: number) => {
-    unflushed += bytes;
-    if (unflushed < FLUSH_AHEAD_BYTES) return;
+  const onWritten = (bytes: number) => {
+    unflushedBytes += bytes;
+    if (unflushedBytes < FLUSH_AHEAD_BYTES) return;
     flushing ??= flush().finally(() => {
       flushing = undefined;
     });
@@ -104,12 +104,12 @@ export function withBackgroundFlush(handle: OpenFile): OpenFile {
   return {
     async writev(pieces) {
       const written = await handle.writev(pieces);
-      wrote(written.bytesWritten);
+      onWritten(written.bytesWritten);
       return written;
     },
     async copyFrom(range) {
       const copied = (await handle.copyFrom?.(range)) ?? 0;
-      wrote(copied);
+      onWritten(copied);
       return copied;
     },
     async sync() {
@@ -129,12 +129,12 @@ async function writeBatch(
   while (rest.length > 0) {
     const { bytesWritten } = await handle.writev(rest);
     if (bytesWritten === 0) throw new Error("the system wrote 0 bytes");
-    rest = after(rest, bytesWritten);
+    rest = skipBytes(rest, bytesWritten);
   }
 }
 
 /** Returns `pieces` without their first `count` bytes. */
-function after(pieces: readonly Uint8Array[], count: number): Uint8Array[] {
+function skipBytes(pieces: readonly Uint8Array[], count: number): Uint8Array[] {
   let skipped = 0;
   let first = 0;
   while (first < pieces.length && skipped + pieces[first]!.length <= count) {
@@ -148,17 +148,17 @@ function after(pieces: readonly Uint8Array[], count: number): Uint8Array[] {
 /** Groups parts into batches one system call can take; large parts are cut, never copied. */
 function* batches(parts: readonly Uint8Array[]): Generator<Uint8Array[]> {
   let batch: Uint8Array[] = [];
-  let room = WRITE_CALL_MAX_BYTES;
+  let remainingBytes = WRITE_CALL_MAX_BYTES;
   for (const part of parts) {
     for (let from = 0; from < part.length; ) {
-      const piece = part.subarray(from, from + room);
+      const piece = part.subarray(from, from + remainingBytes);
       batch.push(piece);
       from += piece.length;
-      room -= piece.length;
-      if (room > 0 && batch.length < WRITE_PIECES_MAX) continue;
+      remainingBytes -= piece.length;
+      if (remainingBytes > 0 && batch.length < WRITE_PIECES_MAX) continue;
       yield batch;
       batch = [];
-      room = WRITE_CALL_MAX_BYTES;
+      remainingBytes = WRITE_CALL_MAX_BYTES;
     }
   }
   if (batch.length > 0) yield batch;
@@ -170,26 +170,26 @@ function* batches(parts: readonly Uint8Array[]): Generator<Uint8Array[]> {
 export type MaybePromise<T> = T | Promise<T>;
 
 /**
- * Passes a call's result to `next` or its error to `failed`, synchronously if the call is blocking.
+ * Passes a call's result to `next` or its error to `onError`, synchronously if the call is blocking.
  * Promises are avoided because Node 20 runs hooks for each one when an AsyncLocalStorage is active, which
  * takes a tenth of the time of a map that writes small files.
  */
 export function afterCall<T, R>(
   call: () => MaybePromise<T>,
   next: (value: T) => R,
-  failed: (error: unknown) => MaybePromise<R>,
+  onError: (error: unknown) => MaybePromise<R>,
 ): MaybePromise<R> {
   let value: MaybePromise<T>;
   try {
     value = call();
   } catch (error) {
-    return failed(error);
+    return onError(error);
   }
-  return isPending(value) ? value.then(next, failed) : next(value);
+  return isPromise(value) ? value.then(next, onError) : next(value);
 }
 
 /** Avoids `instanceof`: libraries may replace the global `Promise`, but async functions return the native kind. */
-const isPending = <T>(value: MaybePromise<T>): value is Promise<T> =>
+const isPromise = <T>(value: MaybePromise<T>): value is Promise<T> =>
   typeof (value as Partial<Promise<T>> | undefined)?.then === "function";
 
 /** Identifies a file independently of its name. */
@@ -207,9 +207,9 @@ export interface OpenFile {
 }
 
 /** A file that is written synchronously and can be flushed in the background. */
-export interface FlushedFile extends OpenFile {
+export interface BlockingFile extends OpenFile {
   /** Writes a block that fits in one system call. */
-  writeWhole(bytes: Uint8Array): Written;
+  writeWhole(bytes: Uint8Array): WriteResult;
   /** Returns a writer that starts at `position` and does not move the file's own offset. */
   from(position: number): Pick<OpenFile, "writev">;
   size(): number;
@@ -240,7 +240,7 @@ export const backgroundCalls: FileCalls = {
   stat: (path) => stat(path, { bigint: true }),
 };
 
-export const blockingCalls: FileCalls<FlushedFile> = {
+export const blockingCalls: FileCalls<BlockingFile> = {
   open: (path, flags) => {
     const fd = openSync(path, flags);
     return {
@@ -266,7 +266,7 @@ export const blockingCalls: FileCalls<FlushedFile> = {
 export const blockingExceptFlushes: FileCalls = {
   ...blockingCalls,
   open: (path, flags) => {
-    const handle = blockingCalls.open(path, flags) as FlushedFile;
+    const handle = blockingCalls.open(path, flags) as BlockingFile;
     return { ...handle, sync: promisify(handle.syncInBackground) };
   },
 };

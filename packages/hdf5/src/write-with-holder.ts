@@ -3,7 +3,7 @@
 import { crc32Combine } from "./crc32-combine.js";
 import type { Part } from "./file-body.js";
 import type { TemporaryFile } from "./temporary-files.js";
-import { type FlushedFile, type Written, writeParts } from "./write-parts.js";
+import { type BlockingFile, type WriteResult, writeParts } from "./write-parts.js";
 
 /**
  * Another process that has the bytes of some parts of a file. The local buffers of those parts are
@@ -39,33 +39,33 @@ export interface PartHolder {
 
 /** Writes the parts into a temporary file, which must be empty. */
 export async function writeWithHolder(
-  { path, handle }: TemporaryFile<FlushedFile>,
+  { path, handle }: TemporaryFile<BlockingFile>,
   parts: readonly Part[],
   holder: PartHolder,
-): Promise<Written> {
-  const held: { part: Uint8Array; at: number; index: number }[] = [];
+): Promise<WriteResult> {
+  const heldParts: { part: Uint8Array; at: number; index: number }[] = [];
   let size = 0;
   for (const [index, part] of parts.entries()) {
-    if (part instanceof Uint8Array && holder.holds(part)) held.push({ part, at: size, index });
+    if (part instanceof Uint8Array && holder.holds(part)) heldParts.push({ part, at: size, index });
     size += part.length;
   }
-  if (held.length === 0) return writeParts(handle, parts);
-  const sums = await holder.write(path, size, held);
+  if (heldParts.length === 0) return writeParts(handle, parts);
+  const checksums = await holder.write(path, size, heldParts);
   // The size differs if the holder runs in a container with a writable overlay, and so wrote to a copy.
-  if (sums === undefined || handle.size() !== size) {
+  if (checksums === undefined || handle.size() !== size) {
     await holder.fetch();
     return writeParts(handle, parts);
   }
   let bytes = 0;
   let sum = 0;
-  const add = (written: Written) => {
+  const add = (written: WriteResult) => {
     sum = crc32Combine(sum, written.crc32, written.bytes);
     bytes += written.bytes;
   };
   let from = 0;
-  for (const [k, { part, index }] of held.entries()) {
+  for (const [k, { part, index }] of heldParts.entries()) {
     add(await writeParts(handle.from(bytes), parts.slice(from, index)));
-    add({ bytes: part.length, crc32: sums[k] as number });
+    add({ bytes: part.length, crc32: checksums[k] as number });
     from = index + 1;
   }
   add(await writeParts(handle.from(bytes), parts.slice(from)));

@@ -16,8 +16,8 @@ import type { JobQueueCluster } from "./job-queue-cluster.js";
 import {
   type ClusterContact,
   expectContact,
-  markerIn,
-  systemAt,
+  findStateFile,
+  readSavedSystem,
 } from "./scheduler/detached-file.js";
 
 export const clusterClasses = {
@@ -44,12 +44,12 @@ export const clusterClasses = {
  */
 export function attachCluster(contact: ClusterContact | string): Promise<JobQueueCluster> {
   expectContact("attachCluster()", contact);
-  const system = typeof contact === "string" ? systemOf(contact) : contact.system;
+  const system = typeof contact === "string" ? readBatchSystem(contact) : contact.system;
   if (system === "spark") {
     throw new DetachError("A cluster on Spark ends with its program: there is none to attach to");
   }
   return clusterClasses[system].attach(contact);
 }
 
-const systemOf = (name: string): BatchSystem =>
-  systemAt(markerIn(openClusterDirectory(name).folder));
+const readBatchSystem = (name: string): BatchSystem =>
+  readSavedSystem(findStateFile(openClusterDirectory(name).folder));

@@ -9,12 +9,12 @@ import { DetachError } from "./errors.js";
 import {
   type ClusterContact,
   claimCluster,
-  markerIn,
-  markerOf,
+  findStateFile,
   type SavedCluster,
+  stateFilePath,
 } from "./scheduler/detached-file.js";
 import { connectExternalScheduler } from "./scheduler/elsewhere.js";
-import { type SchedulerJobParts, schedulerOfJob } from "./scheduler/in-job.js";
+import { connectSchedulerJob, type SchedulerJobParts } from "./scheduler/in-job.js";
 import { markOwned } from "./scheduler/own-directory.js";
 import type { SchedulerHandle } from "./scheduler/scheduler-option.js";
 import { Commands } from "./shell/commands.js";
@@ -28,19 +28,20 @@ export async function attachParts(
   contact: ClusterContact | string,
 ): Promise<ClusterParts> {
   const directory = openClusterDirectory(typeof contact === "string" ? contact : contact.folder);
-  const marker = typeof contact === "string" ? markerIn(directory.folder) : markerOf(contact);
-  const claimed = claimCluster(marker);
+  const marker =
+    typeof contact === "string" ? findStateFile(directory.folder) : stateFilePath(contact);
+  const claim = claimCluster(marker);
   try {
-    const parts = await partsOf(system, claimed.saved, directory);
-    claimed.commit();
+    const parts = await restoreParts(system, claim.saved, directory);
+    claim.commit();
     return parts;
   } catch (error) {
-    claimed.restore();
+    claim.restore();
     throw error;
   }
 }
 
-async function partsOf(
+async function restoreParts(
   system: BatchSystem,
   saved: SavedCluster,
   directory: ClusterDirectory,
@@ -54,19 +55,30 @@ async function partsOf(
   const driver = siteDriver(await localDriver(drivers[system], commands), job);
   const security = saved.isPlain ? undefined : directory.security;
   const base = { driver, commands, directory, security };
-  const isOwn = saved.place === "job";
-  const watchdog = new Watchdog({ system, tag, folder: isOwn ? directory.folder : null, job });
+  const ownsScheduler = saved.place === "job";
+  const watchdog = new Watchdog({
+    system,
+    tag,
+    folder: ownsScheduler ? directory.folder : null,
+    job,
+  });
   let scheduler: SchedulerHandle | undefined;
   try {
-    scheduler = await (isOwn
-      ? schedulerOfJob(base, saved.scheduler as JobRef, nextOf(saved, { ...base, watchdog, tag }))
+    scheduler = await (ownsScheduler
+      ? connectSchedulerJob(
+          base,
+          saved.scheduler as JobRef,
+          nextSchedulerParts(saved, { ...base, watchdog, tag }),
+        )
       : connectExternalScheduler({ address: contact.address, security, directory }));
-    const adopted = await jobsOf(saved, driver, commands);
+    const adopted = await findActiveJobs(saved, driver, commands);
     watchdog.submitting();
     watchdog.submitted([...adopted.refs, ...(scheduler.ref === null ? [] : [scheduler.ref])]);
-    const clusterDirectory = isOwn ? markOwned(directory) : { ...directory, remove: () => {} };
-    const rest = { job, script, tag, watchdog, scheduler, ownLogs, options, adopted };
-    return { ...base, directory: clusterDirectory, ...rest };
+    const clusterDirectory = ownsScheduler
+      ? markOwned(directory)
+      : { ...directory, remove: () => {} };
+    const otherParts = { job, script, tag, watchdog, scheduler, ownLogs, options, adopted };
+    return { ...base, directory: clusterDirectory, ...otherParts };
   } catch (error) {
     // Leave the jobs and the scheduler running.
     watchdog.dismiss();
@@ -76,27 +88,27 @@ async function partsOf(
 }
 
 /** Returns the parts for submitting the next scheduler job. Null if an older version detached the cluster. */
-function nextOf(
+function nextSchedulerParts(
   { nextScheduler, options }: SavedCluster,
-  rest: Omit<SchedulerJobParts, "script" | "job" | "startMs" | "onWaiting">,
+  baseParts: Omit<SchedulerJobParts, "script" | "job" | "startMs" | "onWaiting">,
 ): SchedulerJobParts | null {
   if (nextScheduler === undefined) return null;
   const { startTimeoutMs: startMs } = options;
-  return { ...rest, ...nextScheduler, startMs, onWaiting: () => {} };
+  return { ...baseParts, ...nextScheduler, startMs, onWaiting: () => {} };
 }
 
 /** Finds the cluster's active jobs, except for the scheduler's job. */
-async function jobsOf(
+async function findActiveJobs(
   { contact, refs, scheduler, wantedJobs }: SavedCluster,
   driver: BatchDriver,
   commands: Commands,
 ): Promise<AdoptedJobs> {
-  const known = new Set(refs.map(slotName));
+  const savedNames = new Set(refs.map(slotName));
   const schedulerSlot = scheduler === null ? "" : slotName(scheduler);
   const statuses = await new QueuePoll(driver, commands).query(refs);
   const clusterJobs = statuses.filter(({ ref, comment, state }) => {
     const name = slotName(ref);
-    const isClusterJob = comment === contact.tag || known.has(name);
+    const isClusterJob = comment === contact.tag || savedNames.has(name);
     return isClusterJob && name !== schedulerSlot && state !== "ended";
   });
   return { wantedJobs, refs: clusterJobs.map(({ ref }) => ref) };

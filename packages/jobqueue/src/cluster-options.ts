@@ -99,16 +99,22 @@ export interface Adaptive {
   stop(): void;
 }
 
-const counts = ["intervalMs", "waitCount", "targetDurationMs", "cooldownMs", "patienceMs"] as const;
-const bounds = ["", "Jobs", "Cores", "Memory"].flatMap((unit) => [
+const timingOptionNames = [
+  "intervalMs",
+  "waitCount",
+  "targetDurationMs",
+  "cooldownMs",
+  "patienceMs",
+] as const;
+const boundOptionNames = ["", "Jobs", "Cores", "Memory"].flatMap((unit) => [
   `minimum${unit}`,
   `maximum${unit}`,
 ]);
 
 /** @throws JobClusterError */
-export function rulesFor(options: AdaptOptions, job: ResolvedJob): AdaptRules {
-  rejectUnknownOptions(options, [...bounds, ...counts]);
-  const rules = { ...adaptDefaults, ...boundsFor(options, job), ...countsFor(options) };
+export function toAdaptRules(options: AdaptOptions, job: ResolvedJob): AdaptRules {
+  rejectUnknownOptions(options, [...boundOptionNames, ...timingOptionNames]);
+  const rules = { ...adaptDefaults, ...jobBounds(options, job), ...timingRules(options) };
   const { minimumJobs, maximumJobs } = rules;
   if (minimumJobs <= maximumJobs) return rules;
   throw new JobClusterError(
@@ -116,33 +122,45 @@ export function rulesFor(options: AdaptOptions, job: ResolvedJob): AdaptRules {
   );
 }
 
-function boundsFor(options: AdaptOptions, job: ResolvedJob) {
+function jobBounds(options: AdaptOptions, job: ResolvedJob) {
   const { minimum, minimumJobs, minimumCores, minimumMemory } = options;
-  const least = { workers: minimum, jobs: minimumJobs, cores: minimumCores, memory: minimumMemory };
+  const minimums = {
+    workers: minimum,
+    jobs: minimumJobs,
+    cores: minimumCores,
+    memory: minimumMemory,
+  };
   const { maximumJobs, maximumCores, maximumMemory } = options;
   // An explicit Infinity means the same as the default.
   const maximum = options.maximum === Number.POSITIVE_INFINITY ? undefined : options.maximum;
-  const most = { workers: maximum, jobs: maximumJobs, cores: maximumCores, memory: maximumMemory };
-  const shares = sharesOf(most, job);
-  const share = Math.min(Number.POSITIVE_INFINITY, ...shares);
-  if (share > 0 && share < 1) {
+  const maximums = {
+    workers: maximum,
+    jobs: maximumJobs,
+    cores: maximumCores,
+    memory: maximumMemory,
+  };
+  const jobCounts = toJobCounts(maximums, job);
+  const maxJobs = Math.min(Number.POSITIVE_INFINITY, ...jobCounts);
+  if (maxJobs > 0 && maxJobs < 1) {
     throw new JobClusterError("the maximum of adapt() is less than one job");
   }
   return {
-    minimumJobs: Math.ceil(Math.max(0, ...sharesOf(least, job))),
-    maximumJobs: Math.floor(share),
+    minimumJobs: Math.ceil(Math.max(0, ...toJobCounts(minimums, job))),
+    maximumJobs: Math.floor(maxJobs),
   };
 }
 
-function countsFor(options: AdaptOptions): Partial<AdaptRules> {
-  const given = counts.flatMap((name) => {
+function timingRules(options: AdaptOptions): Partial<AdaptRules> {
+  const entries = timingOptionNames.flatMap((name) => {
     const value = options[name];
     if (value === undefined) return [];
-    const least = name === "cooldownMs" || name === "patienceMs" ? 0 : 1;
-    if (Number.isSafeInteger(value) && value >= least) return [[name, value] as const];
-    throw new JobClusterError(`${name} must be a whole number of at least ${least}, not ${value}`);
+    const minValue = name === "cooldownMs" || name === "patienceMs" ? 0 : 1;
+    if (Number.isSafeInteger(value) && value >= minValue) return [[name, value] as const];
+    throw new JobClusterError(
+      `${name} must be a whole number of at least ${minValue}, not ${value}`,
+    );
   });
-  return Object.fromEntries(given);
+  return Object.fromEntries(entries);
 }
 
 /** Target size of a cluster. If several fields are given, the largest applies. */
@@ -158,39 +176,39 @@ export interface ScaleTarget {
 }
 
 /** @throws JobClusterError */
-export function jobsFor(target: number | ScaleTarget, job: ResolvedJob): number {
+export function targetJobCount(target: number | ScaleTarget, job: ResolvedJob): number {
   const scaleTarget = typeof target === "object" ? target : { workers: target };
   rejectUnknownOptions(scaleTarget, ["workers", "jobs", "cores", "memory"]);
-  const shares = sharesOf(scaleTarget, job);
-  if (shares.length > 0) return Math.ceil(Math.max(...shares));
+  const jobCounts = toJobCounts(scaleTarget, job);
+  if (jobCounts.length > 0) return Math.ceil(Math.max(...jobCounts));
   throw new JobClusterError("specify a number of workers, jobs or cores, or an amount of memory");
 }
 
 /** Converts each given amount to a fractional number of jobs. @throws JobClusterError */
-function sharesOf(scaleTarget: ScaleTarget, job: ResolvedJob): number[] {
+function toJobCounts(scaleTarget: ScaleTarget, job: ResolvedJob): number[] {
   const { workers, jobs, cores, memory } = scaleTarget;
   return [
-    ...shareOf("workers", workers, job.processes),
-    ...shareOf("jobs", jobs, 1),
-    ...shareOf("cores", cores, job.cores),
-    ...(memory === undefined ? [] : [bytesOf(memory) / memoryOf(job)]),
+    ...toJobCount("workers", workers, job.processes),
+    ...toJobCount("jobs", jobs, 1),
+    ...toJobCount("cores", cores, job.cores),
+    ...(memory === undefined ? [] : [parseMemoryBytes(memory) / requireJobMemory(job)]),
   ];
 }
 
-function shareOf(name: string, value: number | undefined, ofOneJob: number): number[] {
+function toJobCount(name: string, value: number | undefined, perJob: number): number[] {
   if (value === undefined) return [];
-  if (Number.isSafeInteger(value) && value >= 0) return [value / ofOneJob];
+  if (Number.isSafeInteger(value) && value >= 0) return [value / perJob];
   throw new JobClusterError(
     `${name} must be a whole number of at least 0, not ${JSON.stringify(value)}`,
   );
 }
 
-function memoryOf({ memoryBytes }: ResolvedJob): number {
+function requireJobMemory({ memoryBytes }: ResolvedJob): number {
   if (memoryBytes !== null) return memoryBytes;
   throw new JobClusterError("only jobs whose memory is given can be counted by memory");
 }
 
-function bytesOf(memory: string | number): number {
+function parseMemoryBytes(memory: string | number): number {
   try {
     return parseBytes(memory);
   } catch (cause) {
@@ -200,7 +218,7 @@ function bytesOf(memory: string | number): number {
 }
 
 /** Rejects unknown options, so that a misspelt name is not silently ignored. */
-function rejectUnknownOptions(options: object, known: readonly string[]): void {
-  const unknown = unknownOption(options, known);
+function rejectUnknownOptions(options: object, knownNames: readonly string[]): void {
+  const unknown = unknownOption(options, knownNames);
   if (unknown !== undefined) throw new JobClusterError(`${unknown.name}: ${unknown.why}`);
 }

@@ -49,7 +49,7 @@ export interface CommandFailure {
 }
 
 /** Returns advice on running without a batch system. */
-export const withoutBatchSystem = (spell: Spelling): string =>
+export const localRunAdvice = (spell: Spelling): string =>
   `to start workers on this machine instead: ${spell(
     "const client = await localClusterSetup()",
     "--local",
@@ -57,7 +57,7 @@ export const withoutBatchSystem = (spell: Spelling): string =>
   )}`;
 
 /** Whether a failure shows that there is no batch system. SLURM's commands are often installed without one. */
-export const hasNoSystem = ({
+export const lacksBatchSystem = ({
   isMissing,
   stderr,
 }: Pick<CommandFailure, "isMissing" | "stderr">): boolean =>
@@ -82,7 +82,7 @@ export class CommandError extends AcmeError {
   constructor(failure: CommandFailure, cause?: unknown) {
     const { argv, exitCode, stderr, transient, isMissing, why } = failure;
     const advice = (spell: Spelling) =>
-      hasNoSystem(failure) ? `; ${withoutBatchSystem(spell)}` : "";
+      lacksBatchSystem(failure) ? `; ${localRunAdvice(spell)}` : "";
     super((spell) => `${argv[0]} failed: ${why}${advice(spell)}`, { cause });
     this.argv = argv;
     this.exitCode = exitCode;
@@ -152,7 +152,7 @@ export class NotUnderSrunError extends AcmeError {
     super(
       (spell) =>
         `This program makes a cluster of the processes of one srun, and SLURM has not set ` +
-        `${missing.join(", ")}: start it as in \`srun -n 4 node program.mjs\`, or, ${withoutBatchSystem(spell)}`,
+        `${missing.join(", ")}: start it as in \`srun -n 4 node program.mjs\`, or, ${localRunAdvice(spell)}`,
     );
     this.missing = missing;
   }

@@ -12,21 +12,21 @@ import { cleanUpSync } from "@acme/runtime/files";
 import {
   type Adaptive,
   type AdaptOptions,
-  jobsFor,
-  rulesFor,
   type ScaleTarget,
+  targetJobCount,
+  toAdaptRules,
 } from "./cluster-options.js";
 import type { ClusterParts } from "./cluster-parts.js";
 import { type AdaptRules, type JobReport, slotName, view } from "./core/index.js";
 import { ClusterClosedError, JobClusterError } from "./errors.js";
-import { JobsOfMap } from "./jobs-of-map.js";
+import { MapBatchJobs } from "./jobs-of-map.js";
 import { threadsPerWorker } from "./options/job-options.js";
 import { prologueFailures, prologueFailuresPath } from "./prologue.js";
 import {
   type ClusterContact,
-  contactOf,
+  detachContact,
   saveCluster,
-  savedFrom,
+  toSavedCluster,
 } from "./scheduler/detached-file.js";
 import { type ClusterEvent, EventQueue } from "./shell/event-queue.js";
 import { readTail } from "./shell/job-logs.js";
@@ -79,11 +79,11 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
   readonly #readers = new Set<EventQueue>();
   #adaptive: Adaptive | undefined;
   /** Chains `scale()` and `adapt()` calls, so that they take effect in order. */
-  #resized: Promise<void> = Promise.resolve();
+  #resizeChain: Promise<void> = Promise.resolve();
   #closing: Promise<void> | undefined;
   /** Keeps the process alive, whatever the jobs and the scheduler do. */
   readonly #keepAliveTimer = setInterval(() => {}, shellLimits.keepAliveMs);
-  #hasFailed = false;
+  #hasWarned = false;
   readonly #failedLines = new Set<string>();
   /** The reason that clients receive when the cluster closes. */
   #closeReason = "the cluster of jobs was closed";
@@ -125,10 +125,10 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
       onNotification: (notification) => this.#emitEvent({ ...notification, atMs: Date.now() }),
       onLog: (entry) => this.#log(entry),
     });
-    this.batchJobs = new JobsOfMap(this, parts, this.#reconciler);
+    this.batchJobs = new MapBatchJobs(this, parts, this.#reconciler);
     scheduler.onSubmitted = (ref) => this.#reconciler.markNonWorker(ref);
-    const found = parts.kept?.found ?? parts.adopted?.refs.map((ref) => ({ ref }));
-    if (found !== undefined) this.#reconciler.adopt(found, parts.adopted?.wantedJobs);
+    const adoptedJobs = parts.kept?.found ?? parts.adopted?.refs.map((ref) => ({ ref }));
+    if (adoptedJobs !== undefined) this.#reconciler.adopt(adoptedJobs, parts.adopted?.wantedJobs);
     void scheduler.ended.then(({ reason, who = "the scheduler" }) => {
       if (this.#closing !== undefined) return;
       const message = `${who} ended: ${reason}`;
@@ -203,10 +203,10 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
    * @throws SubmitError with the batch system's message and the script; JobClusterError, ClusterClosedError
    */
   async scale(target: number | ScaleTarget): Promise<void> {
-    const jobs = jobsFor(target, this.#parts.job);
+    const jobs = targetJobCount(target, this.#parts.job);
     this.#adaptive = undefined;
-    this.#resized = this.#resized.then(() => this.#reconciler.refreshLoad(jobs));
-    await this.#resized;
+    this.#resizeChain = this.#resizeChain.then(() => this.#reconciler.refreshLoad(jobs));
+    await this.#resizeChain;
     await this.#reconciler.request({ type: "scale", jobs });
   }
 
@@ -224,9 +224,9 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
    * ```
    */
   adapt(options: AdaptOptions = {}): Adaptive {
-    const rules = rulesFor(options, this.#parts.job);
+    const rules = toAdaptRules(options, this.#parts.job);
     if (this.#closing !== undefined) throw new ClusterClosedError("The cluster is closed");
-    this.#follow(rules);
+    this.#setAdaptRules(rules);
     const isActive = () => this.#adaptive === adaptive && this.#closing === undefined;
     const adaptive: Adaptive = {
       get isActive() {
@@ -235,7 +235,7 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
       stop: () => {
         if (!isActive()) return;
         this.#adaptive = undefined;
-        this.#follow(null);
+        this.#setAdaptRules(null);
       },
     };
     this.#adaptive = adaptive;
@@ -313,14 +313,14 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
   async detach(options: { signal?: AbortSignal | undefined } = {}): Promise<ClusterContact> {
     checkOptions(["signal"], options);
     if (this.#closing !== undefined) throw new ClusterClosedError("The cluster is closed");
-    const contact = contactOf(this.#parts);
+    const contact = detachContact(this.#parts);
     await this.#reconciler.request({ type: "detach" }, options.signal);
     this.#closing = Promise.resolve();
     this.#reconciler.stop();
     const { state } = this.#reconciler;
     const jobs = { wantedJobs: state.wantedJobs, refs: view.refs(state) };
     const parts = { ...this.#parts, script: this.jobScript() };
-    const marker = saveCluster(savedFrom(parts, contact, jobs));
+    const marker = saveCluster(toSavedCluster(parts, contact, jobs));
     const { scheduler } = this.#parts;
     this.#watchdog.detach({ marker, directory: contact.folder, scheduler: scheduler.ref });
     await Promise.all([this.#feed.close(), scheduler.release()]);
@@ -373,14 +373,14 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
       { type: "close", drain, stopsWorkers },
       timeout.signal,
     );
-    const isMissing = jobsEnded.then(
+    const haveJobsEnded = jobsEnded.then(
       () => true,
       () => false,
     );
-    if (drain) await isMissing;
+    if (drain) await haveJobsEnded;
     // Closing the scheduler also stops its workers, so their jobs exit without being cancelled.
-    const closed = await this.#closeScheduler();
-    if ((await isMissing) && closed) this.#endWatch();
+    const isSchedulerClosed = await this.#closeScheduler();
+    if ((await haveJobsEnded) && isSchedulerClosed) this.#releaseWatchdog();
     else this.#delegateToWatchdog();
     this.#reconciler.stop();
     await this.#feed.close();
@@ -389,21 +389,21 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
     if (kept === undefined) directory.remove();
     this.#endEvents();
     // On NFS the folder stays if this process runs in one of the jobs; `removeOldLogs` deletes it later.
-    if (ownLogs !== null && !this.#hasFailed) cleanUpSync(ownLogs);
+    if (ownLogs !== null && !this.#hasWarned) cleanUpSync(ownLogs);
   }
 
   /** Warns once about each failed prologue line. Like any warning, this causes the logs to be kept. */
   async #warnOfFailedPrologue(): Promise<void> {
     const { directory, job } = this.#parts;
     if (job.prologue.length === 0) return;
-    const notes = await readTail(prologueFailuresPath(directory.name), shellLimits.tailBytes);
-    const logs = job.logDirectory === null ? "" : `; its output is in ${job.logDirectory}`;
-    for (const failure of prologueFailures(job.prologue, notes)) {
+    const failureLog = await readTail(prologueFailuresPath(directory.name), shellLimits.tailBytes);
+    const logHint = job.logDirectory === null ? "" : `; its output is in ${job.logDirectory}`;
+    for (const failure of prologueFailures(job.prologue, failureLog)) {
       if (this.#failedLines.has(failure)) continue;
       this.#failedLines.add(failure);
       const advice =
         "The job continues without it. Correct the line, or add || true if it may fail";
-      this.#log({ level: "warn", text: `${failure}\n${advice}${logs}` });
+      this.#log({ level: "warn", text: `${failure}\n${advice}${logHint}` });
     }
   }
 
@@ -419,7 +419,7 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
   }
 
   /** Dismisses the watchdog, unless it must still cancel late jobs from an unanswered submission. */
-  #endWatch(): void {
+  #releaseWatchdog(): void {
     if (view.mayHaveLateJobs(this.#reconciler.state, Date.now())) this.#watchdog.takeOver();
     else this.#watchdog.dismiss();
   }
@@ -437,8 +437,8 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
     for (const reader of [...this.#readers]) reader.end();
   }
 
-  #follow(rules: AdaptRules | null): void {
-    this.#resized = this.#resized.then(() => this.#reconciler.adapt(rules));
+  #setAdaptRules(rules: AdaptRules | null): void {
+    this.#resizeChain = this.#resizeChain.then(() => this.#reconciler.adapt(rules));
   }
 
   #emitEvent(event: ClusterEvent): void {
@@ -447,11 +447,11 @@ export abstract class JobQueueCluster extends EventEmitter<JobQueueEvents> imple
   }
 
   #log(entry: LogEntry): void {
-    if (entry.level !== "info") this.#hasFailed = true;
+    if (entry.level !== "info") this.#hasWarned = true;
     this.emit("log", entry);
-    const order = ["info", "warn", "error", "silent"];
+    const levelOrder = ["info", "warn", "error", "silent"];
     const { logLevel = "warn" } = this.#parts.options;
-    if (order.indexOf(entry.level) < order.indexOf(logLevel)) return;
+    if (levelOrder.indexOf(entry.level) < levelOrder.indexOf(logLevel)) return;
     standardError.write(`${this.constructor.name}: ${entry.text}\n`);
   }
 }

@@ -11,11 +11,11 @@ import type { ClusterEvent } from "./shell/event-queue.js";
 import { readTail } from "./shell/job-logs.js";
 import { shellLimits } from "./shell/limits.js";
 import type { Reconciler } from "./shell/reconciler.js";
-import { workersFor } from "./sites/worker-count.js";
+import { mapWorkerCount } from "./sites/worker-count.js";
 
 /** Matches memory kills in the job output of SLURM, LSF and PBS. SLURM reports `OverMemoryKill` only as FAILED. */
-const endedForMemory = /exceeded (?:job )?memory limit|TERM_MEMLIMIT|job killed: v?mem/i;
-const endedFromOutside: readonly JobReport["outcome"][] = ["preempted", "node-failed", "cancelled"];
+const memoryKillPattern = /exceeded (?:job )?memory limit|TERM_MEMLIMIT|job killed: v?mem/i;
+const externalOutcomes: readonly JobReport["outcome"][] = ["preempted", "node-failed", "cancelled"];
 
 /**
  * Returns the limit that ended a job, if any. With cgroups, the OOM killer ends one process and the job
@@ -29,9 +29,9 @@ export function limitReached(
   output: string,
   hasLostCall: boolean,
 ): JobEnd["limit"] | undefined {
-  if (endedForMemory.test(output)) return "memory";
+  if (memoryKillPattern.test(output)) return "memory";
   if (isExpired || /CANCELLED AT \S+ DUE TO TIME LIMIT/.test(output)) return "time";
-  if (hasLostCall || endedFromOutside.includes(outcome) || /CANCELLED AT/.test(output)) return;
+  if (hasLostCall || externalOutcomes.includes(outcome) || /CANCELLED AT/.test(output)) return;
   return outcome === "out-of-memory" || /oom.kill/i.test(output) ? "memory" : undefined;
 }
 
@@ -41,34 +41,34 @@ export function limitReached(
  */
 const mapAdaptOptions: AdaptOptions = { minimum: 1, targetDurationMs: 1, patienceMs: 5_000 };
 
-interface MapsCluster {
+interface ClusterView {
   readonly nWorkers: number;
   adapt(options: AdaptOptions): unknown;
   jobs(): JobReport[];
   on(name: "event", listener: (event: ClusterEvent) => void): unknown;
 }
 
-type MapsReconciler = Pick<Reconciler, "serveMap" | "reportRunning">;
+type ReconcilerView = Pick<Reconciler, "serveMap" | "reportRunning">;
 
-export class JobsOfMap implements BatchJobs {
+export class MapBatchJobs implements BatchJobs {
   readonly memoryBytes: number | undefined;
   readonly #failedStart = deferred<string>();
   readonly failedStart = this.#failedStart.promise;
-  readonly #cluster: MapsCluster;
+  readonly #cluster: ClusterView;
   #bounds: AdaptOptions | undefined;
-  readonly #reconciler: MapsReconciler;
+  readonly #reconciler: ReconcilerView;
   readonly #parts: Pick<ClusterParts, "driver" | "job" | "kept" | "options">;
-  readonly #jobOfWorker = new Map<string, string>();
+  readonly #jobByWorker = new Map<string, string>();
   /** When the first worker of each job connected, unless the job ran under an earlier coordinator. */
   readonly #readyMs = new Map<string, number>();
   /** Jobs that have lost a call to SIGKILL. */
-  readonly #afterKill = new Set<string>();
-  readonly #ends = new Map<string, Deferred<JobReport | undefined>>();
+  readonly #jobsWithKill = new Set<string>();
+  readonly #jobEnds = new Map<string, Deferred<JobReport | undefined>>();
 
   constructor(
-    cluster: MapsCluster,
+    cluster: ClusterView,
     parts: Pick<ClusterParts, "driver" | "job" | "kept" | "options">,
-    reconciler: MapsReconciler,
+    reconciler: ReconcilerView,
   ) {
     this.#reconciler = reconciler;
     this.#cluster = cluster;
@@ -105,7 +105,7 @@ export class JobsOfMap implements BatchJobs {
   keepIdle(request: ProvideOptions, idleMs: number): void {
     const maximum = Math.max(
       this.#bounds?.maximum ?? this.#cluster.nWorkers,
-      workersFor(request) ?? 1,
+      mapWorkerCount(request) ?? 1,
     );
     const intervalMs = 1_000;
     const waitCount = Math.ceil(idleMs / intervalMs);
@@ -119,7 +119,7 @@ export class JobsOfMap implements BatchJobs {
   }
 
   timeOf(worker: string): ReturnType<BatchJobs["timeOf"]> {
-    const name = this.#jobOfWorker.get(worker);
+    const name = this.#jobByWorker.get(worker);
     const { startMs, endMs, limitMs } = this.#cluster.jobs().find((job) => job.name === name) ?? {};
     if (name === undefined || !startMs || !endMs || !limitMs) return undefined;
     return { job: name, startMs, readyMs: this.#readyMs.get(name), endMs, walltimeMs: limitMs };
@@ -127,9 +127,9 @@ export class JobsOfMap implements BatchJobs {
 
   get withoutWorkers(): string[] {
     const { job, kept } = this.#parts;
-    const isAway = ({ name, phase, workers }: JobReport) =>
+    const lacksWorkers = ({ name, phase, workers }: JobReport) =>
       phase !== "over" && workers < job.processes && kept?.running.includes(name ?? "");
-    return this.#cluster.jobs().flatMap((one) => (isAway(one) ? (one.name ?? []) : []));
+    return this.#cluster.jobs().flatMap((one) => (lacksWorkers(one) ? (one.name ?? []) : []));
   }
 
   reserve(job: string, started: readonly string[]): Promise<void> {
@@ -137,32 +137,32 @@ export class JobsOfMap implements BatchJobs {
   }
 
   noteKill(worker: string): void {
-    const job = this.#jobOfWorker.get(worker);
-    if (job !== undefined) this.#afterKill.add(job);
+    const job = this.#jobByWorker.get(worker);
+    if (job !== undefined) this.#jobsWithKill.add(job);
   }
 
   #onClusterEvent(event: ClusterEvent): void {
-    if (event.type === "error" && this.#jobOfWorker.size === 0) {
+    if (event.type === "error" && this.#jobByWorker.size === 0) {
       this.#failedStart.resolve(event.message);
     }
     if (event.type === "worker" && event.change === "added") {
-      this.#jobOfWorker.set(event.address, event.job);
-      const isNew = !this.#ends.has(event.job) && !this.#parts.kept?.running.includes(event.job);
+      this.#jobByWorker.set(event.address, event.job);
+      const isNew = !this.#jobEnds.has(event.job) && !this.#parts.kept?.running.includes(event.job);
       if (isNew) this.#readyMs.set(event.job, event.atMs);
-      if (!this.#ends.has(event.job)) this.#ends.set(event.job, deferred());
+      if (!this.#jobEnds.has(event.job)) this.#jobEnds.set(event.job, deferred());
     }
     if (event.type === "job" && event.job.phase === "over") {
-      this.#ends.get(event.job.name ?? "")?.resolve(event.job);
+      this.#jobEnds.get(event.job.name ?? "")?.resolve(event.job);
     }
-    for (const known of [this.#jobOfWorker, this.#ends, this.#readyMs, this.#afterKill]) {
-      if (known.size > shellLimits.maxRememberedWorkers)
-        known.delete(known.keys().next().value as string);
+    for (const cache of [this.#jobByWorker, this.#jobEnds, this.#readyMs, this.#jobsWithKill]) {
+      if (cache.size > shellLimits.maxRememberedWorkers)
+        cache.delete(cache.keys().next().value as string);
     }
   }
 
   /** Returns the limit that ended a worker's job. Undefined if it ends for another reason, or does not end soon. */
   async endOf(worker: string): Promise<JobEnd | undefined> {
-    const ended = this.#ends.get(this.#jobOfWorker.get(worker) ?? "")?.promise;
+    const ended = this.#jobEnds.get(this.#jobByWorker.get(worker) ?? "")?.promise;
     const timeout = new Promise<undefined>((resolve) => {
       setTimeout(() => resolve(undefined), shellLimits.jobEndMs).unref();
     });
@@ -172,7 +172,7 @@ export class JobsOfMap implements BatchJobs {
     const { startMs, endMs } = report;
     const output = await readTail(driver.logFile(job, report.ref), shellLimits.tailBytes);
     const end = { outcome: report.outcome, ...(report.isTimedOut && { isExpired: true as const }) };
-    const limit = limitReached(end, output, this.#afterKill.has(report.name ?? ""));
+    const limit = limitReached(end, output, this.#jobsWithKill.has(report.name ?? ""));
     // With several workers per job, we cannot tell which used the memory, and rely on their own memory
     // limits.
     if (limit === "memory" && job.processes === 1) return { limit };

@@ -8,15 +8,15 @@ import { shellQuote } from "@acme/runtime/text";
 export const prologueFailuresPath = (cluster: string): string =>
   join(clustersFolder(), "..", "logs", cluster, "prologue-failures");
 
-/** Wraps a prologue in shell code that records its failures in the file `notes`. */
-export function watchedPrologue(prologue: readonly string[], notes: string): string[] {
+/** Wraps a prologue in shell code that records its failures in the file `failureLog`. */
+export function watchedPrologue(prologue: readonly string[], failuresPath: string): string[] {
   if (prologue.length === 0) return [];
-  const write = `mkdir -p ${shellQuote(dirname(notes))} && echo "$*" >>${shellQuote(notes)}`;
+  const appendCommand = `mkdir -p ${shellQuote(dirname(failuresPath))} && echo "$*" >>${shellQuote(failuresPath)}`;
   // Ignore failures inside functions and sourced files.
   const frame = `"\${BASH_SOURCE-}\${FUNCNAME-}"`;
   const onError = `acme_code=$?; [ ${frame} != "$acme_place" ] || acme_note $((LINENO - acme_top - 1)) $acme_code trap`;
   return [
-    `acme_note() { [ "$2" = 0 ] || { ${write}; } || true; }`,
+    `acme_note() { [ "$2" = 0 ] || { ${appendCommand}; } || true; }`,
     `[ -z "\${BASH_VERSION-}" ] || { acme_top=$LINENO acme_place=${frame}; trap '${onError}' ERR; }`,
     ...checkedLines(prologue),
     `[ -z "\${BASH_VERSION-}" ] || trap - ERR`,
@@ -31,21 +31,22 @@ function checkedLines(prologue: readonly string[]): string[] {
 }
 
 const quotedOrComment = /\\.|'[^']*'|"(?:\\.|[^"\\])*"|(?:^|\s)#.*/g;
-const continues = /['"`\\]|<<|(?:\||&&)\s*$|(?:^|[\s;])(?:if|case|for|while|until|function)\s|\(\)/;
+const continuationPattern =
+  /['"`\\]|<<|(?:\||&&)\s*$|(?:^|[\s;])(?:if|case|for|while|until|function)\s|\(\)/;
 
 function isCompleteCommand(line: string): boolean {
   const unquoted = line.replaceAll(quotedOrComment, " ");
   const isBalanced = unquoted.split(/[({]/).length === unquoted.split(/[)}]/).length;
-  return isBalanced && !continues.test(unquoted) && !/\$\{?(?:\?|PIPESTATUS)/.test(line);
+  return isBalanced && !continuationPattern.test(unquoted) && !/\$\{?(?:\?|PIPESTATUS)/.test(line);
 }
 
 /** Commands whose exit code 1 means "no" rather than failure. */
 const testCommand = /^\s*(?:!|[ef]?grep|test|\[\[?|let|which|type|command -v)\s|^\s*\(\(/;
 
-/** Returns a message for each failed line. @param notes - the contents of the failures file */
-export function prologueFailures(prologue: readonly string[], notes: string): string[] {
+/** Returns a message for each failed line. @param failureLog - the contents of the failures file */
+export function prologueFailures(prologue: readonly string[], failureLog: string): string[] {
   const lines = checkedLines(prologue);
-  const failures = notes.split("\n").flatMap((note) => {
+  const failures = failureLog.split("\n").flatMap((note) => {
     const [at, code, byTrap] = note.split(" ");
     const line = code === undefined ? undefined : lines[Number(at)];
     if (line === undefined) return [];

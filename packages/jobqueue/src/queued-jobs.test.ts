@@ -1,7 +1,7 @@
 // What a queue holds of ours, and how many lines that takes.
 import { expect, it } from "vitest";
 import { parseSqueueText } from "./drivers/squeue.js";
-import { groupJobs, homeInScript } from "./queued-jobs.js";
+import { groupJobs, parseScriptHome } from "./queued-jobs.js";
 
 const queue = [
   "7_0|RUNNING|1700000000|N/A|node1|acme:one|None",
@@ -43,5 +43,5 @@ it.each([
   ["command = exec bash -c 'node cli.js --cluster '\\''/a b/clusters/run-1'\\'' --name x'", "/a b"],
   ["exec node cli.js tls://10.0.0.1:8786 --name x", null],
 ])("finds the ACME_HOME of the job script %s", (script, home) => {
-  expect(homeInScript(script)).toBe(home);
+  expect(parseScriptHome(script)).toBe(home);
 });

@@ -51,12 +51,12 @@ export async function queuedJobs(): Promise<QueuedJobs[] | null> {
   const results = await Promise.allSettled(
     taggedSystems.map((system) => querySystem(system, commands)),
   );
-  const listed = results.flatMap((one) => (one.status === "fulfilled" ? (one.value ?? []) : []));
+  const allJobs = results.flatMap((one) => (one.status === "fulfilled" ? (one.value ?? []) : []));
   // Report a failing batch system only if no other has jobs, since the user may not use it at all.
-  const failed = results.find((one) => one.status === "rejected");
-  if (listed.length === 0 && failed !== undefined) throw failed.reason;
-  const isNone = results.every((one) => one.status === "fulfilled" && one.value === null);
-  return isNone ? null : listed;
+  const rejection = results.find((one) => one.status === "rejected");
+  if (allJobs.length === 0 && rejection !== undefined) throw rejection.reason;
+  const hasNoBatchSystem = results.every((one) => one.status === "fulfilled" && one.value === null);
+  return hasNoBatchSystem ? null : allJobs;
 }
 
 /** Cancels jobs returned by {@link queuedJobs}. @throws CommandError */
@@ -84,11 +84,11 @@ const scriptQueries: Readonly<Partial<Record<BatchSystem, (ref: JobRef) => strin
  */
 export async function homeOfJobs({ system, refs }: QueuedJobs): Promise<string | null> {
   const argv = scriptQueries[system]?.(refs[0] as JobRef);
-  return argv === undefined ? null : homeInScript(await new Commands().run({ argv }));
+  return argv === undefined ? null : parseScriptHome(await new Commands().run({ argv }));
 }
 
 /** Extracts `ACME_HOME` from a job script. The path may be quoted both by us and by the batch system. */
-export const homeInScript = (script: string): string | null =>
+export const parseScriptHome = (script: string): string | null =>
   /--cluster [\\'"]*(\/.*?)\/clusters\/[\w.-]+[\\'"\s]/.exec(script)?.[1] ?? null;
 
 async function querySystem(system: BatchSystem, commands: Commands): Promise<QueuedJobs[] | null> {
@@ -111,19 +111,19 @@ export function groupJobs(system: BatchSystem, statuses: readonly JobStatus[]): 
   const groups = groupBy(tagged, ({ ref, word, reason, nodes, startMs, comment }) =>
     JSON.stringify([ref.jobId, word, reason, nodes, startMs, comment]),
   );
-  return [...groups.values()].map((group) => groupOf(system, group));
+  return [...groups.values()].map((group) => toQueuedJobs(system, group));
 }
 
-function groupOf(system: BatchSystem, group: readonly JobStatus[]): QueuedJobs {
+function toQueuedJobs(system: BatchSystem, group: readonly JobStatus[]): QueuedJobs {
   const { comment, word: state, reason, nodes, startMs } = group[0] as JobStatus;
   const refs = group.map(({ ref }) => ref);
   const [, role, cluster = ""] = tagPattern.exec(comment) ?? [];
   const isCoordinator = role !== undefined;
-  const name = nameOf(refs);
+  const name = formatJobIds(refs);
   return { system, cluster, isCoordinator, name, refs, state, reason, nodes, startMs };
 }
 
-function nameOf(refs: readonly JobRef[]): string {
+function formatJobIds(refs: readonly JobRef[]): string {
   const { jobId } = refs[0] as JobRef;
   const indices = refs.flatMap(({ index }) => index ?? []);
   const ranges = formatRanges(indices);

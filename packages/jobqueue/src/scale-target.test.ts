@@ -1,7 +1,7 @@
 // Converts requests for workers, cores and memory to numbers of jobs, and the bounds of an adaptive
 // cluster to its rules.
 import { describe, expect, it } from "vitest";
-import { jobsFor, rulesFor } from "./cluster-options.js";
+import { targetJobCount, toAdaptRules } from "./cluster-options.js";
 import { JobClusterError } from "./errors.js";
 import type { ResolvedJob } from "./options/job-options.js";
 
@@ -16,24 +16,28 @@ describe("the number of jobs", () => {
     [{ cores: 17 }, 3],
     [{ memory: "33 GB" }, 3],
     [{ workers: 1, cores: 9, memory: 100e9 }, 7],
-  ])("for the target %j is %i", (target, jobs) => expect(jobsFor(target, job)).toBe(jobs));
+  ])("for the target %j is %i", (target, jobs) => expect(targetJobCount(target, job)).toBe(jobs));
 
   it.each([-1, 1.5, Number.NaN, { jobs: -2 }, { memory: "many" }, {}])("refuses %j", (target) => {
-    expect(() => jobsFor(target, job)).toThrow(JobClusterError);
+    expect(() => targetJobCount(target, job)).toThrow(JobClusterError);
   });
 
   it("rejects unknown options, so that a typo cancels no jobs", () => {
-    expect(() => jobsFor({ worker: 8 } as object, job)).toThrow(/^worker: .*perhaps workers/);
+    expect(() => targetJobCount({ worker: 8 } as object, job)).toThrow(
+      /^worker: .*perhaps workers/,
+    );
   });
 
   it("refuses memory when jobs have none of their own", () => {
-    expect(() => jobsFor({ memory: 1 }, { ...job, memoryBytes: null })).toThrow(/memory is given/);
+    expect(() => targetJobCount({ memory: 1 }, { ...job, memoryBytes: null })).toThrow(
+      /memory is given/,
+    );
   });
 });
 
 describe("the rules of adapt()", () => {
   const bounds = (options: object) => {
-    const { minimumJobs, maximumJobs } = rulesFor(options, job);
+    const { minimumJobs, maximumJobs } = toAdaptRules(options, job);
     return [minimumJobs, maximumJobs];
   };
 
@@ -47,8 +51,8 @@ describe("the rules of adapt()", () => {
   ])("for %j are %j", (options, expected) => expect(bounds(options)).toEqual(expected));
 
   it("uses Dask's defaults unless they are overridden", () => {
-    expect(rulesFor({}, job)).toMatchObject({ intervalMs: 1_000, waitCount: 3 });
-    expect(rulesFor({ waitCount: 1, patienceMs: 0 }, job)).toMatchObject({
+    expect(toAdaptRules({}, job)).toMatchObject({ intervalMs: 1_000, waitCount: 3 });
+    expect(toAdaptRules({ waitCount: 1, patienceMs: 0 }, job)).toMatchObject({
       waitCount: 1,
       patienceMs: 0,
     });
@@ -62,6 +66,6 @@ describe("the rules of adapt()", () => {
     { intervalMs: 0.5 },
     { minimun: 2 },
   ])("refuses %j", (options) => {
-    expect(() => rulesFor(options as object, job)).toThrow(JobClusterError);
+    expect(() => toAdaptRules(options as object, job)).toThrow(JobClusterError);
   });
 });

@@ -16,13 +16,13 @@ export interface SchedulerHostOptions {
 
 /** @throws InterfaceError */
 export async function schedulerHost(
-  { host, schedulerInterface, interface: ofWorkers = "" }: SchedulerHostOptions,
+  { host, schedulerInterface, interface: workerInterface = "" }: SchedulerHostOptions,
   driver: BatchDriver,
   commands: CommandRunner,
 ): Promise<string> {
   if (host !== undefined) return host;
   if (schedulerInterface !== undefined) return interfaceAddress(schedulerInterface);
-  if (networkInterfaces()[ofWorkers] !== undefined) return interfaceAddress(ofWorkers);
+  if (networkInterfaces()[workerInterface] !== undefined) return interfaceAddress(workerInterface);
   return outwardAddress(await nodeAddresses(driver, commands));
 }
 
@@ -32,7 +32,7 @@ const maxProbedNodes = 3;
 async function nodeAddresses(driver: BatchDriver, commands: CommandRunner): Promise<string[]> {
   if (driver.nodeAddresses === undefined) return [];
   // Ignore errors. The first submission reports a missing batch system with a better message.
-  const printed = await commands.run(driver.nodeAddresses).catch(() => "");
-  const lines = printed.split("\n").map((line) => line.trim());
+  const stdout = await commands.run(driver.nodeAddresses).catch(() => "");
+  const lines = stdout.split("\n").map((line) => line.trim());
   return [...new Set(lines.filter((line) => line !== ""))].slice(0, maxProbedNodes);
 }

@@ -12,14 +12,14 @@ import { type ClusterContact, expectContact } from "./scheduler/detached-file.js
 export async function startCluster<C extends JobQueueCluster>(
   system: BatchSystem,
   options: JobQueueOptions,
-  make: (parts: ClusterParts) => C,
+  createCluster: (parts: ClusterParts) => C,
 ): Promise<C> {
   checkClusterOptions(options);
   warnInTask(`a cluster of ${system.toUpperCase()} jobs`);
   // Load this on demand, since many programs import this package without starting a cluster.
   const { startParts } = await import("./start-parts.js");
   const parts = await startParts(system, options);
-  const cluster = make(parts);
+  const cluster = createCluster(parts);
   try {
     if (parts.kept !== undefined) await startDetached(cluster, parts, options);
     else if (options.nWorkers !== undefined) await cluster.scale(options.nWorkers);
@@ -33,9 +33,9 @@ export async function startCluster<C extends JobQueueCluster>(
 export async function attachTo<C extends JobQueueCluster>(
   system: BatchSystem,
   contact: ClusterContact | string,
-  make: (parts: ClusterParts) => C,
+  createCluster: (parts: ClusterParts) => C,
 ): Promise<C> {
   expectContact("attach()", contact);
   const { attachParts } = await import("./attach-parts.js");
-  return make(await attachParts(system, contact));
+  return createCluster(await attachParts(system, contact));
 }

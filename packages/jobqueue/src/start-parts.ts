@@ -28,22 +28,22 @@ import { withSchedulerSettings } from "./options/scheduler-settings.js";
 import { parseOption } from "./options/settings.js";
 import { prologueFailuresPath, watchedPrologue } from "./prologue.js";
 import {
-  accessTo,
   connectExternalScheduler,
   type ExternalScheduler,
   externalClusterIdentity,
+  resolveAccess,
 } from "./scheduler/elsewhere.js";
-import { schedulerInJob } from "./scheduler/in-job.js";
+import { startSchedulerJob } from "./scheduler/in-job.js";
 import {
   createOwnedDirectory,
-  detachedRunOf,
+  getDetachedRun,
   type OwnedDirectory,
 } from "./scheduler/own-directory.js";
 import { schedulerInProcess } from "./scheduler/own-scheduler.js";
 import {
-  forScheduler,
   schedulerCommand,
   schedulerJobOptions,
+  withoutWorkerLimits,
 } from "./scheduler/scheduler-command.js";
 import type { SchedulerHandle, SchedulerInJob } from "./scheduler/scheduler-option.js";
 import { schedulerHost } from "./scheduler-place.js";
@@ -64,40 +64,46 @@ const require = createRequire(import.meta.url);
  */
 export async function startParts(
   system: BatchSystem,
-  given: JobQueueOptions,
+  userOptions: JobQueueOptions,
 ): Promise<ClusterParts> {
-  const location = given.scheduler ?? { in: "process" };
-  if (!("in" in location)) return externalSchedulerParts(system, given, location);
-  const options = withSchedulerSettings(given, system, loadConfig());
+  const schedulerOption = userOptions.scheduler ?? { in: "process" };
+  if (!("in" in schedulerOption))
+    return externalSchedulerParts(system, userOptions, schedulerOption);
+  const options = withSchedulerSettings(userOptions, system, loadConfig());
   const commands = new Commands();
-  const found = await localDriver(drivers[system], commands);
+  const installedDriver = await localDriver(drivers[system], commands);
   const directory = createOwnedDirectory(system, options);
   const security = options.security === false ? undefined : directory.security;
-  const lasts = location.in === "job";
+  const outlivesProcess = schedulerOption.in === "job";
   const tag = workersTag(directory.name);
-  const run = detachedRunOf(options);
+  const run = getDetachedRun(options);
   const keeper = run?.keeper;
   let watchdog = run && noWatchdog;
   try {
-    const { job, ownLogs } = jobOf(system, options, directory.name);
-    const driver = siteDriver(found, job);
-    watchdog ??= new Watchdog({ system, tag, folder: lasts ? directory.folder : null, job });
-    const making = { driver, commands, directory, security, tag, watchdog, options };
-    const locationText = { tag, ...directory, address: null, launcher: keeper?.launcher };
+    const { job, ownLogs } = prepareJob(system, options, directory.name);
+    const driver = siteDriver(installedDriver, job);
+    watchdog ??= new Watchdog({
+      system,
+      tag,
+      folder: outlivesProcess ? directory.folder : null,
+      job,
+    });
+    const context = { driver, commands, directory, security, tag, watchdog, options };
+    const identity = { tag, ...directory, address: null, launcher: keeper?.launcher };
     // Build the scripts first, so that options which the driver rejects fail before a scheduler is started.
-    const { scriptWith, ...scripts } = scriptsOf(
+    const { scriptWith, ...scripts } = buildScripts(
       driver,
       run ? detachedJob(job) : job,
-      locationText,
+      identity,
       options,
     );
     const poll = new QueuePoll(driver, commands);
     const queue = { driver, commands, poll, job, startGate: scripts.startGate };
     const kept = run && keeper && (await detachedParts(run, keeper, queue, scriptWith));
-    const scheduler = await (location.in === "job"
-      ? inJob(system, making, location)
-      : inProcess(making, keeper));
-    return { ...making, ...scripts, job, ownLogs, scheduler, adopted: null, kept };
+    const scheduler = await (schedulerOption.in === "job"
+      ? startInJob(system, context, schedulerOption)
+      : startInProcess(context, keeper));
+    return { ...context, ...scripts, job, ownLogs, scheduler, adopted: null, kept };
   } catch (error) {
     // Have the watchdog cancel any jobs that were already submitted.
     watchdog?.takeOver();
@@ -112,31 +118,34 @@ interface PartsContext extends Pick<ClusterParts, "driver" | "security" | "tag" 
   readonly watchdog: JobWatch;
 }
 
-async function inProcess(
-  making: PartsContext,
+async function startInProcess(
+  context: PartsContext,
   keeper: JobKeeper | undefined,
 ): Promise<SchedulerHandle> {
-  const { options, driver, commands, directory } = making;
+  const { options, driver, commands, directory } = context;
   if (keeper?.coordinates === false) return noScheduler();
   // Inside a job, ignore the configured host, which refers to the login node.
-  const location = keeper?.ownJob === undefined ? options : { ...options, host: undefined };
-  return schedulerInProcess(await schedulerHost(location, driver, commands), options, directory);
+  const hostOptions = keeper?.ownJob === undefined ? options : { ...options, host: undefined };
+  return schedulerInProcess(await schedulerHost(hostOptions, driver, commands), options, directory);
 }
 
-async function inJob(system: BatchSystem, making: PartsContext, location: SchedulerInJob) {
-  const { options, driver, commands, directory, tag } = making;
-  const schedulerOptions = schedulerJobOptions(jobOptionsOf(options), location);
-  const job = forScheduler(jobOf(system, schedulerOptions, directory.name).job, location);
-  const towards = await schedulerHost(options, driver, commands);
+async function startInJob(system: BatchSystem, context: PartsContext, location: SchedulerInJob) {
+  const { options, driver, commands, directory, tag } = context;
+  const schedulerOptions = schedulerJobOptions(pickJobOptions(options), location);
+  const job = withoutWorkerLimits(
+    prepareJob(system, schedulerOptions, directory.name).job,
+    location,
+  );
+  const reachableHost = await schedulerHost(options, driver, commands);
   const entry = require.resolve("@acme/scheduler/cli");
-  const locationText = { entry, clusterFolder: directory.folder, reachableFrom: towards, driver };
-  const workerCommand = schedulerCommand(job, locationText, options);
+  const launch = { entry, clusterFolder: directory.folder, reachableFrom: reachableHost, driver };
+  const workerCommand = schedulerCommand(job, launch, options);
   const script = driver.script(job, { tag, workerCommand });
   const startMs = options.startTimeoutMs;
   const onWaiting = (text: string) => {
     if (options.logLevel === "info") standardError.write(`${text}\n`);
   };
-  return schedulerInJob({ ...making, job, script, startMs, onWaiting });
+  return startSchedulerJob({ ...context, job, script, startMs, onWaiting });
 }
 
 async function externalSchedulerParts(
@@ -144,16 +153,16 @@ async function externalSchedulerParts(
   options: JobQueueOptions,
   location: ExternalScheduler,
 ): Promise<ClusterParts> {
-  const access = accessTo(location);
+  const access = resolveAccess(location);
   const commands = new Commands();
-  const found = await localDriver(drivers[system], commands);
+  const installedDriver = await localDriver(drivers[system], commands);
   const { directory, tag } = externalClusterIdentity(access);
   const scheduler = await connectExternalScheduler(access);
   try {
-    const { job, ownLogs } = jobOf(system, options, directory.name);
-    const driver = siteDriver(found, job);
-    const location = { tag, ...directory, address: scheduler.address };
-    const { script, startGate } = scriptsOf(driver, job, location, options);
+    const { job, ownLogs } = prepareJob(system, options, directory.name);
+    const driver = siteDriver(installedDriver, job);
+    const identity = { tag, ...directory, address: scheduler.address };
+    const { script, startGate } = buildScripts(driver, job, identity, options);
     const watchdog = new Watchdog({ system, tag, folder: null, job });
     const { security } = access;
     const rest = { watchdog, options, job, ownLogs, scheduler, script, startGate, adopted: null };
@@ -175,24 +184,24 @@ interface ScriptIdentity {
 }
 
 /** Builds the job script. If the user has delayed the start, also builds one without the delay for later jobs. */
-function scriptsOf(
+function buildScripts(
   driver: BatchDriver,
   job: ResolvedJob,
-  location: ScriptIdentity,
+  identity: ScriptIdentity,
   options: JobQueueOptions,
 ) {
   const scriptFor = (directives: readonly string[]) =>
-    scriptOf(driver, { ...job, directives }, location);
-  const later = withoutStartConditions(driver.system, job.directives);
-  const isDelayed = !isDeepStrictEqual(later, job.directives);
-  const startGate = isDelayed ? new StartGate(options, scriptFor(later)) : undefined;
-  const scriptWith = (more: readonly string[]) =>
-    scriptFor([...(startGate?.isOpen ? later : job.directives), ...more]);
+    buildJobScript(driver, { ...job, directives }, identity);
+  const laterDirectives = withoutStartConditions(driver.system, job.directives);
+  const isDelayed = !isDeepStrictEqual(laterDirectives, job.directives);
+  const startGate = isDelayed ? new StartGate(options, scriptFor(laterDirectives)) : undefined;
+  const scriptWith = (extraDirectives: readonly string[]) =>
+    scriptFor([...(startGate?.isOpen ? laterDirectives : job.directives), ...extraDirectives]);
   return { script: scriptFor(job.directives), startGate, scriptWith };
 }
 
-function scriptOf(driver: BatchDriver, job: ResolvedJob, locationText: ScriptIdentity) {
-  const { name, tag, folder, address, launcher } = locationText;
+function buildJobScript(driver: BatchDriver, job: ResolvedJob, identity: ScriptIdentity) {
+  const { name, tag, folder, address, launcher } = identity;
   const { slotExpression, system } = driver;
   const entry = require.resolve("@acme/worker/cli");
   const location = { entry, clusterFolder: folder, address, slotExpression };
@@ -207,11 +216,11 @@ function scriptOf(driver: BatchDriver, job: ResolvedJob, locationText: ScriptIde
   return driver.script({ ...job, prologue }, { tag, workerCommand: command });
 }
 
-export function jobOf(system: BatchSystem, options: JobQueueOptions, name: string) {
+export function prepareJob(system: BatchSystem, options: JobQueueOptions, name: string) {
   const allLogs = join(clustersFolder(), "..", "logs");
   removeOldLogs(allLogs, clustersFolder(), Date.now() - shellLimits.logRetentionMs);
   const defaultLogs = join(allLogs, name);
-  const job = resolveJob(jobOptionsOf(options), {
+  const job = resolveJob(pickJobOptions(options), {
     system,
     config: loadConfig(),
     nodePath: process.execPath,
@@ -221,10 +230,10 @@ export function jobOf(system: BatchSystem, options: JobQueueOptions, name: strin
   });
   // Create the log folder. The batch system does not, and jobs would fail without it.
   const logs = job.logDirectory;
-  const isKnown = logs === defaultLogs || (logs !== null && !logs.includes("$"));
-  if (isKnown) parseOption("logDirectory", () => makeFolder(logs));
+  const canCreateLogs = logs === defaultLogs || (logs !== null && !logs.includes("$"));
+  if (canCreateLogs) parseOption("logDirectory", () => makeFolder(logs));
   return { job, ownLogs: job.logDirectory === defaultLogs ? defaultLogs : null };
 }
 
-const jobOptionsOf = (options: JobQueueOptions): JobOptions =>
+const pickJobOptions = (options: JobQueueOptions): JobOptions =>
   Object.fromEntries(Object.entries(options).filter(([name]) => !(name in clusterOptionNames)));

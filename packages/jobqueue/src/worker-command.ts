@@ -6,7 +6,7 @@ import { pythonWorkerPrefix } from "@acme/protocol";
 import { shellQuote } from "@acme/runtime/text";
 import { withoutArrayVariables } from "./array-variables.js";
 import type { BatchSystem } from "./drivers/driver.js";
-import { quoteOpen } from "./drivers/script-text.js";
+import { doubleQuote } from "./drivers/script-text.js";
 import { type ResolvedJob, threadsPerWorker } from "./options/job-options.js";
 
 interface WorkerLaunch {
@@ -21,17 +21,17 @@ interface WorkerLaunch {
   readonly isOpen?: boolean | undefined;
 }
 
-export function workerCommand(job: ResolvedJob, location: WorkerLaunch): string {
+export function workerCommand(job: ResolvedJob, launch: WorkerLaunch): string {
   const { processes, memoryBytes, nanny } = job;
   const memory = memoryBytes === null ? 0 : Math.floor(memoryBytes / processes);
-  const path = location.isOpen ? quoteOpen : shellQuote;
+  const quotePath = launch.isOpen ? doubleQuote : shellQuote;
   return [
-    path(job.nodePath),
-    path(location.entry),
-    location.clusterFolder === null
-      ? shellQuote(location.address ?? "")
-      : `--cluster ${path(location.clusterFolder)}`,
-    `--name "${location.slotExpression}"`,
+    quotePath(job.nodePath),
+    quotePath(launch.entry),
+    launch.clusterFolder === null
+      ? shellQuote(launch.address ?? "")
+      : `--cluster ${quotePath(launch.clusterFolder)}`,
+    `--name "${launch.slotExpression}"`,
     `--nthreads ${threadsPerWorker(job)}`,
     `--memory-limit ${memory}`,
     ...(processes === 1 ? [] : [`--nworkers ${processes}`]),
@@ -49,7 +49,7 @@ function commonFlags(job: ResolvedJob): string[] {
   const { localDirectory } = job;
   const resources = Object.entries(job.resources).map(([name, value]) => `${name}=${value}`);
   return [
-    ...(localDirectory === null ? [] : [`--local-directory ${quoteOpen(localDirectory)}`]),
+    ...(localDirectory === null ? [] : [`--local-directory ${doubleQuote(localDirectory)}`]),
     ...(resources.length === 0 ? [] : [`--resources ${shellQuote(resources.join(" "))}`]),
   ];
 }
@@ -60,13 +60,13 @@ function commonFlags(job: ResolvedJob): string[] {
  */
 export function pythonCommand(
   job: ResolvedJob,
-  location: Pick<WorkerLaunch, "clusterFolder" | "address" | "slotExpression"> & {
+  launch: Pick<WorkerLaunch, "clusterFolder" | "address" | "slotExpression"> & {
     readonly system: BatchSystem;
   },
 ): string | undefined {
   const { python } = job;
   if (python === null) return undefined;
-  const { clusterFolder: folder, address, slotExpression } = location;
+  const { clusterFolder: folder, address, slotExpression } = launch;
   const file = (name: string): string => join(folder ?? "", `${name}.pem`);
   const files = { ca: file("ca"), cert: file("cert"), key: file("key") };
   const variables = folder === null ? new Map<string, string>() : daskEnvironment("", files);
@@ -78,7 +78,7 @@ export function pythonCommand(
     // A job runs in the folder from which it was submitted.
     ...Object.entries(pythonFolderEnvironment()).map(([name, value]) => `${name}=${value}`),
     ...Array.from(variables, ([name, value]) => `${name}=${shellQuote(value)}`),
-    ...withoutArrayVariables(location.system, job, python.executable),
+    ...withoutArrayVariables(launch.system, job, python.executable),
     ...[shellQuote(python.executable), "-m distributed.cli.dask_worker", scheduler],
     ...[`--name "${pythonWorkerPrefix}${slotExpression}"`, `--nworkers ${python.workers}`],
     // Even without a dashboard, a Dask worker serves unauthenticated metrics, so bind them to loopback.

@@ -8,53 +8,54 @@ type OutputSink = (data: string | Uint8Array) => boolean;
 type AnyFunction = (...args: unknown[]) => unknown;
 
 /**
- * Passes all later stdout and stderr output of this thread to `take`. Call it only once.
+ * Passes all later stdout and stderr output of this thread to `sink`. Call it only once.
  *
- * @param take - returns false to let the output through to its normal destination
+ * @param sink - returns false to let the output through to its normal destination
  */
-export function captureOutput(take: OutputSink): void {
-  for (const stream of [process.stdout, process.stderr]) captureStream(stream, take);
-  replace("writeSync", (fd, data, ...rest) => {
-    const bytes = isOutput(fd) ? bytesOf(data, rest) : undefined;
-    return bytes !== undefined && take(bytes) ? bytes.byteLength : undefined;
+export function captureOutput(sink: OutputSink): void {
+  for (const stream of [process.stdout, process.stderr]) captureStream(stream, sink);
+  patchFs("writeSync", (fd, data, ...rest) => {
+    const bytes = isOutputFd(fd) ? bytesToWrite(data, rest) : undefined;
+    return bytes !== undefined && sink(bytes) ? bytes.byteLength : undefined;
   });
-  replace("write", (fd, data, ...rest) => {
+  patchFs("write", (fd, data, ...rest) => {
     const callback = rest.pop() as AnyFunction;
-    const bytes = isOutput(fd) ? bytesOf(data, rest) : undefined;
-    if (bytes === undefined || !take(bytes)) return undefined;
+    const bytes = isOutputFd(fd) ? bytesToWrite(data, rest) : undefined;
+    if (bytes === undefined || !sink(bytes)) return undefined;
     process.nextTick(callback, null, bytes.byteLength, data);
     return null;
   });
-  replace("writevSync", (fd, parts) => {
-    const bytes = isOutput(fd)
+  patchFs("writevSync", (fd, parts) => {
+    const bytes = isOutputFd(fd)
       ? Buffer.concat((parts as ArrayBufferView[]).map(asBuffer))
       : undefined;
-    return bytes !== undefined && take(bytes) ? bytes.byteLength : undefined;
+    return bytes !== undefined && sink(bytes) ? bytes.byteLength : undefined;
   });
-  replace("writev", (fd, parts, ...rest) => {
-    const bytes = isOutput(fd)
+  patchFs("writev", (fd, parts, ...rest) => {
+    const bytes = isOutputFd(fd)
       ? Buffer.concat((parts as ArrayBufferView[]).map(asBuffer))
       : undefined;
-    if (bytes === undefined || !take(bytes)) return undefined;
+    if (bytes === undefined || !sink(bytes)) return undefined;
     process.nextTick(rest.pop() as AnyFunction, null, bytes.byteLength, parts);
     return null;
   });
   for (const name of ["writeFileSync", "appendFileSync"] as const) {
-    replace(name, (fd, data) => {
-      const bytes = isOutput(fd) ? bytesOf(data, []) : undefined;
-      return bytes !== undefined && take(bytes) ? null : undefined;
+    patchFs(name, (fd, data) => {
+      const bytes = isOutputFd(fd) ? bytesToWrite(data, []) : undefined;
+      return bytes !== undefined && sink(bytes) ? null : undefined;
     });
   }
   // Also update the named ESM imports of these functions.
   syncBuiltinESMExports();
 }
 
-function captureStream(stream: NodeJS.WriteStream, take: OutputSink): void {
+function captureStream(stream: NodeJS.WriteStream, sink: OutputSink): void {
   const original = stream.write;
   stream.write = ((data: unknown, ...rest: unknown[]) => {
     const isData = typeof data === "string" || data instanceof Uint8Array;
-    const bytes = isData && typeof rest[0] === "string" ? bytesOf(data, [null, rest[0]]) : data;
-    if (!isData || !take(bytes as string | Uint8Array)) {
+    const bytes =
+      isData && typeof rest[0] === "string" ? bytesToWrite(data, [null, rest[0]]) : data;
+    if (!isData || !sink(bytes as string | Uint8Array)) {
       return Reflect.apply(original, stream, [data, ...rest]);
     }
     const callback = rest.at(-1);
@@ -63,37 +64,38 @@ function captureStream(stream: NodeJS.WriteStream, take: OutputSink): void {
   }) as typeof stream.write;
 }
 
-type Name = "write" | "writeSync" | "writev" | "writevSync" | "writeFileSync" | "appendFileSync";
+type FsWriteName =
+  "write" | "writeSync" | "writev" | "writevSync" | "writeFileSync" | "appendFileSync";
 
-/** Patches an `fs` function. `instead` returns undefined to call the original, or null to return undefined. */
-function replace(name: Name, instead: AnyFunction): void {
+/** Patches an `fs` function. `override` returns undefined to call the original, or null to return undefined. */
+function patchFs(name: FsWriteName, override: AnyFunction): void {
   const original = fs[name] as unknown as AnyFunction;
-  const replaced = (...args: unknown[]): unknown => {
-    const given = instead(...args);
-    if (given === undefined) return Reflect.apply(original, fs, args);
-    return given === null ? undefined : given;
+  const patched = (...args: unknown[]): unknown => {
+    const result = override(...args);
+    if (result === undefined) return Reflect.apply(original, fs, args);
+    return result === null ? undefined : result;
   };
   // Copy the original's properties, which include the one that `util.promisify` uses.
-  Object.defineProperties(replaced, Object.getOwnPropertyDescriptors(original));
-  Object.assign(fs, { [name]: replaced });
+  Object.defineProperties(patched, Object.getOwnPropertyDescriptors(original));
+  Object.assign(fs, { [name]: patched });
 }
 
-const isOutput = (fd: unknown): boolean => fd === 1 || fd === 2;
+const isOutputFd = (fd: unknown): boolean => fd === 1 || fd === 2;
 
 const asBuffer = ({ buffer, byteOffset, byteLength }: ArrayBufferView): Buffer =>
   Buffer.from(buffer as ArrayBuffer, byteOffset, byteLength);
 
 /** Returns the bytes that `fs.writeSync(fd, data, ...rest)` would write, or undefined for invalid arguments. */
-function bytesOf(data: unknown, rest: readonly unknown[]): Uint8Array | undefined {
+function bytesToWrite(data: unknown, rest: readonly unknown[]): Uint8Array | undefined {
   if (typeof data === "string") {
     const encoding = typeof rest[1] === "string" ? (rest[1] as BufferEncoding) : "utf8";
     return Buffer.isEncoding(encoding) ? Buffer.from(data, encoding) : undefined;
   }
   if (!ArrayBuffer.isView(data)) return undefined;
   const [first, second] = rest;
-  const given =
+  const range =
     typeof first === "object" && first !== null ? first : { offset: first, length: second };
-  const { offset, length } = given as { offset?: unknown; length?: unknown };
+  const { offset, length } = range as { offset?: unknown; length?: unknown };
   const from = typeof offset === "number" ? offset : 0;
   const count = typeof length === "number" ? length : data.byteLength - from;
   return asBuffer(data).subarray(from, from + count);

@@ -58,7 +58,7 @@ export function checkTeams(teams: number): void {
 }
 
 /** Returns each team's memory limit in bytes, or null for no limit. */
-export function memoryOfTeam(
+export function teamMemoryLimit(
   { memoryLimit, teams = 1 }: MPIClusterOptions,
   machineBytes: number,
 ): number | null {

@@ -94,21 +94,21 @@ const solo: Communicator = Object.freeze<Communicator>({
   size: 1,
   handle: undefined,
   bcast(value, root = 0) {
-    checkMember(root, 1);
+    checkRank(root, 1);
     return value;
   },
   gather(value, root = 0) {
-    checkMember(root, 1);
+    checkRank(root, 1);
     return [copyIfArray(value)];
   },
   allgather: (value) => [copyIfArray(value)],
   scatter<T>(values: readonly T[] | undefined, root = 0): T {
-    checkMember(root, 1);
-    checkShares(values, 1);
+    checkRank(root, 1);
+    checkScatterValues(values, 1);
     return copyIfArray(values[0] as T);
   },
   reduce(value, reduction = "sum", root = 0) {
-    checkMember(root, 1);
+    checkRank(root, 1);
     checkReduction(value, reduction);
     return copyIfArray(value);
   },
@@ -125,8 +125,8 @@ const solo: Communicator = Object.freeze<Communicator>({
   },
 });
 
-function rejectSelfRank(other: number): never {
-  checkMember(other, 1);
+function rejectSelfRank(peerRank: number): never {
+  checkRank(peerRank, 1);
   throw new CommunicatorError(
     "this team has one member, so it cannot send or receive: check comm.size first, or ask " +
       "for more members with the option ranks",
@@ -134,21 +134,21 @@ function rejectSelfRank(other: number): never {
 }
 
 /** @throws CommunicatorError if the rank is out of range */
-export function checkMember(rank: number, size: number): void {
+export function checkRank(rank: number, size: number): void {
   if (Number.isInteger(rank) && rank >= 0 && rank < size) return;
-  const members = size === 1 ? "only 0" : `those from 0 to ${size - 1}`;
-  throw new CommunicatorError(`there is no member ${rank} in this team: there are ${members}`);
+  const validRanks = size === 1 ? "only 0" : `those from 0 to ${size - 1}`;
+  throw new CommunicatorError(`there is no member ${rank} in this team: there are ${validRanks}`);
 }
 
 /** @throws CommunicatorError if there is not one value for each member */
-export function checkShares<T>(
+export function checkScatterValues<T>(
   values: readonly T[] | undefined,
   size: number,
 ): asserts values is readonly T[] {
   if (Array.isArray(values) && values.length === size) return;
-  const given = Array.isArray(values) ? `${values.length} values` : "no list";
+  const givenText = Array.isArray(values) ? `${values.length} values` : "no list";
   throw new CommunicatorError(
-    `scatter got ${given} for ${size} members: give a list with one value for each of them`,
+    `scatter got ${givenText} for ${size} members: give a list with one value for each of them`,
   );
 }
 

@@ -3,15 +3,18 @@
 // gives the same results as `Math.min` and `Math.max`.
 import { endianness } from "node:os";
 
-type Floats = Float32Array | Float64Array;
+type FloatArray = Float32Array | Float64Array;
 
 const signBit = 1 << 31;
 
 /** Converts a copy of the floats. NaN becomes the largest value for "max" and the smallest for "min". */
-export function toOrdered(floats: Floats, reduction: "min" | "max"): Int32Array | BigInt64Array {
+export function toOrdered(
+  floats: FloatArray,
+  reduction: "min" | "max",
+): Int32Array | BigInt64Array {
   const copy = new Uint8Array(floats.buffer, floats.byteOffset, floats.byteLength).slice();
   const words = new Int32Array(copy.buffer);
-  const { width, high } = layout(floats.BYTES_PER_ELEMENT);
+  const { width, high } = wordLayout(floats.BYTES_PER_ELEMENT);
   for (let at = 0; at < floats.length; at++) {
     if (!Number.isNaN(floats[at])) continue;
     words[at * width + high] = reduction === "max" ? ~signBit : -1;
@@ -21,13 +24,13 @@ export function toOrdered(floats: Floats, reduction: "min" | "max"): Int32Array 
 }
 
 /** Converts the integers back to floats in place. */
-export function fromOrdered({ buffer, BYTES_PER_ELEMENT }: Int32Array | BigInt64Array): Floats {
+export function fromOrdered({ buffer, BYTES_PER_ELEMENT }: Int32Array | BigInt64Array): FloatArray {
   flipNegatives(buffer, BYTES_PER_ELEMENT);
   return BYTES_PER_ELEMENT === 4 ? new Float32Array(buffer) : new Float64Array(buffer);
 }
 
 /** Returns the number of 32-bit words per element, and the index of the word with the sign bit. */
-const layout = (bytes: number) => ({
+const wordLayout = (bytes: number) => ({
   width: bytes / 4,
   high: endianness() === "LE" ? bytes / 4 - 1 : 0,
 });
@@ -35,7 +38,7 @@ const layout = (bytes: number) => ({
 /** Inverts all bits but the sign of negative floats, whose bit patterns would otherwise sort in reverse. */
 function flipNegatives(buffer: ArrayBufferLike, bytes: number): void {
   const words = new Int32Array(buffer);
-  const { width, high } = layout(bytes);
+  const { width, high } = wordLayout(bytes);
   for (let at = 0; at < words.length; at += width) {
     if (words[at + high]! >= 0) continue;
     for (let word = 0; word < width; word++) words[at + word]! ^= word === high ? ~signBit : -1;

@@ -38,18 +38,18 @@ export interface PreparedLaunch {
 export async function prepareLaunch(launch: Launch): Promise<PreparedLaunch> {
   const { launcher, launcherArgs = [], ranks } = launch;
   const env = { ...launchEnvironment(launcher), ...launch.env };
-  const withOwn = (...extraArgs: string[]) => ({
+  const withArgs = (...extraArgs: string[]) => ({
     args: [...extraArgs, "-n", `${ranks}`, ...launcherArgs],
     env,
   });
   // Kill the step if one rank dies, or the others would hang. `--exact` limits a team to its share of the
   // job.
-  if (basename(launcher) === "srun") return withOwn("--kill-on-bad-exit=1", "--exact");
-  const version = await versionOf(launcher);
-  if (!/open.?mpi|open.?rte|prte/i.test(version)) return withOwn();
+  if (basename(launcher) === "srun") return withArgs("--kill-on-bad-exit=1", "--exact");
+  const version = await cachedVersion(launcher);
+  if (!/open.?mpi|open.?rte|prte/i.test(version)) return withArgs();
   if (/\((?:Open MPI|OpenRTE)\) [2-4]\./.test(version)) keepSessionDirectory(env);
   // Disable binding, since several teams may share a machine without knowing each other's cores.
-  return withOwn("--oversubscribe", "--bind-to", "none");
+  return withArgs("--oversubscribe", "--bind-to", "none");
 }
 
 /**
@@ -60,9 +60,9 @@ export async function prepareLaunch(launch: Launch): Promise<PreparedLaunch> {
  */
 function keepSessionDirectory({ TMPDIR, TEMP, TMP }: Environment): void {
   const host = isIP(hostname()) ? hostname() : hostname().split(".")[0];
-  const shared = `${TMPDIR ?? TEMP ?? TMP ?? "/tmp"}/ompi.${host}.${process.geteuid?.()}`;
+  const sessionFolder = `${TMPDIR ?? TEMP ?? TMP ?? "/tmp"}/ompi.${host}.${process.geteuid?.()}`;
   try {
-    mkdirSync(`${shared}/acme`, { recursive: true, mode: 0o700 });
+    mkdirSync(`${sessionFolder}/acme`, { recursive: true, mode: 0o700 });
   } catch {
     // Open MPI may be configured to use another directory. If not, it reports the problem itself.
   }
@@ -80,11 +80,11 @@ export const launchEnvironment = (launcher: string): Environment => ({
 
 const versionCache = new Map<string, Promise<string>>();
 
-function versionOf(launcher: string): Promise<string> {
-  const answer = versionCache.get(launcher) ?? queryVersion(launcher);
-  versionCache.set(launcher, answer);
-  answer.catch(() => versionCache.delete(launcher));
-  return answer;
+function cachedVersion(launcher: string): Promise<string> {
+  const pendingVersion = versionCache.get(launcher) ?? queryVersion(launcher);
+  versionCache.set(launcher, pendingVersion);
+  pendingVersion.catch(() => versionCache.delete(launcher));
+  return pendingVersion;
 }
 
 async function queryVersion(launcher: string): Promise<string> {

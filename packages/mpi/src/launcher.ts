@@ -17,7 +17,7 @@ export interface Launcher {
 type Environment = Readonly<Record<string, string | undefined>>;
 
 /** Each launcher's variables. SLURM's come last: under `mpirun` they describe the job, not these processes. */
-const sources = [
+const launcherVariables = [
   {
     kind: "openmpi",
     rank: "OMPI_COMM_WORLD_RANK",
@@ -64,29 +64,29 @@ const rankOnlyVariables = [
  */
 export function readLauncher(env: Environment = process.env): Launcher | null {
   const rank = rankWithoutSize({ ...env, ACME_WORLD_SIZE: undefined })?.rank;
-  if (rank === undefined) return knownLauncher(env);
-  const size = count(env.ACME_WORLD_SIZE) ?? 0;
+  if (rank === undefined) return detectLauncher(env);
+  const size = parseCount(env.ACME_WORLD_SIZE) ?? 0;
   return rank < size ? { kind: "pmi", rank, size, localRank: undefined } : null;
 }
 
 /** Returns this process's rank if neither the launcher nor `ACME_WORLD_SIZE` gives the number of ranks. */
 export function rankWithoutSize(env: Environment): { variable: string; rank: number } | undefined {
-  const known = knownLauncher(env);
+  const launcher = detectLauncher(env);
   // Inside a job, Hydra starts its proxies with srun, so SLURM's variables describe the proxies.
-  const names = known === null ? rankOnlyVariables : known.kind === "slurm" ? ["PMI_ID"] : [];
-  const variable = names.find((name) => count(env[name]) !== undefined);
+  const names = launcher === null ? rankOnlyVariables : launcher.kind === "slurm" ? ["PMI_ID"] : [];
+  const variable = names.find((name) => parseCount(env[name]) !== undefined);
   if (variable === undefined) return undefined;
   const rank = Number(env[variable]);
-  return rank < (count(env.ACME_WORLD_SIZE) ?? 0) ? undefined : { variable, rank };
+  return rank < (parseCount(env.ACME_WORLD_SIZE) ?? 0) ? undefined : { variable, rank };
 }
 
 /** Whether to try Open MPI's library first. `srun --mpi=pmix` is the usual way to start Open MPI programs. */
 export const prefersOpenMpi = ({ kind }: Launcher, env: Environment = process.env): boolean =>
   kind === "openmpi" || (kind === "slurm" && env.PMIX_RANK !== undefined);
 
-function knownLauncher(env: Environment): Launcher | null {
-  for (const { kind, rank, size, localRanks } of sources) {
-    const position = { rank: count(env[rank]), size: count(env[size]) };
+function detectLauncher(env: Environment): Launcher | null {
+  for (const { kind, rank, size, localRanks } of launcherVariables) {
+    const position = { rank: parseCount(env[rank]), size: parseCount(env[size]) };
     if (
       position.rank === undefined ||
       position.size === undefined ||
@@ -94,18 +94,18 @@ function knownLauncher(env: Environment): Launcher | null {
     )
       continue;
     const localRank = localRanks
-      .map((name) => count(env[name]))
+      .map((name) => parseCount(env[name]))
       .find((value) => value !== undefined);
     return { kind, rank: position.rank, size: position.size, localRank };
   }
   return null;
 }
 
-const count = (text: string | undefined): number | undefined =>
+const parseCount = (text: string | undefined): number | undefined =>
   text !== undefined && /^\d+$/.test(text) ? Number(text) : undefined;
 
 /** Matches the variables that launchers set. A nested launcher that saw them would try to join the outer launch. */
-const ofLaunchers = new RegExp(
+const launcherVariablePattern = new RegExp(
   "^(?:PMIX?_|PMIX|ORTE_|PRTE_|HYDI?_|HYDRA_|MPI_LOCAL|MPIR_|MPIEXEC_|" +
     `(?:${rankOnlyVariables.join("|")}|ACME_WORLD_SIZE)$|` +
     "OMPI_(?:COMM_WORLD_|UNIVERSE_SIZE|APP_CTX|ARGV|COMMAND|FILE_LOCATION|FIRST_RANKS|NUM_APP|" +
@@ -117,4 +117,4 @@ const ofLaunchers = new RegExp(
  * user's own MPI settings are kept.
  */
 export const withoutLauncher = (env: Environment): Record<string, string | undefined> =>
-  Object.fromEntries(Object.entries(env).filter(([name]) => !ofLaunchers.test(name)));
+  Object.fromEntries(Object.entries(env).filter(([name]) => !launcherVariablePattern.test(name)));

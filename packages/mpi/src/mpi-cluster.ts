@@ -13,7 +13,7 @@ import {
   checkClusterOptions,
   checkTeams,
   type MPIClusterOptions,
-  memoryOfTeam,
+  teamMemoryLimit,
 } from "./cluster-options.js";
 import { MpiStartError } from "./errors.js";
 import { prepareLaunch } from "./launch-command.js";
@@ -54,11 +54,11 @@ export class MPICluster extends EventEmitter<MPIClusterEvents> implements Cluste
   readonly #scheduler: HostedScheduler;
   readonly #teams = new Set<LaunchedTeam>();
   /** All teams whose launchers are still running, including those that are shutting down. */
-  readonly #processes = new Set<LaunchedTeam>();
+  readonly #runningTeams = new Set<LaunchedTeam>();
   #targetTeams = 0;
-  #started = 0;
-  #failures = 0;
-  #restart: NodeJS.Timeout | undefined;
+  #startedCount = 0;
+  #failedStartCount = 0;
+  #restartTimer: NodeJS.Timeout | undefined;
   #keepsAlive = true;
   #closing: Promise<void> | undefined;
 
@@ -110,7 +110,7 @@ export class MPICluster extends EventEmitter<MPIClusterEvents> implements Cluste
         launcher,
         launcherArgs,
         logLevel,
-        memoryLimitBytes: memoryOfTeam(options, machineMemoryBytes()),
+        memoryLimitBytes: teamMemoryLimit(options, machineMemoryBytes()),
         localDirectory: options.localDirectory ?? null,
         library: options.library ?? null,
         host: null,
@@ -119,7 +119,7 @@ export class MPICluster extends EventEmitter<MPIClusterEvents> implements Cluste
       const { id, address, addresses, httpPort, httpHost } = scheduler;
       const contactInfo = { id, address, addresses, httpPort, httpHost, folder };
       writeContactFile(files.contact, contactInfo);
-      await cluster.#begin(teams);
+      await cluster.#startFirstTeams(teams);
       return cluster;
     } catch (error) {
       await cluster?.close();
@@ -174,13 +174,13 @@ export class MPICluster extends EventEmitter<MPIClusterEvents> implements Cluste
     if (this.#closing !== undefined)
       throw new MpiStartError("The cluster is closed: start another one");
     this.#targetTeams = teams;
-    const leaving = [...this.#teams].slice(teams);
-    for (const team of leaving) {
+    const retiringTeams = [...this.#teams].slice(teams);
+    for (const team of retiringTeams) {
       this.#teams.delete(team);
       team.retire();
     }
-    await this.#fill();
-    await Promise.all(leaving.map(({ ended }) => ended));
+    await this.#startMissingTeams();
+    await Promise.all(retiringTeams.map(({ ended }) => ended));
   }
 
   /** Lets the process exit while the cluster is running, which shuts the cluster down. */
@@ -202,46 +202,46 @@ export class MPICluster extends EventEmitter<MPIClusterEvents> implements Cluste
   }
 
   async #close(): Promise<void> {
-    clearTimeout(this.#restart);
-    const awake = setInterval(() => {}, mpiLimits.launcherEndMs);
+    clearTimeout(this.#restartTimer);
+    const keepAliveTimer = setInterval(() => {}, mpiLimits.launcherEndMs);
     // Closing the scheduler stops its workers, and each worker's team ends with it.
     await this.#scheduler.close("the cluster of MPI processes was closed");
-    const teams = [...this.#processes];
+    const teams = [...this.#runningTeams];
     for (const team of teams) team.close();
     await Promise.all(teams.map(({ ended }) => ended));
     this.#directory.remove();
-    clearInterval(awake);
+    clearInterval(keepAliveTimer);
   }
 
-  async #begin(teams: number): Promise<void> {
+  async #startFirstTeams(teams: number): Promise<void> {
     await this.scale(teams);
     const started = [...this.#teams];
     if (started.length === 0) return;
-    const failed = started.map(async ({ unusable }) => {
+    const startFailures = started.map(async ({ unusable }) => {
       throw new MpiStartError(
         `A team of ${this.ranks} MPI processes could not start: ${await unusable}`,
       );
     });
-    for (const each of failed) each.catch(() => {});
-    await Promise.race([...started.map(({ ready }) => ready), ...failed]);
+    for (const failure of startFailures) failure.catch(() => {});
+    await Promise.race([...started.map(({ ready }) => ready), ...startFailures]);
   }
 
   /** @throws MpiStartError if there is no launcher */
-  async #fill(): Promise<void> {
+  async #startMissingTeams(): Promise<void> {
     if (this.#teams.size >= this.#targetTeams) return;
     const launch = await prepareLaunch(this.#plan);
     // There must be no `await` below, so that concurrent calls see each other's teams.
     while (this.#teams.size < this.#targetTeams && this.#closing === undefined) {
-      const name = `mpi-${this.#started}`;
-      this.#started += 1;
+      const name = `mpi-${this.#startedCount}`;
+      this.#startedCount += 1;
       const team = LaunchedTeam.start({ ...this.#plan, name }, launch);
       this.#teams.add(team);
-      this.#processes.add(team);
-      void team.ended.then(() => this.#processes.delete(team));
+      this.#runningTeams.add(team);
+      void team.ended.then(() => this.#runningTeams.delete(team));
       if (!this.#keepsAlive) team.unref();
       this.emit("team", { name, state: "starting" });
       void team.ready.then(() => {
-        this.#failures = 0;
+        this.#failedStartCount = 0;
         this.emit("team", { name, state: "ready" });
       });
       void team.unusable.then((reason) => this.#replace(team, reason));
@@ -251,19 +251,22 @@ export class MPICluster extends EventEmitter<MPIClusterEvents> implements Cluste
   #replace(team: LaunchedTeam, reason: string): void {
     this.emit("team", { name: team.name, state: "ended", reason });
     if (!this.#teams.delete(team) || this.#closing !== undefined) return;
-    if (!team.isReady) this.#failures += 1;
-    if (this.#failures >= mpiLimits.failedStarts) {
+    if (!team.isReady) this.#failedStartCount += 1;
+    if (this.#failedStartCount >= mpiLimits.failedStarts) {
       const advice = "no other is started until scale() is called";
       process.emitWarning(
         `Teams of MPI processes do not start: ${reason}\n${advice}`,
         "AcmeWarning",
       );
-      this.#failures = 0;
+      this.#failedStartCount = 0;
       return;
     }
-    this.#restart = setTimeout(
-      () => this.#fill().catch((error: Error) => process.emitWarning(error.message, "AcmeWarning")),
-      mpiLimits.restartMs * 2 ** this.#failures,
+    this.#restartTimer = setTimeout(
+      () =>
+        this.#startMissingTeams().catch((error: Error) =>
+          process.emitWarning(error.message, "AcmeWarning"),
+        ),
+      mpiLimits.restartMs * 2 ** this.#failedStartCount,
     );
   }
 }
@@ -279,10 +282,10 @@ displayAs(MPICluster, ({ schedulerAddress, nWorkers, ranks, dashboardLink: link 
 async function reachableAddress(): Promise<string> {
   const { SLURM_JOB_ID, SLURM_JOB_NODELIST: nodes, PBS_JOBID, LSB_JOBID } = process.env;
   if ((SLURM_JOB_ID ?? PBS_JOBID ?? LSB_JOBID) === undefined) return "127.0.0.1";
-  return outwardAddress(nodes === undefined ? [] : await addressesOf(nodes));
+  return outwardAddress(nodes === undefined ? [] : await lookUpNodeAddresses(nodes));
 }
 
-async function addressesOf(nodes: string): Promise<string[]> {
+async function lookUpNodeAddresses(nodes: string): Promise<string[]> {
   const args = ["--noheader", "--Node", `--nodes=${nodes}`, "--format=%o"];
   const { stdout } = await promisify(execFile)("sinfo", args).catch(() => ({ stdout: "" }));
   return [...new Set(stdout.split("\n").map((line) => line.trim()))].filter((line) => line !== "");

@@ -5,9 +5,9 @@ import { deserialize, serialize } from "node:v8";
 import {
   type Communicator,
   CommunicatorError,
-  checkMember,
+  checkRank,
   checkReduction,
-  checkShares,
+  checkScatterValues,
   checkSplit,
   copyIfArray,
   isNumericArray,
@@ -35,16 +35,16 @@ const arrayKinds: readonly (readonly [new (buffer: ArrayBuffer) => NumericArray,
 ];
 const encodedKind = arrayKinds.length;
 /** Marks an error message that is sent in place of an unserializable value, so that the receivers do not hang. */
-const refusedKind = encodedKind + 1;
+const errorKind = encodedKind + 1;
 
 /** A value prepared for sending. */
-interface Parcel {
+interface PackedValue {
   readonly kind: number;
   readonly bytes: Uint8Array;
 }
 
 /** Notified before and after each blocking MPI call, for deadlock detection. */
-export interface WaitWatch {
+export interface WaitObserver {
   begin(operation: string, bytes: number): void;
   end(): void;
 }
@@ -52,7 +52,7 @@ export interface WaitWatch {
 /** What communicators of one process share. */
 export interface MpiProcess {
   readonly mpi: Libmpi;
-  readonly watch: WaitWatch;
+  readonly watch: WaitObserver;
 }
 
 export class MpiCommunicator implements Communicator {
@@ -63,9 +63,9 @@ export class MpiCommunicator implements Communicator {
   readonly #announcement = new Float64Array(2);
   readonly #status = new Int32Array(8);
   /** Communicators split from this one, which are freed with it. */
-  readonly #parts: MpiCommunicator[] = [];
+  readonly #children: MpiCommunicator[] = [];
   /** A duplicate communicator for `gather` and `scatter`, so that a user's `recv` cannot take their messages. */
-  #inner: number | undefined;
+  #internalComm: number | undefined;
 
   constructor(process: MpiProcess, comm: number) {
     this.#process = process;
@@ -84,30 +84,32 @@ export class MpiCommunicator implements Communicator {
   }
 
   bcast<T>(value: T, root = 0): T {
-    checkMember(root, this.size);
+    checkRank(root, this.size);
     const { calls, abi } = this.#process.mpi;
-    const share = (data: ArrayBufferView, bytes: number) =>
+    const broadcastBytes = (data: ArrayBufferView, bytes: number) =>
       calls.Bcast(data, bytes, abi.types.BYTE, root, this.#comm);
     const isRoot = this.rank === root;
-    const parcel = isRoot ? pack(value) : undefined;
-    if (parcel !== undefined) this.#announce(parcel);
-    this.#wait("bcast", 0, () => share(this.#announcement, this.#announcement.byteLength));
-    const { kind, bytes } = parcel ?? this.#receiveAnnounced();
-    this.#inPieces("bcast", bytes, share);
-    return isRoot && kind !== refusedKind ? value : (unpack({ kind, bytes }) as T);
+    const packed = isRoot ? pack(value) : undefined;
+    if (packed !== undefined) this.#setAnnouncement(packed);
+    this.#callBlocking("bcast", 0, () =>
+      broadcastBytes(this.#announcement, this.#announcement.byteLength),
+    );
+    const { kind, bytes } = packed ?? this.#allocateAnnounced();
+    this.#transferInChunks("bcast", bytes, broadcastBytes);
+    return isRoot && kind !== errorKind ? value : (unpack({ kind, bytes }) as T);
   }
 
   gather<T>(value: T, root = 0): T[] | undefined {
-    checkMember(root, this.size);
-    const inner = this.#innerComm();
+    checkRank(root, this.size);
+    const internalComm = this.#getInternalComm();
     if (this.rank !== root) {
-      this.#send("gather", value, { to: root, tag: 0, comm: inner });
+      this.#send("gather", value, { to: root, tag: 0, comm: internalComm });
       return undefined;
     }
     return Array.from({ length: this.size }, (_, from) =>
       from === root
         ? copyIfArray(value)
-        : (this.#receive("gather", { from, tag: 0, comm: inner }).value as T),
+        : (this.#receive("gather", { from, tag: 0, comm: internalComm }).value as T),
     );
   }
 
@@ -119,13 +121,13 @@ export class MpiCommunicator implements Communicator {
   }
 
   scatter<T>(values: readonly T[] | undefined, root = 0): T {
-    checkMember(root, this.size);
+    checkRank(root, this.size);
     // Broadcast the result of the check first, so that an invalid list fails on all members and none hangs.
-    const isRight = Array.isArray(values) && values.length === this.size;
-    const problem = this.bcast(isRight ? undefined : (values?.length ?? null), root);
+    const hasValidLength = Array.isArray(values) && values.length === this.size;
+    const problem = this.bcast(hasValidLength ? undefined : (values?.length ?? null), root);
     if (problem !== undefined)
-      checkShares(problem === null ? undefined : Array(problem), this.size);
-    const comm = this.#innerComm();
+      checkScatterValues(problem === null ? undefined : Array(problem), this.size);
+    const comm = this.#getInternalComm();
     if (this.rank !== root)
       return this.#receive("scatter", { from: root, tag: 0, comm }).value as T;
     const shares = values as readonly T[];
@@ -136,11 +138,11 @@ export class MpiCommunicator implements Communicator {
   }
 
   reduce<T>(value: T, reduction: Reduction<T> = "sum", root = 0): T | undefined {
-    checkMember(root, this.size);
+    checkRank(root, this.size);
     checkReduction(value, reduction);
     if (typeof reduction === "function") {
-      const all = this.gather(value, root);
-      return all?.reduce((left, right) => reduction(left, right));
+      const gatheredValues = this.gather(value, root);
+      return gatheredValues?.reduce((left, right) => reduction(left, right));
     }
     const { calls } = this.#process.mpi;
     const reduced = this.#combine("reduce", value, reduction, (from, to, count, type, op) =>
@@ -161,7 +163,7 @@ export class MpiCommunicator implements Communicator {
   }
 
   send(value: unknown, to: number, tag = 0): void {
-    checkMember(to, this.size);
+    checkRank(to, this.size);
     checkTag(tag);
     if (to === this.rank) {
       throw new CommunicatorError(
@@ -172,7 +174,7 @@ export class MpiCommunicator implements Communicator {
   }
 
   recv<T = unknown>(from?: number, tag?: number): Received<T> {
-    if (from !== undefined) checkMember(from, this.size);
+    if (from !== undefined) checkRank(from, this.size);
     if (tag !== undefined) checkTag(tag);
     if (from === this.rank || this.size === 1) {
       throw new CommunicatorError(
@@ -185,7 +187,7 @@ export class MpiCommunicator implements Communicator {
   }
 
   barrier(): void {
-    this.#wait("barrier", 0, () => this.#process.mpi.calls.Barrier(this.#comm));
+    this.#callBlocking("barrier", 0, () => this.#process.mpi.calls.Barrier(this.#comm));
   }
 
   split(color: number, key?: number): Communicator;
@@ -193,34 +195,34 @@ export class MpiCommunicator implements Communicator {
   split(color: number | undefined, key = 0): Communicator | undefined {
     checkSplit(color, key);
     const { mpi } = this.#process;
-    const part = mpi.newHandle();
-    this.#wait("split", 0, () =>
-      mpi.calls.Comm_split(this.#comm, color ?? undefinedColor, key, part),
+    const newComm = mpi.newHandle();
+    this.#callBlocking("split", 0, () =>
+      mpi.calls.Comm_split(this.#comm, color ?? undefinedColor, key, newComm),
     );
     if (color === undefined) return undefined;
-    const communicator = new MpiCommunicator(this.#process, Number(part[0]));
-    this.#parts.push(communicator);
+    const communicator = new MpiCommunicator(this.#process, Number(newComm[0]));
+    this.#children.push(communicator);
     return communicator;
   }
 
   /** Creates a communicator of some members, ranked in the order of `ranks`. Only those members call this. */
   subgroup(ranks: readonly number[]): MpiCommunicator {
     const { mpi } = this.#process;
-    const [all, subset, part] = [mpi.newHandle(), mpi.newHandle(), mpi.newHandle()];
-    mpi.check(mpi.calls.Comm_group(this.#comm, all));
-    const included = mpi.calls.Group_incl(
-      Number(all[0]),
+    const [wholeGroup, subset, newComm] = [mpi.newHandle(), mpi.newHandle(), mpi.newHandle()];
+    mpi.check(mpi.calls.Comm_group(this.#comm, wholeGroup));
+    const returnCode = mpi.calls.Group_incl(
+      Number(wholeGroup[0]),
       ranks.length,
       Int32Array.from(ranks),
       subset,
     );
-    mpi.check(included);
-    this.#wait("the start of a call", 0, () =>
-      mpi.calls.Comm_create_group(this.#comm, Number(subset[0]), 0, part),
+    mpi.check(returnCode);
+    this.#callBlocking("the start of a call", 0, () =>
+      mpi.calls.Comm_create_group(this.#comm, Number(subset[0]), 0, newComm),
     );
     mpi.calls.Group_free(subset);
-    mpi.calls.Group_free(all);
-    return new MpiCommunicator(this.#process, Number(part[0]));
+    mpi.calls.Group_free(wholeGroup);
+    return new MpiCommunicator(this.#process, Number(newComm[0]));
   }
 
   /** Finalizes MPI. This process must not call MPI afterwards. */
@@ -233,18 +235,18 @@ export class MpiCommunicator implements Communicator {
    * on purpose, because a later communicator that reused its context would receive them.
    */
   free(): void {
-    for (const part of this.#parts) part.free();
+    for (const part of this.#children) part.free();
     const { mpi } = this.#process;
-    for (const comm of [this.#inner, this.#comm]) {
+    for (const comm of [this.#internalComm, this.#comm]) {
       if (comm === undefined) continue;
-      if (this.#holdsValue(comm)) continue;
+      if (this.#hasUnreceivedMessage(comm)) continue;
       const handle = mpi.newHandle();
       handle[0] = (mpi.abi.handle === "int" ? comm : BigInt(comm)) as never;
       mpi.calls.Comm_free(handle);
     }
   }
 
-  #holdsValue(comm: number): boolean {
+  #hasUnreceivedMessage(comm: number): boolean {
     const { calls, abi } = this.#process.mpi;
     const flag = new Int32Array(1);
     // Probe several times, since the first probes may only make MPI process incoming data.
@@ -254,21 +256,21 @@ export class MpiCommunicator implements Communicator {
     return flag[0] !== 0;
   }
 
-  #innerComm(): number {
-    if (this.#inner !== undefined) return this.#inner;
+  #getInternalComm(): number {
+    if (this.#internalComm !== undefined) return this.#internalComm;
     const { mpi } = this.#process;
     const copy = mpi.newHandle();
-    this.#wait("gather or scatter", 0, () => mpi.calls.Comm_dup(this.#comm, copy));
-    this.#inner = Number(copy[0]);
-    return this.#inner;
+    this.#callBlocking("gather or scatter", 0, () => mpi.calls.Comm_dup(this.#comm, copy));
+    this.#internalComm = Number(copy[0]);
+    return this.#internalComm;
   }
 
-  #announce({ kind, bytes }: Parcel): void {
+  #setAnnouncement({ kind, bytes }: PackedValue): void {
     this.#announcement[0] = kind;
     this.#announcement[1] = bytes.byteLength;
   }
 
-  #receiveAnnounced(): Parcel {
+  #allocateAnnounced(): PackedValue {
     const [kind = 0, bytes = 0] = this.#announcement;
     // Skip zero-filling, since every byte will be overwritten.
     return { kind, bytes: Buffer.allocUnsafeSlow(bytes) };
@@ -276,13 +278,15 @@ export class MpiCommunicator implements Communicator {
 
   #send(operation: string, value: unknown, to: { to: number; tag: number; comm: number }): void {
     const { calls, abi } = this.#process.mpi;
-    const give = (data: ArrayBufferView, bytes: number) =>
+    const sendBytes = (data: ArrayBufferView, bytes: number) =>
       calls.Send(data, bytes, abi.types.BYTE, to.to, to.tag, to.comm);
-    const parcel = pack(value);
-    this.#announce(parcel);
-    this.#wait(operation, 0, () => give(this.#announcement, this.#announcement.byteLength));
-    this.#inPieces(operation, parcel.bytes, give);
-    if (parcel.kind === refusedKind) unpack(parcel);
+    const packed = pack(value);
+    this.#setAnnouncement(packed);
+    this.#callBlocking(operation, 0, () =>
+      sendBytes(this.#announcement, this.#announcement.byteLength),
+    );
+    this.#transferInChunks(operation, packed.bytes, sendBytes);
+    if (packed.kind === errorKind) unpack(packed);
   }
 
   #receive(
@@ -291,59 +295,63 @@ export class MpiCommunicator implements Communicator {
   ): Received<unknown> {
     const { calls, abi } = this.#process.mpi;
     let { from: source, tag } = envelope;
-    const take = (data: ArrayBufferView, bytes: number) =>
+    const receiveBytes = (data: ArrayBufferView, bytes: number) =>
       calls.Recv(data, bytes, abi.types.BYTE, source, tag, envelope.comm, this.#status);
-    this.#wait(operation, 0, () => take(this.#announcement, this.#announcement.byteLength));
+    this.#callBlocking(operation, 0, () =>
+      receiveBytes(this.#announcement, this.#announcement.byteLength),
+    );
     source = this.#status[abi.statusSource] as number;
     tag = this.#status[abi.statusTag] as number;
-    const parcel = this.#receiveAnnounced();
-    this.#inPieces(operation, parcel.bytes, take);
-    return { value: unpack(parcel), source, tag };
+    const packed = this.#allocateAnnounced();
+    this.#transferInChunks(operation, packed.bytes, receiveBytes);
+    return { value: unpack(packed), source, tag };
   }
 
-  #inPieces(
+  #transferInChunks(
     operation: string,
     bytes: Uint8Array,
-    move: (data: ArrayBufferView, bytes: number) => number,
+    transfer: (data: ArrayBufferView, bytes: number) => number,
   ): void {
     const { pieceBytes } = mpiLimits;
     for (let at = 0; at < bytes.byteLength; at += pieceBytes) {
-      const piece = bytes.byteLength <= pieceBytes ? bytes : bytes.subarray(at, at + pieceBytes);
-      this.#wait(operation, piece.byteLength, () => move(piece, piece.byteLength));
+      const chunk = bytes.byteLength <= pieceBytes ? bytes : bytes.subarray(at, at + pieceBytes);
+      this.#callBlocking(operation, chunk.byteLength, () => transfer(chunk, chunk.byteLength));
     }
   }
 
   /** Runs a built-in reduction. A number is treated as an array of length 1. */
   #combine<T>(operation: string, value: T, reduction: string, combine: Combine): T {
-    const given = (typeof value === "number" ? Float64Array.of(value) : value) as NumericArray;
-    const kind = typeof value === "number" ? -1 : kindOf(given);
-    this.#assertSameArguments(operation, [kind, given.length, reduction]);
-    const isFloat = given instanceof Float64Array || given instanceof Float32Array;
+    const input = (typeof value === "number" ? Float64Array.of(value) : value) as NumericArray;
+    const kind = typeof value === "number" ? -1 : arrayKindIndex(input);
+    this.#assertSameArguments(operation, [kind, input.length, reduction]);
+    const isFloat = input instanceof Float64Array || input instanceof Float32Array;
     const result =
       isFloat && (reduction === "min" || reduction === "max")
         ? fromOrdered(
-            this.#combineArray(operation, toOrdered(given, reduction), reduction, combine),
+            this.#combineArray(operation, toOrdered(input, reduction), reduction, combine),
           )
-        : this.#combineArray(operation, given, reduction, combine);
+        : this.#combineArray(operation, input, reduction, combine);
     return (typeof value === "number" ? result[0] : result) as T;
   }
 
   #combineArray<A extends NumericArray>(
     operation: string,
-    given: A,
+    input: A,
     reduction: string,
     combine: Combine,
   ): A {
     const { abi } = this.#process.mpi;
-    const kind = kindOf(given);
-    const result = new arrayKinds[kind]![0](new ArrayBuffer(given.byteLength));
+    const kind = arrayKindIndex(input);
+    const result = new arrayKinds[kind]![0](new ArrayBuffer(input.byteLength));
     const type = abi.types[arrayKinds[kind]![1]];
     const op = abi.ops[reduction.toUpperCase() as OpName];
-    const step = mpiLimits.pieceBytes / given.BYTES_PER_ELEMENT;
-    for (let at = 0; at < given.length; at += step) {
-      const from = given.subarray(at, at + step);
+    const step = mpiLimits.pieceBytes / input.BYTES_PER_ELEMENT;
+    for (let at = 0; at < input.length; at += step) {
+      const from = input.subarray(at, at + step);
       const to = result.subarray(at, at + step);
-      this.#wait(operation, from.byteLength, () => combine(from, to, from.length, type, op));
+      this.#callBlocking(operation, from.byteLength, () =>
+        combine(from, to, from.length, type, op),
+      );
     }
     return result as A;
   }
@@ -356,22 +364,38 @@ export class MpiCommunicator implements Communicator {
     const signature = [kind, length, ["sum", "prod", "min", "max"].indexOf(reduction)];
     // All members agree on a number if its maximum equals its minimum. One MAX reduction yields both, since
     // min(x) = -max(-x).
-    const both = Float64Array.from([...signature, ...signature.map((detail) => -detail)]);
-    const largest = new Float64Array(both.length);
+    const signedSignature = Float64Array.from([
+      ...signature,
+      ...signature.map((detail) => -detail),
+    ]);
+    const maxima = new Float64Array(signedSignature.length);
     const { calls, abi } = this.#process.mpi;
-    this.#wait(operation, 0, () =>
-      calls.Allreduce(both, largest, both.length, abi.types.DOUBLE, abi.ops.MAX, this.#comm),
+    this.#callBlocking(operation, 0, () =>
+      calls.Allreduce(
+        signedSignature,
+        maxima,
+        signedSignature.length,
+        abi.types.DOUBLE,
+        abi.ops.MAX,
+        this.#comm,
+      ),
     );
-    const [kinds, lengths, ops] = signature.map((_, at) => largest[at] !== -largest[at + 3]!);
-    if (!kinds && !lengths && !ops) return;
-    const what = kinds ? "values of different types" : lengths ? "arrays of different lengths" : "";
+    const [kindsDiffer, lengthsDiffer, opsDiffer] = signature.map(
+      (_, at) => maxima[at] !== -maxima[at + 3]!,
+    );
+    if (!kindsDiffer && !lengthsDiffer && !opsDiffer) return;
+    const what = kindsDiffer
+      ? "values of different types"
+      : lengthsDiffer
+        ? "arrays of different lengths"
+        : "";
     throw new CommunicatorError(
       `the members called ${operation} with ${what || "different reductions"}: this is member ` +
         `${this.rank}, with ${kind < 0 ? "a number" : `${length} elements`} and "${reduction}"`,
     );
   }
 
-  #wait(operation: string, bytes: number, call: () => number): void {
+  #callBlocking(operation: string, bytes: number, call: () => number): void {
     const { mpi, watch } = this.#process;
     watch.begin(operation, bytes);
     const code = call();
@@ -393,26 +417,26 @@ function checkTag(tag: number): void {
   throw new CommunicatorError(`the tag ${tag} is not a whole number from 0 to ${mpiLimits.tag}`);
 }
 
-const kindOf = (array: NumericArray): number => {
+const arrayKindIndex = (array: NumericArray): number => {
   const kind = arrayKinds.findIndex(([type]) => array instanceof type);
   if (kind >= 0) return kind;
   throw new CommunicatorError(`${array.constructor.name} has no corresponding MPI datatype`);
 };
 
-function pack(value: unknown): Parcel {
+function pack(value: unknown): PackedValue {
   if (isNumericArray(value)) {
     const { buffer, byteOffset, byteLength } = value;
-    return { kind: kindOf(value), bytes: new Uint8Array(buffer, byteOffset, byteLength) };
+    return { kind: arrayKindIndex(value), bytes: new Uint8Array(buffer, byteOffset, byteLength) };
   }
   try {
     return { kind: encodedKind, bytes: serialize(value) };
   } catch (error) {
-    return { kind: refusedKind, bytes: Buffer.from((error as Error).message) };
+    return { kind: errorKind, bytes: Buffer.from((error as Error).message) };
   }
 }
 
 /** @throws CommunicatorError on both sides if the value could not be sent */
-function unpack({ kind, bytes }: Parcel): unknown {
+function unpack({ kind, bytes }: PackedValue): unknown {
   if (kind === encodedKind) return deserialize(bytes);
   if (kind < encodedKind) return new arrayKinds[kind]![0](bytes.buffer as ArrayBuffer);
   throw new CommunicatorError(

@@ -20,8 +20,8 @@ interface CommonOptions {
  * ```
  */
 export function checkOptions(names: readonly string[], options: object): void {
-  const unknown = unknownOption(options, names);
-  if (unknown !== undefined) throw new ArgumentError(`${unknown.name}: ${unknown.why}`);
+  const problem = unknownOption(options, names);
+  if (problem !== undefined) throw new ArgumentError(`${problem.name}: ${problem.why}`);
   const { timeoutMs, signal, pure } = options as CommonOptions;
   if (timeoutMs !== undefined && !(typeof timeoutMs === "number" && timeoutMs >= 0)) {
     throw wrongArgument(

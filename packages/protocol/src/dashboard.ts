@@ -11,7 +11,7 @@ export {
   type PageColumn,
   pageJson,
   type Repetitions,
-  type Requested,
+  type RequestedLimit,
   type ResultsPage,
 } from "./results-page.js";
 
@@ -21,7 +21,7 @@ export type StateCounts = Readonly<Record<string, number>>;
 const openStates = ["waiting", "no-worker", "queued", "processing"];
 
 /** Counts the tasks that have neither finished nor failed. */
-export const openTasks = (states: StateCounts): number =>
+export const countOpenTasks = (states: StateCounts): number =>
   openStates.reduce((sum, state) => sum + (states[state] ?? 0), 0);
 
 /** The response of `/status.json`, which the page polls once a second. */
@@ -74,8 +74,8 @@ export interface Totals {
 }
 
 /** Returns the totals that every view shows, deriving them if the scheduler sent none. */
-export const totalsOf = ({ totals, ended, tasks }: Status): Totals =>
-  totals ?? { done: ended.finished, failed: ended.erred, skipped: 0, open: openTasks(tasks) };
+export const getTotals = ({ totals, ended, tasks }: Status): Totals =>
+  totals ?? { done: ended.finished, failed: ended.erred, skipped: 0, open: countOpenTasks(tasks) };
 
 /** A running task, or the map call that the task is currently executing. */
 export interface LongRun {
@@ -241,7 +241,7 @@ export interface Timeline {
   readonly lanes: readonly TimelineLane[];
   /**
    * The final bars, in chunks ("parts"), starting at the requested index. Only the last part can still gain
-   * bars. If a response has the maximum of {@link timelinePartsPerAnswer} parts, request the next parts
+   * bars. If a response has the maximum of {@link timelinePartsPerResponse} parts, request the next parts
    * immediately.
    */
   readonly parts: readonly TimelinePart[];
@@ -255,7 +255,7 @@ export interface Timeline {
   readonly leftOut: number;
 }
 
-export const timelinePartsPerAnswer = 16;
+export const timelinePartsPerResponse = 16;
 
 /** The total time that one function spent on one kind of activity. */
 export interface TimeSpent {
@@ -464,7 +464,7 @@ export const escapeHtml = (text: string): string =>
  * @param template - a page produced by the dashboard's build
  * @param json - the output of `pageJson`
  */
-export function filledPage(template: string, title: string, json: string): string {
+export function fillPageTemplate(template: string, title: string, json: string): string {
   const start = template.indexOf("</title>");
   const end = template.indexOf("</script>");
   const [head, middle] = [template.slice(0, start), template.slice(start, end)];

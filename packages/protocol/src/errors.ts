@@ -1,7 +1,7 @@
 // The base class of all operational errors, the wire errors, argument checks and assertions. Identify
 // errors by `code` with isAcmeError, never by instanceof alone, because two copies of this package or two
 // realms may be loaded at once.
-import { spellingFor, type Wording, worded } from "@acme/runtime/text";
+import { renderWording, spellingFor, type Wording } from "@acme/runtime/text";
 
 const brand: unique symbol = Symbol.for("acme.error") as never;
 
@@ -29,13 +29,13 @@ export abstract class AcmeError extends Error {
   constructor(message: Wording, options?: { cause?: unknown }) {
     // A cause that is set to undefined would still be printed.
     super(
-      worded(message, spellingFor("program")),
+      renderWording(message, spellingFor("program")),
       options?.cause === undefined ? undefined : options,
     );
     this.name = new.target.name;
-    for (const reader of ["shell", "sbatch", "python"] as const) {
-      const value = worded(message, spellingFor(reader));
-      if (value !== this.message) Object.defineProperty(this, `${reader}Message`, { value });
+    for (const audience of ["shell", "sbatch", "python"] as const) {
+      const value = renderWording(message, spellingFor(audience));
+      if (value !== this.message) Object.defineProperty(this, `${audience}Message`, { value });
     }
   }
 
@@ -107,10 +107,10 @@ export function valueOfFlag<T>(flag: string, parse: () => T): T {
  * // the key of ref() is the number 5: give a text, as in ref("x")
  * ```
  */
-export const wrongArgument = (what: string, given: unknown, wanted: string): ArgumentError =>
-  new ArgumentError(`${what} is ${kindOf(given)}: give ${wanted}`);
+export const wrongArgument = (what: string, actual: unknown, expected: string): ArgumentError =>
+  new ArgumentError(`${what} is ${describeArgument(actual)}: give ${expected}`);
 
-const kinds = {
+const argumentKinds = {
   function: ["a function", (value: unknown) => typeof value === "function"],
   text: ["a text", (value: unknown) => typeof value === "string"],
   path: ["a path or URL", (value: unknown) => typeof value === "string" || value instanceof URL],
@@ -134,17 +134,17 @@ const kinds = {
  * @throws ArgumentError
  */
 export function expectKind(
-  [what, given]: readonly [what: string, given: unknown],
-  kind: keyof typeof kinds,
+  [what, actual]: readonly [what: string, actual: unknown],
+  kind: keyof typeof argumentKinds,
   example: string,
 ): void {
-  const [wanted, isRight] = kinds[kind];
-  if (!isRight(given)) throw wrongArgument(what, given, `${wanted}, as in ${example}`);
+  const [expected, matchesKind] = argumentKinds[kind];
+  if (!matchesKind(actual)) throw wrongArgument(what, actual, `${expected}, as in ${example}`);
 }
 
 const maxQuotedChars = 40;
 
-function kindOf(value: unknown): string {
+function describeArgument(value: unknown): string {
   if (value === undefined) return "missing";
   if (value === null) return "null";
   if (typeof value === "string")

@@ -21,17 +21,17 @@ const runBytesMax = 2 ** 20;
  */
 export function frameHeader(frames: readonly Uint8Array[]): Uint8Array {
   const header = new Uint8Array(wordBytes * (frames.length + 2));
-  // Dask reads the first `following` bytes into one buffer. Stop before the first large payload, so that it
+  // Dask reads the first `firstReadBytes` bytes into one buffer. Stop before the first large payload, so that it
   // gets its own buffer, which is aligned for arrays and can be freed separately.
-  let following = wordBytes * (frames.length + 1);
-  let isFirst = true;
+  let firstReadBytes = wordBytes * (frames.length + 1);
+  let isInFirstRead = true;
   for (let i = 0; i < frames.length; i++) {
     const length = frames[i]!.byteLength;
-    isFirst &&= i === 0 || length <= smallFrameBytes;
-    if (isFirst) following += length;
+    isInFirstRead &&= i === 0 || length <= smallFrameBytes;
+    if (isInFirstRead) firstReadBytes += length;
     setWord(header, wordBytes * (i + 2), length);
   }
-  setWord(header, 0, following);
+  setWord(header, 0, firstReadBytes);
   setWord(header, wordBytes, frames.length);
   return header;
 }
@@ -81,7 +81,7 @@ export class FrameParser {
   #frames: Uint8Array[] = [];
   #run: Uint8Array | undefined;
   #runFilled = 0;
-  #runFrames = 0;
+  #runFrameCount = 0;
   #failed = false;
 
   constructor(options: FrameParserOptions) {
@@ -108,7 +108,7 @@ export class FrameParser {
   /** Returns the unfilled part of the large frame being received, if any, to read into directly. */
   want(): Uint8Array | undefined {
     if (this.#run === undefined || this.#run.length <= smallFrameBytes) return undefined;
-    return this.#runFrames === 1 ? this.#run.subarray(this.#runFilled) : undefined;
+    return this.#runFrameCount === 1 ? this.#run.subarray(this.#runFilled) : undefined;
   }
 
   /**
@@ -161,14 +161,14 @@ export class FrameParser {
     if (index === 0) return;
     if (index === 1) {
       if (value === 0) throw new WireFormatError("a message on the stream has no frames");
-      check("framesPerMessage", value, this.#limits);
+      checkLimit("framesPerMessage", value, this.#limits);
       this.#frameCount = value;
       return;
     }
-    check("frameBytes", value, this.#limits);
-    if (index === 2) check("documentBytes", value, this.#limits);
+    checkLimit("frameBytes", value, this.#limits);
+    if (index === 2) checkLimit("documentBytes", value, this.#limits);
     this.#messageBytes += value;
-    check("messageBytes", this.#messageBytes, this.#limits);
+    checkLimit("messageBytes", this.#messageBytes, this.#limits);
     this.#lengths.push(value);
     if (this.#lengths.length === this.#frameCount) this.#startRun();
   }
@@ -190,17 +190,17 @@ export class FrameParser {
           size += this.#lengths[next++]!;
         }
       }
-      this.#runFrames = next - first;
+      this.#runFrameCount = next - first;
       this.#runFilled = 0;
       if (size > 0) {
-        this.#run = this.#memory(first, size);
+        this.#run = this.#allocateRun(first, size);
         return;
       }
-      this.#cutRun(new Uint8Array(0));
+      this.#splitRun(new Uint8Array(0));
     }
   }
 
-  #memory(frame: number, size: number): Uint8Array {
+  #allocateRun(frame: number, size: number): Uint8Array {
     if (frame === 0 || this.#lengths[frame]! <= smallFrameBytes) return new Uint8Array(size);
     const memory = this.#allocate(size);
     assert(memory.length === size, "the allocator gave memory of another size");
@@ -210,8 +210,8 @@ export class FrameParser {
   #fill(chunk: Uint8Array, at: number): number {
     const run = this.#run!;
     const count = Math.min(run.length - this.#runFilled, chunk.length - at);
-    const whole = count === chunk.length;
-    run.set(whole ? chunk : chunk.subarray(at, at + count), this.#runFilled);
+    const isWholeChunk = count === chunk.length;
+    run.set(isWholeChunk ? chunk : chunk.subarray(at, at + count), this.#runFilled);
     this.#runFilled += count;
     if (this.#runFilled === run.length) this.#endRun(run);
     return at + count;
@@ -219,17 +219,17 @@ export class FrameParser {
 
   #endRun(run: Uint8Array): void {
     this.#run = undefined;
-    this.#cutRun(run);
+    this.#splitRun(run);
     this.#startRun();
   }
 
-  #cutRun(run: Uint8Array): void {
-    if (this.#runFrames === 1) {
+  #splitRun(run: Uint8Array): void {
+    if (this.#runFrameCount === 1) {
       this.#frames.push(run);
       return;
     }
     let at = 0;
-    for (let left = this.#runFrames; left > 0; left--) {
+    for (let remainingFrames = this.#runFrameCount; remainingFrames > 0; remainingFrames--) {
       const length = this.#lengths[this.#frames.length]!;
       this.#frames.push(run.subarray(at, at + length));
       at += length;
@@ -252,7 +252,7 @@ function readWord(word: Uint8Array): number {
   return value;
 }
 
-function check(limit: keyof WireLimits, value: number, limits: WireLimits): void {
+function checkLimit(limit: keyof WireLimits, value: number, limits: WireLimits): void {
   if (value > limits[limit]) throw new LimitError(limit, value, limits[limit]);
 }
 
@@ -282,7 +282,7 @@ export function wsFrameCount(frames: readonly Uint8Array[]): Uint8Array {
  */
 export class WsFrameAssembler {
   readonly #limits: WireLimits;
-  #expected = 0;
+  #expectedFrameCount = 0;
   #messageBytes = 0;
   #frames: Uint8Array[] = [];
 
@@ -299,18 +299,18 @@ export class WsFrameAssembler {
    * @throws WireFormatError or LimitError if the framing is invalid; the connection must then be closed
    */
   push(data: Uint8Array): Uint8Array[] | undefined {
-    if (this.#expected === 0) {
-      this.#expected = this.#readCount(data);
+    if (this.#expectedFrameCount === 0) {
+      this.#expectedFrameCount = this.#readCount(data);
       return undefined;
     }
-    this.#check("frameBytes", data.byteLength);
+    this.#checkLimit("frameBytes", data.byteLength);
     this.#messageBytes += data.byteLength;
-    this.#check("messageBytes", this.#messageBytes);
+    this.#checkLimit("messageBytes", this.#messageBytes);
     this.#frames.push(data.byteLength * 2 < data.buffer.byteLength ? data.slice() : data);
-    if (this.#frames.length < this.#expected) return undefined;
+    if (this.#frames.length < this.#expectedFrameCount) return undefined;
     const frames = this.#frames;
     this.#frames = [];
-    this.#expected = 0;
+    this.#expectedFrameCount = 0;
     this.#messageBytes = 0;
     return frames;
   }
@@ -321,7 +321,8 @@ export class WsFrameAssembler {
    * @throws WireFormatError if it ended inside a message
    */
   end(): void {
-    if (this.#expected > 0) throw new WireFormatError("the connection ended inside a message");
+    if (this.#expectedFrameCount > 0)
+      throw new WireFormatError("the connection ended inside a message");
   }
 
   #readCount(data: Uint8Array): number {
@@ -333,11 +334,11 @@ export class WsFrameAssembler {
     const view = new DataView(data.buffer, data.byteOffset, countBytes);
     const count = view.getUint32(0, true) + view.getUint32(4, true) * 2 ** 32;
     if (count === 0) throw new WireFormatError("a message on the websocket has no frames");
-    this.#check("framesPerMessage", count);
+    this.#checkLimit("framesPerMessage", count);
     return count;
   }
 
-  #check(limit: keyof WireLimits, value: number): void {
+  #checkLimit(limit: keyof WireLimits, value: number): void {
     if (value > this.#limits[limit]) throw new LimitError(limit, value, this.#limits[limit]);
   }
 }

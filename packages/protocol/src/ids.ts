@@ -30,7 +30,7 @@ export const pythonWorkerPrefix = "python-";
  *
  * @example
  * ```ts
- * jobOfWorker("python-4711_0-2"); // "4711_0"
+ * jobByWorker("python-4711_0-2"); // "4711_0"
  * ```
  */
 export function jobOfWorker(name: string): string {
@@ -40,8 +40,8 @@ export function jobOfWorker(name: string): string {
     : command;
 }
 
-const counters = 2 ** 32;
-const incarnations = 2 ** 21;
+const counterLimit = 2 ** 32;
+const incarnationLimit = 2 ** 21;
 
 /**
  * Makes a run id. Run ids of a later incarnation of the scheduler are larger than all earlier ones.
@@ -56,17 +56,17 @@ const incarnations = 2 ** 21;
  */
 export function runId(incarnation: number, counter: number): RunId {
   assert(
-    Number.isInteger(incarnation) && incarnation >= 0 && incarnation < incarnations,
+    Number.isInteger(incarnation) && incarnation >= 0 && incarnation < incarnationLimit,
     `incarnation out of range: ${incarnation}`,
   );
   assert(
-    Number.isInteger(counter) && counter >= 0 && counter < counters,
+    Number.isInteger(counter) && counter >= 0 && counter < counterLimit,
     `run counter out of range: ${counter}`,
   );
-  return (incarnation * counters + counter) as RunId;
+  return (incarnation * counterLimit + counter) as RunId;
 }
 
 /** The incarnation of the scheduler that a run id belongs to. */
-export const runIncarnation = (id: RunId): number => Math.floor(id / counters);
+export const runIncarnation = (id: RunId): number => Math.floor(id / counterLimit);
 /** The counter of a run id within its incarnation. */
-export const runCounter = (id: RunId): number => id % counters;
+export const runCounter = (id: RunId): number => id % counterLimit;

@@ -28,7 +28,7 @@ export type WireKey = string | number | bigint | boolean | Uint8Array | readonly
  */
 export function taskKey(wire: unknown): TaskKey {
   if (typeof wire === "string" && wire.charCodeAt(0) !== 0) return wire as TaskKey;
-  return `\0${canonical(wire, 0)}` as TaskKey;
+  return `\0${toCanonical(wire, 0)}` as TaskKey;
 }
 
 /**
@@ -65,7 +65,7 @@ export function ownKey(key: TaskKey): TaskKey {
   return Number.isNaN(copy.charCodeAt(0)) ? key : (copy as TaskKey);
 }
 
-function canonical(wire: unknown, depth: number): string {
+function toCanonical(wire: unknown, depth: number): string {
   switch (typeof wire) {
     case "string":
       return `s${wire.length}:${wire}`;
@@ -84,7 +84,7 @@ function canonical(wire: unknown, depth: number): string {
   }
   if (depth >= keyDepthMax) throw new LimitError("keyDepthMax", depth + 1, keyDepthMax);
   let text = "(";
-  for (const item of wire) text += canonical(item, depth + 1);
+  for (const item of wire) text += toCanonical(item, depth + 1);
   return `${text})`;
 }
 
@@ -104,9 +104,9 @@ function readCanonical(reader: { text: string; at: number }): WireKey {
   const tag = reader.text[reader.at];
   reader.at += 1;
   if (tag === "n") return readNumber(reader);
-  if (tag === "s") return readCounted(reader);
+  if (tag === "s") return readLengthPrefixed(reader);
   if (tag === "b") {
-    const text = readCounted(reader);
+    const text = readLengthPrefixed(reader);
     return Uint8Array.from(text, (char) => char.charCodeAt(0));
   }
   assert(tag === "(", "unknown tag in a canonical key");
@@ -128,7 +128,7 @@ function readNumber(reader: { text: string; at: number }): number | bigint {
   return fits ? exact : value;
 }
 
-function readCounted(reader: { text: string; at: number }): string {
+function readLengthPrefixed(reader: { text: string; at: number }): string {
   const colon = reader.text.indexOf(":", reader.at);
   assert(colon > reader.at, "unfinished text in a canonical key");
   const end = colon + 1 + Number(reader.text.slice(reader.at, colon));
@@ -168,7 +168,7 @@ function splitText(text: string): string {
   const words = text.split("-");
   let prefix = words[0]!;
   if (prefix === "") return "Other";
-  if (!firstLetter.test(prefix)) prefix = stripMarks(prefix.split(",")[0]!);
+  if (!firstLetter.test(prefix)) prefix = stripPunctuation(prefix.split(",")[0]!);
   for (let i = 1; i < words.length && isWord(words[i]!); i++) prefix += `-${words[i]}`;
   if (prefix === "") return "Other";
   if (hexDigest.test(prefix)) return "data";
@@ -180,7 +180,7 @@ function isWord(word: string): boolean {
   return letters.test(word) && !(word.length === 8 && word[0]! >= "a" && word[0]! <= "f");
 }
 
-function stripMarks(text: string): string {
+function stripPunctuation(text: string): string {
   return text.replace(/^[_'()"]+/, "").replace(/[_'()"]+$/, "");
 }
 

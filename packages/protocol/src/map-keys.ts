@@ -13,13 +13,13 @@ export function callOfKey(key: string): number | undefined {
   return index === undefined ? undefined : Number(index);
 }
 
-const internal = "acme:";
+const internalPrefix = "acme:";
 
 /** Returns the key for an internal task, which acme submits in addition to the user's tasks. */
-export const internalKey = (key: string): string => `${internal}${key}`;
+export const internalKey = (key: string): string => `${internalPrefix}${key}`;
 
 /** Checks whether a key or function name belongs to an internal task. */
-export const isInternalKey = (key: string): boolean => key.startsWith(internal);
+export const isInternalKey = (key: string): boolean => key.startsWith(internalPrefix);
 
 /** The topic of events about interrupted tasks. They have `key`, `worker`, and `death` or `ran_ms`. */
 export const interruptionsTopic = "acme-interruptions";

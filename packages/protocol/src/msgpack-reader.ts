@@ -48,12 +48,12 @@ function copyIfShared(document: Uint8Array): Uint8Array {
  * @throws WireFormatError if the document is truncated or not a map; LimitError if it is too deep
  */
 export function scanForInteger(document: Uint8Array, field: Uint8Array): number | undefined {
-  return new Reader(document, false).countIn(field);
+  return new Reader(document, false).readIntegerField(field);
 }
 
 const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
 /** Strings up to this length are decoded in JavaScript. A native call only pays off for longer ones. */
-const shortText = 16;
+const shortTextMax = 16;
 /** A cache of short strings by hash, which avoids allocating the same field names repeatedly. */
 const stringCache = new Array<string>(1024).fill("");
 const fromCodes = String.fromCharCode;
@@ -87,7 +87,7 @@ class Reader {
 
   end(): void {
     const rest = this.#bytes.length - this.#at;
-    if (rest > 0) throw this.#broken(`${rest} bytes after the end of the document`);
+    if (rest > 0) throw this.#formatError(`${rest} bytes after the end of the document`);
   }
 
   value(depth: number): unknown {
@@ -95,14 +95,14 @@ class Reader {
     if (token === undefined) throw this.#truncatedError();
     if (token < 0x80) return token;
     if (token >= 0xe0) return token - 0x100;
-    if (token >= 0xc0) return this.#wide(token, depth);
+    if (token >= 0xc0) return this.#readExtended(token, depth);
     if (token >= 0xa0) return this.#text(token & 0x1f);
     return token < 0x90 ? this.#map(token & 0x0f, depth) : this.#array(token & 0x0f, depth);
   }
 
-  #wide(token: number, depth: number): unknown {
-    if (token >= 0xde) return this.#map(this.#count(token), depth);
-    if (token >= 0xdc) return this.#array(this.#count(token), depth);
+  #readExtended(token: number, depth: number): unknown {
+    if (token >= 0xde) return this.#map(this.#readCount(token), depth);
+    if (token >= 0xdc) return this.#array(this.#readCount(token), depth);
     if (token >= 0xd9) return this.#text(this.#unsigned(1 << (token - 0xd9)));
     if (token >= 0xca && token <= 0xd3) return this.#number(token);
     if (token >= 0xc4 && token <= 0xc6) return this.#binary(this.#unsigned(1 << (token - 0xc4)));
@@ -133,14 +133,14 @@ class Reader {
   }
 
   #array(count: number, depth: number): unknown[] {
-    this.#enter(count, depth);
+    this.#enterContainer(count, depth);
     const items: unknown[] = [];
     for (let i = 0; i < count; i++) items.push(this.value(depth + 1));
     return items;
   }
 
   #map(count: number, depth: number): Map<unknown, unknown> {
-    this.#enter(2 * count, depth);
+    this.#enterContainer(2 * count, depth);
     const map = new Map<unknown, unknown>();
     for (let i = 0; i < count; i++) {
       const key = this.value(depth + 1);
@@ -150,9 +150,9 @@ class Reader {
   }
 
   // Every value takes at least one byte, so the counts in a valid document sum to less than its length.
-  #enter(values: number, depth: number): void {
+  #enterContainer(values: number, depth: number): void {
     this.#valuesLeft -= values;
-    if (this.#valuesLeft < 0) throw this.#broken("a count is larger than the document");
+    if (this.#valuesLeft < 0) throw this.#formatError("a count is larger than the document");
     if (depth >= wireLimits.nestingDepth) {
       throw new LimitError("nestingDepth", depth + 1, wireLimits.nestingDepth);
     }
@@ -172,18 +172,18 @@ class Reader {
     const start = this.#advance(length);
     const bytes = this.#bytes;
     if (length > 1 && bytes[start] === 0x5f && bytes[start + 1] === 0x5f) this.sawTag = true;
-    if (length > shortText) return this.#longText(start, length);
-    let seen = 0;
+    if (length > shortTextMax) return this.#longText(start, length);
+    let combinedBits = 0;
     let hash = length;
     for (let i = start; i < start + length; i++) {
       const byte = bytes[i]!;
-      seen |= byte;
+      combinedBits |= byte;
       hash = (Math.imul(hash, 31) + byte) | 0;
     }
-    if (seen > 0x7f) return this.#longText(start, length);
+    if (combinedBits > 0x7f) return this.#longText(start, length);
     const slot = hash & (stringCache.length - 1);
-    const known = stringCache[slot]!;
-    if (isTextOf(known, bytes, start, length)) return known;
+    const cachedText = stringCache[slot]!;
+    if (matchesBytes(cachedText, bytes, start, length)) return cachedText;
     const text = shortAscii(bytes, start, length);
     stringCache[slot] = text;
     return text;
@@ -192,9 +192,9 @@ class Reader {
   #longText(start: number, length: number): string {
     if (slicer !== undefined && length <= asciiLoopMax) {
       const bytes = this.#bytes;
-      let seen = 0;
-      for (let i = start; i < start + length; i++) seen |= bytes[i]!;
-      if (seen < 0x80) return slicer.latin1Slice.call(bytes, start, start + length);
+      let combinedBits = 0;
+      for (let i = start; i < start + length; i++) combinedBits |= bytes[i]!;
+      if (combinedBits < 0x80) return slicer.latin1Slice.call(bytes, start, start + length);
     }
     if (length > wireLimits.stringBytes) {
       throw new LimitError("stringBytes", length, wireLimits.stringBytes);
@@ -202,11 +202,11 @@ class Reader {
     try {
       return decoder.decode(this.#bytes.subarray(start, start + length));
     } catch (cause) {
-      throw this.#broken("text is not UTF-8", cause);
+      throw this.#formatError("text is not UTF-8", cause);
     }
   }
 
-  /** Skips `count` bytes, and returns the offset of the first. */
+  /** Skips `readCount` bytes, and returns the offset of the first. */
   #advance(count: number): number {
     const start = this.#at;
     this.#at += count;
@@ -222,12 +222,12 @@ class Reader {
   }
 
   /** Reads one integer field of a map, and skips the others. */
-  countIn(field: Uint8Array): number | undefined {
+  readIntegerField(field: Uint8Array): number | undefined {
     const token = this.#bytes[this.#at++] ?? 0;
     const isMap = token >> 4 === 8 || token >= 0xde;
-    if (!isMap || token >= 0xe0) throw this.#broken("a payload header is not a map");
+    if (!isMap || token >= 0xe0) throw this.#formatError("a payload header is not a map");
     let found: unknown;
-    for (let left = this.#count(token); left > 0; left--) {
+    for (let remaining = this.#readCount(token); remaining > 0; remaining--) {
       const isField = this.#isAtText(field);
       this.#skip(1, 1);
       if (isField) found = this.value(1);
@@ -246,7 +246,7 @@ class Reader {
   }
 
   #skip(values: number, depth: number): void {
-    for (let left = values; left > 0; left--) {
+    for (let remaining = values; remaining > 0; remaining--) {
       const token = this.#bytes[this.#at++];
       if (token === undefined) throw this.#truncatedError();
       if (token < 0x80 || token >= 0xe0) continue;
@@ -257,10 +257,10 @@ class Reader {
 
   #skipWide(token: number, depth: number): void {
     if (token < 0xa0 || token >= 0xdc) {
-      const count = this.#count(token);
-      const inner = token < 0x90 || token >= 0xde ? 2 * count : count;
-      this.#enter(inner, depth);
-      this.#skip(inner, depth + 1);
+      const count = this.#readCount(token);
+      const valueCount = token < 0x90 || token >= 0xde ? 2 * count : count;
+      this.#enterContainer(valueCount, depth);
+      this.#skip(valueCount, depth + 1);
     } else if (token >= 0xd9) this.#advance(this.#unsigned(1 << (token - 0xd9)));
     else if (token >= 0xca && token <= 0xd3) this.#advance(numberBytes[token - 0xca]!);
     else if (token >= 0xc4 && token <= 0xc6) this.#advance(this.#unsigned(1 << (token - 0xc4)));
@@ -268,19 +268,19 @@ class Reader {
   }
 
   /** Reads the item count of an array or map, given its type byte. */
-  #count(token: number): number {
+  #readCount(token: number): number {
     return token < 0xa0 ? token & 0x0f : this.#unsigned(token % 2 === 0 ? 2 : 4);
   }
 
   #reservedTokenError(token: number): WireFormatError {
-    return this.#broken(`it holds type byte 0x${token.toString(16)}, which dask does not use`);
+    return this.#formatError(`it holds type byte 0x${token.toString(16)}, which dask does not use`);
   }
 
   #truncatedError(): WireFormatError {
-    return this.#broken("the document is cut off");
+    return this.#formatError("the document is cut off");
   }
 
-  #broken(reason: string, cause?: unknown): WireFormatError {
+  #formatError(reason: string, cause?: unknown): WireFormatError {
     const offset = Math.min(this.#at, this.#bytes.length);
     return new WireFormatError(`invalid Dask msgpack: ${reason} (at byte ${offset})`, {
       offset,
@@ -289,7 +289,7 @@ class Reader {
   }
 }
 
-function isTextOf(text: string, bytes: Uint8Array, start: number, length: number): boolean {
+function matchesBytes(text: string, bytes: Uint8Array, start: number, length: number): boolean {
   if (text.length !== length) return false;
   for (let i = 0; i < length; i++) if (text.charCodeAt(i) !== bytes[start + i]) return false;
   return true;
@@ -341,8 +341,8 @@ function resolveMap(map: Map<unknown, unknown>, onTagged: OnTagged): unknown {
     const resolved = resolveTagged(item, onTagged);
     if (resolved !== item) map.set(key, resolved);
   }
-  const whole = newKeys === undefined ? map : withKeys(map, newKeys);
-  return tagged ? onTagged(whole) : whole;
+  const resolvedMap = newKeys === undefined ? map : withKeys(map, newKeys);
+  return tagged ? onTagged(resolvedMap) : resolvedMap;
 }
 
 function isTag(key: string): boolean {

@@ -19,18 +19,18 @@ class UnsupportedValue extends Error {
 
 // The idle writer, reused for its buffer. Undefined while in use, because a `Placeholder` callback may encode
 // another document and then needs its own writer.
-let idle: Writer | undefined;
+let idleWriter: Writer | undefined;
 
 /**
  * Encodes a value as one msgpack document, in a new buffer.
  *
  * @param value - must not contain undefined, functions, dates or unsupported class instances
- * @param standIn - returns placeholders for instances of other classes
+ * @param placeholder - returns placeholders for instances of other classes
  * @throws WireFormatError with the path of the value that cannot be encoded
  * @throws LimitError if the document is larger than a peer accepts
  */
-export function packDocument(value: unknown, standIn?: Placeholder): Uint8Array {
-  return write(value, (writer) => writer.document(value, standIn));
+export function packDocument(value: unknown, placeholder?: Placeholder): Uint8Array {
+  return write(value, (writer) => writer.document(value, placeholder));
 }
 
 /**
@@ -43,22 +43,22 @@ export function packPart(values: readonly unknown[]): PackedPart {
 }
 
 function write<T>(value: unknown, action: (writer: Writer) => T): T {
-  const writer = idle ?? new Writer();
-  idle = undefined;
+  const writer = idleWriter ?? new Writer();
+  idleWriter = undefined;
   try {
     return action(writer);
   } catch (error) {
     if (!(error instanceof UnsupportedValue)) throw error;
-    const path = pathOf(error.culprit, value);
+    const path = findPath(error.culprit, value);
     throw new WireFormatError(`${path} cannot be sent: ${error.message}`, { path });
   } finally {
-    idle = writer;
+    idleWriter = writer;
   }
 }
 
 const scratchBytes = scratchBytesMax / 16;
 /** Text up to this length is written character by character as long as it is ASCII. */
-const shortText = 64;
+const shortTextMax = 64;
 /** Longer strings are encoded separately, since encoding in place reserves 3 bytes per character. */
 const inlineStringMax = 4096;
 const encoder = new TextEncoder();
@@ -72,30 +72,30 @@ class Writer {
   #at = 0;
   #placeholder: Placeholder | undefined;
   /** A lower bound on the document's size, checked before memory is allocated. */
-  #least = 0;
-  #containers = 0;
+  #minBytes = 0;
+  #containerCount = 0;
 
-  document(value: unknown, standIn: Placeholder | undefined): Uint8Array {
-    this.#begin(standIn);
+  document(value: unknown, placeholder: Placeholder | undefined): Uint8Array {
+    this.#begin(placeholder);
     this.#value(value, 0);
-    return this.#written();
+    return this.#finish();
   }
 
   part(values: readonly unknown[]): PackedPart {
     this.#begin(undefined);
     for (const value of values) this.#value(value, 0);
-    return { bytes: this.#written(), containers: this.#containers };
+    return { bytes: this.#finish(), containers: this.#containerCount };
   }
 
-  #begin(standIn: Placeholder | undefined): void {
-    if (this.#bytes.length > scratchBytesMax) this.#use(new Uint8Array(scratchBytes));
+  #begin(placeholder: Placeholder | undefined): void {
+    if (this.#bytes.length > scratchBytesMax) this.#setBuffer(new Uint8Array(scratchBytes));
     this.#at = 0;
-    this.#least = 0;
-    this.#containers = 0;
-    this.#placeholder = standIn;
+    this.#minBytes = 0;
+    this.#containerCount = 0;
+    this.#placeholder = placeholder;
   }
 
-  #written(): Uint8Array {
+  #finish(): Uint8Array {
     const length = this.#at;
     if (length > wireLimits.documentBytes) {
       throw new LimitError("documentBytes", length, wireLimits.documentBytes);
@@ -146,12 +146,12 @@ class Writer {
       this.#reserve(9);
       this.#float(value.value);
     } else {
-      const instead = this.#placeholder?.(value);
-      if (instead === undefined) {
+      const replacement = this.#placeholder?.(value);
+      if (replacement === undefined) {
         const name = value.constructor?.name ?? "a class";
         throw new UnsupportedValue(`instances of ${name} cannot be serialized`, value);
       }
-      this.#fields(instead, depth + 1);
+      this.#fields(replacement, depth + 1);
     }
   }
 
@@ -159,7 +159,7 @@ class Writer {
   // has checked the prototype. Most maps are small, so one byte is reserved for the count and filled in
   // afterwards.
   #fields(value: Readonly<Record<string, unknown>>, depth: number): void {
-    this.#enter(0);
+    this.#enterContainer(0);
     this.#byte(0x80);
     const start = this.#at;
     let count = 0;
@@ -180,7 +180,7 @@ class Writer {
   }
 
   #map(value: ReadonlyMap<unknown, unknown>, depth: number): void {
-    this.#enter(2 * value.size);
+    this.#enterContainer(2 * value.size);
     if (value.size < 16) this.#byte(0x80 | value.size);
     else this.#header16(0xde, value.size);
     for (const [key, item] of value) {
@@ -191,7 +191,7 @@ class Writer {
 
   // Use an index loop, so that holes in a sparse array are rejected as undefined.
   #array(value: readonly unknown[], depth: number): void {
-    this.#enter(value.length);
+    this.#enterContainer(value.length);
     if (value.length < 16) this.#byte(0x90 | value.length);
     else this.#header16(0xdc, value.length);
     for (let i = 0; i < value.length; i++) this.#value(value[i], depth);
@@ -199,14 +199,14 @@ class Writer {
 
   #long(value: LongValue, depth: number): void {
     const { type, length } = value;
-    this.#enter(0);
+    this.#enterContainer(0);
     if (length < 16) this.#byte((type === "list" ? 0x90 : 0x80) | length);
     else this.#header16(type === "list" ? 0xdc : 0xde, length);
     for (const part of value.all()) {
       if ("bytes" in part) {
-        this.#enter(0, part.containers);
+        this.#enterContainer(0, part.containers);
         this.#raw(part.bytes);
-      } else for (const one of part) this.#value(one, depth);
+      } else for (const element of part) this.#value(element, depth);
     }
   }
 
@@ -219,7 +219,7 @@ class Writer {
 
   #raw(bytes: Uint8Array): void {
     const { length } = bytes;
-    this.#count(length);
+    this.#addMinBytes(length);
     this.#reserve(length);
     this.#bytes.set(bytes, this.#at);
     this.#at += length;
@@ -227,8 +227,8 @@ class Writer {
 
   #text(text: string): void {
     const { length } = text;
-    this.#count(length);
-    if (length > shortText) {
+    this.#addMinBytes(length);
+    if (length > shortTextMax) {
       this.#wideText(text);
       return;
     }
@@ -360,19 +360,19 @@ class Writer {
   }
 
   // These limits also bound the encoding time of a small object graph with many repeated references.
-  #enter(values: number, containers = 1): void {
-    this.#count(values);
-    this.#containers += containers;
-    if (this.#containers > wireLimits.containersPerDocument) {
+  #enterContainer(values: number, containers = 1): void {
+    this.#addMinBytes(values);
+    this.#containerCount += containers;
+    if (this.#containerCount > wireLimits.containersPerDocument) {
       const max = wireLimits.containersPerDocument;
-      throw new LimitError("containersPerDocument", this.#containers, max);
+      throw new LimitError("containersPerDocument", this.#containerCount, max);
     }
   }
 
-  #count(bytes: number): void {
-    this.#least += bytes + 1;
-    if (this.#least > wireLimits.documentBytes) {
-      throw new LimitError("documentBytes", this.#least, wireLimits.documentBytes);
+  #addMinBytes(bytes: number): void {
+    this.#minBytes += bytes + 1;
+    if (this.#minBytes > wireLimits.documentBytes) {
+      throw new LimitError("documentBytes", this.#minBytes, wireLimits.documentBytes);
     }
   }
 
@@ -381,10 +381,10 @@ class Writer {
     if (needed <= this.#bytes.length) return;
     const grown = new Uint8Array(Math.max(needed, 2 * this.#bytes.length));
     grown.set(this.#bytes.subarray(0, this.#at));
-    this.#use(grown);
+    this.#setBuffer(grown);
   }
 
-  #use(bytes: Uint8Array<ArrayBuffer>): void {
+  #setBuffer(bytes: Uint8Array<ArrayBuffer>): void {
     this.#bytes = bytes;
     this.#view = new DataView(bytes.buffer);
   }
@@ -397,7 +397,7 @@ class Writer {
  * @param culprit - the value to find, compared by identity
  * @param message - may be circular
  */
-function pathOf(culprit: unknown, message: unknown): string {
+function findPath(culprit: unknown, message: unknown): string {
   return search(culprit, message, "message", 0) ?? "message";
 }
 

@@ -20,10 +20,10 @@ const typedArrays = {
   b1: Uint8Array,
 } as const;
 
-type Kind = keyof typeof typedArrays;
+type DtypeCode = keyof typeof typedArrays;
 
 /** The typed array that holds the elements of a NumPy array. */
-export type NumpyData = InstanceType<(typeof typedArrays)[Kind]>;
+export type NumpyData = InstanceType<(typeof typedArrays)[DtypeCode]>;
 
 /** A numeric array of any number of dimensions. */
 export interface NumpyArray {
@@ -70,10 +70,20 @@ export function encodeBytes(bytes: Uint8Array): Serialized {
   return daskPayload("bytes", bytesClass, {}, bytes);
 }
 
-function daskPayload(type: string, typeSerialized: Uint8Array, sub: object, bytes: Uint8Array) {
-  const fields = { "sub-header": sub, type, "type-serialized": typeSerialized, serializer: "dask" };
-  const plain = { "split-num-sub-frames": [1], "split-offsets": [0], compression: [null] };
-  return new Serialized({ ...fields, ...plain }, [bytes]);
+function daskPayload(
+  type: string,
+  typeSerialized: Uint8Array,
+  subHeader: object,
+  bytes: Uint8Array,
+) {
+  const fields = {
+    "sub-header": subHeader,
+    type,
+    "type-serialized": typeSerialized,
+    serializer: "dask",
+  };
+  const splitFields = { "split-num-sub-frames": [1], "split-offsets": [0], compression: [null] };
+  return new Serialized({ ...fields, ...splitFields }, [bytes]);
 }
 
 /** True if the payload is a NumPy array that {@link decodeNumpy} might read. */
@@ -91,7 +101,7 @@ export function decodeBytes(payload: Serialized | ValuePart): Uint8Array | undef
   if (header.get("serializer") !== "dask") return undefined;
   const type = header.get("type");
   if (type !== "bytes" && type !== "builtins.bytes" && type !== "bytearray") return undefined;
-  const frames = framesOf(payload);
+  const frames = payloadFrames(payload);
   return frames.length === 1 ? frames[0] : undefined;
 }
 
@@ -103,13 +113,13 @@ export function decodeBytes(payload: Serialized | ValuePart): Uint8Array | undef
  *   broadcast array is too large to be written out
  */
 export function decodeNumpy(payload: Serialized | ValuePart): NumpyArray {
-  const sub = payload.header.get("sub-header");
-  const bytes = framesOf(payload)[0];
-  if (!isNumpy(payload) || !(sub instanceof Map) || bytes === undefined) {
+  const subHeader = payload.header.get("sub-header");
+  const bytes = payloadFrames(payload)[0];
+  if (!isNumpy(payload) || !(subHeader instanceof Map) || bytes === undefined) {
     throw new WireFormatError("the payload is not a NumPy array");
   }
-  const { dtype, kind, swap } = readDtype(sub.get("dtype"));
-  const shape = lengths(sub.get("shape"), "shape");
+  const { dtype, kind, swap } = readDtype(subHeader.get("dtype"));
+  const shape = readLengths(subHeader.get("shape"), "shape");
   const itemBytes = typedArrays[kind].BYTES_PER_ELEMENT;
   if (sizeOf(shape) * itemBytes !== bytes.byteLength) {
     throw new WireFormatError(
@@ -117,16 +127,21 @@ export function decodeNumpy(payload: Serialized | ValuePart): NumpyArray {
     );
   }
   const data = toTypedArray(kind, swap ? swapBytes(bytes, itemBytes) : bytes);
-  const array = { dtype, shape, order: readOrder(sub.get("strides"), shape, itemBytes), data };
-  if (!sub.has("broadcast_to")) return array;
-  return broadcast(array, lengths(sub.get("broadcast_to"), "shape"));
+  const array = {
+    dtype,
+    shape,
+    order: readOrder(subHeader.get("strides"), shape, itemBytes),
+    data,
+  };
+  if (!subHeader.has("broadcast_to")) return array;
+  return broadcast(array, readLengths(subHeader.get("broadcast_to"), "shape"));
 }
 
-function framesOf(payload: Serialized | ValuePart): readonly Uint8Array[] {
+function payloadFrames(payload: Serialized | ValuePart): readonly Uint8Array[] {
   return payload instanceof Serialized ? logicalFrames(payload) : payload.frames;
 }
 
-function readDtype(wire: unknown): { dtype: string; kind: Kind; swap: boolean } {
+function readDtype(wire: unknown): { dtype: string; kind: DtypeCode; swap: boolean } {
   const name: unknown = Array.isArray(wire) && wire[0] === 0 ? wire[1] : undefined;
   const kind = typeof name === "string" ? name.slice(1) : "";
   if (typeof name !== "string" || !Object.hasOwn(typedArrays, kind)) {
@@ -134,11 +149,11 @@ function readDtype(wire: unknown): { dtype: string; kind: Kind; swap: boolean } 
       `arrays of dtype ${String(name ?? "record or object")} are not supported`,
     );
   }
-  const swap = name.startsWith(">");
-  return { dtype: swap ? `<${kind}` : name, kind: kind as Kind, swap };
+  const isBigEndian = name.startsWith(">");
+  return { dtype: isBigEndian ? `<${kind}` : name, kind: kind as DtypeCode, swap: isBigEndian };
 }
 
-function toTypedArray(kind: Kind, bytes: Uint8Array): NumpyData {
+function toTypedArray(kind: DtypeCode, bytes: Uint8Array): NumpyData {
   const Typed = typedArrays[kind];
   const aligned = bytes.byteOffset % Typed.BYTES_PER_ELEMENT === 0 ? bytes : bytes.slice();
   return new Typed(
@@ -190,7 +205,7 @@ function dtypeOf(data: NumpyData): string {
   throw new WireFormatError("only typed arrays of numbers can be sent as NumPy arrays");
 }
 
-function lengths(value: unknown, field: string): number[] {
+function readLengths(value: unknown, field: string): number[] {
   const fits = (item: unknown) => Number.isSafeInteger(item) && (item as number) >= 0;
   if (Array.isArray(value) && value.every(fits)) return value;
   throw new WireFormatError(`\`${field}\` of an array is not a list of lengths`);

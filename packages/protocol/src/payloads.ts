@@ -141,7 +141,7 @@ export class Pickled extends Payload {
  * Reads how many frames follow a header without decoding the rest.
  * @internal
  */
-export function frameCountOf(headerBytes: Uint8Array): number {
+export function readFrameCount(headerBytes: Uint8Array): number {
   const count = scanForInteger(headerBytes, frameCountBytes);
   if (count === undefined) {
     throw new WireFormatError(`a payload header has no valid ${frameCountField}`);
@@ -154,8 +154,8 @@ const acmeHeaders: Uint8Array[] = [];
 const acmeHeadersMax = 16;
 
 function acmeHeader(frameCount: number): Uint8Array {
-  const known = acmeHeaders[frameCount];
-  if (known !== undefined) return known;
+  const cachedHeader = acmeHeaders[frameCount];
+  if (cachedHeader !== undefined) return cachedHeader;
   const header = packHeader({ serializer: "acme" }, frameCount);
   if (frameCount < acmeHeadersMax) acmeHeaders[frameCount] = header;
   return header;
@@ -220,7 +220,7 @@ export function logicalFrames(
   inflate?: Inflate,
 ): readonly Uint8Array[] {
   const { header, frames } = payload;
-  return merge(header, decompress(header, frames, inflate));
+  return mergeSplitFrames(header, decompress(header, frames, inflate));
 }
 
 /**
@@ -236,7 +236,7 @@ export function logicalFrames(
  * ```
  */
 export function openPayload(payload: Serialized | Pickled, inflate?: Inflate): PayloadPart {
-  return open(payload.header, logicalFrames(payload, inflate), 0);
+  return openPart(payload.header, logicalFrames(payload, inflate), 0);
 }
 
 function decompress(
@@ -255,10 +255,13 @@ function decompress(
   });
 }
 
-function merge(header: PayloadHeader, frames: readonly Uint8Array[]): readonly Uint8Array[] {
+function mergeSplitFrames(
+  header: PayloadHeader,
+  frames: readonly Uint8Array[],
+): readonly Uint8Array[] {
   if (!header.has("split-num-sub-frames")) return frames;
-  const counts = integers(header.get("split-num-sub-frames"), "split-num-sub-frames");
-  const offsets = integers(header.get("split-offsets"), "split-offsets");
+  const counts = readCounts(header.get("split-num-sub-frames"), "split-num-sub-frames");
+  const offsets = readCounts(header.get("split-offsets"), "split-offsets");
   if (offsets.length !== counts.length) {
     throw new WireFormatError("`split-offsets` and `split-num-sub-frames` differ in length");
   }
@@ -276,24 +279,28 @@ function merge(header: PayloadHeader, frames: readonly Uint8Array[]): readonly U
 
 /** Concatenates frames into a new buffer. */
 export function concat(frames: readonly Uint8Array[]): Uint8Array {
-  const whole = new Uint8Array(totalBytes(frames));
+  const joined = new Uint8Array(totalBytes(frames));
   let at = 0;
   for (const frame of frames) {
-    whole.set(frame, at);
+    joined.set(frame, at);
     at += frame.byteLength;
   }
-  return whole;
+  return joined;
 }
 
-function open(header: PayloadHeader, frames: readonly Uint8Array[], depth: number): PayloadPart {
+function openPart(
+  header: PayloadHeader,
+  frames: readonly Uint8Array[],
+  depth: number,
+): PayloadPart {
   if (depth > nestingMax) throw new WireFormatError("collections of a payload nest too deep");
   if (header.get("is-collection") === true) return openCollection(header, frames, depth);
   if (header.has("pickled-obj")) return { type: "value", serializer: "pickle", header, frames };
   const serializer = header.get("serializer");
   if (serializer === "msgpack") return { type: "msgpack", value: unpackDocument(concat(frames)) };
   if (serializer === "error") {
-    const text = new TextDecoder();
-    throw new UnserializableError(frames.map((frame) => text.decode(frame)).join("\n"));
+    const decoder = new TextDecoder();
+    throw new UnserializableError(frames.map((frame) => decoder.decode(frame)).join("\n"));
   }
   if (typeof serializer !== "string") throw new WireFormatError("a payload names no serializer");
   return { type: "value", serializer, header, frames };
@@ -306,7 +313,7 @@ function openCollection(
 ): CollectionPart {
   const collection = header.get("type-serialized");
   const headers = header.get("sub-headers");
-  const counts = integers(header.get("frame-lengths"), "frame-lengths");
+  const counts = readCounts(header.get("frame-lengths"), "frame-lengths");
   if (!isCollection(collection) || !Array.isArray(headers) || headers.length !== counts.length) {
     throw new WireFormatError("a collection in a payload has a contradictory header");
   }
@@ -314,13 +321,13 @@ function openCollection(
   const keys: unknown[] = [];
   let at = 0;
   for (let i = 0; i < counts.length; i++) {
-    const inner: unknown = headers[i];
+    const subHeader: unknown = headers[i];
     const end = at + counts[i]!;
-    if (!(inner instanceof Map) || end > frames.length) {
+    if (!(subHeader instanceof Map) || end > frames.length) {
       throw new WireFormatError(`member ${i} of a collection in a payload is missing`);
     }
-    items.push(open(inner, frames.slice(at, end), depth + 1));
-    if (collection === "dict") keys.push(inner.get("key"));
+    items.push(openPart(subHeader, frames.slice(at, end), depth + 1));
+    if (collection === "dict") keys.push(subHeader.get("key"));
     at = end;
   }
   return { type: "collection", collection, items, keys };
@@ -330,7 +337,7 @@ function isCollection(name: unknown): name is CollectionPart["collection"] {
   return name === "tuple" || name === "list" || name === "set" || name === "dict";
 }
 
-function integers(value: unknown, field: string): number[] {
+function readCounts(value: unknown, field: string): number[] {
   const fits = (item: unknown) => Number.isSafeInteger(item) && (item as number) >= 0;
   if (Array.isArray(value) && value.every(fits)) return value;
   throw new WireFormatError(`\`${field}\` of a payload is not a list of counts`);

@@ -24,7 +24,7 @@ export interface ResultsPage {
   readonly outputs: Readonly<Record<number, CallOutput>>;
   readonly previews: readonly ArrayPreview[];
   readonly failures: readonly FailureGroup[];
-  readonly requests: { readonly seconds?: Requested; readonly bytes?: Requested };
+  readonly requests: { readonly seconds?: RequestedLimit; readonly bytes?: RequestedLimit };
   readonly origin: readonly (readonly [name: string, text: string])[];
   /** The arguments that select this run in `acme log` and `acme debug`. */
   readonly runWords: string;
@@ -65,7 +65,7 @@ export interface CallOutput {
   readonly stack?: string | undefined;
 }
 
-export interface Requested {
+export interface RequestedLimit {
   /** The name of the requested limit, such as `time limit` or `walltime`. */
   readonly what: string;
   /** One amount for all calls, or one per row. */

@@ -113,7 +113,7 @@ export interface PlaceRequest {
 
 type Options = Readonly<Record<string, unknown>>;
 
-interface OfRun {
+interface RunTarget {
   readonly folder: string;
   readonly name?: string | undefined;
   /** Allows operations that execute another user's code. */
@@ -132,17 +132,17 @@ export type ServeRequest = { readonly id: number; readonly cwd?: string | undefi
       readonly map: PickledMap;
       readonly options: Options;
     }
-  | ({ readonly op: "resume"; readonly detach?: boolean; readonly options: Options } & OfRun)
-  | ({ readonly op: "describe" | "version" | "count" | "wait" | "cancel" } & OfRun)
-  | ({ readonly op: "table"; readonly withLayout?: boolean | undefined } & OfRun)
-  | ({ readonly op: "report"; readonly file?: string | undefined } & OfRun)
+  | ({ readonly op: "resume"; readonly detach?: boolean; readonly options: Options } & RunTarget)
+  | ({ readonly op: "describe" | "version" | "count" | "wait" | "cancel" } & RunTarget)
+  | ({ readonly op: "table"; readonly withLayout?: boolean | undefined } & RunTarget)
+  | ({ readonly op: "report"; readonly file?: string | undefined } & RunTarget)
   | ({
       readonly op: "values";
       readonly from: number;
       readonly to: number;
       /** Positions to leave out, such as those of failed calls. */
       readonly skip?: readonly number[] | undefined;
-    } & OfRun)
+    } & RunTarget)
   | {
       readonly op: "setup";
       readonly site: "local" | "slurm" | "esi" | "bic";

@@ -55,13 +55,13 @@ export type WrittenPart = PackedPart | readonly unknown[];
 export class LongValue {
   readonly type: "list" | "map";
   readonly length: number;
-  readonly #done: WrittenPart[] = [];
-  readonly #rest: Iterator<readonly unknown[], undefined>;
+  readonly #parts: WrittenPart[] = [];
+  readonly #remainingItems: Iterator<readonly unknown[], undefined>;
 
   private constructor(type: "list" | "map", length: number, rest: Iterator<readonly unknown[]>) {
     this.type = type;
     this.length = length;
-    this.#rest = rest;
+    this.#remainingItems = rest;
   }
 
   /**
@@ -120,18 +120,18 @@ export class LongValue {
 
   /** Generates the next item or pair, which the caller must {@link keep}. Undefined at the end. */
   next(): readonly unknown[] | undefined {
-    return this.#rest.next().value;
+    return this.#remainingItems.next().value;
   }
 
   /** Stores a part. Stored parts are reused, in order, each time the value is encoded. */
   keep(part: WrittenPart): void {
-    this.#done.push(part);
+    this.#parts.push(part);
   }
 
   /** Returns all parts, generating any that were not encoded in advance. */
   all(): readonly WrittenPart[] {
     for (let chunk = this.next(); chunk !== undefined; chunk = this.next()) this.keep(chunk);
-    return this.#done;
+    return this.#parts;
   }
 }
 

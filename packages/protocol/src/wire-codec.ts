@@ -4,7 +4,7 @@ import { isAcmeError, LimitError, WireFormatError } from "./errors.js";
 import { wireLimits } from "./limits.js";
 import { unpackDocument } from "./msgpack-reader.js";
 import { packDocument, packPart } from "./msgpack-writer.js";
-import { frameCountOf, Pickled, Serialized } from "./payloads.js";
+import { Pickled, readFrameCount, Serialized } from "./payloads.js";
 import { LongValue, type WholeFloat, type WrittenPart } from "./special-values.js";
 
 /**
@@ -94,12 +94,12 @@ export function decodeMessage(frames: readonly Uint8Array[], keepsFloats = false
 function readPayload(frameIndex: unknown, frames: readonly Uint8Array[], nextFree: number) {
   const header = typeof frameIndex === "number" ? frames[frameIndex] : undefined;
   if (typeof frameIndex !== "number" || header === undefined || frameIndex < nextFree) {
-    const found = typeof frameIndex === "number" ? frameIndex : typeof frameIndex;
+    const actual = typeof frameIndex === "number" ? frameIndex : typeof frameIndex;
     throw new WireFormatError(
-      `a placeholder points at frame ${found}; expected one of ${nextFree} to ${frames.length - 1}`,
+      `a placeholder points at frame ${actual}; expected one of ${nextFree} to ${frames.length - 1}`,
     );
   }
-  const end = frameIndex + 1 + frameCountOf(header);
+  const end = frameIndex + 1 + readFrameCount(header);
   if (end > frames.length) {
     throw new WireFormatError(
       `the payload at frame ${frameIndex} ends at ${end}, but the message has ${frames.length} frames`,
@@ -123,7 +123,7 @@ function untag(map: Map<unknown, unknown>): unknown {
 }
 
 /** The number of values encoded between two yields. */
-const valuesAtOnce = 64;
+const valuesPerBatch = 64;
 /** The maximum depth at which a message is searched for long values. */
 const depthMax = 4;
 
@@ -142,18 +142,18 @@ const depthMax = 4;
  * ```
  */
 export function* packAhead(message: unknown): Generator<void> {
-  for (const long of longValuesIn(message, 0)) {
-    for (let items = few(long); items.length > 0; items = few(long)) {
-      long.keep(written(items));
+  for (const collection of findLazyCollections(message, 0)) {
+    for (let items = takeBatch(collection); items.length > 0; items = takeBatch(collection)) {
+      collection.keep(tryPackPart(items));
       yield;
     }
   }
 }
 
-function few(long: LongValue): unknown[] {
+function takeBatch(collection: LongValue): unknown[] {
   const items: unknown[] = [];
-  while (items.length < valuesAtOnce) {
-    const next = long.next();
+  while (items.length < valuesPerBatch) {
+    const next = collection.next();
     if (next === undefined) break;
     items.push(...next);
   }
@@ -161,7 +161,7 @@ function few(long: LongValue): unknown[] {
 }
 
 /** Values with payloads stay unencoded, because their frame indices depend on the whole message. */
-function written(values: readonly unknown[]): WrittenPart {
+function tryPackPart(values: readonly unknown[]): WrittenPart {
   try {
     return packPart(values);
   } catch (error) {
@@ -170,12 +170,12 @@ function written(values: readonly unknown[]): WrittenPart {
   }
 }
 
-function* longValuesIn(value: unknown, depth: number): Iterable<LongValue> {
+function* findLazyCollections(value: unknown, depth: number): Iterable<LongValue> {
   if (typeof value !== "object" || value === null || depth > depthMax) return;
   if (value instanceof LongValue) yield value;
   else if (Array.isArray(value) || value instanceof Map) {
-    for (const item of value.values()) yield* longValuesIn(item, depth + 1);
+    for (const item of value.values()) yield* findLazyCollections(item, depth + 1);
   } else if (Object.getPrototypeOf(value) === Object.prototype) {
-    for (const name in value) yield* longValuesIn(Reflect.get(value, name), depth + 1);
+    for (const name in value) yield* findLazyCollections(Reflect.get(value, name), depth + 1);
   }
 }

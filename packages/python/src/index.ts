@@ -75,9 +75,9 @@ export {
   sourceCall,
 } from "./python-programs.js";
 export {
-  progressRequestOf,
-  /** @deprecated Use `progressRequestOf`. */
-  progressRequestOf as progressWish,
+  readProgressRequest,
+  /** @deprecated Use `readProgressRequest`. */
+  readProgressRequest as progressWish,
   schedulerPickles,
   uploadedFile,
 } from "./scheduler-pickles.js";

@@ -74,7 +74,7 @@ export interface RunFields<Keywords = Uint8Array> {
   readonly wait: true;
 }
 
-const requested = new Map<string, Uint8Array>();
+const functionPickleCache = new Map<string, Uint8Array>();
 
 /**
  * Builds a request that makes an unmodified Dask worker call a function of one of these programs.
@@ -88,7 +88,7 @@ export function runRequest<Keywords>(
   kwargs: Keywords,
 ): RunFields<Keywords> {
   const call = getOrInsert(
-    requested,
+    functionPickleCache,
     functionName,
     () => writePickle(programFunction(program, functionName, hideFromLog(functionName))).bytes,
   );
@@ -100,47 +100,47 @@ export const hideFromLog = (functionName: string): string =>
   "__import__('logging').getLogger('distributed.worker')" +
   `.addFilter(lambda r: r.args != ('${functionName}',))`;
 
-const functions = new Map<string, PickleNode>();
+const functionNodeCache = new Map<string, PickleNode>();
 
 /** Returns a pickle node for a program's function. Each process parses the program only once. */
 export function programFunction(
   name: PythonTextName,
   functionName: string,
-  once?: string,
+  afterLoad?: string,
 ): PickleNode {
   const id = `${name}.${functionName}`;
-  return getOrInsert(functions, id, () => {
-    const loaded = `getattr(__import__('sys').modules.get('${moduleOf(name)}'), '${functionName}', 0)`;
-    const names = new Map([["text", programExpression(name, functionName, once)]]);
-    return pyCall("builtins", "eval", `${loaded} or eval(text)`, names);
+  return getOrInsert(functionNodeCache, id, () => {
+    const lookup = `getattr(__import__('sys').modules.get('${programModuleName(name)}'), '${functionName}', 0)`;
+    const names = new Map([["text", programExpression(name, functionName, afterLoad)]]);
+    return pyCall("builtins", "eval", `${lookup} or eval(text)`, names);
   });
 }
 
-const moduleOf = (name: PythonTextName): string =>
+const programModuleName = (name: PythonTextName): string =>
   `_acme_${name}_${createHash("sha256").update(pythonText(name)).digest("hex").slice(0, 12)}`;
 
 /**
  * Returns an expression for `eval` that contains a whole program and evaluates to one of its functions, so
  * that no acme file is needed where it runs. Each process loads the program only once.
  *
- * @param once - an expression to evaluate after loading; it must return None
+ * @param afterLoad - an expression to evaluate after loading; it must return None
  */
-function programExpression(name: PythonTextName, functionName: string, once = "None"): string {
+function programExpression(name: PythonTextName, functionName: string, afterLoad = "None"): string {
   const program = JSON.stringify(pythonText(name));
-  const module = moduleOf(name);
+  const module = programModuleName(name);
   // Register the module only once it is fully loaded. `setdefault` makes all threads use the same one.
   return (
     `(lambda known, make: (known.get('${module}') or known.setdefault('${module}', make())))(` +
     `__import__('sys').modules, lambda: (lambda m: exec(compile(${program}, '<${module}>', ` +
-    `'exec'), m.__dict__) or ${once} or m)(__import__('types').ModuleType('${module}'))).${functionName}`
+    `'exec'), m.__dict__) or ${afterLoad} or m)(__import__('types').ModuleType('${module}'))).${functionName}`
   );
 }
 
 /** Returns an expression for the function that turns a map's named inputs into keyword arguments. */
-export const keywordRule = (): string => programExpression("keywords", "by_name");
+export const keywordsExpression = (): string => programExpression("keywords", "by_name");
 
 /** Returns an expression for the function that converts a result to its stored or returned form. */
-const resultRule = (): string =>
+const resultExpression = (): string =>
   `__import__('functools').partial(${programExpression("fields", "with_fields")}, ` +
   `${programExpression("results", "stored")})`;
 
@@ -210,9 +210,12 @@ export function sourceCall(
   }
   if (rules !== undefined) {
     details.set("caller", programExpression("calls", "run"));
-    details.set("by_name", keywordRule());
+    details.set("by_name", keywordsExpression());
     const printed = programExpression("tracebacks", "printed");
-    details.set("rules", new Map(Object.entries({ ...rules, stored: resultRule(), printed })));
+    details.set(
+      "rules",
+      new Map(Object.entries({ ...rules, stored: resultExpression(), printed })),
+    );
   }
   // Use only builtins, so that Dask's scheduler can pickle the call again.
   const names = new Map<string, PickleNode>([

@@ -3,7 +3,7 @@ import { describe, expect, it } from "vitest";
 import { type PickleNode, type PyGlobal, PyObject, pyCall, pyGlobal } from "./pickle/nodes.js";
 import { readPickle } from "./pickle/read-pickle.js";
 import { writePickle } from "./pickle/write-pickle.js";
-import { progressRequestOf, spreadPlugin, uploadedFile } from "./scheduler-pickles.js";
+import { readProgressRequest, spreadPlugin, uploadedFile } from "./scheduler-pickles.js";
 
 const plugin = (name: string, state: [PickleNode, PickleNode][]) =>
   writePickle(
@@ -66,6 +66,6 @@ describe("the workers' part of a scheduler plugin", () => {
 });
 
 it("does not mistake other functions for a progress bar", () => {
-  expect(progressRequestOf(writePickle(pyCall("builtins", "print", 1)).bytes)).toBeNull();
-  expect(progressRequestOf(writePickle(pyGlobal("os", "system")).bytes)).toBeNull();
+  expect(readProgressRequest(writePickle(pyCall("builtins", "print", 1)).bytes)).toBeNull();
+  expect(readProgressRequest(writePickle(pyGlobal("os", "system")).bytes)).toBeNull();
 });

@@ -34,23 +34,23 @@ export const schedulerPickles = Object.freeze({
   exception: (name: string, message: string) => pickledException(builtins, name, [message]),
   exceptionPayload: (name: string, message: string) => exceptionPayload(builtins, name, [message]),
   asksMonitorCount,
-  progressWish: progressRequestOf,
+  progressWish: readProgressRequest,
   spreadPlugin,
   uploadedFile,
 });
 
 /** An upper bound on the pickled size of the function that `asksMonitorCount` recognizes. */
-const mostBytes = 4096;
+const maxFunctionBytes = 4096;
 
 /** Whether a pickled function is the one with which Dask's client reads the scheduler's `monitor.count`. */
 function asksMonitorCount(pickled: Uint8Array): boolean {
-  if (pickled.byteLength > mostBytes) return false;
+  if (pickled.byteLength > maxFunctionBytes) return false;
   try {
     const node = readPickle(pickled);
     if (!(node instanceof PyObject) || node.maker?.name !== "_make_function") return false;
     const [code, globals] = node.args;
-    const isOfClient = globals instanceof Map && globals.get("__name__") === "distributed.client";
-    return isOfClient && code instanceof PyObject && code.args.some(readsMonitorCount);
+    const isFromClient = globals instanceof Map && globals.get("__name__") === "distributed.client";
+    return isFromClient && code instanceof PyObject && code.args.some(readsMonitorCount);
   } catch (error) {
     if (isAcmeError(error)) return false;
     throw error;
@@ -69,17 +69,17 @@ const progressModule = "distributed.diagnostics.progressbar";
  * @returns null for any other function, or if grouping the tasks would require running Python
  * @throws PickleFormatError if the pickle is invalid
  */
-export function progressRequestOf(setup: Uint8Array): ProgressRequest | null {
-  const closure = closureOf(readPickle(setup));
+export function readProgressRequest(setup: Uint8Array): ProgressRequest | null {
+  const closure = readClosure(readPickle(setup));
   if (closure === null) return null;
   const { name, cells } = closure;
-  const keys = keysOf(cells.get("keys"));
+  const keys = readKeys(cells.get("keys"));
   const complete = cells.get("complete");
   if (keys === null || typeof complete !== "boolean") return null;
   if (name === "ProgressBar.listen.<locals>.setup") return { keys, complete, groups: "all" };
   if (name !== "MultiProgressBar.listen.<locals>.setup") return null;
   if (cells.get("group_by") === "spans") return { keys, complete, groups: "spans" };
-  return isByPrefix(cells.get("group_by")) ? { keys, complete, groups: "prefix" } : null;
+  return isKeySplit(cells.get("group_by")) ? { keys, complete, groups: "prefix" } : null;
 }
 
 interface Closure {
@@ -88,8 +88,8 @@ interface Closure {
 }
 
 /** Returns the name and closure of a cloudpickled function of Dask's progress bars, or null for others. */
-function closureOf(node: PickleNode): Closure | null {
-  if (!(node instanceof PyObject) || !isOfCloudpickle(node, "_make_function")) return null;
+function readClosure(node: PickleNode): Closure | null {
+  if (!(node instanceof PyObject) || !isCloudpickleCall(node, "_make_function")) return null;
   const [code, globals] = node.args;
   if (!(code instanceof PyObject) || !(globals instanceof Map)) return null;
   if (globals.get("__name__") !== progressModule || !(node.state instanceof PyTuple)) return null;
@@ -103,37 +103,37 @@ function closureOf(node: PickleNode): Closure | null {
   if (typeof name !== "string" || names.items.length !== values.items.length) return null;
   const cells = new Map<PickleNode, PickleNode>();
   for (const [at, cell] of values.items.entries()) {
-    if (!(cell instanceof PyObject) || !isOfCloudpickle(cell, "_make_cell")) return null;
+    if (!(cell instanceof PyObject) || !isCloudpickleCall(cell, "_make_cell")) return null;
     cells.set(names.items[at] ?? null, cell.args[0] ?? null);
   }
   return { name, cells };
 }
 
-const isOfCloudpickle = (node: PyObject, name: string): boolean =>
+const isCloudpickleCall = (node: PyObject, name: string): boolean =>
   node.isMadeBy("cloudpickle.cloudpickle", name) ||
   node.isMadeBy("distributed.cloudpickle.cloudpickle", name);
 
-const isByPrefix = (node: PickleNode | undefined): boolean =>
+const isKeySplit = (node: PickleNode | undefined): boolean =>
   node instanceof PyGlobal && node.is("dask.utils", "key_split");
 
-function keysOf(node: PickleNode | undefined): WireKey[] | null {
+function readKeys(node: PickleNode | undefined): WireKey[] | null {
   if (!(node instanceof Set || node instanceof PyFrozenSet)) return null;
   const keys: WireKey[] = [];
   for (const item of node instanceof Set ? node : node.items) {
-    const key = wireKeyOf(item);
+    const key = toWireKey(item);
     if (key === null) return null;
     keys.push(key);
   }
   return keys;
 }
 
-function wireKeyOf(node: PickleNode): WireKey | null {
+function toWireKey(node: PickleNode): WireKey | null {
   if (typeof node === "string" || typeof node === "number" || typeof node === "bigint") return node;
   if (node instanceof Uint8Array) return node;
   if (!(node instanceof PyTuple)) return null;
   const parts: WireKey[] = [];
   for (const item of node.items) {
-    const part = wireKeyOf(item);
+    const part = toWireKey(item);
     if (part === null) return null;
     parts.push(part);
   }
@@ -141,7 +141,7 @@ function wireKeyOf(node: PickleNode): WireKey | null {
 }
 
 const pluginModule = "distributed.diagnostics.plugin";
-const installs = ["InstallPlugin", "PipInstall", "CondaInstall"];
+const installPluginNames = ["InstallPlugin", "PipInstall", "CondaInstall"];
 
 /**
  * Returns the worker or nanny plugin that one of Dask's install or upload plugins would register.
@@ -155,12 +155,14 @@ export function spreadPlugin(plugin: Uint8Array): SpreadPlugin | null {
   if (!(node instanceof PyObject) || !(node.state instanceof Map)) return null;
   const { state } = node;
   // Embed the original pickle, since it may contain a function that only Python can serialize.
-  const whole = pyCall("pickle", "loads", plugin);
+  const originalPlugin = pyCall("pickle", "loads", plugin);
   const pickleCall = (name: string, ...attributes: string[]): Uint8Array => {
-    const args = attributes.map((each): PickleNode => pyCall("builtins", "getattr", whole, each));
+    const args = attributes.map(
+      (each): PickleNode => pyCall("builtins", "getattr", originalPlugin, each),
+    );
     return writePickle(new PyObject("call", pyGlobal(pluginModule, name), args)).bytes;
   };
-  if (installs.some((name) => node.isMadeBy(pluginModule, name))) {
+  if (installPluginNames.some((name) => node.isMadeBy(pluginModule, name))) {
     return state.get("restart_workers") === true
       ? { to: "nannies", plugin: pickleCall("_InstallNannyPlugin", "_install_fn", "name") }
       : { to: "workers", plugin: pickleCall("_InstallWorkerPlugin", "_install_fn", "name") };
@@ -187,7 +189,8 @@ export function uploadedFile(plugin: Uint8Array): UploadedFile | null {
   const filename = node.state.get("filename");
   const data = node.state.get("data");
   // Accept only a plain file name, to prevent path traversal.
-  const isName = typeof filename === "string" && /^[^/\\]+$/.test(filename) && filename !== "..";
-  if (!isName || !(data instanceof Uint8Array)) return null;
+  const isPlainFileName =
+    typeof filename === "string" && /^[^/\\]+$/.test(filename) && filename !== "..";
+  if (!isPlainFileName || !(data instanceof Uint8Array)) return null;
   return { filename, data, load: node.state.get("load") !== false };
 }

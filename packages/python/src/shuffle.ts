@@ -21,22 +21,22 @@ export function layoutFields({ barrier, runId, workers, aligned }: UnplacedShuff
 
 /** Parses a shuffle plan. @throws PythonError if it is malformed */
 export function readLayout(bytes: Uint8Array): PlacedShuffle | { error: string } {
-  const read = document(bytes);
-  const error = read.get("error");
+  const fields = decodeDocument(bytes);
+  const error = fields.get("error");
   if (typeof error === "string") return { error };
-  const runSpec = read.get("run_spec");
-  const workerFor = read.get("worker_for");
-  const participants = read.get("participants");
-  const isWhole =
+  const runSpec = fields.get("run_spec");
+  const workerFor = fields.get("worker_for");
+  const participants = fields.get("participants");
+  const isComplete =
     runSpec instanceof Uint8Array &&
     workerFor instanceof Uint8Array &&
     Array.isArray(participants) &&
     participants.every((one) => typeof one === "string");
-  if (!isWhole) throw malformedError("something is missing");
+  if (!isComplete) throw malformedError("something is missing");
   return { runSpec: Pickled.of(runSpec), workerFor: workerFor.slice(), participants };
 }
 
-function document(bytes: Uint8Array): ReadonlyMap<unknown, unknown> {
+function decodeDocument(bytes: Uint8Array): ReadonlyMap<unknown, unknown> {
   let value: unknown;
   try {
     value = decodeMessage([bytes]);

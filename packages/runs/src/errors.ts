@@ -2,7 +2,7 @@
 // whole map.
 
 import { AcmeError } from "@acme/protocol";
-import { type Wording, worded } from "@acme/runtime/text";
+import { renderWording, type Wording } from "@acme/runtime/text";
 
 /** Thrown when the output folder already contains files that would be mixed with the new results. */
 export class OutputExistsError extends AcmeError {
@@ -91,9 +91,12 @@ export class ResultValueError extends AcmeError {
   readonly index: number;
 
   constructor(index: number, reason: Wording, cause: unknown) {
-    super((spell) => `the result of call ${index} cannot be stored: ${worded(reason, spell)}`, {
-      cause,
-    });
+    super(
+      (spell) => `the result of call ${index} cannot be stored: ${renderWording(reason, spell)}`,
+      {
+        cause,
+      },
+    );
     this.index = index;
   }
 }
@@ -153,7 +156,7 @@ export class NoRunError extends AcmeError {
   readonly path: string;
 
   constructor(path: string, reason: Wording, cause?: unknown) {
-    super((spell) => `${path}: ${worded(reason, spell)}`, { cause });
+    super((spell) => `${path}: ${renderWording(reason, spell)}`, { cause });
     this.path = path;
   }
 }

@@ -1,2 +1,2 @@
 // A minimal entry point for processes that only watch a run's owner and must start quickly.
-export { heartbeatOf } from "./records/owner-files.js";
+export { readHeartbeat } from "./records/owner-files.js";

@@ -47,7 +47,7 @@ export {
 export { countsUnder, plan } from "./core/plan.js";
 export { firstOf, numberedCalls, planText, reasonTexts, updateText } from "./core/plan-text.js";
 export type {
-  CallsName,
+  CallNamer,
   DesiredState,
   Plan,
   ResultInfo,
@@ -144,8 +144,8 @@ export {
   earlierAttributes,
   type GitState,
   gitAttributes,
-  gitStateOf,
   provenanceAttributes,
+  readGitState,
   type SessionLocation,
   /** @deprecated Use `SessionLocation`. */
   type SessionLocation as SessionFacts,
@@ -180,7 +180,7 @@ export {
   fileNameOf,
   forEachFile,
   givenFolder,
-  guestIn,
+  guestFunctionName,
   isRunFolderName,
   mainRecords,
   makeRunFolder,
@@ -220,13 +220,13 @@ export { dropCopied } from "./upkeep/drop-copied.js";
 export { dropObjects } from "./upkeep/drop-objects.js";
 export { releaseUnopened, removeRecords, removeTemporaries } from "./upkeep/left-overs.js";
 export {
-  asOwner,
   consolidateRun,
   damagedFiles,
   damagedText,
   refreshContainer,
   securedContent,
   tidyRun,
+  withOwnership,
 } from "./upkeep/maintenance.js";
 export { onlyInContainer, secureResults } from "./upkeep/secure-results.js";
 export { promote } from "./upkeep/staged-results.js";

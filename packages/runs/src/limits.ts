@@ -40,7 +40,7 @@ export const storageLimits = Object.freeze({
   viewFiles: 100,
   /**
    * A result with up to `elementsTold` elements is also sent to the client in its task's report. The client
-   * keeps up to `elementsKept` such elements in total.
+   * keeps up to `keptElementCount` such elements in total.
    */
   elementsTold: 64,
   elementsKept: 2 ** 23,

@@ -26,16 +26,16 @@ export {
   resultLayout,
   tuple,
 } from "./files/result-values.js";
-export { assertSameRun, type RunIdentity, runAt } from "./files/run-identity.js";
-export { copyOf } from "./files/stacked-arrays.js";
+export { assertSameRun, checkRunIdentity, type RunIdentity } from "./files/run-identity.js";
+export { copyArrayData } from "./files/stacked-arrays.js";
 export { assembleArguments, type CallLayout, rawNumber } from "./inputs/call-layout.js";
 export { rerunLimits } from "./limits.js";
 export {
   appendLog,
   attemptHeading,
   closeLog,
+  getLogPacks,
   type LogPacks,
-  logPacksOf,
   restartHeading,
 } from "./packs/packed-logs.js";
 export { PackedResults } from "./packs/packed-results.js";

@@ -4,9 +4,13 @@ import { basename, delimiter, dirname, join } from "node:path";
 import { shellQuote } from "./text/format.js";
 import { orElse } from "./values/index.js";
 
-const packageOf = { acme: "acme", "acme-scheduler": "scheduler", "acme-worker": "worker" } as const;
+const packageByCommand = {
+  acme: "acme",
+  "acme-scheduler": "scheduler",
+  "acme-worker": "worker",
+} as const;
 
-export type CommandName = keyof typeof packageOf;
+export type CommandName = keyof typeof packageByCommand;
 
 /** The environment of the process that prints the command. */
 export interface CommandContext {
@@ -21,22 +25,27 @@ export interface CommandContext {
 }
 
 /** Returns the wheel's installation prefix, whose `bin` folder has the commands. Undefined outside a wheel. */
-export const wheelPrefixOf = (ownPath: string): string | undefined =>
+export const findWheelPrefix = (ownPath: string): string | undefined =>
   /^(.*)\/lib(?:64)?\/python[^/]*\/(?:site|dist)-packages\/acme_js\//.exec(ownPath)?.[1];
 
 export function commandFor(name: CommandName, context: CommandContext): string {
-  const onPath = findOnPath(name, context.searchPath);
-  const prefix = wheelPrefixOf(context.ownPath);
-  const ofWheel = prefix && realPathOf(join(prefix, "bin", name));
-  if (ofWheel) return onPath && realPathOf(onPath) === ofWheel ? name : shellQuote(ofWheel);
+  const pathCommand = findOnPath(name, context.searchPath);
+  const prefix = findWheelPrefix(context.ownPath);
+  const wheelCommand = prefix && tryRealPath(join(prefix, "bin", name));
+  if (wheelCommand)
+    return pathCommand && tryRealPath(pathCommand) === wheelCommand
+      ? name
+      : shellQuote(wheelCommand);
 
   const script = findScript(name, context);
   // If this installation's script cannot be located, accept the script of any installation.
   const isThisInstallation = (command: string) => {
-    const started = scriptOf(command);
-    return script === undefined ? basename(started ?? "") === `${name}.js` : started === script;
+    const commandScript = resolveScript(command);
+    return script === undefined
+      ? basename(commandScript ?? "") === `${name}.js`
+      : commandScript === script;
   };
-  if (onPath !== undefined && isThisInstallation(onPath)) return name;
+  if (pathCommand !== undefined && isThisInstallation(pathCommand)) return name;
   const modules = context.folder && projectModules(context.folder);
   if (
     modules &&
@@ -48,7 +57,7 @@ export function commandFor(name: CommandName, context: CommandContext): string {
   }
   if (script === undefined) return name;
   const node = findOnPath("node", context.searchPath);
-  const isSameNode = node !== undefined && realPathOf(node) === realPathOf(context.node);
+  const isSameNode = node !== undefined && tryRealPath(node) === tryRealPath(context.node);
   return `${isSameNode ? "node" : shellQuote(context.node)} ${shellQuote(script)}`;
 }
 
@@ -66,11 +75,14 @@ function findOnPath(name: string, searchPath: string): string | undefined {
  * only beside its dependents.
  */
 function findScript(name: CommandName, { ownPath, program }: CommandContext): string | undefined {
-  const started = program && realPathOf(program);
-  const anchors = [ownPath, ...(started && isOurScript(started) ? [started] : [])];
+  const mainScript = program && tryRealPath(program);
+  const anchors = [ownPath, ...(mainScript && isOurScript(mainScript) ? [mainScript] : [])];
   return anchors
     .map((path) => /^(.*)\/[^/]+\/(?:dist|src|bin)\//.exec(path)?.[1])
-    .map((packages) => packages && realPathOf(join(packages, packageOf[name], "bin", `${name}.js`)))
+    .map(
+      (packages) =>
+        packages && tryRealPath(join(packages, packageByCommand[name], "bin", `${name}.js`)),
+    )
     .find(Boolean);
 }
 
@@ -80,15 +92,15 @@ const isOurScript = (path: string): boolean => /\/bin\/acme(?:-\w+)?\.js$/.test(
 const shimBytes = 64 * 1024;
 
 /** Returns the script behind a command, which is a symlink with npm and a shell shim with pnpm. */
-function scriptOf(command: string): string | undefined {
-  const file = realPathOf(command);
+function resolveScript(command: string): string | undefined {
+  const file = tryRealPath(command);
   if (file === undefined || isOurScript(file)) return file;
   const text = orElse(
     () => (statSync(file).size > shimBytes ? "" : readFileSync(file, "utf8")),
     "",
   );
   const relative = /"\$basedir\/([^"]+\.js)"/.exec(text)?.[1];
-  return relative && realPathOf(join(dirname(command), relative));
+  return relative && tryRealPath(join(dirname(command), relative));
 }
 
 /** Like npx, takes the nearest folder with `package.json` or `node_modules` for the project. */
@@ -98,4 +110,4 @@ function projectModules(folder: string): string | undefined {
   return dirname(folder) === folder ? undefined : projectModules(dirname(folder));
 }
 
-const realPathOf = (path: string) => orElse(() => realpathSync(path), undefined);
+const tryRealPath = (path: string) => orElse(() => realpathSync(path), undefined);

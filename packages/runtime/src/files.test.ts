@@ -14,7 +14,7 @@ function systemError(name: "EDQUOT" | "ESTALE") {
 
 test("errors are named by their errno", () => {
   const [quota, stale] = [systemError("EDQUOT"), systemError("ESTALE")];
-  expect([quota, stale, { code: "ENOSPC" }, null].map(files.systemCodeOf)).toEqual([
+  expect([quota, stale, { code: "ENOSPC" }, null].map(files.systemErrorCode)).toEqual([
     "EDQUOT",
     "ESTALE",
     "ENOSPC",

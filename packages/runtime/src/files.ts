@@ -32,28 +32,30 @@ import { dirname, join } from "node:path";
 import { getOrInsert, orElse } from "./values/objects.js";
 
 /** Returns an error's `code`. For system errors that Node has no name for, looks up the name of the `errno`. */
-export function systemCodeOf(error: unknown): string | undefined {
+export function systemErrorCode(error: unknown): string | undefined {
   const { code, errno }: { code?: unknown; errno?: unknown } = Object(error);
   if (typeof code !== "string") return undefined;
   if (typeof errno !== "number" || !/^unknown/i.test(code)) return code;
-  const named = Object.entries(osConstants.errno).find(([, number]) => number === Math.abs(errno));
-  return named?.[0] ?? code;
+  const errnoEntry = Object.entries(osConstants.errno).find(
+    ([, number]) => number === Math.abs(errno),
+  );
+  return errnoEntry?.[0] ?? code;
 }
 
 /** Whether an error means that a file does not exist. NFS reports ESTALE if another host has deleted it. */
 export function isGone(error: unknown): boolean {
-  const code = systemCodeOf(error);
+  const code = systemErrorCode(error);
   return code === "ENOENT" || code === "ESTALE";
 }
 
 /** Whether an error means that the disk or the user's quota is full. */
 export function isOutOfSpace(error: unknown): boolean {
-  const code = systemCodeOf(error);
+  const code = systemErrorCode(error);
   return code === "ENOSPC" || code === "EDQUOT";
 }
 
 /** A `catch` handler that ignores missing files and rethrows other errors. */
-export function unlessGone(error: unknown): undefined {
+export function ignoreIfGone(error: unknown): undefined {
   if (!isGone(error)) throw error;
 }
 
@@ -76,16 +78,16 @@ const fileSystems: ReadonlyMap<number, FileSystem> = new Map([
   [0xfe534d42, smb],
 ]);
 
-const byDevice = new Map<number, FileSystem>();
+const fileSystemsByDevice = new Map<number, FileSystem>();
 
-function fileSystemOf(path: string, device: number): FileSystem {
+function detectFileSystem(path: string, device: number): FileSystem {
   const find = () => fileSystems.get(statfsSync(path).type >>> 0) ?? {};
-  return orElse(() => getOrInsert(byDevice, device, find), {});
+  return orElse(() => getOrInsert(fileSystemsByDevice, device, find), {});
 }
 
 /** Whether every host sees the same inode number for this file. @param device - its `dev` on this host */
 export const hasSharedInode = (path: string, device: number): boolean =>
-  fileSystemOf(path, device).hasHostInodes !== true;
+  detectFileSystem(path, device).hasHostInodes !== true;
 
 /**
  * Returns a file's attributes, possibly from this host's cache. Use it for files that are never rewritten.
@@ -96,7 +98,7 @@ export function statCached(path: string): Stats | undefined {
   try {
     return statSync(path, { throwIfNoEntry: false });
   } catch (error) {
-    return systemCodeOf(error) === "ENOTDIR" ? undefined : unlessGone(error);
+    return systemErrorCode(error) === "ENOTDIR" ? undefined : ignoreIfGone(error);
   }
 }
 
@@ -106,23 +108,23 @@ export function statCached(path: string): Stats | undefined {
  * @returns undefined if there is no such file
  */
 export function statNow(path: string): Stats | undefined {
-  const cached = statCached(path) ?? (refreshFolderOf(path) ? statCached(path) : undefined);
+  const cached = statCached(path) ?? (refreshParentFolder(path) ? statCached(path) : undefined);
   return cached && isCached(path, cached) ? statByOpening(path, cached) : cached;
 }
 
 /** Whether attributes may be stale. Pipes and devices are excluded, as opening them can block or have effects. */
 const isCached = (path: string, stats: Stats): boolean =>
   (stats.isFile() || stats.isDirectory()) &&
-  fileSystemOf(path, stats.dev).refreshedBy !== undefined;
+  detectFileSystem(path, stats.dev).refreshedBy !== undefined;
 
 /**
  * Refreshes the parent folder, so that NFS drops cached lookups of missing names. Returns whether a retry
  * may help.
  */
-function refreshFolderOf(path: string): boolean {
+function refreshParentFolder(path: string): boolean {
   const folder = dirname(path);
-  const found = folder === path ? undefined : statNow(folder);
-  return found !== undefined && isCached(folder, found);
+  const entryStats = folder === path ? undefined : statNow(folder);
+  return entryStats !== undefined && isCached(folder, entryStats);
 }
 
 /**
@@ -130,9 +132,10 @@ function refreshFolderOf(path: string): boolean {
  * replaced or appended to: FUSE cuts reads at the size that it has cached, until a first read refreshes that.
  */
 export function statOpened(file: number, path: string): Stats {
-  const opened = fstatSync(file);
+  const fileStats = fstatSync(file);
   // Read only on file systems that need it, because elsewhere a read may recall the file from tape.
-  if (!opened.isFile() || fileSystemOf(path, opened.dev).refreshedBy !== "read") return opened;
+  if (!fileStats.isFile() || detectFileSystem(path, fileStats.dev).refreshedBy !== "read")
+    return fileStats;
   orElse(() => readSync(file, Buffer.alloc(1), 0, 1, 0), 0);
   return fstatSync(file);
 }
@@ -148,7 +151,7 @@ function statByOpening(path: string, cached: Stats): Stats | undefined {
   try {
     return statOpened(file, path);
   } catch (error) {
-    return unlessGone(error);
+    return ignoreIfGone(error);
   } finally {
     closeSync(file);
   }
@@ -167,13 +170,13 @@ const staleReadsMax = 5;
  * @returns undefined if there is no such file
  */
 export function readTextNow(path: string): string | undefined {
-  for (let reads = 1; ; reads++) {
+  for (let attempt = 1; ; attempt++) {
     try {
       return readText(path);
     } catch (error) {
       if (!isGone(error)) throw error;
       if (!existsNow(path)) return undefined;
-      if (reads === staleReadsMax) return unlessGone(error);
+      if (attempt === staleReadsMax) return ignoreIfGone(error);
     }
   }
 }
@@ -189,7 +192,7 @@ function readText(path: string): string {
 }
 
 /** Like `lstat`, but returns undefined if the path is missing or inaccessible. */
-export const entryAt = (path: string): Stats | undefined =>
+export const tryLstat = (path: string): Stats | undefined =>
   orElse(() => lstatSync(path, { throwIfNoEntry: false }), undefined);
 
 /** Whether two paths lead to one file. Lustre's inode numbers are too large to compare as doubles. */
@@ -202,14 +205,14 @@ export function isSameFile(a: string, b: string): boolean {
 
 /** Lists the names in a folder. Empty if the folder does not exist. */
 export const namesIn = async (folder: string): Promise<string[]> =>
-  (await readdir(folder).catch(unlessGone)) ?? [];
+  (await readdir(folder).catch(ignoreIfGone)) ?? [];
 
 /** The synchronous version of {@link namesIn}. */
 export function namesInSync(folder: string): string[] {
   try {
     return readdirSync(folder);
   } catch (error) {
-    return unlessGone(error) ?? [];
+    return ignoreIfGone(error) ?? [];
   }
 }
 
@@ -220,12 +223,12 @@ export function entriesIn(folder: string): FolderEntry[] {
   try {
     return readdirSync(folder, { withFileTypes: true });
   } catch (error) {
-    unlessGone(error);
+    ignoreIfGone(error);
   }
   // Either the folder is gone, or an entry vanished while Node looked up its type. Retry entry by entry.
   return namesInSync(folder).flatMap((name) => {
-    const found = entryAt(join(folder, name));
-    return found === undefined ? [] : Object.assign(found, { name });
+    const entryStats = tryLstat(join(folder, name));
+    return entryStats === undefined ? [] : Object.assign(entryStats, { name });
   });
 }
 
@@ -239,20 +242,20 @@ export function makeSubfolder(path: string): void {
   try {
     mkdirSync(path);
   } catch (error) {
-    if (systemCodeOf(error) !== "EEXIST") throw error;
+    if (systemErrorCode(error) !== "EEXIST") throw error;
   }
 }
 
 /** Deletes a file if it exists, and throws on failure. Use this where a leftover file would be misleading. */
 export const removeFile = (path: string): Promise<void> =>
-  rm(path, { force: true }).catch(unlessGone);
+  rm(path, { force: true }).catch(ignoreIfGone);
 
 /** The synchronous version of {@link removeFile}. */
 export function removeFileSync(path: string): void {
   try {
     rmSync(path, { force: true });
   } catch (error) {
-    unlessGone(error);
+    ignoreIfGone(error);
   }
 }
 
@@ -275,7 +278,7 @@ export async function cleanUp(path: string): Promise<boolean> {
 /** The synchronous version of {@link cleanUp}. */
 export function cleanUpSync(path: string): boolean {
   try {
-    if (entryAt(path)?.isDirectory()) {
+    if (tryLstat(path)?.isDirectory()) {
       for (const name of namesInSync(path)) cleanUpSync(join(path, name));
       rmdirSync(path);
     } else rmSync(path, { force: true });

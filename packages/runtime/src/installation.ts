@@ -3,7 +3,7 @@
 import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { type CommandName, commandFor, wheelPrefixOf } from "./command-form.js";
+import { type CommandName, commandFor, findWheelPrefix } from "./command-form.js";
 import { orElse } from "./values/index.js";
 
 const modulePath = fileURLToPath(import.meta.url);
@@ -52,7 +52,7 @@ export function commandText(name: CommandName, { anywhere = false } = {}): strin
  * ```
  */
 export function wheelInterpreter(): string | undefined {
-  const prefix = wheelPrefixOf(modulePath);
+  const prefix = findWheelPrefix(modulePath);
   if (prefix === undefined) return undefined;
   const has = (name: string) => existsSync(join(prefix, name));
   if (has("pipx_metadata.json") || has("uv-receipt.toml")) return undefined;

@@ -33,10 +33,10 @@ export function recordLogger(
   write: (record: LogRecord) => void,
 ): Logger {
   return lazyLogger(level, () => {
-    const log = (at: Level): Log => {
+    const log = (messageLevel: Level): Log => {
       return (...line: readonly unknown[]) => {
         const fields = line.length > 1 ? toJsonData(line[0]) : {};
-        write({ ...fields, level: at, name, message: String(line.at(-1)) });
+        write({ ...fields, level: messageLevel, name, message: String(line.at(-1)) });
       };
     };
     const [debug, info, warn, error, fatal] = levels.map(log) as [Log, Log, Log, Log, Log];
@@ -58,7 +58,7 @@ function toJsonData(fields: unknown): object {
  * Returns a logger that is created when the first message at or above `level` is logged.
  *
  * @param level - messages below this level are dropped; "silent" drops all
- * @param make - creates the real logger. If it throws, the message goes to standard error as plain text,
+ * @param createLogger - creates the real logger. If it throws, the message goes to standard error as plain text,
  *   and the next message tries again.
  * @example
  * ```ts
@@ -66,19 +66,19 @@ function toJsonData(fields: unknown): object {
  * logger.info("the real one is not made for this");
  * ```
  */
-export function lazyLogger(level: string, make: () => Logger): Logger {
-  const lowest = level === "silent" ? levels.length : levels.indexOf(level as Level);
+export function lazyLogger(level: string, createLogger: () => Logger): Logger {
+  const minLevelIndex = level === "silent" ? levels.length : levels.indexOf(level as Level);
   let logger: Logger | undefined;
-  const log = (at: Level): Log => {
-    if (levels.indexOf(at) < lowest) return () => {};
+  const log = (messageLevel: Level): Log => {
+    if (levels.indexOf(messageLevel) < minLevelIndex) return () => {};
     return (...line: readonly unknown[]) => {
       try {
-        logger ??= make();
+        logger ??= createLogger();
       } catch {
-        writePlainly(at, line);
+        writePlainly(messageLevel, line);
         return;
       }
-      (logger[at] as (...line: readonly unknown[]) => void)(...line);
+      (logger[messageLevel] as (...line: readonly unknown[]) => void)(...line);
     };
   };
   return {
@@ -94,16 +94,16 @@ export function lazyLogger(level: string, make: () => Logger): Logger {
  * The fallback for when the library cannot be loaded, as when file descriptors run out. Outside connections
  * can cause that, so it must not crash the process.
  */
-function writePlainly(at: Level, line: readonly unknown[]): void {
+function writePlainly(messageLevel: Level, line: readonly unknown[]): void {
   try {
-    writeSync(2, `acme ${at}: ${line.at(-1)}\n`);
+    writeSync(2, `acme ${messageLevel}: ${line.at(-1)}\n`);
   } catch {
     // There is nowhere left to report the error.
   }
 }
 
 /** A logging library with pino's interface. */
-type LineWriter = ((options: object, destination: object) => Logger) & {
+type LoggingLibrary = ((options: object, destination: object) => Logger) & {
   destination(bindings: object): Destination;
 };
 
@@ -116,16 +116,16 @@ interface Destination {
  * A destination that drops unwritable lines, as on a full disk. The library's own would throw and buffer
  * them all.
  */
-function jsonLines(writer: LineWriter): { write(line: string): void } {
+function jsonLines(writer: LoggingLibrary): { write(line: string): void } {
   let destination: Destination | undefined;
-  const forget = () => {
+  const resetDestination = () => {
     destination = undefined;
   };
   return {
     write: (line) => {
       if (destination === undefined) {
         destination = writer.destination({ fd: stderr, sync: true });
-        destination.on("error", forget);
+        destination.on("error", resetDestination);
       }
       destination.write(line);
     },
@@ -142,7 +142,7 @@ function jsonLines(writer: LineWriter): { write(line: string): void } {
 export function processLogger(
   name: string,
   level: string,
-  load: () => LineWriter,
+  load: () => LoggingLibrary,
   onLog?: (record: LogRecord) => void,
 ): Logger {
   if (onLog !== undefined) return recordLogger(level, name, onLog);

@@ -25,22 +25,22 @@ export function machineMemoryBytes(root = "/"): number {
  * cgroup, but SLURM sets its limit on an ancestor.
  */
 function* cgroupLimits(root: string): Generator<number> {
-  const groups = read(join(root, "proc/self/cgroup"));
-  const v1 = /^\d+:(?:[^:]*,)?memory(?:,[^:]*)?:(.*)$/m.exec(groups)?.[1];
-  const group = v1 ?? /^0::(.*)$/m.exec(groups)?.[1];
-  const type = v1 === undefined ? / - cgroup2 / : / - cgroup \S+ \S*\bmemory\b/;
-  const files = v1 === undefined ? ["memory.max", "memory.high"] : ["memory.limit_in_bytes"];
-  for (const mount of read(join(root, "proc/self/mountinfo")).split("\n")) {
-    if (group === undefined || !type.test(mount)) continue;
+  const groups = readOrEmpty(join(root, "proc/self/cgroup"));
+  const v1Group = /^\d+:(?:[^:]*,)?memory(?:,[^:]*)?:(.*)$/m.exec(groups)?.[1];
+  const group = v1Group ?? /^0::(.*)$/m.exec(groups)?.[1];
+  const mountPattern = v1Group === undefined ? / - cgroup2 / : / - cgroup \S+ \S*\bmemory\b/;
+  const files = v1Group === undefined ? ["memory.max", "memory.high"] : ["memory.limit_in_bytes"];
+  for (const mount of readOrEmpty(join(root, "proc/self/mountinfo")).split("\n")) {
+    if (group === undefined || !mountPattern.test(mount)) continue;
     // A container mounts only a subtree of the cgroup hierarchy.
-    const [, , , part = "/", mountPoint = ""] = mount.split(" ");
-    for (let path = relative(part, group); !path.startsWith(".."); path = dirname(path)) {
-      for (const file of files) yield Number(read(join(root, mountPoint, path, file)));
+    const [, , , mountRoot = "/", mountPoint = ""] = mount.split(" ");
+    for (let path = relative(mountRoot, group); !path.startsWith(".."); path = dirname(path)) {
+      for (const file of files) yield Number(readOrEmpty(join(root, mountPoint, path, file)));
       if (path === ".") break;
     }
   }
 }
 
-function read(path: string): string {
+function readOrEmpty(path: string): string {
   return orElse(() => readFileSync(path, "utf8"), "");
 }

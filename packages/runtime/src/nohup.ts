@@ -5,7 +5,7 @@ import { createRequire } from "node:module";
 import { constants } from "node:os";
 import { isatty } from "node:tty";
 
-let answer: boolean | undefined;
+let cachedResult: boolean | undefined;
 
 /**
  * Whether `nohup` started this process. Call this before adding any SIGHUP listener. The result is cached.
@@ -21,12 +21,13 @@ export function isUnderNohup({ guess = false } = {}): boolean {
   // `nohup` redirects terminal output to a file. A pipe is no evidence: its reader usually exits with the
   // terminal.
   const writesToFile = () => !fstatSync(2).isFIFO() && !fstatSync(2).isSocket();
-  answer ??= !isatty(1) && !isatty(2) && ((guess ? undefined : wasIgnored()) ?? writesToFile());
-  return answer;
+  cachedResult ??=
+    !isatty(1) && !isatty(2) && ((guess ? undefined : wasSighupIgnored()) ?? writesToFile());
+  return cachedResult;
 }
 
 /** The offset of `sa_flags` in `struct sigaction` on x86-64 Linux, and the `SA_RESTORER` flag. */
-const [flagsAt, restorer] = [136, 0x04000000];
+const [flagsAt, restorerFlag] = [136, 0x04000000];
 
 /**
  * Whether SIGHUP was ignored when the process started. At startup, Node resets only the signals that were
@@ -35,7 +36,7 @@ const [flagsAt, restorer] = [136, 0x04000000];
  *
  * @returns undefined if this cannot be determined
  */
-function wasIgnored(): boolean | undefined {
+function wasSighupIgnored(): boolean | undefined {
   if (process.platform !== "linux" || process.arch !== "x64") return undefined;
   try {
     const koffi: typeof import("koffi") = createRequire(import.meta.url)("koffi");
@@ -43,7 +44,7 @@ function wasIgnored(): boolean | undefined {
     const wasSet = (signal: number) => {
       const action = Buffer.alloc(256);
       sigaction(signal, null, action);
-      return (action.readInt32LE(flagsAt) & restorer) !== 0;
+      return (action.readInt32LE(flagsAt) & restorerFlag) !== 0;
     };
     const { SIGHUP, SIGPIPE, SIGALRM } = constants.signals;
     // Check that the flag can be trusted. SIGPIPE must have it, since Node always sets that signal. SIGALRM

@@ -19,17 +19,17 @@ export function onAbort(signal: AbortSignal, callback: () => void): () => void {
     queueMicrotask(callback);
     return () => {};
   }
-  const waiting = getOrInsert(callbacks, signal, () => new Set());
-  if (waiting.size === 0) signal.addEventListener("abort", onAborted, { once: true });
-  waiting.add(callback);
+  const listeners = getOrInsert(callbacks, signal, () => new Set());
+  if (listeners.size === 0) signal.addEventListener("abort", onAborted, { once: true });
+  listeners.add(callback);
   return () => {
-    waiting.delete(callback);
-    if (waiting.size === 0) signal.removeEventListener("abort", onAborted);
+    listeners.delete(callback);
+    if (listeners.size === 0) signal.removeEventListener("abort", onAborted);
   };
 }
 
 function onAborted(this: AbortSignal): void {
-  const waiting = [...(callbacks.get(this) ?? [])];
+  const listeners = [...(callbacks.get(this) ?? [])];
   callbacks.delete(this);
-  for (const callback of waiting) callback();
+  for (const callback of listeners) callback();
 }

@@ -37,7 +37,7 @@ interface Descendant {
 export class ProcessTree {
   readonly #pid: number;
   #descendants: Descendant[] = [];
-  #measurements = 0;
+  #measurementCount = 0;
   /** How much the resident total overcounted shared pages at the last exact measurement. */
   #sharedBytes = 0;
   #sharedUntilMs = 0;
@@ -54,20 +54,20 @@ export class ProcessTree {
 
   /** CPU time of its living descendants, and of the children that those have waited for. */
   async descendantsCpuMs(): Promise<number> {
-    const all = await descendantsOf(this.#pid);
-    return all.reduce((sum, { pid }) => sum + (processStat(pid)?.cpuMs ?? 0), 0);
+    const processes = await listDescendants(this.#pid);
+    return processes.reduce((sum, { pid }) => sum + (processStat(pid)?.cpuMs ?? 0), 0);
   }
 
   /** @param exactAboveBytes - a total below this threshold may count shared pages several times */
   async measure(exactAboveBytes: number): Promise<TreeMemory> {
     if (process.platform !== "linux") return this.measureByPs();
     if (
-      this.#measurements < measurementsPerSearch ||
-      this.#measurements % measurementsPerSearch === 0
+      this.#measurementCount < measurementsPerSearch ||
+      this.#measurementCount % measurementsPerSearch === 0
     ) {
-      this.#descendants = await descendantsOf(this.#pid);
+      this.#descendants = await listDescendants(this.#pid);
     }
-    this.#measurements += 1;
+    this.#measurementCount += 1;
     const resident = await this.#sum(residentBytes);
     if (resident.treeBytes <= exactAboveBytes || resident.largest === undefined) {
       this.#sharedBytes = 0;
@@ -88,52 +88,52 @@ export class ProcessTree {
 
   /** The fallback without /proc, as on macOS. It spawns `ps`, so most calls skip the measurement and return 0. */
   async measureByPs(): Promise<TreeMemory> {
-    if (this.#measurements++ % measurementsPerSearch > 0) return { treeBytes: 0, ownBytes: 0 };
+    if (this.#measurementCount++ % measurementsPerSearch > 0) return { treeBytes: 0, ownBytes: 0 };
     const listing = promisify(execFile)("ps", ["-A", "-o", "pid=", "-o", "ppid=", "-o", "rss="]);
     const { stdout } = await listing.catch(() => ({ stdout: "" }));
     const rows = stdout.split("\n").map((line) => line.trim().split(/\s+/).map(Number));
-    const bytesOf = new Map(rows.map(([pid, , kibibytes = 0]) => [pid, kibibytes * 1024]));
+    const bytesByPid = new Map(rows.map(([pid, , kibibytes = 0]) => [pid, kibibytes * 1024]));
     const tree = [this.#pid];
     for (const parent of tree) {
-      for (const [pid = 0, its] of rows) if (its === parent) tree.push(pid);
+      for (const [pid = 0, parentPid] of rows) if (parentPid === parent) tree.push(pid);
     }
-    const [self, ...others] = tree.map((pid) => ({ pid, bytes: bytesOf.get(pid) ?? 0 }));
-    const treeBytes = others.reduce((sum, { bytes }) => sum + bytes, self?.bytes ?? 0);
+    const [root, ...others] = tree.map((pid) => ({ pid, bytes: bytesByPid.get(pid) ?? 0 }));
+    const treeBytes = others.reduce((sum, { bytes }) => sum + bytes, root?.bytes ?? 0);
     return {
       treeBytes,
-      ownBytes: self?.bytes ?? 0,
+      ownBytes: root?.bytes ?? 0,
       largest: others.sort((a, b) => b.bytes - a.bytes)[0],
     };
   }
 
-  async #sum(bytesOf: (descendant: number) => Promise<number>): Promise<TreeMemory> {
-    const self = await residentBytes(this.#pid);
+  async #sum(measureBytes: (descendant: number) => Promise<number>): Promise<TreeMemory> {
+    const rootBytes = await residentBytes(this.#pid);
     const descendants = await Promise.all(
       this.#descendants.map(async ({ pid, program }) => ({
         pid,
         program,
-        bytes: await bytesOf(pid),
+        bytes: await measureBytes(pid),
       })),
     );
-    const treeBytes = descendants.reduce((sum, { bytes }) => sum + bytes, self);
+    const treeBytes = descendants.reduce((sum, { bytes }) => sum + bytes, rootBytes);
     const programs = new Map<number, { pid: number; pool: number[]; bytes: number }>();
     for (const { pid, program, bytes } of descendants) {
       // The process has exited since the last search.
       if (bytes === 0) continue;
-      const first = programs.get(program);
-      if (first === undefined) programs.set(program, { pid, pool: [], bytes });
+      const programMemory = programs.get(program);
+      if (programMemory === undefined) programs.set(program, { pid, pool: [], bytes });
       else {
-        first.pool.push(pid);
-        first.bytes += bytes;
+        programMemory.pool.push(pid);
+        programMemory.bytes += bytes;
       }
     }
     const largest = [...programs.values()].sort((a, b) => b.bytes - a.bytes)[0];
-    return { treeBytes, ownBytes: self, largest };
+    return { treeBytes, ownBytes: rootBytes, largest };
   }
 }
 
 async function residentBytes(pid: number): Promise<number> {
-  return bytesIn(await readOrEmpty(`/proc/${pid}/status`), "VmRSS") ?? 0;
+  return parseMemoryField(await readOrEmpty(`/proc/${pid}/status`), "VmRSS") ?? 0;
 }
 
 /**
@@ -143,31 +143,33 @@ async function residentBytes(pid: number): Promise<number> {
  */
 async function proportionalBytes(pid: number): Promise<number> {
   const rollup = await readOrEmpty(`/proc/${pid}/smaps_rollup`);
-  const bytes = bytesIn(rollup, "Pss");
-  return bytes === undefined ? residentBytes(pid) : bytes - (bytesIn(rollup, "Pss_File") ?? 0);
+  const bytes = parseMemoryField(rollup, "Pss");
+  return bytes === undefined
+    ? residentBytes(pid)
+    : bytes - (parseMemoryField(rollup, "Pss_File") ?? 0);
 }
 
-function bytesIn(text: string, field: string): number | undefined {
+function parseMemoryField(text: string, field: string): number | undefined {
   const kibibytes = new RegExp(`^${field}:\\s*(\\d+) kB`, "m").exec(text)?.[1];
   return kibibytes === undefined ? undefined : Number(kibibytes) * 1024;
 }
 
 /** Lists the descendants, with parents before their children. */
-async function descendantsOf(ancestor: number, parent?: Descendant): Promise<Descendant[]> {
-  const families = (await childrenOf(ancestor)).map(async (pid) => {
+async function listDescendants(ancestor: number, parent?: Descendant): Promise<Descendant[]> {
+  const subtrees = (await listChildren(ancestor)).map(async (pid) => {
     const executable = await readlink(`/proc/${pid}/exe`).catch(() => `unknown ${pid}`);
     const child = {
       pid,
       executable,
       program: executable === parent?.executable ? parent.program : pid,
     };
-    return [child, ...(await descendantsOf(pid, child))];
+    return [child, ...(await listDescendants(pid, child))];
   });
-  return (await Promise.all(families)).flat();
+  return (await Promise.all(subtrees)).flat();
 }
 
 /** Checks every thread, because Linux lists a child under the thread that spawned it, and tasks run in threads. */
-async function childrenOf(pid: number): Promise<number[]> {
+async function listChildren(pid: number): Promise<number[]> {
   const threads = await readdir(`/proc/${pid}/task`).catch(() => []);
   const lists = await Promise.all(
     threads.map((thread) => readOrEmpty(`/proc/${pid}/task/${thread}/children`)),

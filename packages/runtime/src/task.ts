@@ -60,10 +60,13 @@ export interface RunningTask {
 
 const taskKey = Symbol.for("acme.task");
 const callKey = Symbol.for("acme.call");
-const shared = globalThis as { [taskKey]?: RunningTask; [callKey]?: AsyncLocalStorage<unknown> };
+const globalSlots = globalThis as {
+  [taskKey]?: RunningTask;
+  [callKey]?: AsyncLocalStorage<unknown>;
+};
 
 /** Returns the current task, or undefined outside a task. */
-export const runningTask = (): RunningTask | undefined => shared[taskKey];
+export const runningTask = (): RunningTask | undefined => globalSlots[taskKey];
 
 /** Called by executors to install the getter behind {@link runningTask} in this thread. */
 export function provideRunningTask(get: () => RunningTask | undefined): void {
@@ -72,8 +75,8 @@ export function provideRunningTask(get: () => RunningTask | undefined): void {
 
 /** Returns the async-local storage for the context of the current map call. */
 export function callStorage<Context>(): AsyncLocalStorage<Context> {
-  shared[callKey] ??= new AsyncLocalStorage();
-  return shared[callKey] as AsyncLocalStorage<Context>;
+  globalSlots[callKey] ??= new AsyncLocalStorage();
+  return globalSlots[callKey] as AsyncLocalStorage<Context>;
 }
 
 /** Collects a generator into an array, or an async generator into a promise of one. Other values pass through. */
@@ -81,14 +84,14 @@ export function collectGenerator(value: unknown, isCancelled = () => false): unk
   if (typeof value !== "object" || value === null) return value;
   const tag = Object.prototype.toString.call(value);
   const items: unknown[] = [];
-  const isEnough = (item: unknown) => items.push(item) > 0 && isCancelled();
+  const addAndCheckCancel = (item: unknown) => items.push(item) > 0 && isCancelled();
   if (tag === "[object Generator]") {
-    for (const item of value as Generator<unknown>) if (isEnough(item)) break;
+    for (const item of value as Generator<unknown>) if (addAndCheckCancel(item)) break;
     return items;
   }
   if (tag !== "[object AsyncGenerator]") return value;
   return (async () => {
-    for await (const item of value as AsyncGenerator<unknown>) if (isEnough(item)) break;
+    for await (const item of value as AsyncGenerator<unknown>) if (addAndCheckCancel(item)) break;
     return items;
   })();
 }

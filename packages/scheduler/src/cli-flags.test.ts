@@ -1,7 +1,7 @@
 // Every flag of `dask scheduler` is known by its name: followed, or refused with a reason.
 import { readFileSync } from "node:fs";
 import { expect, it } from "vitest";
-import { command, type Flags, optionsOf } from "./cli-flags.js";
+import { createCommand, type Flags, toServerOptions } from "./cli-flags.js";
 
 const dasksFlags = readFileSync(
   new URL("./fixtures/dask-scheduler-flags.txt", import.meta.url),
@@ -12,13 +12,13 @@ const dasksFlags = readFileSync(
 
 const warn = () => {};
 const parse = (...args: string[]): Flags =>
-  command()
+  createCommand()
     .configureOutput({ writeErr: () => {}, writeOut: () => {} })
     .parse(args, { from: "user" })
     .opts<Flags>();
 
 it("knows every flag of dask's command", () => {
-  const known = command().options.map((option) => option.long);
+  const known = createCommand().options.map((option) => option.long);
   expect(dasksFlags.length).toBe(22);
   expect(dasksFlags.filter((flag) => flag !== "--help" && !known.includes(flag))).toEqual([]);
 });
@@ -45,7 +45,7 @@ it("names the flag of a value that cannot be read", () => {
   const options =
     (...args: string[]) =>
     () =>
-      optionsOf(parse(...args), warn);
+      toServerOptions(parse(...args), warn);
   expect(options("--idle-timeout", "soon")).toThrow(/^--idle-timeout: "soon"/);
   expect(options("--dashboard-address", "here")).toThrow(/^--dashboard-address: "here"/);
   expect(options("--port", "x")).toThrow(/^--port/);
@@ -55,7 +55,7 @@ it("names the flag of a value that cannot be read", () => {
 
 it("turns flags into options", () => {
   const flags = parse("--port", "0", "--no-dashboard", "--idle-timeout", "2h");
-  expect(optionsOf(flags, warn)).toMatchObject({
+  expect(toServerOptions(flags, warn)).toMatchObject({
     listen: ["tls://127.0.0.1:0"],
     httpAddress: null,
     idleTimeoutMs: 7_200_000,
@@ -64,7 +64,7 @@ it("turns flags into options", () => {
 });
 
 it("uses plaintext only on request", () => {
-  const listen = (...args: string[]) => optionsOf(parse("--port", "0", ...args), warn).listen;
+  const listen = (...args: string[]) => toServerOptions(parse("--port", "0", ...args), warn).listen;
   expect(listen("--insecure")).toEqual(["tcp://127.0.0.1:0"]);
   expect(listen("--insecure", "--host", "0.0.0.0")).toEqual(["tcp://0.0.0.0:0"]);
   for (const plain of [

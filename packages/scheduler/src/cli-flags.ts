@@ -4,7 +4,7 @@
 import { interfaceAddress, plaintextWarning, readSecurity, type SecurityFiles } from "@acme/comm";
 import { parseDurationMs } from "@acme/config/units";
 import type { JobLife } from "@acme/credentials";
-import { dashboardLink, tunnelTo } from "@acme/credentials/dashboard-link";
+import { dashboardLink, sshTunnelCommand } from "@acme/credentials/dashboard-link";
 import { AcmeError, UsageError, valueOfFlag } from "@acme/protocol";
 import { commandText } from "@acme/runtime";
 import { Command, Option } from "commander";
@@ -35,12 +35,12 @@ export interface Flags extends SecurityFiles {
 }
 
 /** Builds the command-line parser, which throws UsageError for unsupported flags. */
-export function command(): Command {
-  const many = (value: string, before: string[]) => [...before, value];
+export function createCommand(): Command {
+  const collect = (value: string, previous: string[]) => [...previous, value];
   const program = new Command("acme-scheduler")
     .description("Start a Dask-compatible scheduler that workers and clients connect to.")
     .version(packageVersion, "--version")
-    .option("--host <host>", "host name, address or URI to listen on; repeatable", many, [])
+    .option("--host <host>", "host name, address or URI to listen on; repeatable", collect, [])
     .option("--port <port>", "port to listen on; 0: any (default: 8786, or any if that is in use)")
     .option("--interface <name>", "network interface to listen on, such as ib0")
     .option("--towards <host>", "listen on the local address that routes to this host")
@@ -103,7 +103,7 @@ function addDaskOnlyFlags(program: Command): Command {
 }
 
 /** The batch job that the flags name. @throws UsageError */
-export function jobOf({ job, jobRestarts = "0" }: Flags): JobLife | undefined {
+export function jobFromFlags({ job, jobRestarts = "0" }: Flags): JobLife | undefined {
   if (!/^\d{1,9}$/.test(jobRestarts)) {
     throw new UsageError(`--job-restarts: ${JSON.stringify(jobRestarts)} is not a number`);
   }
@@ -114,21 +114,21 @@ export function jobOf({ job, jobRestarts = "0" }: Flags): JobLife | undefined {
  * Converts the flags to server options.
  *
  * @param warn - receives warnings about the certificates
- * @param configured - certificates from the configuration, used if the flags name none
+ * @param configuredFiles - certificates from the configuration, used if the flags name none
  * @throws UsageError naming the flag
  */
-export function optionsOf(
+export function toServerOptions(
   flags: Flags,
   warn: (text: string) => void,
-  configured: SecurityFiles = {},
+  configuredFiles: SecurityFiles = {},
 ): SchedulerServerOptions {
-  const security = readSecurity(flags, warn) ?? readSecurity(configured, warn);
+  const security = readSecurity(flags, warn) ?? readSecurity(configuredFiles, warn);
   const { idleTimeout, dashboardAddress, insecure = false } = flags;
   if (flags.dashboard) valueOfFlag("--dashboard-address", () => parseHttpAddress(dashboardAddress));
   const listen = listenAddresses({
-    hosts: [...flags.host, ...split(flags.interface).map(interfaceAddress)],
-    protocols: split(flags.protocol ?? (insecure ? "tcp" : "tls")),
-    ports: split(flags.port),
+    hosts: [...flags.host, ...splitList(flags.interface).map(interfaceAddress)],
+    protocols: splitList(flags.protocol ?? (insecure ? "tcp" : "tls")),
+    ports: splitList(flags.port),
   });
   rejectPlaintext(listen, insecure);
   return {
@@ -148,15 +148,15 @@ export function optionsOf(
 
 /** Rejects unencrypted addresses without `--insecure`, since anyone could run code through them. */
 function rejectPlaintext(listen: readonly string[], insecure: boolean): void {
-  const plain = listen.find((address) => plaintextWarning(address) !== undefined);
-  if (plain === undefined || insecure) return;
+  const plaintextAddress = listen.find((address) => plaintextWarning(address) !== undefined);
+  if (plaintextAddress === undefined || insecure) return;
   throw new UsageError(
-    `${plain} is not encrypted: anyone who can reach it could run code as you. Leave --protocol out ` +
+    `${plaintextAddress} is not encrypted: anyone who can reach it could run code as you. Leave --protocol out ` +
       "for tls, or add --insecure if that is what you want",
   );
 }
 
-const split = (list: string | undefined): string[] =>
+const splitList = (list: string | undefined): string[] =>
   list === undefined ? [] : list.split(",").map((item) => item.trim());
 
 interface ListenFlags {
@@ -178,17 +178,20 @@ const loopback = "127.0.0.1";
 
 /** @throws ListenFlagsError naming the flag */
 export function listenAddresses({ hosts, protocols, ports }: ListenFlags): string[] {
-  const wanted = ports.length > 0 ? ports : protocols.map((_, i) => (i === 0 ? defaultPort : "0"));
-  if (wanted.length !== protocols.length) {
+  const listenPorts =
+    ports.length > 0 ? ports : protocols.map((_, i) => (i === 0 ? defaultPort : "0"));
+  if (listenPorts.length !== protocols.length) {
     throw new ListenFlagsError("--protocol and --port must be lists of equal length");
   }
-  const places = hosts.length > 0 ? hosts : [loopback];
-  return places.flatMap((host) =>
-    protocols.map((protocol, i) => addressOf(host, protocol, portOf(wanted[i] as string), ports)),
+  const listenHosts = hosts.length > 0 ? hosts : [loopback];
+  return listenHosts.flatMap((host) =>
+    protocols.map((protocol, i) =>
+      buildListenAddress(host, protocol, parsePort(listenPorts[i] as string), ports),
+    ),
   );
 }
 
-function portOf(text: string): number {
+function parsePort(text: string): number {
   if (/^\d{1,5}$/.test(text) && Number(text) <= 65_535) return Number(text);
   throw new ListenFlagsError(
     `--port: ${JSON.stringify(text)} is not a port; give 0 to 65535, where 0 takes a free one`,
@@ -196,11 +199,11 @@ function portOf(text: string): number {
 }
 
 /** Builds a listen address. A host may include a scheme and a port, which must agree with --port. */
-function addressOf(
+function buildListenAddress(
   text: string,
   protocol: string,
   port: number,
-  requested: readonly string[],
+  requestedPorts: readonly string[],
 ): string {
   const uri = /^(?:([a-z]+):\/\/)?(.*)$/.exec(text) as RegExpExecArray;
   const scheme = uri[1] ?? protocol;
@@ -210,7 +213,11 @@ function addressOf(
   if (hostAndPort === null) {
     throw new ListenFlagsError(`--host: ${JSON.stringify(text)} is not a host, address or URI`);
   }
-  if (hostAndPort[2] !== undefined && requested.length > 0 && Number(hostAndPort[2]) !== port) {
+  if (
+    hostAndPort[2] !== undefined &&
+    requestedPorts.length > 0 &&
+    Number(hostAndPort[2]) !== port
+  ) {
     throw new ListenFlagsError(`--host ${text} and --port ${port} name different ports`);
   }
   // As in dask `tcp://` alone means all interfaces.
@@ -218,11 +225,11 @@ function addressOf(
 }
 
 /** @param cluster - name of the cluster whose directory has the token */
-export function httpLines(hostAndPort: HttpAddress, cluster: string): string[] {
+export function dashboardLines(hostAndPort: HttpAddress, cluster: string): string[] {
   const link = dashboardLink(hostAndPort);
-  const token = `${commandText("acme")} status ${cluster} prints the link with the token`;
+  const tokenHint = `${commandText("acme")} status ${cluster} prints the link with the token`;
   return [
-    `Status page at: ${link} (${token})`,
-    `To see it from another machine: ${tunnelTo(link)}`,
+    `Status page at: ${link} (${tokenHint})`,
+    `To see it from another machine: ${sshTunnelCommand(link)}`,
   ];
 }

@@ -15,9 +15,9 @@ import {
   type TerminationSignal,
   terminationSignals,
 } from "./life.js";
-import { Restarts, tooOften } from "./shell/restarts.js";
+import { Restarts, tooManyRestartsText } from "./shell/restarts.js";
 
-const command = fileURLToPath(new URL("../../bin/acme-scheduler.js", import.meta.url));
+const binPath = fileURLToPath(new URL("../../bin/acme-scheduler.js", import.meta.url));
 const print = (text: string) => process.stderr.write(`acme-scheduler: ${text}\n`);
 
 /**
@@ -30,66 +30,72 @@ const mallocTrimEnv = { MALLOC_TRIM_THRESHOLD_: `${2 ** 17}` };
 function supervise(): void {
   const restarts = new Restarts();
   const receivedSignals: TerminationSignal[] = [];
-  let life: SupervisedStart = { pid: process.pid };
-  let pass: (signal: TerminationSignal) => void;
+  let startInfo: SupervisedStart = { pid: process.pid };
+  let forwardSignal: (signal: TerminationSignal) => void;
 
   const start = () => {
-    const env = { ...mallocTrimEnv, ...process.env, [supervisedVariable]: JSON.stringify(life) };
-    const child = fork(command, process.argv.slice(2), { env });
-    let listens = false;
-    pass = (signal) => child.connected && child.send(signal);
+    const env = {
+      ...mallocTrimEnv,
+      ...process.env,
+      [supervisedVariable]: JSON.stringify(startInfo),
+    };
+    const child = fork(binPath, process.argv.slice(2), { env });
+    let isListening = false;
+    forwardSignal = (signal) => child.connected && child.send(signal);
     // Forward signals that arrived before this child existed, so that it can clean up and exit.
-    receivedSignals.forEach(pass);
-    child.on("message", (former: RestartState) => {
+    receivedSignals.forEach(forwardSignal);
+    child.on("message", (restartState: RestartState) => {
       // Node under `--watch` and preloaded modules use the channel too.
-      if (former.place === undefined) return;
-      if (life.former === undefined) heedSignals();
-      listens = true;
-      life = { ...life, former };
+      if (restartState.place === undefined) return;
+      if (startInfo.former === undefined) installSignalHandlers();
+      isListening = true;
+      startInfo = { ...startInfo, former: restartState };
       child.send(acknowledgement);
     });
     child.on("exit", (code, signal) => {
-      const wasFirst = life.former === undefined;
-      const hasEnded =
-        wasFirst || receivedSignals.length > 0 || terminationSignals.some((one) => one === signal);
-      if (hasEnded || (listens && code !== null)) endLike(code, signal);
-      else startAgain(signal ?? `it ended with code ${code}`);
+      const wasFirstStart = startInfo.former === undefined;
+      const shouldExit =
+        wasFirstStart ||
+        receivedSignals.length > 0 ||
+        terminationSignals.some((one) => one === signal);
+      if (shouldExit || (isListening && code !== null)) exitLikeChild(code, signal);
+      else scheduleRestart(signal ?? `it ended with code ${code}`);
     });
     child.on("error", ({ message }) => {
       // A send failed because the child has just died. The exit handler deals with that.
       if (child.pid !== undefined) return;
-      if (life.former !== undefined) return startAgain(message);
+      if (startInfo.former !== undefined) return scheduleRestart(message);
       print(message);
       process.exitCode = 1;
     });
   };
 
-  const startAgain = (reason: string) => {
+  const scheduleRestart = (reason: string) => {
     const waitMs = restarts.next(performance.now());
     if (waitMs !== null) {
       print(`WARNING: the scheduler crashed and is being restarted: ${reason}`);
-      setTimeout(startOrWait, waitMs);
+      setTimeout(startOrRetry, waitMs);
       return;
     }
-    print(`the scheduler died: ${reason}; ${tooOften}`);
+    print(`the scheduler died: ${reason}; ${tooManyRestartsText}`);
     process.exitCode = 1;
   };
 
   /** Retries if forking fails, since the cause of the crash (such as low memory) may persist. */
-  const startOrWait = () => {
+  const startOrRetry = () => {
     try {
       start();
     } catch (error) {
-      startAgain((error as Error).message);
+      scheduleRestart((error as Error).message);
     }
   };
 
   // Installed once a scheduler listens. Before that, a signal simply kills this process and the child.
-  const heedSignals = () => {
+  const installSignalHandlers = () => {
     for (const signal of terminationSignals) {
       process.on(signal, () => {
         receivedSignals.push(signal);
-        pass(signal);
+        forwardSignal(signal);
       });
     }
   };
@@ -97,7 +103,7 @@ function supervise(): void {
 }
 
 /** Exits with the same code or signal as the scheduler process. */
-function endLike(code: number | null, signal: NodeJS.Signals | null): void {
+function exitLikeChild(code: number | null, signal: NodeJS.Signals | null): void {
   if (signal === null) process.exit(code);
   process.removeAllListeners(signal);
   process.kill(process.pid, signal);

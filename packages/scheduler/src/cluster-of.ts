@@ -42,21 +42,21 @@ export interface ClusterFlags {
  * @throws ClusterNameError if the named cluster already has a scheduler. Problems with the directory are
  *   also thrown.
  */
-export async function clusterOf(flags: ClusterFlags): Promise<SchedulersCluster> {
+export async function claimCluster(flags: ClusterFlags): Promise<ClaimedCluster> {
   const { security, job, pid, former, takesOver = false } = flags;
   const certificates = security as Certificates | undefined;
   if (former?.passes)
-    return new SchedulersCluster(openClusterDirectory(former.folder), temporaryClaim);
+    return new ClaimedCluster(openClusterDirectory(former.folder), temporaryClaim);
   const name = former?.folder ?? flags.name;
-  if (name !== undefined) return persistentClaim(name, { certificates, job, takesOver });
-  const ownCluster = () =>
-    new SchedulersCluster(createPassingCluster("scheduler", { certificates, pid }), temporaryClaim);
-  if (flags.isTemporary) return ownCluster();
+  if (name !== undefined) return claimPersistentCluster(name, { certificates, job, takesOver });
+  const createTemporaryCluster = () =>
+    new ClaimedCluster(createPassingCluster("scheduler", { certificates, pid }), temporaryClaim);
+  if (flags.isTemporary) return createTemporaryCluster();
   try {
-    return await persistentClaim(defaultClusterName, { certificates, job }, pid);
+    return await claimPersistentCluster(defaultClusterName, { certificates, job }, pid);
   } catch (error) {
     if (!isAcmeError(error, "CLUSTER_NAME")) throw error;
-    return ownCluster();
+    return createTemporaryCluster();
   }
 }
 
@@ -77,11 +77,16 @@ interface Claim {
 
 const temporaryClaim: Claim = { passes: true, predecessor: null, isInherited: false };
 
-async function persistentClaim(name: string, options: ClaimOptions, unnamedPid?: number) {
-  const isInherited = hasContact(name);
+async function claimPersistentCluster(name: string, options: ClaimOptions, unnamedPid?: number) {
+  const hadPredecessor = hasContact(name);
   const directory = await claimClusterDirectory(name, options);
   const predecessor = directory.contact();
-  return new SchedulersCluster(directory, { passes: false, predecessor, isInherited, unnamedPid });
+  return new ClaimedCluster(directory, {
+    passes: false,
+    predecessor,
+    isInherited: hadPredecessor,
+    unnamedPid,
+  });
 }
 
 function hasContact(name: string): boolean {
@@ -95,11 +100,11 @@ function hasContact(name: string): boolean {
 }
 
 /** The cluster of one scheduler. */
-export class SchedulersCluster {
-  /** `announce` replaces both fields if another unnamed scheduler took the default cluster first. */
+export class ClaimedCluster {
+  /** `writeContact` replaces both fields if another unnamed scheduler took the default cluster first. */
   directory: ClusterDirectory;
   claim: Claim;
-  #announced: ContactSource | undefined;
+  #writtenContact: ContactSource | undefined;
 
   constructor(directory: ClusterDirectory, claim: Claim) {
     this.directory = directory;
@@ -107,19 +112,19 @@ export class SchedulersCluster {
   }
 
   /** Writes the contact file. @throws ContactFileError */
-  announce(source: ContactSource): void {
+  writeContact(source: ContactSource): void {
     const { files, folder, security: certificates, token } = this.directory;
     const { passes, predecessor, unnamedPid: pid } = this.claim;
     try {
       const exclusive = !passes && predecessor === null;
       writeContactFile(files.contact, { ...source, folder }, { exclusive });
-      this.#announced = source;
+      this.#writtenContact = source;
     } catch (error) {
       if (pid === undefined || !isNameTaken(error)) throw error;
       // Reuse the credentials, because the scheduler is already listening with them.
       this.directory = createPassingCluster("scheduler", { certificates, token, pid });
       this.claim = temporaryClaim;
-      this.announce(source);
+      this.writeContact(source);
     }
   }
 
@@ -131,8 +136,8 @@ export class SchedulersCluster {
    */
   release(locksAreHeld: boolean): void {
     if (this.claim.passes) removePassingCluster(this.directory);
-    else if (this.#announced !== undefined && !locksAreHeld) {
-      removeContactFile(this.directory.files.contact, this.#announced);
+    else if (this.#writtenContact !== undefined && !locksAreHeld) {
+      removeContactFile(this.directory.files.contact, this.#writtenContact);
     }
   }
 }

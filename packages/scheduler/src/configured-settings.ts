@@ -24,45 +24,45 @@ const supportedSettings = new Set([
   "locks.lease-timeout",
 ]);
 
-const byMeasure = "prefetching is sized from measured task durations";
-const noPython = "this scheduler runs no Python";
-const ownDashboardText = "this scheduler has its own dashboard";
+const measuredReason = "prefetching is sized from measured task durations";
+const noPythonReason = "this scheduler runs no Python";
+const ownDashboardReason = "this scheduler has its own dashboard";
 
 /** Unsupported Dask settings, each with its default and the reason why it has no effect. */
-const without = new Map<string, readonly [usual: unknown, reason: string]>([
+const unsupportedSettings = new Map<string, readonly [usual: unknown, reason: string]>([
   ["contact-address", [null, "set --host to the address that others are to use"]],
   ["default-data-size", ["1kiB", "workers report the size of each result"]],
   ["reuse-broadcast-comm", [true, "connections are always kept"]],
   ["events-cleanup-delay", ["1h", "the oldest events are dropped when the log is full"]],
   ["work-stealing-interval", ["1s", "a worker steals work as soon as it is idle"]],
-  ["worker-saturation", [1.1, byMeasure]],
-  ["rootish-taskgroup", [5, byMeasure]],
-  ["rootish-taskgroup-dependencies", [5, byMeasure]],
-  ["preload", [[], noPython]],
-  ["preload-argv", [[], noPython]],
-  ["allowed-imports", [["dask", "distributed"], noPython]],
+  ["worker-saturation", [1.1, measuredReason]],
+  ["rootish-taskgroup", [5, measuredReason]],
+  ["rootish-taskgroup-dependencies", [5, measuredReason]],
+  ["preload", [[], noPythonReason]],
+  ["preload-argv", [[], noPythonReason]],
+  ["allowed-imports", [["dask", "distributed"], noPythonReason]],
   ["active-memory-manager.interval", ["2s", "it runs every 2 s"]],
   ["active-memory-manager.measure", ["optimistic", "it uses process memory"]],
   [
     "active-memory-manager.policies",
-    [[{ class: "distributed.active_memory_manager.ReduceReplicas" }], noPython],
+    [[{ class: "distributed.active_memory_manager.ReduceReplicas" }], noPythonReason],
   ],
   ["locks.lease-validation-interval", ["10s", "leases are checked every second"]],
-  ["dashboard.status.task-stream-length", [1000, ownDashboardText]],
-  ["dashboard.tasks.task-stream-length", [100_000, ownDashboardText]],
-  ["dashboard.tls.ca-file", [null, ownDashboardText]],
-  ["dashboard.tls.key", [null, ownDashboardText]],
-  ["dashboard.tls.cert", [null, ownDashboardText]],
-  ["dashboard.bokeh-application.allow-websocket-origin", [["*"], ownDashboardText]],
-  ["dashboard.bokeh-application.keep-alive-milliseconds", [500, ownDashboardText]],
-  ["dashboard.bokeh-application.check-unused-sessions-milliseconds", [500, ownDashboardText]],
+  ["dashboard.status.task-stream-length", [1000, ownDashboardReason]],
+  ["dashboard.tasks.task-stream-length", [100_000, ownDashboardReason]],
+  ["dashboard.tls.ca-file", [null, ownDashboardReason]],
+  ["dashboard.tls.key", [null, ownDashboardReason]],
+  ["dashboard.tls.cert", [null, ownDashboardReason]],
+  ["dashboard.bokeh-application.allow-websocket-origin", [["*"], ownDashboardReason]],
+  ["dashboard.bokeh-application.keep-alive-milliseconds", [500, ownDashboardReason]],
+  ["dashboard.bokeh-application.check-unused-sessions-milliseconds", [500, ownDashboardReason]],
   [
     "http.routes",
     [
       ["prometheus", "info", "json"]
         .map((name) => `distributed.http.scheduler.${name}`)
         .concat(["health", "proxy", "statics"].map((name) => `distributed.http.${name}`)),
-      ownDashboardText,
+      ownDashboardReason,
     ],
   ],
 ]);
@@ -83,30 +83,48 @@ export function configuredSettings(
   warn: (text: string) => void,
 ): ConfiguredOptions {
   for (const [name, value] of flattenSettings(config.get(section, {}), "")) {
-    const [usual, reason] = without.get(name) ?? [undefined, "this scheduler has no such setting"];
-    if (supportedSettings.has(name) || JSON.stringify(value) === JSON.stringify(usual)) continue;
+    const [defaultValue, reason] = unsupportedSettings.get(name) ?? [
+      undefined,
+      "this scheduler has no such setting",
+    ];
+    if (supportedSettings.has(name) || JSON.stringify(value) === JSON.stringify(defaultValue))
+      continue;
     const locationText = describeOrigin(config.origin(`${section}.${name}`) ?? {});
     const location = locationText === undefined ? "" : ` (${locationText})`;
     warn(`the setting ${section}.${name}${location} has no effect: ${reason}`);
   }
   const path = (name: string) => `${section}.${name}`;
   /** Omits an option that is not configured, so that it keeps its default. Null would override that. */
-  const set = <K extends string, T>(name: string, key: K, read: (path: string) => T) =>
+  const readOption = <K extends string, T>(name: string, key: K, read: (path: string) => T) =>
     config.has(path(name)) ? ({ [key]: read(path(name)) } as { [_ in K]: T }) : {};
-  const duration = (at: string) => config.getDurationMs(at, null);
+  const duration = (settingPath: string) => config.getDurationMs(settingPath, null);
   return {
-    ...set("idle-timeout", "idleTimeoutMs", duration),
-    ...set("validate", "validate", (at) => config.getBoolean(at, false)),
-    ...set("blocked-handlers", "blockedOps", (at) => (config.get<unknown[]>(at) ?? []).map(String)),
+    ...readOption("idle-timeout", "idleTimeoutMs", duration),
+    ...readOption("validate", "validate", (settingPath) => config.getBoolean(settingPath, false)),
+    ...readOption("blocked-handlers", "blockedOps", (settingPath) =>
+      (config.get<unknown[]>(settingPath) ?? []).map(String),
+    ),
     core: {
-      ...set("allowed-failures", "allowedFailures", (at) => config.getNumber(at, 3)),
-      ...set("bandwidth", "bandwidthBytesPerSecond", (at) => config.getBytes(at, 100e6)),
-      ...set("no-workers-timeout", "noWorkersTimeoutMs", duration),
-      ...set("worker-ttl", "workerTtlMs", duration),
-      ...set("work-stealing", "workStealing", (at) => config.getBoolean(at, true)),
-      ...set("unknown-task-duration", "unknownDurationMs", (at) => config.getDurationMs(at, 500)),
-      ...set("active-memory-manager.start", "managesMemory", (at) => config.getBoolean(at, true)),
-      ...set("default-task-durations", "defaultDurationsMs", (at) => durationsOf(config, at)),
+      ...readOption("allowed-failures", "allowedFailures", (settingPath) =>
+        config.getNumber(settingPath, 3),
+      ),
+      ...readOption("bandwidth", "bandwidthBytesPerSecond", (settingPath) =>
+        config.getBytes(settingPath, 100e6),
+      ),
+      ...readOption("no-workers-timeout", "noWorkersTimeoutMs", duration),
+      ...readOption("worker-ttl", "workerTtlMs", duration),
+      ...readOption("work-stealing", "workStealing", (settingPath) =>
+        config.getBoolean(settingPath, true),
+      ),
+      ...readOption("unknown-task-duration", "unknownDurationMs", (settingPath) =>
+        config.getDurationMs(settingPath, 500),
+      ),
+      ...readOption("active-memory-manager.start", "managesMemory", (settingPath) =>
+        config.getBoolean(settingPath, true),
+      ),
+      ...readOption("default-task-durations", "defaultDurationsMs", (settingPath) =>
+        readDurationsMs(config, settingPath),
+      ),
     },
   };
 }
@@ -118,31 +136,31 @@ export function configuredSettings(
  * @throws ConfigError
  */
 export function withSettings(
-  given: SchedulerServerOptions,
+  options: SchedulerServerOptions,
   warn: (text: string) => void,
 ): SchedulerServerOptions {
   const settings = configuredSettings(loadConfig(), warn);
-  const core = { ...settings.core, ...definedOnly(given.core ?? {}) };
-  return { ...settings, ...definedOnly(given), core };
+  const core = { ...settings.core, ...definedOnly(options.core ?? {}) };
+  return { ...settings, ...definedOnly(options), core };
 }
 
-function durationsOf(config: Config, path: string): Map<string, number> {
-  const given = config.get<Record<string, unknown> | null>(path) ?? {};
+function readDurationsMs(config: Config, path: string): Map<string, number> {
+  const durations = config.get<Record<string, unknown> | null>(path) ?? {};
   // Parse each value under a fixed key, because function names may contain dots.
   return new Map(
-    Object.entries(given).map(([name, value]) => {
-      const one = config.with({ [section]: { "one-duration": value } });
-      return [name, one.getDurationMs(`${section}.one-duration`, 0)];
+    Object.entries(durations).map(([name, value]) => {
+      const singleConfig = config.with({ [section]: { "one-duration": value } });
+      return [name, singleConfig.getDurationMs(`${section}.one-duration`, 0)];
     }),
   );
 }
 
 /** Yields each setting's value under its dotted Dask name. */
-function* flattenSettings(tree: unknown, before: string): Iterable<[string, unknown]> {
+function* flattenSettings(tree: unknown, prefix: string): Iterable<[string, unknown]> {
   for (const [key, value] of Object.entries(tree ?? {})) {
-    const name = `${before}${key.replaceAll("_", "-")}`;
-    const isLevel = value !== null && typeof value === "object" && !Array.isArray(value);
-    if (isLevel && !supportedSettings.has(name)) yield* flattenSettings(value, `${name}.`);
+    const name = `${prefix}${key.replaceAll("_", "-")}`;
+    const isSection = value !== null && typeof value === "object" && !Array.isArray(value);
+    if (isSection && !supportedSettings.has(name)) yield* flattenSettings(value, `${name}.`);
     else yield [name, value];
   }
 }

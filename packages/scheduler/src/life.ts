@@ -29,7 +29,7 @@ export interface FormerCluster {
 export const acknowledgement = "heard";
 
 /** The shutdown signals and their exit codes. Grid Engine sends SIGUSR2 before it kills a job. */
-export const exitCodeOf = { SIGINT: 130, SIGTERM: 143, SIGUSR2: 140 } as const;
+export const exitCodeBySignal = { SIGINT: 130, SIGTERM: 143, SIGUSR2: 140 } as const;
 
-export type TerminationSignal = keyof typeof exitCodeOf;
-export const terminationSignals = Object.keys(exitCodeOf) as TerminationSignal[];
+export type TerminationSignal = keyof typeof exitCodeBySignal;
+export const terminationSignals = Object.keys(exitCodeBySignal) as TerminationSignal[];

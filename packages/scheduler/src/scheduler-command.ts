@@ -13,12 +13,18 @@ import { writePidFile } from "@acme/credentials/process-space";
 import { isAcmeError, UsageError } from "@acme/protocol";
 import { commandText, leaveLostFolder } from "@acme/runtime";
 import { CommanderError } from "commander";
-import { command, type Flags, httpLines, jobOf, optionsOf } from "./cli-flags.js";
-import { clusterOf, type SchedulersCluster } from "./cluster-of.js";
+import {
+  createCommand,
+  dashboardLines,
+  type Flags,
+  jobFromFlags,
+  toServerOptions,
+} from "./cli-flags.js";
+import { type ClaimedCluster, claimCluster } from "./cluster-of.js";
 import { configuredCertificates } from "./configured-settings.js";
 import {
   acknowledgement,
-  exitCodeOf,
+  exitCodeBySignal,
   type RestartState,
   type SupervisedStart,
   supervisedVariable,
@@ -34,58 +40,58 @@ const terminateTimeoutMs = 10_000;
 
 /** Undefined if this process has no supervisor. */
 const supervisedJson = process.env[supervisedVariable];
-const start: SupervisedStart =
+const startInfo: SupervisedStart =
   supervisedJson === undefined ? { pid: process.pid } : JSON.parse(supervisedJson);
 if (supervisedJson !== undefined) exitWithSupervisor();
 
 function exitWithSupervisor(): void {
   // Child processes must not inherit the variable.
   delete process.env[supervisedVariable];
-  process.on("disconnect", followWatcher);
-  if (!process.connected) followWatcher();
+  process.on("disconnect", killSelf);
+  if (!process.connected) killSelf();
   process.channel?.unref();
   // Leave SIGHUP to the supervisor. If that exits, this process follows.
   process.on("SIGHUP", () => {});
 }
 
-function followWatcher(): void {
+function killSelf(): void {
   process.kill(process.pid, "SIGKILL");
 }
 
 async function main(): Promise<void> {
   leaveLostFolder("acme-scheduler");
-  const flags = command().parse().opts<Flags>();
+  const flags = createCommand().parse().opts<Flags>();
   if (flags.towards !== undefined) flags.host.push(await localAddressFor(flags.towards));
   const options = {
-    ...optionsOf(flags, warn, configuredSecurity(flags)),
+    ...toServerOptions(flags, warn, configuredSecurity(flags)),
     validate: process.env.ACME_VALIDATE === "1" || undefined,
     restarts: flags.restart,
-    ...start.former?.place,
+    ...startInfo.former?.place,
   };
   await refuseUnlessEncrypted(options.listen ?? []);
-  writePidFile(flags.pidFile, start.pid);
-  const cluster = await clusterOf({
+  writePidFile(flags.pidFile, startInfo.pid);
+  const cluster = await claimCluster({
     name: flags.name,
     takesOver: flags.takeOver,
     isTemporary: flags.temporary,
     security: options.security,
-    job: jobOf(flags),
-    pid: start.pid,
-    former: start.former?.cluster,
+    job: jobFromFlags(flags),
+    pid: startInfo.pid,
+    former: startInfo.former?.cluster,
   });
   let locksAreHeld = false;
   process.on("exit", () => cluster.release(locksAreHeld));
   const { security, token: httpToken } = cluster.directory;
-  const succeeds = start.former !== undefined || cluster.claim.isInherited;
+  const succeeds = startInfo.former !== undefined || cluster.claim.isInherited;
   const core = { succeeds };
   const scheduler = await hostScheduler({ ...options, core, security, httpToken });
   // Install the handlers first, because a signal may arrive as soon as the contact file is written.
-  endOnSignals(scheduler);
-  if (flags.temporary) endWithInput(scheduler);
+  closeOnSignals(scheduler);
+  if (flags.temporary) closeOnStdinEnd(scheduler);
   await notifySupervisor(scheduler, cluster);
   try {
     warnOfChangedAddress(options.listen ?? [], scheduler.addresses);
-    announce(scheduler, cluster, flags);
+    publishContact(scheduler, cluster, flags);
     const { predecessor } = cluster.claim;
     if (predecessor !== null) await terminatePredecessor(predecessor, security);
     // Report again, because the directory changes if another scheduler took the default cluster first.
@@ -94,45 +100,47 @@ async function main(): Promise<void> {
     await scheduler.close("it could not be announced");
     throw error;
   }
-  const { reason, error, ...left } = await scheduler.ended;
-  locksAreHeld = left.locksAreHeld === true;
+  const { reason, error, ...endInfo } = await scheduler.ended;
+  locksAreHeld = endInfo.locksAreHeld === true;
   if (flags.temporary) process.stdin.destroy();
   process.stderr.write(`Scheduler ended: ${reason}\n`);
   process.exitCode = error === undefined ? 0 : 1;
 }
 
 function warnOfChangedAddress(requested: readonly string[], addresses: readonly string[]): void {
-  const portOf = (address: string | undefined) => /\d+$/.exec(address ?? "")?.[0];
+  const extractPort = (address: string | undefined) => /\d+$/.exec(address ?? "")?.[0];
   for (const [at, address] of requested.entries()) {
-    const [wanted, given] = [portOf(address), portOf(addresses[at])];
-    if (wanted === "0" || wanted === given) continue;
-    warn(`port ${wanted} is taken, so this scheduler has port ${given}; use --port to choose`);
+    const [requestedPort, actualPort] = [extractPort(address), extractPort(addresses[at])];
+    if (requestedPort === "0" || requestedPort === actualPort) continue;
+    warn(
+      `port ${requestedPort} is taken, so this scheduler has port ${actualPort}; use --port to choose`,
+    );
   }
 }
 
-function endOnSignals(scheduler: SchedulerServer): void {
-  const heed = signalHandlerFor(scheduler);
-  for (const signal of terminationSignals) process.on(signal, heed);
+function closeOnSignals(scheduler: SchedulerServer): void {
+  const onSignal = signalHandlerFor(scheduler);
+  for (const signal of terminationSignals) process.on(signal, onSignal);
   if (supervisedJson === undefined) return;
   // Count forwarded signals separately, because terminals and systemd signal both processes at once.
-  const heedWatcher = signalHandlerFor(scheduler);
-  process.on("message", (output) => {
-    if (output !== acknowledgement) heedWatcher(output as TerminationSignal);
+  const onForwardedSignal = signalHandlerFor(scheduler);
+  process.on("message", (message) => {
+    if (message !== acknowledgement) onForwardedSignal(message as TerminationSignal);
   });
 }
 
 /** Closes the scheduler when stdin closes, which happens even if the parent is killed with SIGKILL. */
-function endWithInput(scheduler: SchedulerServer): void {
+function closeOnStdinEnd(scheduler: SchedulerServer): void {
   const close = () => void scheduler.close("the program that started it has ended");
   process.stdin.on("end", close).on("error", close).resume();
 }
 
 function signalHandlerFor(scheduler: SchedulerServer): (signal: TerminationSignal) => void {
-  const requested = new Set<TerminationSignal>();
+  const seenSignals = new Set<TerminationSignal>();
   return (signal) => {
     // A repeated signal forces an immediate exit.
-    if (requested.has(signal)) process.exit(exitCodeOf[signal]);
-    requested.add(signal);
+    if (seenSignals.has(signal)) process.exit(exitCodeBySignal[signal]);
+    seenSignals.add(signal);
     // An external supervisor may restart the scheduler.
     void scheduler.close(`the scheduler received ${signal}`, { mayReturn: true });
   };
@@ -141,26 +149,26 @@ function signalHandlerFor(scheduler: SchedulerServer): (signal: TerminationSigna
 /** Sends the addresses and cluster to the supervisor, and resolves once it forwards signals. */
 async function notifySupervisor(
   { place }: SchedulerServer,
-  { directory: { folder }, claim: { passes } }: SchedulersCluster,
+  { directory: { folder }, claim: { passes } }: ClaimedCluster,
 ): Promise<void> {
   if (supervisedJson === undefined) return;
   await new Promise<void>((resolve) => {
-    process.on("message", (output) => {
-      if (output === acknowledgement) resolve();
+    process.on("message", (message) => {
+      if (message === acknowledgement) resolve();
     });
     // The send fails if the supervisor has just been killed.
-    const sent = (error: Error | null) => error && followWatcher();
-    process.send?.({ place, cluster: { folder, passes } } satisfies RestartState, sent);
+    const onSent = (error: Error | null) => error && killSelf();
+    process.send?.({ place, cluster: { folder, passes } } satisfies RestartState, onSent);
   });
 }
 
-function announce(scheduler: SchedulerServer, cluster: SchedulersCluster, flags: Flags): void {
+function publishContact(scheduler: SchedulerServer, cluster: ClaimedCluster, flags: Flags): void {
   const { schedulerFile } = flags;
   const { id, address, addresses, httpPort, httpHost } = scheduler;
-  const { id: jobId = process.env.SLURM_JOB_ID, restarts } = jobOf(flags) ?? {};
-  const contactInfo = { id, address, addresses, httpPort, httpHost, pid: start.pid };
+  const { id: jobId = process.env.SLURM_JOB_ID, restarts } = jobFromFlags(flags) ?? {};
+  const contactInfo = { id, address, addresses, httpPort, httpHost, pid: startInfo.pid };
   const source = { ...contactInfo, jobId, restarts };
-  cluster.announce(source);
+  cluster.writeContact(source);
   const { name, folder } = cluster.directory;
   if (schedulerFile !== undefined) {
     writeContactFile(schedulerFile, { ...source, folder });
@@ -173,7 +181,7 @@ function announce(scheduler: SchedulerServer, cluster: SchedulersCluster, flags:
     `Cluster: ${name} (credentials in ${folder})`,
     `Workers: ${commandText("acme-worker")} --cluster ${name}`,
     `Clients: Client.connect({ name: "${name}" }); for Python: ${commandText("acme")} env ${name}`,
-    ...(httpPort === null ? [] : httpLines({ host, port: httpPort }, name)),
+    ...(httpPort === null ? [] : dashboardLines({ host, port: httpPort }, name)),
     ...(flags.insecure ? insecureLines(addresses) : []),
   ];
   process.stderr.write(`${lines.join("\n")}\n`);

@@ -4,7 +4,7 @@
 const isInstalled = (text: string): boolean => /[/\\]node_modules[/\\]/.test(text);
 const isFunctionStep = (step: string): boolean => step.startsWith("function '");
 
-const withoutVariable =
+const genericAdvice =
   "send plain data instead, or create it in a module that exports it, and import it for the function";
 
 /**
@@ -22,16 +22,16 @@ export function adviceFor(
   const lastUserStep = path.findLastIndex((step) => isFunctionStep(step) && !isInstalled(step));
   // The whole program may be an installed package.
   if (lastUserStep < 0 && isFunctionStep(path[0] ?? "")) return hint;
-  const below = path.slice(lastUserStep + 1);
-  const isInLibrary = location !== undefined || below.some(isFunctionStep);
-  const name = /^(?:captured variable|initialiser of) '(.+)'$/.exec(below[0] ?? "")?.[1];
+  const remainingSteps = path.slice(lastUserStep + 1);
+  const isInLibrary = location !== undefined || remainingSteps.some(isFunctionStep);
+  const name = /^(?:captured variable|initialiser of) '(.+)'$/.exec(remainingSteps[0] ?? "")?.[1];
   if (name === undefined) {
-    if (isInLibrary && path.length > 0) return `this is a library's object: ${withoutVariable}`;
+    if (isInLibrary && path.length > 0) return `this is a library's object: ${genericAdvice}`;
     const isInArgument = path.length > 1 && path[0]?.startsWith("argument ");
-    return isInArgument ? `${hint}; if this is a library's object, ${withoutVariable}` : hint;
+    return isInArgument ? `${hint}; if this is a library's object, ${genericAdvice}` : hint;
   }
-  const move =
+  const moveAdvice =
     `move '${name}' into a module of its own, export it there and import it here, so that each ` +
     "worker creates its own";
-  return isInLibrary || hint === undefined ? move : `${hint}; or ${move}`;
+  return isInLibrary || hint === undefined ? moveAdvice : `${hint}; or ${moveAdvice}`;
 }

@@ -6,7 +6,7 @@ export class LruMap<K, V> {
   readonly #limit: number;
   readonly #limitBytes: number;
   readonly #entries = new Map<K, V>();
-  readonly #weights = new Map<K, number>();
+  readonly #sizes = new Map<K, number>();
 
   /** @param limitBytes - the limit on the total of the sizes passed to `setSize` */
   constructor(limit: number, limitBytes = Number.POSITIVE_INFINITY) {
@@ -39,20 +39,20 @@ export class LruMap<K, V> {
   /** Records an entry's size, evicting other large entries if needed. Small entries are limited only by count. */
   setSize(key: K, bytes: number): void {
     if (bytes <= this.#limitBytes / this.#limit || !this.has(key)) return;
-    this.#weights.set(key, bytes);
-    let allBytes = 0;
-    for (const weight of this.#weights.values()) allBytes += weight;
-    for (const other of this.#entries.keys()) {
-      if (allBytes <= this.#limitBytes) return;
-      const weight = this.#weights.get(other);
-      if (weight === undefined || other === key) continue;
-      this.delete(other);
-      allBytes -= weight;
+    this.#sizes.set(key, bytes);
+    let totalBytes = 0;
+    for (const entryBytes of this.#sizes.values()) totalBytes += entryBytes;
+    for (const otherKey of this.#entries.keys()) {
+      if (totalBytes <= this.#limitBytes) return;
+      const entryBytes = this.#sizes.get(otherKey);
+      if (entryBytes === undefined || otherKey === key) continue;
+      this.delete(otherKey);
+      totalBytes -= entryBytes;
     }
   }
 
   delete(key: K): boolean {
-    this.#weights.delete(key);
+    this.#sizes.delete(key);
     return this.#entries.delete(key);
   }
 }

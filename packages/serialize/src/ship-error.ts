@@ -65,14 +65,17 @@ export class FunctionShipError extends AcmeError {
   readonly location: string | undefined;
 
   constructor(code: ShipErrorCode, problem: ShipProblem) {
-    super(compose(problem), problem.cause === undefined ? undefined : { cause: problem.cause });
+    super(
+      formatMessage(problem),
+      problem.cause === undefined ? undefined : { cause: problem.cause },
+    );
     this.code = code;
     this.path = problem.path ?? [];
     this.location = problem.location;
   }
 }
 
-function compose(problem: ShipProblem): string {
+function formatMessage(problem: ShipProblem): string {
   const lines = [problem.what];
   if (problem.path !== undefined && problem.path.length > 0) {
     lines.push(pathLine(problem.path));
@@ -95,8 +98,8 @@ export function renamePath(
   const { path } = [error, error.cause].find(hasPath) ?? {};
   if (path === undefined || !error.message.includes(pathLine(path))) return;
   const renamed = rename(path);
-  const swap = (text = "") => text.replace(pathLine(path), () => pathLine(renamed));
-  const fields = { message: swap(error.message), stack: swap(error.stack) };
+  const replacePath = (text = "") => text.replace(pathLine(path), () => pathLine(renamed));
+  const fields = { message: replacePath(error.message), stack: replacePath(error.stack) };
   Object.assign(error, fields, hasPath(error) && { path: renamed });
 }
 
@@ -127,16 +130,16 @@ export type Step = string | number | { readonly phrase: string };
 /** Formats a path. Phrases stay separate, and consecutive keys are joined, as in `.pool[2]`. */
 export function describePath(steps: readonly Step[]): string[] {
   const phrases: string[] = [];
-  let glued = "";
+  let joinedKeys = "";
   const flush = () => {
-    if (glued !== "") phrases.push(glued);
-    glued = "";
+    if (joinedKeys !== "") phrases.push(joinedKeys);
+    joinedKeys = "";
   };
   for (const step of steps) {
     if (typeof step === "object") {
       flush();
       phrases.push(step.phrase);
-    } else glued += typeof step === "number" ? `[${step}]` : keyText(step);
+    } else joinedKeys += typeof step === "number" ? `[${step}]` : keyText(step);
   }
   flush();
   return phrases;

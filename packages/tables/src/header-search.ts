@@ -14,12 +14,14 @@ import type { Line } from "./table-cells.js";
 
 /** Returns the header if it is unmistakable and is not the first of these non-empty lines. */
 export function findHeader(lines: readonly Line[]): Line | undefined {
-  const at = lines
+  const headerIndex = lines
     .slice(0, tableLimits.linesAboveHeader + 1)
     .findIndex((line, index) => hasOnlyNames(line) && isHeaderOf(line, lines.slice(index + 1)));
-  const header = lines[at];
-  if (header === undefined || at === 0) return undefined;
-  return arePreamble(lines.slice(0, at), header, lines.slice(at + 1)) ? header : undefined;
+  const header = lines[headerIndex];
+  if (header === undefined || headerIndex === 0) return undefined;
+  return arePreamble(lines.slice(0, headerIndex), header, lines.slice(headerIndex + 1))
+    ? header
+    : undefined;
 }
 
 /** Says in one line which header was chosen. */
@@ -28,14 +30,14 @@ export function headerNote(header: Line): string {
     nonEmptyCells(header).join(", ").replaceAll(/\s+/g, " "),
     tableLimits.rowChars,
   );
-  const above = header.line === 2 ? "line 1 is" : `lines 1 to ${header.line - 1} are`;
-  return `line ${header.line} (${names}) is read as the header, and ${above} skipped`;
+  const skippedLines = header.line === 2 ? "line 1 is" : `lines 1 to ${header.line - 1} are`;
+  return `line ${header.line} (${names}) is read as the header, and ${skippedLines} skipped`;
 }
 
 /** Whether two cells differ only in their digits, like `sub-01` and `sub-02`, or 3 and 17. */
-export function isLike(name: string, value = ""): boolean {
-  const shape = (text: string) => text.replaceAll(/\d+/g, "0");
-  return /\d/.test(name) && shape(name) === shape(value);
+export function differsOnlyInDigits(name: string, value = ""): boolean {
+  const maskDigits = (text: string) => text.replaceAll(/\d+/g, "0");
+  return /\d/.test(name) && maskDigits(name) === maskDigits(value);
 }
 
 const nonEmptyCells = ({ cells }: Line): string[] => cells.filter((cell) => cell !== "");
@@ -56,7 +58,7 @@ export const isName = (cell: string): boolean =>
 const hasOnlyNames = (line: Line): boolean =>
   nonEmptyCells(line).length > 1 && nonEmptyCells(line).every(isName) && !isCommentLine(line);
 
-function isNumeric(rows: readonly Line[], at: number): boolean {
+function isNumericColumn(rows: readonly Line[], at: number): boolean {
   const hasNumber = ({ cells }: Line) => isNumber(cells[at] ?? "");
   return (
     rows.every((row) => hasNumber(row) || isMissingText(row.cells[at] ?? "")) &&
@@ -65,14 +67,16 @@ function isNumeric(rows: readonly Line[], at: number): boolean {
 }
 
 const occursIn = (rows: readonly Line[], cell: string, at: number): boolean =>
-  cell !== "" && rows.some(({ cells }) => cells[at] === cell || isLike(cell, cells[at]));
+  cell !== "" &&
+  rows.some(({ cells }) => cells[at] === cell || differsOnlyInDigits(cell, cells[at]));
 
 function isHeaderOf({ cells: names }: Line, rows: readonly Line[]): boolean {
   // Only the first row has to fit, so that a malformed row further down is reported with its own line.
-  const isFull = rows[0]?.cells.every((cell, at) => cell === "" || Boolean(names[at])) ?? false;
+  const coversFirstRow =
+    rows[0]?.cells.every((cell, at) => cell === "" || Boolean(names[at])) ?? false;
   return (
-    isFull &&
-    names.some((name, at) => name !== "" && isNumeric(rows, at)) &&
+    coversFirstRow &&
+    names.some((name, at) => name !== "" && isNumericColumn(rows, at)) &&
     !names.some((name, at) => occursIn(rows, name, at)) &&
     !beginsWithUnits(rows)
   );
@@ -80,24 +84,25 @@ function isHeaderOf({ cells: names }: Line, rows: readonly Line[]): boolean {
 
 function beginsWithUnits([first, ...rest]: readonly Line[]): boolean {
   if (first === undefined || first.cells.some(isNumber)) return false;
-  return first.cells.some((cell, at) => !isMissingText(cell) && isNumeric(rest, at));
+  return first.cells.some((cell, at) => !isMissingText(cell) && isNumericColumn(rest, at));
 }
 
 /** Whether the lines above a header are all titles, comments or metadata. */
-function arePreamble(above: readonly Line[], header: Line, rows: readonly Line[]): boolean {
-  const unmarked = above.filter((line) => !isCommentLine(line));
+function arePreamble(linesAbove: readonly Line[], header: Line, rows: readonly Line[]): boolean {
+  const uncommented = linesAbove.filter((line) => !isCommentLine(line));
   const isRow = ({ cells }: Line) => {
     const at = cells.findIndex((cell) => cell !== "");
     return occursIn([header, ...rows], cells[at] as string, at);
   };
-  if (unmarked.some(isRow)) return false;
-  const pairs = unmarked.filter((line) => nonEmptyCells(line).length > 1);
-  const [first, ...others] = pairs;
+  if (uncommented.some(isRow)) return false;
+  const multiCellLines = uncommented.filter((line) => nonEmptyCells(line).length > 1);
+  const [first, ...others] = multiCellLines;
   if (first === undefined) return true;
   // `Author,Ada` could also be an incomplete header, or the beginning of another table.
-  const last = above.at(-1) as Line;
+  const last = linesAbove.at(-1) as Line;
   const hasGap = header.line > last.line + last.cells.join("").split("\n").length;
   const areNarrower =
-    nonEmptyCells(header).length > 2 && pairs.every((line) => nonEmptyCells(line).length === 2);
+    nonEmptyCells(header).length > 2 &&
+    multiCellLines.every((line) => nonEmptyCells(line).length === 2);
   return hasGap && areNarrower && !(hasOnlyNames(first) && isHeaderOf(first, others));
 }

@@ -10,7 +10,7 @@ export function withoutGrouping(cell: string): string {
 }
 
 /** Converts `1.234,5` and `1 234,5` to `1234.5`. Returns other text unchanged. */
-export function withPoint(cell: string): string {
+export function toDecimalPoint(cell: string): string {
   const stripped = withoutGrouping(cell);
   return /^[+-]?(?:\d+|[1-9]\d{0,2}(?:\.\d{3})+)(?:,\d+)?(?:[eE][+-]?\d+)?$/.test(stripped)
     ? stripped.replaceAll(".", "").replace(",", ".")

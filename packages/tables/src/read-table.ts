@@ -3,10 +3,10 @@
 
 import { type ValueType, valueTypes } from "@acme/config";
 import { ArgumentError, checkOptions, expectKind } from "@acme/protocol";
-import { counted } from "@acme/runtime/text";
+import { pluralize } from "@acme/runtime/text";
 import { type ColumnRef, readColumn, type TableReader, warnOfTotalRow } from "./column-values.js";
-import { headerNote, isLike, isName } from "./header-search.js";
-import { type Line, TableError, type TableFile, type TableUse } from "./table-cells.js";
+import { differsOnlyInDigits, headerNote, isName } from "./header-search.js";
+import { type Line, type ReadCallbacks, TableError, type TableFile } from "./table-cells.js";
 import { openTableFile } from "./table-file.js";
 
 /** One table row, with a field per column. */
@@ -29,7 +29,7 @@ export interface ReadTableOptions {
   readonly advice?: "program" | "shell" | undefined;
 }
 
-const tableNames = Object.keys({
+const optionNames = Object.keys({
   texts: true,
   types: true,
   onWarning: true,
@@ -67,26 +67,34 @@ export const readTableForPython = (path: string, options: ReadTableOptions): obj
 
 function readRows(path: string, options: ReadTableOptions, isPython: boolean): object[] {
   expectKind(["the file of readTable()", path], "text", 'readTable("subjects.csv")');
-  checkOptions(tableNames, options);
+  checkOptions(optionNames, options);
   const { texts = false, types = {}, onWarning = warn, usesColumn = () => true, advice } = options;
-  const stated = new Map(Object.entries(types));
-  for (const [name, type] of stated) {
+  const explicitTypes = new Map(Object.entries(types));
+  for (const [name, type] of explicitTypes) {
     if (valueTypes.includes(type)) continue;
     throw new ArgumentError(`the type of ${name} is ${type}: give ${valueTypes.join(", ")}`);
   }
   const { header, rows, named, format } = readLayout(path, { onWarning, usesColumn });
   const reader = { ...format, path, rows, texts, onWarning, advice, isPython };
-  const columns = [...rowNames(header, reader), ...named];
+  const columns = [...rowNameColumns(header, reader), ...named];
   // Allow unknown column names on the command line, where `--type` may refer to another input.
-  const unknown = [...stated.keys()].find((name) => !columns.some((one) => one.name === name));
-  if (unknown !== undefined && advice !== "shell") {
+  const unknownName = [...explicitTypes.keys()].find(
+    (name) => !columns.some((one) => one.name === name),
+  );
+  if (unknownName !== undefined && advice !== "shell") {
     const names = columns.map(({ name }) => name).join(", ");
-    throw new TableError(path, header.line, `types names ${unknown}, but the columns are ${names}`);
+    throw new TableError(
+      path,
+      header.line,
+      `types names ${unknownName}, but the columns are ${names}`,
+    );
   }
-  const read = columns.map((column) => readColumn(column, stated.get(column.name), reader));
+  const columnValues = columns.map((column) =>
+    readColumn(column, explicitTypes.get(column.name), reader),
+  );
   warnOfTotalRow(columns, reader);
   return rows.map((_, row) => {
-    return Object.fromEntries(columns.map(({ name }, at) => [name, read[at]?.[row]]));
+    return Object.fromEntries(columns.map(({ name }, at) => [name, columnValues[at]?.[row]]));
   });
 }
 
@@ -99,13 +107,13 @@ interface Layout {
 }
 
 /** Takes the first line as the header, and looks for another only if the table is malformed with that one. */
-function readLayout(path: string, use: TableUse): Layout {
-  const source = openTableFile(path, use.onWarning);
-  const readFrom = (firstLine: number, onWarning: TableUse["onWarning"]): Layout => {
-    const { lines, ...format } = source.read(firstLine, { ...use, onWarning });
+function readLayout(path: string, callbacks: ReadCallbacks): Layout {
+  const source = openTableFile(path, callbacks.onWarning);
+  const readFrom = (firstLine: number, onWarning: ReadCallbacks["onWarning"]): Layout => {
+    const { lines, ...format } = source.read(firstLine, { ...callbacks, onWarning });
     const [header, ...rows] = lines;
     if (header === undefined) throw new TableError(path, undefined, "the file is empty");
-    return { header, rows, named: columnsOf(path, header, rows), format };
+    return { header, rows, named: validatedColumns(path, header, rows), format };
   };
   // Warnings are held back, because those of a refused attempt may name the wrong columns.
   const warnings: string[] = [];
@@ -115,73 +123,80 @@ function readLayout(path: string, use: TableUse): Layout {
   } catch (error) {
     const header = error instanceof TableError ? source.findHeader() : undefined;
     if (header === undefined) throw error;
-    use.onWarning(`${path}: ${headerNote(header)}`);
-    return readFrom(header.line, use.onWarning);
+    callbacks.onWarning(`${path}: ${headerNote(header)}`);
+    return readFrom(header.line, callbacks.onWarning);
   }
   // A comment with as many separators as the table is a valid header, and so is NumPy's `# x,y`.
   const { header, rows } = layout;
   if (/^#./.test(header.cells[0] ?? "") && rows[0]?.cells.every(isName)) {
-    use.onWarning(
+    callbacks.onWarning(
       `${path}: line ${header.line} is read as the header, but looks like a comment; if it is one, remove it`,
     );
   }
-  for (const message of warnings) use.onWarning(message);
+  for (const message of warnings) callbacks.onWarning(message);
   return layout;
 }
 
 const warn = (message: string): void => process.emitWarning(message, "AcmeWarning");
 
 /** R and pandas write row names as a first column without a name. */
-function rowNames({ cells: names }: Line, { path, rows, onWarning }: TableReader): ColumnRef[] {
-  const counts = (from: number) => rows.every(({ cells }, at) => cells[0] === String(from + at));
+function rowNameColumns(
+  { cells: names }: Line,
+  { path, rows, onWarning }: TableReader,
+): ColumnRef[] {
+  const isNumberedFrom = (from: number) =>
+    rows.every(({ cells }, at) => cells[0] === String(from + at));
   const isEmpty = rows.every(({ cells }) => cells[0] === "");
-  if (names[0] !== "" || isEmpty || counts(0) || counts(1)) return [];
+  if (names[0] !== "" || isEmpty || isNumberedFrom(0) || isNumberedFrom(1)) return [];
   let name = "index";
   while (names.includes(name)) name += "_";
   onWarning(`${path}: the first column has no name, and is called ${name}`);
   return [{ name, at: 0 }];
 }
 
-function columnsOf(path: string, header: Line, rows: readonly Line[]): ColumnRef[] {
+function validatedColumns(path: string, header: Line, rows: readonly Line[]): ColumnRef[] {
   const { cells: names, line } = header;
-  const places = names.map((name, at) => ({ name, at })).filter(({ name }) => name !== "");
-  for (const { line: at, cells } of rows) {
+  const columns = names.map((name, at) => ({ name, at })).filter(({ name }) => name !== "");
+  for (const { line: rowLine, cells } of rows) {
     const isLonger = cells.slice(names.length).some((cell) => cell !== "");
     if (cells.length >= names.length && !isLonger) continue;
     const reason =
-      `${counted(cells.length, "value")}, where line ${line} names ` +
-      `${counted(names.length, "column")}: ${names.join(", ")}`;
+      `${pluralize(cells.length, "value")}, where line ${line} names ` +
+      `${pluralize(names.length, "column")}: ${names.join(", ")}`;
     const isUsualLength =
       rows.length > 1 && rows.slice(-2).every((row) => row.cells.length === cells.length);
     const isTitle =
-      names[0]?.startsWith("#") || (isLonger && (places.length === 1 || isUsualLength));
+      names[0]?.startsWith("#") || (isLonger && (columns.length === 1 || isUsualLength));
     throw new TableError(
       path,
-      at,
+      rowLine,
       isTitle ? `${reason}. Remove any lines above the header` : reason,
     );
   }
   // A title above the table leaves all columns but the first without a name.
-  const nameless = names.findIndex(
+  const unnamed = names.findIndex(
     (name, at) => at > 0 && name === "" && rows.some(({ cells }) => cells[at] !== ""),
   );
-  if (nameless > 0) {
-    const reason = `column ${nameless + 1} has values and no name: give it one, or remove any lines above the header`;
+  if (unnamed > 0) {
+    const reason = `column ${unnamed + 1} has values and no name: give it one, or remove any lines above the header`;
     throw new TableError(path, line, reason);
   }
-  const twice = places.find(({ name, at }) => names.indexOf(name) !== at);
-  if (twice !== undefined) {
-    const at = `${names.indexOf(twice.name) + 1} and ${twice.at + 1}`;
-    throw new TableError(path, line, `columns ${at} are both named ${twice.name}`);
+  const duplicate = columns.find(({ name, at }) => names.indexOf(name) !== at);
+  if (duplicate !== undefined) {
+    const positions = `${names.indexOf(duplicate.name) + 1} and ${duplicate.at + 1}`;
+    throw new TableError(path, line, `columns ${positions} are both named ${duplicate.name}`);
   }
   const [first] = rows;
-  if (first !== undefined && places.every(({ name, at }) => isLike(name, first.cells[at]))) {
+  if (
+    first !== undefined &&
+    columns.every(({ name, at }) => differsOnlyInDigits(name, first.cells[at]))
+  ) {
     throw new TableError(
       path,
       line,
-      `the first line must name the columns, but ${JSON.stringify(places[0]?.name)} looks like the ` +
+      `the first line must name the columns, but ${JSON.stringify(columns[0]?.name)} looks like the ` +
         "values below: add a line with names",
     );
   }
-  return places;
+  return columns;
 }

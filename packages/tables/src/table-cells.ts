@@ -35,7 +35,7 @@ export interface TableFile {
 }
 
 /** The callbacks that a table reader gets from its caller. */
-export interface TableUse {
+export interface ReadCallbacks {
   readonly onWarning: (message: string) => void;
   readonly usesColumn: (name: string) => boolean;
 }
@@ -43,7 +43,7 @@ export interface TableUse {
 /** A decoded text file or sheet, whose table may begin below its first line. */
 export interface TableSource {
   /** Reads the table as if the lines before `firstLine` were empty. Throws a TableError if it is malformed. */
-  readonly read: (firstLine: number, use: TableUse) => TableFile;
+  readonly read: (firstLine: number, use: ReadCallbacks) => TableFile;
   /** Returns the header below a title or comments, or undefined if there is no unmistakable one. */
   readonly findHeader: () => Line | undefined;
 }

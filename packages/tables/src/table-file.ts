@@ -22,21 +22,22 @@ export function openTableFile(path: string, onWarning: (message: string) => void
     throw new TableError(path, undefined, reason);
   }
   const bytes = readFileSync(file);
-  const start = bytes.toString("latin1", 0, 100);
-  const [, cause] = unsupportedFormats.find(([pattern]) => pattern.test(start)) ?? [];
-  if (cause !== undefined) throw new TableError(path, undefined, cause);
-  if (/\.xls[xm]$/i.test(file) || start.startsWith("PK\x03\x04")) {
-    const found = readSheet(bytes, path, sheet);
-    if (found.warning !== undefined) onWarning(`${path}: ${found.warning}`);
-    return sheetSource(found, path);
+  const signature = bytes.toString("latin1", 0, 100);
+  const [, unsupportedReason] =
+    unsupportedFormats.find(([pattern]) => pattern.test(signature)) ?? [];
+  if (unsupportedReason !== undefined) throw new TableError(path, undefined, unsupportedReason);
+  if (/\.xls[xm]$/i.test(file) || signature.startsWith("PK\x03\x04")) {
+    const sheetData = readSheet(bytes, path, sheet);
+    if (sheetData.warning !== undefined) onWarning(`${path}: ${sheetData.warning}`);
+    return sheetSource(sheetData, path);
   }
   const { text, doubt } = decodeText(bytes, path);
   if (doubt !== undefined) onWarning(doubt);
   // Excel treats a first line such as `sep=;` as a hidden declaration of the separator.
-  const [, declared] = /^sep=(.)[\r\n]/i.exec(text) ?? [];
+  const [, declaredSeparator] = /^sep=(.)[\r\n]/i.exec(text) ?? [];
   return {
-    read: (firstLine) => readText(emptiedBefore(firstLine, text), path, declared),
-    findHeader: () => findTextHeader(text, path, declared),
+    read: (firstLine) => readText(blankLinesBefore(firstLine, text), path, declaredSeparator),
+    findHeader: () => findTextHeader(text, path, declaredSeparator),
   };
 }
 
@@ -67,21 +68,23 @@ const normalizeText = (text: string): string =>
   text.replaceAll(/\r\n?/g, "\n").replace(/^sep=.\n/i, "\n");
 
 /** Empties the first lines instead of removing them, so that the others keep their numbers. */
-function emptiedBefore(line: number, text: string): string {
-  const first = new RegExp(String.raw`^(?:[^\r\n]*(?:\r\n?|\n)){${line - 1}}`);
-  return text.replace(first, (lines) => lines.replaceAll(/[^\r\n]/g, ""));
+function blankLinesBefore(line: number, text: string): string {
+  const leadingLines = new RegExp(String.raw`^(?:[^\r\n]*(?:\r\n?|\n)){${line - 1}}`);
+  return text.replace(leadingLines, (lines) => lines.replaceAll(/[^\r\n]/g, ""));
 }
 
 /** Tries each separator, because the punctuation of a title says nothing about the table below it. */
-function findTextHeader(text: string, path: string, declared?: string): Line | undefined {
+function findTextHeader(text: string, path: string, declaredSeparator?: string): Line | undefined {
   // Quotation marks in a comment need not be paired.
   const content = normalizeText(text).replaceAll(/^# .*/gm, (line) => line.replaceAll('"', "'"));
-  const candidates = declared === undefined ? separators : [declared];
+  const candidates = declaredSeparator === undefined ? separators : [declaredSeparator];
   for (const separator of candidates.filter((each) => content.includes(each))) {
     try {
       const header = findHeader(parse(path, content, separator).filter(hasValues));
       if (header === undefined) continue;
-      if (separator === (declared ?? separatorOf(emptiedBefore(header.line, content))))
+      if (
+        separator === (declaredSeparator ?? detectSeparator(blankLinesBefore(header.line, content)))
+      )
         return header;
     } catch (error) {
       // Quoted cells cannot be parsed with the wrong separator.
@@ -91,14 +94,14 @@ function findTextHeader(text: string, path: string, declared?: string): Line | u
   return undefined;
 }
 
-function readText(text: string, path: string, declared?: string): TableFile {
+function readText(text: string, path: string, declaredSeparator?: string): TableFile {
   const content = normalizeText(text);
-  const separator = declared ?? separatorOf(content);
+  const separator = declaredSeparator ?? detectSeparator(content);
   const lines = parse(path, content, separator).filter(hasValues);
   const [header, ...rows] = lines;
   if (header && isResultsTable(header.cells)) {
     // Use the original text if possible, to preserve line breaks inside cells.
-    return readResultsTable(path, declared === undefined ? text : content, separator);
+    return readResultsTable(path, declaredSeparator === undefined ? text : content, separator);
   }
   // R's write.table quotes the header, and omits the header cell for the row names.
   const isShifted = rows.every(({ cells }) => cells.length === (header?.cells.length ?? 0) + 1);
@@ -122,18 +125,19 @@ function readResultsTable(path: string, text: string, separator: string): TableF
     // Quotes mark a column as text only if other text is unquoted. Another program may have resaved the
     // table with every cell quoted.
     if (hasBareText && quotedColumns.has(at)) return "text";
-    const given = lines.slice(1).flatMap(({ cells }) => cells[at] || []);
-    const areBooleans = given.length > 0 && given.every((cell) => /^(?:true|false)$/i.test(cell));
+    const presentCells = lines.slice(1).flatMap(({ cells }) => cells[at] || []);
+    const areBooleans =
+      presentCells.length > 0 && presentCells.every((cell) => /^(?:true|false)$/i.test(cell));
     return areBooleans ? "boolean" : undefined;
   });
   return { lines, hasCommas: separator === ";", storedTypes };
 }
 
-const quoted = /"(?:[^"]|"")*"/g;
+const quotedPattern = /"(?:[^"]|"")*"/g;
 
 /** Detects the separator from the header, or from the whole file if the first line has none, as a title would. */
-function separatorOf(text: string): string {
-  const stripped = text.replaceAll(quoted, "x").trim();
+function detectSeparator(text: string): string {
+  const stripped = text.replaceAll(quotedPattern, "x").trim();
   const [header = ""] = stripped.split("\n", 1);
   return (
     separators.find((each) => header.includes(each)) ??
@@ -153,7 +157,7 @@ function parse(
   path: string,
   text: string,
   delimiter: string,
-  read = (cell: string, _: CellPosition): string => cell,
+  mapCell = (cell: string, _: CellPosition): string => cell,
 ): Line[] {
   const csv = require("csv-parse/sync") as typeof import("csv-parse/sync");
   try {
@@ -162,7 +166,7 @@ function parse(
       info: true,
       // csv-parse treats tabs as whitespace, so trimming would remove tab separators.
       trim: delimiter !== "\t",
-      cast: (cell, location) => read(location.quoting ? cell : cell.trim(), location),
+      cast: (cell, location) => mapCell(location.quoting ? cell : cell.trim(), location),
       skip_empty_lines: true,
       relax_column_count: true,
       // Allow literal quotes, such as inch marks, inside unquoted cells.
@@ -174,8 +178,10 @@ function parse(
   } catch (cause) {
     const { code, lines, message } = cause as Error & { code?: string; lines?: number };
     if (code !== "CSV_QUOTE_NOT_CLOSED") throw new TableError(path, lines, message, cause);
-    const open = text.replaceAll(quoted, (part) => part.replaceAll(/[^\n]/g, " ")).indexOf('"');
-    const line = text.slice(0, open).split("\n").length;
+    const quoteIndex = text
+      .replaceAll(quotedPattern, (part) => part.replaceAll(/[^\n]/g, " "))
+      .indexOf('"');
+    const line = text.slice(0, quoteIndex).split("\n").length;
     throw new TableError(path, line, 'a quotation mark " opens here and never ends', cause);
   }
 }

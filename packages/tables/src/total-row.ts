@@ -13,28 +13,36 @@ const totalLabel = new RegExp(String.raw`^(?:${totalWords.join("|")})(?: ?\(.*\)
 const possibleLabel =
   /^(?:sum|all|overall|mean|average|avg|mittelwert|moyenne|ergebnis|total .*)? ?:?$/i;
 
-/** @param numbers - returns the columns as numbers, with NaN for other cells; only called when needed */
+/** @param getNumberColumns - returns the columns as numbers, with NaN for other cells; only called when needed */
 export function endsWithTotal(
   rows: readonly Line[],
-  numbers: () => readonly (readonly number[])[],
+  getNumberColumns: () => readonly (readonly number[])[],
 ): boolean {
   const last = rows.at(-1)?.cells ?? [];
   if (rows.length < 2) return false;
-  const isOnlyLast = (label: RegExp, at: number) =>
+  const matchesOnlyLastRow = (label: RegExp, at: number) =>
     rows.findIndex(({ cells }) => label.test(cells[at] ?? "")) === rows.length - 1;
   const firstFilled = last.findIndex((cell) => cell !== "");
-  if (isOnlyLast(totalLabel, firstFilled)) return true;
-  return rows.length > 2 && isOnlyLast(possibleLabel, 0) && numbers().some(endsWithSumOrMean);
+  if (matchesOnlyLastRow(totalLabel, firstFilled)) return true;
+  return (
+    rows.length > 2 &&
+    matchesOnlyLastRow(possibleLabel, 0) &&
+    getNumberColumns().some(endsWithSumOrMean)
+  );
 }
 
 function endsWithSumOrMean(column: readonly number[]): boolean {
   const last = column.at(-1) as number;
-  const above = column.slice(0, -1).filter(Number.isFinite);
-  const sum = above.reduce((total, value) => total + value, 0);
+  const valuesAbove = column.slice(0, -1).filter(Number.isFinite);
+  const sum = valuesAbove.reduce((total, value) => total + value, 0);
   // A saved total is rounded to the digits that the sheet showed.
   const decimals = String(last).split(".")[1]?.length;
   const tolerance = Math.abs(last) * 1e-9 + (decimals === undefined ? 0 : 0.5 * 10 ** -decimals);
-  const isLast = (value: number) => Math.abs(value - last) <= tolerance;
-  const isConstant = above.every((value) => value === last);
-  return Number.isFinite(last) && !isConstant && (isLast(sum) || isLast(sum / above.length));
+  const equalsLast = (value: number) => Math.abs(value - last) <= tolerance;
+  const isConstant = valuesAbove.every((value) => value === last);
+  return (
+    Number.isFinite(last) &&
+    !isConstant &&
+    (equalsLast(sum) || equalsLast(sum / valuesAbove.length))
+  );
 }

@@ -40,7 +40,7 @@ export interface Archive {
 }
 
 /** Part names ignore case, and some Windows libraries write them with backslashes. */
-const keyOf = (part: string): string => part.replaceAll("\\", "/").toLowerCase();
+const normalizePartName = (part: string): string => part.replaceAll("\\", "/").toLowerCase();
 
 /** @param file - the file's path, for messages */
 export function openArchive(bytes: Uint8Array, file: string): Archive {
@@ -48,27 +48,29 @@ export function openArchive(bytes: Uint8Array, file: string): Archive {
   const sizes = new Map<string, number>();
   unzipSync(bytes, {
     filter({ name, originalSize }) {
-      if (sizes.has(keyOf(name))) throw new Error(`it has the part ${name} twice`);
-      sizes.set(keyOf(name), originalSize);
+      if (sizes.has(normalizePartName(name))) throw new Error(`it has the part ${name} twice`);
+      sizes.set(normalizePartName(name), originalSize);
       return false;
     },
   });
-  const sizeOf = (part: string) => sizes.get(keyOf(part)) ?? 0;
+  const sizeOf = (part: string) => sizes.get(normalizePartName(part)) ?? 0;
   const read: PartReader = (part, visitor) => {
     if (sizeOf(part) > tableLimits.unpackedBytes) {
       const limit = `${tableLimits.unpackedBytes / 2 ** 20} MiB`;
       const reason = `a sheet may have ${limit} at most when unpacked: split it, or save it as CSV`;
       throw new TableError(file, undefined, reason);
     }
-    const found = unzipSync(bytes, { filter: ({ name }) => keyOf(name) === keyOf(part) });
-    const [xml] = Object.values(found);
+    const files = unzipSync(bytes, {
+      filter: ({ name }) => normalizePartName(name) === normalizePartName(part),
+    });
+    const [xml] = Object.values(files);
     if (xml === undefined) throw new Error(`it has no part ${part}`);
-    walk(xml, visitor);
+    streamXml(xml, visitor);
   };
   return { read, sizeOf };
 }
 
-function walk(bytes: Uint8Array, visitor: XmlVisitor): void {
+function streamXml(bytes: Uint8Array, visitor: XmlVisitor): void {
   const { Parser } = require("saxen") as { Parser: new () => SaxParser };
   const parser = new Parser();
   parser.on("openTag", (name, attributes) => {
@@ -88,10 +90,10 @@ function walk(bytes: Uint8Array, visitor: XmlVisitor): void {
 
 const localName = (name: string): string => name.slice(name.indexOf(":") + 1);
 
-function decodeAttributes(written: Attributes): Attributes {
+function decodeAttributes(rawAttributes: Attributes): Attributes {
   const decoded: Record<string, string> = {};
-  for (const name of Object.keys(written)) {
-    decoded[localName(name)] = decodeEntities(written[name] ?? "");
+  for (const name of Object.keys(rawAttributes)) {
+    decoded[localName(name)] = decodeEntities(rawAttributes[name] ?? "");
   }
   return decoded;
 }

@@ -29,7 +29,7 @@ const builtInFormats: readonly (readonly [number, number, TimeKind])[] = [
  * @param code - the format string, if the file defines one
  * @returns undefined for formats of ordinary numbers
  */
-export function timeKindOf(id: number, code: string | undefined): TimeKind | undefined {
+export function classifyTimeFormat(id: number, code: string | undefined): TimeKind | undefined {
   if (code === undefined) {
     return builtInFormats.find(([first, last]) => id >= first && id <= last)?.[2];
   }
@@ -72,8 +72,8 @@ export const shortIsoText = (iso: string): string =>
   iso.replace(/(?:\.0+)?Z?$/, "").replace(/T00:00:00$|^T/, "");
 
 function clockText(ms: number): string {
-  const length = Math.abs(ms);
-  const hours = String(Math.floor(length / 3_600_000)).padStart(2, "0");
-  const rest = new Date(length % 3_600_000).toISOString().slice(13);
+  const absoluteMs = Math.abs(ms);
+  const hours = String(Math.floor(absoluteMs / 3_600_000)).padStart(2, "0");
+  const rest = new Date(absoluteMs % 3_600_000).toISOString().slice(13);
   return shortIsoText(`${ms < 0 ? "-" : ""}${hours}${rest}`);
 }

@@ -3,7 +3,7 @@
 import { posix } from "node:path";
 import { TableError } from "./table-cells.js";
 import { type Attributes, openArchive, type PartReader } from "./workbook-archive.js";
-import { shortIsoText, type TimeKind, timeKindOf, timeText } from "./workbook-dates.js";
+import { classifyTimeFormat, shortIsoText, type TimeKind, timeText } from "./workbook-dates.js";
 
 /** Rows and columns count from 1. */
 export interface CellPosition {
@@ -35,17 +35,17 @@ export function readSheet(bytes: Uint8Array, file: string, name: string | undefi
   try {
     const { read, sizeOf } = openArchive(bytes, file);
     const book = openWorkbook(read);
-    const chosen = chooseSheet(book.sheets, file, name);
-    const sheet = readCells(book, chosen.part);
+    const sheetEntry = chooseSheet(book.sheets, file, name);
+    const sheet = readCells(book, sheetEntry.part);
     const advice = sheetAdvice(book.sheets);
     if (sheet.cells.length === 0) {
-      throw new TableError(file, undefined, `the sheet ${chosen.name} is empty; ${advice}`);
+      throw new TableError(file, undefined, `the sheet ${sheetEntry.name} is empty; ${advice}`);
     }
-    const larger = book.sheets.find(
-      (one) => one.isVisible && sizeOf(one.part) > sizeOf(chosen.part),
+    const largerSheet = book.sheets.find(
+      (one) => one.isVisible && sizeOf(one.part) > sizeOf(sheetEntry.part),
     );
-    if (name !== undefined || larger === undefined) return sheet;
-    const warning = `the sheet ${chosen.name} is read, though ${larger.name} is larger; ${advice}`;
+    if (name !== undefined || largerSheet === undefined) return sheet;
+    const warning = `the sheet ${sheetEntry.name} is read, though ${largerSheet.name} is larger; ${advice}`;
     return { ...sheet, warning };
   } catch (cause) {
     if (cause instanceof TableError) throw cause;
@@ -80,10 +80,10 @@ interface Workbook {
 const isTrue = (value: string | undefined): boolean => value === "1" || value === "true";
 
 function openWorkbook(read: PartReader): Workbook {
-  const main = linksOf(read, "").find(({ type }) => type === "officeDocument");
+  const main = readLinks(read, "").find(({ type }) => type === "officeDocument");
   if (main === undefined) throw new Error("it has no workbook part");
-  const links = linksOf(read, main.part);
-  const partOf = (wanted: string) => links.find(({ type }) => type === wanted)?.part;
+  const links = readLinks(read, main.part);
+  const findPart = (linkType: string) => links.find(({ type }) => type === linkType)?.part;
   const sheets: SheetEntry[] = [];
   const settings = { is1904: false, needsCalculation: false };
   read(main.part, {
@@ -98,8 +98,8 @@ function openWorkbook(read: PartReader): Workbook {
       sheets.push({ name: unescapeText(name), part: link.part, isVisible: state === "visible" });
     },
   });
-  const sharedTexts = readSharedTexts(read, partOf("sharedStrings"));
-  const timeKinds = readTimeKinds(read, partOf("styles"));
+  const sharedTexts = readSharedTexts(read, findPart("sharedStrings"));
+  const timeKinds = readTimeKinds(read, findPart("styles"));
   return { read, sheets, sharedTexts, timeKinds, ...settings };
 }
 
@@ -110,7 +110,7 @@ interface Link {
 }
 
 /** Returns the parts that `source` refers to. An empty `source` means the archive's root. */
-function linksOf(read: PartReader, source: string): Link[] {
+function readLinks(read: PartReader, source: string): Link[] {
   const { dir, base } = posix.parse(source);
   const links: Link[] = [];
   read(posix.join(dir, "_rels", `${base}.rels`), {
@@ -128,13 +128,13 @@ function linksOf(read: PartReader, source: string): Link[] {
 function chooseSheet(sheets: readonly SheetEntry[], file: string, name?: string): SheetEntry {
   if (sheets.length === 0) throw new Error("it has no sheet with cells");
   // As in Excel, names of sheets ignore case.
-  const folded = (text: string) => text.normalize().toLowerCase().trim();
-  const found =
+  const foldCase = (text: string) => text.normalize().toLowerCase().trim();
+  const match =
     name === undefined
       ? sheets.find(({ isVisible }) => isVisible)
       : (sheets.find((each) => each.name === name) ??
-        sheets.find((each) => folded(each.name) === folded(name)));
-  if (found !== undefined) return found;
+        sheets.find((each) => foldCase(each.name) === foldCase(name)));
+  if (match !== undefined) return match;
   const reason = name === undefined ? "no sheet is visible" : `no sheet is named "${name}"`;
   throw new TableError(file, undefined, `${reason}; ${sheetAdvice(sheets)}`);
 }
@@ -208,7 +208,7 @@ function readTimeKinds(read: PartReader, part: string | undefined): (TimeKind | 
       if (list === "cellXfs" && element === "xf") formatIds.push(Number(numFmtId));
     },
   });
-  return formatIds.map((id) => timeKindOf(id, codes.get(id)));
+  return formatIds.map((id) => classifyTimeFormat(id, codes.get(id)));
 }
 
 /** A cell as it is stored in the file. */
@@ -222,22 +222,22 @@ function readCells(book: Workbook, part: string): Sheet {
   const cells: SheetCell[] = [];
   const merges: [CellPosition, CellPosition][] = [];
   const hiddenRows = new Set<number>();
-  const formulas: number[] = [];
+  const formulaIndexes: number[] = [];
   const collector = new TextCollector();
   // Addresses are optional: a row or cell without one follows the previous one.
   let location: CellPosition = { row: 0, column: 0 };
-  let stored: StoredCell | undefined;
+  let currentCell: StoredCell | undefined;
   book.read(part, {
     open(element, attributes) {
-      if (stored !== undefined) {
+      if (currentCell !== undefined) {
         collector.open(element);
-        stored.hasFormula ||= element === "f";
-        stored.hasValue ||= element === "v" || element === "is";
+        currentCell.hasFormula ||= element === "f";
+        currentCell.hasValue ||= element === "v" || element === "is";
       } else if (element === "c") {
-        stored = { attributes: attributes(), hasFormula: false, hasValue: false };
-        const { r: address } = stored.attributes;
+        currentCell = { attributes: attributes(), hasFormula: false, hasValue: false };
+        const { r: address } = currentCell.attributes;
         location = address
-          ? positionOf(address)
+          ? parseCellAddress(address)
           : { row: location.row, column: location.column + 1 };
       } else if (element === "row") {
         const { r: row = location.row + 1, hidden } = attributes();
@@ -245,22 +245,22 @@ function readCells(book: Workbook, part: string): Sheet {
         if (isTrue(hidden)) hiddenRows.add(location.row);
       } else if (element === "mergeCell") {
         const [first = "", last = first] = (attributes().ref ?? "").split(":");
-        merges.push([positionOf(first), positionOf(last)]);
+        merges.push([parseCellAddress(first), parseCellAddress(last)]);
       }
     },
     text: (text) => collector.add(text),
     close(element) {
       collector.close(element);
-      if (element !== "c" || stored === undefined) return;
-      const { kind, text } = contentOf(stored, collector.take(), book);
+      if (element !== "c" || currentCell === undefined) return;
+      const { kind, text } = decodeCell(currentCell, collector.take(), book);
       if (text !== "" || kind === "uncomputed") {
-        if (stored.hasFormula) formulas.push(cells.length);
+        if (currentCell.hasFormula) formulaIndexes.push(cells.length);
         cells.push({ row: location.row, column: location.column, kind, text });
       }
-      stored = undefined;
+      currentCell = undefined;
     },
   });
-  if (book.needsCalculation) markPlaceholders(cells, formulas);
+  if (book.needsCalculation) markPlaceholders(cells, formulaIndexes);
   return { cells, merges, hiddenRows };
 }
 
@@ -268,15 +268,15 @@ function readCells(book: Workbook, part: string): Sheet {
  * Marks formulas as uncomputed if all their results are 0. XlsxWriter, which pandas prefers, does not
  * compute formulas and stores 0 instead.
  *
- * @param formulas - indexes into `cells`
+ * @param formulaIndexes - indexes into `cells`
  */
-function markPlaceholders(cells: SheetCell[], formulas: readonly number[]): void {
+function markPlaceholders(cells: SheetCell[], formulaIndexes: readonly number[]): void {
   const zeros = ["0", "00:00:00", "1904-01-01", ""];
-  if (!formulas.every((at) => zeros.includes((cells[at] as SheetCell).text))) return;
-  for (const at of formulas) cells[at] = { ...(cells[at] as SheetCell), kind: "uncomputed" };
+  if (!formulaIndexes.every((at) => zeros.includes((cells[at] as SheetCell).text))) return;
+  for (const at of formulaIndexes) cells[at] = { ...(cells[at] as SheetCell), kind: "uncomputed" };
 }
 
-function contentOf(
+function decodeCell(
   { attributes, hasFormula, hasValue }: StoredCell,
   text: string,
   book: Workbook,
@@ -290,9 +290,9 @@ function contentOf(
   if (type === "e") return { kind: "error", text };
   if (type === "d") return { kind: "text", text: shortIsoText(text) };
   if (type === "s") {
-    const shared = book.sharedTexts[Number(text)];
-    if (shared === undefined) throw new Error(`its shared text ${text} is missing`);
-    return { kind: "text", text: shared };
+    const sharedText = book.sharedTexts[Number(text)];
+    if (sharedText === undefined) throw new Error(`its shared text ${text} is missing`);
+    return { kind: "text", text: sharedText };
   }
   const number = Number(text);
   if (type !== "n" || !Number.isFinite(number)) return { kind: "text", text };
@@ -301,7 +301,7 @@ function contentOf(
   return time ? { kind: "text", text: time } : { kind: "number", text: String(number) };
 }
 
-function positionOf(address: string): CellPosition {
+function parseCellAddress(address: string): CellPosition {
   const [, letters, row] = /^\$?([A-Z]{1,3})\$?(\d{1,7})$/.exec(address.toUpperCase()) ?? [];
   if (letters === undefined) throw new Error(`${JSON.stringify(address)} is not a cell address`);
   let column = 0;
@@ -310,7 +310,7 @@ function positionOf(address: string): CellPosition {
 }
 
 /** Returns a cell's address, such as `B7` for row 7 of column 2. */
-export function addressOf({ row, column }: CellPosition): string {
+export function formatCellAddress({ row, column }: CellPosition): string {
   let letters = "";
   for (let rest = column; rest > 0; rest = Math.floor((rest - 1) / 26)) {
     letters = String.fromCharCode(65 + ((rest - 1) % 26)) + letters;

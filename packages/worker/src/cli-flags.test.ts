@@ -2,8 +2,8 @@
 // flags mean for workers and nannies is checked against dask's rules.
 import { readFileSync } from "node:fs";
 import { expect, it } from "vitest";
-import { command, type Flags } from "./cli-flags.js";
-import { lifetimeMs, workersOf } from "./cli-options.js";
+import { createCommand, type Flags } from "./cli-flags.js";
+import { buildWorkerOptions, lifetimeMs } from "./cli-options.js";
 
 const dasksFlags = readFileSync(
   new URL("./fixtures/dask-worker-flags.txt", import.meta.url),
@@ -17,14 +17,14 @@ const here = { cores: 8, memoryBytes: 16 * GiB, name: "node1-7", validate: false
 const near = { address: "tcp://127.0.0.1:8786", security: undefined };
 
 const parse = (...args: string[]): Flags =>
-  command()
+  createCommand()
     .configureOutput({ writeErr: () => {}, writeOut: () => {} })
     .parse(args, { from: "user" })
     .opts<Flags>();
-const workers = (...args: string[]) => workersOf(parse(...args), near, here);
+const workers = (...args: string[]) => buildWorkerOptions(parse(...args), near, here);
 
 it("knows every flag of dask's command", () => {
-  const known = command().options.map((option) => option.long);
+  const known = createCommand().options.map((option) => option.long);
   expect(dasksFlags.length).toBe(35);
   expect(dasksFlags.filter((flag) => flag !== "--help" && !known.includes(flag))).toEqual([]);
 });
@@ -114,7 +114,11 @@ it("divides port ranges without overlaps", () => {
 
 it("refuses to listen on 127.0.0.1 for a remote scheduler", () => {
   const far = (...args: string[]) =>
-    workersOf(parse(...args), { address: "tls://192.0.2.1:8786", security: undefined }, here);
+    buildWorkerOptions(
+      parse(...args),
+      { address: "tls://192.0.2.1:8786", security: undefined },
+      here,
+    );
   expect(far).toThrow(/another machine \(192\.0\.2\.1\).*--host or --interface/);
   expect(far("--host", "::")[0]?.worker.listen).toEqual(["tls://[::]:0"]);
   expect(far("--interface", "lo")[0]?.nannyListen).toEqual(["tls://127.0.0.1:0"]);
@@ -133,7 +137,7 @@ it("shares GPUs out among its workers, and announces them as a resource", () => 
     [["2"], { GPU: 1, MEM: 5 }],
   ]);
   const given = { ...here, environment: { CUDA_VISIBLE_DEVICES: "7" } };
-  const [one] = workersOf(parse("--gpus", "1", "--resources", "GPU=0"), near, given);
+  const [one] = buildWorkerOptions(parse("--gpus", "1", "--resources", "GPU=0"), near, given);
   expect(one?.worker).toMatchObject({ gpus: ["7"], resources: { GPU: 0 } });
   expect(workers("--nthreads", "2")[0]?.worker.gpus).toBeUndefined();
 });

@@ -32,7 +32,7 @@ export interface Flags extends SecurityFiles {
 }
 
 /** Returns the command line parser, which throws UsageError for unsupported arguments. */
-export function command(): Command {
+export function createCommand(): Command {
   const program = new Command("acme-worker")
     .description("Start workers that run the tasks of a scheduler.")
     .version(packageVersion, "--version")
@@ -47,7 +47,7 @@ export function command(): Command {
     .option("--host <host>", "host to listen on; auto: the address that routes to the scheduler")
     .option("--interface <name>", "network interface to listen on, such as ib0")
     .option("--protocol <scheme>", "protocol: tcp, tls, ws or wss (default: the scheduler's)")
-    .option("--nthreads <n>", "number of tasks that each worker runs at once", positive)
+    .option("--nthreads <n>", "number of tasks that each worker runs at once", parsePositiveInteger)
     .option("--nworkers <n>", "number of worker processes, auto, or -1 for one per core", "1")
     .option("--name <name>", "worker name, unique in the cluster")
     .option("--memory-limit <size>", "memory per worker: 4GiB, 0.5, auto, or 0 (no limit)", "auto")
@@ -56,7 +56,11 @@ export function command(): Command {
     .option("--pid-file <file>", "file to write the process id to")
     .option("--local-directory <folder>", "folder for data spilled to disk")
     .option("--resources <list>", 'abstract resources of each worker, such as "GPU=2 MEM=1e9"')
-    .option("--gpus <n>", "number of GPUs, unless CUDA_VISIBLE_DEVICES lists them", positive)
+    .option(
+      "--gpus <n>",
+      "number of GPUs, unless CUDA_VISIBLE_DEVICES lists them",
+      parsePositiveInteger,
+    )
     .option("--cluster <name>", "name or directory of the cluster (default: ACME_CLUSTER)")
     .option("--scheduler-file <file>", "read the scheduler's address from this file")
     .option("--death-timeout <time>", "exit if the scheduler is unreachable for this long")
@@ -71,7 +75,7 @@ export function command(): Command {
   return addDaskOnlyFlags(program).exitOverride();
 }
 
-const withValue = [
+const daskOnlyValueFlags = [
   "--preload",
   "--preload-nanny",
   "--worker-class",
@@ -85,7 +89,7 @@ function addDaskOnlyFlags(program: Command): Command {
   const refuse = (name: string) => () => {
     throw new UsageError(`${name} is an option of dask worker and is not supported`);
   };
-  for (const name of withValue) {
+  for (const name of daskOnlyValueFlags) {
     program.addOption(new Option(`${name} <value>`).hideHelp().argParser(refuse(name)));
   }
   for (const name of ["dashboard", "lifetime-restart"]) {
@@ -103,7 +107,7 @@ function addDaskOnlyFlags(program: Command): Command {
     });
 }
 
-function positive(text: string): number {
+function parsePositiveInteger(text: string): number {
   const value = Number(text);
   if (Number.isInteger(value) && value > 0) return value;
   throw new InvalidArgumentError("It must be a whole number above 0.");

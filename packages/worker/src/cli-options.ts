@@ -9,7 +9,7 @@ import type { Flags } from "./cli-flags.js";
 import { assignDevices } from "./exec/start.js";
 import type { FoundScheduler } from "./find-scheduler.js";
 import { shellLimits } from "./limits.js";
-import type { NanniedWorker } from "./nanny/nanny-server.js";
+import type { SupervisedWorker } from "./nanny/nanny-server.js";
 import { defaultWorkFolder } from "./shell/machine.js";
 
 interface HostContext extends Machine {
@@ -21,11 +21,11 @@ interface HostContext extends Machine {
 }
 
 /** Returns the options of each worker. An invalid flag causes an error that names it. */
-export function workersOf(
+export function buildWorkerOptions(
   flags: Flags,
   { address: scheduler, security, contactFile }: FoundScheduler,
   context: HostContext,
-): NanniedWorker[] {
+): SupervisedWorker[] {
   const shape = workerShape(flags.nworkers, flags.nthreads, context);
   if (shape === null) {
     throw new UsageError(
@@ -34,8 +34,8 @@ export function workersOf(
   }
   rejectConflicts(flags, shape.nworkers);
   const { nworkers } = shape;
-  const base = flags.name ?? context.name;
-  const shared = {
+  const baseName = flags.name ?? context.name;
+  const commonOptions = {
     scheduler,
     contactFile,
     contactAddress: flags.contactAddress,
@@ -44,7 +44,7 @@ export function workersOf(
       memoryLimitBytes(flags.memoryLimit, shape, context),
     ),
     localDirectory: flags.localDirectory ?? defaultWorkFolder(),
-    resources: resourcesOf(flags.resources),
+    resources: parseResources(flags.resources),
     nanny: null,
     security,
     logLevel: flags.logLevel,
@@ -53,17 +53,17 @@ export function workersOf(
     finishesTasks: flags.finishTasks,
     leaveGraceMs: flags.lifetime === undefined ? undefined : shellLimits.lifetimeGraceMs,
   };
-  const location = listenPlace(flags, scheduler);
-  const gpus = gpusOf(flags, nworkers, context);
+  const location = listenLocation(flags, scheduler);
+  const gpus = gpuOptions(flags, nworkers, context);
   const usedPorts = new Set<number>();
-  const deal = (flag: string, ports = "0") => assignPorts(flag, ports, nworkers, usedPorts);
-  const workerPorts = deal("--worker-port", flags.workerPort ?? location.port);
-  const nannyPorts = deal("--nanny-port", flags.nannyPort);
+  const dividePorts = (flag: string, ports = "0") => assignPorts(flag, ports, nworkers, usedPorts);
+  const workerPorts = dividePorts("--worker-port", flags.workerPort ?? location.port);
+  const nannyPorts = dividePorts("--nanny-port", flags.nannyPort);
   return workerPorts.map((ports, index) => ({
     worker: {
-      ...shared,
+      ...commonOptions,
       ...gpus?.[index],
-      name: nworkers === 1 ? base : `${base}-${index}`,
+      name: nworkers === 1 ? baseName : `${baseName}-${index}`,
       listen: ports.map((port) => `${location.root}:${port}`),
     },
     nannyListen: nannyPorts[index]!.map((port) => `${location.root}:${port}`),
@@ -99,7 +99,10 @@ function rejectConflicts(flags: Flags, nworkers: number): void {
   }
 }
 
-function listenPlace(flags: Flags, scheduler: string): { root: string; port: string | undefined } {
+function listenLocation(
+  flags: Flags,
+  scheduler: string,
+): { root: string; port: string | undefined } {
   const { listenAddress } = flags;
   if (listenAddress !== undefined) {
     const parts = /^([a-z]+:\/\/.*):(\d+)$/.exec(listenAddress);
@@ -107,24 +110,24 @@ function listenPlace(flags: Flags, scheduler: string): { root: string; port: str
     throw new UsageError(`--listen-address: ${listenAddress} is not like tls://0.0.0.0:9000`);
   }
   const protocol = flags.protocol ?? scheduler.slice(0, scheduler.indexOf("://"));
-  const host = hostOf(flags, scheduler);
+  const host = listenHost(flags, scheduler);
   return { root: `${protocol}://${urlHost(host)}`, port: undefined };
 }
 
-function hostOf(flags: Flags, scheduler: string): string {
+function listenHost(flags: Flags, scheduler: string): string {
   if (flags.host !== undefined) return flags.host.replace(/^\[|\]$/g, "");
   if (flags.interface !== undefined) return interfaceAddress(flags.interface);
-  const far = hostIn(scheduler);
-  if (isIP(far) !== 0 && !isLocalAddress(far)) {
+  const schedulerHost = parseHost(scheduler);
+  if (isIP(schedulerHost) !== 0 && !isLocalAddress(schedulerHost)) {
     throw new UsageError(
-      `The scheduler is on another machine (${far}), from which a worker that listens on ` +
+      `The scheduler is on another machine (${schedulerHost}), from which a worker that listens on ` +
         "127.0.0.1 cannot be reached: give --host or --interface",
     );
   }
   return "127.0.0.1";
 }
 
-function hostIn(address: string): string {
+function parseHost(address: string): string {
   const parts = /^[a-z]+:\/\/(?:\[([^\]]*)\]|([^:/]*))/.exec(address);
   return parts?.[1] ?? parts?.[2] ?? "";
 }
@@ -137,9 +140,9 @@ function isLocalAddress(host: string): boolean {
 }
 
 /** Divides the GPUs among the workers. Undefined without `--gpus`. */
-function gpusOf(flags: Flags, nworkers: number, { environment }: HostContext) {
+function gpuOptions(flags: Flags, nworkers: number, { environment }: HostContext) {
   if (flags.gpus === undefined) return undefined;
-  const resources = resourcesOf(flags.resources);
+  const resources = parseResources(flags.resources);
   const shares = shareGpus(visibleGpus(flags.gpus, environment), nworkers);
   return shares.map(({ devices, announced }) => ({
     gpus: devices,
@@ -147,7 +150,7 @@ function gpusOf(flags: Flags, nworkers: number, { environment }: HostContext) {
   }));
 }
 
-function resourcesOf(text: string | undefined): Record<string, number> {
+function parseResources(text: string | undefined): Record<string, number> {
   const pairs = (text ?? "").split(/[\s,]+/).filter(Boolean);
   return Object.fromEntries(
     pairs.map((pair) => {
@@ -231,22 +234,22 @@ function assignPorts(
   nworkers: number,
   usedPorts: Set<number>,
 ): number[][] {
-  const range = portsOf(flag, text);
+  const range = parsePortRange(flag, text);
   if (range.length === 1 && range[0] === 0) return Array.from({ length: nworkers }, () => [0]);
-  const free = range.filter((port) => !usedPorts.has(port));
-  for (const port of free) usedPorts.add(port);
-  if (free.length < nworkers) {
+  const freePorts = range.filter((port) => !usedPorts.has(port));
+  for (const port of freePorts) usedPorts.add(port);
+  if (freePorts.length < nworkers) {
     throw new PortsError(
-      `${flag} ${text} leaves ${free.length} ports for ${nworkers} workers: give a range such as ` +
+      `${flag} ${text} leaves ${freePorts.length} ports for ${nworkers} workers: give a range such as ` +
         "3000:3026",
     );
   }
-  const hands: number[][] = Array.from({ length: nworkers }, () => []);
-  for (const [index, port] of free.entries()) hands[index % nworkers]?.push(port);
-  return hands;
+  const portsByWorker: number[][] = Array.from({ length: nworkers }, () => []);
+  for (const [index, port] of freePorts.entries()) portsByWorker[index % nworkers]?.push(port);
+  return portsByWorker;
 }
 
-function portsOf(flag: string, text: string): number[] {
+function parsePortRange(flag: string, text: string): number[] {
   const parts = /^(\d{1,5})(?::(\d{1,5}))?$/.exec(text);
   const first = Number(parts?.[1]);
   const last = Number(parts?.[2] ?? first);
@@ -265,16 +268,16 @@ function portsOf(flag: string, text: string): number[] {
  */
 export function visibleGpus(count: number, environment: HostContext["environment"]): string[] {
   const { CUDA_VISIBLE_DEVICES: cuda, SGE_HGR_gpu: gridEngine } = environment;
-  const given = (cuda ?? gridEngine)?.split(/[\s,]+/).filter((device) => device !== "");
-  return given ?? Array.from({ length: count }, (_, index) => String(index));
+  const listedDevices = (cuda ?? gridEngine)?.split(/[\s,]+/).filter((device) => device !== "");
+  return listedDevices ?? Array.from({ length: count }, (_, index) => String(index));
 }
 
 /** Divides GPUs among workers. A shared GPU counts as a resource only of its first worker, so it is counted once. */
 export function shareGpus(devices: readonly string[], nworkers: number) {
   const announced = new Set<string>();
   return assignDevices(devices, nworkers).map((share) => {
-    const first = share.filter((device) => !announced.has(device));
-    for (const device of first) announced.add(device);
-    return { devices: share, announced: first.length };
+    const newDevices = share.filter((device) => !announced.has(device));
+    for (const device of newDevices) announced.add(device);
+    return { devices: share, announced: newDevices.length };
   });
 }

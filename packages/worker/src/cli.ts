@@ -8,39 +8,46 @@ import { refuseUnlessEncrypted } from "@acme/credentials";
 import { writePidFile } from "@acme/credentials/process-space";
 import { isAcmeError, UsageError } from "@acme/protocol";
 import { isUnderNohup, machineMemoryBytes, Timer } from "@acme/runtime";
-import { timeLimitWarning } from "@acme/runtime/values";
+import { timeLimitSignal } from "@acme/runtime/values";
 import { CommanderError } from "commander";
-import { command, type Flags } from "./cli-flags.js";
-import { deathTimeoutMs, lifetimeMs, workersOf } from "./cli-options.js";
+import { createCommand, type Flags } from "./cli-flags.js";
+import { buildWorkerOptions, deathTimeoutMs, lifetimeMs } from "./cli-options.js";
 import { type FoundScheduler, findScheduler } from "./find-scheduler.js";
 import { exitCodes, shellLimits } from "./limits.js";
 import { runWithNannies } from "./nanny/nanny-server.js";
-import { exitCodeOf } from "./shell/scheduler-link.js";
+import { startupExitCode } from "./shell/scheduler-link.js";
 import type { WorkerServerOptions } from "./shell/worker-options.js";
 import { startWorker, type WorkerServer } from "./shell/worker-server.js";
 
 /** The exit code for each signal. Grid Engine sends USR1 and USR2 before it suspends or kills a job. */
-const signalExit = { SIGHUP: 129, SIGINT: 130, SIGTERM: 143, SIGUSR1: 138, SIGUSR2: 140 } as const;
+const signalExitCodes = {
+  SIGHUP: 129,
+  SIGINT: 130,
+  SIGTERM: 143,
+  SIGUSR1: 138,
+  SIGUSR2: 140,
+} as const;
 
 async function main(): Promise<number> {
-  const [, , first, ...rest] = process.argv;
-  if (first === "doctor") return (await import("./doctor/doctor.js")).doctor(rest);
-  const program = command().parse();
+  const [, , subcommand, ...rest] = process.argv;
+  if (subcommand === "doctor") return (await import("./doctor/doctor.js")).doctor(rest);
+  const program = createCommand().parse();
   const flags = program.opts<Flags>();
   // Lets a map started in a task's subprocess detect that a worker is already using this job.
   if (process.env.SLURM_JOB_ID) process.env.ACME_WORKER_JOB = process.env.SLURM_JOB_ID;
   const shutdown = new AbortController();
   const ignoresHangup = isUnderNohup({ guess: true });
-  let askedMs = 0;
-  for (const [signal, exitCode] of Object.entries(signalExit)) {
+  let firstSignalAtMs = 0;
+  for (const [signal, exitCode] of Object.entries(signalExitCodes)) {
     process.on(signal, () => {
       // A closing terminal may send SIGHUP twice.
       if (signal === "SIGHUP" && (ignoresHangup || shutdown.signal.aborted)) return;
       // A signal can arrive twice: from the batch system, and forwarded by the launcher of a detached run.
-      const isEcho = signal !== "SIGINT" && performance.now() - askedMs < shellLimits.signalEchoMs;
+      const isDuplicate =
+        signal !== "SIGINT" && performance.now() - firstSignalAtMs < shellLimits.signalEchoMs;
       // A deliberate second signal exits immediately.
-      if (shutdown.signal.aborted && !isEcho) process.exit(exitCode);
-      askedMs ||= performance.now();
+      if (shutdown.signal.aborted && !isDuplicate) process.exit(exitCode);
+      firstSignalAtMs ||= performance.now();
       shutdown.abort(signal);
     });
   }
@@ -85,7 +92,7 @@ async function run(
   scheduler: FoundScheduler,
   shutdown: AbortController,
 ): Promise<number> {
-  const workers = workersOf(flags, scheduler, {
+  const workers = buildWorkerOptions(flags, scheduler, {
     cores: availableParallelism(),
     memoryBytes: machineMemoryBytes(),
     name: `${hostname()}-${process.pid}`,
@@ -97,16 +104,21 @@ async function run(
   );
   const ms = lifetimeMs(flags, Math.random());
   if (ms !== null) new Timer(() => shutdown.abort("the lifetime is over"), ms).unref();
-  const warned = new AbortController();
-  process.on(timeLimitWarning, () => warned.abort());
-  const [first] = workers;
-  if (!flags.nanny && first !== undefined) {
-    const { gpus } = first.worker;
+  const timeLimitController = new AbortController();
+  process.on(timeLimitSignal, () => timeLimitController.abort());
+  const [firstWorker] = workers;
+  if (!flags.nanny && firstWorker !== undefined) {
+    const { gpus } = firstWorker.worker;
     if (gpus !== undefined) process.env.CUDA_VISIBLE_DEVICES = gpus.join(",");
-    return runWithoutNanny(first.worker, shutdown.signal, warned.signal);
+    return runWithoutNanny(firstWorker.worker, shutdown.signal, timeLimitController.signal);
   }
   const entry = createRequire(import.meta.url).resolve("@acme/worker/worker-process");
-  return runWithNannies({ workers, entry, signal: shutdown.signal, warning: warned.signal });
+  return runWithNannies({
+    workers,
+    entry,
+    signal: shutdown.signal,
+    warning: timeLimitController.signal,
+  });
 }
 
 try {
@@ -116,7 +128,7 @@ try {
   if (error instanceof CommanderError) process.exitCode = error.exitCode;
   else if (isAcmeError(error)) {
     process.stderr.write(`acme-worker: ${error.message}\n`);
-    process.exitCode = isAcmeError(error, "SCHEDULER_LOST") ? exitCodeOf(error) : 1;
+    process.exitCode = isAcmeError(error, "SCHEDULER_LOST") ? startupExitCode(error) : 1;
   } else throw error;
 }
 
@@ -132,14 +144,15 @@ async function runWithoutNanny(
   } catch (error) {
     if (shutdown.aborted) return exitCodes.asked;
     process.stderr.write(`${options.name}: ${(error as Error).message}\n`);
-    return exitCodeOf(error);
+    return startupExitCode(error);
   }
   const graceMs = options.leaveGraceMs ?? shellLimits.leaveGraceMs;
-  const go = () => worker.leave(graceMs, String(shutdown.reason));
-  for (const signal of Object.keys(signalExit)) process.on(signal, () => worker.signalled(signal));
-  shutdown.addEventListener("abort", go, { once: true });
-  if (shutdown.aborted) go();
-  warning.addEventListener("abort", () => worker.leave(Number.POSITIVE_INFINITY, timeLimitWarning));
+  const leave = () => worker.leave(graceMs, String(shutdown.reason));
+  for (const signal of Object.keys(signalExitCodes))
+    process.on(signal, () => worker.signalled(signal));
+  shutdown.addEventListener("abort", leave, { once: true });
+  if (shutdown.aborted) leave();
+  warning.addEventListener("abort", () => worker.leave(Number.POSITIVE_INFINITY, timeLimitSignal));
   const { exitCode, message } = await worker.ended;
   process.stderr.write(`Worker ${options.name} ended: ${message}\n`);
   return exitCode;

@@ -48,24 +48,24 @@ type FindAttempt = () => FoundScheduler | string | Promise<FoundScheduler | stri
  *   credentials
  */
 export async function findScheduler(flags: SchedulerFlags): Promise<FoundScheduler> {
-  const attempt = finderFor(flags);
+  const attempt = createFinder(flags);
   const { deathTimeoutMs, signal, print } = flags;
   const startedMs = performance.now();
-  for (let attempts = 0; ; attempts++) {
-    const found = await attempt();
-    if (typeof found !== "string") return found;
-    if (attempts === 0) print(`waiting for a scheduler: ${found}`);
+  for (let attemptCount = 0; ; attemptCount++) {
+    const result = await attempt();
+    if (typeof result !== "string") return result;
+    if (attemptCount === 0) print(`waiting for a scheduler: ${result}`);
     if (performance.now() - startedMs >= (deathTimeoutMs ?? Number.POSITIVE_INFINITY)) {
-      throw new SchedulerLostError(`${found}. Is the scheduler running?`);
+      throw new SchedulerLostError(`${result}. Is the scheduler running?`);
     }
     await sleep(shellLimits.contactFilePollMs, undefined, { signal });
   }
 }
 
-function finderFor(flags: SchedulerFlags): FindAttempt {
+function createFinder(flags: SchedulerFlags): FindAttempt {
   const { schedulerFile, cluster } = flags;
   if (flags.address !== undefined) return addressFinder(flags.address, flags);
-  if (cluster !== undefined) return () => orMissing(() => inCluster(cluster));
+  if (cluster !== undefined) return () => findOrExplain(() => findInCluster(cluster));
   if (schedulerFile !== undefined) return () => findInFile(schedulerFile, flags.security);
   throw new UsageError("Give --cluster NAME, the address of a scheduler, or --scheduler-file");
 }
@@ -75,13 +75,16 @@ function addressFinder(text: string, flags: SchedulerFlags): FindAttempt {
   const scheme = protocol ?? (security === undefined ? undefined : "tls");
   const address = text.includes("://") || scheme === undefined ? text : `${scheme}://${text}`;
   if (security !== undefined) return () => ({ address, security });
-  if (cluster === undefined) return () => orMissing(() => accessByAddress(address));
-  const full = address.includes("://") ? address : `tls://${address}`;
+  if (cluster === undefined) return () => findOrExplain(() => accessByAddress(address));
+  const fullAddress = address.includes("://") ? address : `tls://${address}`;
   return () =>
-    orMissing(() => ({ address: full, security: openClusterDirectory(cluster).security }));
+    findOrExplain(() => ({
+      address: fullAddress,
+      security: openClusterDirectory(cluster).security,
+    }));
 }
 
-function inCluster(name: string): FoundScheduler {
+function findInCluster(name: string): FoundScheduler {
   const { address, security, directory } = accessByName(name);
   return { address, security, contactFile: directory?.files.contact };
 }
@@ -90,15 +93,15 @@ async function findInFile(
   path: string,
   security: Security | undefined,
 ): Promise<FoundScheduler | string> {
-  const address = await addressIn(path);
+  const address = await readAddress(path);
   if (address === null) return `No contact file at ${path}`;
   const contactFile = resolve(path);
   if (security !== undefined) return { address, security, contactFile };
-  return orMissing(() => ({ ...accessByFile(path), contactFile }));
+  return findOrExplain(() => ({ ...accessByFile(path), contactFile }));
 }
 
 /** Returns errors as text if a scheduler that starts later would resolve them, and throws all others. */
-function orMissing(find: () => FoundScheduler): FoundScheduler | string {
+function findOrExplain(find: () => FoundScheduler): FoundScheduler | string {
   try {
     return find();
   } catch (error) {
@@ -112,7 +115,7 @@ function orMissing(find: () => FoundScheduler): FoundScheduler | string {
 }
 
 /** Returns null if the file is missing or empty. Throws if it is invalid, since waiting would not help. */
-async function addressIn(path: string): Promise<string | null> {
+async function readAddress(path: string): Promise<string | null> {
   let text: string | undefined;
   try {
     text = readTextNow(path);

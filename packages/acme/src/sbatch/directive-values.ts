@@ -3,7 +3,7 @@ import { constants } from "node:os";
 import { MapUsageError } from "../errors.js";
 
 /** SLURM's `MaxArraySize` cannot be set higher. */
-const largestIndex = 4_000_000;
+const maxArrayIndex = 4_000_000;
 
 export interface ArrayRange {
   /** In ascending order, each once. */
@@ -18,9 +18,9 @@ export function parseArray(text: string): ArrayRange {
   const indices = new Set<number>();
   for (const part of list.replace(/,$/, "").split(",")) {
     const [, first, last = first, step = "1"] = /^\s*(\d+)(?:-(\d+)(?::(\d+))?)?$/.exec(part) ?? [];
-    if (!(Number(first) <= Number(last) && Number(last) <= largestIndex && Number(step) > 0)) {
+    if (!(Number(first) <= Number(last) && Number(last) <= maxArrayIndex && Number(step) > 0)) {
       throw new MapUsageError(
-        `--array=${text}: give indices up to ${largestIndex}, as in 1-22, 1-3,7, 0-90:10 or 1-100%5`,
+        `--array=${text}: give indices up to ${maxArrayIndex}, as in 1-22, 1-3,7, 0-90:10 or 1-100%5`,
       );
     }
     for (let index = Number(first); index <= Number(last); index += Number(step))
@@ -32,12 +32,12 @@ export function parseArray(text: string): ArrayRange {
 /** Returns the variables that describe the whole array. SLURM reports a step of 1 for uneven indices. */
 export function rangeVariables({ indices }: ArrayRange): Record<string, string> {
   const [first = 0, second = first + 1] = indices;
-  const isEven = indices.every((index, at) => index === first + at * (second - first));
+  const isEvenlySpaced = indices.every((index, at) => index === first + at * (second - first));
   return {
     SLURM_ARRAY_TASK_COUNT: `${indices.length}`,
     SLURM_ARRAY_TASK_MIN: `${first}`,
     SLURM_ARRAY_TASK_MAX: `${indices.at(-1)}`,
-    SLURM_ARRAY_TASK_STEP: `${isEven ? second - first : 1}`,
+    SLURM_ARRAY_TASK_STEP: `${isEvenlySpaced ? second - first : 1}`,
   };
 }
 

@@ -7,7 +7,7 @@ export type Directives = Map<string, string>;
 const splitOnWhitespace = (text: string): string[] => text.trim().split(/\s+/);
 
 /** Options that take a value, which may be the next word. A letter after a slash is the short form. */
-const withValue = splitOnWhitespace(`
+const valueOptions = splitOnWhitespace(`
   account/A acctg-freq array/a batch bb bbf begin/b chdir/D cluster-constraint clusters/M comment constraint/C
   container container-id core-spec/S cores-per-socket cpu-freq cpus-per-gpu cpus-per-task/c deadline delay-boot
   dependency/d distribution/m error/e exclude/x export export-file extra extra-node-info/B gid gpu-bind gpu-freq
@@ -24,9 +24,9 @@ const switches = splitOnWhitespace(`
   oversubscribe/s parsable propagate quiet/Q reboot requeue resv-ports spread-job stepmgr test-only use-min-nodes
   verbose/v wait/W`);
 
-const options = [...withValue, ...switches].map((entry) => {
+const options = [...valueOptions, ...switches].map((entry) => {
   const [name = "", letter] = entry.split("/");
-  return { name, letter, takesValue: withValue.includes(entry) };
+  return { name, letter, takesValue: valueOptions.includes(entry) };
 });
 
 const aliases = new Map([
@@ -42,10 +42,11 @@ const exclusiveGroups = [
 ];
 
 export function setDirective(directives: Directives, name: string, value: string): void {
-  for (const rival of exclusiveGroups.find((group) => group.includes(name)) ?? [])
-    directives.delete(rival);
-  const before = name === "mail-type" && value.toUpperCase() !== "NONE" && directives.get(name);
-  directives.set(aliases.get(name) ?? name, before ? `${before},${value}` : value);
+  for (const conflictingName of exclusiveGroups.find((group) => group.includes(name)) ?? [])
+    directives.delete(conflictingName);
+  const previousValue =
+    name === "mail-type" && value.toUpperCase() !== "NONE" && directives.get(name);
+  directives.set(aliases.get(name) ?? name, previousValue ? `${previousValue},${value}` : value);
 }
 
 export const isKnownDirective = (name: string): boolean => options.some((one) => one.name === name);
@@ -56,32 +57,32 @@ export const isKnownDirective = (name: string): boolean => options.some((one) =>
  *
  * @throws MapUsageError
  */
-export function parseOption(words: string[], into: Directives): void {
+export function parseOption(words: string[], directives: Directives): void {
   const word = words.shift() ?? "";
-  const [, long, inline] = /^--([^=]+)(?:=(.*))?$/s.exec(word) ?? [];
-  const option = long
-    ? longOption(long)
+  const [, longName, inlineValue] = /^--([^=]+)(?:=(.*))?$/s.exec(word) ?? [];
+  const option = longName
+    ? findLongOption(longName)
     : options.find(({ letter }) => letter !== undefined && word.startsWith(`-${letter}`));
   if (option === undefined) throw new MapUsageError(`${word} is not an option of sbatch`);
-  let value = long ? inline : word.slice(2) || undefined;
+  let value = longName ? inlineValue : word.slice(2) || undefined;
   if (option.takesValue) value ??= words.shift();
-  else if (!long && value !== undefined) {
+  else if (!longName && value !== undefined) {
     // The rest of the word has further short options.
     words.unshift(`-${value}`);
     value = undefined;
   }
   if (option.takesValue && value === undefined) throw new MapUsageError(`${word} needs a value`);
-  setDirective(into, option.name, value ?? "");
+  setDirective(directives, option.name, value ?? "");
 }
 
 /** sbatch accepts any abbreviation that is not ambiguous. */
-function longOption(given: string) {
-  const starting = options.filter(({ name }) => name.startsWith(given));
-  const exact = starting.find(({ name }) => name === given);
-  if (exact || starting.length < 2)
-    return exact ?? starting[0] ?? { name: given, takesValue: false };
+function findLongOption(prefix: string) {
+  const candidates = options.filter(({ name }) => name.startsWith(prefix));
+  const exact = candidates.find(({ name }) => name === prefix);
+  if (exact || candidates.length < 2)
+    return exact ?? candidates[0] ?? { name: prefix, takesValue: false };
   throw new MapUsageError(
-    `--${given} is ambiguous: write ${starting.map(({ name }) => `--${name}`).join(" or ")}`,
+    `--${prefix} is ambiguous: write ${candidates.map(({ name }) => `--${name}`).join(" or ")}`,
   );
 }
 
@@ -120,14 +121,14 @@ export function readHeader(text: string, name: string) {
 
 /** A backslash escapes the next character, also in quotes. Any other `#` outside of quotes starts a comment. */
 function splitDirective(line: string): string[] {
-  const part = /\\(.?)|"((?:[^"\\]|\\.)*)"|'((?:[^'\\]|\\.)*)'|(\s+|#.*)|(.)/g;
+  const tokenPattern = /\\(.?)|"((?:[^"\\]|\\.)*)"|'((?:[^'\\]|\\.)*)'|(\s+|#.*)|(.)/g;
   const words = [""];
-  for (const [, escaped, double, single, gap, plain] of line.matchAll(part)) {
+  for (const [, escaped, doubleQuoted, singleQuoted, gap, plain] of line.matchAll(tokenPattern)) {
     if (plain === '"' || plain === "'") throw new MapUsageError(`the quote ${plain} is not closed`);
     if (gap !== undefined) words.push("");
     else
       words[words.length - 1] +=
-        escaped ?? plain ?? (double ?? single ?? "").replaceAll(/\\(.)/g, "$1");
+        escaped ?? plain ?? (doubleQuoted ?? singleQuoted ?? "").replaceAll(/\\(.)/g, "$1");
   }
   return words.filter((word) => word !== "");
 }
@@ -154,7 +155,10 @@ const variableSwitches = splitOnWhitespace(`
 const variableSwitchesWithValue = ["exclusive", "get-user-env", "no-kill"];
 
 /** Adds the options of `SBATCH_*` variables to the directives. Our own sbatch commands do not see the variables. */
-export function addEnvironmentOptions(env: Readonly<NodeJS.ProcessEnv>, into: Directives): void {
+export function addEnvironmentOptions(
+  env: Readonly<NodeJS.ProcessEnv>,
+  directives: Directives,
+): void {
   for (const [variable, value] of Object.entries(env)) {
     if (!variable.startsWith("SBATCH_") || value === undefined) continue;
     const name =
@@ -162,13 +166,14 @@ export function addEnvironmentOptions(env: Readonly<NodeJS.ProcessEnv>, into: Di
       variable.slice("SBATCH_".length).toLowerCase().replaceAll("_", "-");
     const takesValue = options.some((one) => one.name === name && one.takesValue);
     if (takesValue ? value !== "" : variableSwitchesWithValue.includes(name)) {
-      setDirective(into, name, value);
+      setDirective(directives, name, value);
     } else if (variableSwitches.includes(name)) {
       // sbatch turns a switch off for any other value.
-      if (/^(?:yes|0*[1-9]\d*|)$/i.test(value)) setDirective(into, name, "");
-      else into.delete(name);
+      if (/^(?:yes|0*[1-9]\d*|)$/i.test(value)) setDirective(directives, name, "");
+      else directives.delete(name);
     }
   }
-  const [count] = into.get("switches")?.split("@") ?? [];
-  if (count && env.SBATCH_WAIT4SWITCH) into.set("switches", `${count}@${env.SBATCH_WAIT4SWITCH}`);
+  const [count] = directives.get("switches")?.split("@") ?? [];
+  if (count && env.SBATCH_WAIT4SWITCH)
+    directives.set("switches", `${count}@${env.SBATCH_WAIT4SWITCH}`);
 }

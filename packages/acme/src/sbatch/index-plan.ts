@@ -19,10 +19,12 @@ export interface IndexState {
 export const requestedIndices = ({ array }: Submission): readonly number[] => array?.indices ?? [0];
 
 /** Another range adds to the indices of the run, unless the script's results depend on the range. */
-export function indicesOf(submission: Submission, storedCalls: readonly unknown[][]): number[] {
+export function mergeIndices(submission: Submission, storedCalls: readonly unknown[][]): number[] {
   const keepsEarlier = submission.array !== undefined && !submission.dependsOnRange;
-  const earlier = storedCalls.flatMap(([input]) => (input as { index?: number })?.index ?? []);
-  const all = new Set([...(keepsEarlier ? earlier : []), ...requestedIndices(submission)]);
+  const storedIndices = storedCalls.flatMap(
+    ([input]) => (input as { index?: number })?.index ?? [],
+  );
+  const all = new Set([...(keepsEarlier ? storedIndices : []), ...requestedIndices(submission)]);
   return [...all].sort((a, b) => a - b);
 }
 
@@ -53,12 +55,12 @@ export function rejectRedoOutsideRange(
   states: readonly IndexState[],
   redo: readonly number[],
 ): void {
-  const outside = states.find(({ id, isInRange }) => !isInRange && redo.includes(id));
-  if (outside === undefined) return;
-  const intended = states.find(({ index, isInRange }) => isInRange && index === outside.id);
+  const excludedCall = states.find(({ id, isInRange }) => !isInRange && redo.includes(id));
+  if (excludedCall === undefined) return;
+  const call = states.find(({ index, isInRange }) => isInRange && index === excludedCall.id);
   throw new MapUsageError(
-    `--redo takes call numbers, and call ${outside.id} is index ${outside.index}, which this command ` +
-      `leaves out: add it to --array${intended ? `, or give --redo ${intended.id} for index ${intended.index}` : ""}`,
+    `--redo takes call numbers, and call ${excludedCall.id} is index ${excludedCall.index}, which this command ` +
+      `leaves out: add it to --array${call ? `, or give --redo ${call.id} for index ${call.index}` : ""}`,
   );
 }
 

@@ -13,28 +13,32 @@ const hasMailType = (directives: Directives, types: RegExp): boolean =>
 const unsetVariables = String.raw`unset $(env | sed -n 's/^\(SBATCH_[A-Z0-9_]*\)=.*/\1/p')`;
 
 /** Returns a shell command that submits the empty job. */
-function mailJob(directives: Directives, jobName: string, ...extraOptions: string[]): string {
-  const submit = (names: readonly string[]) => {
-    const given = names
+function mailJobCommand(
+  directives: Directives,
+  jobName: string,
+  ...extraOptions: string[]
+): string {
+  const sbatchLine = (names: readonly string[]) => {
+    const inheritedArgs = names
       .filter((name) => directives.has(name))
       .map((name) => `--${name}=${directives.get(name)}`);
-    const fixed = [`--job-name=${jobName}`, "--quiet", "--time=1", "--output=/dev/null"];
-    return ["sbatch", ...fixed, ...given, ...extraOptions].map(shellQuote).join(" ");
+    const fixedArgs = [`--job-name=${jobName}`, "--quiet", "--time=1", "--output=/dev/null"];
+    return ["sbatch", ...fixedArgs, ...inheritedArgs, ...extraOptions].map(shellQuote).join(" ");
   };
-  const anywhere = ["mail-user", "account", "clusters"];
+  const minimalOptions = ["mail-user", "account", "clusters"];
   // The run's partition may refuse a job without GPUs.
-  const inherited = [...anywhere, "partition", "qos", "reservation", "constraint"];
-  return `(${unsetVariables}; ${submit(inherited)} || ${submit(anywhere)})`;
+  const fullOptions = [...minimalOptions, "partition", "qos", "reservation", "constraint"];
+  return `(${unsetVariables}; ${sbatchLine(fullOptions)} || ${sbatchLine(minimalOptions)})`;
 }
 
 /** Returns the shell command for the mail at the end of the run, or undefined if none is wanted. */
-export function endMail(directives: Directives, jobName: string): string | undefined {
+export function endMailCommand(directives: Directives, jobName: string): string | undefined {
   if (!hasMailType(directives, /^(?:END|FAIL|TIME_LIMIT)$/)) return undefined;
-  const done = hasMailType(directives, /^END$/)
-    ? mailJob(directives, jobName, "--mail-type=END", "--wrap=true")
+  const onSuccess = hasMailType(directives, /^END$/)
+    ? mailJobCommand(directives, jobName, "--mail-type=END", "--wrap=true")
     : ":";
-  const failed = mailJob(directives, jobName, "--mail-type=FAIL", "--wrap=false");
-  return `if [ "$ACME_RUN_STATE" = done ]; then ${done}; else ${failed}; fi`;
+  const onFailure = mailJobCommand(directives, jobName, "--mail-type=FAIL", "--wrap=false");
+  return `if [ "$ACME_RUN_STATE" = done ]; then ${onSuccess}; else ${onFailure}; fi`;
 }
 
 /** Returns the options with which the job of `--parsable` sends the mail at the end, in place of an empty job. */
@@ -46,13 +50,13 @@ export function endMailOptions(directives: Directives): string[] {
 }
 
 /** Returns the shell command for the mail at the start of the run's first job, or undefined if none is wanted. */
-export function beginMail(
+export function beginMailCommand(
   directives: Directives,
   jobName: string,
   firstJob: string,
 ): string | undefined {
   if (!hasMailType(directives, /^BEGIN$/)) return undefined;
-  return mailJob(
+  return mailJobCommand(
     directives,
     jobName,
     "--mail-type=BEGIN",

@@ -30,17 +30,21 @@ import { print } from "./sbatch-messages.js";
 import type { Submission } from "./submission.js";
 
 /** The first word after `acme sbatch` when it runs as that job. */
-export const outcomeJobWord = "--outcome-of";
+export const outcomeJobFlag = "--outcome-of";
 
-async function slurm(program: string, args: readonly string[], input = ""): Promise<string> {
+async function runSlurmCommand(
+  program: string,
+  args: readonly string[],
+  input = "",
+): Promise<string> {
   // These would override our options, or ask for the script's GPUs.
   const env = Object.entries(process.env).filter(([name]) => !/^S(?:BATCH|CANCEL)_/.test(name));
-  const running = promisify(execFile)(program, args, {
+  const execution = promisify(execFile)(program, args, {
     env: Object.fromEntries(env),
     timeout: sbatchLimits.commandMs,
   });
-  running.child.stdin?.on("error", () => {}).end(input);
-  return (await running).stdout;
+  execution.child.stdin?.on("error", () => {}).end(input);
+  return (await execution).stdout;
 }
 
 const errorOutputOf = (error: unknown): string =>
@@ -59,20 +63,20 @@ function optionSets(directives: Directives): string[][] {
     account: config.get("jobqueue.slurm.account", undefined),
     partition: config.get("jobqueue.slurm.queue", undefined),
   };
-  const given = (...names: string[]) =>
+  const flagsFor = (...names: string[]) =>
     names.flatMap((name) => {
       const value = directives.get(name) ?? configured[name];
       return value ? `--${name}=${value}` : [];
     });
-  const anywhere = [...given("account", "clusters", "wckey"), ...endMailOptions(directives)];
-  const inherited = [...anywhere, ...given("partition", "qos", "constraint")];
+  const minimalFlags = [...flagsFor("account", "clusters", "wckey"), ...endMailOptions(directives)];
+  const fullFlags = [...minimalFlags, ...flagsFor("partition", "qos", "constraint")];
   const memory = `--mem=${sbatchLimits.outcomeJobMib}M`;
   // A reservation comes last, because it may have ended when the job is due.
   const sets = [
-    [...inherited, memory],
-    [...anywhere, memory],
-    [...inherited, ...given("reservation")],
-    anywhere,
+    [...fullFlags, memory],
+    [...minimalFlags, memory],
+    [...fullFlags, ...flagsFor("reservation")],
+    minimalFlags,
   ];
   return [...new Map(sets.map((set) => [set.join(), set])).values()];
 }
@@ -96,16 +100,18 @@ export async function submitOutcomeJob(
   { isComplete, keepsResults, update }: SubmittedWork,
 ): Promise<string> {
   // The step before may change the inputs of kept results. Without worker jobs, this job has to wait for it.
-  const checks = keepsResults && directives.has("dependency");
+  const shouldCheck = keepsResults && directives.has("dependency");
   const dependency = isComplete ? directives.get("dependency") : undefined;
   const node = loadConfig().get("jobqueue.slurm.node-path", undefined) ?? process.execPath;
-  const command = [`${node}`, process.argv[1] ?? "", "sbatch", outcomeJobWord, folder];
-  const check = checks ? ` --check <<'END'\n${JSON.stringify(checkOf(update))}\nEND` : "";
-  const script = `#!/bin/sh\nexec ${command.map(shellQuote).join(" ")}${check}\n`;
+  const command = [`${node}`, process.argv[1] ?? "", "sbatch", outcomeJobFlag, folder];
+  const checkSuffix = shouldCheck
+    ? ` --check <<'END'\n${JSON.stringify(buildCheck(update))}\nEND`
+    : "";
+  const script = `#!/bin/sh\nexec ${command.map(shellQuote).join(" ")}${checkSuffix}\n`;
   // With `singleton`, the workers would wait for an earlier job of their name, which waits for them.
   const isSingleton = !isComplete && /singleton/i.test(directives.get("dependency") ?? "");
   const name = isSingleton ? `${jobName}.outcome` : jobName;
-  const fixed = [
+  const fixedFlags = [
     ...["--parsable", `--job-name=${name}`, "--ntasks=1", "--export=ALL", "--requeue"],
     ...[
       `--time=${sbatchLimits.outcomeJobMinutes}`,
@@ -117,18 +123,18 @@ export async function submitOutcomeJob(
     ],
     ...(dependency ? [`--dependency=${dependency}`] : []),
   ];
-  let refusal: unknown;
+  let firstError: unknown;
   for (const options of optionSets(directives)) {
     try {
-      const printed = await slurm("sbatch", [...fixed, ...options], script);
-      const job = printed.match(/^\d+(?:;\S+)?$/gm)?.at(-1);
+      const stdout = await runSlurmCommand("sbatch", [...fixedFlags, ...options], script);
+      const job = stdout.match(/^\d+(?:;\S+)?$/gm)?.at(-1);
       if (job !== undefined) return job;
-      throw new Error(`sbatch printed no job id: ${printed}`);
+      throw new Error(`sbatch printed no job id: ${stdout}`);
     } catch (error) {
-      refusal ??= error;
+      firstError ??= error;
     }
   }
-  throw new OutcomeJobError(errorOutputOf(refusal), refusal);
+  throw new OutcomeJobError(errorOutputOf(firstError), firstError);
 }
 
 /**
@@ -138,7 +144,7 @@ export async function submitOutcomeJob(
  */
 export async function releaseOutcomeJob(job: string, isQuiet = false): Promise<void> {
   const { id, clusters } = parseJobId(job);
-  await slurm("scontrol", [...clusters, "update", `JobId=${id}`, "StartTime=now"]).catch(
+  await runSlurmCommand("scontrol", [...clusters, "update", `JobId=${id}`, "StartTime=now"]).catch(
     (error) =>
       isQuiet ||
       print(
@@ -150,25 +156,25 @@ export async function releaseOutcomeJob(job: string, isQuiet = false): Promise<v
 
 export async function cancelOutcomeJob(job: string): Promise<void> {
   const { id, clusters } = parseJobId(job);
-  await slurm("scancel", [...clusters, id]).catch((error) =>
+  await runSlurmCommand("scancel", [...clusters, id]).catch((error) =>
     print(`WARNING: job ${id} is still in the queue, and will fail: ${errorOutputOf(error)}`),
   );
 }
 
-const usualCauses = {
+const defaultCauses = {
   failed: "not all of its indices have succeeded",
   cancelled: "the run was cancelled",
   died: "the run has died",
 };
 
 /** What the job reads from standard input with `--check`. */
-interface Check {
+interface CheckInput {
   readonly update?: WaitingSubmission;
   /** The variables of that command whose values the job inherits. Sites may archive scripts, but not secrets. */
   readonly inherited?: readonly string[];
 }
 
-function checkOf(update: WaitingSubmission | undefined): Check {
+function buildCheck(update: WaitingSubmission | undefined): CheckInput {
   if (update === undefined) return {};
   const isReplaced = (name: string) => /^(?:SBATCH_|SLURM_|SCANCEL_|TMPDIR$|HOSTNAME$)/.test(name);
   const env = Object.fromEntries(Object.entries(update.env).filter(([name]) => isReplaced(name)));
@@ -176,13 +182,13 @@ function checkOf(update: WaitingSubmission | undefined): Check {
 }
 
 /** Runs inside the job. @returns its exit code */
-export async function runOutcomeJob([folder = "", checks]: readonly string[]): Promise<number> {
-  const check = checks === undefined ? undefined : ((await json(process.stdin)) as Check);
+export async function runOutcomeJob([folder = "", checkFlag]: readonly string[]): Promise<number> {
+  const check = checkFlag === undefined ? undefined : ((await json(process.stdin)) as CheckInput);
   const id = process.env.SLURM_JOB_ID ?? "";
   for (let hasUpdated = await isJobReused(folder, id); ; hasUpdated = true) {
-    const outcome = await settledOutcome(folder, id);
+    const outcome = await awaitSettledOutcome(folder, id);
     if (outcome.state === "open") return requeue(id, outcome.jobs);
-    if (outcome.state !== "done") return fail(id, outcome.cause ?? usualCauses[outcome.state]);
+    if (outcome.state !== "done") return fail(id, outcome.cause ?? defaultCauses[outcome.state]);
     const change = check && (await outdatedReason(folder, hasUpdated));
     if (change === undefined) break;
     if (check?.update === undefined || hasUpdated)
@@ -201,7 +207,7 @@ function fail(id: string, cause: string): number {
 }
 
 /** Waits a little for an open run without a job, which is just ending or is between two of its jobs. */
-async function settledOutcome(folder: string, id: string) {
+async function awaitSettledOutcome(folder: string, id: string) {
   const untilMs = performance.now() + sbatchLimits.outcomeWaitMs;
   let outcome = await submissionOutcome(folder, id);
   while (outcome.state === "open" && outcome.jobs.length === 0 && performance.now() < untilMs) {
@@ -231,8 +237,13 @@ async function requeue(id: string, jobs: readonly string[]): Promise<number> {
       ? ""
       : `; scontrol update JobId=$1 Dependency=afterany:${ids.join(":")} || true`;
   print(`job ${id} has started before the run has ended, and is requeued`);
-  await slurm("sh", ["-c", `trap '' TERM; scontrol requeue $1 || exit${update}`, "sh", id]).catch(
-    (error) => print(`job ${id} fails, because it cannot be requeued: ${errorOutputOf(error)}`),
+  await runSlurmCommand("sh", [
+    "-c",
+    `trap '' TERM; scontrol requeue $1 || exit${update}`,
+    "sh",
+    id,
+  ]).catch((error) =>
+    print(`job ${id} fails, because it cannot be requeued: ${errorOutputOf(error)}`),
   );
   return 1;
 }

@@ -6,42 +6,42 @@ import type { IndexState } from "./index-plan.js";
 
 /** Returns the lists that have gained lines, or none if anything else outdates these results too. */
 export function onlyGrownLists(
-  blocking: UpdatePlan["outdated"],
+  blockingChanges: UpdatePlan["outdated"],
   grown: UpdatePlan["grown"],
 ): readonly string[] {
-  const onlyGrown = new Set(grown?.calls);
-  return grown && blocking.every(({ calls }) => calls.every((id) => onlyGrown.has(id)))
+  const grownCallIds = new Set(grown?.calls);
+  return grown && blockingChanges.every(({ calls }) => calls.every((id) => grownCallIds.has(id)))
     ? grown.lists
     : [];
 }
 
-/** @param blocking - the outdated results that the command does not ask to compute again */
+/** @param blockingChanges - the outdated results that the command does not ask to compute again */
 export function refusalText(
-  blocking: UpdatePlan["outdated"],
+  blockingChanges: UpdatePlan["outdated"],
   states: readonly Pick<IndexState, "id" | "index">[],
   grownLists: readonly string[],
 ): string {
-  const ids = new Set(blocking.flatMap(({ calls }) => calls));
+  const ids = new Set(blockingChanges.flatMap(({ calls }) => calls));
   const indices = indicesName(states.flatMap(({ id, index }) => (ids.has(id) ? index : [])));
-  const add = "Before the script's name, add";
+  const prefix = "Before the script's name, add";
   if (grownLists.length > 0) {
     return (
       `nothing was submitted, because ${grownLists.join(" and ")} ${grownLists.length > 1 ? "have" : "has"} ` +
-      `only grown. ${add} --accept-new-code to keep the results of ${indices}, or --update to compute them again`
+      `only grown. ${prefix} --accept-new-code to keep the results of ${indices}, or --update to compute them again`
     );
   }
-  const reasons = blocking.map(({ reason }) => reason);
+  const reasons = blockingChanges.map(({ reason }) => reason);
   const head =
     `nothing was submitted, because the results of ${indices} are outdated: ` +
     `${reasons.slice(0, sbatchLimits.maxListedReasons).join("; ")}.`;
   if (reasons.every((reason) => reason.startsWith("the variable "))) {
     return (
-      `${head} ${add} --update to compute them again, another --output-dir to keep both, or --accept-new-code ` +
+      `${head} ${prefix} --update to compute them again, another --output-dir to keep both, or --accept-new-code ` +
       "if the value makes no difference"
     );
   }
   return (
-    `${head} ${add} --update to compute them again. If every index still means the same (not so after an ` +
+    `${head} ${prefix} --update to compute them again. If every index still means the same (not so after an ` +
     "inserted line), keep them: with --accept-new-code after an edit of a script or list, or --ignore PATTERN " +
     "for files of a glob or folder"
   );

@@ -38,25 +38,26 @@ const handledOptions = new Set([
 
 /** Returns the size of one call. @throws MapUsageError */
 export function callSize(directives: Directives) {
-  const count = (name: string) => {
+  const readCount = (name: string) => {
     const text = directives.get(name);
     if (text === undefined) return undefined;
     // `--nodes` may be a range.
     if (/^0*[1-9]\d*(?:-\d+)?$/.test(text)) return Number.parseInt(text, 10);
     throw new MapUsageError(`--${name}=${text}: give a whole number of at least 1`);
   };
-  const mib = (name: string) => parseMib(name, directives.get(name) ?? "0") || undefined;
-  const cpus = count("cpus-per-task") ?? 1;
-  const nodes = count("nodes") ?? 1;
-  const tasks = count("ntasks") ?? nodes * (count("ntasks-per-node") ?? 1);
-  const cpusPerNode = cpus * Math.min(tasks, count("ntasks-per-node") ?? Math.ceil(tasks / nodes));
-  const perCpuMib = mib("mem-per-cpu");
+  const readMib = (name: string) => parseMib(name, directives.get(name) ?? "0") || undefined;
+  const cpus = readCount("cpus-per-task") ?? 1;
+  const nodes = readCount("nodes") ?? 1;
+  const tasks = readCount("ntasks") ?? nodes * (readCount("ntasks-per-node") ?? 1);
+  const cpusPerNode =
+    cpus * Math.min(tasks, readCount("ntasks-per-node") ?? Math.ceil(tasks / nodes));
+  const perCpuMib = readMib("mem-per-cpu");
   const time = directives.get("time");
   return {
     ...{ cpus, tasks, cpusPerNode },
     // SLURM may allocate more CPUs than were requested, and memory per CPU has to grow with them.
     hasMemoryPerCpu: !directives.has("mem"),
-    memoryMib: perCpuMib ? perCpuMib * cpusPerNode : mib("mem"),
+    memoryMib: perCpuMib ? perCpuMib * cpusPerNode : readMib("mem"),
     minutes: time === undefined ? undefined : parseMinutes(time),
   };
 }
@@ -69,17 +70,17 @@ export function slurmOptions(directives: Directives): DetachOptions {
   const { memoryMib, minutes } = callSize(directives);
   const [partition, secondPartition] = directives.get("partition")?.split(",") ?? [];
   // This cluster need not have the partition of another.
-  const isOfAnyCluster = hasSeveralClusters(directives);
+  const isMultiCluster = hasSeveralClusters(directives);
   const isPassedOn = ([name, value]: readonly [string, string]) => {
     if (name === "mem" || name === "mem-per-cpu") return memoryMib === undefined;
-    if (name === "partition") return secondPartition !== undefined || isOfAnyCluster;
+    if (name === "partition") return secondPartition !== undefined || isMultiCluster;
     return name === "signal" ? parseBatchSignal(value) === undefined : !handledOptions.has(name);
   };
   const walltime =
     minutes && (Number.isFinite(minutes) ? formatWalltime(minutes * 60) : "UNLIMITED");
   return {
     batchSystem: "slurm",
-    partition: isOfAnyCluster ? undefined : partition,
+    partition: isMultiCluster ? undefined : partition,
     account: directives.get("account"),
     memPerCall: memoryMib && `${memoryMib}MiB`,
     walltime,
@@ -96,8 +97,8 @@ export function localOptions(directives: Directives): DetachOptions {
   const usesGpus = [...directives].some(
     ([name, value]) => /^gpus/.test(name) || (name === "gres" && /gpu/.test(value)),
   );
-  const byMemory = machineMemoryBytes() / (memoryMib * 2 ** 20 + mapLimits.workerBytes);
-  const fit = Math.floor(Math.min(availableParallelism() / cpusPerCall, byMemory));
-  const nWorkers = usesGpus ? 1 : Math.max(1, fit);
+  const workersByMemory = machineMemoryBytes() / (memoryMib * 2 ** 20 + mapLimits.workerBytes);
+  const maxWorkers = Math.floor(Math.min(availableParallelism() / cpusPerCall, workersByMemory));
+  const nWorkers = usesGpus ? 1 : Math.max(1, maxWorkers);
   return { local: true, cpusPerCall, nWorkers, parallelism: nWorkers };
 }

@@ -5,7 +5,7 @@ import { commandText } from "@acme/runtime";
 import { namesIn, statNow } from "@acme/runtime/files";
 import { shellQuote } from "@acme/runtime/text";
 import { MapUsageError } from "../errors.js";
-import { visible } from "../terminal-text.js";
+import { escapeControlChars } from "../terminal-text.js";
 import { runsFolder } from "./submission.js";
 
 interface ScriptRun {
@@ -16,24 +16,24 @@ interface ScriptRun {
   readonly words: readonly string[];
 }
 
-async function scriptRuns(): Promise<ScriptRun[]> {
+async function listScriptRuns(): Promise<ScriptRun[]> {
   if (!statNow(runsFolder)?.isDirectory()) return [];
   const runs: ScriptRun[] = [];
   for (const entry of (await namesIn(runsFolder)).toSorted()) {
     const folder = join(runsFolder, entry);
-    const first = await firstCommand(folder);
-    if (first)
+    const command = await firstCommand(folder);
+    if (command)
       runs.push({
         folder,
-        name: first.name,
-        words: first.words.slice(first.words.indexOf("sbatch") + 1),
+        name: command.name,
+        words: command.words.slice(command.words.indexOf("sbatch") + 1),
       });
   }
   return runs;
 }
 
 /** A bare name that is not a file here stands for a script of that name in any folder. */
-async function runsOf(script: string): Promise<ScriptRun[]> {
+async function findScriptRuns(script: string): Promise<ScriptRun[]> {
   const isPath = script !== basename(script) || statNow(script) !== undefined;
   const isScript = (word: string) => resolve(word) === resolve(script);
   const isSameScript = ({ folder, name, words }: ScriptRun) => {
@@ -42,14 +42,14 @@ async function runsOf(script: string): Promise<ScriptRun[]> {
     if (basename(folder) === name) return isScript(name);
     return !isPath || words.some(isScript);
   };
-  return (await scriptRuns()).filter(isSameScript);
+  return (await listScriptRuns()).filter(isSameScript);
 }
 
 const formatRuns = (runs: readonly ScriptRun[]): string =>
   runs
     .map(
       ({ folder, words }) =>
-        `\n  ${visible(`${shellQuote(folder)}  (sbatch ${words.map(shellQuote).join(" ")})`)}`,
+        `\n  ${escapeControlChars(`${shellQuote(folder)}  (sbatch ${words.map(shellQuote).join(" ")})`)}`,
     )
     .join("");
 
@@ -58,28 +58,28 @@ const formatRuns = (runs: readonly ScriptRun[]): string =>
  *
  * @throws MapUsageError if the script has several
  */
-export async function runFolderOf(typed: string): Promise<string> {
-  if (statNow(typed)?.isDirectory()) return typed;
-  const runs = await runsOf(typed);
-  if (runs.length <= 1) return runs[0]?.folder ?? typed;
+export async function resolveRunFolder(folderOrScript: string): Promise<string> {
+  if (statNow(folderOrScript)?.isDirectory()) return folderOrScript;
+  const runs = await findScriptRuns(folderOrScript);
+  if (runs.length <= 1) return runs[0]?.folder ?? folderOrScript;
   throw new MapUsageError(
-    `${typed} has ${runs.length} runs; give the folder of one:${formatRuns(runs)}`,
+    `${folderOrScript} has ${runs.length} runs; give the folder of one:${formatRuns(runs)}`,
   );
 }
 
 /** Returns the script's name if commands find the run by it, and otherwise the run folder. */
 export async function shortestName(folder: string, script: string): Promise<string> {
-  const [run, other] = await runsOf(script);
-  const isFound =
+  const [run, other] = await findScriptRuns(script);
+  const isUniqueMatch =
     run !== undefined && other === undefined && resolve(run.folder) === resolve(folder);
-  return isFound && !script.startsWith("-") ? script : folder;
+  return isUniqueMatch && !script.startsWith("-") ? script : folder;
 }
 
 /** Points to the runs in the hidden folder. Undefined if there are none. */
 export async function hiddenRunsText(): Promise<string | undefined> {
-  const runs = await scriptRuns();
-  const [first] = runs;
-  if (first === undefined) return undefined;
-  const example = `${commandText("acme")} results ${shellQuote(await shortestName(first.folder, first.name))}`;
+  const runs = await listScriptRuns();
+  const [firstRun] = runs;
+  if (firstRun === undefined) return undefined;
+  const example = `${commandText("acme")} results ${shellQuote(await shortestName(firstRun.folder, firstRun.name))}`;
   return `acme sbatch has runs here; name a script or a folder, as in ${example}:${formatRuns(runs)}`;
 }

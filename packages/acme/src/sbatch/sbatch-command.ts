@@ -25,14 +25,14 @@ import {
   blockingChanges,
   type IndexState,
   indexStates,
-  indicesOf,
+  mergeIndices,
   rejectRedoOutsideRange,
   requestedIndices,
 } from "./index-plan.js";
-import { beginMail, endMail } from "./mail.js";
+import { beginMailCommand, endMailCommand } from "./mail.js";
 import {
   cancelOutcomeJob,
-  outcomeJobWord,
+  outcomeJobFlag,
   releaseOutcomeJob,
   runOutcomeJob,
   type SubmittedWork,
@@ -42,13 +42,13 @@ import { deferredRefusalText, onlyGrownLists, refusalText } from "./refusal-text
 import { hasSeveralClusters, localOptions, slurmOptions } from "./resources.js";
 import { shortestName } from "./run-folders.js";
 import {
-  firstWarnings,
+  dependencyWarning,
+  dryRunLines,
+  firstRunWarnings,
   followText,
   print,
-  stepBeforeWarning,
   submittedText,
   thenWarning,
-  translation,
   unfinishedText,
   upToDateText,
 } from "./sbatch-messages.js";
@@ -58,7 +58,7 @@ import { variableNotes } from "./script-variables.js";
 import { defaultFolder, describeScript, type Submission } from "./submission.js";
 
 /** The first word after `acme sbatch` when a stored command runs. The command is on standard input. */
-const waitedWord = "--waited";
+const waitedFlag = "--waited";
 
 /** A command as it was typed. */
 interface CommandLine {
@@ -89,8 +89,8 @@ interface ActiveSubmission {
  * @throws MapUsageError, ScriptChangedError, OutcomeJobError, and the errors of a detached map
  */
 export async function sbatchCommand(words: readonly string[]): Promise<number> {
-  if (words[0] === outcomeJobWord) return runOutcomeJob(words.slice(1));
-  if (words[0] !== waitedWord) return new SbatchCommand({ words }).run();
+  if (words[0] === outcomeJobFlag) return runOutcomeJob(words.slice(1));
+  if (words[0] !== waitedFlag) return new SbatchCommand({ words }).run();
   const [, outcomeJob] = words;
   try {
     return await new SbatchCommand({
@@ -104,7 +104,7 @@ export async function sbatchCommand(words: readonly string[]): Promise<number> {
 
 class SbatchCommand {
   readonly #commandLine: CommandLine;
-  /** The environment before `optionsOf` changes it. */
+  /** The environment before `toDetachOptions` changes it. */
   readonly #env = { ...process.env };
   readonly #flags: SbatchFlags;
   readonly #submission: Submission;
@@ -113,13 +113,13 @@ class SbatchCommand {
   readonly #jobPerCallReason: string | undefined;
   /** Notes that are appended to the first line, which keeps the number of lines small. */
   readonly #notes: string[] = [];
-  #warnsOfVariable = false;
+  #hasVariableWarning = false;
 
-  constructor(typed: CommandLine) {
-    const script = typed.waited && Buffer.from(typed.waited.script, "base64");
-    const { flags, submission } = splitArguments(typed.words, script);
-    if (typed.waited?.isDependencyMet) submission.directives.delete("dependency");
-    this.#commandLine = typed;
+  constructor(commandLine: CommandLine) {
+    const script = commandLine.waited && Buffer.from(commandLine.waited.script, "base64");
+    const { flags, submission } = splitArguments(commandLine.words, script);
+    if (commandLine.waited?.isDependencyMet) submission.directives.delete("dependency");
+    this.#commandLine = commandLine;
     this.#flags = flags;
     this.#submission = submission;
     this.#folder = flags.outputDir ?? defaultFolder(submission);
@@ -131,52 +131,55 @@ class SbatchCommand {
 
   async run(): Promise<number> {
     const [flags, submission] = [this.#flags, this.#submission];
-    const stored = await this.#storedRun();
+    const storedRun = await this.#storedRun();
     const script = describeScript(submission, {
       // Above the job ids of a cluster, so that no log of a real job is overwritten.
-      arrayId: stored?.script?.arrayId ?? randomInt(1e8, 1e9),
+      arrayId: storedRun?.script?.arrayId ?? randomInt(1e8, 1e9),
       isJobPerCall: this.#jobPerCallReason !== undefined || submission.array === undefined,
       mayGetMoreTime: flags.maxWalltime !== undefined,
-      earlier: stored?.script && { script: stored.script, choice: await choiceOf(flags, stored) },
+      earlier: storedRun?.script && {
+        script: storedRun.script,
+        choice: await updateChoice(flags, storedRun),
+      },
     });
-    for (const text of variableNotes(script, stored?.script)) {
-      if (text.startsWith("WARNING")) this.#warnsOfVariable = true;
+    for (const text of variableNotes(script, storedRun?.script)) {
+      if (text.startsWith("WARNING")) this.#hasVariableWarning = true;
       if (text.startsWith("WARNING") || flags.dryRun) print(text);
       else this.#notes.push(text);
     }
-    const options = optionsOf(submission, flags, this.#folder);
-    const warnings = stored === undefined ? firstWarnings(submission, options) : [];
+    const options = toDetachOptions(submission, flags, this.#folder);
+    const warnings = storedRun === undefined ? firstRunWarnings(submission, options) : [];
     for (const text of [...warnings, ...thenWarning(flags.then)]) print(`WARNING: ${text}`);
-    const isBehindRun =
-      stored !== undefined &&
+    const mustWaitForRun =
+      storedRun !== undefined &&
       !flags.dryRun &&
       (await acceptsWaitingSubmissions(resolve(this.#folder)));
-    const awaited = isBehindRun
-      ? await this.#submitAfterRun(script, options, stored)
-      : await this.#submit(script, options, stored);
-    return this.#shouldWait && awaited !== undefined ? this.#wait(awaited) : 0;
+    const activeSubmission = mustWaitForRun
+      ? await this.#submitAfterRun(script, options, storedRun)
+      : await this.#submit(script, options, storedRun);
+    return this.#shouldWait && activeSubmission !== undefined ? this.#wait(activeSubmission) : 0;
   }
 
   /** @returns the exit code, which depends on this command's indices, and not on later submissions */
   async #wait({ hasCalls, mayBeRefused, unfinished }: ActiveSubmission): Promise<number> {
     const { detached } = await waitForRun(resolve(this.#folder));
-    const left = await unfinished();
-    if (left.length === 0 && detached?.state !== "died") {
+    const unfinishedStates = await unfinished();
+    if (unfinishedStates.length === 0 && detached?.state !== "died") {
       if (hasCalls) this.#print(`the submitted indices of ${this.#name} are done`);
       return 0;
     }
     const log = mayBeRefused && detached ? `, and for its submission ${detached.log}` : "";
-    print(unfinishedText(left, await this.#runName()) + log);
+    print(unfinishedText(unfinishedStates, await this.#runName()) + log);
     return detached?.state === "cancelled" ? 130 : 1;
   }
 
   /** Returns the map of the run's earlier indices and this command's. */
-  async #mapOf(script: BatchScript, stored: StoredRun) {
+  async #createMap(script: BatchScript, storedRun: StoredRun) {
     const { needs, makes } = this.#flags;
     const { directives, args } = this.#submission;
     const cwd = directives.get("chdir");
     const fn = batchCommand(script, [this.#name, ...args], { cwd, needs, makes });
-    const indices = indicesOf(this.#submission, (await stored?.calls()) ?? []);
+    const indices = mergeIndices(this.#submission, (await storedRun?.calls()) ?? []);
     return { indices, pmap: new ParallelMap(fn, { index: each(indices) }) };
   }
 
@@ -191,7 +194,7 @@ class SbatchCommand {
     }: { stored: StoredRun; isOnly: boolean; redo?: readonly number[] | undefined },
   ) {
     const { acceptNewCode, update } = this.#flags;
-    const { indices, pmap } = await this.#mapOf(script, stored);
+    const { indices, pmap } = await this.#createMap(script, stored);
     const needsOutputs = this.#submission.directives.has("parsable");
     const resume = { acceptNewCode, isRepeat: !update, redo, needsOutputs };
     const plan = stored && (await pmap.plan({ ...options, resume }));
@@ -201,9 +204,13 @@ class SbatchCommand {
   }
 
   /** Returns the error for outdated results about which the user has not decided, if there are any. */
-  async #refusal(stored: StoredRun, plan: UpdatePlan | undefined, states: readonly IndexState[]) {
-    if (stored === undefined || plan === undefined || this.#flags.update) return undefined;
-    const blocking = blockingChanges(plan, await stored.doneCalls(), this.#flags.redo);
+  async #findRefusal(
+    storedRun: StoredRun,
+    plan: UpdatePlan | undefined,
+    states: readonly IndexState[],
+  ) {
+    if (storedRun === undefined || plan === undefined || this.#flags.update) return undefined;
+    const blocking = blockingChanges(plan, await storedRun.doneCalls(), this.#flags.redo);
     if (blocking.length === 0) return undefined;
     const reasons = blocking.map(({ reason }) => reason);
     const lists = onlyGrownLists(blocking, plan.grown);
@@ -223,34 +230,35 @@ class SbatchCommand {
   async #submit(
     script: BatchScript,
     options: DetachOptions,
-    stored: StoredRun,
+    storedRun: StoredRun,
   ): Promise<ActiveSubmission | undefined> {
     const { update, redo, dryRun, local, then } = this.#flags;
     const { directives, jobName } = this.#submission;
     // The indices that have failed while this command waited belong to another command.
     const isOnly = this.#flags.only === true || this.#commandLine.waited !== undefined;
     const { pmap, resume, plan, states } = await this.#plan(script, options, {
-      stored,
+      stored: storedRun,
       isOnly,
       redo,
     });
     const jobPerCallReason = local ? undefined : this.#jobPerCallReason;
     if (dryRun) {
       if (jobPerCallReason) print(`each index gets a job of its own, because ${jobPerCallReason}`);
-      for (const line of translation(script, states, options)) print(line);
+      for (const line of dryRunLines(script, states, options)) print(line);
       await pmap.compute({ ...options, resume: { ...resume, isRepeat: false, plan: true } });
       return undefined;
     }
-    const refusal = await this.#refusal(stored, plan, states);
+    const refusal = await this.#findRefusal(storedRun, plan, states);
     if (refusal !== undefined) throw refusal.error;
     const isComplete = states.every(({ action }) => action !== "computed");
     const sendsMail = !local && !isComplete && !directives.has("parsable");
     const thenCommand =
-      [sendsMail && endMail(directives, jobName), then].filter(Boolean).join("\n") || undefined;
+      [sendsMail && endMailCommand(directives, jobName), then].filter(Boolean).join("\n") ||
+      undefined;
     // Any change that would outdate a result has been refused, so without `--update` this only adds indices.
-    const detached = {
+    const detachOptions = {
       ...options,
-      resume: { ...resume, update: stored !== undefined },
+      resume: { ...resume, update: storedRun !== undefined },
       thenCommand,
     };
     const only = isOnly ? states.flatMap(({ isInRange }, at) => (isInRange ? at : [])) : undefined;
@@ -261,22 +269,22 @@ class SbatchCommand {
       update: update ? this.#toWaitingSubmission(true) : undefined,
     };
     if (keepsResults && directives.has("dependency")) {
-      for (const text of stepBeforeWarning(plan, directives.has("parsable")))
+      for (const text of dependencyWarning(plan, directives.has("parsable")))
         print(`WARNING: ${text}`);
     }
     const [run, outcomeJob] = await this.#withOutcomeJob(work, (outcomeJob) =>
-      pmap.detach({ ...detached, script: { outcomeJob, only } }),
+      pmap.detach({ ...detachOptions, script: { outcomeJob, only } }),
     );
-    const submitted = {
+    const summary = {
       name: this.#name,
       states,
       plan,
       jobPerCallReason,
       outcomeJob,
     };
-    if (isComplete) this.#print(upToDateText(submitted, this.#submission, this.#warnsOfVariable));
-    else await this.#printSubmitted(submittedText(submitted));
-    const mail = run.job && beginMail(directives, jobName, run.job);
+    if (isComplete) this.#print(upToDateText(summary, this.#submission, this.#hasVariableWarning));
+    else await this.#printSubmitted(submittedText(summary));
+    const mail = run.job && beginMailCommand(directives, jobName, run.job);
     if (mail) {
       await promisify(exec)(mail).catch(({ stderr }) =>
         print(`WARNING: no mail at the start: ${stderr}`),
@@ -293,10 +301,10 @@ class SbatchCommand {
   async #submitAfterRun(
     script: BatchScript,
     options: DetachOptions,
-    stored: NonNullable<StoredRun>,
+    storedRun: NonNullable<StoredRun>,
   ): Promise<ActiveSubmission> {
     const { update, redo, acceptNewCode } = this.#flags;
-    if (script.identity !== stored.script?.identity && !update && !acceptNewCode) {
+    if (script.identity !== storedRun.script?.identity && !update && !acceptNewCode) {
       throw new MapUsageError(
         `the run in ${this.#folder} has not ended, and has another script, range or variables. Give ` +
           "--accept-new-code or --update to submit this after it, or another --output-dir",
@@ -309,24 +317,28 @@ class SbatchCommand {
           "for it. Submit this when the run has ended, or give another --output-dir",
       );
     }
-    const { plan, states } = await this.#plan(script, options, { stored, isOnly: true, redo });
-    const refusal = await this.#refusal(stored, plan, states);
+    const { plan, states } = await this.#plan(script, options, {
+      stored: storedRun,
+      isOnly: true,
+      redo,
+    });
+    const refusal = await this.#findRefusal(storedRun, plan, states);
     // Other changes may be the output of running calls, so they are judged when the run has ended.
     if (refusal?.hasOnlyGrown) throw refusal.error;
     if (refusal !== undefined) print(`WARNING: ${deferredRefusalText(refusal.reasons)}`);
-    const waiting = this.#toWaitingSubmission(false);
+    const waitingSubmission = this.#toWaitingSubmission(false);
     const work = { isComplete: false, keepsResults: true, isHeld: true };
     const [, job] = await this.#withOutcomeJob(work, (outcomeJob) =>
-      submitAfterRun(resolve(this.#folder), { ...waiting, outcomeJob }),
+      submitAfterRun(resolve(this.#folder), { ...waitingSubmission, outcomeJob }),
     );
-    const stands = job === undefined ? "" : `, for which job ${job} stands,`;
+    const jobNote = job === undefined ? "" : `, for which job ${job} stands,`;
     await this.#printSubmitted(
-      `${waiting.text}${stands} will be submitted when its running indices have ended`,
+      `${waitingSubmission.text}${jobNote} will be submitted when its running indices have ended`,
     );
     // A plan also shows outdated results, which remain if the waiting command is refused.
     const unfinished = async () => {
-      const now = { stored: await this.#storedRun(), isOnly: true };
-      return (await this.#plan(script, options, now)).states.filter(
+      const planOptions = { stored: await this.#storedRun(), isOnly: true };
+      return (await this.#plan(script, options, planOptions)).states.filter(
         ({ action }) => action === "computed",
       );
     };
@@ -338,7 +350,7 @@ class SbatchCommand {
     const waited = { script: this.#submission.bytes.toString("base64"), isDependencyMet };
     return {
       text: `${indicesName(requestedIndices(this.#submission))} of ${this.#name}`,
-      command: [process.execPath, process.argv[1] ?? "", "sbatch", waitedWord],
+      command: [process.execPath, process.argv[1] ?? "", "sbatch", waitedFlag],
       input: JSON.stringify({ words: this.#commandLine.words, waited } satisfies CommandLine),
       cwd: process.cwd(),
       env: this.#env,
@@ -354,14 +366,14 @@ class SbatchCommand {
     const { waited } = this.#commandLine;
     const folder = resolve(this.#folder);
     const isNew = waited === undefined && this.#submission.directives.has("parsable");
-    const created = isNew ? await submitOutcomeJob(this.#submission, folder, work) : undefined;
-    const job = created ?? this.#commandLine.outcomeJob;
+    const newJob = isNew ? await submitOutcomeJob(this.#submission, folder, work) : undefined;
+    const job = newJob ?? this.#commandLine.outcomeJob;
     const result = await submit(job).catch(async (error: unknown) => {
-      if (created !== undefined) await cancelOutcomeJob(created);
+      if (newJob !== undefined) await cancelOutcomeJob(newJob);
       throw error;
     });
     // A waiting command releases its job when it runs. Starting before that would cost the job a requeue.
-    if (created !== undefined && !work.isHeld) await releaseOutcomeJob(created);
+    if (newJob !== undefined && !work.isHeld) await releaseOutcomeJob(newJob);
     process.stdout.write(`${job ?? folder}\n`);
     return [result, job] as const;
   }
@@ -373,9 +385,9 @@ class SbatchCommand {
 
   /** Reports a submission. The size of its jobs takes one of the three lines, and the end of `--wait` another. */
   async #printSubmitted(text: string): Promise<void> {
-    const follow = followText(await this.#runName());
-    if (this.#shouldWait) this.#print(`${text}; ${follow}`);
-    else this.#print(text, follow);
+    const followHint = followText(await this.#runName());
+    if (this.#shouldWait) this.#print(`${text}; ${followHint}`);
+    else this.#print(text, followHint);
   }
 
   #runName(): Promise<string> {
@@ -389,18 +401,18 @@ class SbatchCommand {
 }
 
 /** A run without results is always updated, since it has nothing to lose. */
-async function choiceOf(flags: SbatchFlags, stored: { hasResults(): Promise<boolean> }) {
+async function updateChoice(flags: SbatchFlags, storedRun: { hasResults(): Promise<boolean> }) {
   if (flags.acceptNewCode) return "accept";
-  return flags.update || !(await stored.hasResults()) ? "update" : undefined;
+  return flags.update || !(await storedRun.hasResults()) ? "update" : undefined;
 }
 
-function optionsOf(
+function toDetachOptions(
   { directives, array }: Submission,
   flags: SbatchFlags,
   outputDir: string,
 ): DetachOptions {
   const clusterOptions = flags.local ? localOptions(directives) : slurmOptions(directives);
-  const atOnce =
+  const maxConcurrent =
     array?.throttle &&
     Math.min(array.throttle, clusterOptions.nWorkers ?? Number.POSITIVE_INFINITY);
   // The partitions must be looked up on the cluster to which the jobs go. scontrol accepts only one.
@@ -409,7 +421,7 @@ function optionsOf(
   return definedOnly({
     ...optionsFromFlags(flags),
     ...clusterOptions,
-    ...(atOnce && { nWorkers: atOnce, parallelism: atOnce }),
+    ...(maxConcurrent && { nWorkers: maxConcurrent, parallelism: maxConcurrent }),
     // The command carries these itself.
     needs: undefined,
     makes: undefined,

@@ -4,8 +4,8 @@ import { Command } from "commander";
 import { addFlags } from "../option-flags.js";
 
 export interface SbatchActions {
-  /** @param words - everything after `acme sbatch` */
-  sbatch(words: readonly string[]): Promise<void>;
+  /** @param args - everything after `acme sbatch` */
+  sbatch(args: readonly string[]): Promise<void>;
 }
 
 const help = `
@@ -22,7 +22,7 @@ With --parsable, the id of a job that ends with the run's outcome is printed ins
 cancels the run.`;
 
 /** Returns a command that has only our own options. */
-export function acmeOptions(): Command {
+export function createOptionParser(): Command {
   const { local, maxMem, maxWalltime, retries, onError, thenCommand } = mapOptions;
   const { update, redo, acceptNewCode, needs, makes, ignore, observe } = mapOptions;
   const command = new Command("sbatch")
@@ -42,12 +42,12 @@ export function acmeOptions(): Command {
 }
 
 export function addSbatchCommand(acme: Command, actions: SbatchActions): void {
-  const command = acmeOptions().copyInheritedSettings(acme);
+  const command = createOptionParser().copyInheritedSettings(acme);
   // Only sbatch's own table says which word is the script, and all later words belong to the script.
-  command.parseOptions = (words) => ({ operands: words, unknown: [] });
+  command.parseOptions = (args) => ({ operands: args, unknown: [] });
   const parseOptions = acme.parseOptions.bind(acme);
-  acme.parseOptions = (words) =>
-    words[0] === "sbatch" ? { operands: words, unknown: [] } : parseOptions(words);
+  acme.parseOptions = (args) =>
+    args[0] === "sbatch" ? { operands: args, unknown: [] } : parseOptions(args);
   command.argument("[script...]", "the batch script and its arguments");
-  acme.addCommand(command.action((words: string[]) => actions.sbatch(words)));
+  acme.addCommand(command.action((args: string[]) => actions.sbatch(args)));
 }

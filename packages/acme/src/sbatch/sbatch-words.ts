@@ -4,7 +4,7 @@ import { commandText } from "@acme/runtime";
 import { MapUsageError } from "../errors.js";
 import { type Directives, isKnownDirective, parseOption } from "./directives.js";
 import { rejectUnsupportedDirectives } from "./resources.js";
-import { acmeOptions } from "./sbatch-options.js";
+import { createOptionParser } from "./sbatch-options.js";
 import { readSubmission } from "./submission.js";
 
 /** The flags that the command reads itself. The others reach the map through the option table. */
@@ -25,40 +25,40 @@ export interface SbatchFlags
  *
  * @param bytes - the script as it was when the command was typed, if that was earlier
  */
-export function splitArguments(given: readonly string[], bytes?: Buffer) {
-  const parser = acmeOptions().name("acme sbatch");
-  const words = [...given];
-  const ownWords: string[] = [];
-  const typed: Directives = new Map();
+export function splitArguments(argv: readonly string[], bytes?: Buffer) {
+  const parser = createOptionParser().name("acme sbatch");
+  const words = [...argv];
+  const acmeArgs: string[] = [];
+  const cliDirectives: Directives = new Map();
   while (words[0]?.startsWith("-") && words[0] !== "--") {
     const [flag, value] = words[0].split("=");
     if (flag === "-h" || flag === "--help") parser.help();
     const option = parser.options.find(({ long }) => long === flag);
-    if (option) ownWords.push(...words.splice(0, option.required && value === undefined ? 2 : 1));
-    else parseOption(words, typed);
+    if (option) acmeArgs.push(...words.splice(0, option.required && value === undefined ? 2 : 1));
+    else parseOption(words, cliDirectives);
   }
-  const flags = parser.parse(ownWords, { from: "user" }).opts<SbatchFlags>();
-  rejectUnsupportedDirectives(typed);
+  const flags = parser.parse(acmeArgs, { from: "user" }).opts<SbatchFlags>();
+  rejectUnsupportedDirectives(cliDirectives);
   // A misspelt `--dry-run` or `--local` must not submit anything.
-  const [unknown] =
-    [...typed].find(
+  const [unknownOption] =
+    [...cliDirectives].find(
       ([name, value]) => !isKnownDirective(name) && (value === "" || flags.local || flags.dryRun),
     ) ?? [];
-  if (unknown !== undefined) {
+  if (unknownOption !== undefined) {
     throw new MapUsageError(
-      `--${unknown} is not an option of sbatch or acme sbatch: see --help, ` +
+      `--${unknownOption} is not an option of sbatch or acme sbatch: see --help, ` +
         "or put your site's own options into #SBATCH lines",
     );
   }
   const [path, ...args] = words[0] === "--" ? words.slice(1) : words;
   if (path === undefined)
     throw new MapUsageError(`name the script, as in ${commandText("acme")} sbatch job.sh`);
-  const submission = readSubmission(path, args, typed, bytes);
-  if (submission.directives.has("parsable")) requireJobId(flags, submission.directives);
+  const submission = readSubmission(path, args, cliDirectives, bytes);
+  if (submission.directives.has("parsable")) checkParsable(flags, submission.directives);
   return { flags, submission };
 }
 
-function requireJobId({ local }: SbatchFlags, directives: Directives): void {
+function checkParsable({ local }: SbatchFlags, directives: Directives): void {
   if (local)
     throw new MapUsageError(
       "--parsable cannot be used with --local, which submits no job: use --wait",

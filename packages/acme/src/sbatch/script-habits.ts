@@ -26,16 +26,16 @@ const perJobPatterns = [
 
 /** Returns why each call needs a job of its own, or undefined if calls can share jobs. */
 export function jobPerCallReason(code: string, directives: Directives): string | undefined {
-  const [use] = [
+  const [perJobUsage] = [
     ...perJobPatterns.flatMap((pattern) => pattern.exec(code) ?? []),
     ...scratchVariablesIn(code),
   ];
-  if (use !== undefined) return `the script uses ${use}`;
+  if (perJobUsage !== undefined) return `the script uses ${perJobUsage}`;
   const logs = `${directives.get("output")} ${directives.get("error")}`.replaceAll("%%", "");
   const [pattern] = /%\d*[jJS]/.exec(logs) ?? [];
   if (pattern !== undefined) return `the name of its log has ${pattern}`;
-  const timed = ["signal", "time-min", "deadline"].find((name) => directives.has(name));
-  return timed && `--${timed} refers to the end of the job`;
+  const jobEndOption = ["signal", "time-min", "deadline"].find((name) => directives.has(name));
+  return jobEndOption && `--${jobEndOption} refers to the end of the job`;
 }
 
 /** @throws MapUsageError if the script would give SLURM the run's array id, which SLURM does not know */
@@ -75,14 +75,15 @@ export function jobUsageWarnings(code: string, directives: Directives): string[]
 }
 
 /** Returns the last command of a shell script, if its success would hide a failure before it. */
-export function hidingCommand(text: string): string | undefined {
+export function findMaskingCommand(text: string): string | undefined {
   const isShell = /^#!.*sh\b/.test(text);
   if (!isShell || /^#!.*\s-\w*e|^\s*set\s.*(?:-[a-z]*e|errexit)/m.test(text)) return undefined;
   const commands = text.split("\n").filter((line) => /^\s*[^\s#]/.test(line));
-  const last = commands.at(-1) ?? "";
-  const harmless =
+  const lastCommand = commands.at(-1) ?? "";
+  const maskingPattern =
     /^\s*(echo|printf|date|rm|sleep|wait|cd|popd|exit 0|(?:conda |source )?deactivate)\b[^>]*$/;
   return (
-    /\|\s*(tee)\b/.exec(last)?.[1] ?? (commands.length > 1 ? harmless.exec(last)?.[1] : undefined)
+    /\|\s*(tee)\b/.exec(lastCommand)?.[1] ??
+    (commands.length > 1 ? maskingPattern.exec(lastCommand)?.[1] : undefined)
   );
 }

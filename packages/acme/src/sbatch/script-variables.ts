@@ -13,7 +13,7 @@ import { type BatchScript, type ScriptText, variableHash } from "@acme/client";
 export type ScriptVariables = Pick<BatchScript, "inherited" | "lateVariables">;
 
 /** These differ between logins, and say nothing about what is computed. */
-const ofLogin = [
+const loginVariablePatterns = [
   /^(?:SLURM|SBATCH|SSH|XDG|LC|CONDA|MAMBA|LMOD|MODULES|CUDA|ACME|DBUS|TMUX|TERM|VSCODE|npm)_/,
   /^(?:BASH_|_+(?:LMOD|LMFILES|MODULES|ModuleTable|CE|CONDA)|VIRTUAL_ENV)|_(?:NUM_THREADS|modshare)$/,
   /^(?:LD_.*|LIBRARY_|PYTHON|MAN|INFO|MODULE|C|PKG_CONFIG_)?PATH$/,
@@ -26,7 +26,7 @@ const ofLogin = [
 const possibleLoginVariables = /^(?:COLUMNS|LINES|WINDOW|COLOR|NODE|EDITOR|PAGER|MAIL)$/;
 
 /** The parts of a script in which a word is visibly read as a variable. */
-const reads = [
+const readPatterns = [
   /\$\w+|\$\{[^}\n]*|\$\[.*\]/g,
   // The shell's arithmetic needs no dollar sign.
   /\(\((?:.*\)\)|[^)]*)|\blet\s.*|\b(?:declare|typeset|local)\s+-i.*|\b\w+\[\w+\]=/g,
@@ -35,7 +35,7 @@ const reads = [
   /env(?:iron)?(?:\.get|\.fetch)?[.,([{]\s*["']?\w+/gi,
 ];
 
-const namesIn = (text: string): string[] => text.match(/\b[A-Za-z_]\w*/g) ?? [];
+const identifiersIn = (text: string): string[] => text.match(/\b[A-Za-z_]\w*/g) ?? [];
 
 /** A whole command, unlike the prefix in `X=1 fit`. An indented assignment may be conditional. */
 const assignment =
@@ -44,19 +44,20 @@ const blockStart = /(?:^|[;&|])\s*(?:if|case|for|while|until)\s|[{(][ \t]*$/gm;
 const blockEnd = /(?:^|;)\s*(?:(?:fi|esac|done)\b|[})])/gm;
 
 /** Returns the variables that a script always sets before any other use, with the position of the assignment. */
-function assignedIn({ text, isShell }: ScriptText): Map<string, number> {
+function findAssignments({ text, isShell }: ScriptText): Map<string, number> {
   const assigned = new Map<string, number>();
   // What follows the start of a here-document may be its content.
   const [commands = ""] = isShell ? text.split(/(?<!<)<<(?!<)/, 1) : [];
   const seen = new Set<string>();
   let [depth, from] = [0, 0];
   for (const { 1: name = "", 2: value = "", index } of commands.matchAll(assignment)) {
-    const before = commands.slice(from, index);
+    const precedingText = commands.slice(from, index);
     from = index;
-    depth += (before.match(blockStart)?.length ?? 0) - (before.match(blockEnd)?.length ?? 0);
+    depth +=
+      (precedingText.match(blockStart)?.length ?? 0) - (precedingText.match(blockEnd)?.length ?? 0);
     depth = Math.max(depth, 0);
-    for (const word of namesIn(`${before} ${value}`)) seen.add(word);
-    const isContinued = /(?:&&|\|\||\\)\s*$/.test(before);
+    for (const word of identifiersIn(`${precedingText} ${value}`)) seen.add(word);
+    const isContinued = /(?:&&|\|\||\\)\s*$/.test(precedingText);
     if (depth === 0 && !isContinued && !seen.has(name)) assigned.set(name, index);
   }
   return assigned;
@@ -65,18 +66,21 @@ function assignedIn({ text, isShell }: ScriptText): Map<string, number> {
 /** Returns the words whose value, as variables, would come from the submitting shell. */
 function unassignedNames(scripts: readonly ScriptText[]): Set<string> {
   const [main, ...helpers] = scripts as [ScriptText, ...ScriptText[]];
-  const ofMain = assignedIn(main);
+  const mainAssignments = findAssignments(main);
   // A helper that the batch script does not name is started by one that it does.
   const starts = helpers.map(({ path }) => main.text.indexOf(basename(path)));
   const firstStart = Math.min(...starts.map((at) => (at < 0 ? main.text.length : at)));
-  const ofHelpers = helpers.flatMap((helper, at) => {
-    const assigned = assignedIn(helper);
+  const helperNames = helpers.flatMap((helper, at) => {
+    const assigned = findAssignments(helper);
     const start = (starts[at] ?? -1) < 0 ? firstStart : (starts[at] as number);
-    return namesIn(helper.text).filter(
-      (name) => !assigned.has(name) && (ofMain.get(name) ?? start) >= start,
+    return identifiersIn(helper.text).filter(
+      (name) => !assigned.has(name) && (mainAssignments.get(name) ?? start) >= start,
     );
   });
-  return new Set([...namesIn(main.text).filter((name) => !ofMain.has(name)), ...ofHelpers]);
+  return new Set([
+    ...identifiersIn(main.text).filter((name) => !mainAssignments.has(name)),
+    ...helperNames,
+  ]);
 }
 
 /** The run that a submission repeats. */
@@ -97,26 +101,30 @@ export function scriptVariables(
 ): Required<ScriptVariables> {
   const names = unassignedNames(scripts);
   for (const name of Object.keys(exports)) names.delete(name);
-  const parts = scripts.flatMap(({ text }) => reads.flatMap((read) => text.match(read) ?? []));
-  const read = new Set(parts.flatMap(namesIn));
-  const counted = [...names]
+  const parts = scripts.flatMap(({ text }) =>
+    readPatterns.flatMap((read) => text.match(read) ?? []),
+  );
+  const readNames = new Set(parts.flatMap(identifiersIn));
+  const trackedNames = [...names]
     .filter(
-      (name) => read.has(name) || (variableHash(name) !== "" && !possibleLoginVariables.test(name)),
+      (name) =>
+        readNames.has(name) || (variableHash(name) !== "" && !possibleLoginVariables.test(name)),
     )
-    .filter((name) => !ofLogin.some((pattern) => pattern.test(name)));
-  const { inherited: stored = {}, lateVariables } = earlier?.script ?? {};
-  const kept = Object.keys(stored).filter((name) => names.has(name));
-  const all = [...new Set([...counted, ...kept])].sort();
-  const inherited = Object.fromEntries(all.map((name) => [name, variableHash(name)]));
-  const afresh = { inherited, lateVariables: {} };
-  if (earlier === undefined || kept.some((name) => stored[name] !== inherited[name])) return afresh;
+    .filter((name) => !loginVariablePatterns.some((pattern) => pattern.test(name)));
+  const { inherited: storedHashes = {}, lateVariables } = earlier?.script ?? {};
+  const retainedNames = Object.keys(storedHashes).filter((name) => names.has(name));
+  const allNames = [...new Set([...trackedNames, ...retainedNames])].sort();
+  const inherited = Object.fromEntries(allNames.map((name) => [name, variableHash(name)]));
+  const freshVariables = { inherited, lateVariables: {} };
+  if (earlier === undefined || retainedNames.some((name) => storedHashes[name] !== inherited[name]))
+    return freshVariables;
 
   const late = new Map(Object.entries(lateVariables ?? {}).filter(([name]) => names.has(name)));
-  for (const name of all.filter((one) => !kept.includes(one))) {
+  for (const name of allNames.filter((one) => !retainedNames.includes(one))) {
     // An earlier release recorded fewer variables, and a visible read can only be new after an edit.
-    late.set(name, lateVariables === undefined || read.has(name) ? "assumed" : "added");
+    late.set(name, lateVariables === undefined || readNames.has(name) ? "assumed" : "added");
   }
-  if (earlier.choice === "update" && [...late.values()].includes("added")) return afresh;
+  if (earlier.choice === "update" && [...late.values()].includes("added")) return freshVariables;
   if (earlier.choice === "accept") for (const name of late.keys()) late.set(name, "assumed");
   return { inherited, lateVariables: Object.fromEntries(late) };
 }
@@ -128,8 +136,11 @@ export const identityVariables = ({ inherited, lateVariables = {} }: ScriptVaria
   );
 
 /** Returns what the user must know about variables that started to count after results were computed. */
-export function variableNotes(now: ScriptVariables, before: ScriptVariables | undefined): string[] {
-  const late = Object.entries(now.lateVariables ?? {});
+export function variableNotes(
+  current: ScriptVariables,
+  previous: ScriptVariables | undefined,
+): string[] {
+  const late = Object.entries(current.lateVariables ?? {});
   const added = late.flatMap(([name, state]) => (state === "added" ? name : []));
   if (added.length > 0) {
     return [
@@ -137,10 +148,10 @@ export function variableNotes(now: ScriptVariables, before: ScriptVariables | un
         "environment: add --update to repeat those calls, or --accept-new-code if it makes no difference",
     ];
   }
-  const unknown = late.flatMap(([name]) => (now.inherited[name] === "" ? [] : name));
-  if (before?.lateVariables !== undefined || unknown.length === 0) return [];
+  const unrecordedNames = late.flatMap(([name]) => (current.inherited[name] === "" ? [] : name));
+  if (previous?.lateVariables !== undefined || unrecordedNames.length === 0) return [];
   return [
-    `an earlier version of acme did not record ${unknown.join(", ")}: its results are assumed to be ` +
+    `an earlier version of acme did not record ${unrecordedNames.join(", ")}: its results are assumed to be ` +
       "for the present values",
   ];
 }

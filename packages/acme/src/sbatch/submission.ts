@@ -46,13 +46,13 @@ export interface Submission {
 export function readSubmission(
   path: string,
   args: readonly string[],
-  typed: Directives,
+  cliDirectives: Directives,
   bytes = readScript(path),
 ): Submission {
   const text = bytes.toString();
   const { directives } = readHeader(text, path);
   addEnvironmentOptions(process.env, directives);
-  for (const [name, value] of typed) setDirective(directives, name, value);
+  for (const [name, value] of cliDirectives) setDirective(directives, name, value);
   rejectUnsupportedDirectives(directives);
   const folder = resolve(directives.get("chdir") ?? "");
   if (!statNow(folder)?.isDirectory())
@@ -65,21 +65,21 @@ export function readSubmission(
     SLURM_JOB_NAME: jobName,
     ...exports,
   };
-  const numbered = Object.fromEntries(args.map((arg, at) => [at + 1, arg]));
-  const known = {
+  const positionalArgs = Object.fromEntries(args.map((arg, at) => [at + 1, arg]));
+  const knownVariables = {
     ...(definedOnly(process.env) as Record<string, string>),
     ...variables,
-    ...numbered,
+    ...positionalArgs,
   };
   const location = { path: resolve(path), folder, input: directives.get("input") };
-  const { files, texts } = readBatchScript(location, known);
+  const { files, texts } = readBatchScript(location, knownVariables);
   const code = texts.map((one) => one.text).join("\n");
   const shellCode = texts
     .flatMap((one, at) => (at === 0 || one.isShell ? one.text : []))
     .join("\n");
   // A helper in another language may mention an array without needing one, so it is no reason to refuse.
   rejectArrayCommands(shellCode);
-  const array = arrayOf(directives, shellCode);
+  const array = readArrayRange(directives, shellCode);
   const dependsOnRange = /SLURM_ARRAY_TASK_(?:COUNT|MIN|MAX|STEP)/.test(code);
   return {
     path,
@@ -99,10 +99,10 @@ export function readSubmission(
 }
 
 function readScript(path: string): Buffer {
-  const found = statNow(resolve(path));
-  if (!found?.isFile())
+  const stats = statNow(resolve(path));
+  if (!stats?.isFile())
     throw new MapUsageError(`${path}: there is no such file in ${process.cwd()}`);
-  if (found.size > sbatchLimits.scriptBytes) {
+  if (stats.size > sbatchLimits.scriptBytes) {
     throw new MapUsageError(
       `${path} is too large for a batch script: start it from one, or use acme map --command`,
     );
@@ -121,7 +121,7 @@ function readScript(path: string): Buffer {
   return bytes;
 }
 
-function arrayOf(directives: Directives, code: string): ArrayRange | undefined {
+function readArrayRange(directives: Directives, code: string): ArrayRange | undefined {
   const text = directives.get("array");
   if (text !== undefined) return parseArray(text);
   if (!code.includes("SLURM_ARRAY_TASK_ID") || /SLURM_ARRAY_TASK_ID:?[-=]/.test(code))
@@ -139,7 +139,7 @@ export const runsFolder = ".acme-sbatch";
  */
 export function defaultFolder({ path, args, exports, directives }: Submission): string {
   const words = [basename(path), ...args];
-  const readable = words
+  const slug = words
     .join("_")
     .replaceAll(/[^\w.=-]+/g, "-")
     .slice(0, sbatchLimits.nameChars);
@@ -147,12 +147,12 @@ export function defaultFolder({ path, args, exports, directives }: Submission): 
     one.replace(process.cwd(), "."),
   );
   const isPlain =
-    args.length + Object.keys(exports).length === 0 && location.join() === `./${readable},.`;
+    args.length + Object.keys(exports).length === 0 && location.join() === `./${slug},.`;
   const digest = hash("sha256", JSON.stringify([location, args, exports])).slice(0, 6);
-  return join(runsFolder, isPlain ? readable : `${readable}-${digest}`);
+  return join(runsFolder, isPlain ? slug : `${slug}-${digest}`);
 }
 
-interface Choices {
+interface ScriptSettings {
   readonly arrayId: number;
   readonly isJobPerCall: boolean;
   /** Whether a call that reaches the end of its job is repeated in a longer one. */
@@ -160,22 +160,22 @@ interface Choices {
   readonly earlier: EarlierSubmission | undefined;
 }
 
-export function describeScript(submission: Submission, choices: Choices): BatchScript {
+export function describeScript(submission: Submission, settings: ScriptSettings): BatchScript {
   const { code, directives, array, exports, files } = submission;
-  const { arrayId, isJobPerCall, mayGetMoreTime } = choices;
+  const { arrayId, isJobPerCall, mayGetMoreTime } = settings;
   const { cpusPerNode, hasMemoryPerCpu, minutes = Number.POSITIVE_INFINITY } = callSize(directives);
-  const ofShell = scriptVariables(submission.texts, exports, choices.earlier);
+  const shellVariables = scriptVariables(submission.texts, exports, settings.earlier);
   const bytes = submission.bytes.toString("latin1");
   const input = directives.get("input");
   const identity = [
     readHeader(bytes, submission.path).body,
     exports,
-    identityVariables(ofShell),
+    identityVariables(shellVariables),
     input,
     submission.dependsOnRange && array && rangeVariables(array),
     code.includes("SLURM_JOB_NAME") && submission.jobName,
   ];
-  const isTimed = !mayGetMoreTime && minutes * 60_000 < mapLimits.timeLimitMaxMs - 60_000;
+  const hasTimeLimit = !mayGetMoreTime && minutes * 60_000 < mapLimits.timeLimitMaxMs - 60_000;
   return {
     identity: hash("sha256", JSON.stringify(identity)),
     bytes,
@@ -183,22 +183,22 @@ export function describeScript(submission: Submission, choices: Choices): BatchS
     cpusPerNode,
     hasMemoryPerCpu,
     isJobPerCall,
-    ...ofShell,
+    ...shellVariables,
     input,
     files,
     output: directives.get("output") ?? (array ? "slurm-%A_%a.out" : "slurm-%j.out"),
     error: directives.get("error"),
-    appends: appendsOf(directives),
-    variables: variablesOf(submission, arrayId),
+    appends: isAppendMode(directives),
+    variables: buildVariables(submission, arrayId),
     jobIdVariables: jobIdVariables.filter((name) => code.includes(name)),
     scratchVariables: scratchVariablesIn(code),
-    timeLimitMs: isTimed ? minutes * 60_000 : undefined,
+    timeLimitMs: hasTimeLimit ? minutes * 60_000 : undefined,
     warning: parseBatchSignal(directives.get("signal") ?? ""),
     mayRequeue: !directives.has("no-requeue"),
   };
 }
 
-function appendsOf(directives: Directives): boolean | undefined {
+function isAppendMode(directives: Directives): boolean | undefined {
   const mode = directives.get("open-mode");
   return mode === undefined ? undefined : /^a/i.test(mode);
 }
@@ -208,19 +208,19 @@ function jobVariables(directives: Directives): Record<string, string | undefined
   const exported = (directives.get("export") ?? "ALL").split(",");
   const exportsAll = exported.some((word) => word.toUpperCase() === "ALL");
   // Our jobs are submitted without these, which would override their options.
-  const ofSbatch = Object.keys(process.env).filter(
+  const sbatchVariables = Object.keys(process.env).filter(
     (name) => name.startsWith("SBATCH_") && (exportsAll || exported.includes(name)),
   );
   // Workers limit the threads of numerical libraries, but sbatch does not.
-  const names = [...ofSbatch, ...threadVariables, "SLURM_OPEN_MODE"];
-  const appends = appendsOf(directives);
+  const names = [...sbatchVariables, ...threadVariables, "SLURM_OPEN_MODE"];
+  const appends = isAppendMode(directives);
   return {
     ...Object.fromEntries(names.map((name) => [name, process.env[name]])),
     ...(appends !== undefined && { SLURM_OPEN_MODE: appends ? "a" : "t" }),
   };
 }
 
-function variablesOf({ variables, array, directives }: Submission, arrayId: number) {
+function buildVariables({ variables, array, directives }: Submission, arrayId: number) {
   const { cpus, tasks, cpusPerNode, memoryMib, hasMemoryPerCpu } = callSize(directives);
   return {
     always: {

@@ -7,7 +7,7 @@ import { commandLimits } from "../limits.js";
 
 type ValueMetadata = Omit<Extract<ServeEvent, { event: "value" }>, "event">;
 
-export class Answers {
+export class AnswerWriter {
   readonly #stream: Writable;
 
   /** @param fd - the pipe to write to; stdout if undefined */
@@ -25,7 +25,7 @@ export class Answers {
   }
 
   /** Collects the small events of one turn in one write, since each write wakes the reader. */
-  async #gather(event: ServeEvent): Promise<void> {
+  async #writeBuffered(event: ServeEvent): Promise<void> {
     const stream = this.#stream;
     if (stream.writableLength >= commandLimits.servedPieceBytes) return this.write(event);
     if (stream.writableCorked === 0) {
@@ -43,11 +43,11 @@ export class Answers {
     const bytes = Buffer.from(pickle.buffer, pickle.byteOffset, pickle.byteLength);
     const { servedPieceBytes } = commandLimits;
     for (let at = 0; at < bytes.length; at += servedPieceBytes) {
-      await this.#gather({
+      await this.#writeBuffered({
         event: "bytes",
         base64: bytes.toString("base64", at, at + servedPieceBytes),
       });
     }
-    await this.#gather({ event: "value", ...metadata });
+    await this.#writeBuffered({ event: "value", ...metadata });
   }
 }

@@ -7,15 +7,15 @@ export function errorFields(error: unknown, signal: AbortSignal): object {
   if (error === signal.reason) return { code: "INTERRUPTED", message: "it was interrupted" };
   const { code = "UNEXPECTED", message, stack } = Object(error) as Partial<NodeJS.ErrnoException>;
   if (!isAcmeError(error)) return { code, message: code === "UNEXPECTED" ? stack : message };
-  const calls = error instanceof MapError && {
+  const mapFields = error instanceof MapError && {
     failed: error.failedIndexes,
     shownCalls: error.shownCalls,
-    firstError: firstErrorOf(error),
+    firstError: firstErrorFields(error),
   };
-  return { code, message: error.pythonMessage ?? message, ...calls };
+  return { code, message: error.pythonMessage ?? message, ...mapFields };
 }
 
-function firstErrorOf({ cause }: MapError): object {
+function firstErrorFields({ cause }: MapError): object {
   const { code, pickle } = Object(cause) as { code?: string; pickle?: string };
   return { code, pickle };
 }

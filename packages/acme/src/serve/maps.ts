@@ -12,12 +12,12 @@ import {
   ParallelMap,
   workingFolderOf,
 } from "@acme/client";
-import { wayToDashboard } from "@acme/credentials/dashboard-link";
+import { getTunnelHint } from "@acme/credentials/dashboard-link";
 import { bicClusterSetup, esiClusterSetup, slurmClusterSetup } from "@acme/jobqueue";
 import type { PickledMap, ServeEvent, ServeRequest } from "@acme/protocol";
 import { callName, shortenEnd } from "@acme/runtime/text";
 import { commandLimits } from "../limits.js";
-import type { Answers } from "./answers.js";
+import type { AnswerWriter } from "./answers.js";
 
 type Request<Op> = ServeRequest & { readonly op: Op };
 type AnyMap = ParallelMap<readonly unknown[], unknown>;
@@ -26,23 +26,25 @@ type AnyMap = ParallelMap<readonly unknown[], unknown>;
 const serveOptions = { advice: "python", interactive: false, handleSignals: false } as const;
 
 export async function startMap(
-  { op, map, options: given }: Extract<ServeRequest, { map: PickledMap }>,
-  answers: Answers,
+  { op, map, options: requestOptions }: Extract<ServeRequest, { map: PickledMap }>,
+  answers: AnswerWriter,
   signal: AbortSignal,
 ): Promise<unknown> {
   const pmap = ParallelMap.fromPython(map);
-  const options = { ...optionsOf(given, map), ...serveOptions };
+  const options = { ...toComputeOptions(requestOptions, map), ...serveOptions };
   if (op === "plan") return pmap.plan(options);
   if (op === "detach") return pmap.detach(options);
   // Each Python thread uses its own `acme serve` process. If the process that set up the cluster is busy
   // with another thread's map, this process connects to the cluster by address.
-  const client = given.client ? await Client.connect(String(given.client), { signal }) : undefined;
+  const client = requestOptions.client
+    ? await Client.connect(String(requestOptions.client), { signal })
+    : undefined;
   return compute(pmap, { ...options, client, signal }, answers).finally(() => client?.close());
 }
 
 export async function resumeMap(
-  { folder, name, trust, detach, options: given }: Request<"resume">,
-  answers: Answers,
+  { folder, name, trust, detach, options: requestOptions }: Request<"resume">,
+  answers: AnswerWriter,
   signal: AbortSignal,
 ): Promise<unknown> {
   const { owner } = await describeRun(folder, { name });
@@ -51,7 +53,7 @@ export async function resumeMap(
     throw new OtherUsersRunError(folder, owner, reason);
   }
   process.chdir(await workingFolderOf(folder, { name }));
-  const options: DetachOptions = { ...given, ...serveOptions };
+  const options: DetachOptions = { ...requestOptions, ...serveOptions };
   const reload = options.resume?.update || options.resume?.acceptNewCode;
   const pmap = await ParallelMap.open(folder, { name, reload, interactive: false });
   if (detach) await pmap.detach(options);
@@ -59,36 +61,44 @@ export async function resumeMap(
   return null;
 }
 
-function optionsOf(given: Readonly<Record<string, unknown>>, map: PickledMap): ComputeMapOptions {
-  const { resultShape, needs, makes, ...options } = given;
+function toComputeOptions(
+  requestOptions: Readonly<Record<string, unknown>>,
+  map: PickledMap,
+): ComputeMapOptions {
+  const { resultShape, needs, makes, ...options } = requestOptions;
   const sizes = resultShape as readonly (number | "inf" | null)[] | undefined;
   return {
     ...options,
     ...(sizes && { resultShape: sizes.map((size) => (size === "inf" ? Infinity : size)) }),
-    ...(needs !== undefined && { needs: withPositions(needs, map) }),
-    ...(makes !== undefined && { makes: withPositions(makes, map) }),
+    ...(needs !== undefined && { needs: toPositionalPatterns(needs, map) }),
+    ...(makes !== undefined && { makes: toPositionalPatterns(makes, map) }),
   };
 }
 
 /** Rewrites `{subject}` as `{0}`. A name means a parameter in Python, but an object field in JavaScript. */
-function withPositions(patterns: unknown, { arguments: all }: PickledMap): string[] {
-  const placed = (text: string, name?: string) => {
-    const at = all.findIndex((one) => one.name === name);
+function toPositionalPatterns(
+  patterns: unknown,
+  { arguments: mapArguments }: PickledMap,
+): string[] {
+  const replaceName = (text: string, name?: string) => {
+    const at = mapArguments.findIndex((one) => one.name === name);
     return at < 0 ? text : `{${at}`;
   };
-  return [patterns].flat().map((one) => String(one).replaceAll(/\{\{|\{(\w+)(?=[.}])/g, placed));
+  return [patterns]
+    .flat()
+    .map((one) => String(one).replaceAll(/\{\{|\{(\w+)(?=[.}])/g, replaceName));
 }
 
 /** Runs a map and returns what `compute()` would. In-memory results are sent as events instead. */
-async function compute(pmap: AnyMap, options: ComputeMapOptions, answers: Answers) {
+async function compute(pmap: AnyMap, options: ComputeMapOptions, answers: AnswerWriter) {
   const run: MapRun<unknown, Output> = pmap.run({
     ...options,
     // Send the final counts at once, so that they are shown above the closing messages.
-    onProgress: ({ done, total }) => void (done === total && print()),
+    onProgress: ({ done, total }) => void (done === total && sendProgress()),
   });
-  const hasBegun = () => run.dashboard !== undefined || run.report.done > 0;
-  const print = () => hasBegun() && answers.send(progressOf(run));
-  const timer = setInterval(print, commandLimits.servedProgressMs);
+  const hasStarted = () => run.dashboard !== undefined || run.report.done > 0;
+  const sendProgress = () => hasStarted() && answers.send(toProgressEvent(run));
+  const timer = setInterval(sendProgress, commandLimits.servedProgressMs);
   const paths = new Array<string | null>(Number.isFinite(pmap.nInputs) ? pmap.nInputs : 0).fill(
     null,
   );
@@ -100,16 +110,18 @@ async function compute(pmap: AnyMap, options: ComputeMapOptions, answers: Answer
     }
   } finally {
     clearInterval(timer);
-    await print();
+    await sendProgress();
   }
   const container = run.resultsContainer ?? null;
-  return { computed: options.output === "memory" ? null : await run.conclusion(paths), container };
+  return { computed: options.output === "memory" ? null : await run.buildResult(paths), container };
 }
 
-function progressOf({ report, dashboard }: MapRun<unknown, Output>): ServeEvent {
+function toProgressEvent({ report, dashboard }: MapRun<unknown, Output>): ServeEvent {
   const { total, done, failed, resumed, failures, importMs } = report;
-  const [first] = failures;
-  const text = first && `${callName(first, true)}: ${first.error.name}: ${first.error.message}`;
+  const [firstFailure] = failures;
+  const text =
+    firstFailure &&
+    `${callName(firstFailure, true)}: ${firstFailure.error.name}: ${firstFailure.error.message}`;
   return {
     event: "progress",
     total,
@@ -119,7 +131,7 @@ function progressOf({ report, dashboard }: MapRun<unknown, Output>): ServeEvent 
     importMs,
     firstFailure: text && shortenEnd(text, commandLimits.errorChars),
     dashboard: dashboard?.link,
-    note: (dashboard && wayToDashboard(dashboard)) ?? undefined,
+    note: (dashboard && getTunnelHint(dashboard)) ?? undefined,
   };
 }
 

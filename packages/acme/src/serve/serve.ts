@@ -15,13 +15,13 @@ import { ArgumentError, type ServeRequest } from "@acme/protocol";
 import { setTypedFolder } from "@acme/runtime";
 import { orElse } from "@acme/runtime/values";
 import { commandLimits } from "../limits.js";
-import { Answers } from "./answers.js";
+import { AnswerWriter } from "./answers.js";
 import { errorFields } from "./error-fields.js";
 import { resumeMap, setUpCluster, startMap } from "./maps.js";
 import { RunReader } from "./runs.js";
 
 /** Increment this when a request or answer changes its meaning, but not for new fields or requests. */
-const protocol = 1;
+const protocolVersion = 1;
 
 interface ServeOptions {
   /** The file descriptor for answers; stdout if undefined. */
@@ -33,39 +33,43 @@ interface ServeOptions {
 
 /** Runs the server. Resolves after it has cancelled its maps and stopped its workers and jobs. */
 export async function serve({ fd, version, signal }: ServeOptions): Promise<void> {
-  const answers = new Answers(fd);
+  const answers = new AnswerWriter(fd);
   const endWarmWorkers = keepWorkersWarm();
   const session = new Session(answers);
   const lines = createInterface({ input: process.stdin, signal });
   // Poll the parent too, because processes that it forked keep stdin open after it dies.
-  const parent = process.ppid;
-  const watch = setInterval(() => process.ppid === parent || lines.close(), commandLimits.parentMs);
-  void answers.write({ protocol, version });
-  let working = Promise.resolve();
-  let stop = new AbortController();
+  const parentPid = process.ppid;
+  const parentTimer = setInterval(
+    () => process.ppid === parentPid || lines.close(),
+    commandLimits.parentMs,
+  );
+  void answers.write({ protocol: protocolVersion, version });
+  let requestQueue = Promise.resolve();
+  let controller = new AbortController();
   for await (const line of lines) {
     const request = orElse(() => JSON.parse(line) as ServeRequest | undefined, undefined);
     if (request?.op === "interrupt") {
-      stop.abort();
-      stop = new AbortController();
+      controller.abort();
+      controller = new AbortController();
     }
-    const { signal: interrupted } = stop;
-    if (line !== "") working = working.then(() => session.answer(request, interrupted));
+    const { signal: interruptSignal } = controller;
+    if (line !== "")
+      requestQueue = requestQueue.then(() => session.answer(request, interruptSignal));
   }
-  clearInterval(watch);
-  stop.abort();
-  await working;
+  clearInterval(parentTimer);
+  controller.abort();
+  await requestQueue;
   await session.release();
   await Promise.all([endWarmWorkers(), endKeptJobs(), currentClient()?.close()]);
 }
 
 class Session {
-  readonly #answers: Answers;
+  readonly #answers: AnswerWriter;
   readonly #runs: RunReader;
   /** The folder in which Python stores the objects of the next map. */
   #objectsFolder: ObjectsFolder | undefined;
 
-  constructor(answers: Answers) {
+  constructor(answers: AnswerWriter) {
     this.#answers = answers;
     this.#runs = new RunReader(answers);
   }

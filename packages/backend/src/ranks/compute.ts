@@ -18,10 +18,10 @@ import { findRankZero, type Rendezvous } from "./meeting.js";
 import type { RankOptions } from "./rank-options.js";
 
 /** The exit code of a worker that has lost its scheduler. */
-const schedulerLost = 75;
+const schedulerLostCode = 75;
 
 /** Runs this rank's worker and returns the rank's exit code. Rank 0 reports the outcome of the whole run. */
-export async function compute(
+export async function runRankWorker(
   rendezvous: Rendezvous,
   rank: number,
   options: RankOptions,
@@ -38,26 +38,26 @@ export async function compute(
     signalGroup(worker.pid, "SIGKILL");
     lastCall.remove();
   });
-  const ended = new Promise<number>((resolve) => {
-    worker.once("exit", (code, signal) => resolve(exitCode(code, signal)));
+  const workerExit = new Promise<number>((resolve) => {
+    worker.once("exit", (code, signal) => resolve(toRankExitCode(code, signal)));
   });
-  const signalled = new Promise<number>((resolve) => {
+  const signalExit = new Promise<number>((resolve) => {
     for (const signal of ["SIGINT", "SIGTERM"] as const) {
       process.once(signal, () => resolve(128 + constants.signals[signal]));
     }
   });
   // Batch systems may send SIGUSR1 before a job ends. Without a handler, Node would open its debugger.
   process.on("SIGUSR1", () => {});
-  const found = await Promise.race([findRankZero(rendezvous), signalled, ended]);
-  if (typeof found === "number") return found;
+  const rankZero = await Promise.race([findRankZero(rendezvous), signalExit, workerExit]);
+  if (typeof rankZero === "number") return rankZero;
   const localHost =
     options.interface === undefined
-      ? await addressTowards(parseAddress(found.address).host)
+      ? await addressTowards(parseAddress(rankZero.address).host)
       : await interfaceAddress(options.interface);
   send(worker, {
     type: "start",
     options: {
-      security: found.security,
+      security: rankZero.security,
       listen: formatAddress("tls", localHost, 0),
       name: String(rank),
       nthreads: 1,
@@ -71,18 +71,18 @@ export async function compute(
       logLevel: "silent",
     },
   });
-  send(worker, { type: "scheduler", address: found.address });
-  const code = await Promise.race([ended, signalled]);
+  send(worker, { type: "scheduler", address: rankZero.address });
+  const code = await Promise.race([workerExit, signalExit]);
   if (worker.exitCode === null && worker.signalCode === null) {
     worker.kill("SIGTERM");
-    await Promise.race([ended, sleep(backendLimits.deathWordMs)]);
+    await Promise.race([workerExit, sleep(backendLimits.deathWordMs)]);
   } else if (code !== 0) {
     const call = lastCall.read();
-    const doing = call === undefined ? "before its first call" : `and had begun ${call}`;
+    const lastCallText = call === undefined ? "before its first call" : `and had begun ${call}`;
     const reason = worker.signalCode ?? `exit code ${worker.exitCode}`;
-    standardError.write(`acme: rank ${rank} died (${reason}) ${doing}\n`);
+    standardError.write(`acme: rank ${rank} died (${reason}) ${lastCallText}\n`);
     // Launchers kill all ranks as soon as one fails. Wait, so that rank 0 can end the run cleanly first.
-    await Promise.race([signalled, sleep(2 * backendLimits.deathWordMs)]);
+    await Promise.race([signalExit, sleep(2 * backendLimits.deathWordMs)]);
   }
   return code;
 }
@@ -90,9 +90,9 @@ export async function compute(
 const send = (worker: ChildProcess, message: ToWorkerProcess): void =>
   void worker.send(message, () => {});
 
-function exitCode(code: number | null, signal: NodeJS.Signals | null): number {
+function toRankExitCode(code: number | null, signal: NodeJS.Signals | null): number {
   if (signal !== null) return 128 + constants.signals[signal];
-  return code === schedulerLost ? 0 : (code ?? 1);
+  return code === schedulerLostCode ? 0 : (code ?? 1);
 }
 
 /**
@@ -110,8 +110,8 @@ export async function runInTeam(
   const { address, security } = await findRankZero(rendezvous);
   const onFailed = (message: string) => {
     const call = lastCall.read();
-    const doing = call === undefined ? "" : `, which had begun ${call},`;
-    standardError.write(`acme: the team of rank ${rank}${doing} has ended: ${message}\n`);
+    const lastCallText = call === undefined ? "" : `, which had begun ${call},`;
+    standardError.write(`acme: the team of rank ${rank}${lastCallText} has ended: ${message}\n`);
     lastCall.remove();
     // When a rank that has initialized MPI dies, the launcher kills all other ranks.
     setTimeout(die, backendLimits.deathWordMs);

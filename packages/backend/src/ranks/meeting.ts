@@ -37,13 +37,13 @@ interface FoundScheduler {
  * @throws RanksApartError on timeout, with the reason why the last check failed
  */
 export async function findRankZero({ path, run, timeoutMs }: Rendezvous): Promise<FoundScheduler> {
-  const endMs = performance.now() + timeoutMs;
+  const deadlineMs = performance.now() + timeoutMs;
   for (;;) {
-    const found = await readSchedulerFile(path, run);
-    if (typeof found !== "string") return found;
-    if (performance.now() >= endMs) {
+    const result = await readSchedulerFile(path, run);
+    if (typeof result !== "string") return result;
+    if (performance.now() >= deadlineMs) {
       throw new RanksApartError(
-        `rank 0 was not found within ${timeoutMs / 1000} s: ${found}. All ranks must see the folder of ` +
+        `rank 0 was not found within ${timeoutMs / 1000} s: ${result}. All ranks must see the folder of ` +
           "that file: start the program in a shared one, or give openBackend({ sharedFolder })",
       );
     }
@@ -77,7 +77,7 @@ async function readSchedulerFile(path: string, run: string): Promise<FoundSchedu
       );
     }
     const { security } = accessByFile(path);
-    const address = await firstAlive(contact, security);
+    const address = await findLiveAddress(contact, security);
     return address === undefined
       ? `no scheduler responds at ${contact.addresses.join(", ")}, which ${path} names`
       : { address, security };
@@ -88,20 +88,20 @@ async function readSchedulerFile(path: string, run: string): Promise<FoundSchedu
 }
 
 /** Returns the first address at which the scheduler responds. Only one of its networks may be reachable. */
-async function firstAlive(
+async function findLiveAddress(
   { id, addresses }: Contact,
   security: Security | undefined,
 ): Promise<string | undefined> {
   const timeoutMs = backendLimits.aliveMs;
   const pool = new RpcPool({ security, connectTimeoutMs: timeoutMs });
-  const ask = async (address: string) => {
+  const probe = async (address: string) => {
     const request = { op: "identity", n_workers: 0 };
     const identity = await pool.call(address, request, { timeoutMs });
     if (!(identity instanceof Map) || identity.get("id") !== id) throw new TypeError("another one");
     return address;
   };
   try {
-    return await Promise.any(addresses.map(ask));
+    return await Promise.any(addresses.map(probe));
   } catch {
     return undefined;
   } finally {
@@ -110,7 +110,7 @@ async function firstAlive(
 }
 
 /** Addresses under which other machines may reach this port. */
-export function outerAddresses(port: number): string[] {
+export function externalAddresses(port: number): string[] {
   const localAddresses = Object.values(networkInterfaces()).flatMap((each) => each ?? []);
   return localAddresses
     .filter(({ internal, address }) => !internal && !address.startsWith("fe80:"))

@@ -9,7 +9,7 @@ import type { BackendParts } from "../backend.js";
 import { RanksInUseError, WorldSizeError } from "../errors.js";
 import { backendLimits } from "../limits.js";
 import { type Rendezvous, rendezvousPath } from "./meeting.js";
-import { boundTooTightly, type RankOptions, setThreads } from "./rank-options.js";
+import { coreBindingWarning, type RankOptions, setThreads } from "./rank-options.js";
 import { runIdentity } from "./run-identity.js";
 
 let isOpened = false;
@@ -25,8 +25,8 @@ export async function openRanks(
 ): Promise<Omit<BackendParts, "seed" | "parallelism" | "verbose">> {
   const { rank, size } = launcher;
   const { processPerModel: ranks = 1, threadsPerRank } = options;
-  const models = (size - 1) / ranks;
-  if (models < 1 || !Number.isInteger(models)) throw new WorldSizeError(size, ranks);
+  const modelCount = (size - 1) / ranks;
+  if (modelCount < 1 || !Number.isInteger(modelCount)) throw new WorldSizeError(size, ranks);
   if (isOpened) {
     // Ranks other than 0 get here only if `openBackend()` is called concurrently. Throwing could end a rank
     // that still works for the first backend, so wait forever instead.
@@ -43,29 +43,30 @@ export async function openRanks(
     timeoutMs,
   };
   setThreads(threadsPerRank);
-  endWithLauncher();
+  exitWithLauncher();
   if (rank > 0) {
-    const tight = threadsPerRank && rank === 1 && boundTooTightly(launcher, threadsPerRank);
-    if (tight) print(tight);
+    const bindingWarning =
+      threadsPerRank && rank === 1 && coreBindingWarning(launcher, threadsPerRank);
+    if (bindingWarning) print(bindingWarning);
     process.exit(await runRank(rendezvous, launcher, options));
   }
   const { startRankZero } = await import("./rank-zero.js");
   const cluster = await startRankZero(rendezvous, launcher, options);
   const client = await Client.connect(cluster, { closesCluster: true });
   try {
-    await cluster.waitForAllRanks(client, models);
+    await cluster.waitForAllRanks(client, modelCount);
   } catch (error) {
     await client.close();
     throw error;
   }
-  return { client: client.unref(), close: () => client.close(), ranks, size: models };
+  return { client: client.unref(), close: () => client.close(), ranks, size: modelCount };
 }
 
 /** Exits when the launcher dies. A killed launcher would otherwise leave its ranks running. */
-function endWithLauncher(): void {
-  const parent = process.ppid;
+function exitWithLauncher(): void {
+  const parentPid = process.ppid;
   const checkParent = () => {
-    if (process.ppid !== parent) process.exit(1);
+    if (process.ppid !== parentPid) process.exit(1);
   };
   setInterval(checkParent, backendLimits.parentMs).unref();
 }
@@ -78,9 +79,9 @@ async function runRank(
 ): Promise<number> {
   const { rank } = launcher;
   try {
-    const { compute, runInTeam } = await import("./compute.js");
+    const { runRankWorker, runInTeam } = await import("./compute.js");
     if ((options.processPerModel ?? 1) > 1) return await runInTeam(rendezvous, launcher, options);
-    return await compute(rendezvous, rank, options);
+    return await runRankWorker(rendezvous, rank, options);
   } catch (error) {
     if (!isAcmeError(error)) throw error;
     print(`rank ${rank}: ${error.message}`);

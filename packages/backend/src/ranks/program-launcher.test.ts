@@ -2,7 +2,7 @@
 // them.
 import { spawn } from "node:child_process";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { launcherOfProgram } from "./program-launcher.js";
+import { detectLauncher } from "./program-launcher.js";
 
 const step = (tasks: number, rank = 0) => ({
   SLURM_PROCID: `${rank}`,
@@ -23,14 +23,14 @@ it.each([
   ["PALS with a size", { PALS_RANKID: "2", ACME_WORLD_SIZE: "8" }, 8],
   ["Hydra with a port and a size in a job", { ...step(2), PMI_ID: "2", ACME_WORLD_SIZE: "8" }, 8],
 ])("detects whether a launcher started the program: %s", (_how, env, size) => {
-  expect(launcherOfProgram(env)?.size).toBe(size);
+  expect(detectLauncher(env)?.size).toBe(size);
 });
 
 it("treats a step without a terminal as a launcher", () => {
   // As SLURM starts a task: in a session of its own.
   const task = spawn("sleep", ["60"], { detached: true, stdio: "ignore" });
   onTestFinished(() => void task.kill());
-  expect(launcherOfProgram({ ...step(4), ...pty, SLURM_TASK_PID: `${task.pid}` })?.size).toBe(4);
+  expect(detectLauncher({ ...step(4), ...pty, SLURM_TASK_PID: `${task.pid}` })?.size).toBe(4);
 });
 
 it.each(["PALS_RANKID", "PMI_ID", "PMI_RANK", "PMIX_RANK", "ALPS_APP_PE"])(
@@ -39,8 +39,8 @@ it.each(["PALS_RANKID", "PMI_ID", "PMI_RANK", "PMIX_RANK", "ALPS_APP_PE"])(
     const warn = vi.spyOn(process, "emitWarning").mockImplementation(() => {});
     onTestFinished(() => warn.mockRestore());
     const refusal = expect.objectContaining({ code: "UNKNOWN_LAUNCHER", variable });
-    expect(() => launcherOfProgram({ [variable]: "1" })).toThrow(refusal);
-    expect(launcherOfProgram({ [variable]: "0" })).toBeNull();
+    expect(() => detectLauncher({ [variable]: "1" })).toThrow(refusal);
+    expect(detectLauncher({ [variable]: "0" })).toBeNull();
     expect(warn.mock.calls).toEqual([
       [expect.stringContaining("ACME_WORLD_SIZE=8"), "AcmeWarning"],
     ]);

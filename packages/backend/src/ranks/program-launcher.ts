@@ -15,18 +15,18 @@ type Environment = Readonly<Record<string, string | undefined>>;
  *
  * @throws UnknownLauncherError if the number of ranks is unknown. Rank 0 only warns, since it may be alone.
  */
-export function launcherOfProgram(env: Environment): Launcher | null {
+export function detectLauncher(env: Environment): Launcher | null {
   // A task inherits the variables of whatever started its worker.
   if (runningTask() !== undefined) return null;
-  const unsized = rankWithoutSize(env);
-  if (unsized !== undefined) {
-    const error = new UnknownLauncherError(unsized.variable);
-    if (unsized.rank > 0) throw error;
+  const rankOnly = rankWithoutSize(env);
+  if (rankOnly !== undefined) {
+    const error = new UnknownLauncherError(rankOnly.variable);
+    if (rankOnly.rank > 0) throw error;
     process.emitWarning(error.message, "AcmeWarning");
     return null;
   }
   const launcher = readLauncher(env);
-  if (launcher === null || !isOfSrun(launcher, env)) return launcher;
+  if (launcher === null || !isLaunchedBySrun(launcher, env)) return launcher;
   return launcher.size === 1 || (launcher.rank === 0 && isInteractive(env)) ? null : launcher;
 }
 
@@ -34,7 +34,7 @@ export function launcherOfProgram(env: Environment): Launcher | null {
  * Returns whether `srun` is the launcher. `srun --mpi=pmi2` sets the same variables as MPICH's launcher,
  * except for `MPI_LOCALRANKID`.
  */
-const isOfSrun = ({ kind, size }: Launcher, env: Environment): boolean =>
+const isLaunchedBySrun = ({ kind, size }: Launcher, env: Environment): boolean =>
   kind !== "openmpi" && env.MPI_LOCALRANKID === undefined && env.SLURM_STEP_NUM_TASKS === `${size}`;
 
 /**

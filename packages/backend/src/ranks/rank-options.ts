@@ -33,22 +33,22 @@ export function setThreads(threads: number | undefined): void {
   process.env.OPENBLAS_NUM_THREADS ??= String(threads);
 }
 
-const optionFor: Readonly<Record<Launcher["kind"], (threads: number) => string>> = {
+const bindingCommands: Readonly<Record<Launcher["kind"], (threads: number) => string>> = {
   openmpi: (threads) => `mpirun --map-by slot:PE=${threads}`,
   pmi: (threads) => `mpiexec -bind-to core:${threads} (srun: --cpus-per-task=${threads})`,
   slurm: (threads) => `srun --cpus-per-task=${threads}`,
 };
 
 /** Returns a warning if the rank has fewer cores than threads, and otherwise undefined. */
-export function boundTooTightly(
+export function coreBindingWarning(
   { kind, rank }: Launcher,
   threads: number,
   { bound = availableParallelism(), machine = cpus().length } = {},
 ): string | undefined {
   if (bound >= threads) return undefined;
   const cores = bound === 1 ? "1 core" : `${bound} cores`;
-  const has = `rank ${rank} has ${cores} for ${threads} threads`;
+  const shortageText = `rank ${rank} has ${cores} for ${threads} threads`;
   return machine < threads
-    ? `${has}, and its machine has only ${machine}: give a smaller threadsPerRank`
-    : `${has}, as its launcher bound it: start it with ${optionFor[kind](threads)}`;
+    ? `${shortageText}, and its machine has only ${machine}: give a smaller threadsPerRank`
+    : `${shortageText}, as its launcher bound it: start it with ${bindingCommands[kind](threads)}`;
 }

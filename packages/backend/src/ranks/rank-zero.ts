@@ -17,8 +17,8 @@ import { RanksApartError } from "../errors.js";
 import { backendLimits } from "../limits.js";
 import {
   assertContactFileFree,
+  externalAddresses,
   isRendezvousFile,
-  outerAddresses,
   type Rendezvous,
 } from "./meeting.js";
 import type { RankOptions } from "./rank-options.js";
@@ -36,7 +36,7 @@ export async function startRankZero(
   options: RankOptions,
 ): Promise<RanksCluster> {
   const { path, run } = rendezvous;
-  removeLeftovers(dirname(path));
+  removeStaleContacts(dirname(path));
   await assertContactFileFree(rendezvous);
   const directory = createPassingCluster("scheduler");
   const { security, folder } = directory;
@@ -47,22 +47,27 @@ export async function startRankZero(
   // Clean up even if the program never closes the backend. The other ranks exit when they lose the
   // scheduler.
   process.once("exit", cleanUp);
-  const watch = new DeathWatch(options);
-  const given = options.host ?? (options.interface && (await interfaceAddress(options.interface)));
-  const listen = [`tls://${given ?? "0.0.0.0"}:0`];
-  const scheduler = await hostScheduler({ listen, security, logLevel: "warn" }, watch.onLogRecord);
+  const monitor = new RankLossMonitor(options);
+  const listenHost =
+    options.host ?? (options.interface && (await interfaceAddress(options.interface)));
+  const listen = [`tls://${listenHost ?? "0.0.0.0"}:0`];
+  const scheduler = await hostScheduler(
+    { listen, security, logLevel: "warn" },
+    monitor.onLogRecord,
+  );
   const { id, httpPort } = scheduler;
   const port = Number(parseAddress(scheduler.address).port);
-  const localAddress = given === undefined ? `tls://127.0.0.1:${port}` : scheduler.address;
-  const addresses = given === undefined ? [localAddress, ...outerAddresses(port)] : [localAddress];
+  const localAddress = listenHost === undefined ? `tls://127.0.0.1:${port}` : scheduler.address;
+  const addresses =
+    listenHost === undefined ? [localAddress, ...externalAddresses(port)] : [localAddress];
   const contactInfo = { id, address: localAddress, addresses, httpPort, folder };
   writeContactFile(path, { ...contactInfo, jobId: run });
-  const bystander = await initPassiveMpi(launcher, options);
+  const passiveMpi = await initPassiveMpi(launcher, options);
   const close = async () => {
-    watch.stop();
+    monitor.stop();
     const closing = scheduler.close("the program has ended");
     await Promise.race([closing, sleep(backendLimits.closeMs, undefined, { ref: false })]);
-    await bystander?.finalize();
+    await passiveMpi?.finalize();
     process.off("exit", cleanUp);
     cleanUp();
   };
@@ -100,13 +105,13 @@ async function awaitAllRanks(
   } catch (error) {
     if (!isAcmeError(error, "TIMEOUT")) throw error;
     const { nWorkers } = await client.schedulerInfo(0);
-    const came = `${nWorkers} of ${workers} ranks connected within ${timeoutMs / 1000} s`;
-    throw new RanksApartError(`${came}: do the machines of all ranks see ${path}?`);
+    const connectedText = `${nWorkers} of ${workers} ranks connected within ${timeoutMs / 1000} s`;
+    throw new RanksApartError(`${connectedText}: do the machines of all ranks see ${path}?`);
   }
 }
 
 /** Removes the contact files left by killed runs on this machine. */
-function removeLeftovers(folder: string): void {
+function removeStaleContacts(folder: string): void {
   for (const file of readdirSync(folder)) {
     if (!isRendezvousFile(file)) continue;
     const path = join(folder, file);
@@ -120,7 +125,7 @@ function removeLeftovers(folder: string): void {
 }
 
 /** Watches the scheduler's log for lost ranks, and ends the run when one is lost. */
-class DeathWatch {
+class RankLossMonitor {
   #isStopped = false;
 
   constructor({ handleSignals = true }: RankOptions) {
@@ -129,7 +134,7 @@ class DeathWatch {
 
   readonly onLogRecord = (record: LogRecord): void => {
     if (this.#isStopped) return;
-    if (record.event === "worker-removed") this.#end(record);
+    if (record.event === "worker-removed") this.#abortRun(record);
     else if (record.level === "error") standardError.write(`acme: ${record.message}\n`);
   };
 
@@ -148,19 +153,21 @@ class DeathWatch {
     process.exit(143);
   };
 
-  #end({ workerName, tasks }: LogRecord): never {
+  #abortRun({ workerName, tasks }: LogRecord): never {
     const [call] = Array.isArray(tasks) ? tasks : [];
-    const what = call === undefined ? "" : `, which was running ${callNamed(String(call))}`;
-    standardError.write(`acme: rank ${workerName} is gone${what}: this ends all ranks\n`);
+    const runningText =
+      call === undefined ? "" : `, which was running ${describeTaskKey(String(call))}`;
+    standardError.write(`acme: rank ${workerName} is gone${runningText}: this ends all ranks\n`);
     // Exit at once, so that the program cannot continue. The other ranks exit when they lose the scheduler.
     process.exit(1);
   }
 }
 
 /** Describes a task key. For example, `simulate-map<32 hex digits>-17+3` covers calls 17 to 20 of `simulate`. */
-export function callNamed(key: string): string {
-  const [, name, first, more] = /^(.*)-(?:map)?[0-9a-f]{32}-(\d+)(?:\+(\d+))?/.exec(key) ?? [];
+export function describeTaskKey(key: string): string {
+  const [, name, first, extraCalls] =
+    /^(.*)-(?:map)?[0-9a-f]{32}-(\d+)(?:\+(\d+))?/.exec(key) ?? [];
   if (name === undefined) return key;
-  if (more === undefined) return `call ${first} of ${name}`;
-  return `one of the calls ${first} to ${Number(first) + Number(more)} of ${name}`;
+  if (extraCalls === undefined) return `call ${first} of ${name}`;
+  return `one of the calls ${first} to ${Number(first) + Number(extraCalls)} of ${name}`;
 }

@@ -5,9 +5,9 @@ import { join } from "node:path";
 import { Client } from "@acme/client";
 import { expect, it, onTestFinished } from "vitest";
 import { WorldSizeError } from "../errors.js";
-import { boundTooTightly } from "./rank-options.js";
-import { callNamed, startRankZero } from "./rank-zero.js";
-import { fromPs, runIdentity } from "./run-identity.js";
+import { coreBindingWarning } from "./rank-options.js";
+import { describeTaskKey, startRankZero } from "./rank-zero.js";
+import { readFromPs, runIdentity } from "./run-identity.js";
 
 const launcher = (kind: "openmpi" | "pmi" | "slurm", rank = 1) =>
   ({ kind, rank, size: 3, localRank: rank }) as const;
@@ -55,7 +55,7 @@ it("distinguishes runs of Intel MPI, whose proxies name no port", () => {
 });
 
 it("reads a process from ps, as on macOS", () => {
-  expect(fromPs(process.pid)).toEqual({
+  expect(readFromPs(process.pid)).toEqual({
     command: expect.stringContaining("node"),
     parent: process.ppid,
   });
@@ -73,19 +73,21 @@ it("reports how many processes to start", () => {
 
 it("names the launcher's own option where cores are missing", () => {
   const cores = (bound: number, machine = 8) => ({ bound, machine });
-  expect(boundTooTightly(launcher("openmpi"), 4, cores(4))).toBeUndefined();
-  expect(boundTooTightly(launcher("openmpi"), 4, cores(1))).toBe(
+  expect(coreBindingWarning(launcher("openmpi"), 4, cores(4))).toBeUndefined();
+  expect(coreBindingWarning(launcher("openmpi"), 4, cores(1))).toBe(
     "rank 1 has 1 core for 4 threads, as its launcher bound it: start it with mpirun --map-by slot:PE=4",
   );
-  expect(boundTooTightly(launcher("slurm"), 4, cores(2))).toMatch(/srun --cpus-per-task=4$/);
-  expect(boundTooTightly(launcher("pmi"), 16, cores(8))).toMatch(/give a smaller threadsPerRank$/);
+  expect(coreBindingWarning(launcher("slurm"), 4, cores(2))).toMatch(/srun --cpus-per-task=4$/);
+  expect(coreBindingWarning(launcher("pmi"), 16, cores(8))).toMatch(
+    /give a smaller threadsPerRank$/,
+  );
 });
 
 it("describes task keys as call numbers", () => {
   const run = "0123456789abcdef0123456789abcdef";
-  expect(callNamed(`simulate-${run}-17`)).toBe("call 17 of simulate");
-  expect(callNamed(`a-b-${run}-17+3-try2`)).toBe("one of the calls 17 to 20 of a-b");
-  expect(callNamed("else")).toBe("else");
+  expect(describeTaskKey(`simulate-${run}-17`)).toBe("call 17 of simulate");
+  expect(describeTaskKey(`a-b-${run}-17+3-try2`)).toBe("one of the calls 17 to 20 of a-b");
+  expect(describeTaskKey("else")).toBe("else");
 });
 
 it("reports how many ranks connected in time, and protects its file from other runs", async () => {

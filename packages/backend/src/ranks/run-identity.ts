@@ -9,17 +9,17 @@ import type { Launcher } from "@acme/mpi";
 type Environment = Readonly<Record<string, string | undefined>>;
 
 /** Variables that are the same for all ranks of an Open MPI run. The last two contain a port and a random key. */
-const ofOpenMpi = [
+const openMpiVariables = [
   "PMIX_NAMESPACE",
   "OMPI_MCA_ess_base_jobid",
   "OMPI_MCA_orte_hnp_uri",
   "OMPI_MCA_orte_precondition_transports",
 ];
-const ofSlurm = ["SLURM_JOB_ID", "SLURM_STEP_ID", "SLURM_RESTART_COUNT"];
+const slurmVariables = ["SLURM_JOB_ID", "SLURM_STEP_ID", "SLURM_RESTART_COUNT"];
 /** Variables that identify one launch of Intel MPI, PALS, ALPS or Flux. */
 const otherLauncherVariables = ["I_MPI_HYDRA_UUID", "PALS_APID", "ALPS_APP_ID", "FLUX_JOB_ID"];
 /** Variables that identify a PBS, LSF or Grid Engine job. One job may launch several runs. */
-const ofJobs = ["PBS_JOBID", "LSB_JOBID", "LSB_JOBINDEX", "JOB_ID", "SGE_TASK_ID"];
+const batchJobVariables = ["PBS_JOBID", "LSB_JOBID", "LSB_JOBINDEX", "JOB_ID", "SGE_TASK_ID"];
 
 interface Ancestor {
   readonly pid: number;
@@ -30,12 +30,12 @@ interface Ancestor {
 export function runIdentity(
   { kind, size }: Launcher,
   env: Environment,
-  ancestry: () => Iterable<Ancestor> = parents,
+  ancestry: () => Iterable<Ancestor> = ancestorProcesses,
 ): string {
-  const isOfSlurm = env.SLURM_STEP_ID !== undefined && env.PMI_FD === undefined;
-  const names = kind === "openmpi" ? ofOpenMpi : ofSlurm;
+  const isSlurmStep = env.SLURM_STEP_ID !== undefined && env.PMI_FD === undefined;
+  const names = kind === "openmpi" ? openMpiVariables : slurmVariables;
   const values = names.map((name) => env[name] ?? "");
-  const launch = kind === "pmi" && !isOfSlurm ? launchOf(size, env, ancestry()) : "";
+  const launch = kind === "pmi" && !isSlurmStep ? pmiLaunchId(size, env, ancestry()) : "";
   const parts = [kind, String(size), ...values, launch];
   return createHash("sha256").update(parts.join("\n")).digest("hex").slice(0, 16);
 }
@@ -44,22 +44,23 @@ export function runIdentity(
  * Identifies a PMI launch. MPICH sets no run id, but the command line of the proxy that started the rank
  * contains the port on which `mpiexec` listens.
  */
-function launchOf(size: number, env: Environment, ancestors: Iterable<Ancestor>): string {
+function pmiLaunchId(size: number, env: Environment, ancestors: Iterable<Ancestor>): string {
   for (const { pid, command } of ancestors) {
     const [, port] = /--control-port[ =](\S+)/.exec(command) ?? [];
     if (port !== undefined) return port;
-    const startedAll = command.includes("hydra_pmi_proxy") && env.MPI_LOCALNRANKS === `${size}`;
-    if (startedAll) return `${hostname()} ${pid}`;
+    const proxyHasAllRanks =
+      command.includes("hydra_pmi_proxy") && env.MPI_LOCALNRANKS === `${size}`;
+    if (proxyHasAllRanks) return `${hostname()} ${pid}`;
   }
   const names = otherLauncherVariables.some((name) => name in env)
     ? otherLauncherVariables
-    : ofJobs;
+    : batchJobVariables;
   return names.map((name) => env[name] ?? "").join("\n");
 }
 
 /** Yields all ancestors of this process, since a shell or profiler may sit between it and the launcher. */
-function* parents(): Iterable<Ancestor> {
-  const read = existsSync("/proc/self") ? fromProc : fromPs;
+function* ancestorProcesses(): Iterable<Ancestor> {
+  const read = existsSync("/proc/self") ? readFromProc : readFromPs;
   try {
     for (let pid = process.ppid; pid > 1; ) {
       const { command, parent } = read(pid);
@@ -71,16 +72,16 @@ function* parents(): Iterable<Ancestor> {
   }
 }
 
-function fromProc(pid: number) {
+function readFromProc(pid: number) {
   const command = readFileSync(`/proc/${pid}/cmdline`, "utf8").replaceAll("\0", " ");
   const status = readFileSync(`/proc/${pid}/status`, "utf8");
   return { command, parent: Number(/^PPid:\s*(\d+)/m.exec(status)?.[1]) };
 }
 
 /** Reads a process's command and parent with `ps`, for systems without /proc such as macOS. */
-export function fromPs(pid: number) {
-  const words = ["-ww", "-o", "ppid=", "-o", "args=", "-p", `${pid}`];
-  const printed = execFileSync("ps", words, { encoding: "utf8" });
-  const [, parent, command = ""] = /(\d+)\s+(.*)/.exec(printed) ?? [];
+export function readFromPs(pid: number) {
+  const psArgs = ["-ww", "-o", "ppid=", "-o", "args=", "-p", `${pid}`];
+  const output = execFileSync("ps", psArgs, { encoding: "utf8" });
+  const [, parent, command = ""] = /(\d+)\s+(.*)/.exec(output) ?? [];
   return { command, parent: Number(parent) };
 }

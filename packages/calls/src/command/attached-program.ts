@@ -7,7 +7,7 @@ import { onAbort } from "@acme/runtime";
 import { shellQuote, threadVariables } from "@acme/runtime/text";
 import { programContext } from "../task-context.js";
 import { programLimits } from "./command-errors.js";
-import { watchDeclared } from "./declared-files.js";
+import { watchDeclaredFiles } from "./declared-files.js";
 import { ProgramOutput } from "./program-output.js";
 import {
   assertFolderExists,
@@ -16,12 +16,12 @@ import {
   readResult,
   startError,
 } from "./program-result.js";
-import { builtinValuesOf, commandOf, fillCall } from "./run-command.js";
+import { fillCall, getBuiltinValues, resolveCommand } from "./run-command.js";
 import { give, type ProgramEnd, type ProgramStart } from "./start-program.js";
 
 type ProgramCommand = Pick<ProgramStart, "program" | "args" | "env">;
 
-interface Attachment {
+interface AttachOptions {
   /** Terminates the program when aborted. */
   readonly stop: AbortSignal;
   /** Receives the equivalent shell command before the program starts. */
@@ -32,23 +32,23 @@ interface Attachment {
 export async function runAttachedProgram(
   spec: CommandSpec,
   inputs: readonly unknown[],
-  { stop, onLine }: Attachment,
+  { stop, onLine }: AttachOptions,
 ): Promise<unknown> {
-  const builtins = builtinValuesOf(programContext());
+  const builtins = getBuiltinValues(programContext());
   // Disable logging, so that the run's own log file stays unchanged.
   const call = { ...fillCall(spec, inputs, builtins), log: undefined };
-  const words = await commandOf(call);
-  onLine(shellLine(call, words));
+  const command = await resolveCommand(call);
+  onLine(shellLine(call, command));
   assertFolderExists(call);
-  const checkMade =
-    spec.files && watchDeclared(spec.files, { inputs, facts: builtins, folder: call.folder });
+  const checkOutputs =
+    spec.files && watchDeclaredFiles(spec.files, { inputs, facts: builtins, folder: call.folder });
   const output = new ProgramOutput(call, () => {});
-  const end = await runToEnd(call, words, output.listeners.onOutput, stop);
+  const exitStatus = await runToEnd(call, command, output.listeners.onOutput, stop);
   const { text, fault } = output;
   // The next message begins on a line of its own.
   if (process.stdout.isTTY && /[^\n]$/.test(text.slice(-1))) process.stdout.write("\n");
-  const value = readResult(call, end, { text, fault });
-  checkMade?.();
+  const value = readResult(call, exitStatus, { text, fault });
+  checkOutputs?.();
   return value;
 }
 

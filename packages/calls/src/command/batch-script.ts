@@ -89,18 +89,18 @@ export interface BatchScript extends ScriptJobShape {
  */
 export function prepareScript(script: BatchScript, args: readonly string[], callEnv: Environment) {
   const copyFolder = mkdtempSync(join(tmpdir(), "acme-script-"));
-  const copy = join(copyFolder, "slurm_script");
+  const copyPath = join(copyFolder, "slurm_script");
   const bytes = Buffer.from(script.bytes, "latin1");
-  writeFileSync(copy, bytes, { mode: 0o700 });
+  writeFileSync(copyPath, bytes, { mode: 0o700 });
   // Linux passes the rest of the `#!` line as one argument.
   const [, program = "", option] = /^#![ \t]*(\S+)[ \t]*(.*\S)?/.exec(bytes.toString()) ?? [];
   const scratch = join(copyFolder, "scratch");
   if (script.scratchVariables?.length) mkdirSync(scratch);
-  const env = environmentOf(script, callEnv, scratch);
-  return { program, args: [...(option ? [option] : []), copy, ...args], env, copyFolder };
+  const env = buildEnvironment(script, callEnv, scratch);
+  return { program, args: [...(option ? [option] : []), copyPath, ...args], env, copyFolder };
 }
 
-function environmentOf(script: BatchScript, callEnv: Environment, scratch: string): Environment {
+function buildEnvironment(script: BatchScript, callEnv: Environment, scratch: string): Environment {
   const { [scriptJobVariable]: job, [scriptThreadsVariable]: threads, ...inherited } = process.env;
   const { always, inJob, locally } = script.variables;
   if (job) return { ...inherited, ...inJob, ...parseScriptThreads(threads), ...always, ...callEnv };
@@ -128,12 +128,15 @@ export function logLocation(
   script: BatchScript,
   { folder, env }: Pick<ProgramStart, "folder" | "env">,
 ): LogLocation {
-  const pathOf = (idSuffix: string) =>
+  const pathWithSuffix = (idSuffix: string) =>
     resolve(folder, expandLogName(pattern, script, env, idSuffix));
   const isShared = env.SLURM_ARRAY_TASK_ID && !/%\d*[ajJ]/.test(pattern.replaceAll("%%", ""));
-  const path = pathOf("");
-  const isKept = !isShared && pathOf(".1") !== path;
-  return { path, oldPath: isKept ? (attempt) => `${pathOf(`.${attempt}`)}.old` : undefined };
+  const path = pathWithSuffix("");
+  const keepsOldLogs = !isShared && pathWithSuffix(".1") !== path;
+  return {
+    path,
+    oldPath: keepsOldLogs ? (attempt) => `${pathWithSuffix(`.${attempt}`)}.old` : undefined,
+  };
 }
 
 /** Expands a file name pattern as SLURM does for a batch step. `idSuffix` is added to the job's ids. */
@@ -159,9 +162,9 @@ export function expandLogName(
     u: orElse(() => userInfo().username, env.USER),
     x: env.SLURM_JOB_NAME,
   };
-  return pattern.replaceAll(/%(\d*)(.)/g, (all, width: string, letter: string) => {
+  return pattern.replaceAll(/%(\d*)(.)/g, (match, width: string, letter: string) => {
     const text =
-      numbers[letter]?.padStart(Math.min(Number(width), 10), "0") ?? texts[letter] ?? all;
+      numbers[letter]?.padStart(Math.min(Number(width), 10), "0") ?? texts[letter] ?? match;
     return "AjJ".includes(letter) ? text + idSuffix : text;
   });
 }

@@ -2,7 +2,13 @@
 // without access to the machine that ran the program.
 
 import { AcmeError } from "@acme/protocol";
-import { type Spelling, shellQuote, shortenEnd, type Wording, worded } from "@acme/runtime/text";
+import {
+  renderWording,
+  type Spelling,
+  shellQuote,
+  shortenEnd,
+  type Wording,
+} from "@acme/runtime/text";
 
 /** Where a program was started. */
 export interface ProgramLocation {
@@ -45,11 +51,11 @@ export class CommandFailedError extends AcmeError {
   /** Last part of the program's standard error. */
   readonly errorTail: string;
 
-  constructor(location: ProgramLocation, end: ProgramEnd, accepted: readonly number[]) {
+  constructor(location: ProgramLocation, end: ProgramEnd, successCodes: readonly number[]) {
     const { exitCode, signal, errorTail, log } = end;
     const exitText = (spell: Spelling) =>
       signal === undefined
-        ? `ended with exit code ${exitCode}, where ${accepted.join(" or ")} means success`
+        ? `ended with exit code ${exitCode}, where ${successCodes.join(" or ")} means success`
         : `was killed by ${signal}${signal === "SIGKILL" ? killedAdvice(spell) : ""}`;
     const tail = errorTail === "" ? "; its stderr is empty" : `; last output:\n${errorTail}`;
     const logHint = log === undefined ? "" : `\nfull log: ${log}`;
@@ -110,7 +116,7 @@ export class CommandOutputError extends AcmeError {
   readonly code = "COMMAND_OUTPUT";
 
   constructor(location: ProgramLocation, reason: Wording, cause?: unknown) {
-    super((spell) => `${locationText(location)} ${worded(reason, spell)}`, { cause });
+    super((spell) => `${locationText(location)} ${renderWording(reason, spell)}`, { cause });
   }
 }
 
@@ -121,8 +127,8 @@ export class CommandInputError extends AcmeError {
 
 /** Formats a program's command line, host and working directory for a message. */
 export function locationText({ program, args, host, folder }: ProgramLocation): string {
-  const words = [program, ...args].map(shellQuote).join(" ");
-  const text = shortenEnd(words, programLimits.wordsShown);
+  const commandLine = [program, ...args].map(shellQuote).join(" ");
+  const text = shortenEnd(commandLine, programLimits.wordsShown);
   return `${text} (on ${host}, in ${folder})`;
 }
 

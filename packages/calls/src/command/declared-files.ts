@@ -102,26 +102,28 @@ export function fillPatterns(templates: readonly Template[], call: CallPathConte
 
 /** Returns the sorted files that match a pattern, or undefined if neither a file nor a folder matches. */
 export function filesOf({ path, glob }: FilePattern): string[] | undefined {
-  if (existsNow(path)) return filesIn(path).sort();
+  if (existsNow(path)) return listFilesRecursively(path).sort();
   if (glob === undefined) return undefined;
   const globOptions = { absolute: true, onlyFiles: false, expandDirectories: false };
-  const found = tinyglobby().globSync(glob, globOptions);
-  return found.length === 0 ? undefined : [...new Set(found.flatMap(filesIn))].sort();
+  const matches = tinyglobby().globSync(glob, globOptions);
+  return matches.length === 0
+    ? undefined
+    : [...new Set(matches.flatMap(listFilesRecursively))].sort();
 }
 
-function filesIn(path: string): string[] {
-  const found = statNow(path);
-  if (!found?.isDirectory()) return found?.isFile() ? [path] : [];
+function listFilesRecursively(path: string): string[] {
+  const stats = statNow(path);
+  if (!stats?.isDirectory()) return stats?.isFile() ? [path] : [];
   return entriesIn(path).flatMap((entry) => {
-    const inner = join(path, entry.name);
+    const childPath = join(path, entry.name);
     // Skip symbolic links to folders, which may form a cycle.
-    const isLinkedFolder = entry.isSymbolicLink() && statNow(inner)?.isDirectory();
-    return isLinkedFolder ? [] : filesIn(inner);
+    const isLinkedFolder = entry.isSymbolicLink() && statNow(childPath)?.isDirectory();
+    return isLinkedFolder ? [] : listFilesRecursively(childPath);
   });
 }
 
 /** Returns a string that changes whenever one of the pattern's files is written. */
-function stateOf(pattern: FilePattern): string | undefined {
+function fingerprintFiles(pattern: FilePattern): string | undefined {
   const stats = filesOf(pattern)?.map(statNow);
   return stats?.map((one) => `${one?.ino} ${one?.size} ${one?.ctimeMs}`).join();
 }
@@ -132,34 +134,38 @@ function stateOf(pattern: FilePattern): string | undefined {
  *
  * @throws DeclaredFileError, CommandInputError
  */
-export function watchDeclared({ needs, makes }: DeclaredFiles, call: CallPathContext): () => void {
+export function watchDeclaredFiles(
+  { needs, makes }: DeclaredFiles,
+  call: CallPathContext,
+): () => void {
   const missing = fillPatterns(needs, call).find((pattern) => filesOf(pattern) === undefined);
   if (missing !== undefined) {
     const text = `the call needs ${missing.path}, which does not exist on ${hostname()}`;
     throw new DeclaredFileError("needs", missing.path, text);
   }
-  const products = fillPatterns(makes, call);
-  for (const product of products) createParent(product);
-  const before = products.map(stateOf);
-  return () => checkProducts(products, before);
+  const outputs = fillPatterns(makes, call);
+  for (const output of outputs) createParent(output);
+  const statesBefore = outputs.map(fingerprintFiles);
+  return () => checkOutputsWritten(outputs, statesBefore);
 }
 
 /**
  * Checks that a call has written its declared output files. An existing but unchanged file is rejected,
  * because it may be the partial output of an interrupted attempt.
  *
- * @param before - the state of each output before the call, if known
+ * @param statesBefore - the state of each output before the call, if known
  * @throws DeclaredFileError
  */
-export function checkProducts(
-  products: readonly FilePattern[],
-  before: readonly (string | undefined)[] = [],
+export function checkOutputsWritten(
+  outputs: readonly FilePattern[],
+  statesBefore: readonly (string | undefined)[] = [],
 ): void {
-  for (const [at, pattern] of products.entries()) {
-    const now = stateOf(pattern);
-    if (now !== undefined && (now === "" || now !== before[at])) continue;
+  for (const [at, pattern] of outputs.entries()) {
+    const currentState = fingerprintFiles(pattern);
+    if (currentState !== undefined && (currentState === "" || currentState !== statesBefore[at]))
+      continue;
     const reason =
-      now === undefined
+      currentState === undefined
         ? `which does not exist on ${hostname()}: check the call's log, or correct the path`
         : "which predates the call and may be incomplete: move it away, or let the call overwrite it";
     const text = `the call ended without writing ${pattern.path}, ${reason}`;

@@ -8,7 +8,7 @@ import { basename, dirname, join } from "node:path";
 import { cleanUpSync, makeSubfolder, readTextNow, statNow } from "@acme/runtime/files";
 import { runningTask } from "@acme/runtime/task";
 import { orElse } from "@acme/runtime/values";
-import { begunCallsVariable } from "../begun-calls.js";
+import { startedCallsVariable } from "../begun-calls.js";
 
 export const killMessages = {
   time: "acme: error: *** SCRIPT CANCELLED DUE TO TIME LIMIT ***\n",
@@ -30,12 +30,12 @@ const addRecord = (path: string, record: LogRecord): void =>
 
 /** Records the log of the attempt that starts on this worker. Returns a function that removes the call's records. */
 export function recordScriptLog(taskId: number, paths: readonly string[]): () => void {
-  const notes = process.env[begunCallsVariable];
-  if (notes === undefined) return () => {};
-  const path = recordsPath(dirname(dirname(notes)), taskId);
+  const notesFolder = process.env[startedCallsVariable];
+  if (notesFolder === undefined) return () => {};
+  const path = recordsPath(dirname(dirname(notesFolder)), taskId);
   try {
     makeSubfolder(dirname(path));
-    addRecord(path, { places: [runningTask()?.workerAddress ?? "", basename(notes)], paths });
+    addRecord(path, { places: [runningTask()?.workerAddress ?? "", basename(notesFolder)], paths });
   } catch {
     // A full disk must not fail the call.
   }

@@ -12,12 +12,12 @@ import { orElse } from "@acme/runtime/values";
  */
 export function countMemoryKills(root = "/"): number {
   const read = (...parts: string[]) => orElse(() => readFileSync(join(root, ...parts), "utf8"), "");
-  const groups = read("proc/self/cgroup");
-  const version1 = /^\d+:memory:(.*\/step_.*)$/m.exec(groups)?.[1];
-  const version2 = /^0::(.*)\/step_/m.exec(groups)?.[1];
+  const cgroups = read("proc/self/cgroup");
+  const cgroupV1Path = /^\d+:memory:(.*\/step_.*)$/m.exec(cgroups)?.[1];
+  const cgroupV2Path = /^0::(.*)\/step_/m.exec(cgroups)?.[1];
   let events = "";
-  if (version1) events = read("sys/fs/cgroup/memory", version1, "memory.oom_control");
-  else if (version2) events = read("sys/fs/cgroup", version2, "memory.events");
+  if (cgroupV1Path) events = read("sys/fs/cgroup/memory", cgroupV1Path, "memory.oom_control");
+  else if (cgroupV2Path) events = read("sys/fs/cgroup", cgroupV2Path, "memory.events");
   return Number(/^oom_kill (\d+)$/m.exec(events)?.[1] ?? 0);
 }
 

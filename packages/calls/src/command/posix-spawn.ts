@@ -8,56 +8,58 @@ import { join, resolve } from "node:path";
 import type { Readable } from "node:stream";
 import { getSystemErrorName } from "node:util";
 import {
+  createStreamsHandle,
   give,
-  handleOf,
   type Listener,
   type ProgramEnd,
   type ProgramStart,
   type RunningProgram,
   type StartProgram,
-  startByNode,
+  spawnWithNode,
 } from "./start-program.js";
 
 /** Returns the fastest function for starting programs that works on this machine. */
-export function programStarter(): Promise<StartProgram> {
-  starter ??= loadLibc().catch(() => startByNode);
-  return starter;
+export function loadSpawner(): Promise<StartProgram> {
+  spawnerPromise ??= loadLibc().catch(() => spawnWithNode);
+  return spawnerPromise;
 }
 
-let starter: Promise<StartProgram> | undefined;
+let spawnerPromise: Promise<StartProgram> | undefined;
 
-type Memory = ArrayBufferView | null;
+type Pointer = ArrayBufferView | null;
 type CStringArray = readonly (string | null)[];
-type Call<A extends readonly unknown[]> = (...args: A) => number;
+type LibcFunction<A extends readonly unknown[]> = (...args: A) => number;
 
 /** Functions of the C library. Most return 0 or an error number. */
 interface Libc {
   /** Used instead of `closeSync`, which warns in a thread about descriptors that Node did not open. */
-  readonly close: Call<[fd: number]>;
-  readonly poll: Call<[fds: Memory, count: number, timeoutMs: number]>;
-  readonly pipe2: Call<[fds: Memory, flags: number]>;
-  readonly wait4: Call<[pid: number, status: Memory, options: number, usage: Memory]>;
-  readonly posix_spawn: Call<
+  readonly close: LibcFunction<[fd: number]>;
+  readonly poll: LibcFunction<[fds: Pointer, count: number, timeoutMs: number]>;
+  readonly pipe2: LibcFunction<[fds: Pointer, flags: number]>;
+  readonly wait4: LibcFunction<[pid: number, status: Pointer, options: number, usage: Pointer]>;
+  readonly posix_spawn: LibcFunction<
     [
-      pid: Memory,
+      pid: Pointer,
       path: string,
-      actions: Memory,
-      attributes: Memory,
+      actions: Pointer,
+      attributes: Pointer,
       argv: CStringArray,
       envp: CStringArray,
     ]
   >;
-  readonly posix_spawnattr_init: Call<[attributes: Memory]>;
-  readonly posix_spawnattr_setflags: Call<[attributes: Memory, flags: number]>;
-  readonly posix_spawnattr_setsigdefault: Call<[attributes: Memory, signals: Memory]>;
-  readonly posix_spawnattr_setsigmask: Call<[attributes: Memory, signals: Memory]>;
-  readonly posix_spawn_file_actions_init: Call<[actions: Memory]>;
-  readonly posix_spawn_file_actions_destroy: Call<[actions: Memory]>;
-  readonly posix_spawn_file_actions_adddup2: Call<[actions: Memory, fd: number, as: number]>;
-  readonly posix_spawn_file_actions_addchdir_np: Call<[actions: Memory, folder: string]>;
+  readonly posix_spawnattr_init: LibcFunction<[attributes: Pointer]>;
+  readonly posix_spawnattr_setflags: LibcFunction<[attributes: Pointer, flags: number]>;
+  readonly posix_spawnattr_setsigdefault: LibcFunction<[attributes: Pointer, signals: Pointer]>;
+  readonly posix_spawnattr_setsigmask: LibcFunction<[attributes: Pointer, signals: Pointer]>;
+  readonly posix_spawn_file_actions_init: LibcFunction<[actions: Pointer]>;
+  readonly posix_spawn_file_actions_destroy: LibcFunction<[actions: Pointer]>;
+  readonly posix_spawn_file_actions_adddup2: LibcFunction<
+    [actions: Pointer, fd: number, as: number]
+  >;
+  readonly posix_spawn_file_actions_addchdir_np: LibcFunction<[actions: Pointer, folder: string]>;
 }
 
-const parameters: Readonly<Record<keyof Libc, string>> = {
+const libcSignatures: Readonly<Record<keyof Libc, string>> = {
   close: "int fd",
   poll: "void *fds, unsigned long count, int timeout",
   pipe2: "void *fds, int flags",
@@ -88,11 +90,14 @@ const noHang = 1;
  */
 async function loadLibc(): Promise<StartProgram> {
   if (process.platform !== "linux") throw new Error("posix_spawn is only used on Linux");
-  const loaded = await import("koffi");
-  const koffi = (loaded as unknown as { default?: typeof loaded }).default ?? loaded;
+  const koffiModule = await import("koffi");
+  const koffi = (koffiModule as unknown as { default?: typeof koffiModule }).default ?? koffiModule;
   const library = koffi.load(null);
   const libc = Object.fromEntries(
-    Object.entries(parameters).map(([name, list]) => [name, library.func(`int ${name}(${list})`)]),
+    Object.entries(libcSignatures).map(([name, list]) => [
+      name,
+      library.func(`int ${name}(${list})`),
+    ]),
   ) as unknown as Libc;
   const attributes = Buffer.alloc(structBytes);
   libc.posix_spawnattr_init(attributes);
@@ -100,28 +105,28 @@ async function loadLibc(): Promise<StartProgram> {
   libc.posix_spawnattr_setsigdefault(attributes, Buffer.alloc(signalSetBytes, 0xff));
   libc.posix_spawnattr_setsigmask(attributes, Buffer.alloc(signalSetBytes));
   const devNull = openSync("/dev/null", "r+");
-  return async (start) => startByLibc({ libc, attributes, devNull }, start);
+  return async (start) => spawnWithLibc({ libc, attributes, devNull }, start);
 }
 
 interface SpawnSetup {
   readonly libc: Libc;
-  readonly attributes: Memory;
+  readonly attributes: Pointer;
   /** A file descriptor for `/dev/null`. */
   readonly devNull: number;
 }
 
-function startByLibc(prepared: SpawnSetup, start: ProgramStart): RunningProgram {
-  const { libc, devNull } = prepared;
+function spawnWithLibc(setup: SpawnSetup, start: ProgramStart): RunningProgram {
+  const { libc, devNull } = setup;
   const { stdin, onOutput, onError } = start;
-  const opened = new Set<number>();
+  const ownedFds = new Set<number>();
   const pipe = () => {
     const ends = new Int32Array(2);
     if (libc.pipe2(ends, closeOnExec) !== 0) throw systemError(start, -constants.errno.EMFILE);
-    for (const end of ends) opened.add(end);
+    for (const end of ends) ownedFds.add(end);
     return { from: ends[0] as number, to: ends[1] as number };
   };
-  const keep = (end: number) => {
-    opened.delete(end);
+  const releaseFd = (end: number) => {
+    ownedFds.delete(end);
     return end;
   };
   try {
@@ -129,24 +134,26 @@ function startByLibc(prepared: SpawnSetup, start: ProgramStart): RunningProgram 
     const output = pipe();
     const errors = pipe();
     const childFds = [input?.from ?? devNull, output.to, errors.to];
-    const pid = spawnFromPath(prepared, start, childFds);
-    for (const end of childFds.filter((each) => opened.delete(each))) libc.close(end);
-    const sources: Source[] = [
+    const pid = spawnFromPath(setup, start, childFds);
+    for (const end of childFds.filter((each) => ownedFds.delete(each))) libc.close(end);
+    const sources: OutputPipe[] = [
       { end: errors.from, listener: onError },
       { end: output.from, listener: onOutput },
     ];
-    if (input !== undefined) give(new Socket({ fd: keep(input.to), readable: false }), stdin);
-    const open = input === undefined ? readBriefly(libc, sources) : sources;
-    const handle = handleOf(open.map(({ end, listener }) => streamFrom(keep(end), listener)));
-    const ended = endOf(libc, pid, open.length === 0 ? undefined : handle.closed);
+    if (input !== undefined) give(new Socket({ fd: releaseFd(input.to), readable: false }), stdin);
+    const openSources = input === undefined ? readBriefly(libc, sources) : sources;
+    const handle = createStreamsHandle(
+      openSources.map(({ end, listener }) => streamFrom(releaseFd(end), listener)),
+    );
+    const ended = waitForExit(libc, pid, openSources.length === 0 ? undefined : handle.closed);
     return { pid, ended, ...handle };
   } finally {
-    for (const end of opened) libc.close(end);
+    for (const end of ownedFds) libc.close(end);
   }
 }
 
 /** The read end of a program's output pipe, and the listener for its data. */
-interface Source {
+interface OutputPipe {
   readonly end: number;
   readonly listener: Listener;
 }
@@ -169,32 +176,34 @@ const chunk = Buffer.allocUnsafe(2 ** 16);
  *
  * @returns the sources that are still open
  */
-function readBriefly(libc: Libc, sources: readonly Source[]): readonly Source[] {
+function readBriefly(libc: Libc, sources: readonly OutputPipe[]): readonly OutputPipe[] {
   const untilMs = performance.now() + briefWaitMs;
-  let open = sources;
+  let openSources = sources;
   for (
     let leftMs = briefWaitMs;
-    open.length > 0 && leftMs > 0;
+    openSources.length > 0 && leftMs > 0;
     leftMs = untilMs - performance.now()
   ) {
-    const polled = Int32Array.from(open.flatMap(({ end }) => [end, pollIn]));
-    if (libc.poll(polled, open.length, Math.ceil(leftMs)) <= 0) break;
+    const pollFds = Int32Array.from(openSources.flatMap(({ end }) => [end, pollIn]));
+    if (libc.poll(pollFds, openSources.length, Math.ceil(leftMs)) <= 0) break;
     // The upper 16 bits are `revents` of `struct pollfd`.
-    open = open.filter((source, at) => (polled[2 * at + 1] as number) >> 16 === 0 || read(source));
+    openSources = openSources.filter(
+      (source, at) => (pollFds[2 * at + 1] as number) >> 16 === 0 || readChunk(source),
+    );
   }
-  return open;
+  return openSources;
 }
 
 /** Passes one chunk to the listener. Returns false at the end of the stream. */
-function read({ end, listener }: Source): boolean {
+function readChunk({ end, listener }: OutputPipe): boolean {
   // Pass all arguments: without them, the `readSync` that graceful-fs installs reads nothing.
   const bytes = readSync(end, chunk, 0, chunk.length, null);
   if (bytes > 0) listener(Buffer.from(chunk.subarray(0, bytes)));
   return bytes > 0;
 }
 
-function systemError({ program }: ProgramStart, number: number): Error {
-  const code = getSystemErrorName(number);
+function systemError({ program }: ProgramStart, errno: number): Error {
+  const code = getSystemErrorName(errno);
   return Object.assign(new Error(`spawn ${program} ${code}`), { code });
 }
 
@@ -207,29 +216,26 @@ const defaultPath = "/bin:/usr/bin";
  * @param streams - the program's standard input, output and error
  * @returns the process id
  */
-function spawnFromPath(
-  prepared: SpawnSetup,
-  start: ProgramStart,
-  streams: readonly number[],
-): number {
+function spawnFromPath(setup: SpawnSetup, start: ProgramStart, streams: readonly number[]): number {
   const { program, args, folder, env } = start;
   const variables: string[] = [];
   for (const name in env) if (env[name] !== undefined) variables.push(`${name}=${env[name]}`);
   const spawn = (file: string, argv: readonly string[]) =>
-    spawnFile(prepared, { file, argv, variables, folder, streams });
+    spawnFile(setup, { file, argv, variables, folder, streams });
   const folders = (env.PATH ?? defaultPath).split(":");
   const files = program.includes("/") ? [program] : folders.map((each) => join(each, program));
-  let found = -constants.errno.ENOENT;
+  let pidOrErrno = -constants.errno.ENOENT;
   for (const file of files.filter((each) => existsSync(resolve(folder, each)))) {
-    found = spawn(file, [program, ...args]);
+    pidOrErrno = spawn(file, [program, ...args]);
     // Run a script without a shebang line through the shell.
-    if (found === -constants.errno.ENOEXEC) found = spawn("/bin/sh", ["/bin/sh", file, ...args]);
-    if (found > 0) return found;
+    if (pidOrErrno === -constants.errno.ENOEXEC)
+      pidOrErrno = spawn("/bin/sh", ["/bin/sh", file, ...args]);
+    if (pidOrErrno > 0) return pidOrErrno;
   }
-  throw systemError(start, found);
+  throw systemError(start, pidOrErrno);
 }
 
-interface Spawn {
+interface SpawnRequest {
   readonly file: string;
   readonly argv: readonly string[];
   /** Environment variables, each as `name=value`. */
@@ -239,19 +245,19 @@ interface Spawn {
 }
 
 /** Returns the process id, or a negated error number. */
-function spawnFile({ libc, attributes }: SpawnSetup, spawn: Spawn): number {
+function spawnFile({ libc, attributes }: SpawnSetup, spawn: SpawnRequest): number {
   const pid = new Int32Array(1);
   const actions = Buffer.alloc(structBytes);
   libc.posix_spawn_file_actions_init(actions);
-  for (const [as, end] of spawn.streams.entries()) {
-    libc.posix_spawn_file_actions_adddup2(actions, end, as);
+  for (const [targetFd, end] of spawn.streams.entries()) {
+    libc.posix_spawn_file_actions_adddup2(actions, end, targetFd);
   }
   libc.posix_spawn_file_actions_addchdir_np(actions, spawn.folder);
   const argv = [...spawn.argv, null];
   const variables = [...spawn.variables, null];
-  const problem = libc.posix_spawn(pid, spawn.file, actions, attributes, argv, variables);
+  const errno = libc.posix_spawn(pid, spawn.file, actions, attributes, argv, variables);
   libc.posix_spawn_file_actions_destroy(actions);
-  return problem === 0 ? (pid[0] as number) : -problem;
+  return errno === 0 ? (pid[0] as number) : -errno;
 }
 
 /** Polling interval for programs that close their streams early, or whose children keep the streams open. */
@@ -265,19 +271,23 @@ const sleepCell = new Int32Array(new SharedArrayBuffer(4));
  *
  * @param closed - resolves when the streams close; undefined if they are already closed
  */
-function endOf(libc: Libc, pid: number, closed: Promise<unknown> | undefined): Promise<ProgramEnd> {
-  const known = closed === undefined ? waitBriefly(libc, pid) : undefined;
-  if (known !== undefined) return Promise.resolve(known);
+function waitForExit(
+  libc: Libc,
+  pid: number,
+  closed: Promise<unknown> | undefined,
+): Promise<ProgramEnd> {
+  const earlyExit = closed === undefined ? waitBriefly(libc, pid) : undefined;
+  if (earlyExit !== undefined) return Promise.resolve(earlyExit);
   return new Promise((resolve) => {
-    let isKnown = false;
+    let hasExited = false;
     const reportEnd = (end: ProgramEnd | undefined) => {
       if (end === undefined) return;
-      isKnown = true;
+      hasExited = true;
       clearInterval(timer);
       resolve(end);
     };
     const timer = setInterval(() => reportEnd(pollExit(libc, pid)), pollMs);
-    void closed?.then(() => isKnown || reportEnd(waitBriefly(libc, pid)));
+    void closed?.then(() => hasExited || reportEnd(waitBriefly(libc, pid)));
   });
 }
 
@@ -297,10 +307,10 @@ const rusage = /64|390x/.test(process.arch) ? new BigInt64Array(18) : new Int32A
 
 function pollExit(libc: Libc, pid: number): ProgramEnd | undefined {
   const status = new Int32Array(1);
-  const found = libc.wait4(pid, status, noHang, rusage);
-  if (found === 0) return undefined;
+  const reapedPid = libc.wait4(pid, status, noHang, rusage);
+  if (reapedPid === 0) return undefined;
   // Other code in this process has already reaped the child.
-  if (found !== pid) return { exitCode: undefined, signal: undefined };
+  if (reapedPid !== pid) return { exitCode: undefined, signal: undefined };
   const [userS = 0, userUs = 0, systemS = 0, systemUs = 0, peakKiB = 0] = Array.from(
     rusage,
     Number,
@@ -308,13 +318,13 @@ function pollExit(libc: Libc, pid: number): ProgramEnd | undefined {
   // A child inherits its parent's peak memory, so the figure is meaningful only if it exceeds ours.
   const peakBytes = peakKiB > process.resourceUsage().maxRSS ? peakKiB * 1_024 : undefined;
   const cpuMs = (userS + systemS) * 1e3 + (userUs + systemUs) / 1e3;
-  return { ...endFrom(status[0] as number), usage: { cpuMs, peakBytes } };
+  return { ...decodeWaitStatus(status[0] as number), usage: { cpuMs, peakBytes } };
 }
 
-function endFrom(status: number): ProgramEnd {
-  const number = status & 0x7f;
-  if (number === 0) return { exitCode: (status >> 8) & 0xff, signal: undefined };
-  const [signal = `signal ${number}`] =
-    Object.entries(constants.signals).find(([, each]) => each === number) ?? [];
+function decodeWaitStatus(status: number): ProgramEnd {
+  const signalNumber = status & 0x7f;
+  if (signalNumber === 0) return { exitCode: (status >> 8) & 0xff, signal: undefined };
+  const [signal = `signal ${signalNumber}`] =
+    Object.entries(constants.signals).find(([, each]) => each === signalNumber) ?? [];
   return { exitCode: undefined, signal };
 }

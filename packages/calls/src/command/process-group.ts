@@ -39,12 +39,12 @@ done 2>/dev/null`;
 
 /** Stops a process group if this thread or process dies. Guards are reused, because starting one is slow. */
 export class GroupGuard {
-  static readonly #idle: GroupGuard[] = [];
+  static readonly #idleGuards: GroupGuard[] = [];
   readonly #shell: ChildProcess;
-  #programs = 0;
+  #programCount = 0;
 
   static acquire(): GroupGuard {
-    return GroupGuard.#idle.pop() ?? new GroupGuard();
+    return GroupGuard.#idleGuards.pop() ?? new GroupGuard();
   }
 
   private constructor() {
@@ -67,15 +67,15 @@ export class GroupGuard {
    * @returns the value for the program's `ACME_GUARD` variable
    */
   begin(gracePeriodMs: number): string {
-    this.#programs += 1;
-    this.sendToGuard(`${this.#programs} ${Math.ceil(gracePeriodMs / 1_000)}`);
-    return `${this.#shell.pid}.${this.#programs}`;
+    this.#programCount += 1;
+    this.sendToGuard(`${this.#programCount} ${Math.ceil(gracePeriodMs / 1_000)}`);
+    return `${this.#shell.pid}.${this.#programCount}`;
   }
 
   /** Reports that the program has finished, and returns the guard to the idle pool. */
   release(): void {
     this.sendToGuard("done");
-    if (this.#shell.stdin?.writable) GroupGuard.#idle.push(this);
+    if (this.#shell.stdin?.writable) GroupGuard.#idleGuards.push(this);
   }
 
   sendToGuard(line: number | string): void {
@@ -88,7 +88,7 @@ export class ProcessGroup {
   readonly #pid: number;
   readonly #guard: GroupGuard;
   readonly #gracePeriodMs: number;
-  #stopped: Promise<void> | undefined;
+  #stopPromise: Promise<void> | undefined;
 
   constructor(pid: number, guard: GroupGuard, gracePeriodMs: number) {
     this.#pid = pid;
@@ -99,12 +99,12 @@ export class ProcessGroup {
 
   /** Sends SIGTERM, and SIGKILL after the grace period. Runs only once, as a second SIGTERM could disturb cleanup. */
   stop(): Promise<void> {
-    this.#stopped ??= (async () => {
+    this.#stopPromise ??= (async () => {
       signalGroup(this.#pid, "SIGTERM");
       this.#guard.sendToGuard("stopping");
-      if ((await this.#survivors()).length > 0) signalGroup(this.#pid, "SIGKILL");
+      if ((await this.#waitForGroupExit()).length > 0) signalGroup(this.#pid, "SIGKILL");
     })();
-    return this.#stopped;
+    return this.#stopPromise;
   }
 
   /**
@@ -115,20 +115,20 @@ export class ProcessGroup {
    * @returns the names of the processes that had to be stopped
    */
   async finish(exit?: Promise<void>): Promise<string[]> {
-    const left = await this.#survivors(() => this.#stopped !== undefined, exit);
-    const hasLeftovers = this.#stopped === undefined && left.length > 0;
-    await (hasLeftovers ? this.stop() : this.#stopped);
-    return hasLeftovers ? left : [];
+    const survivorNames = await this.#waitForGroupExit(() => this.#stopPromise !== undefined, exit);
+    const hasLeftovers = this.#stopPromise === undefined && survivorNames.length > 0;
+    await (hasLeftovers ? this.stop() : this.#stopPromise);
+    return hasLeftovers ? survivorNames : [];
   }
 
   /** Waits up to the grace period for the group to exit. Returns the names of the remaining processes. */
-  async #survivors(givesUp = () => false, exit?: Promise<void>): Promise<string[]> {
+  async #waitForGroupExit(shouldGiveUp = () => false, exit?: Promise<void>): Promise<string[]> {
     let pendingExit = exit?.then(() => {
       pendingExit = undefined;
     });
     const { pollMs } = programLimits;
     const untilMs = performance.now() + this.#gracePeriodMs;
-    for (let waitMs = 1; isGroupThere(this.#pid) && !givesUp(); waitMs *= 2) {
+    for (let waitMs = 1; isGroupThere(this.#pid) && !shouldGiveUp(); waitMs *= 2) {
       const leftMs = untilMs - performance.now();
       // Listing processes is slow, so it is put off until most groups would have exited.
       if (waitMs > pollMs || leftMs <= 0) {

@@ -11,10 +11,10 @@ import type { ProgramStart } from "./start-program.js";
 export class ProgramOutput {
   readonly #call: ProgramCall;
   readonly #keepsOutput: boolean;
-  readonly #log: number | undefined;
-  readonly #output: Uint8Array[] = [];
-  readonly #errors = new TextTail(programLimits.errorTailBytes);
-  readonly #outputTail = new TextTail(programLimits.errorTailBytes);
+  readonly #logFd: number | undefined;
+  readonly #stdoutChunks: Uint8Array[] = [];
+  readonly #stderrTail = new TextTail(programLimits.errorTailBytes);
+  readonly #stdoutTail = new TextTail(programLimits.errorTailBytes);
   readonly #toCallLog: (chunk: Uint8Array) => void;
   #outputBytes = 0;
   #fault: Wording | undefined;
@@ -25,7 +25,7 @@ export class ProgramOutput {
     this.#toCallLog = toCallLog;
     this.#call = call;
     this.#keepsOutput = call.spec.output !== "none";
-    this.#log = call.log === undefined ? undefined : openLog(call, call.log);
+    this.#logFd = call.log === undefined ? undefined : openLog(call, call.log);
   }
 
   /** The listeners to pass when starting the program. */
@@ -35,7 +35,7 @@ export class ProgramOutput {
       onError: (chunk) => {
         this.#write(chunk);
         this.#toCallLog(chunk);
-        this.#errors.push(chunk);
+        this.#stderrTail.push(chunk);
       },
     };
   }
@@ -48,17 +48,17 @@ export class ProgramOutput {
 
   #onOutput(chunk: Uint8Array): void {
     this.#write(chunk);
-    this.#outputTail.push(chunk);
+    this.#stdoutTail.push(chunk);
     if (!this.#keepsOutput || this.#fault !== undefined) return;
-    this.#output.push(chunk);
+    this.#stdoutChunks.push(chunk);
     this.#outputBytes += chunk.byteLength;
-    if (this.#outputBytes > programLimits.outputBytes) this.#fail(tooLong);
+    if (this.#outputBytes > programLimits.outputBytes) this.#fail(outputTooLongText);
   }
 
   #write(chunk: Uint8Array): void {
-    if (this.#log === undefined || this.#fault !== undefined) return;
+    if (this.#logFd === undefined || this.#fault !== undefined) return;
     try {
-      appendFileSync(this.#log, chunk);
+      appendFileSync(this.#logFd, chunk);
     } catch (error) {
       this.#fail(`could not write its log ${this.#call.log}: ${(error as Error).message}`);
     }
@@ -74,17 +74,17 @@ export class ProgramOutput {
   }
 
   get text(): string {
-    return Buffer.concat(this.#output).toString("utf8");
+    return Buffer.concat(this.#stdoutChunks).toString("utf8");
   }
 
   /** The end of standard error. Falls back to standard output, where Fortran and MATLAB report errors. */
   get errorTail(): string {
     const { errorTailLines } = programLimits;
-    return this.#errors.lines(errorTailLines) || this.#outputTail.lines(errorTailLines);
+    return this.#stderrTail.lines(errorTailLines) || this.#stdoutTail.lines(errorTailLines);
   }
 
   close(): void {
-    if (this.#log !== undefined) closeSync(this.#log);
+    if (this.#logFd !== undefined) closeSync(this.#logFd);
   }
 }
 
@@ -100,7 +100,7 @@ function openLog(call: ProgramCall, path: string): number {
   return log;
 }
 
-const tooLong: Wording = (spell) =>
+const outputTooLongText: Wording = (spell) =>
   `wrote more than ${programLimits.outputBytes / 2 ** 20} MiB to its standard output: let it write a ` +
   `file, and give ${spell('output: "none"', "--reads none")}`;
 

@@ -15,7 +15,7 @@ import type { ProgramEnd } from "./start-program.js";
 import type { Template } from "./template.js";
 
 /** What a program has written. */
-interface Written {
+interface CapturedOutput {
   /** Standard output. Empty if it is not used as the result. */
   readonly text: string;
   /** The last lines of standard error, or else of standard output. Undefined if the user has already seen them. */
@@ -25,19 +25,19 @@ interface Written {
 }
 
 /** @throws CommandFailedError, CommandOutputError */
-export function readResult(call: ProgramCall, end: ProgramEnd, written: Written): unknown {
+export function readResult(call: ProgramCall, end: ProgramEnd, captured: CapturedOutput): unknown {
   const { exitCode, signal } = end;
   const { output, exitCodes } = call.spec;
-  const { fault, errorTail } = written;
+  const { fault, errorTail } = captured;
   if (fault !== undefined) throw new CommandOutputError(call, fault);
   if (exitCode === undefined || !exitCodes.includes(exitCode)) {
     throw new CommandFailedError(call, { exitCode, signal, errorTail, log: call.log }, exitCodes);
   }
-  const { text } = written;
+  const { text } = captured;
   try {
     return readOutput(output, text);
   } catch (error) {
-    const reason = `wrote output that is not valid ${output}: ${(error as Error).message}; ${abbreviate(text)}`;
+    const reason = `wrote output that is not valid ${output}: ${(error as Error).message}; ${describeOutput(text)}`;
     throw new CommandOutputError(call, reason, error);
   }
 }
@@ -45,10 +45,10 @@ export function readResult(call: ProgramCall, end: ProgramEnd, written: Written)
 /** @throws CommandStartError if the call's working directory does not exist */
 export function assertFolderExists(call: ProgramCall): void {
   if (existsSync(call.folder)) return;
-  throw new CommandStartError(call, `there is no folder ${call.folder} there`, pathOf(call));
+  throw new CommandStartError(call, `there is no folder ${call.folder} there`, searchPath(call));
 }
 
-function abbreviate(text: string): string {
+function describeOutput(text: string): string {
   if (text.trim() === "") return "it wrote nothing";
   const { outputShown } = programLimits;
   return text.length <= outputShown
@@ -58,7 +58,7 @@ function abbreviate(text: string): string {
 
 /** Converts a system error from starting a program into an error with advice. */
 export function startError(call: ProgramCall, error: NodeJS.ErrnoException): CommandStartError {
-  const path = pathOf(call);
+  const path = searchPath(call);
   return new CommandStartError(call, startFailureReason(call, error, path), path);
 }
 
@@ -75,14 +75,14 @@ function startFailureReason(call: ProgramCall, error: NodeJS.ErrnoException, pat
   }
   // A long `PATH` can be left out here, because the error's `path` field has it in full.
   const isShort = path.length <= programLimits.pathShown;
-  const places = isShort ? path || "none" : `${path.split(":").length} folders`;
+  const pathText = isShort ? path || "none" : `${path.split(":").length} folders`;
   return (
-    `it is not in PATH (${places}): install it, load its module before workers start, ` +
+    `it is not in PATH (${pathText}): install it, load its module before workers start, ` +
     "or give its path"
   );
 }
 
-const pathOf = ({ env }: ProgramCall): string => env.PATH ?? process.env.PATH ?? "";
+const searchPath = ({ env }: ProgramCall): string => env.PATH ?? process.env.PATH ?? "";
 
 /** How a program's standard output is parsed. */
 export type CommandOutput = "text" | "lines" | "json" | "numbers" | "none";
@@ -133,15 +133,15 @@ export function readOutput(output: CommandOutput, text: string): unknown {
 
 const separators = /[\s,;]+/;
 /** `1`, `-.5`, `1e-3`; `1.0D+00` is how FORTRAN writes double precision. */
-const number = /^[+-]?(?:\d+\.?\d*|\.\d+)(?:[eEdD][+-]?\d+)?$/;
+const numberPattern = /^[+-]?(?:\d+\.?\d*|\.\d+)(?:[eEdD][+-]?\d+)?$/;
 
 function readNumbers(text: string): Float64Array {
   const words = text.split(separators).filter((word) => word !== "");
   return Float64Array.from(words, (word) => {
-    if (number.test(word)) return Number(word.replace(/[dD]/, "e"));
+    if (numberPattern.test(word)) return Number(word.replace(/[dD]/, "e"));
     if (/^[+-]?nan$/i.test(word) || word === "NA") return Number.NaN;
-    const infinite = /^([+-]?)inf(?:inity)?$/i.exec(word);
-    if (infinite !== null) return infinite[1] === "-" ? -Infinity : Infinity;
+    const infinityMatch = /^([+-]?)inf(?:inity)?$/i.exec(word);
+    if (infinityMatch !== null) return infinityMatch[1] === "-" ? -Infinity : Infinity;
     const hint = /^\[\d+\]$/.test(word) ? "; in R, write with cat() instead of print()" : "";
     throw new Error(`${JSON.stringify(word)} is not a number${hint}`);
   });

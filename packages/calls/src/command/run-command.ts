@@ -11,8 +11,8 @@ import { ObservedStart } from "../observe/observed-start.js";
 import { type ProgramContext, programContext } from "../task-context.js";
 import { prepareScript } from "./batch-script.js";
 import { CommandTimeoutError, programLimits } from "./command-errors.js";
-import { watchDeclared } from "./declared-files.js";
-import { programStarter } from "./posix-spawn.js";
+import { watchDeclaredFiles } from "./declared-files.js";
+import { loadSpawner } from "./posix-spawn.js";
 import { GroupGuard, ProcessGroup } from "./process-group.js";
 import { ProgramOutput } from "./program-output.js";
 import {
@@ -46,17 +46,17 @@ async function runProgram(
   inputs: readonly unknown[],
   context: ProgramContext,
 ): Promise<unknown> {
-  const builtins = builtinValuesOf(context);
+  const builtins = getBuiltinValues(context);
   const call = fillCall(spec, inputs, builtins);
   const { signal } = context;
   signal.throwIfAborted();
   assertFolderExists(call);
-  const checkMade =
-    spec.files && watchDeclared(spec.files, { inputs, facts: builtins, folder: call.folder });
+  const checkOutputs =
+    spec.files && watchDeclaredFiles(spec.files, { inputs, facts: builtins, folder: call.folder });
   const script = spec.script && new ScriptCall(spec.script, call, context);
   try {
     const value = await runToEnd(call, context, script);
-    checkMade?.();
+    checkOutputs?.();
     return value;
   } finally {
     script?.close();
@@ -70,19 +70,21 @@ async function runToEnd(
 ): Promise<unknown> {
   const { spec } = call;
   const { signal } = context;
-  const words = script?.command ?? (await commandOf(call));
-  const startProgram = script?.start ?? (await programStarter());
+  const command = script?.command ?? (await resolveCommand(call));
+  const startProgram = script?.start ?? (await loadSpawner());
   signal.throwIfAborted();
   const graceMs = spec.gracePeriodMs ?? context.gracePeriodMs ?? programLimits.gracePeriodMs;
   const output = new ProgramOutput(call, (chunk) => context.write?.(chunk));
   const guard = GroupGuard.acquire();
   const { folder, stdin } = call;
-  const observed = context.files?.observesProgram
-    ? new ObservedStart({ ...words, folder })
+  const observation = context.files?.observesProgram
+    ? new ObservedStart({ ...command, folder })
     : undefined;
   try {
-    const env = Object.assign(words.env, observed?.variables, { ACME_GUARD: guard.begin(graceMs) });
-    const start = { ...words, env, folder, stdin, ...output.listeners };
+    const env = Object.assign(command.env, observation?.variables, {
+      ACME_GUARD: guard.begin(graceMs),
+    });
+    const start = { ...command, env, folder, stdin, ...output.listeners };
     const program = await startProgram(start).catch((error) => {
       throw startError(call, error);
     });
@@ -90,7 +92,7 @@ async function runToEnd(
     output.onUnusable(() => void group.stop());
     const rules = { timeLimitMs: spec.timeLimitMs, script, graceMs, signal };
     const meter = new UsageMeter(program.pid, program.hasNoUsage).start();
-    const { reachedMs, stopped, usage, ...end } = await overseeEnd(program, group, rules);
+    const { reachedMs, stopped, usage, ...end } = await superviseProgram(program, group, rules);
     context.usage = combineUsage(await meter.stop(usage), context.usage);
     signal.throwIfAborted();
     if (reachedMs !== undefined)
@@ -104,12 +106,15 @@ async function runToEnd(
   } finally {
     guard.release();
     output.close();
-    context.files?.observeProgram(observed?.close(), script?.logPaths ?? [call.log ?? []].flat());
+    context.files?.observeProgram(
+      observation?.close(),
+      script?.logPaths ?? [call.log ?? []].flat(),
+    );
   }
 }
 
 /** Returns the values of built-in placeholders such as `{seed}`. */
-export function builtinValuesOf(context: ProgramContext): BuiltinValues {
+export function getBuiltinValues(context: ProgramContext): BuiltinValues {
   const { taskId, seed, seed31 = seed >>> 1, attempt, outputDir } = context;
   return { taskId, seed, seed31, attempt, outputDir };
 }
@@ -139,7 +144,7 @@ function leftoverProcessesText(
 }
 
 /** Returns the command line and environment to start. An MPI program is wrapped in its launcher. */
-export async function commandOf(
+export async function resolveCommand(
   call: ProgramCall,
 ): Promise<Pick<ProgramStart, "program" | "args" | "env">> {
   const { program, args, env, spec } = call;
@@ -172,9 +177,9 @@ export function fillCall(
 ): ProgramCall {
   const fill = (template: Template | null) =>
     template === null ? undefined : fillText(template, inputs, builtins);
-  const given = fill(spec.cwd);
+  const callCwd = fill(spec.cwd);
   const baseFolder = existsSync(spec.defaultCwd) ? spec.defaultCwd : process.cwd();
-  const folder = given === undefined ? baseFolder : resolve(baseFolder, given);
+  const folder = callCwd === undefined ? baseFolder : resolve(baseFolder, callCwd);
   const log = fill(spec.log);
   return {
     spec,
@@ -190,7 +195,7 @@ export function fillCall(
   };
 }
 
-interface EndRules {
+interface SupervisionOptions {
   readonly timeLimitMs: number | null;
   /** A batch script has its own time limit. */
   readonly script: ScriptCall | undefined;
@@ -205,10 +210,10 @@ interface EndRules {
  * @returns how the program ended, the time limit if it was reached, and the names of the child processes that
  *   outlived it and were stopped
  */
-async function overseeEnd(
+async function superviseProgram(
   program: RunningProgram,
   group: ProcessGroup,
-  { timeLimitMs, script, graceMs, signal }: EndRules,
+  { timeLimitMs, script, graceMs, signal }: SupervisionOptions,
 ): Promise<
   ProgramEnd & { readonly reachedMs: number | undefined; readonly stopped: readonly string[] }
 > {
@@ -217,22 +222,23 @@ async function overseeEnd(
   // Keep the executor alive. Otherwise our pipes would close, and SIGPIPE would kill a program that prints
   // during cleanup.
   const keepExecutor = () => task?.cleansUp?.(graceMs);
-  const listening = [onAbort(signal, stop), task && onAbort(task.signal, keepExecutor)];
+  const unsubscribers = [onAbort(signal, stop), task && onAbort(task.signal, keepExecutor)];
   let reachedMs: number | undefined;
-  const timeUp = (limitMs: number) => {
+  const onTimeout = (limitMs: number) => {
     reachedMs = limitMs;
     stop();
   };
-  script?.watchTime(timeUp);
-  const limit = timeLimitMs === null ? undefined : setTimeout(timeUp, timeLimitMs, timeLimitMs);
+  script?.watchTime(onTimeout);
+  const limitTimer =
+    timeLimitMs === null ? undefined : setTimeout(onTimeout, timeLimitMs, timeLimitMs);
   const end = await program.ended;
-  clearTimeout(limit);
+  clearTimeout(limitTimer);
   const stopped = await group.finish();
   // A daemon has its own process group, and may keep the streams open forever.
-  const closeStreams = setTimeout(() => program.closeStreams(), programLimits.daemonMs);
+  const closeTimer = setTimeout(() => program.closeStreams(), programLimits.daemonMs);
   await program.closed;
-  clearTimeout(closeStreams);
-  for (const stopListening of listening) stopListening?.();
+  clearTimeout(closeTimer);
+  for (const stopListening of unsubscribers) stopListening?.();
   return { ...end, reachedMs, stopped };
 }
 

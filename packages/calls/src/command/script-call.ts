@@ -8,10 +8,10 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { closeSync, mkdirSync, openSync } from "node:fs";
 import { dirname, join, resolve } from "node:path";
-import { cleanUpSync, systemCodeOf } from "@acme/runtime/files";
+import { cleanUpSync, systemErrorCode } from "@acme/runtime/files";
 import { runningTask } from "@acme/runtime/task";
 import { parseScriptJob, scriptJobVariable } from "@acme/runtime/values";
-import { begunCallsVariable } from "../begun-calls.js";
+import { startedCallsVariable } from "../begun-calls.js";
 import { batchScriptLimits } from "../limits.js";
 import type { TaskContext } from "../task-context.js";
 import { type BatchScript, expandLogName, logLocation, prepareScript } from "./batch-script.js";
@@ -32,7 +32,7 @@ export class ScriptCall {
   /** Undefined outside of a job. */
   readonly #job = parseScriptJob(process.env[scriptJobVariable]);
   readonly #logs: ScriptLog[] = [];
-  #input: number | undefined;
+  #inputFd: number | undefined;
   #copyTimer: NodeJS.Timeout | undefined;
   readonly #taskId: number;
   readonly #exited = new AbortController();
@@ -42,21 +42,21 @@ export class ScriptCall {
     this.#script = script;
     this.#taskId = context.taskId;
     if (this.#job !== undefined) {
-      const isLast = this.#retireIfExhausted();
-      if (isLast && isJobUsed) runningTask()?.reschedule?.();
+      const isRetiring = this.#retireIfExhausted();
+      if (isRetiring && isJobUsed) runningTask()?.reschedule?.();
       isJobUsed = true;
       if (!script.mayRequeue) rejectRequeue(call, context);
     }
     this.command = prepareScript(script, call.args, call.env);
   }
 
-  /** Calls `timeUp` with the time that the script has had, if it reaches its limit before it exits. */
-  watchTime(timeUp: (limitMs: number) => void): void {
+  /** Calls `onTimeout` with the time that the script has had, if it reaches its limit before it exits. */
+  watchTime(onTimeout: (limitMs: number) => void): void {
     const limitMs = this.#timeLimitMs();
     if (limitMs === null) return;
     const noteAndStop = (usedMs: number) => {
       this.#logs.at(-1)?.write(killMessages.time);
-      timeUp(usedMs);
+      onTimeout(usedMs);
     };
     waitForTimeLimit(limitMs, this.#job?.jobLimitMs, this.#exited.signal).then(
       noteAndStop,
@@ -81,17 +81,17 @@ export class ScriptCall {
     if (this.#job === undefined) return false;
     const { startMs, callLimitMs, jobLimitMs } = this.#job;
     const remainingMs = startMs + jobLimitMs - Date.now();
-    const isSpent =
+    const isExhausted =
       this.#script.isJobPerCall || remainingMs < callLimitMs + batchScriptLimits.jobEndMs;
-    if (isSpent) runningTask()?.retireWorker?.();
-    return isSpent;
+    if (isExhausted) runningTask()?.retireWorker?.();
+    return isExhausted;
   }
 
   readonly start = async (start: ProgramStart): Promise<RunningProgram> => {
     const { program, args, folder, env, onError } = start;
     const stdio = await this.#openFiles(start);
     const errorLog = this.#logs.at(-1) as ScriptLog;
-    const forgetLog = recordScriptLog(
+    const removeLogRecords = recordScriptLog(
       this.#taskId,
       [errorLog.archivePath ?? [], errorLog.path].flat(),
     );
@@ -102,19 +102,19 @@ export class ScriptCall {
       throw new Error(`${program}, which its first line names, cannot be started (${code})`);
     }
     let wasStepKilled = false;
-    const copy = (chunk: Uint8Array) => {
+    const forwardChunk = (chunk: Uint8Array) => {
       if (reportsMemoryKill(`${chunk}`, env.SLURM_JOB_ID ?? "")) wasStepKilled = true;
       onError(chunk);
     };
     const copyLogs = () => {
-      for (const log of this.#logs) log.copyTo(copy);
+      for (const log of this.#logs) log.copyTo(forwardChunk);
     };
     this.#copyTimer = setInterval(copyLogs, batchScriptLimits.copyMs);
     this.#scheduleWarning((signal) => child.kill(signal as NodeJS.Signals));
     const ended = once(child, "exit").then(([exitCode, signal]): ProgramEnd => {
       this.#exited.abort();
       copyLogs();
-      if (exitCode === 0) forgetLog();
+      if (exitCode === 0) removeLogRecords();
       const isOutOfMemory = this.#job && (wasStepKilled || countMemoryKills() > killsBefore);
       if (!isOutOfMemory) return { exitCode: exitCode ?? undefined, signal: signal ?? undefined };
       // The log may be /dev/null, so do not rely on its copy.
@@ -129,22 +129,26 @@ export class ScriptCall {
   async #openFiles(start: ProgramStart) {
     const script = this.#script;
     const { output, error = output, input } = script;
-    const appends = async () => script.appends ?? (this.#job !== undefined && queryFileAppend());
+    const shouldAppend = async () =>
+      script.appends ?? (this.#job !== undefined && queryFileAppend());
     try {
       for (const pattern of [output, error]) {
         const location = logLocation(pattern, script, start);
         if (location.path !== this.#logs[0]?.path)
-          this.#logs.push(await ScriptLog.open(location, appends));
+          this.#logs.push(await ScriptLog.open(location, shouldAppend));
       }
       if (input !== undefined)
-        this.#input = openSync(resolve(start.folder, expandLogName(input, script, start.env)), "r");
+        this.#inputFd = openSync(
+          resolve(start.folder, expandLogName(input, script, start.env)),
+          "r",
+        );
     } catch (cause) {
       throw new Error(`check its --output, --error and --input: ${(cause as Error).message}`, {
         cause,
       });
     }
     return [
-      this.#input ?? ("ignore" as const),
+      this.#inputFd ?? ("ignore" as const),
       this.#logs[0]?.descriptor,
       this.#logs.at(-1)?.descriptor,
     ];
@@ -164,7 +168,7 @@ export class ScriptCall {
     clearInterval(this.#copyTimer);
     this.#exited.abort();
     for (const log of this.#logs) log.close();
-    if (this.#input !== undefined) closeSync(this.#input);
+    if (this.#inputFd !== undefined) closeSync(this.#inputFd);
     cleanUpSync(this.command.copyFolder);
     this.#retireIfExhausted();
   }
@@ -172,12 +176,12 @@ export class ScriptCall {
 
 /** Implements `--no-requeue` with a marker for each attempt, in the private folder of the detached run. */
 function rejectRequeue(call: ProgramCall, { taskId, attempt }: TaskContext): void {
-  const notes = process.env[begunCallsVariable];
-  if (notes === undefined) return;
+  const notesFolder = process.env[startedCallsVariable];
+  if (notesFolder === undefined) return;
   try {
-    mkdirSync(join(dirname(notes), `call-${taskId}-${attempt}`));
+    mkdirSync(join(dirname(notesFolder), `call-${taskId}-${attempt}`));
   } catch (error) {
-    if (systemCodeOf(error) !== "EEXIST") return;
+    if (systemErrorCode(error) !== "EEXIST") return;
     const reason =
       "it was interrupted before, and has --no-requeue: check its files, then submit it again";
     throw new CommandStartError(call, reason, process.env.PATH ?? "");

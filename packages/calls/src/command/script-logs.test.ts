@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync } from "node:
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { begunCallsFolder, begunCallsVariable } from "../begun-calls.js";
+import { startedCallsFolder, startedCallsVariable } from "../begun-calls.js";
 import { type BatchScript, logLocation } from "./batch-script.js";
 import { killMessages, noteScriptKill, recordScriptLog } from "./kill-notes.js";
 import { ScriptLog } from "./script-logs.js";
@@ -42,7 +42,7 @@ it("notes a kill once, in the killed attempt's log, although the next attempt ha
   const { home, attempt, logs } = project("%A_%a");
   onTestFinished(() => void vi.unstubAllEnvs());
   for (const job of ["7_0", "8_0"]) {
-    vi.stubEnv(begunCallsVariable, begunCallsFolder(home, job));
+    vi.stubEnv(startedCallsVariable, startedCallsFolder(home, job));
     const { path, archivePath = "" } = await attempt(`${job}\n`);
     recordScriptLog(0, [archivePath, path]);
   }

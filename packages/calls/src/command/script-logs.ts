@@ -30,28 +30,31 @@ export class ScriptLog {
   readonly descriptor: number;
   #copiedBytes: number;
 
-  /** @param appends - asked only if the log has content, since the answer may take a query */
-  static async open(location: LogLocation, appends: () => Promise<boolean>): Promise<ScriptLog> {
-    const found = statNow(location.path);
-    const hasContent = found?.isFile() === true && found.size > 0;
-    return new ScriptLog(location, hasContent && !(await appends()));
+  /** @param shouldAppend - asked only if the log has content, since the answer may take a query */
+  static async open(
+    location: LogLocation,
+    shouldAppend: () => Promise<boolean>,
+  ): Promise<ScriptLog> {
+    const stats = statNow(location.path);
+    const hasContent = stats?.isFile() === true && stats.size > 0;
+    return new ScriptLog(location, hasContent && !(await shouldAppend()));
   }
 
-  private constructor({ path, oldPath }: LogLocation, replaces: boolean) {
+  private constructor({ path, oldPath }: LogLocation, shouldReplace: boolean) {
     const { O_RDWR, O_CREAT, O_APPEND, O_TRUNC } = constants;
     this.path = path;
     if (oldPath !== undefined) {
-      const next = () => oldPath(this.oldPaths.length + 1);
-      while (existsNow(next())) this.oldPaths.push(next());
-      if (replaces) {
-        mkdirSync(dirname(next()), { recursive: true });
-        renameSync(path, next());
-        this.oldPaths.push(next());
+      const nextOldPath = () => oldPath(this.oldPaths.length + 1);
+      while (existsNow(nextOldPath())) this.oldPaths.push(nextOldPath());
+      if (shouldReplace) {
+        mkdirSync(dirname(nextOldPath()), { recursive: true });
+        renameSync(path, nextOldPath());
+        this.oldPaths.push(nextOldPath());
       }
-      this.archivePath = next();
+      this.archivePath = nextOldPath();
     }
     mkdirSync(dirname(path), { recursive: true });
-    this.descriptor = openSync(path, O_RDWR | O_CREAT | O_APPEND | (replaces ? O_TRUNC : 0));
+    this.descriptor = openSync(path, O_RDWR | O_CREAT | O_APPEND | (shouldReplace ? O_TRUNC : 0));
     this.#copiedBytes = fstatSync(this.descriptor).size;
   }
 
@@ -67,12 +70,12 @@ export class ScriptLog {
   copyTo(listener: Listener): void {
     try {
       const { size } = fstatSync(this.descriptor);
-      const from = Math.max(this.#copiedBytes, size - batchScriptLimits.copiedBytes);
-      if (from > this.#copiedBytes) listener(Buffer.from(`\n… ${this.path} has more\n`));
+      const startOffset = Math.max(this.#copiedBytes, size - batchScriptLimits.copiedBytes);
+      if (startOffset > this.#copiedBytes) listener(Buffer.from(`\n… ${this.path} has more\n`));
       this.#copiedBytes = size;
-      if (size <= from) return;
-      const chunk = Buffer.allocUnsafe(size - from);
-      listener(chunk.subarray(0, readSync(this.descriptor, chunk, 0, chunk.length, from)));
+      if (size <= startOffset) return;
+      const chunk = Buffer.allocUnsafe(size - startOffset);
+      listener(chunk.subarray(0, readSync(this.descriptor, chunk, 0, chunk.length, startOffset)));
     } catch {
       // On NFS, a log that another host has deleted cannot be read. That must not fail the call.
     }

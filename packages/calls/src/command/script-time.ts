@@ -15,14 +15,14 @@ import { queryJobTime, queryOvertimeLimitMs } from "./slurm-queries.js";
  * suspension shows as a late tick. Asking SLURM for the job's run time would take a query at the start of
  * every call.
  */
-async function waitRunning(ms: number, signal: AbortSignal): Promise<void> {
+async function waitForRunTime(ms: number, signal: AbortSignal): Promise<void> {
   const { tickMs, lateTickMs } = batchScriptLimits;
   for (let leftMs = ms; leftMs > 0; ) {
     const stepMs = Math.min(leftMs, tickMs);
     const beforeMs = performance.now();
     await delay(stepMs, undefined, { signal });
-    const passedMs = performance.now() - beforeMs;
-    leftMs -= passedMs > stepMs + lateTickMs ? stepMs : passedMs;
+    const elapsedMs = performance.now() - beforeMs;
+    leftMs -= elapsedMs > stepMs + lateTickMs ? stepMs : elapsedMs;
   }
 }
 
@@ -39,7 +39,7 @@ export async function waitForTimeLimit(
 ): Promise<number> {
   let [usedMs, limitMs] = [0, callLimitMs];
   while (usedMs < limitMs) {
-    await waitRunning(limitMs - usedMs, signal);
+    await waitForRunTime(limitMs - usedMs, signal);
     usedMs = limitMs;
     if (jobLimitMs === undefined) break;
     const job = await queryJobTime();
@@ -70,7 +70,7 @@ export async function waitForWarning(
   const dueMs = leadMs + queryMs;
   let [leftMs, waitMs]: [number, number] = [expectedLeftMs, trapMs];
   do {
-    await waitRunning(waitMs, signal);
+    await waitForRunTime(waitMs, signal);
     leftMs = (await queryJobTime())?.remainingMs ?? leftMs - waitMs;
     waitMs = Math.min(leftMs - dueMs, warningPollMs);
   } while (waitMs > 0);

@@ -7,8 +7,8 @@ import { batchScriptLimits } from "../limits.js";
 /** Returns the command's output, or an empty string if it fails. */
 async function query(program: string, ...args: string[]): Promise<string> {
   // These could filter the job out, or send the query to another cluster.
-  const isHidden = (name: string) => /^(?:SQUEUE_|SCONTROL_|SLURM_CLUSTERS$)/.test(name);
-  const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !isHidden(name)));
+  const isExcluded = (name: string) => /^(?:SQUEUE_|SCONTROL_|SLURM_CLUSTERS$)/.test(name);
+  const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !isExcluded(name)));
   return promisify(execFile)(program, args, { env, timeout: batchScriptLimits.queryMs }).then(
     ({ stdout }) => stdout,
     () => "",
@@ -29,11 +29,11 @@ export async function queryJobTime(): Promise<JobTime | undefined> {
   const rows = await query("squeue", "--noheader", "--all", `--jobs=${id}`, "--format=%A %l %L %P");
   // One element of an array has the array's id, for which squeue lists all elements.
   const row = rows.split("\n").find((line) => line.startsWith(`${id} `));
-  const [, limit = "", left = "", partition = ""] = row?.split(" ") ?? [];
+  const [, limit = "", timeLeft = "", partition = ""] = row?.split(" ") ?? [];
   const limitMs = parseDuration(limit);
   if (limitMs === undefined) return undefined;
   // Beyond the limit, the time left is INVALID.
-  return { limitMs, remainingMs: parseDuration(left) ?? 0, partition };
+  return { limitMs, remainingMs: parseDuration(timeLeft) ?? 0, partition };
 }
 
 function parseDuration(text: string): number | undefined {
@@ -41,22 +41,23 @@ function parseDuration(text: string): number | undefined {
   const [, days = 0, hours = 0, minutes, seconds] =
     /^(?:(?:(\d+)-)?(\d+):)?(\d+):(\d+)$/.exec(text) ?? [];
   if (minutes === undefined) return undefined;
-  const allHours = Number(days) * 24 + Number(hours);
-  return ((allHours * 60 + Number(minutes)) * 60 + Number(seconds)) * 1_000;
+  const totalHours = Number(days) * 24 + Number(hours);
+  return ((totalHours * 60 + Number(minutes)) * 60 + Number(seconds)) * 1_000;
 }
 
-let configuration = "";
+let cachedConfig = "";
 
 async function querySetting(name: string): Promise<string | undefined> {
-  configuration ||= await query("scontrol", "show", "config");
-  return new RegExp(`^${name} *= *(\\S+)`, "m").exec(configuration)?.[1];
+  cachedConfig ||= await query("scontrol", "show", "config");
+  return new RegExp(`^${name} *= *(\\S+)`, "m").exec(cachedConfig)?.[1];
 }
 
 /** Returns how long jobs in the partition may exceed their limit. Its own setting overrides the cluster's. */
 export async function queryOvertimeLimitMs(partition: string): Promise<number> {
-  const shown = await query("scontrol", "--all", "show", "partition", partition);
+  const partitionInfo = await query("scontrol", "--all", "show", "partition", partition);
   const minutes =
-    /\bOverTimeLimit=(\d+|UNLIMITED)/.exec(shown)?.[1] ?? (await querySetting("OverTimeLimit"));
+    /\bOverTimeLimit=(\d+|UNLIMITED)/.exec(partitionInfo)?.[1] ??
+    (await querySetting("OverTimeLimit"));
   return minutes === "UNLIMITED" ? Number.POSITIVE_INFINITY : (Number(minutes) || 0) * 60_000;
 }
 

@@ -5,18 +5,18 @@ import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { describe, expect, it } from "vitest";
 import { temporaryFolder } from "../map/fixtures/temporary-folder.js";
-import { programStarter } from "./posix-spawn.js";
-import { type ProgramStart, startByNode } from "./start-program.js";
+import { loadSpawner } from "./posix-spawn.js";
+import { type ProgramStart, spawnWithNode } from "./start-program.js";
 
 const script = (path: string, text: string) => writeFileSync(path, text, { mode: 0o755 });
 
 const ways = [
-  { way: "the C library", startProgram: await programStarter() },
-  { way: "node", startProgram: startByNode },
+  { way: "the C library", startProgram: await loadSpawner() },
+  { way: "node", startProgram: spawnWithNode },
 ];
 
 it("uses the C library on Linux, and Node elsewhere", async () => {
-  expect((await programStarter()) === startByNode).toBe(process.platform !== "linux");
+  expect((await loadSpawner()) === spawnWithNode).toBe(process.platform !== "linux");
 });
 
 describe.each(ways)("by $way", ({ startProgram }) => {

@@ -44,7 +44,7 @@ export interface RunningProgram {
 /** Rejects with the system's error if there is no such program, or it cannot be started. */
 export type StartProgram = (start: ProgramStart) => Promise<RunningProgram>;
 
-export async function startByNode(start: ProgramStart): Promise<RunningProgram> {
+export async function spawnWithNode(start: ProgramStart): Promise<RunningProgram> {
   const { program, args, folder, env, stdin, onOutput, onError } = start;
   const child = spawn(program, args, {
     cwd: folder,
@@ -63,10 +63,10 @@ export async function startByNode(start: ProgramStart): Promise<RunningProgram> 
   stdout?.on("data", onOutput);
   stderr?.on("data", onError);
   const streams = [stdout, stderr].filter((stream) => stream !== null);
-  return { pid, ended, hasNoUsage: true, ...handleOf(streams) };
+  return { pid, ended, hasNoUsage: true, ...createStreamsHandle(streams) };
 }
 
-export const handleOf = (
+export const createStreamsHandle = (
   streams: readonly Readable[],
 ): Pick<RunningProgram, "closed" | "closeStreams"> => ({
   closed: Promise.all(

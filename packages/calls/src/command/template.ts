@@ -6,7 +6,7 @@ import { basename, dirname, parse } from "node:path";
 import { ArgumentError } from "@acme/protocol";
 import { isList, isPlainObject } from "@acme/runtime/values";
 import { CommandInputError } from "./command-errors.js";
-import { kindOf, textOf } from "./value-text.js";
+import { describeType, textOf } from "./value-text.js";
 
 /** A placeholder for an input. */
 interface Placeholder {
@@ -93,10 +93,10 @@ const isBuiltin = (name: string | undefined): name is (typeof builtinNames)[numb
 
 /** How many inputs a call must have at least. */
 export function inputsNeeded(templates: readonly Template[]): number {
-  const places = templates.flat().filter((part) => typeof part !== "string");
-  const least = ({ at, fields }: Placeholder) =>
+  const placeholders = templates.flat().filter((part) => typeof part !== "string");
+  const minInputCount = ({ at, fields }: Placeholder) =>
     at !== null ? at + 1 : isBuiltin(fields[0]) ? 0 : 1;
-  return Math.max(0, ...places.map(least));
+  return Math.max(0, ...placeholders.map(minInputCount));
 }
 
 /**
@@ -109,11 +109,11 @@ export function fillWords(
   inputs: readonly unknown[],
   builtins?: BuiltinValues,
 ): string[] {
-  const [only] = template;
-  if (template.length === 1 && typeof only === "object" && only.isSpread) {
-    const list = valueAt(only, inputs, builtins);
-    if (isList(list)) return Array.from(list, (value) => textOf(value, only.text));
-    throw new CommandInputError(`${only.text} is ${kindOf(list)}, but ... needs a list`);
+  const [firstPart] = template;
+  if (template.length === 1 && typeof firstPart === "object" && firstPart.isSpread) {
+    const list = valueAt(firstPart, inputs, builtins);
+    if (isList(list)) return Array.from(list, (value) => textOf(value, firstPart.text));
+    throw new CommandInputError(`${firstPart.text} is ${describeType(list)}, but ... needs a list`);
   }
   return [fillText(template, inputs, builtins)];
 }
@@ -151,17 +151,17 @@ function valueAt(
   if (at !== null && at >= inputs.length) {
     throw new CommandInputError(`${text} asks for input ${at}, but there are ${inputs.length}`);
   }
-  const start = at === null ? withField(fields[0] as string, inputs, builtins) : inputs[at];
-  let value = start;
+  const root = at === null ? findInputWithField(fields[0] as string, inputs, builtins) : inputs[at];
+  let value = root;
   for (const field of fields) {
-    const part = typeof value === "string" ? pathParts.get(field) : undefined;
-    if (part !== undefined) {
-      value = part(value as string);
+    const getPathPart = typeof value === "string" ? pathParts.get(field) : undefined;
+    if (getPathPart !== undefined) {
+      value = getPathPart(value as string);
       continue;
     }
     const key = keyOf(value, field);
     if (key === undefined) {
-      throw new CommandInputError(`${text}: there is no ${field} in ${kindOf(start)}`);
+      throw new CommandInputError(`${text}: there is no ${field} in ${describeType(root)}`);
     }
     value = (value as Record<string, unknown>)[key];
   }
@@ -172,15 +172,19 @@ function valueAt(
 export function keyOf(value: unknown, name: string): string | undefined {
   if (typeof value !== "object" || value === null) return undefined;
   if (Object.hasOwn(value, name)) return name;
-  const wordOf = (key: string) =>
+  const toIdentifier = (key: string) =>
     key.replaceAll(/[^\p{L}\p{M}\p{N}_$]+/gu, "_").replaceAll(/^_|_$/g, "");
-  return isList(value) ? undefined : Object.keys(value).find((key) => wordOf(key) === name);
+  return isList(value) ? undefined : Object.keys(value).find((key) => toIdentifier(key) === name);
 }
 
 /** Returns the last input that has this field, because options come last. Falls back to the built-in values. */
-function withField(name: string, inputs: readonly unknown[], builtins?: BuiltinValues): unknown {
-  const found = inputs.findLast((input) => keyOf(input, name) !== undefined);
-  if (found !== undefined) return found;
+function findInputWithField(
+  name: string,
+  inputs: readonly unknown[],
+  builtins?: BuiltinValues,
+): unknown {
+  const source = inputs.findLast((input) => keyOf(input, name) !== undefined);
+  if (source !== undefined) return source;
   if (builtins !== undefined && isBuiltin(name) && builtins[name] !== undefined) return builtins;
   const names = inputs.flatMap((input) => (isPlainObject(input) ? Object.keys(input) : []));
   const availableText =

@@ -1,11 +1,11 @@
 // The CPU time of a program that Node has started, whose exit therefore reports none.
 import { expect, it } from "vitest";
-import { startByNode } from "./start-program.js";
+import { spawnWithNode } from "./start-program.js";
 import { UsageMeter } from "./usage-meter.js";
 
 it("samples the CPU time of a program and its children", async () => {
   const work = "while (process.cpuUsage().user < 300_000); setTimeout(() => {}, 700)";
-  const program = await startByNode({
+  const program = await spawnWithNode({
     program: "sh",
     args: ["-c", '"$0" -e "$1"; true', process.execPath, work],
     folder: ".",

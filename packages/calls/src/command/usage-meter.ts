@@ -9,11 +9,11 @@ export class UsageMeter {
   readonly #tree: ProcessTree;
   #timer: NodeJS.Timeout | undefined;
   #peakBytes = 0;
-  /** Total CPU time at the last `stop`. `#descendantsMs` is the part used by descendants that were still running. */
+  /** Total CPU time at the last `stop`. `#descendantsCpuMs` is the part used by descendants that were still running. */
   #cpuMs = 0;
-  #descendantsMs = 0;
+  #descendantsCpuMs = 0;
   readonly #sampledPid: number | undefined;
-  #sampledMs: number | undefined;
+  #sampledCpuMs: number | undefined;
   /** The tasks of `srun` are children of SLURM, so the measurements miss them. */
   #usesSrun = false;
 
@@ -26,48 +26,48 @@ export class UsageMeter {
   start(): this {
     this.#peakBytes = 0;
     this.#usesSrun = false;
-    this.#sampleIn(programLimits.firstSampleMs);
+    this.#scheduleSample(programLimits.firstSampleMs);
     return this;
   }
 
-  #sampleIn(waitMs: number): void {
+  #scheduleSample(waitMs: number): void {
     const timer = setTimeout(async () => {
       const { treeBytes } = await this.#tree.measure(this.#peakBytes);
       const cpuMs = await this.#readCpuMs();
       if (this.#timer !== timer) return;
       if (this.#tree.runs("srun")) this.#usesSrun = true;
-      if (cpuMs !== undefined) this.#sampledMs = Math.max(this.#sampledMs ?? 0, cpuMs);
+      if (cpuMs !== undefined) this.#sampledCpuMs = Math.max(this.#sampledCpuMs ?? 0, cpuMs);
       this.#peakBytes = Math.max(this.#peakBytes, treeBytes);
-      this.#sampleIn(Math.min(2 * waitMs, programLimits.sampleMs));
+      this.#scheduleSample(Math.min(2 * waitMs, programLimits.sampleMs));
     }, waitMs).unref();
     this.#timer = timer;
   }
 
   /** The parent is read first, so that a child that ends in between is not counted twice. */
   async #readCpuMs(): Promise<number | undefined> {
-    const self = this.#sampledPid === undefined ? undefined : processStat(this.#sampledPid);
-    return self && self.cpuMs + (await this.#tree.descendantsCpuMs());
+    const stat = this.#sampledPid === undefined ? undefined : processStat(this.#sampledPid);
+    return stat && stat.cpuMs + (await this.#tree.descendantsCpuMs());
   }
 
   /**
    * Stops sampling and returns the call's usage.
    *
-   * @param self - the process's own figures; CPU time counts from its start, and includes children that have
+   * @param processUsage - the process's own figures; CPU time counts from its start, and includes children that have
    *   exited
    */
-  async stop(self: CallUsage = {}): Promise<CallUsage> {
+  async stop(processUsage: CallUsage = {}): Promise<CallUsage> {
     clearTimeout(this.#timer);
     this.#timer = undefined;
     if (this.#usesSrun) return {};
-    const peakBytes = Math.max(this.#peakBytes, self.peakBytes ?? 0) || undefined;
-    if (self.cpuMs === undefined) return { cpuMs: this.#sampledMs, peakBytes };
+    const peakBytes = Math.max(this.#peakBytes, processUsage.peakBytes ?? 0) || undefined;
+    if (processUsage.cpuMs === undefined) return { cpuMs: this.#sampledCpuMs, peakBytes };
     // Include running descendants, since a process pool may outlive the call. Very short calls skip this
     // slow search.
-    if (this.#peakBytes > 0 || this.#descendantsMs > 0) {
-      this.#descendantsMs = await this.#tree.descendantsCpuMs();
+    if (this.#peakBytes > 0 || this.#descendantsCpuMs > 0) {
+      this.#descendantsCpuMs = await this.#tree.descendantsCpuMs();
     }
-    const before = this.#cpuMs;
-    this.#cpuMs = self.cpuMs + this.#descendantsMs;
-    return { cpuMs: Math.max(0, this.#cpuMs - before), peakBytes };
+    const previousCpuMs = this.#cpuMs;
+    this.#cpuMs = processUsage.cpuMs + this.#descendantsCpuMs;
+    return { cpuMs: Math.max(0, this.#cpuMs - previousCpuMs), peakBytes };
   }
 }

@@ -4,7 +4,7 @@
 import { isUtf8 } from "node:buffer";
 import { fileURLToPath } from "node:url";
 import { rawNumber } from "@acme/runs/write";
-import { floatText, isList, isPlainObject, isWholeFloat } from "@acme/runtime/values";
+import { formatFloat, isList, isPlainObject, isWholeFloat } from "@acme/runtime/values";
 import { CommandInputError, programLimits } from "./command-errors.js";
 
 /**
@@ -14,18 +14,18 @@ import { CommandInputError, programLimits } from "./command-errors.js";
  * @throws CommandInputError if the value cannot be represented as text
  */
 export function textOf(value: unknown, location: string): string {
-  const natural = naturalText(value, location);
-  if (typeof natural === "number") return numberText(natural);
-  if (typeof natural !== "string") return jsonText(natural, location, 0);
-  if (natural.includes("\0")) throw new CommandInputError(`${location} contains a NUL character`);
-  return natural;
+  const converted = toNaturalForm(value, location);
+  if (typeof converted === "number") return numberText(converted);
+  if (typeof converted !== "string") return jsonText(converted, location, 0);
+  if (converted.includes("\0")) throw new CommandInputError(`${location} contains a NUL character`);
+  return converted;
 }
 
 /** Formats a number, writing 1e21 rather than 1e+21, which fewer programs accept. */
 const numberText = (value: number): string => String(value).replace("e+", "e");
 
 /** Converts values with a natural text form, such as dates, URLs and decimal types. Returns others unchanged. */
-function naturalText(value: unknown, location: string): unknown {
+function toNaturalForm(value: unknown, location: string): unknown {
   if (value instanceof URL) return value.protocol === "file:" ? fileURLToPath(value) : value.href;
   if (Buffer.isBuffer(value)) {
     if (isUtf8(value)) return value.toString();
@@ -46,15 +46,15 @@ function jsonText(value: unknown, location: string, depth: number): string {
   if (depth > programLimits.inputDepth) {
     throw new CommandInputError(`${location} is circular or nested too deeply`);
   }
-  const elementText = (each: unknown): string => {
-    const natural = naturalText(each, location);
-    if (natural === undefined || natural === null || Number.isNaN(natural)) return "null";
-    return typeof natural === "string"
-      ? JSON.stringify(natural)
-      : jsonText(natural, location, depth + 1);
+  const elementText = (element: unknown): string => {
+    const converted = toNaturalForm(element, location);
+    if (converted === undefined || converted === null || Number.isNaN(converted)) return "null";
+    return typeof converted === "string"
+      ? JSON.stringify(converted)
+      : jsonText(converted, location, depth + 1);
   };
   if (typeof value === "bigint" || typeof value === "boolean") return String(value);
-  const digits = isWholeFloat(value) ? floatText(value) : rawNumber(value);
+  const digits = isWholeFloat(value) ? formatFloat(value) : rawNumber(value);
   if (digits !== undefined) return digits;
   if (typeof value === "number" && Number.isFinite(value)) return numberText(value);
   if (isList(value)) return `[${Array.from(value, elementText).join(",")}]`;
@@ -64,9 +64,9 @@ function jsonText(value: unknown, location: string, depth: number): string {
       return `{${fields.map(([name, field]) => `${JSON.stringify(name)}:${elementText(field)}`).join(",")}}`;
     }
   }
-  const what = depth === 0 ? "is" : "holds";
+  const verb = depth === 0 ? "is" : "holds";
   throw new CommandInputError(
-    `${location} ${what} ${kindOf(value)}, which cannot be converted to text: ${conversionHint(value)}`,
+    `${location} ${verb} ${describeType(value)}, which cannot be converted to text: ${conversionHint(value)}`,
   );
 }
 
@@ -80,7 +80,7 @@ function conversionHint(value: unknown): string {
 }
 
 /** Describes the type of a value for an error message. */
-export function kindOf(value: unknown): string {
+export function describeType(value: unknown): string {
   if (value === null || value === undefined || typeof value === "number") return String(value);
   if (isList(value)) return "a list";
   if (typeof value !== "object" || isPlainObject(value)) return `a value of type ${typeof value}`;

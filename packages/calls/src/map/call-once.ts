@@ -18,29 +18,29 @@ export interface Callable {
 export function callOnce(job: Callable, call: CurrentCall, args: readonly unknown[]): unknown {
   const fn = job.fn as (...args: readonly unknown[]) => unknown;
   const { timeLimitMs, prepare } = job;
-  const untimed = () => awaitResult(fn(...args));
-  const timed = () =>
-    timeLimitMs === undefined ? untimed() : withTimeLimit(timeLimitMs, call, untimed);
-  if (prepare === undefined) return timed();
-  const prepared = () =>
+  const invoke = () => awaitResult(fn(...args));
+  const invokeWithLimit = () =>
+    timeLimitMs === undefined ? invoke() : withTimeLimit(timeLimitMs, call, invoke);
+  if (prepare === undefined) return invokeWithLimit();
+  const prepareAndInvoke = () =>
     timeLimitMs === undefined
       ? Promise.resolve(fn(...args))
       : withTimeLimit(Math.max(timeLimitMs, pythonProcessLimits.importMs), call, prepare).then(
-          timed,
+          invokeWithLimit,
         );
   const startMs = performance.now();
-  return prepared().catch((error: unknown) => {
+  return prepareAndInvoke().catch((error: unknown) => {
     if (!call.needsNewProcess) throw error;
     call.setUpMs = performance.now() - startMs;
-    return prepared();
+    return prepareAndInvoke();
   });
 }
 
 /** Awaits a promise and collects a generator's values. Returns any other value synchronously. */
-export function awaitResult(returned: unknown): unknown {
-  if (typeof returned !== "object" || returned === null) return returned;
-  if (typeof (returned as { then?: unknown }).then === "function") {
-    return Promise.resolve(returned).then(collectGenerator);
+export function awaitResult(result: unknown): unknown {
+  if (typeof result !== "object" || result === null) return result;
+  if (typeof (result as { then?: unknown }).then === "function") {
+    return Promise.resolve(result).then(collectGenerator);
   }
-  return collectGenerator(returned);
+  return collectGenerator(result);
 }

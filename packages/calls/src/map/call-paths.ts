@@ -19,18 +19,18 @@ export function commandLine(spec: CommandSpec, { inputs, facts: builtins }: Call
   try {
     const folder = resolve(defaultCwd, fillText(cwd ?? [], inputs, builtins));
     // Constant arguments are tracked as part of the code, unless each call has its own working directory.
-    const isOwn = (template: typeof program) =>
+    const variesPerCall = (template: typeof program) =>
       [...template, ...(cwd ?? [])].some((part) => typeof part !== "string");
     // The index of a batch script is not a path, even if a folder has that name.
     const variables = spec.script ? [] : env.map(([, value]) => value);
-    const templates = [...args, ...variables, stdin ?? []].filter(isOwn);
+    const templates = [...args, ...variables, stdin ?? []].filter(variesPerCall);
     const values = templates.flatMap((template) => {
       const words = fillWords(template, inputs, builtins);
       // An argument that is a single placeholder is never parsed as an inline script.
       return template.length === 1 && typeof template[0] !== "string" ? words : pathsIn("", words);
     });
     for (const path of spec.script?.files.indexed ?? []) values.push(fillText(path, inputs));
-    if (isOwn(program)) values.push(...pathsIn(fillText(program, inputs, builtins), []));
+    if (variesPerCall(program)) values.push(...pathsIn(fillText(program, inputs, builtins), []));
     return {
       folder,
       values,
@@ -47,13 +47,15 @@ export function commandLine(spec: CommandSpec, { inputs, facts: builtins }: Call
  * of an inline script such as that of `sh -c`, except for the targets of output redirection.
  */
 export function pathsIn(program: string, words: readonly string[]): string[] {
-  const inside = words.flatMap((word) => {
+  const candidates = words.flatMap((word) => {
     if (!/[\s=(]/.test(word)) return [word];
     const value = word.slice(word.indexOf("=") + 1);
     return [word, value, ...word.replaceAll(/>+\s*\S+/g, " ").split(/[\s=;&|<(),"'`]+/)];
   });
   // A program without a slash is looked up in PATH.
-  return (program.includes("/") ? [program, ...inside] : inside).filter((path) => path !== "");
+  return (program.includes("/") ? [program, ...candidates] : candidates).filter(
+    (path) => path !== "",
+  );
 }
 
 /**
@@ -67,22 +69,22 @@ export function filesNamedBy(
   folder: string,
   isFile: (path: string) => boolean,
 ): string[] {
-  const found: string[] = [];
-  const search = (one: unknown, depth: number): void => {
-    const text = one instanceof URL && one.protocol === "file:" ? fileURLToPath(one) : one;
+  const files: string[] = [];
+  const search = (item: unknown, depth: number): void => {
+    const text = item instanceof URL && item.protocol === "file:" ? fileURLToPath(item) : item;
     if (typeof text === "string") {
       const path = text !== "" && text.length <= rerunLimits.pathChars ? resolve(folder, text) : "";
-      if (path !== "" && !/^\/(?:proc|sys)\//.test(path) && isFile(path)) found.push(path);
-    } else if (depth < rerunLimits.argumentDepth && (Array.isArray(one) || isPlainObject(one))) {
-      let misses = 0;
-      for (const entry of Array.isArray(one) ? one : Object.values(one)) {
-        const before = found.length;
+      if (path !== "" && !/^\/(?:proc|sys)\//.test(path) && isFile(path)) files.push(path);
+    } else if (depth < rerunLimits.argumentDepth && (Array.isArray(item) || isPlainObject(item))) {
+      let missCount = 0;
+      for (const entry of Array.isArray(item) ? item : Object.values(item)) {
+        const countBefore = files.length;
         search(entry, depth + 1);
-        misses = found.length > before ? 0 : misses + 1;
-        if (misses === rerunLimits.entriesWithoutFile) return;
+        missCount = files.length > countBefore ? 0 : missCount + 1;
+        if (missCount === rerunLimits.entriesWithoutFile) return;
       }
     }
   };
   search(value, 0);
-  return found;
+  return files;
 }

@@ -1,7 +1,7 @@
 // Queues the calls of a task that have not started. A Python process takes several at once as a batch, and
 // runs ahead while the task handles their answers one by one.
 import { assembleArguments, type CallLayout } from "@acme/runs/write";
-import { type DeclaredFiles, watchDeclared } from "../command/declared-files.js";
+import { type DeclaredFiles, watchDeclaredFiles } from "../command/declared-files.js";
 import type { BatchLimits, BatchSource } from "../task-context.js";
 import type { TaskWatch } from "./call-watch.js";
 import type { CurrentCall } from "./current-call.js";
@@ -16,7 +16,7 @@ export interface QueueRules {
   readonly watch: TaskWatch | undefined;
   /** Returns the result stored by an earlier attempt, possibly as a promise, or undefined if there is none. */
   find(index: number): unknown;
-  contextOf(index: number): CurrentCall;
+  createContext(index: number): CurrentCall;
   /** Returns the time and the result bytes that the task has left. */
   remaining(): BatchLimits;
 }
@@ -29,18 +29,18 @@ export class QueuedCall {
   /** Throws unless the call has written its declared output files. */
   checkOutputs: (() => void) | undefined;
   readonly #rules: QueueRules;
-  #stored: { readonly value: unknown } | undefined;
+  #storedResult: { readonly value: unknown } | undefined;
   #isPrepared = false;
 
   constructor([index, ...callArgs]: CallRow, rules: QueueRules) {
-    this.context = rules.contextOf(index);
+    this.context = rules.createContext(index);
     this.callArgs = callArgs;
     this.#rules = rules;
   }
 
   find(): unknown {
-    this.#stored ??= { value: this.#rules.find(this.context.taskId) };
-    return this.#stored.value;
+    this.#storedResult ??= { value: this.#rules.find(this.context.taskId) };
+    return this.#storedResult.value;
   }
 
   /** @throws DeclaredFileError if a file that the call needs is missing */
@@ -50,7 +50,7 @@ export class QueuedCall {
     this.inputs = assembleArguments(layout, [...this.callArgs, ...shared]);
     const pathContext = { inputs: this.inputs, facts: this.context };
     this.checkOutputs =
-      declared && watchDeclared(declared, { ...pathContext, folder: declared.folder });
+      declared && watchDeclaredFiles(declared, { ...pathContext, folder: declared.folder });
     this.context.files = watch?.begin(this.context.taskId, pathContext, this.callArgs);
     this.#isPrepared = true;
   }
@@ -62,7 +62,7 @@ export class CallQueue implements BatchSource {
   readonly #rows: readonly CallRow[];
   readonly #rules: QueueRules;
   /** The calls after the current one that have been prepared, by position. */
-  readonly #prepared = new Map<number, QueuedCall>();
+  readonly #preparedCalls = new Map<number, QueuedCall>();
   #current: QueuedCall | undefined;
   #position = 0;
 
@@ -74,7 +74,7 @@ export class CallQueue implements BatchSource {
   /** Makes the call at a position the current one. Taking it again starts it afresh. */
   select(position: number): QueuedCall {
     const call = this.#callAt(position);
-    this.#prepared.delete(position);
+    this.#preparedCalls.delete(position);
     this.#current = call;
     this.#position = position;
     call.context.batch = this;
@@ -85,14 +85,14 @@ export class CallQueue implements BatchSource {
     return this.#rules.remaining();
   }
 
-  following(most: number): QueuedCall[] {
+  following(maxCount: number): QueuedCall[] {
     const calls: QueuedCall[] = [];
     const files = new Set<string>();
     this.#current?.context.files?.startInBatch(files);
-    for (let at = this.#position + 1; at < this.#rows.length && calls.length < most; at++) {
+    for (let at = this.#position + 1; at < this.#rows.length && calls.length < maxCount; at++) {
       const call = this.#callAt(at);
-      this.#prepared.set(at, call);
-      if (!joinsBatch(call, files)) break;
+      this.#preparedCalls.set(at, call);
+      if (!tryJoinBatch(call, files)) break;
       calls.push(call);
     }
     return calls;
@@ -102,13 +102,14 @@ export class CallQueue implements BatchSource {
   async close(): Promise<void> {
     if (this.stop !== undefined) await this.stop();
     else if (!this.wasCutShort) {
-      for (const { context } of this.#prepared.values()) context.files?.withdraw();
+      for (const { context } of this.#preparedCalls.values()) context.files?.withdraw();
     }
   }
 
   #callAt(position: number): QueuedCall {
     return (
-      this.#prepared.get(position) ?? new QueuedCall(this.#rows[position] as CallRow, this.#rules)
+      this.#preparedCalls.get(position) ??
+      new QueuedCall(this.#rows[position] as CallRow, this.#rules)
     );
   }
 }
@@ -117,11 +118,11 @@ export class CallQueue implements BatchSource {
  * Prepares a call for a batch, and returns false if it cannot join. An error is ignored here, because it is
  * raised again when the task reaches that call.
  */
-function joinsBatch(call: QueuedCall, files: Set<string>): boolean {
+function tryJoinBatch(call: QueuedCall, files: Set<string>): boolean {
   try {
-    const found = call.find();
-    if (found !== undefined) {
-      Promise.resolve(found).catch(() => {});
+    const storedResult = call.find();
+    if (storedResult !== undefined) {
+      Promise.resolve(storedResult).catch(() => {});
       return false;
     }
     call.prepare();

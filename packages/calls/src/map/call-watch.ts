@@ -28,7 +28,7 @@ import type { CallFiles, NativeRecords, ObservedFiles, ObservedProcess } from ".
 import { commandLine, filesNamedBy } from "./call-paths.js";
 import { FreshFiles } from "./fresh-files.js";
 import { PersistentFiles } from "./lasting-files.js";
-import { type NativeRules, nativeFiles, noNativeFiles, observationOff } from "./native-files.js";
+import { type NativeRules, noNativeFiles, observationOff, toNativeFiles } from "./native-files.js";
 
 /** The settings for observing the files of a plan's calls. */
 export interface WatchRules extends NativeRules {
@@ -53,10 +53,10 @@ export interface WatchRules extends NativeRules {
 /** A snapshot of paths. The value is undefined for a missing path, and `folder` for a directory. */
 type Snapshot = Map<string, FileStamp | "folder" | undefined>;
 
-const freshOf = new WeakMap<ObservedProcess, FreshFiles>();
+const freshFilesByProcess = new WeakMap<ObservedProcess, FreshFiles>();
 /** The gaps of the Python processes that are not observed as a whole. */
-const gapsOf = new WeakMap<ObservedProcess, readonly ObservationGap[]>();
-const persistentFilesOf = new WeakMap<ObservedProcess, PersistentFiles>();
+const gapsByProcess = new WeakMap<ObservedProcess, readonly ObservationGap[]>();
+const persistentByProcess = new WeakMap<ObservedProcess, PersistentFiles>();
 
 /** Collects the file observations of one task's calls. */
 export class TaskWatch {
@@ -75,7 +75,7 @@ export class TaskWatch {
     call: Omit<CallPathContext, "folder">,
     callArgs: readonly unknown[],
   ): CallWatch {
-    const paths = this.#pathsOf({ ...call, folder: this.#rules.cwd }, callArgs);
+    const paths = this.#collectPaths({ ...call, folder: this.#rules.cwd }, callArgs);
     return new CallWatch(
       this.#rules,
       { id, paths, callArgs },
@@ -86,7 +86,7 @@ export class TaskWatch {
     );
   }
 
-  #pathsOf(call: CallPathContext, callFiles: readonly unknown[]): Set<string> {
+  #collectPaths(call: CallPathContext, callFiles: readonly unknown[]): Set<string> {
     const { shared, command, needs } = this.#rules;
     const paths = new Set(shared);
     const line = command && commandLine(command, call);
@@ -94,8 +94,8 @@ export class TaskWatch {
     // Watch missing paths too, because they may be outputs.
     const exists = (path: string) => paths.add(path) && statOf(path) !== undefined;
     for (const value of values) filesNamedBy(value, folder, exists);
-    const ofCommand = line ? fillPatterns(command?.files?.needs ?? [], { ...call, folder }) : [];
-    for (const { path } of [...ofCommand, ...fillPatterns(needs, call)]) paths.add(path);
+    const commandNeeds = line ? fillPatterns(command?.files?.needs ?? [], { ...call, folder }) : [];
+    for (const { path } of [...commandNeeds, ...fillPatterns(needs, call)]) paths.add(path);
     return paths;
   }
 
@@ -129,9 +129,9 @@ export class CallWatch implements CallFiles {
   readonly #call: WatchedCall;
   readonly #task: TaskRecords;
   /** Undefined until the call starts. */
-  #before: Snapshot | undefined;
+  #startSnapshot: Snapshot | undefined;
   /** The files of the call's program, or of its latest Python process: running out of memory starts another. */
-  #reported: Partial<FilesLine> = {};
+  #reportedFiles: Partial<FilesLine> = {};
   /** Whether all writes of the call are known, so that none has to be guessed. */
   #isFullyObserved = false;
   #wroteNothing = false;
@@ -149,12 +149,12 @@ export class CallWatch implements CallFiles {
 
   start(snapshot?: Snapshot): void {
     const { folder, revision, replaces, countsAttempts } = this.#rules;
-    if (this.#before !== undefined) return;
+    if (this.#startSnapshot !== undefined) return;
     // Write this line immediately: the call may be killed, or its node lost, halfway through rewriting its
     // outputs.
     const line = { state: "started", i: this.#call.id, revision } as const;
     if (replaces || countsAttempts) appendObserved(folder, [line], { syncs: false });
-    this.#before = snapshot ?? this.#takeSnapshot();
+    this.#startSnapshot = snapshot ?? this.#takeSnapshot();
   }
 
   /**
@@ -164,7 +164,7 @@ export class CallWatch implements CallFiles {
    * @param files - the files of the batch so far, to which this call's files are added
    */
   startInBatch(files: Set<string>): boolean {
-    const snapshot = this.#before ?? this.#takeSnapshot();
+    const snapshot = this.#startSnapshot ?? this.#takeSnapshot();
     const callFiles = [...snapshot].flatMap(([path, stamp]) =>
       typeof stamp === "object" ? path : [],
     );
@@ -177,17 +177,17 @@ export class CallWatch implements CallFiles {
   /** Records that the batch ended before this call started, so that its earlier outputs are intact. */
   withdraw(): void {
     const { revision, replaces } = this.#rules;
-    if (this.#before && replaces)
+    if (this.#startSnapshot && replaces)
       this.#task.record({ state: "untouched", i: this.#call.id, revision });
   }
 
   #takeSnapshot(): Snapshot {
     const snapshot: Snapshot = new Map();
     for (const path of this.#call.paths) {
-      const found = statOf(path);
+      const stats = statOf(path);
       snapshot.set(
         path,
-        found?.isFile() ? stampFrom(path, found) : found?.isDirectory() ? "folder" : undefined,
+        stats?.isFile() ? stampFrom(path, stats) : stats?.isDirectory() ? "folder" : undefined,
       );
       for (const name of (this.#rules.folders.has(path) && filesInFolder(path)) || []) {
         snapshot.set(join(path, name), stampOf(join(path, name)));
@@ -199,76 +199,91 @@ export class CallWatch implements CallFiles {
   observeProgram(records: NativeRecords | undefined, logs: readonly string[]): void {
     if (this.#rules.command === undefined) return;
     const files = records
-      ? nativeFiles(records, this.#rules)
+      ? toNativeFiles(records, this.#rules)
       : { ...noNativeFiles, gaps: [observationOff] };
     this.#isFullyObserved = files.gaps.length === 0;
     const callFiles = files.wrote.filter((path) => !logs.includes(path));
-    this.#reported = nonEmpty({
+    this.#reportedFiles = omitEmptyLists({
       reads: [...files.reads, ...files.rewritten],
       wrote: [...new Set([...callFiles, ...logs.filter((path) => !path.startsWith("/dev/"))])],
       changed: files.fresh,
       gaps: this.#task.newGaps(files.gaps),
     });
     // A first attempt without any file needs no record.
-    const isRecorded = this.#rules.replaces || Object.keys(this.#reported).length > 0;
+    const isRecorded = this.#rules.replaces || Object.keys(this.#reportedFiles).length > 0;
     if (isRecorded && this.#isFullyObserved) {
-      this.#reported = { ...this.#reported, fileCount: callFiles.length };
+      this.#reportedFiles = { ...this.#reportedFiles, fileCount: callFiles.length };
     }
   }
 
-  observe(process: ObservedProcess, seen: ObservedFiles): void {
+  observe(process: ObservedProcess, observed: ObservedFiles): void {
     const { cwd, sources, results, nativePaths } = this.#rules;
-    const files = getOrInsert(persistentFilesOf, process, () => new PersistentFiles(cwd));
-    const records = nativePaths === undefined ? undefined : seen.native;
-    const native = records ? nativeFiles(records, this.#rules) : noNativeFiles;
-    if (seen.isImport) gapsOf.set(process, records ? native.gaps : [observationOff]);
-    const gaps = [...native.gaps, ...(gapsOf.get(process) ?? [])];
+    const files = getOrInsert(persistentByProcess, process, () => new PersistentFiles(cwd));
+    const records = nativePaths === undefined ? undefined : observed.native;
+    const native = records ? toNativeFiles(records, this.#rules) : noNativeFiles;
+    if (observed.isImport) gapsByProcess.set(process, records ? native.gaps : [observationOff]);
+    const gaps = [...native.gaps, ...(gapsByProcess.get(process) ?? [])];
     this.#isFullyObserved = gaps.length === 0;
-    const wrote = [...new Set([...seen.writes, ...native.wrote])];
+    const wrote = [...new Set([...observed.writes, ...native.wrote])];
     const written = new Set(native.wrote);
     const isInput = (path: string) =>
       !written.has(path) && !results.some((one) => path.startsWith(one));
-    const others = seen.reads.filter(({ path }) => isInput(path));
-    const freshFiles = getOrInsert(freshOf, process, () => new FreshFiles());
-    const inputs = freshFiles.classify({ ...seen, reads: others }, this.#rules);
-    const opened = [...inputs.map(({ path, stamp }): FileRead => [path, stamp]), ...native.reads];
-    const { reads, persistent } = seen.isImport
+    const inputReads = observed.reads.filter(({ path }) => isInput(path));
+    const freshFiles = getOrInsert(freshFilesByProcess, process, () => new FreshFiles());
+    const inputs = freshFiles.classify({ ...observed, reads: inputReads }, this.#rules);
+    const fileReads = [
+      ...inputs.map(({ path, stamp }): FileRead => [path, stamp]),
+      ...native.reads,
+    ];
+    const { reads, persistent } = observed.isImport
       ? {
           reads: [],
-          persistent: files.addImport(opened, seen.unrecorded).filter(([path]) => isInput(path)),
+          persistent: files
+            .addImport(fileReads, observed.unrecorded)
+            .filter(([path]) => isInput(path)),
         }
-      : files.addCall(opened, this.#call.callArgs, seen.caches);
-    const modules = seen.modules.flatMap(([path, sha256 = sources.get(path)]) =>
+      : files.addCall(fileReads, this.#call.callArgs, observed.caches);
+    const modules = observed.modules.flatMap(([path, sha256 = sources.get(path)]) =>
       sha256 === undefined ? [] : [[path, sha256] as const],
     );
     const line = {
       process: files.hasAny ? process.id : undefined,
-      environment: seen.environment,
-      ...nonEmpty({ reads, lasting: persistent, modules, wrote, gaps: this.#task.newGaps(gaps) }),
-      ...nonEmpty({
+      environment: observed.environment,
+      ...omitEmptyLists({
+        reads,
+        lasting: persistent,
+        modules,
+        wrote,
+        gaps: this.#task.newGaps(gaps),
+      }),
+      ...omitEmptyLists({
         changed: [...inputs.flatMap(({ path, isFresh }) => (isFresh ? path : [])), ...native.fresh],
       }),
     };
     // Files opened by an import are recorded separately, because they count whether or not this call
     // succeeds.
-    if (seen.isImport) this.#recordFiles("failed", definedOnly(line));
+    if (observed.isImport) this.#recordFiles("failed", definedOnly(line));
     else {
-      this.#recordFiles("failed", this.#reported);
-      this.#wroteNothing = seen.wroteNothing && !("reads" in this.#reported);
-      this.#reported = definedOnly(line);
+      this.#recordFiles("failed", this.#reportedFiles);
+      this.#wroteNothing = observed.wroteNothing && !("reads" in this.#reportedFiles);
+      this.#reportedFiles = definedOnly(line);
     }
   }
 
   /** @param hasSucceeded - whether the call returned a result, which is about to be stored */
   end(hasSucceeded: boolean): void {
-    const before = this.#before;
-    this.#before = undefined;
+    const before = this.#startSnapshot;
+    this.#startSnapshot = undefined;
     if (before === undefined) return;
     const { revision, replaces } = this.#rules;
-    const { changed, ...others } =
+    const { changed, ...otherChanges } =
       before.size === 0 ? {} : this.#compare(before, this.#takeSnapshot());
-    const all = [...new Set([...(changed ?? []), ...(this.#reported.changed ?? [])])];
-    const files = { ...this.#reported, ...others, ...nonEmpty({ changed: all }) };
+    const allChanged = [...new Set([...(changed ?? []), ...(this.#reportedFiles.changed ?? [])])];
+    const files = {
+      ...this.#reportedFiles,
+      ...otherChanges,
+      ...omitEmptyLists({ changed: allChanged }),
+    };
     this.#recordFiles(hasSucceeded ? "succeeded" : "failed", files);
     if (!hasSucceeded && replaces && this.#wroteNothing) {
       this.#task.record({ state: "untouched", i: this.#call.id, revision });
@@ -281,19 +296,24 @@ export class CallWatch implements CallFiles {
     const changed: string[] = [];
     for (const [path, stamp] of before) {
       if (typeof stamp !== "object") continue;
-      const now = after.get(path);
+      const currentStamp = after.get(path);
       const isSame =
-        typeof now === "object" && hasSameSizeAndTime(stamp, now) && stamp.ino === now.ino;
+        typeof currentStamp === "object" &&
+        hasSameSizeAndTime(stamp, currentStamp) &&
+        stamp.ino === currentStamp.ino;
       if (!isSame) changed.push(path);
       // Record only recently changed files. The plan has the versions of older ones, so most calls record
       // nothing.
       if (this.#call.paths.has(path) && (stamp.ctimeMs ?? 0) >= sinceMs) named.push([path, stamp]);
     }
     const appeared = [...after].flatMap(([path, now]) => (now && !before.get(path) ? path : []));
-    if (!this.#isFullyObserved) return nonEmpty({ named, changed, appeared });
+    if (!this.#isFullyObserved) return omitEmptyLists({ named, changed, appeared });
     // The files that the call wrote are known, so somebody else has made the other changes. New folders are
     // not among the records.
-    return nonEmpty({ named, appeared: appeared.filter((path) => after.get(path) === "folder") });
+    return omitEmptyLists({
+      named,
+      appeared: appeared.filter((path) => after.get(path) === "folder"),
+    });
   }
 
   #recordFiles(state: FilesLine["state"], files: Partial<FilesLine>): void {
@@ -303,7 +323,7 @@ export class CallWatch implements CallFiles {
   }
 }
 
-function nonEmpty<T extends Record<string, readonly unknown[]>>(lists: T): Partial<T> {
+function omitEmptyLists<T extends Record<string, readonly unknown[]>>(lists: T): Partial<T> {
   const entries = Object.entries(lists).filter(([, list]) => list.length > 0);
   return Object.fromEntries(entries) as Partial<T>;
 }

@@ -64,17 +64,17 @@ class CallsFailedError extends AcmeError {
  * @throws CallsFailedError if any call failed, or, with `withValues`, only if all calls failed
  */
 export async function reportOrThrow(
-  reporting: Promise<CallsReport>,
+  pendingReport: Promise<CallsReport>,
   withValues = false,
 ): Promise<CallsReport> {
-  const report = await reporting;
+  const report = await pendingReport;
   const { failures, durationsMs } = report;
-  const calls = durationsMs.length;
+  const callCount = durationsMs.length;
   const [first] = failures;
-  if (first === undefined || (withValues && failures.length < calls)) return report;
+  if (first === undefined || (withValues && failures.length < callCount)) return report;
   const { name, message } = decodeError(first.error);
-  const share = calls > 1 ? ` (${failures.length} of ${calls} calls failed)` : "";
-  throw new CallsFailedError(`${name}: ${message}${share}`, report);
+  const failedCountText = callCount > 1 ? ` (${failures.length} of ${callCount} calls failed)` : "";
+  throw new CallsFailedError(`${name}: ${message}${failedCountText}`, report);
 }
 
 /**

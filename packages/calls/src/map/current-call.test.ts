@@ -4,11 +4,11 @@ import { join } from "node:path";
 import { decodeError } from "@acme/serialize";
 import { expect, test } from "vitest";
 import { callLimits } from "../limits.js";
-import { seed31Of, seedOf, seedSourceOfKey } from "../seeds.js";
+import { seed31Of, seedOf, seedSourceFromKey } from "../seeds.js";
 import { getTaskContext } from "../task-context.js";
 import { type ContextRules, CurrentCall } from "./current-call.js";
 import { temporaryFolder } from "./fixtures/temporary-folder.js";
-import { runEach } from "./make-calls.js";
+import { runTaskCalls } from "./make-calls.js";
 
 const rules: ContextRules = { name: "f", seed: 7, outputDir: "/out", logs: null, isShown: false };
 const callOf = (index: number, more: Partial<ContextRules> = {}) =>
@@ -43,12 +43,14 @@ test("seeds of 31 bits fit signed integers, and differ for all calls of a run", 
 
 test("the key of a task gives its number and the seed of its map", () => {
   const run = "f-0b0f5c1e-5a4e-4f7e-9d57-123456789012";
-  expect(seedSourceOfKey(`${run}-17`)).toEqual({
-    runSeed: seedSourceOfKey(run).runSeed,
+  expect(seedSourceFromKey(`${run}-17`)).toEqual({
+    runSeed: seedSourceFromKey(run).runSeed,
     index: 17,
   });
-  expect(seedSourceOfKey(run).index).toBe(0);
-  expect(seedSourceOfKey(run.replace("0b", "0c")).runSeed).not.toBe(seedSourceOfKey(run).runSeed);
+  expect(seedSourceFromKey(run).index).toBe(0);
+  expect(seedSourceFromKey(run.replace("0b", "0c")).runSeed).not.toBe(
+    seedSourceFromKey(run).runSeed,
+  );
 });
 
 test("concurrent calls each see their own context, even after an await", async () => {
@@ -74,7 +76,7 @@ test("a value returned after the time limit is discarded", async () => {
     return "half";
   };
   const job = { fn, calls: { ownCount: 0, arguments: [] }, timeLimitMs: 20 };
-  const report = await runEach(job, { attempt: 1, rows: [[0], [1], [2]] }, []);
+  const report = await runTaskCalls(job, { attempt: 1, rows: [[0], [1], [2]] }, []);
   expect(report.values).toEqual([null, null, null]);
   expect(decodeError(report.failures[0]!.error)).toMatchObject({ code: "CALL_TIMEOUT" });
 });
@@ -107,7 +109,7 @@ test("the report has each call's output, and the log tail of a failed call", asy
   };
   const job = { fn: fn as never, calls, context: { ...rules, isShown: true } };
   const sent = { attempt: 2, rows: [[0, 5] as const, [1, 6] as const] };
-  const report = await runEach(job, sent, []);
+  const report = await runTaskCalls(job, sent, []);
   expect(report.failures).toMatchObject([{ at: 1, logTail: "began 6\n" }]);
   expect(report.logs).toEqual([
     { at: 0, text: "began 5\n" },

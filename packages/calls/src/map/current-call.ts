@@ -50,26 +50,26 @@ export class CurrentCall implements ProgramContext {
   /** The result's arrays that Python holds until this call is closed. */
   held: HeldArrays | undefined;
   readonly holdArrays: ProgramContext["holdArrays"];
-  #endHolding: (() => void) | undefined;
+  #releaseArrays: (() => void) | undefined;
   readonly #rules: ContextRules;
-  readonly #timeout: AbortController | undefined;
-  #programs: Promise<void> | undefined;
+  readonly #timeoutController: AbortController | undefined;
+  #programsEnded: Promise<void> | undefined;
   #signal: AbortSignal | undefined;
   #log: CallLog | undefined;
-  #shown = "";
+  #externalOutput = "";
   #hasEnded = false;
 
   constructor(rules: ContextRules, { index, attempt, timeLimitMs, mayHoldArrays }: CallInfo) {
     this.taskId = index;
     this.attempt = attempt;
     this.#rules = rules;
-    this.#timeout = timeLimitMs === undefined ? undefined : new AbortController();
+    this.#timeoutController = timeLimitMs === undefined ? undefined : new AbortController();
     if (mayHoldArrays) this.holdArrays = this.#hold;
   }
 
-  #hold(arrays: HeldArrays, done: () => void): void {
+  #hold(arrays: HeldArrays, release: () => void): void {
     this.held = arrays;
-    this.#endHolding = done;
+    this.#releaseArrays = release;
     if (this.#hasEnded) this.close();
   }
 
@@ -96,7 +96,7 @@ export class CurrentCall implements ProgramContext {
 
   get signal(): AbortSignal {
     if (this.#signal !== undefined) return this.#signal;
-    const signals = [runningTask()?.signal, this.#timeout?.signal].filter(
+    const signals = [runningTask()?.signal, this.#timeoutController?.signal].filter(
       (one) => one !== undefined,
     );
     this.#signal = signals.length === 1 ? (signals[0] as AbortSignal) : AbortSignal.any(signals);
@@ -109,8 +109,8 @@ export class CurrentCall implements ProgramContext {
   }
 
   stopsWith(programEnded: Promise<unknown>): void {
-    if (this.#timeout === undefined) return;
-    this.#programs = Promise.allSettled([this.#programs, programEnded]).then(() => {});
+    if (this.#timeoutController === undefined) return;
+    this.#programsEnded = Promise.allSettled([this.#programsEnded, programEnded]).then(() => {});
   }
 
   /**
@@ -118,8 +118,10 @@ export class CurrentCall implements ProgramContext {
    * overlap with them.
    */
   async timeOut(): Promise<void> {
-    this.#timeout?.abort(new DOMException("The call exceeded its time limit", "TimeoutError"));
-    await this.#programs;
+    this.#timeoutController?.abort(
+      new DOMException("The call exceeded its time limit", "TimeoutError"),
+    );
+    await this.#programsEnded;
   }
 
   readonly log = (...values: readonly unknown[]): void => {
@@ -136,7 +138,7 @@ export class CurrentCall implements ProgramContext {
   /** Adds output from another process for display. That process has already logged it, unless logs are packed. */
   show(text: string): void {
     if (this.#rules.logPacks && text !== "") this.write(text);
-    else this.#shown = text;
+    else this.#externalOutput = text;
   }
 
   /** The end of the call's log. */
@@ -146,13 +148,13 @@ export class CurrentCall implements ProgramContext {
 
   /** The output to show on the user's terminal. */
   get shownLog(): string {
-    return this.#shown + (this.#log?.shown ?? "");
+    return this.#externalOutput + (this.#log?.shown ?? "");
   }
 
   /** Runs code as part of this call. */
-  run<T>(code: () => T): T {
+  run<T>(fn: () => T): T {
     captureOnce();
-    return callStorage<CurrentCall>().run(this, code);
+    return callStorage<CurrentCall>().run(this, fn);
   }
 
   /**
@@ -162,8 +164,8 @@ export class CurrentCall implements ProgramContext {
   close(): void {
     this.#hasEnded = true;
     this.#log?.close();
-    this.#endHolding?.();
-    this.#endHolding = undefined;
+    this.#releaseArrays?.();
+    this.#releaseArrays = undefined;
   }
 }
 
@@ -199,7 +201,7 @@ class CallLog {
   readonly #path: string | undefined;
   readonly #packs: LogPacks | undefined;
   readonly #index: number;
-  #file: number | undefined;
+  #fd: number | undefined;
   /** True once this attempt needs no further heading to separate it from earlier output in the file. */
   #hasHeading: boolean;
   #bytesLeft: number = callLimits.logBytes;
@@ -223,11 +225,11 @@ class CallLog {
 
   close(): void {
     try {
-      if (this.#file !== undefined) closeSync(this.#file);
+      if (this.#fd !== undefined) closeSync(this.#fd);
     } catch {
       // NFS reports an exceeded quota only on close, and a logging error must not fail the call.
     }
-    this.#file = undefined;
+    this.#fd = undefined;
   }
 
   /** Writes to the log synchronously, so that the output survives a crash right afterwards. */
@@ -235,16 +237,15 @@ class CallLog {
     if (this.#path === undefined || this.#bytesLeft <= 0) return;
     const bytes = typeof data === "string" ? Buffer.from(data) : data;
     this.#bytesLeft -= bytes.length;
-    const cut = `… more than ${callLimits.logBytes} bytes are not kept\n`;
-    const kept = this.#bytesLeft > 0 ? bytes : Buffer.from(cut);
+    const truncationNote = `… more than ${callLimits.logBytes} bytes are not kept\n`;
+    const bytesToWrite = this.#bytesLeft > 0 ? bytes : Buffer.from(truncationNote);
     try {
-      if (this.#packs !== undefined) appendLog(this.#packs, this.#index, kept);
+      if (this.#packs !== undefined) appendLog(this.#packs, this.#index, bytesToWrite);
       else {
-        this.#file ??= openLog(this.#path);
-        if (!this.#hasHeading && fstatSync(this.#file).size > 0)
-          writeSync(this.#file, restartHeading);
+        this.#fd ??= openLog(this.#path);
+        if (!this.#hasHeading && fstatSync(this.#fd).size > 0) writeSync(this.#fd, restartHeading);
         this.#hasHeading = true;
-        writeSync(this.#file, kept);
+        writeSync(this.#fd, bytesToWrite);
       }
     } catch {
       // A logging error must not fail the call. A full disk is reported when the result is written.

@@ -36,48 +36,49 @@ const savedByProgram = new Set<string>();
 export class ScriptWatch {
   readonly #submitted: SubmittedScripts;
   /** For each file, the latest stamp (size and times) at which its content matched the submitted version. */
-  readonly #verified: Map<string, FileStamp>;
+  readonly #verifiedStamps: Map<string, FileStamp>;
   /** The scripts' stamps when the current call started. */
-  #atStart: (FileStamp | undefined)[] = [];
+  #stampsAtStart: (FileStamp | undefined)[] = [];
   #hasOverlapped = false;
   /** The number of consecutive attempts during which a script was saved but ended up unchanged. */
-  #savedTimes = 0;
+  #saveStreak = 0;
 
   constructor(submitted: SubmittedScripts) {
     this.#submitted = submitted;
-    this.#verified = new Map(submitted.files);
+    this.#verifiedStamps = new Map(submitted.files);
   }
 
   /** Returns the first script whose content has changed. Touching a file or saving it unchanged does not count. */
-  edited(stamps = this.#stamps()): string | undefined {
+  edited(stamps = this.#readStamps()): string | undefined {
     const { files } = this.#submitted;
     return files.find(([path, before], at) => !this.#isUnchanged(path, before, stamps[at]))?.[0];
   }
 
-  #stamps(): (FileStamp | undefined)[] {
+  #readStamps(): (FileStamp | undefined)[] {
     return this.#submitted.files.map(([path]) => stampOf(path));
   }
 
-  #isUnchanged(path: string, before: FileStamp, now: FileStamp | undefined): boolean {
-    if (isUntouched(this.#verified.get(path) as FileStamp, now)) return true;
-    if (now === undefined || now.bytes !== before.bytes) return this.#isHostSpecific(path, now);
+  #isUnchanged(path: string, before: FileStamp, currentStamp: FileStamp | undefined): boolean {
+    if (isUntouched(this.#verifiedStamps.get(path) as FileStamp, currentStamp)) return true;
+    if (currentStamp === undefined || currentStamp.bytes !== before.bytes)
+      return this.#isHostSpecific(path, currentStamp);
     const isSame =
       before.sha256 === undefined
-        ? hasSameSizeAndTime(before, now)
+        ? hasSameSizeAndTime(before, currentStamp)
         : orElse(() => hash("sha256", readFileSync(path)), "") === before.sha256;
-    if (isSame) this.#verified.set(path, now);
-    return isSame || this.#isHostSpecific(path, now);
+    if (isSame) this.#verifiedStamps.set(path, currentStamp);
+    return isSame || this.#isHostSpecific(path, currentStamp);
   }
 
   /**
    * Whether a file differs because of this host's installation rather than an edit. A node may have another
    * `/usr/bin/python3` or lack a program, and waiting would not help.
    */
-  #isHostSpecific(path: string, now: FileStamp | undefined): boolean {
+  #isHostSpecific(path: string, currentStamp: FileStamp | undefined): boolean {
     const { cwd, lookedMs } = this.#submitted;
     if (path.startsWith(`${cwd}/`)) return false;
     const sinceMs = lookedMs - rerunLimits.clockSkewMs;
-    if (now !== undefined) return (now.ctimeMs ?? 0) < sinceMs;
+    if (currentStamp !== undefined) return (currentStamp.ctimeMs ?? 0) < sinceMs;
     let folder = dirname(path);
     while (statOf(folder) === undefined && folder !== dirname(folder)) folder = dirname(folder);
     // A recent removal shows in the folder's mtime. Ignore sticky folders such as /tmp, which change all
@@ -95,13 +96,13 @@ export class ScriptWatch {
   async begin(signal: AbortSignal | undefined, beforeWaiting: () => Promise<void>): Promise<void> {
     const untilMs = performance.now() + this.#submitted.waitMs;
     this.#hasOverlapped = false;
-    for (let checks = 0; ; checks++) {
+    for (let checkCount = 0; ; checkCount++) {
       signal?.throwIfAborted();
-      this.#atStart = this.#stamps();
-      const path = this.edited(this.#atStart);
+      this.#stampsAtStart = this.#readStamps();
+      const path = this.edited(this.#stampsAtStart);
       if (path === undefined) return;
       if (performance.now() >= untilMs) throw new ScriptEditedError(path);
-      if (checks === 0) await beforeWaiting();
+      if (checkCount === 0) await beforeWaiting();
       await sleep(scriptLimits.lookMs, undefined, { signal });
     }
   }
@@ -114,19 +115,21 @@ export class ScriptWatch {
   hasOverlapped(call: { warn(text: string): void }): boolean {
     if (this.#hasOverlapped) return true;
     const { files, lookedMs } = this.#submitted;
-    const stamps = this.#stamps();
-    const saved = files.flatMap(([path], at) => {
-      const isOwn = savedByProgram.has(`${lookedMs} ${path}`);
-      return !isOwn && wasSaved(path, this.#atStart[at], stamps[at]) ? path : [];
+    const stamps = this.#readStamps();
+    const savedPaths = files.flatMap(([path], at) => {
+      const isSavedByProgram = savedByProgram.has(`${lookedMs} ${path}`);
+      return !isSavedByProgram && wasSaved(path, this.#stampsAtStart[at], stamps[at]) ? path : [];
     });
     const isEdited = this.edited(stamps) !== undefined;
-    this.#savedTimes = isEdited || saved.length === 0 ? 0 : this.#savedTimes + 1;
-    if (this.#savedTimes > scriptLimits.repeatsAfterSaving) {
-      this.#savedTimes = 0;
-      for (const path of saved) savedByProgram.add(`${lookedMs} ${path}`);
-      call.warn(`the program seems to save ${saved[0]} itself: a brief edit of it goes unnoticed`);
+    this.#saveStreak = isEdited || savedPaths.length === 0 ? 0 : this.#saveStreak + 1;
+    if (this.#saveStreak > scriptLimits.repeatsAfterSaving) {
+      this.#saveStreak = 0;
+      for (const path of savedPaths) savedByProgram.add(`${lookedMs} ${path}`);
+      call.warn(
+        `the program seems to save ${savedPaths[0]} itself: a brief edit of it goes unnoticed`,
+      );
     }
-    this.#hasOverlapped = isEdited || this.#savedTimes > 0;
+    this.#hasOverlapped = isEdited || this.#saveStreak > 0;
     return this.#hasOverlapped;
   }
 }
@@ -134,11 +137,13 @@ export class ScriptWatch {
 function wasSaved(
   path: string,
   before: FileStamp | undefined,
-  now: FileStamp | undefined,
+  currentStamp: FileStamp | undefined,
 ): boolean {
-  if (before === undefined || now === undefined) return before !== now;
-  if (!hasSameSizeAndTime(before, now) || before.ino !== now.ino) return true;
+  if (before === undefined || currentStamp === undefined) return before !== currentStamp;
+  if (!hasSameSizeAndTime(before, currentStamp) || before.ino !== currentStamp.ino) return true;
   // Moving a file away and back changes only its ctime. Ignore this for executables, as many programs run
   // `chmod +x`.
-  return before.ctimeMs !== now.ctimeMs && ((statOf(path)?.mode ?? 0) & executableBits) === 0;
+  return (
+    before.ctimeMs !== currentStamp.ctimeMs && ((statOf(path)?.mode ?? 0) & executableBits) === 0
+  );
 }

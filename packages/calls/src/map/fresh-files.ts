@@ -61,7 +61,7 @@ export class FreshFiles {
    * The file versions last classified as fresh. They are remembered because the next call may start in the
    * same tick.
    */
-  #last = new Set<string>();
+  #lastFreshVersions = new Set<string>();
 
   /**
    * Marks each file that a call has read as fresh or not, and omits scratch files that have already been
@@ -77,20 +77,27 @@ export class FreshFiles {
     if (this.#clock === undefined) {
       this.#clock = orElse(() => readFileClock(dirname(plan.folder)), null);
     }
-    const call = { ...times, plannedMs: plan.lookedMs };
-    const fresh = new Set<string>();
-    const opened = reads.flatMap(({ path, stats }): OpenedFile[] => {
+    const callTimes = { ...times, plannedMs: plan.lookedMs };
+    const freshVersions = new Set<string>();
+    const openedFiles = reads.flatMap(({ path, stats }): OpenedFile[] => {
       const stamp = stampFrom(path, stats);
       const clock = this.#clock?.device === stats.dev ? this.#clock : undefined;
-      if (!changedDuringCall(stats.ctimeMs, call, clock)) return [{ path, stamp, isFresh: false }];
+      if (!changedDuringCall(stats.ctimeMs, callTimes, clock))
+        return [{ path, stamp, isFresh: false }];
       if (!existsNow(path)) return [];
       const version = JSON.stringify([path, stamp]);
-      fresh.add(version);
+      freshVersions.add(version);
       // With whole-second timestamps, a file that each call rewrites can look unchanged. So count it as
       // fresh even if the last call saw the same version.
-      return [{ path, stamp, isFresh: isWholeSecond(stats.ctimeMs) || !this.#last.has(version) }];
+      return [
+        {
+          path,
+          stamp,
+          isFresh: isWholeSecond(stats.ctimeMs) || !this.#lastFreshVersions.has(version),
+        },
+      ];
     });
-    if (fresh.size > 0) this.#last = fresh;
-    return opened;
+    if (freshVersions.size > 0) this.#lastFreshVersions = freshVersions;
+    return openedFiles;
   }
 }

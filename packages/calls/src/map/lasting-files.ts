@@ -18,8 +18,10 @@ function inputTexts(callArgs: readonly unknown[]): InputTexts {
     const isShortText = typeof value === "string" && value.length <= rerunLimits.pathChars;
     if (isNumber || (isShortText && value !== "")) texts.add(String(value));
     else if (depth < rerunLimits.argumentDepth && (Array.isArray(value) || isPlainObject(value))) {
-      const keys = Array.isArray(value) ? value.slice(0, rerunLimits.entriesWithoutFile) : value;
-      for (const inner of Object.values(keys)) add(inner, depth + 1);
+      const children = Array.isArray(value)
+        ? value.slice(0, rerunLimits.entriesWithoutFile)
+        : value;
+      for (const inner of Object.values(children)) add(inner, depth + 1);
     }
   };
   for (const value of callArgs) add(value, 0);
@@ -27,14 +29,18 @@ function inputTexts(callArgs: readonly unknown[]): InputTexts {
 }
 
 /** Whether a path contains a value as a whole word. A number may also have leading zeros or adjoin letters. */
-function names(path: string, text: string): boolean {
+function pathContainsValue(path: string, text: string): boolean {
   const value = text.replace(/^\.\//, "").replace(/\/$/, "");
   const isNumber = /^-?\d+(?:\.\d+)?$/.test(value);
-  const [before, after] = isNumber
+  const [prefixPattern, suffixPattern] = isNumber
     ? [/(?:[1-9]|\d\.)0*$/, /^(?:\d|\.0*[1-9])/]
     : [/[a-z\d]$/i, /^[a-z\d]/i];
   for (let at = path.indexOf(value); at >= 0 && value !== ""; at = path.indexOf(value, at + 1)) {
-    if (!before.test(path.slice(0, at)) && !after.test(path.slice(at + value.length))) return true;
+    if (
+      !prefixPattern.test(path.slice(0, at)) &&
+      !suffixPattern.test(path.slice(at + value.length))
+    )
+      return true;
   }
   return false;
 }
@@ -53,7 +59,7 @@ const matchesArguments = ({ values }: NamedFile, texts: InputTexts): boolean =>
   values.every((text) => texts.has(text));
 
 /** What one call depends on, besides the lasting files of earlier calls. */
-interface CountedFiles {
+interface CallDependencies {
   readonly reads: readonly FileRead[];
   /** Files on which this call and all later calls depend. */
   readonly persistent: readonly FileRead[];
@@ -64,12 +70,12 @@ export class PersistentFiles {
   /** The file versions on which all later calls depend, by their JSON text. */
   readonly #persistent = new Map<string, FileRead>();
   /** Named files, indexed by one of the values in their path. */
-  readonly #named = new Map<string, NamedFile[]>();
+  readonly #namedFilesByValue = new Map<string, NamedFile[]>();
   /** The first call's named files, kept until another call shows whether their names matched by coincidence. */
   #unconfirmed: readonly NamedFile[] | undefined;
 
   /** For each `lru_cache`, the cached files that are not yet lasting, by path. */
-  readonly #cached = new Map<number, Map<string, FileRead>>();
+  readonly #filesByCache = new Map<number, Map<string, FileRead>>();
 
   constructor(cwd: string) {
     this.#cwd = cwd;
@@ -85,8 +91,8 @@ export class PersistentFiles {
    *
    * @param unrecorded - the files that earlier maps have read without recording them here
    */
-  addImport(opened: readonly FileRead[], unrecorded: readonly FileRead[] = []): FileRead[] {
-    this.#addPersistent([...unrecorded, ...opened]);
+  addImport(openedFiles: readonly FileRead[], unrecorded: readonly FileRead[] = []): FileRead[] {
+    this.#addPersistent([...unrecorded, ...openedFiles]);
     return [...this.#persistent.values()];
   }
 
@@ -100,32 +106,33 @@ export class PersistentFiles {
 
   /** Records the files that a call has opened, and returns all the files that it depends on. */
   addCall(
-    opened: readonly FileRead[],
+    openedFiles: readonly FileRead[],
     callArgs: readonly unknown[],
     caches: Caches = [],
-  ): CountedFiles {
-    if (opened.length === 0 && this.#named.size === 0) return { reads: [], persistent: [] };
+  ): CallDependencies {
+    if (openedFiles.length === 0 && this.#namedFilesByValue.size === 0)
+      return { reads: [], persistent: [] };
     const texts = inputTexts(callArgs);
-    const files = opened.map((read) => this.#namedFile(read, texts));
-    const paths = new Set(opened.map(([path]) => path));
-    const earlier = [...texts]
-      .flatMap((text) => this.#named.get(text) ?? [])
+    const files = openedFiles.map((read) => this.#namedFile(read, texts));
+    const paths = new Set(openedFiles.map(([path]) => path));
+    const earlierMatches = [...texts]
+      .flatMap((text) => this.#namedFilesByValue.get(text) ?? [])
       .filter((file) => matchesArguments(file, texts));
-    const inherited = earlier.filter(({ read: [path] }) => !paths.has(path));
-    const known = new Set(earlier.map(({ read }) => JSON.stringify(read)));
-    const shared = this.#coincidences([...files, ...earlier], texts);
-    for (const file of files.filter(({ read }) => !known.has(JSON.stringify(read)))) {
-      if (!this.#remember(file)) shared.push(file);
+    const inherited = earlierMatches.filter(({ read: [path] }) => !paths.has(path));
+    const knownKeys = new Set(earlierMatches.map(({ read }) => JSON.stringify(read)));
+    const sharedFiles = this.#findCoincidences([...files, ...earlierMatches], texts);
+    for (const file of files.filter(({ read }) => !knownKeys.has(JSON.stringify(read)))) {
+      if (!this.#indexFile(file)) sharedFiles.push(file);
     }
-    const named = files.filter(({ values }) => values.length > 0);
-    if (named.length > 0) this.#unconfirmed ??= named;
+    const namedFiles = files.filter(({ values }) => values.length > 0);
+    if (namedFiles.length > 0) this.#unconfirmed ??= namedFiles;
     const inheritedReads = inherited.map(({ read }) => read);
-    const ofCaches = caches.flatMap((cache) =>
-      this.#unexplainedCacheFiles(cache, opened, inheritedReads),
+    const cacheReads = caches.flatMap((cache) =>
+      this.#unexplainedCacheFiles(cache, openedFiles, inheritedReads),
     );
     return {
-      reads: [...opened, ...inheritedReads],
-      persistent: this.#addPersistent([...shared.map(({ read }) => read), ...ofCaches]),
+      reads: [...openedFiles, ...inheritedReads],
+      persistent: this.#addPersistent([...sharedFiles.map(({ read }) => read), ...cacheReads]),
     };
   }
 
@@ -136,26 +143,28 @@ export class PersistentFiles {
    */
   #unexplainedCacheFiles(
     { id, hits, paths }: Caches[number],
-    opened: readonly FileRead[],
+    openedFiles: readonly FileRead[],
     inherited: readonly FileRead[],
   ): FileRead[] {
-    const cachedFiles = getOrInsert(this.#cached, id, () => new Map<string, FileRead>());
+    const cachedFiles = getOrInsert(this.#filesByCache, id, () => new Map<string, FileRead>());
     const isExplained = hits <= inherited.filter(([path]) => cachedFiles.has(path)).length;
-    const doubtful = isExplained ? [] : [...cachedFiles.values()];
+    const unexplainedReads = isExplained ? [] : [...cachedFiles.values()];
     if (!isExplained) cachedFiles.clear();
     const added = new Set(paths);
-    for (const read of opened) if (added.has(read[0])) cachedFiles.set(read[0], read);
-    return doubtful;
+    for (const read of openedFiles) if (added.has(read[0])) cachedFiles.set(read[0], read);
+    return unexplainedReads;
   }
 
   #namedFile(read: FileRead, texts: InputTexts): NamedFile {
     const [path] = read;
-    const near = path.startsWith(`${this.#cwd}/`) ? path.slice(this.#cwd.length + 1) : path;
+    const relativePath = path.startsWith(`${this.#cwd}/`) ? path.slice(this.#cwd.length + 1) : path;
     const values = [...texts].filter((text) => {
       // Strip the extension, so that the digit in `.h5` or `.mp3` does not match an input.
       const location =
-        text.includes(".") || text.startsWith("/") ? near : near.replace(/\.\w+$/, "");
-      return names(text.startsWith("/") ? path : location, text);
+        text.includes(".") || text.startsWith("/")
+          ? relativePath
+          : relativePath.replace(/\.\w+$/, "");
+      return pathContainsValue(text.startsWith("/") ? path : location, text);
     });
     return { read, values };
   }
@@ -164,24 +173,26 @@ export class PersistentFiles {
    * Returns the files whose names matched an input by coincidence. For example, `weights_0.npy` does not
    * belong to input 0 if the call with input 1 has no similar file.
    */
-  #coincidences(ofCall: readonly NamedFile[], texts: InputTexts): NamedFile[] {
-    const tested = (this.#unconfirmed ?? []).filter((file) => !matchesArguments(file, texts));
-    if (tested.length === 0) return [];
+  #findCoincidences(callFiles: readonly NamedFile[], texts: InputTexts): NamedFile[] {
+    const candidates = (this.#unconfirmed ?? []).filter((file) => !matchesArguments(file, texts));
+    if (candidates.length === 0) return [];
     this.#unconfirmed = this.#unconfirmed?.filter((file) => matchesArguments(file, texts));
-    const kindOf = ({ read: [path] }: NamedFile) => extname(path);
-    const kinds = new Set(ofCall.filter(({ values }) => values.length > 0).map(kindOf));
-    return tested.filter((file) => !kinds.has(kindOf(file)));
+    const extensionOf = ({ read: [path] }: NamedFile) => extname(path);
+    const extensions = new Set(
+      callFiles.filter(({ values }) => values.length > 0).map(extensionOf),
+    );
+    return candidates.filter((file) => !extensions.has(extensionOf(file)));
   }
 
   /**
    * Indexes a named file. Returns false if its path contains no value, or only values that many other paths
    * contain.
    */
-  #remember(file: NamedFile): boolean {
-    const sizeOf = (text: string) => this.#named.get(text)?.length ?? 0;
-    const [text] = file.values.toSorted((a, b) => sizeOf(a) - sizeOf(b));
-    if (text === undefined || sizeOf(text) >= rerunLimits.filesPerValue) return false;
-    addTo(this.#named, text, file);
+  #indexFile(file: NamedFile): boolean {
+    const fileCountFor = (text: string) => this.#namedFilesByValue.get(text)?.length ?? 0;
+    const [text] = file.values.toSorted((a, b) => fileCountFor(a) - fileCountFor(b));
+    if (text === undefined || fileCountFor(text) >= rerunLimits.filesPerValue) return false;
+    addTo(this.#namedFilesByValue, text, file);
     return true;
   }
 }

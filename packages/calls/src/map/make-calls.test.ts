@@ -7,14 +7,14 @@ import { AcmeError } from "@acme/protocol";
 import { decodeError, decodeValue, encodeError } from "@acme/serialize";
 import { expect, test } from "vitest";
 import { type CallsReport, reportIn, reportOrThrow } from "./calls-report.js";
-import { type ResultStore, runEach } from "./make-calls.js";
+import { type ResultStore, runTaskCalls } from "./make-calls.js";
 import { writeResults } from "./write-results.js";
 
 const layout = { ownCount: 1, arguments: [{ from: "own", at: 0 } as const] };
 
 function run(fn: (x: never) => unknown, xs: readonly unknown[], timeLimitMs?: number) {
   const rows = xs.map((x, i) => [i + 10, x] as const);
-  return runEach({ fn: fn as never, calls: layout, timeLimitMs }, { attempt: 1, rows }, []);
+  return runTaskCalls({ fn: fn as never, calls: layout, timeLimitMs }, { attempt: 1, rows }, []);
 }
 
 const messages = ({ failures }: CallsReport) =>
@@ -123,7 +123,7 @@ class TwoByTwo implements ResultStore {
 
 function runInto(store: ResultStore, fn: (x: number) => unknown) {
   const rows = [0, 1, 2, 3, 4].map((x) => [x + 10, x] as const);
-  return runEach({ fn: fn as never, calls: layout }, { attempt: 1, rows }, [], store);
+  return runTaskCalls({ fn: fn as never, calls: layout }, { attempt: 1, rows }, [], store);
 }
 
 test("results that are flushed together each get their own outcome", async () => {

@@ -8,7 +8,7 @@ import {
   type ArrayHolder,
   assertSameRun,
   type CallLayout,
-  copyOf,
+  copyArrayData,
   type ResultLayout,
   ResultValueError,
   type RunIdentity,
@@ -18,7 +18,11 @@ import { runningTask } from "@acme/runtime/task";
 import { encodeError, encodeValue, exportsOf, isPromise } from "@acme/serialize";
 import { recordCallStart } from "../begun-calls.js";
 import { type CallShare, setCallVariables } from "../call-variables.js";
-import { checkProducts, type DeclaredFiles, type FilePattern } from "../command/declared-files.js";
+import {
+  checkOutputsWritten,
+  type DeclaredFiles,
+  type FilePattern,
+} from "../command/declared-files.js";
 import { CallInterruptedError } from "../errors.js";
 import { pythonProcessLimits } from "../limits.js";
 import { type PythonReport, resultToStore } from "../python/python-result.js";
@@ -96,22 +100,22 @@ export interface ResultStore {
 }
 
 /** @param store - if omitted, results are sent back unchanged */
-export async function runEach(
-  ofMap: CallJob,
+export async function runTaskCalls(
+  mapJob: CallJob,
   sent: SentCalls,
   shared: readonly unknown[],
   store?: ResultStore,
 ): Promise<CallsReport> {
-  const job = sent.limits === undefined ? ofMap : { ...ofMap, ...sent.limits };
+  const job = sent.limits === undefined ? mapJob : { ...mapJob, ...sent.limits };
   const calls = new TaskCalls(job, sent, shared, store);
-  const before = job.cwd === undefined ? undefined : process.cwd();
+  const previousCwd = job.cwd === undefined ? undefined : process.cwd();
   const resetVariables = job.share && setCallVariables(job.share);
   try {
     if (job.cwd !== undefined) process.chdir(job.cwd);
     await calls.run(sent);
   } finally {
     resetVariables?.();
-    if (before !== undefined) process.chdir(before);
+    if (previousCwd !== undefined) process.chdir(previousCwd);
     // Flush even if the task ends early, so that its finished calls need not be repeated.
     await calls.close();
   }
@@ -154,7 +158,7 @@ class TaskCalls {
     this.#queue = new CallQueue(rows, {
       ...{ layout, shared, declared, watch: this.#watch },
       find: (index) => store?.find?.(index),
-      contextOf: (index) =>
+      createContext: (index) =>
         new CurrentCall(context, { index, attempt, timeLimitMs, mayHoldArrays }),
       remaining: () => this.#remaining(),
     });
@@ -193,11 +197,11 @@ class TaskCalls {
       if (this.#job.notesBegun) recordCallStart(call.taskId);
       let value: unknown;
       try {
-        const found = queued.find();
-        value = isPromise(found) ? await found : found;
+        const storedResult = queued.find();
+        value = isPromise(storedResult) ? await storedResult : storedResult;
         if (value !== undefined) usage = "found";
         else {
-          value = this.#call(queued);
+          value = this.#invoke(queued);
           if (python === "process") value = this.#flushWhile(value);
           // Awaiting lets the call's microtasks run, so that their output is shown too.
           if (isPromise(value) || context.isShown) value = await value;
@@ -214,7 +218,7 @@ class TaskCalls {
       } catch (error) {
         call.files?.end(false);
         if (scripts?.hasOverlapped(call)) continue;
-        this.#fail(call, error);
+        this.#recordFailure(call, error);
         value = null;
       } finally {
         call.close();
@@ -222,7 +226,7 @@ class TaskCalls {
       this.report.usages.push(usage ?? null);
       const daskMs = python === "dask" ? daskOutcome(queued).durationMs : 0;
       const elapsedMs = daskMs + performance.now() - startMs - call.setUpMs;
-      this.#end(call, value, Math.max(elapsedMs, call.pythonMs));
+      this.#recordOutcome(call, value, Math.max(elapsedMs, call.pythonMs));
       if (this.#flushing !== undefined) return;
       // Do not stop during a Python batch, whose finished calls would be lost. Python enforces the same
       // limits itself.
@@ -240,25 +244,25 @@ class TaskCalls {
     return { ms: handBackMs - this.#elapsedMs, answerBytes };
   }
 
-  #call(queued: QueuedCall): unknown {
+  #invoke(queued: QueuedCall): unknown {
     const { python } = this.#job;
     // A Dask worker has already run the call, and the client has resolved the paths of its declared
     // outputs.
-    if (python === "dask") checkProducts(daskOutcome(queued).products);
+    if (python === "dask") checkOutputsWritten(daskOutcome(queued).products);
     queued.prepare();
     const { context: call, inputs, checkOutputs } = queued;
     // For Python, watching starts later, after the process has imported the function.
     if (python === undefined) call.files?.start();
-    const returned = call.run(() => callOnce(this.#job, call, inputs));
-    if (checkOutputs === undefined) return returned;
-    return Promise.resolve(returned).then((value) => {
+    const result = call.run(() => callOnce(this.#job, call, inputs));
+    if (checkOutputs === undefined) return result;
+    return Promise.resolve(result).then((value) => {
       checkOutputs();
       return value;
     });
   }
 
   /** Waits for a call, and meanwhile flushes earlier results when they are due. */
-  async #flushWhile(running: unknown): Promise<unknown> {
+  async #flushWhile(pendingCall: unknown): Promise<unknown> {
     this.#flushTimer ??= setInterval(() => {
       if (!this.#isWaiting || this.#flushing) return;
       if (this.#store?.isDue) this.#flushing = this.flush();
@@ -267,7 +271,7 @@ class TaskCalls {
     }, pythonProcessLimits.flushMs);
     this.#isWaiting = true;
     try {
-      return await running;
+      return await pendingCall;
     } finally {
       this.#isWaiting = false;
       // If the flush fails, `#flushing` stays set, so that `close` ends the task with that error.
@@ -291,47 +295,51 @@ class TaskCalls {
   /**
    * Stores a call's result, or encodes it separately.
    *
-   * @param calls - the number of calls in the task
+   * @param callCount - the number of calls in the task
    * @returns the entry for the report's `values`, or a promise of it
    */
-  #storeResult(call: CurrentCall, returned: unknown, calls: number): unknown {
-    let value = returned;
+  #storeResult(call: CurrentCall, result: unknown, callCount: number): unknown {
+    let value = result;
     if (this.#job.python !== undefined) {
-      const [kind, given, shown] = returned as PythonReport;
-      call.show(shown);
-      value = this.#store === undefined ? [kind, given] : resultToStore([kind, given]);
+      const [kind, payload, shownLog] = result as PythonReport;
+      call.show(shownLog);
+      value = this.#store === undefined ? [kind, payload] : resultToStore([kind, payload]);
     }
     if (this.#store !== undefined) return this.#store.put(call.taskId, value, call.held);
-    if (calls === 1 || isPrimitive(value)) return value;
+    if (callCount === 1 || isPrimitive(value)) return value;
     return encodeValue(value, { isResult: true }).then(({ frames }) => {
-      this.report.encoded.push({ at: this.report.values.length, frames: this.#hold(frames) });
+      this.report.encoded.push({ at: this.report.values.length, frames: this.#copyFrames(frames) });
       return null;
     });
   }
 
-  #hold(frames: readonly Uint8Array[]): Uint8Array[] {
+  #copyFrames(frames: readonly Uint8Array[]): Uint8Array[] {
     for (const frame of frames) this.#bytes += frame.byteLength;
-    return frames.map(copyOf);
+    return frames.map(copyArrayData);
   }
 
   /** Records a call's failure, or rethrows the error if it must end the whole task. */
-  #fail({ logTail }: CurrentCall, error: unknown): void {
+  #recordFailure({ logTail }: CurrentCall, error: unknown): void {
     // The task must run elsewhere if the call asked to be rescheduled or its executor was lost.
-    const isOthers = isAcmeError(error, "RESCHEDULE") || isAcmeError(error, "EXECUTOR_LOST");
-    if (isOthers || this.#job.throws) throw error;
+    const mustReschedule = isAcmeError(error, "RESCHEDULE") || isAcmeError(error, "EXECUTOR_LOST");
+    if (mustReschedule || this.#job.throws) throw error;
     const { failures, values } = this.report;
     // A program's error already includes the end of its output, so do not repeat it.
     const { errorTail } = (error ?? {}) as { errorTail?: string };
     const uniqueTail = errorTail && logTail.trimEnd().endsWith(errorTail) ? "" : logTail;
     failures.push({
       at: values.length,
-      error: this.#hold(encodeError(error).frames),
+      error: this.#copyFrames(encodeError(error).frames),
       logTail: uniqueTail,
     });
   }
 
   /** @throws Error if the task was cancelled meanwhile */
-  #end({ shownLog, warning, warned }: CurrentCall, value: unknown, durationMs: number): void {
+  #recordOutcome(
+    { shownLog, warning, warned }: CurrentCall,
+    value: unknown,
+    durationMs: number,
+  ): void {
     const { logs, values, durationsMs } = this.report;
     if (shownLog !== "") logs.push({ at: values.length, text: shownLog });
     if (warning !== undefined) this.report.warning ??= { at: values.length, text: warning };
@@ -355,15 +363,17 @@ class TaskCalls {
     const unflushed = this.#unflushed;
     this.#unflushed = [];
     this.#interruption ??= await runningTask()?.interruption?.();
-    const unrecorded = this.#recordFiles(unflushed.length > 0);
+    const recordFailure = this.#recordFiles(unflushed.length > 0);
     if (this.#interruption !== undefined) {
       await this.#store?.discard?.();
       throw new CallInterruptedError(this.#interruption, this.report.where.worker, this.#elapsedMs);
     }
     // Discard results whose input files could not be recorded, because they would never be detected as
     // outdated.
-    if (unrecorded !== undefined) await this.#store?.discard?.();
-    const outcomes = unrecorded ? unflushed.map(() => unrecorded) : await this.#store?.flush?.();
+    if (recordFailure !== undefined) await this.#store?.discard?.();
+    const outcomes = recordFailure
+      ? unflushed.map(() => recordFailure)
+      : await this.#store?.flush?.();
     for (const [k, outcome] of outcomes?.entries() ?? []) {
       const { at, logTail } = unflushed[k] as (typeof unflushed)[number];
       this.report.values[at] = outcome.status === "fulfilled" ? outcome.value : null;
@@ -438,12 +448,14 @@ export function returnResults(
   ...shared: unknown[]
 ): Promise<CallsReport> {
   const { layout, returns } = job;
-  const store = returns ? layout && asArrays(layout, sent.rows.length) : { put: () => null };
-  return reportOrThrow(runEach(job, sent, shared, store ?? undefined), returns);
+  const store = returns
+    ? layout && createArrayStore(layout, sent.rows.length)
+    : { put: () => null };
+  return reportOrThrow(runTaskCalls(job, sent, shared, store ?? undefined), returns);
 }
 
-/** @param calls - the number of calls in the task */
-function asArrays(layout: ResultLayout, calls: number): ResultStore {
+/** @param callCount - the number of calls in the task */
+function createArrayStore(layout: ResultLayout, callCount: number): ResultStore {
   const store = {
     bytes: 0,
     put(index: number, value: unknown) {
@@ -455,10 +467,10 @@ function asArrays(layout: ResultLayout, calls: number): ResultStore {
           undefined,
         );
       }
-      if (calls === 1) return arrays;
+      if (callCount === 1) return arrays;
       for (const { data } of arrays)
         store.bytes += ArrayBuffer.isView(data) ? data.byteLength : data.join().length;
-      return arrays.map((array) => ({ ...array, data: copyOf(array.data) }));
+      return arrays.map((array) => ({ ...array, data: copyArrayData(array.data) }));
     },
   };
   return store;

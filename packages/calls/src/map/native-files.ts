@@ -39,29 +39,29 @@ export const noNativeFiles: NativeFiles = {
 };
 
 /** The caches of the latest plan, since a thread usually works for one plan at a time. */
-let latest: { key: string; userFiles: UserFiles; freshFiles: FreshFiles } | undefined;
+let planCaches: { key: string; userFiles: UserFiles; freshFiles: FreshFiles } | undefined;
 
-export function nativeFiles(records: NativeRecords, rules: NativeRules): NativeFiles {
+export function toNativeFiles(records: NativeRecords, rules: NativeRules): NativeFiles {
   const { text, unavailable, env, times, project = [] } = records;
   if (unavailable !== undefined) return { ...noNativeFiles, gaps: [unavailable] };
   const key = [rules.lookedMs, rules.folder, ...project].join("\0");
-  if (latest?.key !== key) {
+  if (planCaches?.key !== key) {
     const userFiles = new UserFiles([rules.cwd, ...project], env);
-    latest = { key, userFiles, freshFiles: new FreshFiles() };
+    planCaches = { key, userFiles, freshFiles: new FreshFiles() };
   }
-  const { userFiles, freshFiles } = latest;
+  const { userFiles, freshFiles } = planCaches;
   const mostPaths = rules.nativePaths ?? 0;
   const activity = fileActivity(text, { userFiles, mostPaths, startMs: times.startMs });
-  const isForeign = (path: string) => !rules.results.some((one) => path.startsWith(one));
-  const reads = activity.reads.filter(({ path }) => isForeign(path));
+  const isOutsideResults = (path: string) => !rules.results.some((one) => path.startsWith(one));
+  const reads = activity.reads.filter(({ path }) => isOutsideResults(path));
   const inputs = freshFiles.classify({ reads, times }, rules);
   const { gaps } = activity;
   return {
     reads: inputs.map(({ path, stamp }) => [path, stamp, "native"]),
     rewritten: activity.rewritten
-      .filter(({ path }) => isForeign(path))
+      .filter(({ path }) => isOutsideResults(path))
       .map(({ path, stats }) => [path, stampFrom(path, stats), "rewritten"]),
-    wrote: activity.writes.filter(isForeign),
+    wrote: activity.writes.filter(isOutsideResults),
     fresh: inputs.flatMap(({ path, isFresh }) => (isFresh && gaps.length > 0 ? path : [])),
     gaps,
   };

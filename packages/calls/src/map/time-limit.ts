@@ -9,26 +9,26 @@ const callSymbol = Symbol.for("acme.timed-call");
 
 const script = new Script("globalThis[Symbol.for('acme.timed-call')]()");
 
-const calls = globalThis as { [callSymbol]?: (() => unknown) | undefined };
+const globals = globalThis as { [callSymbol]?: (() => unknown) | undefined };
 
 const timedOut = Symbol("time is up");
 
 /**
- * Runs `code` and returns its awaited value.
+ * Runs `fn` and returns its awaited value.
  *
- * @throws CallTimeoutError if the limit is exceeded, or any error from `code`
+ * @throws CallTimeoutError if the limit is exceeded, or any error from `fn`
  */
 export async function withTimeLimit(
   timeLimitMs: number,
   call: CurrentCall,
-  code: () => unknown,
+  fn: () => unknown,
 ): Promise<unknown> {
   let timer: NodeJS.Timeout | undefined;
-  const late = new Promise((resolve) => {
+  const timeout = new Promise((resolve) => {
     timer = setTimeout(resolve, timeLimitMs, timedOut);
   });
   try {
-    const value = await Promise.race([runInterruptibly(timeLimitMs, code), late]);
+    const value = await Promise.race([runInterruptibly(timeLimitMs, fn), timeout]);
     if (value !== timedOut) return value;
   } finally {
     clearTimeout(timer);
@@ -39,15 +39,15 @@ export async function withTimeLimit(
   throw new CallTimeoutError(timeLimitMs);
 }
 
-function runInterruptibly(timeLimitMs: number, code: () => unknown): unknown {
-  calls[callSymbol] = code;
+function runInterruptibly(timeLimitMs: number, fn: () => unknown): unknown {
+  globals[callSymbol] = fn;
   try {
     return script.runInThisContext({ timeout: Math.max(1, Math.ceil(timeLimitMs)) });
   } catch (error) {
-    const isTimeUp = (error as { code?: unknown } | null)?.code === "ERR_SCRIPT_EXECUTION_TIMEOUT";
-    if (isTimeUp) return timedOut;
+    const isTimeout = (error as { code?: unknown } | null)?.code === "ERR_SCRIPT_EXECUTION_TIMEOUT";
+    if (isTimeout) return timedOut;
     throw error;
   } finally {
-    calls[callSymbol] = undefined;
+    globals[callSymbol] = undefined;
   }
 }

@@ -4,17 +4,17 @@
 import { access, constants } from "node:fs/promises";
 import { hostname } from "node:os";
 import {
+  checkRunIdentity,
   closeLog,
   PackedResults,
   ResultFiles,
   type RunIdentity,
-  runAt,
   type StorePlace,
 } from "@acme/runs/write";
-import { existsNow, isGone, systemCodeOf } from "@acme/runtime/files";
+import { existsNow, isGone, systemErrorCode } from "@acme/runtime/files";
 import { exportsOf } from "@acme/serialize";
 import { type CallsReport, reportOrThrow } from "./calls-report.js";
-import { type CallJob, runEach, type SentCalls } from "./make-calls.js";
+import { type CallJob, runTaskCalls, type SentCalls } from "./make-calls.js";
 
 /**
  * Runs the calls of one task and publishes each result. An existing result file is kept, because it comes
@@ -28,12 +28,12 @@ export function writeResults(
   ...shared: unknown[]
 ): Promise<CallsReport> {
   if (job.kind === "packed") return reportOrThrow(runPacked(job, sent, shared));
-  return reportOrThrow(runEach(job, sent, shared, new ResultFiles(job)));
+  return reportOrThrow(runTaskCalls(job, sent, shared, new ResultFiles(job)));
 }
 
 async function runPacked(job: CallJob & StorePlace, sent: SentCalls, shared: readonly unknown[]) {
   try {
-    return await runEach(job, sent, shared, new PackedResults(job));
+    return await runTaskCalls(job, sent, shared, new PackedResults(job));
   } finally {
     if (job.context?.logPacks) closeLog(job.context.logPacks);
   }
@@ -58,7 +58,7 @@ export async function viewFolder(sign: FolderSign): Promise<FolderView> {
   const { payload } = sign;
   const host = hostname();
   try {
-    const found = runAt(sign);
+    const found = checkRunIdentity(sign);
     if (found === "none") return { host, problem: "it does not see the folder" };
     if (found === "other") return { host, problem: "it sees another folder of that name" };
     // Refresh this host's NFS cache, which may not show the folder yet because it was created after
@@ -67,7 +67,7 @@ export async function viewFolder(sign: FolderSign): Promise<FolderView> {
     await access(payload, constants.W_OK);
     return { host };
   } catch (error) {
-    const code = systemCodeOf(error);
+    const code = systemErrorCode(error);
     if (isGone(error)) return { host, problem: "it does not see the folder" };
     const problem =
       code === "EACCES" || code === "EROFS" ? "it may not write there" : String(error);

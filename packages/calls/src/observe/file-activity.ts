@@ -9,7 +9,7 @@
 import { realpathSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import { type ObservationGap, statOf } from "@acme/runs/write";
-import { entryAt } from "@acme/runtime/files";
+import { tryLstat } from "@acme/runtime/files";
 import { orElse } from "@acme/runtime/values";
 import { type FileRecord, type FileStats, parseRecords } from "./record-file.js";
 import type { UserFiles } from "./user-files.js";
@@ -38,9 +38,9 @@ export interface ActivityRules {
 }
 
 /** The version of a file that does not exist; see `wasAbsent`. */
-const absent: FileStats = { size: -1, mtimeMs: 0, ino: 0, ctimeMs: 0, dev: 0 };
+const absentStats: FileStats = { size: -1, mtimeMs: 0, ino: 0, ctimeMs: 0, dev: 0 };
 
-const reasons: Readonly<Record<string, string>> = {
+const gapReasons: Readonly<Record<string, string>> = {
   launcher: "starts programs elsewhere",
   static: "is statically linked",
   setuid: "is setuid",
@@ -63,25 +63,32 @@ export function fileActivity(text: string, rules: ActivityRules): FileActivity {
   const records = [...parseRecords(text)];
   const gaps = records
     .filter((record) => record.kind === "G" && !isLibraryProbe(record))
-    .map(({ reason, path }) => `${basename(path)} ${reasons[reason] ?? reason}`.trim());
+    .map(({ reason, path }) => `${basename(path)} ${gapReasons[reason] ?? reason}`.trim());
   const files = new CallFiles(rules, records);
-  const all = files.reduce();
-  if (files.hasOtherEncoding) gaps.push(reasons.names as string);
+  const activity = files.reduce();
+  if (files.hasOtherEncoding) gaps.push(gapReasons.names as string);
   // Inputs come first, because a missing output at worst causes a recomputation.
-  const reads = all.reads.slice(0, rules.mostPaths);
-  const writes = all.writes.slice(0, rules.mostPaths - reads.length);
-  const isCut = reads.length + writes.length < all.reads.length + all.writes.length;
-  if (isCut) gaps.push(`a call used more than ${rules.mostPaths} files`);
-  return { reads, writes, rewritten: isCut ? [] : all.rewritten, gaps: [...new Set(gaps)] };
+  const reads = activity.reads.slice(0, rules.mostPaths);
+  const writes = activity.writes.slice(0, rules.mostPaths - reads.length);
+  const isTruncated = reads.length + writes.length < activity.reads.length + activity.writes.length;
+  if (isTruncated) gaps.push(`a call used more than ${rules.mostPaths} files`);
+  return {
+    reads,
+    writes,
+    rewritten: isTruncated ? [] : activity.rewritten,
+    gaps: [...new Set(gaps)],
+  };
 }
 
 /** Removes `.` and `..`. After a link to a folder, `..` leads to the parent of its target. */
 function normalizePath(path: string): string {
-  const plain = resolve(path);
-  if (!path.includes("/../")) return plain;
-  const real = (one: string) => orElse(() => realpathSync.native(dirname(one)), undefined);
-  const folder = real(path);
-  return folder === undefined || folder === real(plain) ? plain : join(folder, basename(path));
+  const resolvedPath = resolve(path);
+  if (!path.includes("/../")) return resolvedPath;
+  const realParentOf = (one: string) => orElse(() => realpathSync.native(dirname(one)), undefined);
+  const folder = realParentOf(path);
+  return folder === undefined || folder === realParentOf(resolvedPath)
+    ? resolvedPath
+    : join(folder, basename(path));
 }
 
 const isSameVersion = (a: FileStats, b: FileStats | undefined): boolean =>
@@ -116,35 +123,41 @@ class CallFiles {
     for (const record of this.#records) this.#addChange(record);
     const reads = new Map<string, FileStats>();
     const rewritten = new Map<string, FileStats>();
-    const seen = new Set<string>();
+    const writtenSoFar = new Set<string>();
     // The times of an unpacked file are old, and its folder may have been moved since.
-    const isOwn = (path: string) => [path, ...ancestorsOf(path)].some((one) => seen.has(one));
+    const isCreatedByCall = (path: string) =>
+      [path, ...ancestorsOf(path)].some((one) => writtenSoFar.has(one));
     for (const record of this.#records) {
-      const { kind, path: given, otherPath, stats = absent } = record;
+      const { kind, path: recordedPath, otherPath, stats = absentStats } = record;
       const path = "RUXN".includes(kind) ? this.#inputName(record) : undefined;
-      if (kind === "W" || kind === "M") seen.add(given).add(otherPath || given);
+      if (kind === "W" || kind === "M")
+        writtenSoFar.add(recordedPath).add(otherPath || recordedPath);
       if (path === undefined) continue;
       if (!this.#isChanged(path) && !this.#written.has(otherPath)) {
         // A call may wait for a file to appear.
-        if ((reads.get(path) ?? absent) === absent) reads.set(path, stats);
-      } else if (this.#isOlder(stats) && !isOwn(path) && !seen.has(otherPath)) {
-        rewritten.set(path, statOf(path) ?? absent);
+        if ((reads.get(path) ?? absentStats) === absentStats) reads.set(path, stats);
+      } else if (
+        this.#predatesCall(stats) &&
+        !isCreatedByCall(path) &&
+        !writtenSoFar.has(otherPath)
+      ) {
+        rewritten.set(path, statOf(path) ?? absentStats);
       }
     }
-    const left = [...this.#outputs].filter((path) => entryAt(path) !== undefined);
+    const existingOutputs = [...this.#outputs].filter((path) => tryLstat(path) !== undefined);
     // The removal of a folder is recorded, but not its creation.
     const folders = new Set([...this.#written].flatMap(ancestorsOf));
     const deleted = [...this.#removed].filter(
-      (path) => !this.#written.has(path) && !folders.has(path) && this.#isUsers(path),
+      (path) => !this.#written.has(path) && !folders.has(path) && this.#isUserFile(path),
     );
-    const listed = (files: Map<string, FileStats>) =>
+    const toFileList = (files: Map<string, FileStats>) =>
       [...files].map(([path, stats]) => ({ path, stats }));
-    const writes = [...new Set([...left, ...deleted, ...rewritten.keys()])];
-    return { reads: listed(reads), rewritten: listed(rewritten), writes };
+    const writes = [...new Set([...existingOutputs, ...deleted, ...rewritten.keys()])];
+    return { reads: toFileList(reads), rewritten: toFileList(rewritten), writes };
   }
 
   /** Whether a version had content before the call. The call's own `chmod` or `ln` renews only its ctime. */
-  #isOlder({ size, mtimeMs, ctimeMs }: FileStats): boolean {
+  #predatesCall({ size, mtimeMs, ctimeMs }: FileStats): boolean {
     return size > 0 && Math.min(mtimeMs, ctimeMs) < this.#rules.startMs;
   }
 
@@ -152,7 +165,7 @@ class CallFiles {
     return this.#written.has(path) || this.#removed.has(path);
   }
 
-  #isUsers(path: string): boolean {
+  #isUserFile(path: string): boolean {
     if (path === "" || !this.#rules.userFiles.has(path)) return false;
     // Node has replaced the bytes that it could not decode, so the file cannot be found again.
     const isDecoded = !path.includes("\uFFFD");
@@ -166,12 +179,12 @@ class CallFiles {
     else if (kind === "M") {
       this.#removed.add(otherPath);
       this.#addWritten(path, "");
-      if (!entryAt(path)?.isDirectory()) return;
+      if (!tryLstat(path)?.isDirectory()) return;
       for (const one of [...this.#written]) {
         if (one.startsWith(`${otherPath}/`))
           this.#addWritten(path + one.slice(otherPath.length), "");
       }
-    } else if (kind === "U" && (this.#isUsers(path) || this.#isUsers(otherPath))) {
+    } else if (kind === "U" && (this.#isUserFile(path) || this.#isUserFile(otherPath))) {
       // SQLite may keep changes in a second file until the database is closed.
       const hasLog = (statOf(`${otherPath}-wal`)?.size ?? 0) > 0;
       if (hasLog || !isSameVersion(stats as FileStats, statOf(otherPath)))
@@ -182,7 +195,7 @@ class CallFiles {
   #addWritten(path: string, realPath: string): void {
     this.#written.add(path);
     if (realPath !== "") this.#written.add(realPath);
-    const name = [path, realPath].find((one) => this.#isUsers(one));
+    const name = [path, realPath].find((one) => this.#isUserFile(one));
     if (name !== undefined) this.#outputs.add(name);
   }
 
@@ -190,10 +203,10 @@ class CallFiles {
   #inputName({ kind, path, otherPath }: FileRecord): string | undefined {
     if (kind === "X" && !this.#rules.userFiles.hasProgram(path)) return undefined;
     const isLinked = otherPath !== "" && otherPath !== path;
-    const isOwnLink =
+    const isTemporaryLink =
       isLinked &&
       (this.#isChanged(path) || ancestorsOf(path).some((one) => this.#written.has(one))) &&
       !this.#written.has(otherPath);
-    return (isOwnLink ? [otherPath] : [path, otherPath]).find((one) => this.#isUsers(one));
+    return (isTemporaryLink ? [otherPath] : [path, otherPath]).find((one) => this.#isUserFile(one));
   }
 }

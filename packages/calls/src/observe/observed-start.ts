@@ -5,7 +5,7 @@ import type { NativeRecords } from "../task-context.js";
 import { checkProgram, type ObserverLibrary, observerLibrary } from "./observer-library.js";
 import { gapRecord, parseRecords, RecordFile } from "./record-file.js";
 
-interface Start {
+interface StartOptions {
   readonly program: string;
   readonly folder: string;
   readonly env: NativeRecords["env"];
@@ -20,14 +20,17 @@ interface CheckedProgram {
 
 const checkedPrograms = new Map<string, CheckedProgram>();
 
-function check(library: ObserverLibrary, { program, folder, env }: Start): CheckedProgram {
+function checkObservable(
+  library: ObserverLibrary,
+  { program, folder, env }: StartOptions,
+): CheckedProgram {
   // Calls that each have a folder of their own find the same program, unless its path is relative.
   const isRelative = program.includes("/")
     ? program[0] !== "/"
     : /(?:^|:)(?!\/)/.test(env.PATH ?? "");
   const key = `${program}\0${env.PATH}\0${isRelative ? folder : ""}`;
-  const known = checkedPrograms.get(key);
-  if (known?.isCurrent()) return known;
+  const cached = checkedPrograms.get(key);
+  if (cached?.isCurrent()) return cached;
   const text = checkProgram(library, { program, cwd: folder, searchPath: env.PATH });
   const records = [...parseRecords(text)];
   const file = records.find(({ kind }) => kind === "X");
@@ -39,9 +42,9 @@ function check(library: ObserverLibrary, { program, folder, env }: Start): Check
       (reason === "none" ? "" : gapRecord(reason, program)),
     isObservable: reason === "none",
     isCurrent() {
-      const now = file && stampOf(file.path);
+      const currentStamp = file && stampOf(file.path);
       if (stamp === undefined) return reason === "launcher";
-      return hasSameSizeAndTime(stamp, now) && stamp.ctimeMs === now?.ctimeMs;
+      return hasSameSizeAndTime(stamp, currentStamp) && stamp.ctimeMs === currentStamp?.ctimeMs;
     },
   };
   if (checkedPrograms.size >= observerLimits.cachedPrograms) checkedPrograms.clear();
@@ -54,40 +57,40 @@ export class ObservedStart {
   /** What to add to the program's environment. Empty if it is not observed. */
   readonly variables: Readonly<Record<string, string>> = {};
   /** Why no program is observed on this host. Undefined if the library is available. */
-  readonly #unavailable: string | undefined;
-  readonly #env: Start["env"];
+  readonly #unavailableReason: string | undefined;
+  readonly #env: StartOptions["env"];
   readonly #startMs = Date.now();
   readonly #file: RecordFile | undefined;
   /** The records about the program itself. */
-  readonly #first: string = "";
+  readonly #programRecords: string = "";
 
   /** Never throws: a call must not fail because it cannot be observed. */
-  constructor(start: Start) {
+  constructor(start: StartOptions) {
     const library = observerLibrary();
     this.#env = start.env;
     if (typeof library === "string") {
-      this.#unavailable = library;
+      this.#unavailableReason = library;
       return;
     }
     try {
-      const { records, isObservable } = check(library, start);
-      this.#first = records;
+      const { records, isObservable } = checkObservable(library, start);
+      this.#programRecords = records;
       if (!isObservable) return;
       this.#file = new RecordFile(library.folder);
       // Ours comes last, since a sanitizer's library must be first. A map within a call has it already.
-      const others = start.env.LD_PRELOAD ?? "";
-      const preload = others.includes(library.path)
-        ? others
-        : [others, library.path].filter(Boolean).join(":");
+      const existingPreload = start.env.LD_PRELOAD ?? "";
+      const preload = existingPreload.includes(library.path)
+        ? existingPreload
+        : [existingPreload, library.path].filter(Boolean).join(":");
       this.variables = { LD_PRELOAD: preload, ACME_FILE_RECORDS: this.#file.path };
     } catch {
-      this.#first = gapRecord("records");
+      this.#programRecords = gapRecord("records");
     }
   }
 
   /** Returns the records so far. */
   read(): NativeRecords {
-    return this.#records(this.#file?.read());
+    return this.#buildRecords(this.#file?.read());
   }
 
   /** Describes records that the program has taken from the file itself. */
@@ -95,16 +98,21 @@ export class ObservedStart {
     text: string,
     { times, project }: Partial<Pick<NativeRecords, "times" | "project">>,
   ): NativeRecords {
-    return { text, env: this.#env, times: times ?? this.#records().times, project };
+    return { text, env: this.#env, times: times ?? this.#buildRecords().times, project };
   }
 
   /** Ends the observation, and returns its records. */
   close(): NativeRecords {
-    return this.#records(this.#file?.close());
+    return this.#buildRecords(this.#file?.close());
   }
 
-  #records(text = ""): NativeRecords {
+  #buildRecords(text = ""): NativeRecords {
     const times = { startMs: this.#startMs, endMs: Date.now() };
-    return { text: this.#first + text, unavailable: this.#unavailable, env: this.#env, times };
+    return {
+      text: this.#programRecords + text,
+      unavailable: this.#unavailableReason,
+      env: this.#env,
+      times,
+    };
   }
 }

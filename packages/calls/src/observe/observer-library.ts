@@ -9,7 +9,7 @@ import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "
 import { createRequire } from "node:module";
 import { homedir, tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
-import { cleanUpSync, entryAt, existsNow, systemCodeOf } from "@acme/runtime/files";
+import { cleanUpSync, existsNow, systemErrorCode, tryLstat } from "@acme/runtime/files";
 import { orElse } from "@acme/runtime/values";
 import { observerLimits } from "../limits.js";
 import { RecordFile, removeAbandonedRecords } from "./record-file.js";
@@ -57,7 +57,7 @@ export function observerLibrary(): ObserverLibrary | string {
     }
     cachedLibrary ??= findLibrary();
   } catch (error) {
-    cachedLibrary = `the library cannot be stored (${systemCodeOf(error) ?? error})`;
+    cachedLibrary = `the library cannot be stored (${systemErrorCode(error) ?? error})`;
   }
   return cachedLibrary;
 }
@@ -65,17 +65,17 @@ export function observerLibrary(): ObserverLibrary | string {
 function findLibrary(): ObserverLibrary | string {
   if (process.platform !== "linux") return "that needs Linux";
   // TMPDIR comes late, because it may be on a shared file system, and scripts empty it.
-  const places = new Set(["/tmp", "/dev/shm", tmpdir()]);
+  const tempFolders = new Set(["/tmp", "/dev/shm", tmpdir()]);
   const name = libraryName();
   let reason = "there is no temporary folder for the library";
-  for (const location of places) {
-    const folder = privateFolderIn(location);
+  for (const location of tempFolders) {
+    const folder = ensurePrivateFolder(location);
     if (folder === undefined) continue;
     const library = { path: join(folder, name), folder };
-    const failure = existsSync(library.path) ? undefined : provide(library.path, name);
+    const failure = existsSync(library.path) ? undefined : installLibrary(library.path, name);
     removeAbandonedRecords(folder);
     // The next place may work if this one is full, or mounted `noexec`.
-    if (failure === undefined && orElse(() => loads(library), false)) return library;
+    if (failure === undefined && orElse(() => libraryLoads(library), false)) return library;
     reason = failure ?? "the library does not load";
   }
   return reason;
@@ -98,12 +98,12 @@ function libraryName(): string {
 
 /** Whether the folder is this user's alone. Whoever can write to it can run code in our programs. */
 function isPrivate(folder: string): boolean {
-  const found = entryAt(folder);
-  if (!found?.isDirectory()) return false;
-  return found.uid === process.geteuid?.() && (found.mode & 0o077) === 0;
+  const stats = tryLstat(folder);
+  if (!stats?.isDirectory()) return false;
+  return stats.uid === process.geteuid?.() && (stats.mode & 0o077) === 0;
 }
 
-function privateFolderIn(location: string): string | undefined {
+function ensurePrivateFolder(location: string): string | undefined {
   const folder = resolve(location, `acme-observe-${process.geteuid?.()}`);
   // LD_PRELOAD has no way to quote these characters.
   if (/[\s:$]/.test(folder)) return undefined;
@@ -112,43 +112,43 @@ function privateFolderIn(location: string): string | undefined {
 }
 
 /** Puts the library at `path`, from the cache or the compiler. Returns why that failed, if it did. */
-function provide(path: string, name: string): string | undefined {
-  const cached = join(process.env.XDG_CACHE_HOME || join(homedir(), ".cache"), "acme", name);
-  if (existsNow(cached) && copyAtomically(cached, path)) return undefined;
-  const compiled = `${path}.${randomUUID()}`;
+function installLibrary(path: string, name: string): string | undefined {
+  const cachePath = join(process.env.XDG_CACHE_HOME || join(homedir(), ".cache"), "acme", name);
+  if (existsNow(cachePath) && copyAtomically(cachePath, path)) return undefined;
+  const outputPath = `${path}.${randomUUID()}`;
   // The cc of a conda environment builds for another C library.
   const compiler = existsSync("/usr/bin/cc") ? "/usr/bin/cc" : "cc";
-  const args = [...compilerOptions, "-o", compiled, sourceFile("observe.c"), "-ldl"];
+  const args = [...compilerOptions, "-o", outputPath, sourceFile("observe.c"), "-ldl"];
   const env = { PATH: `/usr/bin:/bin:${process.env.PATH}`, TMPDIR: dirname(path) };
   const { status, error } = run(compiler, args, env);
   if (status !== 0) {
-    cleanUpSync(compiled);
-    return systemCodeOf(error) === "ENOENT"
+    cleanUpSync(outputPath);
+    return systemErrorCode(error) === "ENOENT"
       ? "there is no C compiler"
       : "cc cannot compile the library";
   }
-  renameSync(compiled, path);
+  renameSync(outputPath, path);
   // Without a cache, as on a full quota, each node compiles for itself.
-  copyAtomically(path, cached);
+  copyAtomically(path, cachePath);
   return undefined;
 }
 
 /** Copies a file so that no other process sees a part of it. Returns whether that succeeded. */
 function copyAtomically(from: string, to: string): boolean {
-  const partial = `${to}.${randomUUID()}`;
+  const tempPath = `${to}.${randomUUID()}`;
   try {
     mkdirSync(dirname(to), { recursive: true });
     // `copyFileSync` would keep the owner, but the library checks that its file is the user's.
-    writeFileSync(partial, readFileSync(from), { mode: 0o755 });
-    renameSync(partial, to);
+    writeFileSync(tempPath, readFileSync(from), { mode: 0o755 });
+    renameSync(tempPath, to);
     return true;
   } catch {
-    cleanUpSync(partial);
+    cleanUpSync(tempPath);
     return false;
   }
 }
 
-const loads = (library: ObserverLibrary): boolean =>
+const libraryLoads = (library: ObserverLibrary): boolean =>
   checkProgram(library, { program: "/bin/sh" }).includes("G none\0");
 
 /**

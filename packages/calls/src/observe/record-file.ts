@@ -3,7 +3,7 @@
 import { randomUUID } from "node:crypto";
 import { closeSync, fstatSync, openSync, readSync, unlinkSync } from "node:fs";
 import { join } from "node:path";
-import { cleanUpSync, entryAt, namesInSync } from "@acme/runtime/files";
+import { cleanUpSync, namesInSync, tryLstat } from "@acme/runtime/files";
 import { orElse } from "@acme/runtime/values";
 import { observerLimits } from "../limits.js";
 
@@ -23,14 +23,20 @@ export const gapRecord = (reason: string, program = ""): string => `G ${reason}\
 
 /** Skips what is not a whole record, as after a write to a full disk. */
 export function* parseRecords(text: string): Generator<FileRecord> {
-  const records = /(?:([RUX])((?: \d+){7})|([WNDM])|G ([a-z]+))\0([^\0]*)\0([^\0]*)\0/g;
-  for (const [, reading, version, other, reason = "", path = "", otherPath = ""] of text.matchAll(
-    records,
-  )) {
-    const kind = (reading ?? other ?? "G") as FileRecord["kind"];
+  const recordPattern = /(?:([RUX])((?: \d+){7})|([WNDM])|G ([a-z]+))\0([^\0]*)\0([^\0]*)\0/g;
+  for (const [
+    ,
+    readKind,
+    version,
+    otherKind,
+    reason = "",
+    path = "",
+    otherPath = "",
+  ] of text.matchAll(recordPattern)) {
+    const kind = (readKind ?? otherKind ?? "G") as FileRecord["kind"];
     yield {
       kind,
-      stats: version === undefined ? undefined : statsFrom(version),
+      stats: version === undefined ? undefined : parseStats(version),
       reason,
       path,
       otherPath,
@@ -38,16 +44,16 @@ export function* parseRecords(text: string): Generator<FileRecord> {
   }
 }
 
-function statsFrom(version: string): FileStats {
+function parseStats(version: string): FileStats {
   const [, size, modifiedS, modifiedNs, ino, changedS, changedNs, dev] = version.split(" ");
   // Round exactly as Node does. Seconds before 1970 are written as unsigned numbers.
-  const ms = (seconds = "", nanoseconds = "") =>
+  const toMs = (seconds = "", nanoseconds = "") =>
     Number(BigInt.asIntN(64, BigInt(seconds))) * 1_000 + Number(nanoseconds) / 1e6;
   return {
     size: Number(size),
-    mtimeMs: ms(modifiedS, modifiedNs),
+    mtimeMs: toMs(modifiedS, modifiedNs),
     ino: Number(ino),
-    ctimeMs: ms(changedS, changedNs),
+    ctimeMs: toMs(changedS, changedNs),
     dev: Number(dev),
   };
 }
@@ -91,9 +97,9 @@ export class RecordFile {
 export function removeAbandonedRecords(folder: string): void {
   for (const name of namesInSync(folder)) {
     const pid = /^(\d+)-.*\.records$/.exec(name)?.[1];
-    if (pid === undefined || entryAt(`/proc/${pid}`) !== undefined) continue;
+    if (pid === undefined || tryLstat(`/proc/${pid}`) !== undefined) continue;
     // The age protects the files of a worker in a container, whose process ids we cannot see.
-    const ageMs = Date.now() - (entryAt(join(folder, name))?.mtimeMs ?? 0);
+    const ageMs = Date.now() - (tryLstat(join(folder, name))?.mtimeMs ?? 0);
     if (ageMs > observerLimits.abandonedMs) cleanUpSync(join(folder, name));
   }
 }

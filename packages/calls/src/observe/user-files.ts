@@ -60,7 +60,7 @@ const outerLibraryFolder = /\/(?:modulefiles|lib(?:64)?\/(?:perl5|ruby\/gems))\/
 /** A kind of installed software: how to recognize its folder, and which entries of that belong to it. */
 interface Installation {
   readonly parts: RegExp;
-  isAt(name: string, has: (entry: string) => boolean): boolean;
+  matches(name: string, hasEntry: (entry: string) => boolean): boolean;
 }
 
 /** Other entries of an installation's folder may be data, so they remain the user's. */
@@ -68,25 +68,25 @@ const installations: readonly Installation[] = [
   {
     parts:
       /^(?:s?bin|lib(?:64|exec)?|share|etc|include|man|opt|ssl|pkgs|conda(?:bin|-meta)|\w+-conda\w*-linux-gnu)$/,
-    isAt: (_, has) => has("conda-meta"),
+    matches: (_, has) => has("conda-meta"),
   },
   {
     parts: /^(?:bin|lib(?:64)?|share|etc|include|pyvenv\.cfg)$/,
-    isAt: (_, has) => has("pyvenv.cfg"),
+    matches: (_, has) => has("pyvenv.cfg"),
   },
   {
     parts: /^(?:bin|lib|conf|jre|release)$/,
-    isAt: (_, has) => has("bin/java") && has("lib"),
+    matches: (_, has) => has("bin/java") && has("lib"),
   },
   {
     parts: /^(?:bin|etc|sys|toolbox|resources)$/,
-    isAt: (_, has) => has("bin/matlab") && has("toolbox"),
+    matches: (_, has) => has("bin/matlab") && has("toolbox"),
   },
   {
     // What `make install` leaves in a folder such as `samtools/1.9`. A user's `pipeline-1.2` is likely
     // to have only `bin` of these folders, or to be a checkout.
     parts: /^(?:s?bin|lib(?:32|64|exec)?|share|etc|include|man)$/,
-    isAt: (name, has) =>
+    matches: (name, has) =>
       /\d\.\d/.test(name) &&
       has("bin") &&
       ["lib", "lib64", "share", "include"].some(has) &&
@@ -95,7 +95,7 @@ const installations: readonly Installation[] = [
 ];
 
 /** Returns each folder with and without links, and with a final slash. */
-function prefixesOf(folders: readonly string[]): string[] {
+function toPathPrefixes(folders: readonly string[]): string[] {
   const forms = folders.flatMap((one) => [
     resolve(one),
     orElse(() => realpathSync(one), resolve(one)),
@@ -103,52 +103,52 @@ function prefixesOf(folders: readonly string[]): string[] {
   return [...new Set(forms)].flatMap((form) => (form === "/" ? [] : `${form}/`));
 }
 
-let lists: FolderLists | undefined;
+let folderLists: FolderLists | undefined;
 
 export class UserFiles {
-  readonly #project: readonly string[];
+  readonly #projectPrefixes: readonly string[];
   /** The folders of the system and of tools. */
   readonly #systemFolders: readonly string[];
-  readonly #temporary: readonly string[];
+  readonly #temporaryRoots: readonly string[];
   /** The starts of the temporary folders' paths within folders that may also hold data. */
   readonly #temporaryPrefixes: readonly string[];
   readonly #temporaryNames: readonly string[];
   readonly #searchPath: readonly string[];
-  readonly #home = prefixesOf([homedir()]);
+  readonly #homePrefixes = toPathPrefixes([homedir()]);
   readonly #patterns: Readonly<Record<"packageFolder" | "cacheFolder" | "cacheFile", RegExp>>;
-  readonly #isUsersFolder = new Map<string, boolean>();
-  readonly #isInstallation = new Map<string, boolean>();
+  readonly #userFolderCache = new Map<string, boolean>();
+  readonly #installationCache = new Map<string, boolean>();
 
   /** @param project - the folder in which the map was started, and those of its function */
   constructor(project: readonly string[], env: Environment) {
-    lists ??= readFolderLists();
-    const valuesOf = (names: readonly string[]) =>
+    folderLists ??= readFolderLists();
+    const pathsFromEnv = (names: readonly string[]) =>
       names.flatMap((name) => env[name]?.split(":") ?? []).filter((one) => one.startsWith("/"));
-    this.#project = prefixesOf(project);
-    this.#systemFolders = prefixesOf([
-      ...lists.systemFolders,
+    this.#projectPrefixes = toPathPrefixes(project);
+    this.#systemFolders = toPathPrefixes([
+      ...folderLists.systemFolders,
       ...systemFolders,
-      ...[...lists.toolFolders, ...toolFolders].map((one) =>
+      ...[...folderLists.toolFolders, ...toolFolders].map((one) =>
         join(homedir(), one.replace(/^~/, "")),
       ),
-      ...valuesOf([...lists.cacheVariables, ...softwareVariables]),
+      ...pathsFromEnv([...folderLists.cacheVariables, ...softwareVariables]),
     ]);
     // With TMPDIR=/scratch/ada, the user's data is likely to be in the same folder.
-    const chosen = valuesOf(lists.temporaryVariables);
-    const { temporaryNames } = lists;
-    this.#temporary = prefixesOf([
-      ...lists.temporaryFolders,
-      ...chosen.filter((one) => /te?mp/i.test(basename(one))),
+    const configuredTempDirs = pathsFromEnv(folderLists.temporaryVariables);
+    const { temporaryNames } = folderLists;
+    this.#temporaryRoots = toPathPrefixes([
+      ...folderLists.temporaryFolders,
+      ...configuredTempDirs.filter((one) => /te?mp/i.test(basename(one))),
     ]);
-    this.#temporaryPrefixes = prefixesOf(chosen).flatMap((root) =>
+    this.#temporaryPrefixes = toPathPrefixes(configuredTempDirs).flatMap((root) =>
       temporaryNames.map((name) => root + name),
     );
     this.#temporaryNames = temporaryNames;
-    this.#searchPath = prefixesOf(valuesOf(["PATH"]));
+    this.#searchPath = toPathPrefixes(pathsFromEnv(["PATH"]));
     this.#patterns = {
-      packageFolder: new RegExp(lists.packageFolder),
-      cacheFolder: new RegExp(lists.cacheFolder),
-      cacheFile: new RegExp(lists.cacheFile),
+      packageFolder: new RegExp(folderLists.packageFolder),
+      cacheFolder: new RegExp(folderLists.cacheFolder),
+      cacheFile: new RegExp(folderLists.cacheFile),
     };
   }
 
@@ -156,13 +156,14 @@ export class UserFiles {
   has(path: string): boolean {
     const folder = path.slice(0, path.lastIndexOf("/") + 1);
     const name = path.slice(folder.length);
-    if (this.#isUsersFolder.size >= observerLimits.cachedFolders) {
-      this.#isUsersFolder.clear();
-      this.#isInstallation.clear();
+    if (this.#userFolderCache.size >= observerLimits.cachedFolders) {
+      this.#userFolderCache.clear();
+      this.#installationCache.clear();
     }
-    if (!getOrInsert(this.#isUsersFolder, folder, () => !this.#isSystemFolder(folder)))
+    if (!getOrInsert(this.#userFolderCache, folder, () => !this.#isSystemFolder(folder)))
       return false;
-    if (this.#home.includes(folder) && loginFiles.some((one) => one.test(name))) return false;
+    if (this.#homePrefixes.includes(folder) && loginFiles.some((one) => one.test(name)))
+      return false;
     if (name === "slurm.conf" || this.#isInstalledLibrary(folder, name)) return false;
     return !this.#patterns.cacheFile.test(path) && !this.#isInstalledPart(path);
   }
@@ -181,46 +182,50 @@ export class UserFiles {
   }
 
   #isInProject(path: string): boolean {
-    return this.#project.some((one) => path.startsWith(one));
+    return this.#projectPrefixes.some((one) => path.startsWith(one));
   }
 
   #isSystemFolder(folder: string): boolean {
     const { packageFolder, cacheFolder } = this.#patterns;
     // The folders above the project may have any name.
-    const inner = folder.slice(
-      (this.#project.find((one) => folder.startsWith(one)) ?? "/").length - 1,
+    const projectRelative = folder.slice(
+      (this.#projectPrefixes.find((one) => folder.startsWith(one)) ?? "/").length - 1,
     );
-    if (packageFolder.test(folder) || cacheFolder.test(inner) || libraryFolder.test(inner))
+    if (
+      packageFolder.test(folder) ||
+      cacheFolder.test(projectRelative) ||
+      libraryFolder.test(projectRelative)
+    )
       return true;
     if (!this.#isInProject(folder) && outerLibraryFolder.test(folder)) return true;
-    const isMade = (start: string) =>
+    const hasTempPrefix = (start: string) =>
       folder.startsWith(start) && !this.#sharesFolderWithProject(folder, join(dirname(start), "/"));
-    if (this.#temporaryPrefixes.some(isMade)) return true;
+    if (this.#temporaryPrefixes.some(hasTempPrefix)) return true;
     const isBelow = (root: string) =>
       folder.startsWith(root) && !this.#sharesFolderWithProject(folder, root);
     if (this.#systemFolders.some(isBelow)) return true;
-    if (this.#temporary.some((root) => isBelow(root) && this.#isTemporary(folder, root)))
+    if (this.#temporaryRoots.some((root) => isBelow(root) && this.#isTemporary(folder, root)))
       return true;
     return this.#isInInstallation(resolve(folder));
   }
 
   /** A project in /tmp may keep its data nearby in /tmp. */
   #isTemporary(folder: string, root: string): boolean {
-    if (folder === root || !this.#project.some((one) => one.startsWith(root))) return true;
+    if (folder === root || !this.#projectPrefixes.some((one) => one.startsWith(root))) return true;
     return this.#temporaryNames.some((name) => folder.startsWith(name, root.length));
   }
 
   /** Whether the folder and the project share a subfolder of `root`, such as /usr/src. */
   #sharesFolderWithProject(folder: string, root: string): boolean {
     const entry = `${root}${folder.slice(root.length).split("/", 1)}/`;
-    return this.#project.some((one) => one === root || one.startsWith(entry));
+    return this.#projectPrefixes.some((one) => one === root || one.startsWith(entry));
   }
 
   #isInInstallation(folder: string): boolean {
     if (this.#containsProject(folder) || folder === "/") return false;
     const isRPackage = () => existsSync(join(folder, "Meta/package.rds"));
     return getOrInsert(
-      this.#isInstallation,
+      this.#installationCache,
       folder,
       () =>
         this.#isInInstallation(dirname(folder)) || this.#isInstalledPart(folder) || isRPackage(),
@@ -237,10 +242,10 @@ export class UserFiles {
     const name = this.#isInProject(path)
       ? ""
       : basename(orElse(() => realpathSync(prefix), prefix));
-    return kinds.some(({ isAt }) => isAt(name, (entry) => existsSync(join(prefix, entry))));
+    return kinds.some(({ matches }) => matches(name, (entry) => existsSync(join(prefix, entry))));
   }
 
   #containsProject(folder: string): boolean {
-    return this.#project.some((one) => one.startsWith(join(folder, "/")));
+    return this.#projectPrefixes.some((one) => one.startsWith(join(folder, "/")));
   }
 }

@@ -5,7 +5,7 @@ import { onAbort } from "@acme/runtime";
 import { programLimits } from "../command/command-errors.js";
 import { programContext } from "../task-context.js";
 import type { PythonResult } from "./python-result.js";
-import { type PythonSpec, pythonCall } from "./python-spec.js";
+import { buildCallRequest, type PythonSpec } from "./python-spec.js";
 
 /**
  * @param stop - ends the process
@@ -27,7 +27,7 @@ export async function callAttachedPython(
   try {
     await python.load(served);
     const [, text] = (await python.call(
-      pythonCall(spec, inputs, programContext()),
+      buildCallRequest(spec, inputs, programContext()),
     )) as PythonResult;
     return text as string;
   } finally {

@@ -13,7 +13,7 @@ import { join } from "node:path";
 import type { ServedFunction } from "@acme/python";
 import { afterAll, expect, it } from "vitest";
 import type { FileStats } from "../observe/record-file.js";
-import { isGpuDevice, openFilesOf, ProcessReads } from "./kept-process.js";
+import { isGpuDevice, listOpenFiles, ProcessReads } from "./kept-process.js";
 
 const folder = realpathSync(mkdtempSync(join(tmpdir(), "acme-kept-")));
 afterAll(() => rmSync(folder, { recursive: true }));
@@ -58,6 +58,6 @@ it("recognizes the devices of GPUs among a process's open files", () => {
   expect([...devices, ...others].filter(isGpuDevice)).toEqual(devices);
   const path = join(folder, "open");
   const descriptor = openSync(path, "w");
-  expect(openFilesOf(process.pid).includes(path)).toBe(process.platform === "linux");
+  expect(listOpenFiles(process.pid).includes(path)).toBe(process.platform === "linux");
   closeSync(descriptor);
 });

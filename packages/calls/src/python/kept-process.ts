@@ -35,15 +35,15 @@ export class ProcessReads {
   }
 
   /** @param isRecorded - whether a run records these files itself */
-  add(seen: ObservedFiles, served: ServedFunction, isRecorded: boolean): void {
+  add(observed: ObservedFiles, served: ServedFunction, isRecorded: boolean): void {
     // The archive with a map's function and arguments is used by that map alone, and may be temporary.
     const archive = "pickled" in served && served.pickled?.folder;
-    const native = seen.native?.text ? this.#nativeReads(seen.native) : [];
-    for (const read of [...seen.reads, ...native]) {
+    const nativeReads = observed.native?.text ? this.#nativeReads(observed.native) : [];
+    for (const read of [...observed.reads, ...nativeReads]) {
       const { path, stats } = read;
       if (this.#reads.has(path) || this.#isFull) continue;
       if (archive && path.startsWith(`${resolve(this.#cwd, archive)}/`)) continue;
-      const isRecent = stats.ctimeMs > (seen.times?.startMs ?? 0) - 2 * secondMs;
+      const isRecent = stats.ctimeMs > (observed.times?.startMs ?? 0) - 2 * secondMs;
       this.#reads.set(path, { ...read, isAmbiguous: isRecent && stats.ctimeMs % secondMs === 0 });
       if (!isRecorded) this.#unrecorded.push([path, stampFrom(path, stats)]);
     }
@@ -75,10 +75,14 @@ export class ProcessReads {
 }
 
 function hasChanged({ path, stats }: FileVersionRead): boolean {
-  const now = statOf(path);
+  const currentStats = statOf(path);
   // A file that did not exist has the size -1.
-  if (now === undefined) return stats.size >= 0;
-  return now.size !== stats.size || now.ctimeMs !== stats.ctimeMs || now.ino !== stats.ino;
+  if (currentStats === undefined) return stats.size >= 0;
+  return (
+    currentStats.size !== stats.size ||
+    currentStats.ctimeMs !== stats.ctimeMs ||
+    currentStats.ino !== stats.ino
+  );
 }
 
 /** Whether a path is a device of CUDA, of ROCm, of Intel's oneAPI, or of a GPU under WSL. */
@@ -86,7 +90,7 @@ export const isGpuDevice = (path: string): boolean =>
   /^\/dev\/(?:nvidia|kfd$|dri\/|dxg$)/.test(path);
 
 /** The paths of the files that a process has open. Empty on systems other than Linux. */
-export function openFilesOf(pid: number): string[] {
+export function listOpenFiles(pid: number): string[] {
   const folder = `/proc/${pid}/fd`;
   const names = orElse(() => namesInSync(folder), []);
   return names.map((name) => orElse(() => readlinkSync(`${folder}/${name}`), ""));

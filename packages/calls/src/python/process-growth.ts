@@ -11,20 +11,20 @@ export interface MemoryAfterCall {
 
 export class ProcessGrowth {
   /** The baseline after the first call. A new process would load the same data, such as a model, again. */
-  #firstBytes: number | undefined;
+  #baselineBytes: number | undefined;
   #keptBytes = 0;
   /** The largest amount of additional memory that any later call needed. */
-  #callBytes = 0;
+  #maxCallBytes = 0;
 
   add({ peakBytes, keptBytes }: MemoryAfterCall): void {
-    if (this.#firstBytes === undefined) this.#firstBytes = keptBytes;
-    else this.#callBytes = Math.max(this.#callBytes, peakBytes - this.#keptBytes);
+    if (this.#baselineBytes === undefined) this.#baselineBytes = keptBytes;
+    else this.#maxCallBytes = Math.max(this.#maxCallBytes, peakBytes - this.#keptBytes);
     this.#keptBytes = keptBytes;
   }
 
   /** Returns the size below which the process is never replaced. */
   replaceThresholdBytes(shareBytes: number): number {
-    return (this.#firstBytes ?? 0) + pythonProcessLimits.grownShare * shareBytes;
+    return (this.#baselineBytes ?? 0) + pythonProcessLimits.grownShare * shareBytes;
   }
 
   /**
@@ -34,7 +34,7 @@ export class ProcessGrowth {
   isTooLarge(shareBytes: number, workerBytes: () => number): boolean {
     const { fullShare, workerShare } = pythonProcessLimits;
     if (this.#keptBytes < this.replaceThresholdBytes(shareBytes)) return false;
-    const othersBytes = Math.min(workerBytes(), workerShare * shareBytes);
-    return othersBytes + this.#keptBytes + this.#callBytes > fullShare * shareBytes;
+    const overheadBytes = Math.min(workerBytes(), workerShare * shareBytes);
+    return overheadBytes + this.#keptBytes + this.#maxCallBytes > fullShare * shareBytes;
   }
 }

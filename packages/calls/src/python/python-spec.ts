@@ -34,13 +34,17 @@ export interface SpareSpec {
 }
 
 /** Builds the request that the Python process receives for one call. */
-export function pythonCall(spec: PythonSpec, inputs: readonly unknown[], context: ProgramContext) {
-  const last = inputs.at(-1);
-  const callKeywords = last instanceof KeywordArguments ? last.entries : undefined;
-  const given = callKeywords === undefined ? inputs : inputs.slice(0, -1);
+export function buildCallRequest(
+  spec: PythonSpec,
+  inputs: readonly unknown[],
+  context: ProgramContext,
+) {
+  const lastInput = inputs.at(-1);
+  const callKeywords = lastInput instanceof KeywordArguments ? lastInput.entries : undefined;
+  const positional = callKeywords === undefined ? inputs : inputs.slice(0, -1);
   // For a pickled function, the last input refers to the pickled arguments, and the other inputs are only
   // labels.
-  const args = "pickled" in spec.served ? given.slice(-1) : given;
+  const args = "pickled" in spec.served ? positional.slice(-1) : positional;
   const environment = callEnvironment(context);
   const keywords = { ...spec.keywords, ...callKeywords };
   return { args, keywords, environment, holdsArrays: context.holdArrays !== undefined };
@@ -64,5 +68,5 @@ export const packagesOf = ({ served }: PythonSpec): readonly string[] =>
   ("pickled" in served && served.pickled?.packages) || [];
 
 /** The part of the worker's memory that a call may use; infinite outside of a worker. */
-export const shareBytesOf = ({ slots = 1, memoryBytes = 0 }: PythonSpec): number =>
+export const callMemoryBytes = ({ slots = 1, memoryBytes = 0 }: PythonSpec): number =>
   Math.max(slots * (runningTask()?.slotBytes ?? Number.POSITIVE_INFINITY), memoryBytes);

@@ -19,23 +19,23 @@ import {
   type ProgramContext,
   programContext,
 } from "../task-context.js";
-import { isGpuDevice, openFilesOf, ProcessReads } from "./kept-process.js";
+import { isGpuDevice, listOpenFiles, ProcessReads } from "./kept-process.js";
 import { ProcessGrowth } from "./process-growth.js";
 import {
+  buildCallRequest,
+  callMemoryBytes,
   type PythonSpec,
   packagesOf,
-  pythonCall,
   type SpareSpec,
-  shareBytesOf,
 } from "./python-spec.js";
 
-type Use<T> = (process: SlotProcess, context: ProgramContext) => Promise<T>;
+type ProcessCallback<T> = (process: SlotProcess, context: ProgramContext) => Promise<T>;
 
 /** Idle processes by `PythonSpec.id`, the longest idle first. */
-const idle = new Map<string, SlotProcess>();
+const idleProcesses = new Map<string, SlotProcess>();
 
 /** Promises for the exit of processes that are being replaced, by `PythonSpec.id`. */
-const retiring = new Map<string, Promise<void>>();
+const pendingExits = new Map<string, Promise<void>>();
 
 /** A process that has imported only installed packages, and belongs to no map yet. */
 let spare: SlotProcess | undefined;
@@ -45,21 +45,27 @@ export function startSpare({ like, gracePeriodMs }: SpareSpec): void {
   spare.prepare();
 }
 
-export function withProcess<T>(spec: PythonSpec, use: Use<T>): Promise<T> {
+export function withProcess<T>(spec: PythonSpec, use: ProcessCallback<T>): Promise<T> {
   const context = programContext();
   context.signal.throwIfAborted();
-  const known = idle.get(spec.id);
-  const result = known?.acquire() ? known.use(context, use) : withNewProcess(spec, context, use);
+  const idleProcess = idleProcesses.get(spec.id);
+  const result = idleProcess?.acquire()
+    ? idleProcess.use(context, use)
+    : withNewProcess(spec, context, use);
   context.stopsWith?.(result);
   return result;
 }
 
-async function withNewProcess<T>(spec: PythonSpec, context: ProgramContext, use: Use<T>) {
+async function withNewProcess<T>(
+  spec: PythonSpec,
+  context: ProgramContext,
+  use: ProcessCallback<T>,
+) {
   const startMs = performance.now();
   // Wait for the previous process to release its memory, GPU and open files.
-  await retiring.get(spec.id);
-  for (const candidate of [...idle.values()].reverse()) {
-    if (candidate.isIdleFor(spec) && (await candidate.passOn(spec, context, startMs)))
+  await pendingExits.get(spec.id);
+  for (const candidate of [...idleProcesses.values()].reverse()) {
+    if (candidate.isIdleFor(spec) && (await candidate.reassign(spec, context, startMs)))
       return candidate.use(context, use);
   }
   const candidate = spare;
@@ -80,7 +86,7 @@ class SlotProcess implements ObservedProcess {
   #startMs: number;
   #spec: PythonSpec;
   readonly #python: CallProcess;
-  readonly #observed: ObservedStart | undefined;
+  readonly #observation: ObservedStart | undefined;
   readonly #guard = GroupGuard.acquire();
   readonly #group: ProcessGroup | undefined;
   readonly #meter: UsageMeter;
@@ -89,7 +95,7 @@ class SlotProcess implements ObservedProcess {
   #context: ProgramContext;
   readonly #growth = new ProcessGrowth();
   /** Tells the executor that it need not wait for this process any more. */
-  readonly #release: (() => void) | undefined;
+  readonly #releaseExecutor: (() => void) | undefined;
   /** Set while this process is a spare. Resolves to whether its imports succeeded. */
   #preparing: Promise<boolean> | undefined;
   /** Describes the packages whose versions differ from the kernel's, until the user is warned. */
@@ -100,7 +106,7 @@ class SlotProcess implements ObservedProcess {
   #previousId: string | undefined;
   #isLoaded = false;
   /** The calls of all its maps. */
-  #calls = 0;
+  #callCount = 0;
   /** True if this process must not run another call. */
   #mustRetire = false;
   #ended: Promise<void> | undefined;
@@ -111,7 +117,7 @@ class SlotProcess implements ObservedProcess {
     this.#spec = spec;
     this.#context = context;
     this.#graceMs = context.gracePeriodMs ?? programLimits.gracePeriodMs;
-    const isUsers = runningTask() === undefined;
+    const isInUserProcess = runningTask() === undefined;
     const folder = existsSync(spec.cwd) ? spec.cwd : process.cwd();
     const env = {
       ...process.env,
@@ -119,20 +125,23 @@ class SlotProcess implements ObservedProcess {
       ACME_GUARD: this.#guard.begin(this.#graceMs),
     };
     if (spec.observes)
-      this.#observed = new ObservedStart({ program: spec.executable, folder, env });
+      this.#observation = new ObservedStart({ program: spec.executable, folder, env });
     this.#python = new CallProcess({
       executable: spec.executable,
       cwd: folder,
-      env: { ...env, ...this.#observed?.variables },
-      records: this.#observed?.variables.ACME_FILE_RECORDS,
+      env: { ...env, ...this.#observation?.variables },
+      records: this.#observation?.variables.ACME_FILE_RECORDS,
       onOutput: (bytes) =>
-        isUsers ? standardError.write(bytes.toString()) : this.#context.write?.(bytes),
+        isInUserProcess ? standardError.write(bytes.toString()) : this.#context.write?.(bytes),
     });
     const { pid } = this.#python;
     this.#meter = new UsageMeter(pid ?? 0);
     this.#group = pid === undefined ? undefined : new ProcessGroup(pid, this.#guard, this.#graceMs);
     // Allow two grace periods: one for the process, and one for any children that outlive it.
-    this.#release = runningTask()?.beforeExecutorEnds?.(() => this.#close(), 2 * this.#graceMs);
+    this.#releaseExecutor = runningTask()?.beforeExecutorEnds?.(
+      () => this.#close(),
+      2 * this.#graceMs,
+    );
   }
 
   prepare(): void {
@@ -145,14 +154,14 @@ class SlotProcess implements ObservedProcess {
   /** Assigns this spare to a map. If it does not match the map's settings, kills it and returns false. */
   async adopt(spec: PythonSpec, context: ProgramContext, startMs: number): Promise<boolean> {
     const { signal } = context;
-    const isAlike =
+    const isCompatible =
       this.#wasStartedFor(spec, context) &&
       packagesOf(this.#spec).every((name) => packagesOf(spec).includes(name));
     const stopListening = onAbort(signal, () => this.#python.kill());
-    const isReady = isAlike && this.#ended === undefined && (await this.#preparing);
-    const suits = isReady && (await this.#python.suits(spec.served).catch(() => false));
+    const isReady = isCompatible && this.#ended === undefined && (await this.#preparing);
+    const canServe = isReady && (await this.#python.suits(spec.served).catch(() => false));
     stopListening?.();
-    if (!suits || signal.aborted) {
+    if (!canServe || signal.aborted) {
       void this.#close();
       return false;
     }
@@ -178,23 +187,23 @@ class SlotProcess implements ObservedProcess {
    * the one that took it, and the two must not take turns in reloading it.
    */
   isIdleFor({ id }: PythonSpec): boolean {
-    const isWaiting = idle.get(this.#spec.id) === this && !this.#python.hasMoreAnswers;
+    const isWaiting = idleProcesses.get(this.#spec.id) === this && !this.#python.hasMoreAnswers;
     return isWaiting && this.#reads !== undefined && id !== this.#previousId;
   }
 
   /** Assigns this kept process to another map. If that is not safe, lets it exit and returns false. */
-  async passOn(spec: PythonSpec, context: ProgramContext, startMs: number): Promise<boolean> {
+  async reassign(spec: PythonSpec, context: ProgramContext, startMs: number): Promise<boolean> {
     clearTimeout(this.#timer);
-    idle.delete(this.#spec.id);
+    idleProcesses.delete(this.#spec.id);
     const stopListening = onAbort(context.signal, () => void this.#group?.stop());
-    const isWanted = spec.reusesProcesses && !context.needsNewProcess;
-    const reason = isWanted ? await this.#resetFor(spec, context) : undefined;
+    const wantsReuse = spec.reusesProcesses && !context.needsNewProcess;
+    const reason = wantsReuse ? await this.#resetFor(spec, context) : undefined;
     if (reason) context.write?.(`acme: the last map's process is not reused, because ${reason}\n`);
-    const suits = isWanted && reason === undefined && !context.signal.aborted;
+    const canServe = wantsReuse && reason === undefined && !context.signal.aborted;
     // Wait until it has released its memory, GPU and open files.
-    if (!suits) await this.#close();
+    if (!canServe) await this.#close();
     stopListening?.();
-    if (!suits) return false;
+    if (!canServe) return false;
     this.#previousId = this.#spec.id;
     this.#spec = spec;
     this.#startMs = startMs;
@@ -205,13 +214,13 @@ class SlotProcess implements ObservedProcess {
   /** Unloads the last map's function. Returns why the process cannot serve this map, if it cannot. */
   async #resetFor(spec: PythonSpec, context: ProgramContext): Promise<string | undefined> {
     if (!this.#wasStartedFor(spec, context)) return "this map starts Python differently";
-    if (this.#calls >= (spec.callsPerProcess ?? Infinity)) return "it has made enough calls";
+    if (this.#callCount >= (spec.callsPerProcess ?? Infinity)) return "it has made enough calls";
     if (this.#usesGpu()) return "it holds a GPU";
     const reason =
       this.#reads?.reuseBlocker() ??
       (await this.#python.reset(spec.served).catch(() => "it has died"));
     this.#reads?.add(this.#collectFiles(false), spec.served, false);
-    const limitBytes = pythonProcessLimits.keptShare * shareBytesOf(spec);
+    const limitBytes = pythonProcessLimits.keptShare * callMemoryBytes(spec);
     return (
       reason ??
       ((this.#python.usage?.keptBytes ?? 0) > limitBytes ? "it uses much memory" : undefined)
@@ -219,7 +228,7 @@ class SlotProcess implements ObservedProcess {
   }
 
   #usesGpu(): boolean {
-    return openFilesOf(this.#python.pid ?? 0).some(isGpuDevice);
+    return listOpenFiles(this.#python.pid ?? 0).some(isGpuDevice);
   }
 
   /**
@@ -229,28 +238,28 @@ class SlotProcess implements ObservedProcess {
    */
   acquire(): boolean {
     clearTimeout(this.#timer);
-    idle.delete(this.#spec.id);
+    idleProcesses.delete(this.#spec.id);
     if (this.#python.hasMoreAnswers) return true;
     const isSuitable = this.#variables === callVariablesText();
-    if (this.#python.hasEnded) void this.#end();
+    if (this.#python.hasEnded) void this.#terminate();
     else if (!isSuitable) this.#retire();
     return isSuitable && !this.#python.hasEnded;
   }
 
-  async use<T>(context: ProgramContext, use: Use<T>): Promise<T> {
+  async use<T>(context: ProgramContext, use: ProcessCallback<T>): Promise<T> {
     const { signal } = context;
     const task = runningTask();
     this.#context = context;
-    const listening = [
+    const unsubscribers = [
       onAbort(signal, () => void this.#group?.stop()),
       task && onAbort(task.signal, () => task.cleansUp?.(this.#graceMs)),
     ];
-    let held: HeldArrays | undefined;
+    let heldArrays: HeldArrays | undefined;
     try {
       if (!this.#isLoaded) await this.#load(context);
       this.#meter.start();
       const value = await use(this, context);
-      held = this.#python.held;
+      heldArrays = this.#python.held;
       return value;
     } finally {
       this.#warnOfMismatches();
@@ -263,11 +272,12 @@ class SlotProcess implements ObservedProcess {
         ...(importMs > 0 && { importMs }),
       };
       const finish = () => {
-        for (const stopListening of listening) stopListening?.();
+        for (const stopListening of unsubscribers) stopListening?.();
         return this.#afterUse(signal);
       };
       // The process still has to write the held arrays, so it must neither exit nor run another call yet.
-      if (held !== undefined && !signal.aborted) context.holdArrays?.(held, () => void finish());
+      if (heldArrays !== undefined && !signal.aborted)
+        context.holdArrays?.(heldArrays, () => void finish());
       else await finish();
       signal.throwIfAborted();
     }
@@ -294,21 +304,21 @@ class SlotProcess implements ObservedProcess {
     this.#python.release();
     const { batch } = this.#context;
     const hasEnded = !this.#isLoaded || this.#python.hasEnded || signal.aborted;
-    const isAhead = !hasEnded && this.#python.hasMoreAnswers;
+    const isRunningAhead = !hasEnded && this.#python.hasMoreAnswers;
     if (batch !== undefined) {
-      batch.stop = isAhead ? this.#stopBatch : undefined;
+      batch.stop = isRunningAhead ? this.#stopBatch : undefined;
       batch.wasCutShort ||= hasEnded;
     }
-    if (hasEnded) await this.#end();
-    else if (isAhead) idle.set(this.#spec.id, this);
+    if (hasEnded) await this.#terminate();
+    else if (isRunningAhead) idleProcesses.set(this.#spec.id, this);
     else if (this.#mustRetire) this.#retire();
     else this.#returnToPool();
   }
 
   readonly #stopBatch = (): Promise<void> => {
-    idle.delete(this.#spec.id);
+    idleProcesses.delete(this.#spec.id);
     runningTask()?.cleansUp?.(this.#graceMs);
-    return this.#end();
+    return this.#terminate();
   };
 
   /** Sends a call together with those that may follow it in this process. */
@@ -316,30 +326,31 @@ class SlotProcess implements ObservedProcess {
     const spec = this.#spec;
     const { batch } = this.#context;
     const { callsPerProcess = Number.POSITIVE_INFINITY } = spec;
-    const keptBytes = this.#growth.replaceThresholdBytes(shareBytesOf(this.#spec));
+    const keptBytes = this.#growth.replaceThresholdBytes(callMemoryBytes(this.#spec));
     // Batch calls only while memory use is steady. The first call sets the baseline, and a process that has
     // grown may have to be replaced after any call.
-    const isSteady = this.#calls > 1 && (this.#python.usage?.keptBytes ?? 0) < keptBytes;
-    const most = isSteady && this.#python.takesBatches ? callsPerProcess - this.#calls : 0;
-    const following = batch
-      ?.following(most)
-      .map((one) => pythonCall(spec, one.inputs, one.context));
-    const first = pythonCall(spec, inputs, this.#context);
-    return this.#python.call(first, following, { ...batch?.limits, keptBytes });
+    const isSteady = this.#callCount > 1 && (this.#python.usage?.keptBytes ?? 0) < keptBytes;
+    const maxBatchSize =
+      isSteady && this.#python.takesBatches ? callsPerProcess - this.#callCount : 0;
+    const nextCalls = batch
+      ?.following(maxBatchSize)
+      .map((one) => buildCallRequest(spec, one.inputs, one.context));
+    const firstCall = buildCallRequest(spec, inputs, this.#context);
+    return this.#python.call(firstCall, nextCalls, { ...batch?.limits, keptBytes });
   }
 
   /** Runs one call inside `use`, and decides whether the process must be replaced afterwards. */
   async call(inputs: readonly unknown[]): Promise<unknown> {
     const context = this.#context;
     context.files?.start();
-    this.#calls += 1;
-    this.#mustRetire = this.#calls === this.#spec.callsPerProcess;
+    this.#callCount += 1;
+    this.#mustRetire = this.#callCount === this.#spec.callsPerProcess;
     try {
       return await (this.#python.hasMoreAnswers
         ? this.#python.nextAnswer()
         : this.#sendBatch(inputs));
     } catch (error) {
-      if (this.#calls > 1 && !context.signal.aborted && isMemoryError(error as Error)) {
+      if (this.#callCount > 1 && !context.signal.aborted && isMemoryError(error as Error)) {
         this.#mustRetire = true;
         context.needsNewProcess = true;
         context.warn?.(
@@ -367,24 +378,24 @@ class SlotProcess implements ObservedProcess {
 
   /** Returns the files that Python used. A crashed process reports none, and may have written to any file. */
   #collectFiles(isImport: boolean): ObservedFiles {
-    const none = { reads: [], writes: [], modules: [], wroteNothing: false };
+    const emptyFiles = { reads: [], writes: [], modules: [], wroteNothing: false };
     const { files } = this.#python;
     // Python passes on the library's records after each call, unless it runs without the library.
     const native =
       files?.records !== undefined
-        ? this.#observed?.describeRelayed(files.records, files)
+        ? this.#observation?.describeRelayed(files.records, files)
         : isImport
-          ? this.#observed?.read()
+          ? this.#observation?.read()
           : undefined;
-    return { ...none, ...files, native, isImport };
+    return { ...emptyFiles, ...files, native, isImport };
   }
 
   #reportFiles(isImport: boolean): void {
-    const seen = this.#collectFiles(isImport);
+    const observed = this.#collectFiles(isImport);
     const { files: watch } = this.#context;
     const unrecorded = watch && isImport ? this.#reads?.takeUnrecorded() : undefined;
-    this.#reads?.add(seen, this.#spec.served, watch !== undefined);
-    watch?.observe(this, { ...seen, unrecorded });
+    this.#reads?.add(observed, this.#spec.served, watch !== undefined);
+    watch?.observe(this, { ...observed, unrecorded });
     for (const { name, inCall, inKernel } of this.#python.files?.mismatches ?? []) {
       this.#mismatches.push(`${name} ${inCall} where the kernel has loaded ${inKernel}`);
     }
@@ -404,16 +415,17 @@ class SlotProcess implements ObservedProcess {
     const { usage } = this.#python;
     if (usage === undefined) return false;
     this.#growth.add(usage);
-    return this.#growth.isTooLarge(shareBytesOf(this.#spec), () => process.memoryUsage.rss());
+    return this.#growth.isTooLarge(callMemoryBytes(this.#spec), () => process.memoryUsage.rss());
   }
 
   #returnToPool(): void {
     const { idleMs, idlePerThread } = pythonProcessLimits;
     // Limit the idle pool. Outside a worker, concurrent calls of one map have a process each, and only one
     // is kept.
-    const [oldest] = idle.size >= idlePerThread ? idle.values() : [];
-    for (const other of new Set([oldest, idle.get(this.#spec.id)])) if (other) void other.#close();
-    idle.set(this.#spec.id, this);
+    const [oldest] = idleProcesses.size >= idlePerThread ? idleProcesses.values() : [];
+    for (const other of new Set([oldest, idleProcesses.get(this.#spec.id)]))
+      if (other) void other.#close();
+    idleProcesses.set(this.#spec.id, this);
     this.#timer = setTimeout(() => this.#expire(), idleMs).unref();
   }
 
@@ -428,18 +440,18 @@ class SlotProcess implements ObservedProcess {
   #retire(): void {
     const { id } = this.#spec;
     const ended = this.#close().then(() => {
-      if (retiring.get(id) === ended) retiring.delete(id);
+      if (pendingExits.get(id) === ended) pendingExits.delete(id);
     });
-    retiring.set(id, ended);
+    pendingExits.set(id, ended);
   }
 
   /** Lets the process exit normally, and kills it after the grace period. */
   #close(): Promise<void> {
     clearTimeout(this.#timer);
-    if (idle.get(this.#spec.id) === this) idle.delete(this.#spec.id);
+    if (idleProcesses.get(this.#spec.id) === this) idleProcesses.delete(this.#spec.id);
     // A spare has nothing to finish.
     if (this.#preparing !== undefined) this.#python.kill();
-    return this.#end(async () => {
+    return this.#terminate(async () => {
       const timer = setTimeout(() => {
         if (this.#python.hasEnded) return;
         this.#context.write?.("acme: Python did not exit within the grace period and was killed\n");
@@ -451,13 +463,13 @@ class SlotProcess implements ObservedProcess {
   }
 
   /** Stops the process and its descendants. Repeated calls return the same promise. */
-  #end(stop = async () => await this.#group?.stop()): Promise<void> {
+  #terminate(stop = async () => await this.#group?.stop()): Promise<void> {
     this.#ended ??= (async () => {
       this.#python.close();
       await stop();
       this.#guard.release();
-      this.#observed?.close();
-      this.#release?.();
+      this.#observation?.close();
+      this.#releaseExecutor?.();
     })();
     return this.#ended;
   }

@@ -4,8 +4,8 @@ import {
   type CommandFunction,
   type CommandOptions,
   command,
-  commandOf,
   commandSpec,
+  createCommandFunction,
 } from "./command.js";
 
 /** @internal Used by `acme sbatch`. The name and the arguments are literal; they have no placeholders. */
@@ -14,13 +14,13 @@ export function batchCommand(
   [name = "", ...args]: readonly string[],
   options: Pick<CommandOptions, "cwd" | "needs" | "makes">,
 ): CommandFunction<unknown> {
-  const literal = (word: string) => templateText([word]);
+  const escapeBraces = (word: string) => templateText([word]);
   const isArray = script.variables.always.SLURM_ARRAY_JOB_ID !== undefined;
-  const plain = command(literal(name), args.map(literal), {
+  const baseCommand = command(escapeBraces(name), args.map(escapeBraces), {
     ...options,
-    cwd: options.cwd && literal(options.cwd),
+    cwd: options.cwd && escapeBraces(options.cwd),
     env: isArray ? { SLURM_ARRAY_TASK_ID: "{index}" } : {},
     output: "none",
   });
-  return commandOf({ ...(commandSpec(plain) as CommandSpec), script }, name);
+  return createCommandFunction({ ...(commandSpec(baseCommand) as CommandSpec), script }, name);
 }

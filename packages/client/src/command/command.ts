@@ -19,8 +19,8 @@ import { checkOptions } from "@acme/protocol";
 import { ArgumentError } from "../errors.js";
 import { packCalls } from "../graph/pack.js";
 import { registerPacker } from "../graph/packers.js";
-import type { All } from "../known-options.js";
-import { checkProgramCalls, sharedOutput, templatesOf } from "./program-calls.js";
+import type { AllOptions } from "../known-options.js";
+import { allTemplates, checkProgramCalls, findSharedOutput } from "./program-calls.js";
 
 /** Options of {@link command}. Placeholders in braces are substituted as in the arguments. */
 export interface CommandOptions<O extends CommandOutput = CommandOutput>
@@ -50,7 +50,7 @@ export interface CommandOptions<O extends CommandOutput = CommandOutput>
   readonly name?: string | undefined;
 }
 
-const commandNames = Object.keys({
+const commandOptionNames = Object.keys({
   output: true,
   exitCodes: true,
   timeLimitMs: true,
@@ -63,7 +63,7 @@ const commandNames = Object.keys({
   name: true,
   needs: true,
   makes: true,
-} satisfies All<CommandOptions>);
+} satisfies AllOptions<CommandOptions>);
 
 /** A function that runs a program with the given inputs; returned by {@link command}. */
 export type CommandFunction<T> = (...inputs: unknown[]) => Promise<T>;
@@ -96,8 +96,9 @@ export function command<O extends CommandOutput = "text">(
   args: readonly string[] = [],
   options: CommandOptions<O> = {},
 ): CommandFunction<CommandValues[O]> {
-  check(program, args, options);
-  const template = (text: string | undefined) => (text === undefined ? null : readTemplate(text));
+  checkCommandArgs(program, args, options);
+  const optionalTemplate = (text: string | undefined) =>
+    text === undefined ? null : readTemplate(text);
   const files = readDeclared(options);
   const spec: CommandSpec = {
     program: readTemplate(program),
@@ -106,21 +107,21 @@ export function command<O extends CommandOutput = "text">(
     exitCodes: options.exitCodes ?? [0],
     timeLimitMs: options.timeLimitMs ?? null,
     env: Object.entries(options.env ?? {}).map(([name, value]) => [name, readTemplate(value)]),
-    cwd: template(options.cwd),
+    cwd: optionalTemplate(options.cwd),
     defaultCwd: process.cwd(),
-    stdin: template(options.stdin),
-    log: template(options.log),
+    stdin: optionalTemplate(options.stdin),
+    log: optionalTemplate(options.log),
     ...(options.ranks === undefined ? {} : { ranks: options.ranks }),
     ...(options.gracePeriodMs === undefined ? {} : { gracePeriodMs: options.gracePeriodMs }),
     ...(files === undefined ? {} : { files }),
   };
   const name = options.name ?? basename(program.replaceAll(/[{}]/g, "_"));
-  return commandOf(spec, name) as CommandFunction<CommandValues[O]>;
+  return createCommandFunction(spec, name) as CommandFunction<CommandValues[O]>;
 }
 
 const specs = new WeakMap<object, CommandSpec>();
 
-export function commandOf(spec: CommandSpec, name: string): CommandFunction<unknown> {
+export function createCommandFunction(spec: CommandSpec, name: string): CommandFunction<unknown> {
   const fn = Object.defineProperty(runCommand.bind(null, spec), "name", { value: name });
   specs.set(fn, spec);
   registerPacker(fn, {
@@ -137,20 +138,20 @@ export function commandOf(spec: CommandSpec, name: string): CommandFunction<unkn
 export const commandSpec = (fn: object): CommandSpec | undefined => specs.get(fn);
 
 /** How many inputs a function made by {@link command} needs; undefined for others. */
-export function commandInputs(fn: object): number | undefined {
+export function requiredInputCount(fn: object): number | undefined {
   const spec = specs.get(fn);
-  return spec === undefined ? undefined : inputsNeeded(templatesOf(spec));
+  return spec === undefined ? undefined : inputsNeeded(allTemplates(spec));
 }
 
 /** Returns warnings to show before a program's calls start. */
 export function commandWarnings(fn: object, count: number): string[] {
   const spec = specs.get(fn);
-  const file = spec === undefined || count < 2 ? undefined : sharedOutput(spec);
+  const file = spec === undefined || count < 2 ? undefined : findSharedOutput(spec);
   const notes: string[] = [];
   if (file !== undefined) {
-    const better = file.replace(/(\.\w+)?$/, "_{taskId}$1");
+    const suggestedName = file.replace(/(\.\w+)?$/, "_{taskId}$1");
     notes.push(
-      `every call writes ${file}, overwriting the others: for one file per call, use ${better}`,
+      `every call writes ${file}, overwriting the others: for one file per call, use ${suggestedName}`,
     );
   }
   const line =
@@ -165,7 +166,7 @@ export function commandWarnings(fn: object, count: number): string[] {
   return notes;
 }
 
-function check(program: string, args: readonly string[], options: CommandOptions): void {
+function checkCommandArgs(program: string, args: readonly string[], options: CommandOptions): void {
   if (typeof program !== "string" || program === "") {
     throw new ArgumentError('a command begins with a program, as in command("Rscript", ["f.R"])');
   }
@@ -174,7 +175,7 @@ function check(program: string, args: readonly string[], options: CommandOptions
       `the arguments of ${program} must be a list of strings: ["-s", "{subject}"]`,
     );
   }
-  checkOptions(commandNames, options);
+  checkOptions(commandOptionNames, options);
   requireStringOptions(options);
   const { output = "text", exitCodes = [0], timeLimitMs, ranks = 1 } = options;
   if (!Number.isSafeInteger(ranks) || ranks < 1) {
@@ -190,7 +191,8 @@ function check(program: string, args: readonly string[], options: CommandOptions
   }
   if (options.gracePeriodMs !== undefined && !isGracePeriod(options.gracePeriodMs)) {
     throw new ArgumentError(
-      (spell) => `${spell("gracePeriodMs")} is ${options.gracePeriodMs}: give ${gracePeriods}`,
+      (spell) =>
+        `${spell("gracePeriodMs")} is ${options.gracePeriodMs}: give ${gracePeriodRangeText}`,
     );
   }
   // Larger values overflow Node's timers, which would kill the program immediately.
@@ -204,7 +206,7 @@ function check(program: string, args: readonly string[], options: CommandOptions
 export const isGracePeriod = (value: unknown): boolean =>
   typeof value === "number" && value >= 0 && value <= programLimits.gracePeriodMaxMs;
 
-export const gracePeriods = "milliseconds from 0 up to a day";
+export const gracePeriodRangeText = "milliseconds from 0 up to a day";
 
 /** Rejects options that must be strings. Passing a thread count or a file URL is an easy mistake. */
 function requireStringOptions({ env = {}, cwd, stdin, log }: CommandOptions): void {

@@ -15,7 +15,7 @@ import { isList, isPlainObject } from "@acme/runtime/values";
 import { ArgumentError } from "../errors.js";
 import type { MapCalls } from "../graph/packers.js";
 
-export const templatesOf = ({ program, args, env, cwd, stdin, log }: CommandSpec): Template[] => [
+export const allTemplates = ({ program, args, env, cwd, stdin, log }: CommandSpec): Template[] => [
   program,
   ...args,
   ...env.map(([, value]) => value),
@@ -36,7 +36,7 @@ export function checkProgramCalls(spec: CommandSpec, calls: MapCalls): void {
 function rejectTaskIdMisuse(spec: CommandSpec, inputs: readonly unknown[]): void {
   if (!inputs.every(isPlainData) || inputs.some((one) => isPlainObject(one) && "taskId" in one))
     return;
-  const parts = templatesOf(spec).flat();
+  const parts = allTemplates(spec).flat();
   if (!parts.some((part) => typeof part !== "string" && part.text === "{taskId}")) return;
   throw new ArgumentError(
     "{taskId} would be 0 in all calls, since with pure or a list of keys they have no numbers: " +
@@ -57,7 +57,8 @@ function rejectUnfilledPlaceholders(
     const inputs = argumentsOf(index);
     if (!inputs.every(isPlainData)) return undefined;
     try {
-      for (const template of templatesOf(spec)) fillWords(template, inputs, builtinValuesOf(index));
+      for (const template of allTemplates(spec))
+        fillWords(template, inputs, dummyBuiltinValues(index));
       return undefined;
     } catch (error) {
       if (error instanceof CommandInputError) return error;
@@ -78,7 +79,7 @@ function isPlainData(value: unknown): boolean {
 }
 
 /** Returns stand-in values for the built-in placeholders, for checks before the call runs. */
-const builtinValuesOf = (taskId: number): BuiltinValues => ({
+const dummyBuiltinValues = (taskId: number): BuiltinValues => ({
   taskId,
   seed: taskId,
   seed31: taskId,
@@ -88,36 +89,36 @@ const builtinValuesOf = (taskId: number): BuiltinValues => ({
 
 function rejectSharedLog(log: Template, cwd: Template, calls: MapCalls): void {
   const { count, argumentsOf, areNumbered } = calls;
-  const places = [...cwd, ...log].filter((part) => typeof part !== "string");
-  const isOwn = ({ text }: { text: string }) => /^\{(?:taskId|seed|seed31)\}$/.test(text);
-  if (areNumbered && places.some(isOwn)) return;
-  const written = templateText(log);
-  const better = written.replace(/(\.[^./{}]*)?$/, areNumbered ? ".{taskId}$1" : ".{0}$1");
+  const placeholders = [...cwd, ...log].filter((part) => typeof part !== "string");
+  const variesPerCall = ({ text }: { text: string }) => /^\{(?:taskId|seed|seed31)\}$/.test(text);
+  if (areNumbered && placeholders.some(variesPerCall)) return;
+  const logText = templateText(log);
+  const suggestedName = logText.replace(/(\.[^./{}]*)?$/, areNumbered ? ".{taskId}$1" : ".{0}$1");
   const refuse = (label: string) => {
     throw new ArgumentError(
-      `${label} write the log ${written} at once, and output would be lost: put a per-call ` +
-        `placeholder in its name, as in ${better}`,
+      `${label} write the log ${logText} at once, and output would be lost: put a per-call ` +
+        `placeholder in its name, as in ${suggestedName}`,
     );
   };
-  if (places.every(isSame)) refuse("all calls would");
+  if (placeholders.every(isBuiltinPlaceholder)) refuse("all calls would");
   if (argumentsOf === undefined) return;
-  const known = new Map<string, number>();
+  const callByLogPath = new Map<string, number>();
   for (let index = 0; index < count; index++) {
-    const path = pathOf([cwd, log], argumentsOf(index), areNumbered ? index : 0);
-    const other = path === undefined ? undefined : known.get(path);
-    if (other !== undefined) refuse(`calls ${other} and ${index} would both`);
-    if (path !== undefined) known.set(path, index);
+    const path = logPathKey([cwd, log], argumentsOf(index), areNumbered ? index : 0);
+    const otherCall = path === undefined ? undefined : callByLogPath.get(path);
+    if (otherCall !== undefined) refuse(`calls ${otherCall} and ${index} would both`);
+    if (path !== undefined) callByLogPath.set(path, index);
   }
 }
 
-const isSame = ({ text }: { text: string }) =>
+const isBuiltinPlaceholder = ({ text }: { text: string }) =>
   /^\{(?:taskId|seed|seed31|attempt|outputDir)\}$/.test(text);
 
 /** Returns a call's log location, or undefined if its inputs are invalid or not yet available. */
-function pathOf(templates: readonly Template[], inputs: readonly unknown[], index: number) {
+function logPathKey(templates: readonly Template[], inputs: readonly unknown[], index: number) {
   try {
     return templates
-      .map((template) => fillText(template, inputs, builtinValuesOf(index)))
+      .map((template) => fillText(template, inputs, dummyBuiltinValues(index)))
       .join("\0");
   } catch (error) {
     if (error instanceof CommandInputError) return undefined;
@@ -129,18 +130,22 @@ function pathOf(templates: readonly Template[], inputs: readonly unknown[], inde
  * Returns a file that all calls appear to write, as in `-o out.nii` or `sh -c "fit {0} > out.txt"`. This is
  * a guess, since only the program knows what its arguments mean.
  */
-export function sharedOutput({ program, args, cwd }: CommandSpec): string | undefined {
+export function findSharedOutput({ program, args, cwd }: CommandSpec): string | undefined {
   const words = args.map(templateText);
   const isShell = /(?:^|\/)(?:ba|da|k|z)?sh$/.test(templateText(program));
-  const found = words.flatMap((word, at) => {
-    const before = words[at - 1] ?? "";
-    if (outputFlag.test(before) && fileName.test(word)) return [word];
+  const outputFiles = words.flatMap((word, at) => {
+    const previousWord = words[at - 1] ?? "";
+    if (outputFlag.test(previousWord) && fileName.test(word)) return [word];
     const [, flag = "", value = ""] = /^(-[^=]+)=(.+)$/.exec(word) ?? [];
     if (outputFlag.test(flag) && fileName.test(value)) return [value];
-    return isShell && before === "-c" ? [...word.matchAll(redirection)].map(([, to]) => to) : [];
+    return isShell && previousWord === "-c"
+      ? [...word.matchAll(redirection)].map(([, to]) => to)
+      : [];
   });
-  const isOwn = (cwd ?? []).some((part) => typeof part !== "string");
-  return found.find((file) => file !== undefined && !(isOwn && !file.startsWith("/")));
+  const hasPerCallCwd = (cwd ?? []).some((part) => typeof part !== "string");
+  return outputFiles.find(
+    (file) => file !== undefined && !(hasPerCallCwd && !file.startsWith("/")),
+  );
 }
 
 const outputFlag = /^--?(?:o|out|output|outfile|out-file|output-file)$/;

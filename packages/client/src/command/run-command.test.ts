@@ -6,7 +6,7 @@ import { hostname, tmpdir } from "node:os";
 import { join } from "node:path";
 import { type CommandOutput, guardProgram, isGroupThere } from "@acme/calls";
 import { expect, it, onTestFinished, vi } from "vitest";
-import { packerOf } from "../graph/packers.js";
+import { getPacker } from "../graph/packers.js";
 import { type CommandOptions, command, commandWarnings } from "./command.js";
 
 function temporaryFolder(): string {
@@ -81,7 +81,7 @@ it("rejects a log shared by several calls, and unfilled placeholders", () => {
   const refusal = (log: string, rows: unknown[], areNumbered = true) => {
     const argumentsOf = (i: number) => [rows[i]];
     const calls = { count: rows.length, argumentsOf, areNumbered };
-    return () => packerOf(command("fit", ["{0}"], { log })).checkMap?.(calls);
+    return () => getPacker(command("fit", ["{0}"], { log })).checkMap?.(calls);
   };
   const ids = ["a", "b"];
   expect(refusal("all.log", ids)).toThrow(

@@ -27,7 +27,7 @@ export function deliverOrGather(turn: Turn, entry: FutureEntry): void {
     return;
   }
   if (entry.gatherId !== 0 || state.link === null || state.gatherAtMs.has(entry.key)) return;
-  state.gatherAtMs.set(entry.key, nowMs + pauseMs(entry.failedGathers));
+  state.gatherAtMs.set(entry.key, nowMs + backoffMs(entry.failedGathers));
 }
 
 /** Stops waiting for a result. Its value in any gather in flight will be ignored. */
@@ -76,14 +76,14 @@ export function gatherFailed(turn: Turn, gatherId: number, message: string): voi
 function endGather(state: ClientState, gatherId: number): FutureEntry[] {
   const keys = state.gathers.get(gatherId) ?? [];
   state.gathers.delete(gatherId);
-  const waiting: FutureEntry[] = [];
+  const waitingEntries: FutureEntry[] = [];
   for (const key of keys) {
     const entry = state.futures.get(key);
     if (entry === undefined || entry.gatherId !== gatherId) continue;
     entry.gatherId = 0;
-    waiting.push(entry);
+    waitingEntries.push(entry);
   }
-  return waiting;
+  return waitingEntries;
 }
 
 function deliver(turn: Turn, entry: FutureEntry, value: Serialized): void {
@@ -119,8 +119,8 @@ export function requestGathers(turn: Turn): void {
   }
 }
 
-function pauseMs(failures: number): number {
-  if (failures === 0) return 0;
+function backoffMs(failureCount: number): number {
+  if (failureCount === 0) return 0;
   const { gatherBackoffMs, gatherBackoffMaxMs } = clientLimits;
-  return Math.min(gatherBackoffMs * 2 ** (failures - 1), gatherBackoffMaxMs);
+  return Math.min(gatherBackoffMs * 2 ** (failureCount - 1), gatherBackoffMaxMs);
 }

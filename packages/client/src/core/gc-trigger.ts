@@ -8,7 +8,7 @@ import { clientLimits } from "../limits.js";
  * keeps or explicitly releases all its futures triggers few collections.
  */
 export class GcTrigger {
-  #thresholdBytes = thresholdAfter(0);
+  #thresholdBytes = nextThreshold(0);
 
   /**
    * Whether to collect now. Returns true at most once each time the threshold is reached.
@@ -18,16 +18,16 @@ export class GcTrigger {
    */
   shouldCollect(retainedBytes: number, heapBytes: () => number): boolean {
     if (retainedBytes < this.#thresholdBytes) return false;
-    this.#thresholdBytes = thresholdAfter(retainedBytes);
+    this.#thresholdBytes = nextThreshold(retainedBytes);
     return heapBytes() <= retainedBytes;
   }
 
   /** Lowers the threshold after a dropped future has been released. */
   shrankTo(retainedBytes: number): void {
-    this.#thresholdBytes = Math.min(this.#thresholdBytes, thresholdAfter(retainedBytes));
+    this.#thresholdBytes = Math.min(this.#thresholdBytes, nextThreshold(retainedBytes));
   }
 }
 
-function thresholdAfter(bytes: number): number {
+function nextThreshold(bytes: number): number {
   return bytes + Math.max(clientLimits.gcGrowthBytes, bytes * clientLimits.gcGrowthShare);
 }

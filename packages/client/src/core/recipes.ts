@@ -15,63 +15,72 @@ import { addTemplates, dropTemplates, releaseTemplate } from "./templates.js";
 /** Numbers a graph that is about to be sent, and records which earlier graphs it depends on. */
 export function addGraph(state: ClientState, graph: NativeGraph): SentGraph {
   state.lastSequence += 1;
-  const needs = new Set<SentGraph>();
-  for (const wire of graph.external) {
-    const origin = state.futures.get(taskKey(wire))?.origin ?? null;
-    if (origin !== null && origin.graph !== null) needs.add(origin);
+  const dependencies = new Set<SentGraph>();
+  for (const rawKey of graph.external) {
+    const origin = state.futures.get(taskKey(rawKey))?.origin ?? null;
+    if (origin !== null && origin.graph !== null) dependencies.add(origin);
   }
-  for (const one of needs) one.users += 1;
+  for (const one of dependencies) one.users += 1;
   const sequence = state.lastSequence;
-  const kept = addTemplates(state, graph);
-  return { sequence, graph: kept, bytes: 0, users: 0, requiredGraphs: [...needs], isResent: false };
+  const keptGraph = addTemplates(state, graph);
+  return {
+    sequence,
+    graph: keptGraph,
+    bytes: 0,
+    users: 0,
+    requiredGraphs: [...dependencies],
+    isResent: false,
+  };
 }
 
 /** Sets the graph that produces a future's key (null for none), and updates the reference counts. */
 export function setOrigin(state: ClientState, entry: FutureEntry, origin: SentGraph | null): void {
-  const before = entry.origin;
+  const previousOrigin = entry.origin;
   if (origin !== null) origin.users += 1;
   entry.origin = origin;
   releaseTemplate(entry);
-  if (before !== null) releaseGraph(state, before);
+  if (previousOrigin !== null) releaseGraph(state, previousOrigin);
 }
 
 /** Drops a reference to a graph. An unused graph is removed, along with any graphs that only it needed. */
-function releaseGraph(state: ClientState, first: SentGraph): void {
-  first.users -= 1;
-  if (first.users === 0 && !state.unacknowledged.has(first.sequence)) drop(state, first);
+function releaseGraph(state: ClientState, sentGraph: SentGraph): void {
+  sentGraph.users -= 1;
+  if (sentGraph.users === 0 && !state.unacknowledged.has(sentGraph.sequence))
+    dropGraph(state, sentGraph);
 }
 
-function drop(state: ClientState, first: SentGraph): void {
-  const stack = [first];
+function dropGraph(state: ClientState, root: SentGraph): void {
+  const stack = [root];
   for (let sent = stack.pop(); sent !== undefined; sent = stack.pop()) {
     if (state.recipes.delete(sent.sequence)) state.recipeBytes -= sent.bytes;
     if (sent.graph !== null) dropTemplates(state, sent.graph);
     sent.graph = null;
-    for (const needed of sent.requiredGraphs) {
-      needed.users -= 1;
-      if (needed.users === 0 && !state.unacknowledged.has(needed.sequence)) stack.push(needed);
+    for (const dependency of sent.requiredGraphs) {
+      dependency.users -= 1;
+      if (dependency.users === 0 && !state.unacknowledged.has(dependency.sequence))
+        stack.push(dependency);
     }
     sent.requiredGraphs = [];
   }
 }
 
 /** Handles the scheduler's acknowledgement of a graph, and keeps the graph as a recipe if it is in use. */
-export function graphReceived(turn: Turn, sequence: number): void {
+export function onGraphReceived(turn: Turn, sequence: number): void {
   const { state } = turn;
   const sent = state.unacknowledged.get(sequence);
   state.unacknowledged.delete(sequence);
   if (sequence > state.receivedSequence) state.receivedSequence = sequence;
   if (sent === undefined) return;
   if (sent.users === 0) {
-    drop(state, sent);
+    dropGraph(state, sent);
     return;
   }
-  sent.bytes = bytesOf(sent.graph as NativeGraph);
+  sent.bytes = estimateGraphBytes(sent.graph as NativeGraph);
   state.recipes.set(sequence, sent);
   state.recipeBytes += sent.bytes;
   for (const oldest of state.recipes.values()) {
     if (state.recipeBytes <= clientLimits.recipeBytes) break;
-    drop(state, oldest);
+    dropGraph(state, oldest);
     if (state.hasDroppedRecipes) continue;
     state.hasDroppedRecipes = true;
     const message =
@@ -82,7 +91,7 @@ export function graphReceived(turn: Turn, sequence: number): void {
 }
 
 /** Estimates a graph's size without its templates (serialized functions), which many graphs share. */
-const bytesOf = ({ items, buffers, dependencies, keys }: NativeGraph): number =>
+const estimateGraphBytes = ({ items, buffers, dependencies, keys }: NativeGraph): number =>
   items.nbytes +
   (buffers?.nbytes ?? 0) +
   (dependencies?.nbytes ?? 0) +
@@ -92,22 +101,22 @@ const bytesOf = ({ items, buffers, dependencies, keys }: NativeGraph): number =>
  * Resends the unacknowledged graphs after a reconnect, or all kept graphs if the scheduler does not know
  * this client.
  */
-export function resendGraphs({ state, out }: Turn, isNew: boolean): void {
-  if (isNew && state.recipes.size > 0) {
+export function resendGraphs({ state, out }: Turn, isNewScheduler: boolean): void {
+  if (isNewScheduler && state.recipes.size > 0) {
     markAllUnacknowledged(state);
     // Request the keys that no kept graph produces first, because the graphs may depend on them.
-    const foreign = [...state.futures.values()].filter(hasNoRecipe);
-    const keys = foreign.map(({ key }) => wireKey(key));
+    const entriesWithoutRecipe = [...state.futures.values()].filter(hasNoRecipe);
+    const keys = entriesWithoutRecipe.map(({ key }) => wireKey(key));
     if (keys.length > 0) out.toScheduler.push({ op: "client-desires-keys", keys, again: true });
   }
-  const needed = new Set<TaskKey>();
+  const neededKeys = new Set<TaskKey>();
   for (const { graph } of state.unacknowledged.values()) {
-    for (const wire of (graph as NativeGraph).external) needed.add(taskKey(wire));
+    for (const rawKey of (graph as NativeGraph).external) neededKeys.add(taskKey(rawKey));
   }
   for (const sent of state.unacknowledged.values()) {
     // Resend an unacknowledged graph unchanged, since a later graph may need keys that were released
     // meanwhile. The caller then sends the full list of wanted keys, which releases the others.
-    if (sent.isResent) out.toScheduler.push(recipe(state, sent, needed));
+    if (sent.isResent) out.toScheduler.push(buildResendMessage(state, sent, neededKeys));
     else out.toScheduler.push(graphUpdate(state, sent.sequence, sent.graph as NativeGraph));
   }
 }
@@ -119,28 +128,28 @@ const hasNoRecipe = ({ status, origin }: FutureEntry): boolean =>
 /** Marks all kept graphs as unacknowledged. */
 function markAllUnacknowledged(state: ClientState): void {
   for (const sent of state.recipes.values()) sent.isResent = true;
-  const all = [...state.recipes, ...state.unacknowledged];
-  const [first] = all[0] as (typeof all)[number];
-  state.unacknowledged = new Map(all);
+  const allGraphs = [...state.recipes, ...state.unacknowledged];
+  const [firstSequence] = allGraphs[0] as (typeof allGraphs)[number];
+  state.unacknowledged = new Map(allGraphs);
   state.recipes = new Map();
   state.recipeBytes = 0;
-  state.receivedSequence = Math.min(state.receivedSequence, first - 1);
+  state.receivedSequence = Math.min(state.receivedSequence, firstSequence - 1);
 }
 
 /** Builds the message that resends a graph, with the keys that are wanted now and the known failures. */
-function recipe(
+function buildResendMessage(
   state: ClientState,
   { sequence, graph }: SentGraph,
-  needed: ReadonlySet<TaskKey>,
+  neededKeys: ReadonlySet<TaskKey>,
 ): ClientToScheduler {
   const { keys } = graph as NativeGraph;
   const desired: number[] = [];
   const failed = new Map<number, NonNullable<FutureEntry["failure"]>>();
-  keys.forEach((wire, index) => {
-    const key = taskKey(wire);
+  keys.forEach((rawKey, index) => {
+    const key = taskKey(rawKey);
     const entry = state.futures.get(key);
     const isWanted = entry !== undefined && entry.status !== "cancelled";
-    if (isWanted || needed.has(key)) desired.push(index);
+    if (isWanted || neededKeys.has(key)) desired.push(index);
     if (isWanted && entry.failure !== null) failed.set(index, entry.failure);
   });
   const update = graphUpdate(state, sequence, { ...(graph as NativeGraph), desired });
@@ -153,6 +162,6 @@ export function graphUpdate(
   sequence: number,
   graph: NativeGraph,
 ): Extract<ClientToScheduler, { op: "update-graph" }> {
-  const by = submittingTask === null ? {} : { submitting_task: submittingTask };
-  return { op: "update-graph", graph, sequence, keys: [], ...by };
+  const submitterField = submittingTask === null ? {} : { submitting_task: submittingTask };
+  return { op: "update-graph", graph, sequence, keys: [], ...submitterField };
 }

@@ -239,20 +239,20 @@ export const newOutbox = (): ClientOutbox => new ClientOutbox();
  * @throws ProgramError naming the first invariant that is violated
  */
 export function validate(state: ClientState): void {
-  const inGather = new Map<TaskKey, Set<number>>();
+  const gatherIdsByKey = new Map<TaskKey, Set<number>>();
   for (const [gatherId, keys] of state.gathers) {
     assert(keys.length > 0, `gather ${gatherId} has no keys`);
     assert(gatherId <= state.lastGatherId, `gather ${gatherId} was never numbered`);
     for (const key of keys) {
-      const ids = inGather.get(key) ?? new Set();
-      inGather.set(key, ids.add(gatherId));
+      const ids = gatherIdsByKey.get(key) ?? new Set();
+      gatherIdsByKey.set(key, ids.add(gatherId));
     }
   }
   for (const [key, entry] of state.futures) {
     assert(entry.key === key, `entry of ${key} is stored under another key`);
     validateEntry(state, entry);
     assert(
-      entry.gatherId === 0 || inGather.get(key)?.has(entry.gatherId) === true,
+      entry.gatherId === 0 || gatherIdsByKey.get(key)?.has(entry.gatherId) === true,
       `${key} waits for gather ${entry.gatherId}, which does not know it`,
     );
   }
@@ -271,8 +271,8 @@ function validateEntry(state: ClientState, entry: FutureEntry): void {
   assert((origin?.sequence ?? -1) <= state.lastSequence, `${key} is of a graph never sent`);
   if (origin !== null && origin.graph !== null) {
     const { sequence } = origin;
-    const kept = state.unacknowledged.get(sequence) ?? state.recipes.get(sequence);
-    assert(kept === origin || state.closed, `the graph of ${key} is not kept`);
+    const keptGraph = state.unacknowledged.get(sequence) ?? state.recipes.get(sequence);
+    assert(keptGraph === origin || state.closed, `the graph of ${key} is not kept`);
   }
   assert((status === "error") === (entry.failure !== null), `${key}: ${status} and failure differ`);
   assert(entry.value === null || status === "finished", `${key} is ${status} but has a value`);
@@ -281,16 +281,16 @@ function validateEntry(state: ClientState, entry: FutureEntry): void {
   }
   if (!entry.wanted) assert(entry.gatherId === 0, `${key} is gathered but nobody wants it`);
   if (entry.wanted && status === "finished") {
-    const underway = entry.gatherId !== 0 || state.gatherAtMs.has(key) || state.link === null;
-    assert(underway && entry.value === null, `${key} is awaited but nothing brings it`);
+    const isBeingFetched = entry.gatherId !== 0 || state.gatherAtMs.has(key) || state.link === null;
+    assert(isBeingFetched && entry.value === null, `${key} is awaited but nothing brings it`);
   }
 }
 
 function validateGraphs(state: ClientState): void {
-  let before = -1;
+  let previousSequence = -1;
   for (const sequence of state.unacknowledged.keys()) {
-    assert(sequence > before, "unacknowledged graphs are out of order");
-    before = sequence;
+    assert(sequence > previousSequence, "unacknowledged graphs are out of order");
+    previousSequence = sequence;
   }
   let bytes = 0;
   for (const sent of state.recipes.values()) {
@@ -298,7 +298,7 @@ function validateGraphs(state: ClientState): void {
     bytes += sent.bytes;
   }
   assert(bytes === state.recipeBytes, "the bytes of kept graphs are counted wrongly");
-  assert(before <= state.lastSequence, "an unacknowledged graph was never numbered");
+  assert(previousSequence <= state.lastSequence, "an unacknowledged graph was never numbered");
   assert(state.receivedSequence <= state.lastSequence, "a graph was acknowledged but never sent");
   assert(!state.closed || state.link === null, "closed with a connection");
 }

@@ -29,7 +29,7 @@ import {
   onWanted,
   requestGathers,
 } from "./gather.js";
-import { addGraph, graphReceived, graphUpdate, resendGraphs, setOrigin } from "./recipes.js";
+import { addGraph, graphUpdate, onGraphReceived, resendGraphs, setOrigin } from "./recipes.js";
 import {
   type ClientEvent,
   type ClientLogEntry,
@@ -58,8 +58,8 @@ export function step(
   const turn: Turn = { state, nowMs, out };
   for (const event of events) apply(turn, event);
   requestGathers(turn);
-  heartbeat(turn);
-  out.wakeAtMs = nextWake(state);
+  sendHeartbeatIfDue(turn);
+  out.wakeAtMs = nextWakeMs(state);
 }
 
 function apply(turn: Turn, event: ClientEvent): void {
@@ -81,7 +81,7 @@ function apply(turn: Turn, event: ClientEvent): void {
     case "disconnected":
       return void onDisconnected(turn, event.link);
     case "scheduler-messages":
-      return void schedulerMessages(turn, event.link, event.messages);
+      return void onSchedulerMessages(turn, event.link, event.messages);
     case "gathered":
       return void onGathered(turn, event.gatherId, event.values);
     case "gather-failed":
@@ -93,13 +93,13 @@ function apply(turn: Turn, event: ClientEvent): void {
   }
 }
 
-function schedulerMessages(turn: Turn, link: Link, messages: readonly SchedulerToClient[]): void {
+function onSchedulerMessages(turn: Turn, link: Link, messages: readonly SchedulerToClient[]): void {
   // Ignore late messages from an earlier connection.
   if (link !== turn.state.link) return;
   for (const message of messages) onReport(turn, message);
 }
 
-function nextWake(state: ClientState): number {
+function nextWakeMs(state: ClientState): number {
   let wakeAtMs = state.link === null ? Number.POSITIVE_INFINITY : state.nextHeartbeatMs;
   for (const atMs of state.gatherAtMs.values()) if (atMs < wakeAtMs) wakeAtMs = atMs;
   return wakeAtMs;
@@ -121,7 +121,7 @@ function onSubmitted(
     if (entry === undefined) {
       entry = newEntry(key);
       state.futures.set(key, entry);
-    } else if (entry.status === "cancelled") revive(entry);
+    } else if (entry.status === "cancelled") resetCancelled(entry);
     // This graph supersedes earlier reports about the key, including a restart.
     setOrigin(state, entry, sent);
     entry.desires += 1;
@@ -131,34 +131,34 @@ function onSubmitted(
     return;
   }
   if (state.link !== null) {
-    const short = reusable?.size ? omitSentTemplates(state, graph, reusable) : graph;
-    out.toScheduler.push(graphUpdate(state, sent.sequence, short));
+    const trimmedGraph = reusable?.size ? omitSentTemplates(state, graph, reusable) : graph;
+    out.toScheduler.push(graphUpdate(state, sent.sequence, trimmedGraph));
   }
 }
 
 /** Resets a cancelled key that is submitted again. */
-function revive(entry: FutureEntry): void {
+function resetCancelled(entry: FutureEntry): void {
   entry.status = "pending";
   entry.value = null;
   entry.failedGathers = 0;
 }
 
 function onDesired(turn: Turn, keys: readonly TaskKey[]): void {
-  const fresh: TaskKey[] = [];
+  const newKeys: TaskKey[] = [];
   for (const key of keys) {
     let entry = turn.state.futures.get(key);
     if (entry === undefined) {
       entry = newEntry(key);
       turn.state.futures.set(key, entry);
-      fresh.push(key);
+      newKeys.push(key);
     }
     entry.desires += 1;
   }
   if (turn.state.closed) {
-    markCancelled(turn, fresh, "closed", "the client is closed");
+    markCancelled(turn, newKeys, "closed", "the client is closed");
     return;
   }
-  sendKeys(turn, "client-desires-keys", fresh);
+  sendKeys(turn, "client-desires-keys", newKeys);
 }
 
 function onReleased(turn: Turn, keys: readonly TaskKey[]): void {
@@ -181,18 +181,18 @@ function onReleased(turn: Turn, keys: readonly TaskKey[]): void {
 
 function onCancelled(turn: Turn, keys: readonly TaskKey[], force: boolean): void {
   const { state } = turn;
-  const known = keys.filter((key) => {
+  const activeKeys = keys.filter((key) => {
     const entry = state.futures.get(key);
     return entry !== undefined && entry.status !== "cancelled";
   });
-  if (known.length === 0) return;
-  markCancelled(turn, known, "cancelled", "this client called cancel()");
+  if (activeKeys.length === 0) return;
+  markCancelled(turn, activeKeys, "cancelled", "this client called cancel()");
   if (state.link !== null) {
-    sendCancelled(turn, known, force);
+    sendCancelled(turn, activeKeys, force);
   } else if (force && !state.closed) {
     // Queue only forced cancels. An ordinary cancel takes effect on reconnect, because the key is missing
     // from the list of wanted keys that is sent then.
-    for (const key of known) state.queuedCancels.push(key);
+    for (const key of activeKeys) state.queuedCancels.push(key);
   }
 }
 
@@ -212,9 +212,9 @@ function markCancelled(turn: Turn, keys: Iterable<TaskKey>, reason: string, mess
 
 /** Sends cancellations, last keys first. Otherwise the freed threads would start the later tasks. */
 function sendCancelled(turn: Turn, keys: readonly TaskKey[], force: boolean): void {
-  const most = clientLimits.keysPerMessage;
-  for (let end = keys.length; end > 0; end -= most) {
-    const chunk = keys.slice(Math.max(0, end - most), end).map(wireKey);
+  const maxKeys = clientLimits.keysPerMessage;
+  for (let end = keys.length; end > 0; end -= maxKeys) {
+    const chunk = keys.slice(Math.max(0, end - maxKeys), end).map(wireKey);
     turn.out.toScheduler.push({ op: "cancel-keys", keys: chunk, force });
   }
 }
@@ -227,14 +227,14 @@ function sendKeys(
 ): void {
   if (keys.length === 0 || turn.state.link === null) return;
   const { toScheduler } = turn.out;
-  const before = toScheduler.at(-1);
-  let last = before?.op === op ? before.keys : null;
+  const previousMessage = toScheduler.at(-1);
+  let batchKeys = previousMessage?.op === op ? previousMessage.keys : null;
   for (const key of keys) {
-    if (last === null || last.length >= clientLimits.keysPerMessage) {
-      last = [];
-      toScheduler.push({ op, keys: last });
+    if (batchKeys === null || batchKeys.length >= clientLimits.keysPerMessage) {
+      batchKeys = [];
+      toScheduler.push({ op, keys: batchKeys });
     }
-    last.push(wireKey(key));
+    batchKeys.push(wireKey(key));
   }
 }
 
@@ -251,7 +251,7 @@ function onConnected(turn: Turn, link: Link, isNew: boolean): void {
   state.queuedReleases = [];
   sendKeys(turn, "client-releases-keys", released);
   // Sent even when empty: it replaces whatever the scheduler still holds for this client.
-  out.toScheduler.push({ op: "client-desires-keys", keys: allDesires(turn), all: true });
+  out.toScheduler.push({ op: "client-desires-keys", keys: allDesiredKeys(turn), all: true });
   for (const message of state.queuedMessages.splice(0)) out.toScheduler.push(message);
   for (const entry of state.futures.values()) {
     releaseTemplate(entry);
@@ -267,7 +267,7 @@ function sendOrQueue({ state, out }: Turn, message: ClientToScheduler): void {
   }
 }
 
-function allDesires(turn: Turn): WireKey[] {
+function allDesiredKeys(turn: Turn): WireKey[] {
   const keys: WireKey[] = [];
   for (const entry of turn.state.futures.values()) {
     if (entry.status !== "cancelled") keys.push(wireKey(entry.key));
@@ -301,15 +301,15 @@ function onClosed(turn: Turn, reason: string): void {
   state.queuedCancels = [];
   state.queuedReleases = [];
   state.queuedMessages = [];
-  const lost: TaskKey[] = [];
+  const unfinishedKeys: TaskKey[] = [];
   for (const entry of state.futures.values()) {
-    if (entry.status === "pending" || entry.status === "lost") lost.push(entry.key);
+    if (entry.status === "pending" || entry.status === "lost") unfinishedKeys.push(entry.key);
     else if (entry.wanted) failGather(turn, entry, reason);
   }
-  markCancelled(turn, lost, "closed", reason);
+  markCancelled(turn, unfinishedKeys, "closed", reason);
 }
 
-function heartbeat(turn: Turn): void {
+function sendHeartbeatIfDue(turn: Turn): void {
   const { state, nowMs, out } = turn;
   if (state.link === null || nowMs < state.nextHeartbeatMs) return;
   out.toScheduler.push({ op: "heartbeat-client" });
@@ -327,25 +327,25 @@ type Report<Op> = Extract<SchedulerToClient, { op: Op }>;
 function onReport(turn: Turn, message: SchedulerToClient): void {
   switch (message.op) {
     case "graph-received":
-      graphReceived(turn, message.sequence);
+      onGraphReceived(turn, message.sequence);
       return;
     case "key-in-memory":
-      keyInMemory(turn, message);
+      onKeyInMemory(turn, message);
       return;
     case "task-erred":
-      taskErred(turn, message);
+      onTaskErred(turn, message);
       return;
     case "lost-data":
-      lostData(turn, message.key);
+      onLostData(turn, message.key);
       return;
     case "task-retried":
-      taskRetried(turn, message.key);
+      onTaskRetried(turn, message.key);
       return;
     case "cancelled-keys":
-      cancelledKeys(turn, message);
+      onCancelledKeys(turn, message);
       return;
     case "restart":
-      restart(turn);
+      onRestart(turn);
       return;
     case "adjust-heartbeat-interval":
       adjustHeartbeat(turn, message.interval * 1000);
@@ -357,7 +357,7 @@ function onReport(turn: Turn, message: SchedulerToClient): void {
       if (message.warning) log(turn, "warn", "version-mismatch", message.warning);
       return;
     case "event":
-      if (message.topic === "warn") log(turn, "warn", "no-worker", textOf(message.event));
+      if (message.topic === "warn") log(turn, "warn", "no-worker", eventText(message.event));
       else turn.out.events.push([message.topic, message.event]);
       return;
     case "stream-closed":
@@ -369,7 +369,7 @@ function onReport(turn: Turn, message: SchedulerToClient): void {
 }
 
 /** Returns the text of a `[time, text]` event. */
-const textOf = (event: unknown): string => String(Array.isArray(event) ? event[1] : event);
+const eventText = (event: unknown): string => String(Array.isArray(event) ? event[1] : event);
 
 const sequenceOf = ({ origin }: FutureEntry): number => origin?.sequence ?? -1;
 
@@ -380,7 +380,7 @@ function entryForReport(state: ClientState, key: WireKey): FutureEntry | undefin
   return sequenceOf(entry) > state.receivedSequence ? undefined : entry;
 }
 
-function keyInMemory(turn: Turn, message: Report<"key-in-memory">): void {
+function onKeyInMemory(turn: Turn, message: Report<"key-in-memory">): void {
   const entry = entryForReport(turn.state, message.key);
   if (entry === undefined) return;
   if (entry.value === null && message.result !== undefined) entry.value = message.result;
@@ -393,7 +393,7 @@ function keyInMemory(turn: Turn, message: Report<"key-in-memory">): void {
   if (entry.wanted) deliverOrGather(turn, entry);
 }
 
-function taskErred(turn: Turn, message: Report<"task-erred">): void {
+function onTaskErred(turn: Turn, message: Report<"task-erred">): void {
   const entry = entryForReport(turn.state, message.key);
   if (entry === undefined || entry.value !== null) return;
   const { op: _op, key: _key, ...failure } = message;
@@ -404,7 +404,7 @@ function taskErred(turn: Turn, message: Report<"task-erred">): void {
   turn.out.settled.push({ key: entry.key, status: "error", exception, traceback });
 }
 
-function lostData(turn: Turn, key: WireKey): void {
+function onLostData(turn: Turn, key: WireKey): void {
   const entry = entryForReport(turn.state, key);
   if (entry === undefined || entry.value !== null || entry.status !== "finished") return;
   entry.status = "lost";
@@ -412,7 +412,7 @@ function lostData(turn: Turn, key: WireKey): void {
   turn.out.settled.push({ key: entry.key, status: "lost" });
 }
 
-function taskRetried(turn: Turn, key: WireKey): void {
+function onTaskRetried(turn: Turn, key: WireKey): void {
   const entry = entryForReport(turn.state, key);
   if (entry === undefined || entry.value !== null || entry.status === "pending") return;
   entry.status = "pending";
@@ -421,7 +421,7 @@ function taskRetried(turn: Turn, key: WireKey): void {
   turn.out.settled.push({ key: entry.key, status: "pending" });
 }
 
-function cancelledKeys(turn: Turn, message: Report<"cancelled-keys">): void {
+function onCancelledKeys(turn: Turn, message: Report<"cancelled-keys">): void {
   const keys: TaskKey[] = [];
   const isUnknown = message.reason === unknownKeyReason;
   for (const key of message.keys) {
@@ -438,7 +438,7 @@ function cancelledKeys(turn: Turn, message: Report<"cancelled-keys">): void {
 }
 
 /** Cancels futures after a restart, except those whose graphs reach the scheduler after it. */
-function restart(turn: Turn): void {
+function onRestart(turn: Turn): void {
   const { futures, receivedSequence } = turn.state;
   const keys: TaskKey[] = [];
   for (const entry of futures.values()) {

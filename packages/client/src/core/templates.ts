@@ -50,10 +50,13 @@ export function omitSentTemplates(
   const templates = graph.templates.map((one, at) =>
     cached[at]?.tasks ? { ...one, body: null } : one,
   );
-  const { template_of: of } = graph;
+  const { template_of: templateIndexes } = graph;
   for (const [at, key] of graph.keys.entries()) {
     const entry = state.futures.get(taskKey(key));
-    const template = cached[typeof of === "number" ? of : (of[at] as number)];
+    const template =
+      cached[
+        typeof templateIndexes === "number" ? templateIndexes : (templateIndexes[at] as number)
+      ];
     if (entry === undefined || !template) continue;
     entry.template = template;
     template.tasks += 1;

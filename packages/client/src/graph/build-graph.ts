@@ -24,14 +24,14 @@ import {
  * Builds one graph. A key that occurs twice is one task.
  *
  * @param batches - at least one call in all
- * @param held - keys to desire although their batch is not desired
+ * @param heldKeys - keys to desire although their batch is not desired
  */
 export function buildGraph(
   batches: readonly TaskBatch[],
-  held: ReadonlySet<TaskKey> = new Set(),
+  heldKeys: ReadonlySet<TaskKey> = new Set(),
 ): NativeGraph {
   const columns = new GraphColumns();
-  for (const batch of batches) columns.add(batch, held);
+  for (const batch of batches) columns.add(batch, heldKeys);
   return columns.finish();
 }
 
@@ -40,15 +40,15 @@ class GraphColumns {
   readonly #packedArgs: PackedValue[] = [];
   readonly #templates = new InternTable<PackedTemplate>();
   readonly #constraints = new InternTable<ConstraintSpec>();
-  readonly #templateOf = new Column<number>();
-  readonly #constraintOf = new Column<number>();
+  readonly #templateColumn = new Column<number>();
+  readonly #constraintColumn = new Column<number>();
   readonly #retries = new Column<number>();
   readonly #userPriority = new Column<number>();
   readonly #buffers = new SharedBuffers();
   #desired: number[] = [];
 
-  add(batch: TaskBatch, held: ReadonlySet<TaskKey>): void {
-    const first = this.#packedArgs.length;
+  add(batch: TaskBatch, heldKeys: ReadonlySet<TaskKey>): void {
+    const startIndex = this.#packedArgs.length;
     for (let i = 0; i < batch.keys.length; i++) {
       const key = batch.keys[i] as TaskKey;
       const index = this.#packedArgs.length;
@@ -57,14 +57,14 @@ class GraphColumns {
       const args = batch.packedArgs[i] as PackedValue;
       this.#packedArgs.push(args);
       this.#buffers.add(index, args);
-      if (batch.desired || held.has(key)) this.#desired.push(index);
+      if (batch.desired || heldKeys.has(key)) this.#desired.push(index);
     }
-    const count = this.#packedArgs.length - first;
+    const count = this.#packedArgs.length - startIndex;
     if (count === 0) return;
     const { retries, userPriority } = batch.options;
     const constraint = constraintOf(batch);
-    this.#templateOf.add(this.#templates.indexOf(batch.template.id, batch.template), count);
-    this.#constraintOf.add(
+    this.#templateColumn.add(this.#templates.indexOf(batch.template.id, batch.template), count);
+    this.#constraintColumn.add(
       constraint === null
         ? -1
         : this.#constraints.indexOf(JSON.stringify(canonicalConstraint(constraint)), constraint),
@@ -84,7 +84,7 @@ class GraphColumns {
       templates,
       keys: [...this.#indexOf.keys()].map(wireKey),
       external: index.external.map(wireKey),
-      template_of: this.#templateOf.dense(),
+      template_of: this.#templateColumn.dense(),
       slab_tasks: slabs.slabTasks,
       items: Serialized.acme(slabs.frames),
       buffers: frames.length === 0 ? null : Serialized.acme(frames),
@@ -92,7 +92,7 @@ class GraphColumns {
       dependencies: rows === null ? null : Serialized.acme(rows),
       desired: this.#desired.length === this.#packedArgs.length ? "all" : this.#desired,
       constraints: this.#constraints.values.map((each) => each),
-      constraint_of: this.#constraintOf.dense(),
+      constraint_of: this.#constraintColumn.dense(),
       retries: this.#retries.sparse(0),
       user_priority: this.#userPriority.sparse(0),
     };
@@ -110,7 +110,7 @@ function wireTemplate(template: PackedTemplate, index: DependencyIndex): TaskTem
   const { frames, lang } = template;
   const header = { serializer: "pickle" };
   const body = lang === "py" ? new Serialized(header, frames) : Serialized.acme(frames);
-  return { id: template.id, name: template.name, body, dependencies: index.of(template) };
+  return { id: template.id, name: template.name, body, dependencies: index.indicesFor(template) };
 }
 
 /** A list of distinct values, with an index by id. */
@@ -140,25 +140,25 @@ interface GraphUpdates {
 /** Splits batches into graph updates. Every call must come after its dependencies. */
 export function planUpdates(batches: readonly TaskBatch[]): GraphUpdates {
   const groups = splitGraph(batches);
-  const heldOfUpdate =
+  const heldKeysByUpdate =
     groups.length === 1 || batches.every(({ desired }) => desired)
       ? groups.map(() => new Set<TaskKey>())
       : findHeldKeys(groups);
   const updates = groups.map((group, i) => {
-    const held = heldOfUpdate[i] as Set<TaskKey>;
+    const held = heldKeysByUpdate[i] as Set<TaskKey>;
     // Not flatMap, which calls into the runtime of V8 for each key.
     const desired: TaskKey[] = [];
     for (const batch of group) if (batch.desired) for (const key of batch.keys) desired.push(key);
     for (const key of held) desired.push(key);
     return { graph: buildGraph(group, held), desired };
   });
-  return { updates, held: heldOfUpdate.flatMap((held) => [...held]) };
+  return { updates, held: heldKeysByUpdate.flatMap((held) => [...held]) };
 }
 
 function splitGraph(batches: readonly TaskBatch[]): TaskBatch[][] {
   const updates: TaskBatch[][] = [[]];
   const buffers = new Set<Uint8Array>();
-  let tasks = 0;
+  let taskCount = 0;
   let bytes = 0;
   for (const batch of batches) {
     let start = 0;
@@ -166,16 +166,16 @@ function splitGraph(batches: readonly TaskBatch[]): TaskBatch[][] {
       const args = batch.packedArgs[i] as PackedValue;
       // The byte limit excludes an update's first task, and any buffers that later tasks share with that
       // task.
-      if (tasks > 0) bytes += bytesBeyond(buffers, args);
-      if (tasks >= clientLimits.graphUpdateTasks || bytes > clientLimits.graphUpdateBytes) {
+      if (taskCount > 0) bytes += additionalBytes(buffers, args);
+      if (taskCount >= clientLimits.graphUpdateTasks || bytes > clientLimits.graphUpdateBytes) {
         updates.at(-1)?.push(...slice(batch, start, i));
         updates.push([]);
         start = i;
-        tasks = 0;
+        taskCount = 0;
         bytes = 0;
         buffers.clear();
       }
-      tasks += 1;
+      taskCount += 1;
       for (let at = 1; at < args.frames.length; at++) buffers.add(args.frames[at] as Uint8Array);
     }
     updates.at(-1)?.push(...slice(batch, start, batch.packedArgs.length));
@@ -184,7 +184,7 @@ function splitGraph(batches: readonly TaskBatch[]): TaskBatch[][] {
 }
 
 /** Returns how many bytes a task's arguments add to an update that already contains `buffers`. */
-function bytesBeyond(buffers: ReadonlySet<Uint8Array>, { frames }: PackedValue): number {
+function additionalBytes(buffers: ReadonlySet<Uint8Array>, { frames }: PackedValue): number {
   let sum = 0;
   for (const frame of frames)
     if (buffers.size === 0 || !buffers.has(frame)) sum += frame.byteLength;
@@ -199,22 +199,22 @@ function slice(batch: TaskBatch, start: number, end: number): TaskBatch[] {
 }
 
 function findHeldKeys(updates: readonly TaskBatch[][]): Set<TaskKey>[] {
-  const needed = new Set<TaskKey>();
-  const heldOfUpdate: Set<TaskKey>[] = [];
+  const neededKeys = new Set<TaskKey>();
+  const heldKeysByUpdate: Set<TaskKey>[] = [];
   for (let p = updates.length - 1; p >= 0; p--) {
     const held = new Set<TaskKey>();
     for (const batch of updates[p] as TaskBatch[]) {
       if (batch.desired) continue;
-      for (const key of batch.keys) if (needed.has(key)) held.add(key);
+      for (const key of batch.keys) if (neededKeys.has(key)) held.add(key);
     }
-    heldOfUpdate[p] = held;
+    heldKeysByUpdate[p] = held;
     for (const { template, packedArgs } of updates[p] as TaskBatch[]) {
       for (const value of [template, ...packedArgs]) {
-        for (const ref of value.refs) needed.add(taskKey(ref));
+        for (const ref of value.refs) neededKeys.add(taskKey(ref));
       }
     }
   }
-  return heldOfUpdate;
+  return heldKeysByUpdate;
 }
 
 // The arguments of a graph, split into slabs with the same number of tasks. Each slab has a frame of
@@ -275,22 +275,22 @@ class DependencyIndex {
   readonly #indexOfKey: ReadonlyMap<TaskKey, number>;
   readonly #external = new Map<TaskKey, number>();
 
-  /** @param own - index of each key of the graph */
-  constructor(own: ReadonlyMap<TaskKey, number>) {
-    this.#indexOfKey = own;
+  /** @param indexByKey - index of each key of the graph */
+  constructor(indexByKey: ReadonlyMap<TaskKey, number>) {
+    this.#indexOfKey = indexByKey;
   }
 
   /** Returns the distinct indices of the keys that a value refers to. */
-  of(value: PackedValue): number[] {
+  indicesFor(value: PackedValue): number[] {
     if (value.refs.length === 0) return [];
-    const found = new Set<number>();
-    for (const ref of value.refs) found.add(this.#indexOf(taskKey(ref)));
-    return [...found];
+    const indexSet = new Set<number>();
+    for (const ref of value.refs) indexSet.add(this.#indexOf(taskKey(ref)));
+    return [...indexSet];
   }
 
   #indexOf(key: TaskKey): number {
-    const own = this.#indexOfKey.get(key);
-    if (own !== undefined) return own;
+    const localIndex = this.#indexOfKey.get(key);
+    if (localIndex !== undefined) return localIndex;
     const index = getOrInsert(this.#external, key, () => this.external.push(key) - 1);
     return this.#indexOfKey.size + index;
   }
@@ -306,7 +306,7 @@ function dependencyRows(
   const indices: number[] = [];
   for (let i = 0; i < packedArgs.length; i++) {
     const args = packedArgs[i] as PackedValue;
-    if (args.refs.length > 0) for (const one of index.of(args)) indices.push(one);
+    if (args.refs.length > 0) for (const one of index.indicesFor(args)) indices.push(one);
     offsets[i + 1] = indices.length;
   }
   return [new Uint8Array(offsets.buffer), new Uint8Array(Uint32Array.from(indices).buffer)];
@@ -332,13 +332,13 @@ class Column<T> {
     return this.#perTask ?? (this.#common as T);
   }
 
-  /** Returns the common value, or the values that differ from `standard` by task index. */
-  sparse(standard: T): T | Map<number, T> {
+  /** Returns the common value, or the values that differ from `defaultValue` by task index. */
+  sparse(defaultValue: T): T | Map<number, T> {
     if (this.#perTask === null) return this.#common as T;
     const map = new Map<number, T>();
     for (let i = 0; i < this.#perTask.length; i++) {
       const value = this.#perTask[i] as T;
-      if (value !== standard) map.set(i, value);
+      if (value !== defaultValue) map.set(i, value);
     }
     return map;
   }

@@ -3,7 +3,7 @@
 
 import { hash, randomUUID } from "node:crypto";
 import { expectKind, type TaskKey, taskKey } from "@acme/protocol";
-import { counted } from "@acme/runtime/text";
+import { pluralize } from "@acme/runtime/text";
 import { hashFrames } from "@acme/serialize";
 import { ArgumentError } from "../errors.js";
 import type { PackedTemplate, PackedValue } from "./task-batch.js";
@@ -19,12 +19,12 @@ export function zip(lists: readonly ArrayLike<unknown>[]): unknown[][] {
     "list",
     "map(f, [[1, 2, 3]]), a list per argument",
   );
-  const bad = lists.findIndex(
+  const invalidIndex = lists.findIndex(
     (list) => typeof list?.length !== "number" || typeof list === "string",
   );
-  if (bad >= 0) {
+  if (invalidIndex >= 0) {
     throw new ArgumentError(
-      `list ${bad} of map() is not an array: give one list per argument, as in map(f, [[1, 2, 3]])`,
+      `list ${invalidIndex} of map() is not an array: give one list per argument, as in map(f, [[1, 2, 3]])`,
     );
   }
   const lengths = new Set(lists.map((list) => list.length));
@@ -53,7 +53,7 @@ export function mapKeys(
   if (key !== undefined) {
     if (key.length === count) return key.map(taskKey);
     throw new ArgumentError(
-      `map() got ${counted(key.length, "key")} for ${counted(count, "call")}`,
+      `map() got ${pluralize(key.length, "key")} for ${pluralize(count, "call")}`,
     );
   }
   return pure ? null : uniqueKeys(functionName(fn), count);
@@ -76,15 +76,15 @@ export function contentKeys(
   return packedArgs.map(({ frames }) => {
     const document = frames[0] as Uint8Array;
     const end = seed.length + document.byteLength;
-    let text: string;
+    let digest: string;
     if (frames.length === 1 && end <= scratchBytes) {
       // A fast path for large maps: one-shot hashing takes less than half the time of incremental hashing.
       scratch.set(document, seed.length);
-      text = hash("sha256", scratch.subarray(0, end), "hex");
+      digest = hash("sha256", scratch.subarray(0, end), "hex");
     } else {
-      text = hashFrames(frames, seed);
+      digest = hashFrames(frames, seed);
     }
-    return taskKey(`${template.name || anonymousPrefix}-${text.slice(0, hashLength)}`);
+    return taskKey(`${template.name || anonymousPrefix}-${digest.slice(0, hashLength)}`);
   });
 }
 
@@ -101,9 +101,9 @@ export function uniqueKeys(name: string, count: number): TaskKey[] {
 }
 
 /** Returns a function that makes a graph's keys unique to one computation. */
-export function freshKeys(): (key: TaskKey) => TaskKey {
-  const computation = randomUUID();
-  return (key) => taskKey(`${key}-${computation}`);
+export function uniqueKeyMapper(): (key: TaskKey) => TaskKey {
+  const computationId = randomUUID();
+  return (key) => taskKey(`${key}-${computationId}`);
 }
 
 /** The function name shown in keys and on the dashboard. */

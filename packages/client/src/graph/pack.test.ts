@@ -6,8 +6,8 @@ import { python } from "../python/python-function.js";
 import { buildGraph, planUpdates } from "./build-graph.js";
 import { contentKeys } from "./call-keys.js";
 import { packCalls } from "./pack.js";
-import { packerOf } from "./packers.js";
-import { type NameRemote, ref, rejectRemote } from "./references.js";
+import { getPacker } from "./packers.js";
+import { type KeyResolver, ref, rejectRemote } from "./references.js";
 import type { TaskBatch } from "./task-batch.js";
 import { packDelayed, packTaskGraph } from "./task-graph.js";
 
@@ -40,7 +40,7 @@ describe("packing calls", () => {
   test("nested and shared futures are replaced by keys once those are known", async () => {
     let known = false;
     let attempts = 0;
-    const name: NameRemote = () => {
+    const name: KeyResolver = () => {
       attempts += 1;
       if (known) return "k-1";
       return Promise.resolve().then(() => {
@@ -106,7 +106,7 @@ describe("packing calls", () => {
 
   test("Python keywords are copied while packing waits for a future's key", async () => {
     let isKnown = false;
-    const name: NameRemote = () => {
+    const name: KeyResolver = () => {
       if (isKnown) return "k-1";
       return Promise.resolve().then(() => {
         isKnown = true;
@@ -114,7 +114,7 @@ describe("packing calls", () => {
     };
     const named = { unit: "before" };
     const fn = python("m:f").with({ named, later: ref("a") });
-    const packing = packerOf(fn).pack({ fn, callArgs: [[]], shared: [] }, { name });
+    const packing = getPacker(fn).pack({ fn, callArgs: [[]], shared: [] }, { name });
     named.unit = "after";
     const { frames } = (await packing).template;
     expect(Buffer.concat(frames).toString("latin1")).toMatch(/unit.*before/s);

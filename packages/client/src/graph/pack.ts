@@ -9,12 +9,12 @@ import {
   Snapshot,
   type StoredModules,
 } from "@acme/serialize";
-import { type NameRemote, ReferenceNames, RemoteValue } from "./references.js";
+import { type KeyResolver, ReferenceResolver, RemoteValue } from "./references.js";
 import type { AnyFunction, CallsToPack, PackedCalls, PackingAttempt } from "./task-batch.js";
 
 /** The client and graph state that packing needs. */
 export interface PackContext {
-  readonly name: NameRemote;
+  readonly name: KeyResolver;
   /** An earlier copy of the arguments and captured variables, to pack instead of their current values. */
   readonly snapshot?: Snapshot | undefined;
   /** A cache for one graph or map, so that all its calls see the same captured values. */
@@ -41,41 +41,41 @@ interface TemplateAttempt {
 
 /** Packs calls of a JavaScript function. */
 export function packCalls(calls: CallsToPack, context: PackContext): Promise<PackedCalls> {
-  return context.packFunction?.(calls, context) ?? packWhenNamed(calls, context, packOnce);
+  return context.packFunction?.(calls, context) ?? packWhenKeysKnown(calls, context, packOnce);
 }
 
 /**
  * Retries packing until all futures in the calls have keys. Retries use a snapshot, so they do not see
  * later changes to the arguments.
  */
-export async function packWhenNamed<C extends CallsToPack>(
+export async function packWhenKeysKnown<C extends CallsToPack>(
   calls: C,
   context: PackContext,
   attempt: (calls: C, context: PackContext) => PackingAttempt | Promise<PackingAttempt>,
 ): Promise<PackedCalls> {
   let { snapshot } = context;
-  let current = calls;
+  let currentCalls = calls;
   const name = (value: RemoteValue) => {
-    const named = context.name(value);
-    if (typeof named !== "string" && snapshot === undefined) {
+    const keyOrPromise = context.name(value);
+    if (typeof keyOrPromise !== "string" && snapshot === undefined) {
       snapshot = new Snapshot((each) => each instanceof RemoteValue);
-      current = snapshot.take(current);
+      currentCalls = snapshot.take(currentCalls);
     }
-    return named;
+    return keyOrPromise;
   };
   for (;;) {
-    const { waitFor, ...packed } = await attempt(current, { ...context, name, snapshot });
+    const { waitFor, ...packed } = await attempt(currentCalls, { ...context, name, snapshot });
     if (waitFor.length === 0) return packed;
     await Promise.all(waitFor);
   }
 }
 
 async function packOnce(calls: CallsToPack, context: PackContext): Promise<PackingAttempt> {
-  const names = new ReferenceNames(context);
+  const names = new ReferenceResolver(context);
   // Start both synchronously, so that both see the same values.
   const [packedArgs, { template, waitFor }] = await Promise.all([
     encodeItems(calls.callArgs, names),
-    templateOf(calls, context),
+    getTemplate(calls, context),
   ]);
   const warnings = [...template.warnings];
   for (const packed of packedArgs)
@@ -83,12 +83,12 @@ async function packOnce(calls: CallsToPack, context: PackContext): Promise<Packi
   return { template, packedArgs, warnings, waitFor: [...names.waitFor, ...waitFor] };
 }
 
-async function templateOf(calls: CallsToPack, context: PackContext): Promise<TemplateAttempt> {
+async function getTemplate(calls: CallsToPack, context: PackContext): Promise<TemplateAttempt> {
   const arity = calls.callArgs[0]?.length ?? 0;
   const byArity = context.templates?.get(calls.fn) ?? new Map<number, Promise<TemplateAttempt>>();
-  const making = byArity.get(arity) ?? newTemplate(calls, arity, context);
-  context.templates?.set(calls.fn, byArity.set(arity, making));
-  const attempt = await making;
+  const templatePromise = byArity.get(arity) ?? newTemplate(calls, arity, context);
+  context.templates?.set(calls.fn, byArity.set(arity, templatePromise));
+  const attempt = await templatePromise;
   if (attempt.waitFor.size > 0) byArity.delete(arity);
   return attempt;
 }
@@ -98,7 +98,7 @@ async function newTemplate(
   arity: number,
   context: PackContext,
 ): Promise<TemplateAttempt> {
-  const names = new ReferenceNames(context);
+  const names = new ReferenceResolver(context);
   const args = [...Array.from({ length: arity }, (_, at) => item(at)), ...shared];
   return {
     template: await encodeTemplate({ fn, args, stored: context.stored }, names),

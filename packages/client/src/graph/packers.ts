@@ -30,4 +30,4 @@ export function registerPacker(fn: object, packer: Packer): void {
   packers.set(fn, packer);
 }
 
-export const packerOf = (fn: AnyFunction): Packer => packers.get(fn) ?? defaultPacker;
+export const getPacker = (fn: AnyFunction): Packer => packers.get(fn) ?? defaultPacker;

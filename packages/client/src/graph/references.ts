@@ -55,28 +55,28 @@ export function ref(key: string): KeyReference {
 }
 
 /** Returns a remote value's key, or a promise to await before asking again. */
-export type NameRemote = (value: RemoteValue) => string | Promise<void>;
+export type KeyResolver = (value: RemoteValue) => string | Promise<void>;
 
 /**
  * Resolves references to keys during one packing attempt. If `waitFor` is not empty afterwards, the caller
  * must discard the result, await those promises and pack again.
  */
-export class ReferenceNames {
+export class ReferenceResolver {
   readonly waitFor = new Set<Promise<void>>();
   readonly snapshot: Snapshot | undefined;
-  readonly #name: NameRemote;
-  readonly #copies = new StretchMap<Uint8Array>();
+  readonly #name: KeyResolver;
+  readonly #copies = new ByteRangeMap<Uint8Array>();
 
-  constructor({ name, snapshot }: { name: NameRemote; snapshot?: Snapshot | undefined }) {
+  constructor({ name, snapshot }: { name: KeyResolver; snapshot?: Snapshot | undefined }) {
     this.#name = name;
     this.snapshot = snapshot;
   }
 
   readonly refOf = (value: object): string | undefined => {
     if (!(value instanceof RemoteValue)) return undefined;
-    const named = this.#name(value);
-    if (typeof named === "string") return named;
-    this.waitFor.add(named);
+    const keyOrPromise = this.#name(value);
+    if (typeof keyOrPromise === "string") return keyOrPromise;
+    this.waitFor.add(keyOrPromise);
     return "not named yet";
   };
 
@@ -84,11 +84,11 @@ export class ReferenceNames {
   readonly ownBytes = (bytes: Uint8Array): Uint8Array =>
     this.waitFor.size > 0 || this.snapshot?.owns(bytes.buffer)
       ? bytes
-      : this.#copies.getOrCreate(bytes, () => copyOf(bytes));
+      : this.#copies.getOrCreate(bytes, () => copyBuffer(bytes));
 }
 
 /** Rejects remote values where they are not allowed. */
-export const rejectRemote: NameRemote = (value) => {
+export const rejectRemote: KeyResolver = (value) => {
   throw new FutureUseError(`${value.describe()} cannot be used here: give the value itself`);
 };
 
@@ -100,40 +100,41 @@ export const rejectRemote: NameRemote = (value) => {
  * new copies. The scheduler stores a new copy anyway, and allocating the same amount here prompts V8 to
  * collect dropped futures in time.
  */
-let lastCopies: StretchMap<{ copy?: Uint8Array }> | undefined;
+let lastCopies: ByteRangeMap<{ copy?: Uint8Array }> | undefined;
 
 /** Copies a buffer. A loop that submits the same array many times shares one copy while it is unchanged. */
-function copyOf(bytes: Uint8Array): Uint8Array {
+function copyBuffer(bytes: Uint8Array): Uint8Array {
   if (bytes.byteLength < clientLimits.comparedBytes) return bytes.slice();
   if (lastCopies === undefined) {
-    lastCopies = new StretchMap();
+    lastCopies = new ByteRangeMap();
     setImmediate(() => {
       lastCopies = undefined;
     });
   }
-  const last = lastCopies.getOrCreate(bytes, () => ({}));
-  if (last.copy === undefined || Buffer.compare(last.copy, bytes) !== 0) last.copy = bytes.slice();
-  return last.copy;
+  const cached = lastCopies.getOrCreate(bytes, () => ({}));
+  if (cached.copy === undefined || Buffer.compare(cached.copy, bytes) !== 0)
+    cached.copy = bytes.slice();
+  return cached.copy;
 }
 
 /** A map keyed by memory range: buffer, offset and length. */
-class StretchMap<T> {
-  readonly #ofBuffer = new WeakMap<ArrayBufferLike, Map<string, T>>();
+class ByteRangeMap<T> {
+  readonly #rangesByBuffer = new WeakMap<ArrayBufferLike, Map<string, T>>();
 
   getOrCreate(frame: Uint8Array, make: () => T): T {
     const range = `${frame.byteOffset}:${frame.byteLength}`;
-    const ranges = getOrInsert(this.#ofBuffer, frame.buffer, () => new Map());
+    const ranges = getOrInsert(this.#rangesByBuffer, frame.buffer, () => new Map());
     return getOrInsert(ranges, range, make);
   }
 }
 
 /** Returns the values with their buffers copied. Views of the same memory range share one copy. */
 export function withCopiedBuffers<V extends PackedValue>(values: readonly V[]): V[] {
-  const copies = new StretchMap<Uint8Array>();
+  const copies = new ByteRangeMap<Uint8Array>();
   return values.map((value) => {
     if (value.frames.length === 1) return value;
     const copied = value.frames.map((frame, frameIndex) =>
-      frameIndex === 0 ? frame : copies.getOrCreate(frame, () => copyOf(frame)),
+      frameIndex === 0 ? frame : copies.getOrCreate(frame, () => copyBuffer(frame)),
     );
     return { ...value, frames: copied };
   });
@@ -144,15 +145,15 @@ export class SharedBuffers {
   readonly frames: Uint8Array[] = [];
   /** For a task, which frames it needs, in order. */
   readonly ofTask = new Map<number, number[]>();
-  readonly #indexes = new StretchMap<number>();
+  readonly #indexes = new ByteRangeMap<number>();
 
   add(task: number, args: PackedValue): void {
     if (args.frames.length === 1) return;
-    const places: number[] = [];
+    const frameIndexes: number[] = [];
     for (let i = 1; i < args.frames.length; i++) {
       const frame = args.frames[i] as Uint8Array;
-      places.push(this.#indexes.getOrCreate(frame, () => this.frames.push(frame) - 1));
+      frameIndexes.push(this.#indexes.getOrCreate(frame, () => this.frames.push(frame) - 1));
     }
-    this.ofTask.set(task, places);
+    this.ofTask.set(task, frameIndexes);
   }
 }

@@ -23,62 +23,62 @@ interface Node {
 }
 
 /** The key of a task on the cluster, from its key in the graph. */
-type KeyOnCluster = (key: TaskKey) => TaskKey;
+type KeyMapper = (key: TaskKey) => TaskKey;
 
 /** Packs delayed calls and all their dependencies. */
 export async function packDelayed(
   roots: readonly Delayed[],
   context: PackContext,
-  onCluster: KeyOnCluster,
+  onCluster: KeyMapper,
 ): Promise<TaskBatch[]> {
-  const found = new Map<TaskKey, Delayed>(roots.map((root) => [root.key, root]));
-  const desired = new Set(found.keys());
+  const callsByKey = new Map<TaskKey, Delayed>(roots.map((root) => [root.key, root]));
+  const desired = new Set(callsByKey.keys());
   const batches = new Map<TaskKey, TaskBatch>();
-  const fresh = [...found.values()];
+  const queue = [...callsByKey.values()];
   const name = (value: RemoteValue) => {
     if (!(value instanceof Delayed)) return context.name(value);
-    if (!found.has(value.key)) {
-      found.set(value.key, value);
-      fresh.push(value);
+    if (!callsByKey.has(value.key)) {
+      callsByKey.set(value.key, value);
+      queue.push(value);
     }
     return onCluster(value.key);
   };
-  const ofGraph: PackContext = { ...context, name, templates: new Map() };
-  const nodeOf = ({ fn, args, options, key }: Delayed): Node => ({
+  const graphContext: PackContext = { ...context, name, templates: new Map() };
+  const toNode = ({ fn, args, options, key }: Delayed): Node => ({
     fn,
     args,
     options,
     key: onCluster(key),
     isDesired: desired.has(key),
   });
-  for (let at = 0; at < fresh.length; ) {
+  for (let at = 0; at < queue.length; ) {
     const packing: Promise<TaskBatch[]>[] = [];
     // Packing discovers dependencies synchronously. Do not await here, so that all calls see the same
     // values.
-    while (at < fresh.length) {
-      const level = fresh.slice(at).map(nodeOf);
-      at = fresh.length;
-      packing.push(packNodes(level, ofGraph));
+    while (at < queue.length) {
+      const level = queue.slice(at).map(toNode);
+      at = queue.length;
+      packing.push(packNodes(level, graphContext));
     }
     for (const batch of (await Promise.all(packing)).flat()) {
       batches.set(batch.keys[0] as TaskKey, batch);
     }
   }
-  return sortByNeed(batches);
+  return sortTopologically(batches);
 }
 
 /**
  * Packs an explicit graph.
  *
  * @param desired - the keys whose results are wanted
- * @param onCluster - renames the graph's own keys; a `ref()` to an existing task is left unchanged
+ * @param runOnCluster - renames the graph's own keys; a `ref()` to an existing task is left unchanged
  * @throws ArgumentError for a wanted key that the graph does not have, or a cycle
  */
 export async function packTaskGraph(
   graph: TaskGraph,
   desired: ReadonlySet<TaskKey>,
   context: PackContext,
-  { onCluster, ...options }: TaskOptions & { readonly onCluster: KeyOnCluster },
+  { onCluster, ...options }: TaskOptions & { readonly onCluster: KeyMapper },
 ): Promise<TaskBatch[]> {
   const name = (value: RemoteValue) => {
     if (!(value instanceof KeyReference)) return context.name(value);
@@ -90,16 +90,16 @@ export async function packTaskGraph(
       `the graph has no task ${missing.join(", ")}, but it is among \`keys\``,
     );
   }
-  const nodes = Object.entries(graph).map(([given, task]) => {
-    const key = taskKey(given);
-    const { fn, args } = callOf(task);
+  const nodes = Object.entries(graph).map(([graphKey, task]) => {
+    const key = taskKey(graphKey);
+    const { fn, args } = toCall(task);
     return { fn, args, options, key: onCluster(key), isDesired: desired.has(key) };
   });
   const packed = await packNodes(nodes, { ...context, name, templates: new Map() });
-  return sortByNeed(new Map(packed.map((batch) => [batch.keys[0] as TaskKey, batch])));
+  return sortTopologically(new Map(packed.map((batch) => [batch.keys[0] as TaskKey, batch])));
 }
 
-function callOf(task: GraphTask): Pick<Node, "fn" | "args"> {
+function toCall(task: GraphTask): Pick<Node, "fn" | "args"> {
   if (Array.isArray(task) && typeof task[0] === "function") {
     return { fn: task[0] as AnyFunction, args: task.slice(1) };
   }
@@ -112,13 +112,13 @@ function callOf(task: GraphTask): Pick<Node, "fn" | "args"> {
  */
 async function packNodes(nodes: readonly Node[], context: PackContext): Promise<TaskBatch[]> {
   const batches = new Array<TaskBatch>(nodes.length);
-  const packing = likeCalls(nodes).map(async (places) => {
-    const like = places.map((at) => nodes[at] as Node);
-    const [{ fn, options }] = like as [Node];
-    const calls = { fn, callArgs: like.map(({ args }) => args), shared: [] };
+  const packing = groupSimilarCalls(nodes).map(async (indexes) => {
+    const similarNodes = indexes.map((at) => nodes[at] as Node);
+    const [{ fn, options }] = similarNodes as [Node];
+    const calls = { fn, callArgs: similarNodes.map(({ args }) => args), shared: [] };
     const { template, packedArgs } = await packerFor(fn, options).pack(calls, context);
-    for (const [at, { key, options, isDesired }] of like.entries()) {
-      batches[places[at] as number] = {
+    for (const [at, { key, options, isDesired }] of similarNodes.entries()) {
+      batches[indexes[at] as number] = {
         template,
         keys: [key],
         packedArgs: [packedArgs[at] as PackedValue],
@@ -132,20 +132,20 @@ async function packNodes(nodes: readonly Node[], context: PackContext): Promise<
 }
 
 /** Groups node indices by function, number of arguments and number of ranks. */
-function likeCalls(nodes: readonly Node[]): number[][] {
+function groupSimilarCalls(nodes: readonly Node[]): number[][] {
   const byFunction = new Map<AnyFunction, Map<string, number[]>>();
   for (const [at, { fn, args, options }] of nodes.entries()) {
     const byShape = byFunction.get(fn) ?? new Map<string, number[]>();
     const shape = `${args.length} ${options.ranks}`;
-    const places = byShape.get(shape) ?? [];
-    if (places.length === 0) byFunction.set(fn, byShape.set(shape, places));
-    places.push(at);
+    const indexes = byShape.get(shape) ?? [];
+    if (indexes.length === 0) byFunction.set(fn, byShape.set(shape, indexes));
+    indexes.push(at);
   }
   return [...byFunction.values()].flatMap((byShape) => [...byShape.values()]);
 }
 
 /** Sorts batches topologically. Uses no recursion, so that long chains cannot overflow the stack. */
-function sortByNeed(batches: ReadonlyMap<TaskKey, TaskBatch>): TaskBatch[] {
+function sortTopologically(batches: ReadonlyMap<TaskKey, TaskBatch>): TaskBatch[] {
   const sorted: TaskBatch[] = [];
   const state = new Map<TaskKey, "open" | "done">();
   for (const root of batches.keys()) {
@@ -161,10 +161,10 @@ function sortByNeed(batches: ReadonlyMap<TaskKey, TaskBatch>): TaskBatch[] {
         stack.pop();
       } else {
         state.set(key, "open");
-        for (const need of dependenciesOf(batch)) {
-          if (state.get(need) === "open")
-            throw new ArgumentError(`the graph has a cycle at ${need}`);
-          if (state.get(need) === undefined) stack.push(need);
+        for (const dependency of dependenciesOf(batch)) {
+          if (state.get(dependency) === "open")
+            throw new ArgumentError(`the graph has a cycle at ${dependency}`);
+          if (state.get(dependency) === undefined) stack.push(dependency);
         }
       }
     }

@@ -4,13 +4,13 @@ import { runOnTeam } from "@acme/mpi/run-on-team";
 import { encodeTemplate, item, Snapshot, type StoredModules } from "@acme/serialize";
 import { ArgumentError, FutureUseError } from "../errors.js";
 import { packCalls } from "../graph/pack.js";
-import { type Packer, packerOf } from "../graph/packers.js";
+import { getPacker, type Packer } from "../graph/packers.js";
 import { RemoteValue } from "../graph/references.js";
 import type { AnyFunction } from "../graph/task-batch.js";
 
 /** Returns a packer for MPI calls. It snapshots the arguments, because packing the function is asynchronous. */
 export const teamPacker = (ranks: number): Packer => ({
-  async pack(given, context) {
+  async pack(originalCalls, context) {
     context.onRanks?.(ranks);
     const isRemote = (value: unknown) => {
       if (!(value instanceof RemoteValue)) return false;
@@ -19,8 +19,8 @@ export const teamPacker = (ranks: number): Packer => ({
       return true;
     };
     const snapshot = context.snapshot ?? new Snapshot(isRemote);
-    const calls = snapshot.take(given);
-    const fn = await onTeam(given.fn, ranks, snapshot);
+    const calls = snapshot.take(originalCalls);
+    const fn = await wrapForTeam(originalCalls.fn, ranks, snapshot);
     return packCalls({ ...calls, fn }, { ...context, snapshot });
   },
 });
@@ -31,15 +31,15 @@ export const teamPacker = (ranks: number): Packer => ({
  * @param snapshot - the values that `fn` had captured when it was submitted
  * @throws ArgumentError if a team cannot call the function; FunctionShipError
  */
-export async function onTeam(
+export async function wrapForTeam(
   fn: AnyFunction,
   ranks: number | undefined,
   snapshot: Snapshot | undefined,
   stored?: StoredModules,
 ): Promise<AnyFunction> {
   if (ranks === undefined) return fn;
-  const refusal = packerOf(fn).mpiUnsupportedReason?.(ranks);
-  if (refusal !== undefined) throw new ArgumentError(refusal);
+  const unsupportedReason = getPacker(fn).mpiUnsupportedReason?.(ranks);
+  if (unsupportedReason !== undefined) throw new ArgumentError(unsupportedReason);
   const refOf = (value: object) => {
     if (!(value instanceof RemoteValue)) return undefined;
     throw new FutureUseError(

@@ -13,8 +13,8 @@ import { MapError } from "./errors/map-errors.js";
 import type { CallArguments, WholeArguments } from "./inputs/argument-types.js";
 import {
   callArguments,
-  countedInputs,
   type Inputs,
+  inputsForCount,
   repeatInputs,
   snapshotInputs,
   zipInputs,
@@ -24,9 +24,9 @@ import {
   type Computed,
   type ComputeMapOptions,
   type ComputeOnlyOptions,
+  normalizeOptions,
   type OnError,
   type Output,
-  optionsOf,
 } from "./options/compute-options.js";
 import { type ResumeContext, resumedOptions } from "./options/earlier-options.js";
 import { splitPerCall, type WithPerCall } from "./options/per-call-options.js";
@@ -42,7 +42,7 @@ import {
   dryRunText,
   type EstimateOptions,
   estimateMap,
-  estimateNames,
+  estimateOptionNames,
   type MapEstimate,
 } from "./run/trial-calls.js";
 import { confirmOtherUsersCode } from "./status/run-author.js";
@@ -60,8 +60,8 @@ class PrebuiltInputs {
   readonly build: () => Inputs;
   readonly earlier: EarlierRun | undefined;
 
-  constructor(make: () => Inputs, earlier?: EarlierRun) {
-    this.build = make;
+  constructor(buildInputs: () => Inputs, earlier?: EarlierRun) {
+    this.build = buildInputs;
     this.earlier = earlier;
   }
 }
@@ -82,7 +82,7 @@ class PrebuiltInputs {
 export class ParallelMap<const A extends readonly unknown[], R> {
   readonly #fn: (...args: never[]) => unknown;
   readonly #inputs: Inputs;
-  readonly #earlier: EarlierRun | undefined;
+  readonly #earlierRun: EarlierRun | undefined;
   #resultsContainer: string | undefined;
   /** Exists only for the compiler, which infers the rows of {@link readResults} from it. */
   declare readonly callTypes?: { readonly args: CallArguments<A>; readonly result: R };
@@ -105,7 +105,7 @@ export class ParallelMap<const A extends readonly unknown[], R> {
     const [first] = args;
     this.#fn = fn as (...args: never[]) => unknown;
     const prebuilt = first instanceof PrebuiltInputs ? first : undefined;
-    this.#earlier = prebuilt?.earlier;
+    this.#earlierRun = prebuilt?.earlier;
     this.#inputs = prebuilt?.build() ?? zipInputs(this.#fn, args);
   }
 
@@ -124,7 +124,9 @@ export class ParallelMap<const A extends readonly unknown[], R> {
     fn: (...args: WholeArguments<A>) => R,
     ...args: A
   ): ParallelMap<A, R> {
-    return ParallelMap.#of(fn, () => repeatInputs(count, fn as (...args: never[]) => R, args));
+    return ParallelMap.#fromInputs(fn, () =>
+      repeatInputs(count, fn as (...args: never[]) => R, args),
+    );
   }
 
   /**
@@ -142,7 +144,7 @@ export class ParallelMap<const A extends readonly unknown[], R> {
     fn: (...args: never[]) => R,
     ...args: A
   ): ParallelMap<A, R> {
-    return ParallelMap.#of(fn, () => countedInputs(nInputs, fn, args));
+    return ParallelMap.#fromInputs(fn, () => inputsForCount(nInputs, fn, args));
   }
 
   /**
@@ -166,7 +168,7 @@ export class ParallelMap<const A extends readonly unknown[], R> {
     checkOptions(whichMapNames, which);
     await confirmOtherUsersCode(await findRun(dir, which), which.interactive ?? true);
     const { fn, inputs, ...earlier } = await restoreRun(dir, which);
-    return ParallelMap.#of(fn, () => inputs, earlier);
+    return ParallelMap.#fromInputs(fn, () => inputs, earlier);
   }
 
   /**
@@ -197,19 +199,19 @@ export class ParallelMap<const A extends readonly unknown[], R> {
       ...labelledInputs(map.count, map.arguments),
       isGuessed: map.isGuessed,
     });
-    return ParallelMap.#of(pickledFunction(map), inputs);
+    return ParallelMap.#fromInputs(pickledFunction(map), inputs);
   }
 
-  static #of<A extends readonly unknown[], R>(
+  static #fromInputs<A extends readonly unknown[], R>(
     fn: unknown,
-    make: () => Inputs,
+    buildInputs: () => Inputs,
     earlier?: EarlierRun,
   ): ParallelMap<A, R> {
-    const Made = ParallelMap as unknown as new (
+    const MapConstructor = ParallelMap as unknown as new (
       fn: unknown,
       prebuilt: PrebuiltInputs,
     ) => ParallelMap<A, R>;
-    return new Made(fn, new PrebuiltInputs(make, earlier));
+    return new MapConstructor(fn, new PrebuiltInputs(buildInputs, earlier));
   }
 
   /** @internal Advice for the error that is thrown when a map is passed to a task or returned from one. */
@@ -264,32 +266,34 @@ export class ParallelMap<const A extends readonly unknown[], R> {
   compute<O extends Output = "files", E extends OnError = "throw">(
     options?: WithPerCall<ComputeMapOptions<O, E>, CallArguments<A>> & ComputeOnlyOptions,
   ): Promise<Computed<R, O, E>>;
-  async compute(given: WithPerCall<ComputeMapOptions> & ComputeOnlyOptions = {}): Promise<unknown> {
-    const { debug = false, dryRun: triesOne = false, ...options } = optionsOf(given);
+  async compute(
+    rawOptions: WithPerCall<ComputeMapOptions> & ComputeOnlyOptions = {},
+  ): Promise<unknown> {
+    const { debug = false, dryRun: wantsDryRun = false, ...options } = normalizeOptions(rawOptions);
     // Snapshot the inputs before the first `await`, after which the caller may modify them.
-    const definition = { ...this.#plan(options), isHere: debug };
+    const definition = { ...this.#buildDefinition(options), isHere: debug };
     const run = new MapRun<unknown, Output>(definition);
-    if (triesOne && !options.resume?.plan) {
+    if (wantsDryRun && !options.resume?.plan) {
       standardError.write(`acme: ${dryRunText(await dryRun(definition))}\n`);
       await confirmContinue(options.interactive ?? true);
     }
     const results: unknown[] = [];
     // Failed calls have null as their path, since JSON and other languages have no undefined.
     const emptyResult = options.output === "memory" ? undefined : null;
-    const location = (index: number, result: unknown) => {
+    const setResult = (index: number, result: unknown) => {
       while (results.length < index) results.push(emptyResult);
       results[index] = result;
     };
     try {
       for await (const call of run) {
-        if (call.status === "failed") location(call.index, emptyResult);
-        else if ("path" in call) location(call.index, call.path);
-        else location(call.index, "value" in call ? call.value : undefined);
+        if (call.status === "failed") setResult(call.index, emptyResult);
+        else if ("path" in call) setResult(call.index, call.path);
+        else setResult(call.index, "value" in call ? call.value : undefined);
       }
     } catch (error) {
       throw error instanceof MapError ? error.withPartial(results) : error;
     }
-    return run.conclusion(results);
+    return run.buildResult(results);
   }
 
   /**
@@ -308,7 +312,7 @@ export class ParallelMap<const A extends readonly unknown[], R> {
   run<O extends Output = "files", E extends OnError = "throw">(
     options: WithPerCall<ComputeMapOptions<O, E>, CallArguments<A>> = {},
   ): MapRun<R, O> {
-    return new MapRun<R, O>(this.#plan(optionsOf(options)));
+    return new MapRun<R, O>(this.#buildDefinition(normalizeOptions(options)));
   }
 
   /**
@@ -322,10 +326,12 @@ export class ParallelMap<const A extends readonly unknown[], R> {
    * console.log(kept, outdated.map(({ reason }) => reason));
    * ```
    */
-  async plan(given: WithPerCall<ComputeMapOptions, CallArguments<A>> = {}): Promise<UpdatePlan> {
-    const options = optionsOf(given);
+  async plan(
+    rawOptions: WithPerCall<ComputeMapOptions, CallArguments<A>> = {},
+  ): Promise<UpdatePlan> {
+    const options = normalizeOptions(rawOptions);
     const resume = { ...options.resume, plan: true };
-    return new MapRun(this.#plan({ ...options, resume })).planned();
+    return new MapRun(this.#buildDefinition({ ...options, resume })).computePlan();
   }
 
   /**
@@ -339,8 +345,11 @@ export class ParallelMap<const A extends readonly unknown[], R> {
    * console.log((await waitForRun(run.folder)).done);
    * ```
    */
-  async detach(given: WithPerCall<DetachOptions, CallArguments<A>> = {}): Promise<DetachedRun> {
-    const { thenCommand, coordinator, coordinatorOptions, script, ...options } = optionsOf(given);
+  async detach(
+    rawOptions: WithPerCall<DetachOptions, CallArguments<A>> = {},
+  ): Promise<DetachedRun> {
+    const { thenCommand, coordinator, coordinatorOptions, script, ...options } =
+      normalizeOptions(rawOptions);
     if (options.allocation) {
       const option = spellingFor(options.advice)("allocation");
       throw new ArgumentError(
@@ -348,13 +357,13 @@ export class ParallelMap<const A extends readonly unknown[], R> {
           "map runs in an allocation, start it in an sbatch script",
       );
     }
-    const definition = this.#plan(options, { inAllocation: false });
+    const definition = this.#buildDefinition(options, { inAllocation: false });
     // The constructor validates the options and, for a command, its calls.
     new MapRun(definition);
     const run = await detachRun(
       definition,
       { thenCommand, coordinator, coordinatorOptions, script },
-      this.#earlier !== undefined,
+      this.#earlierRun !== undefined,
     );
     this.#resultsContainer = run.resultsContainer;
     return run;
@@ -387,25 +396,26 @@ export class ParallelMap<const A extends readonly unknown[], R> {
    * ```
    */
   async estimate(options: EstimateOptions = {}): Promise<MapEstimate> {
-    checkOptions(estimateNames, options);
+    checkOptions(estimateOptionNames, options);
     return estimateMap(this.#trialDefinition(options.python), options);
   }
 
-  #trialDefinition(python = this.#earlier?.options.python) {
-    return { fn: this.#fn, inputs: this.#inputs, cwd: this.#earlier?.cwd, options: { python } };
+  #trialDefinition(python = this.#earlierRun?.options.python) {
+    return { fn: this.#fn, inputs: this.#inputs, cwd: this.#earlierRun?.cwd, options: { python } };
   }
 
   /** Builds the map's definition from a snapshot of its current inputs and options. */
-  #plan(given: WithPerCall<ComputeMapOptions>, location?: ResumeContext) {
+  #buildDefinition(rawOptions: WithPerCall<ComputeMapOptions>, resumeContext?: ResumeContext) {
     const fn = this.#fn;
     const snapshot = snapshotInputs(fn, this.#inputs);
     const resumed =
-      this.#earlier && resumedOptions(this.#earlier.options, given, location, snapshot.requests);
+      this.#earlierRun &&
+      resumedOptions(this.#earlierRun.options, rawOptions, resumeContext, snapshot.requests);
     let split: ReturnType<typeof splitPerCall>;
     try {
-      split = splitPerCall(resumed?.options ?? given, snapshot);
+      split = splitPerCall(resumed?.options ?? rawOptions, snapshot);
     } catch (error) {
-      throw adaptErrorToFrontend(error, given.advice);
+      throw adaptErrorToFrontend(error, rawOptions.advice);
     }
     const { options, requests } = split;
     const inputs = { ...snapshot, requests };
@@ -415,10 +425,10 @@ export class ParallelMap<const A extends readonly unknown[], R> {
     return {
       fn,
       inputs,
-      cwd: this.#earlier?.cwd,
+      cwd: this.#earlierRun?.cwd,
       note: resumed?.note,
       delayedStart: { hasCome: false },
-      keepsJobOptions: resumed !== undefined && given.jobOptions === undefined,
+      keepsJobOptions: resumed !== undefined && rawOptions.jobOptions === undefined,
       options: { ...new Snapshot().take(data), client, signal, onProgress },
       estimateMemory: async () => {
         estimate ??= estimateMap({ ...this.#trialDefinition(data.python), inputs }, {});

@@ -18,15 +18,15 @@ export type DaskUpdate = Readonly<Record<string, unknown>> & { readonly op: "upd
 
 /** The messages for one graph, in order. */
 export function daskUpdates(graph: NativeGraph): DaskUpdate[] {
-  const options = groupsOf(graph);
+  const options = optionKeysByTask(graph);
   return [...new Set(options)].map((group) => {
     const tasks = [...graph.keys.keys()].filter((index) => options[index] === group);
-    return update(graph, tasks, JSON.parse(group) as Options);
+    return buildUpdate(graph, tasks, JSON.parse(group) as DaskAnnotations);
   });
 }
 
 /** Task options in the form of Dask annotations. */
-interface Options {
+interface DaskAnnotations {
   readonly workers?: readonly string[];
   readonly allow_other_workers?: boolean;
   readonly resources?: Readonly<Record<string, number>>;
@@ -35,44 +35,53 @@ interface Options {
 }
 
 /** Returns each task's options as JSON. An intermediate task takes the options of a dependent. */
-function groupsOf(graph: NativeGraph): string[] {
+function optionKeysByTask(graph: NativeGraph): string[] {
   const count = graph.keys.length;
-  const perTask = graph.keys.map((_, index) => JSON.stringify(optionsOf(graph, index)));
+  const perTask = graph.keys.map((_, index) => JSON.stringify(taskAnnotations(graph, index)));
   if (new Set(perTask).size <= 1 || graph.desired === "all") return perTask;
   const desired = new Set(graph.desired);
-  const needs = dependenciesOf(graph);
+  const getDependencies = makeDependencyLookup(graph);
   // Iterate backwards, because tasks come after their dependencies.
   for (let index = count - 1; index >= 0; index--) {
-    for (const need of needs(index)) {
-      if (need < count && !desired.has(need)) perTask[need] = perTask[index] as string;
+    for (const dependency of getDependencies(index)) {
+      if (dependency < count && !desired.has(dependency))
+        perTask[dependency] = perTask[index] as string;
     }
   }
   return perTask;
 }
 
-function optionsOf(graph: NativeGraph, index: number): Options {
-  const { constraint_of: of, retries, user_priority: priority } = graph;
-  const constraint = graph.constraints[typeof of === "number" ? of : (of[index] as number)];
+function taskAnnotations(graph: NativeGraph, index: number): DaskAnnotations {
+  const { constraint_of: constraintIndexes, retries, user_priority: priority } = graph;
+  const constraint =
+    graph.constraints[
+      typeof constraintIndexes === "number"
+        ? constraintIndexes
+        : (constraintIndexes[index] as number)
+    ];
   const { workers, allow_other_workers, lang } = constraint ?? ({} as ConstraintSpec);
   const resources = new Map(constraint?.resources ?? []);
   if (lang === "js") resources.set("LANG-js", 1);
-  const retried = typeof retries === "number" ? retries : (retries.get(index) ?? 0);
-  const prior = typeof priority === "number" ? priority : (priority.get(index) ?? 0);
+  const retryCount = typeof retries === "number" ? retries : (retries.get(index) ?? 0);
+  const taskPriority = typeof priority === "number" ? priority : (priority.get(index) ?? 0);
   return {
     ...(workers === undefined ? {} : { workers }),
     ...(allow_other_workers === true ? { allow_other_workers } : {}),
     ...(resources.size === 0 ? {} : { resources: Object.fromEntries(resources) }),
-    ...(retried === 0 ? {} : { retries: retried }),
-    ...(prior === 0 ? {} : { priority: prior }),
+    ...(retryCount === 0 ? {} : { retries: retryCount }),
+    ...(taskPriority === 0 ? {} : { priority: taskPriority }),
   };
 }
 
-function dependenciesOf(graph: NativeGraph): (index: number) => readonly number[] {
+function makeDependencyLookup(graph: NativeGraph): (index: number) => readonly number[] {
   const frames = graph.dependencies?.frames;
   const [offsets, indices] = (frames ?? []).map((frame) => new Uint32Array(frame.slice().buffer));
   return (index) => {
-    const of = graph.template_of;
-    const template = graph.templates[typeof of === "number" ? of : (of[index] as number)];
+    const templateIndexes = graph.template_of;
+    const template =
+      graph.templates[
+        typeof templateIndexes === "number" ? templateIndexes : (templateIndexes[index] as number)
+      ];
     const perTask =
       offsets === undefined || indices === undefined
         ? []
@@ -81,15 +90,19 @@ function dependenciesOf(graph: NativeGraph): (index: number) => readonly number[
   };
 }
 
-function update(graph: NativeGraph, tasks: readonly number[], options: Options): DaskUpdate {
+function buildUpdate(
+  graph: NativeGraph,
+  tasks: readonly number[],
+  options: DaskAnnotations,
+): DaskUpdate {
   const isWanted = graph.desired === "all" ? () => true : (index: number) => wanted.has(index);
   const wanted = new Set(graph.desired === "all" ? [] : graph.desired);
   const dsk = new Map(
-    tasks.map((index) => [keyNode(graph.keys[index] as never), specOf(graph, index)]),
+    tasks.map((index) => [keyNode(graph.keys[index] as never), taskSpecNode(graph, index)]),
   );
-  const expression = writePickle(expressionOf(dsk), { outOfBandBytes: 4096 });
+  const expression = writePickle(buildGraphExpression(dsk), { outOfBandBytes: 4096 });
   const annotations = new Map(
-    Object.entries(options).map(([name, value]) => [name, annotation(value)]),
+    Object.entries(options).map(([name, value]) => [name, toAnnotationNode(value)]),
   );
   const writeable = expression.buffers.map(() => true);
   return {
@@ -110,35 +123,44 @@ function update(graph: NativeGraph, tasks: readonly number[], options: Options):
 }
 
 /** Builds the pickled `LLGExpr`. Supplying a token saves Dask from hashing the whole graph. */
-function expressionOf(dsk: Map<PickleNode, PickleNode>): PickleNode {
+function buildGraphExpression(dsk: Map<PickleNode, PickleNode>): PickleNode {
   const kind = pyGlobal("dask._expr", "LLGExpr");
   return pyCall("dask._expr", "Expr._reconstruct", kind, dsk, randomUUID(), new Map());
 }
 
 const toPickled = (node: PickleNode): Pickled => Pickled.of(writePickle(node).bytes);
 
-const annotation = (value: unknown): PickleNode =>
+const toAnnotationNode = (value: unknown): PickleNode =>
   typeof value === "object" && value !== null && !Array.isArray(value)
     ? new Map(Object.entries(value) as [string, PickleNode][])
     : (value as PickleNode);
 
 /** Returns a pickle node that loads the task's own nested pickle. */
-function specOf(graph: NativeGraph, index: number): PickleNode {
-  const { template_of: of, slab_tasks: per, items, buffer_of: bufferOf, buffers } = graph;
-  const template = graph.templates[typeof of === "number" ? of : (of[index] as number)];
-  const [head, tail, ...common] = template?.body?.frames ?? [];
-  const slab = Math.floor(index / per);
+function taskSpecNode(graph: NativeGraph, index: number): PickleNode {
+  const {
+    template_of: templateIndexes,
+    slab_tasks: tasksPerSlab,
+    items,
+    buffer_of: bufferOf,
+    buffers,
+  } = graph;
+  const template =
+    graph.templates[
+      typeof templateIndexes === "number" ? templateIndexes : (templateIndexes[index] as number)
+    ];
+  const [head, tail, ...sharedBuffers] = template?.body?.frames ?? [];
+  const slab = Math.floor(index / tasksPerSlab);
   const offsets = new Uint32Array((items.frames[2 * slab] as Uint8Array).slice().buffer);
-  const at = index % per;
+  const at = index % tasksPerSlab;
   const item = (items.frames[2 * slab + 1] as Uint8Array).subarray(offsets[at], offsets[at + 1]);
   const perTask = (bufferOf.get(index) ?? []).map((one) => buffers?.frames[one] as Uint8Array);
   const pickle = Buffer.concat([head as Uint8Array, item, tail as Uint8Array]);
-  const memory = [...common, ...perTask];
-  if (memory.length === 0) return pyCall("pickle", "loads", pickle);
+  const allBuffers = [...sharedBuffers, ...perTask];
+  if (allBuffers.length === 0) return pyCall("pickle", "loads", pickle);
   const header = new Map<PickleNode, PickleNode>([
     ["serializer", "pickle"],
-    ["writeable", new PyTuple(memory.map(() => true))],
+    ["writeable", new PyTuple(allBuffers.map(() => true))],
   ]);
-  const frames = [pickle, ...memory.map((bytes) => new PyBuffer(bytes))];
+  const frames = [pickle, ...allBuffers.map((bytes) => new PyBuffer(bytes))];
   return pyCall("distributed.protocol.serialize", "merge_and_deserialize", header, frames);
 }

@@ -17,7 +17,7 @@ export interface PythonFunctionInfo {
 }
 
 /** Returns the source or import name that a worker needs to load the function. */
-export const namedIn = ({ target }: PythonFunctionInfo) => {
+export const getFunctionReference = ({ target }: PythonFunctionInfo) => {
   if (target.type === "source") return target.source;
   return { module: target.module, name: target.name };
 };

@@ -9,8 +9,8 @@ import { PythonError, pythonArguments } from "@acme/python";
 import { wheelInterpreter } from "@acme/runtime";
 import { ArgumentError } from "../errors.js";
 import type { PythonFunctionInfo } from "./function-info.js";
-import { placedFunction } from "./package-place.js";
-import { displayPathOf, modulesOf } from "./python-function.js";
+import { functionWithPackage } from "./package-place.js";
+import { getDisplayPath, modulesByTarget } from "./python-function.js";
 
 /** Asks whether a function accepts arguments of these shapes. Without `shapes`, asks for its parameter names. */
 export interface SignatureQuery {
@@ -31,7 +31,7 @@ interface Interpreter {
 }
 
 /** The imports of each pickled function, as found by the Python process that pickled it. */
-export const searchedByKernel = new WeakMap<PickledFunction, PickledMap["searched"]>();
+export const importsFromKernel = new WeakMap<PickledFunction, PickledMap["searched"]>();
 
 /** The output of check.py. If Python is too old, only its path and version are present. */
 interface InterpreterReport extends Interpreter {
@@ -42,7 +42,7 @@ interface InterpreterReport extends Interpreter {
   readonly modules?: readonly (readonly [path: string, isNeighbour: boolean])[];
 }
 
-interface Search {
+interface InterpreterSearch {
   /** Whether the workers were started separately, and may have an interpreter that this machine lacks. */
   readonly mayBeRemote: boolean;
   /** Whether the module must exist on this machine. If false, it may exist only on the workers. */
@@ -56,38 +56,40 @@ interface Search {
 
 /**
  * Finds the interpreter's absolute path, for use by workers on any machine. Also records the function's
- * imports in `modulesOf`.
+ * imports in `modulesByTarget`.
  *
- * @param given - a path or command, or true for the active environment's interpreter
+ * @param requestedPython - a path or command, or true for the active environment's interpreter
  * @throws ArgumentError if the interpreter is missing or too old, or the file cannot define the function
  */
 export async function findInterpreter(
-  given: string | true,
+  requestedPython: string | true,
   info: PythonFunctionInfo,
-  { mayBeRemote, needsModule, isStored, cwd, query }: Search,
+  { mayBeRemote, needsModule, isStored, cwd, query }: InterpreterSearch,
 ): Promise<Interpreter> {
   const { target } = info;
   const pickled = target.type === "source" ? target.source.pickled : undefined;
-  const searched = pickled && searchedByKernel.get(pickled);
-  if (searched?.python === given && searched.cwd === cwd) {
-    enterModules(info, searched);
-    return { executable: searched.python };
+  const kernelImports = pickled && importsFromKernel.get(pickled);
+  if (kernelImports?.python === requestedPython && kernelImports.cwd === cwd) {
+    recordModules(info, kernelImports);
+    return { executable: kernelImports.python };
   }
-  const path = pathOf(given);
-  if (path === undefined && mayBeRemote) return { executable: given === true ? "python3" : given };
-  const refuse = (reason: string, cause?: unknown) =>
+  const path = findInterpreterPath(requestedPython);
+  if (path === undefined && mayBeRemote)
+    return { executable: requestedPython === true ? "python3" : requestedPython };
+  const makeError = (reason: string, cause?: unknown) =>
     new ArgumentError(
       (spell) =>
-        `${reason}: activate an environment with Python 3.${oldestMinor} or newer, or name its ` +
+        `${reason}: activate an environment with Python 3.${minPythonMinor} or newer, or name its ` +
         `interpreter with ${spell("python")}`,
       { cause },
     );
-  if (path === undefined) throw refuse(`there is no ${given === true ? "python3" : given}`);
-  const checked = await check(path, info, cwd, query).catch((error: Error) => {
-    throw refuse(`${path} does not run as Python 3 (${error.message})`, error);
+  if (path === undefined)
+    throw makeError(`there is no ${requestedPython === true ? "python3" : requestedPython}`);
+  const report = await checkInterpreter(path, info, cwd, query).catch((error: Error) => {
+    throw makeError(`${path} does not run as Python 3 (${error.message})`, error);
   });
-  const { executable, version, problem, exists } = checked;
-  if (version[1] < oldestMinor) throw refuse(`${path} is Python ${version.join(".")}`);
+  const { executable, version, problem, exists } = report;
+  if (version[1] < minPythonMinor) throw makeError(`${path} is Python ${version.join(".")}`);
   if (problem !== "" && !isStored) throw new ArgumentError(problem);
   if (target.type === "module" && !exists && needsModule && !isStored) {
     throw new ArgumentError(
@@ -97,26 +99,28 @@ export async function findInterpreter(
   }
   // By default use the real executable, because pyenv's shims are slow and depend on the folder. Keep an
   // explicitly given path, which may be a script that starts a container.
-  return { executable: given === true ? executable : path, calls: checked.calls };
+  return { executable: requestedPython === true ? executable : path, calls: report.calls };
 }
 
-/** Records a function's imports in `modulesOf` using the default interpreter, when its own is unavailable. */
+/** Records a function's imports in `modulesByTarget` using the default interpreter, when its own is unavailable. */
 export async function findModules(info: PythonFunctionInfo, cwd: string): Promise<void> {
-  const path = pathOf(true);
-  if (path !== undefined) await check(path, info, cwd).catch(() => undefined);
+  const path = findInterpreterPath(true);
+  if (path !== undefined) await checkInterpreter(path, info, cwd).catch(() => undefined);
 }
 
-const oldestMinor = 9;
+const minPythonMinor = 9;
 
-function pathOf(given: string | true): string | undefined {
-  return (given === true ? usualInterpreters() : [given]).flatMap(candidatePaths).find(existsSync);
+function findInterpreterPath(requestedPython: string | true): string | undefined {
+  return (requestedPython === true ? defaultInterpreters() : [requestedPython])
+    .flatMap(candidatePaths)
+    .find(existsSync);
 }
 
 /**
  * Lists the default interpreters in order of preference. An active conda environment is found through PATH.
  * The environment where acme's wheel is installed is used if none is active.
  */
-function usualInterpreters(): string[] {
+function defaultInterpreters(): string[] {
   const { VIRTUAL_ENV, CONDA_PREFIX } = process.env;
   const onPath = ["python3", "python"];
   if (VIRTUAL_ENV) return [join(VIRTUAL_ENV, "bin", "python"), ...onPath];
@@ -130,7 +134,7 @@ function candidatePaths(command: string): string[] {
   return (process.env.PATH ?? "").split(delimiter).map((folder) => resolve(folder, command));
 }
 
-async function check(
+async function checkInterpreter(
   executable: string,
   info: PythonFunctionInfo,
   cwd: string,
@@ -138,22 +142,23 @@ async function check(
 ): Promise<InterpreterReport> {
   const { target } = info;
   const request = {
-    oldest: [3, oldestMinor],
+    oldest: [3, minPythonMinor],
     calls: query && { ...query, keywords: info.keywords },
-    function: placedFunction(info, cwd),
-    place: target.type === "source" ? (displayPathOf(target) ?? target.source.filename) : undefined,
+    function: functionWithPackage(info, cwd),
+    place:
+      target.type === "source" ? (getDisplayPath(target) ?? target.source.filename) : undefined,
   };
-  const checked = await runCheckScript(executable, JSON.stringify(request), cwd);
-  enterModules(info, checked);
-  return checked;
+  const report = await runCheckScript(executable, JSON.stringify(request), cwd);
+  recordModules(info, report);
+  return report;
 }
 
-function enterModules(
+function recordModules(
   { target }: PythonFunctionInfo,
-  found: Pick<InterpreterReport, "modules">,
+  report: Pick<InterpreterReport, "modules">,
 ): void {
-  const modules = found.modules?.map(([path, isNeighbour]) => ({ path, isNeighbour }));
-  if (modules !== undefined) modulesOf.set(target, modules);
+  const modules = report.modules?.map(([path, isNeighbour]) => ({ path, isNeighbour }));
+  if (modules !== undefined) modulesByTarget.set(target, modules);
 }
 
 /** check.py prints one or two lines of JSON, perhaps among the output of a wrapper script. */

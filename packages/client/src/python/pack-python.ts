@@ -3,16 +3,16 @@
 import { CallWriter, jsCallable, type PickleNode } from "@acme/python";
 import { importedName } from "@acme/serialize";
 import { ArgumentError } from "../errors.js";
-import { type Pack, type PackContext, packWhenNamed } from "../graph/pack.js";
+import { type Pack, type PackContext, packWhenKeysKnown } from "../graph/pack.js";
 import type { Packer } from "../graph/packers.js";
-import { ReferenceNames, RemoteValue, withCopiedBuffers } from "../graph/references.js";
+import { ReferenceResolver, RemoteValue, withCopiedBuffers } from "../graph/references.js";
 import type {
   CallsToPack,
   PackedTemplate,
   PackedValue,
   PackingAttempt,
 } from "../graph/task-batch.js";
-import { namedIn, type PythonFunctionInfo } from "./function-info.js";
+import { getFunctionReference, type PythonFunctionInfo } from "./function-info.js";
 
 /** A Python function, which is a task of its own so that its text is sent once. */
 class SourceReference extends RemoteValue {
@@ -24,7 +24,7 @@ class SourceReference extends RemoteValue {
   }
 
   describe(): string {
-    return `the Python function ${namedIn(this.info).name}`;
+    return `the Python function ${getFunctionReference(this.info).name}`;
   }
 
   override keyFor(session: { sources: { keyOf(info: PythonFunctionInfo): string } }): string {
@@ -35,23 +35,23 @@ class SourceReference extends RemoteValue {
 /** Returns the packer of a Python function. It throws PythonValueError for unconvertible arguments. */
 export const pythonPacker = (info: PythonFunctionInfo): Packer => ({
   pack(calls, context) {
-    const target = (names: ReferenceNames) => names.refOf(new SourceReference(info)) as string;
-    return packWhenNamed({ ...calls, keywords: info.keywords }, context, (snapshot, attempt) =>
-      pickle({ ...snapshot, target, lang: "py" }, attempt),
+    const target = (names: ReferenceResolver) => names.refOf(new SourceReference(info)) as string;
+    return packWhenKeysKnown({ ...calls, keywords: info.keywords }, context, (snapshot, attempt) =>
+      pickleCalls({ ...snapshot, target, lang: "py" }, attempt),
     );
   },
   mpiUnsupportedReason: () => "ranks is for functions of JavaScript: Python has mpi4py of its own",
 });
 
 interface CallsToPickle extends CallsToPack {
-  readonly target: (names: ReferenceNames) => PickleNode;
+  readonly target: (names: ReferenceResolver) => PickleNode;
   readonly keywords: PythonFunctionInfo["keywords"];
   readonly lang: "py" | "js";
 }
 
-function pickle(calls: CallsToPickle, context: PackContext): PackingAttempt {
+function pickleCalls(calls: CallsToPickle, context: PackContext): PackingAttempt {
   const { fn, callArgs, shared, target, keywords, lang } = calls;
-  const names = new ReferenceNames(context);
+  const names = new ReferenceResolver(context);
   const writer = new CallWriter({ target: target(names), shared, keywords }, names.refOf);
   const packedArgs = callArgs.map((args) => writer.item(args));
   const waitFor = [...names.waitFor];
@@ -73,15 +73,15 @@ function pickle(calls: CallsToPickle, context: PackContext): PackingAttempt {
  */
 export const packByName: Pack = async (calls, context) => {
   const { fn } = calls;
-  const named = importedName(fn);
-  if (named === undefined) {
+  const importedFunction = importedName(fn);
+  if (importedFunction === undefined) {
     throw new ArgumentError(
       `${fn.name || "this function"} cannot be sent through Dask's own scheduler, which only forwards ` +
         "what Python can represent: name it with importFunction(url, name), or give python(...)",
     );
   }
-  const target = () => jsCallable({ module: named.url, export: named.name });
-  return packWhenNamed(calls, context, (snapshot, attempt) =>
-    pickle({ ...snapshot, target, keywords: {}, lang: "js" }, attempt),
+  const target = () => jsCallable({ module: importedFunction.url, export: importedFunction.name });
+  return packWhenKeysKnown(calls, context, (snapshot, attempt) =>
+    pickleCalls({ ...snapshot, target, keywords: {}, lang: "js" }, attempt),
   );
 };

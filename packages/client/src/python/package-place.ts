@@ -3,11 +3,11 @@
 import { existsSync } from "node:fs";
 import { dirname, join, sep } from "node:path";
 import type { PackagePlace } from "@acme/python";
-import { namedIn, type PythonFunctionInfo } from "./function-info.js";
+import { getFunctionReference, type PythonFunctionInfo } from "./function-info.js";
 import { sourceFile } from "./python-function.js";
 
 /** Describes a function and its file's package, in the format that `prepare` in `modules.py` expects. */
-export function placedFunction(info: PythonFunctionInfo, cwd: string) {
+export function functionWithPackage(info: PythonFunctionInfo, cwd: string) {
   const { target } = info;
   const path = sourceFile(target);
   if (target.type === "source" && target.source.pickled !== undefined) {
@@ -15,16 +15,16 @@ export function placedFunction(info: PythonFunctionInfo, cwd: string) {
     const { details: _, extended: __, ...pickled } = target.source.pickled;
     return { ...target.source, pickled };
   }
-  if (target.type === "module" || path === undefined) return namedIn(info);
+  if (target.type === "module" || path === undefined) return getFunctionReference(info);
   return { ...target.source, path, package: findPackage(path, target.source.text, cwd) };
 }
 
-const tripleQuoted = /("""|''')[\s\S]*?\1/g;
+const tripleQuotePattern = /("""|''')[\s\S]*?\1/g;
 const relativeImport = /(?:^|[;:])[ \t]*from[ \t]*(\.+)[\p{ID_Continue}. \t]*\bimport\b/gmu;
 
 /** How many folders the relative imports of a text need: 1 for `from .a`, 2 for `from ..a`. */
 function relativeDepth(text: string): number {
-  const code = text.replaceAll(tripleQuoted, "").replaceAll(/\\\r?\n|#.*/g, " ");
+  const code = text.replaceAll(tripleQuotePattern, "").replaceAll(/\\\r?\n|#.*/g, " ");
   return Math.max(0, ...[...code.matchAll(relativeImport)].map(([, dots = ""]) => dots.length));
 }
 
@@ -39,12 +39,13 @@ const hasInit = (folder: string): boolean => existsSync(join(folder, "__init__.p
  */
 function findPackage(path: string, text: string, cwd: string): PackagePlace | undefined {
   const depth = relativeDepth(text);
-  let top = dirname(path);
-  if (depth === 0 && !hasInit(top)) return undefined;
-  for (let level = 1; level < depth; level++) top = dirname(top);
-  while (top !== dirname(top) && hasInit(dirname(top))) top = dirname(top);
+  let topFolder = dirname(path);
+  if (depth === 0 && !hasInit(topFolder)) return undefined;
+  for (let level = 1; level < depth; level++) topFolder = dirname(topFolder);
+  while (topFolder !== dirname(topFolder) && hasInit(dirname(topFolder)))
+    topFolder = dirname(topFolder);
   // A namespace package has no `__init__.py` to mark its top. Use the working folder as the root, as
   // `python -m` would.
-  const isNamespace = !hasInit(top) && top.startsWith(cwd + sep);
-  return { root: isNamespace ? cwd : dirname(top), isMember: depth > 0 };
+  const isNamespace = !hasInit(topFolder) && topFolder.startsWith(cwd + sep);
+  return { root: isNamespace ? cwd : dirname(topFolder), isMember: depth > 0 };
 }

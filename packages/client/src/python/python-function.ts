@@ -26,10 +26,10 @@ export type PythonFunction<F extends AnyFunction = UntypedFunction> = F & {
 const infoByFunction = new WeakMap<object, PythonFunctionInfo>();
 
 /** Returns the description of a Python function, or undefined for any other function. */
-export const pythonInfoOf = (fn: object): PythonFunctionInfo | undefined => infoByFunction.get(fn);
+export const getPythonInfo = (fn: object): PythonFunctionInfo | undefined => infoByFunction.get(fn);
 
 /** Returns the pickled form of a function that Python has pickled, or undefined for any other function. */
-export function pickledOf(fn: object): PickledFunction | undefined {
+export function getPickled(fn: object): PickledFunction | undefined {
   const target = infoByFunction.get(fn)?.target;
   return target?.type === "source" ? target.source.pickled : undefined;
 }
@@ -38,22 +38,23 @@ export function pickledOf(fn: object): PickledFunction | undefined {
 const displayPaths = new WeakMap<PythonTarget, string>();
 
 /** Returns the path to show in messages about a function's file, if the user gave one. */
-export const displayPathOf = (target: PythonTarget): string | undefined => displayPaths.get(target);
+export const getDisplayPath = (target: PythonTarget): string | undefined =>
+  displayPaths.get(target);
 
-const files = new WeakMap<PythonTarget, string>();
+const sourcePaths = new WeakMap<PythonTarget, string>();
 
 /** Returns the absolute path of a function's source file, or undefined if it has none. */
-export const sourceFile = (target: PythonTarget): string | undefined => files.get(target);
+export const sourceFile = (target: PythonTarget): string | undefined => sourcePaths.get(target);
 
 /** A file of the user's that a function may import. */
-export interface UsersModule {
+export interface UserModule {
   readonly path: string;
   /** Whether the file is found through the function's folder or package, the working folder or PYTHONPATH. */
   readonly isNeighbour: boolean;
 }
 
 /** The user modules that each function imports. Refreshed each session, if an interpreter is available. */
-export const modulesOf = new WeakMap<PythonTarget, readonly UsersModule[]>();
+export const modulesByTarget = new WeakMap<PythonTarget, readonly UserModule[]>();
 
 /**
  * Creates a Python function from source text.
@@ -67,9 +68,9 @@ export function pythonFromText<F extends AnyFunction = UntypedFunction>(
   location?: string,
 ): PythonFunction<F> {
   const target = { type: "source", source } as const;
-  if (path !== undefined) files.set(target, path);
+  if (path !== undefined) sourcePaths.set(target, path);
   if (location !== undefined) displayPaths.set(target, location);
-  return functionOf<F>({ target, keywords: {} });
+  return createPythonFunction<F>({ target, keywords: {} });
 }
 
 const identifier = "[A-Za-z_][A-Za-z0-9_]*";
@@ -117,7 +118,10 @@ export function python<F extends AnyFunction>(locationText: string): PythonFunct
       `${JSON.stringify(location)} is neither a Python module nor a .py file`,
     );
   }
-  return functionOf<F>({ target: { type: "module", module: location, name }, keywords: {} });
+  return createPythonFunction<F>({
+    target: { type: "module", module: location, name },
+    keywords: {},
+  });
 }
 
 /**
@@ -165,23 +169,23 @@ export function kwargs(entries: Readonly<Record<string, unknown>>): KeywordArgum
 }
 
 /** Returns a variant of the function for maps, which pass the call and attempt numbers as first arguments. */
-export const calledByMap = (fn: object, rules: PythonCallRules): PythonFunction =>
-  functionOf({ ...(infoByFunction.get(fn) as PythonFunctionInfo), rules });
+export const withMapRules = (fn: object, rules: PythonCallRules): PythonFunction =>
+  createPythonFunction({ ...(infoByFunction.get(fn) as PythonFunctionInfo), rules });
 
-function functionOf<F extends AnyFunction>(what: PythonFunctionInfo): PythonFunction<F> {
-  const { target } = what;
+function createPythonFunction<F extends AnyFunction>(info: PythonFunctionInfo): PythonFunction<F> {
+  const { target } = info;
   const name = target.type === "module" ? target.name : target.source.name;
-  const fn = (..._given: unknown[]): never => {
+  const fn = (..._args: unknown[]): never => {
     throw new ArgumentError(
       `${name}() is a Python function: it runs on a cluster, as in client.submit(${name}, [...])`,
     );
   };
   Object.defineProperty(fn, "name", { value: name.slice(name.lastIndexOf(".") + 1) });
-  infoByFunction.set(fn, what);
-  registerPacker(fn, pythonPacker(what));
+  infoByFunction.set(fn, info);
+  registerPacker(fn, pythonPacker(info));
   return Object.assign(fn as unknown as F, {
     with: (keywords: Readonly<Record<string, unknown>>) =>
-      functionOf<F>({ ...what, keywords: { ...what.keywords, ...keywords } }),
+      createPythonFunction<F>({ ...info, keywords: { ...info.keywords, ...keywords } }),
   });
 }
 

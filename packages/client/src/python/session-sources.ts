@@ -7,8 +7,8 @@ import type { PackedTemplate, PackedValue } from "../graph/task-batch.js";
 import { clientLimits } from "../limits.js";
 import type { FutureRecord } from "../shell/future-record.js";
 import type { GraphQueue } from "../shell/graph-queue.js";
-import { namedIn, type PythonFunctionInfo } from "./function-info.js";
-import { displayPathOf } from "./python-function.js";
+import { getFunctionReference, type PythonFunctionInfo } from "./function-info.js";
+import { getDisplayPath } from "./python-function.js";
 
 interface Owner {
   readonly graphs: GraphQueue;
@@ -30,7 +30,7 @@ export class SessionSources {
   readonly #owner: Owner;
   readonly #keys = new WeakMap<object, TaskKey>();
   /** The functions kept on the cluster, least recently used first. */
-  readonly #cached = new Map<TaskKey, CachedSource>();
+  readonly #cache = new Map<TaskKey, CachedSource>();
   #timer: NodeJS.Timeout | undefined;
   #wasUsed = false;
 
@@ -43,14 +43,14 @@ export class SessionSources {
     this.#wasUsed = true;
     this.#timer ??= setInterval(() => this.#dropUnused(), clientLimits.pythonSourcesMs).unref();
     // Keyword arguments are sent with the calls, so they are not part of the cache key.
-    const known = this.#keys.get(info.rules ?? info.target);
-    const cached = known === undefined ? undefined : this.#cached.get(known);
-    if (known === undefined || cached === undefined || !this.#isOnCluster(cached)) {
+    const knownKey = this.#keys.get(info.rules ?? info.target);
+    const cached = knownKey === undefined ? undefined : this.#cache.get(knownKey);
+    if (knownKey === undefined || cached === undefined || !this.#isOnCluster(cached)) {
       return this.#send(info);
     }
-    this.#cached.delete(known);
-    this.#cached.set(known, cached);
-    return known;
+    this.#cache.delete(knownKey);
+    this.#cache.set(knownKey, cached);
+    return knownKey;
   }
 
   /**
@@ -64,10 +64,10 @@ export class SessionSources {
     if (isNeeded) return;
     clearInterval(this.#timer);
     this.#timer = undefined;
-    for (const { record } of this.#cached.values()) {
+    for (const { record } of this.#cache.values()) {
       if (record !== null && owner.isOpen) owner.release(record);
     }
-    this.#cached.clear();
+    this.#cache.clear();
   }
 
   #isOnCluster({ record, connection }: CachedSource): boolean {
@@ -78,28 +78,28 @@ export class SessionSources {
     const { template, packedArgs } = packSource(info);
     const key = contentKeys(template, packedArgs)[0] ?? taskKey(template.id);
     this.#keys.set(info.rules ?? info.target, key);
-    const before = this.#cached.get(key);
-    if (before !== undefined && this.#isOnCluster(before)) return key;
+    const previous = this.#cache.get(key);
+    if (previous !== undefined && this.#isOnCluster(previous)) return key;
     const connection = this.#owner.connectionChanges;
-    this.#cached.set(key, { record: before?.record ?? null, connection });
+    this.#cache.set(key, { record: previous?.record ?? null, connection });
     const options = { constraint: null, retries: 0, userPriority: 0 };
     this.#owner.graphs.add({
       batches: [{ template, keys: [key], packedArgs, desired: true, options }],
       keys: [key],
-      isAgain: before !== undefined,
+      isAgain: previous !== undefined,
       onPosted: ([record]) => this.#hold(key, { record: record as FutureRecord, connection }),
     });
     return key;
   }
 
   #hold(key: TaskKey, cached: CachedSource): void {
-    const before = this.#cached.get(key)?.record ?? null;
-    this.#cached.set(key, cached);
-    if (before !== null) this.#owner.release(before);
-    if (this.#cached.size <= clientLimits.pythonSources) return;
-    const [oldest, forgotten] = this.#cached.entries().next().value as [TaskKey, CachedSource];
-    this.#cached.delete(oldest);
-    if (forgotten.record !== null) this.#owner.release(forgotten.record);
+    const previousRecord = this.#cache.get(key)?.record ?? null;
+    this.#cache.set(key, cached);
+    if (previousRecord !== null) this.#owner.release(previousRecord);
+    if (this.#cache.size <= clientLimits.pythonSources) return;
+    const [oldestKey, evicted] = this.#cache.entries().next().value as [TaskKey, CachedSource];
+    this.#cache.delete(oldestKey);
+    if (evicted.record !== null) this.#owner.release(evicted.record);
   }
 }
 
@@ -108,9 +108,9 @@ function packSource(info: PythonFunctionInfo): {
   readonly template: PackedTemplate;
   readonly packedArgs: readonly PackedValue[];
 } {
-  const source = namedIn(info);
-  const called = { place: displayPathOf(info.target), rules: info.rules };
-  const { target, args } = sourceCall(source, called);
+  const source = getFunctionReference(info);
+  const callInfo = { place: getDisplayPath(info.target), rules: info.rules };
+  const { target, args } = sourceCall(source, callInfo);
   const writer = new CallWriter({ target, shared: args, keywords: {} }, () => undefined);
   const name = internalKey(`source-${source.name}`);
   return { template: { ...writer.template, name, lang: "py" }, packedArgs: [writer.item([])] };

@@ -29,10 +29,10 @@ export function calledFromShell(
   calls: readonly Call[],
   namedArguments: number | undefined,
 ): PythonFunction {
-  const isLoneField = ([first, ...others]: Call) =>
+  const hasSingleField = ([first, ...others]: Call) =>
     others.length === 0 && isPlainObject(first) && Object.keys(first).length === 1;
   return (fn as PythonFunction).with({
-    ...(calls.some(isLoneField) && { [singleInputMarker]: true }),
+    ...(calls.some(hasSingleField) && { [singleInputMarker]: true }),
     ...(namedArguments !== undefined && { [namedArgumentsMarker]: namedArguments }),
   });
 }
@@ -49,12 +49,12 @@ export function shellInputsQuery(
   calls: MapCalls,
 ): SignatureQuery | undefined {
   if (!(namedArgumentsMarker in info.keywords)) return undefined;
-  const shapes = shapesOf(calls);
+  const shapes = argumentShapes(calls);
   return shapes.some((shape) => shape.some(isPlainObject)) ? { shapes } : undefined;
 }
 
 /** Prevents a second warning when a map is checked again after its trial calls. */
-const warned = new WeakSet<PythonFunctionInfo>();
+const warnedFunctions = new WeakSet<PythonFunctionInfo>();
 
 /**
  * Reports Python's answer to {@link shellInputsQuery}, and warns about names that look misspelt. Does
@@ -67,8 +67,8 @@ export function checkShellInputs(
   { problem, warning }: CallsAnswer = {},
 ): void {
   if (problem) throw new ArgumentError(problem);
-  if (!warning || warned.has(info)) return;
-  warned.add(info);
+  if (!warning || warnedFunctions.has(info)) return;
+  warnedFunctions.add(info);
   standardError.write(`acme: WARNING: ${warning}\n`);
 }
 
@@ -83,7 +83,7 @@ export async function pythonParameters(
 }
 
 /** Returns the distinct argument shapes of the first calls, with all values replaced by 0. */
-function shapesOf({ count, argumentsOf }: MapCalls): Call[] {
+function argumentShapes({ count, argumentsOf }: MapCalls): Call[] {
   const withoutValues = (value: unknown) =>
     isPlainObject(value) ? Object.fromEntries(Object.keys(value).map((name) => [name, 0])) : 0;
   const shapes = new Map<string, Call>();

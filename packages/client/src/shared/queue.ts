@@ -1,12 +1,12 @@
 // The client side of `Queue`. The scheduler holds the items, which Python clients can use too.
 import { checkOptions, type WireKey, wrongArgument } from "@acme/protocol";
 import type { Client } from "../client.js";
-import { type ClientOption, withOptions } from "../current-client.js";
+import { type ClientOption, splitClientOptions } from "../current-client.js";
 import type { Future } from "../future.js";
-import type { All } from "../known-options.js";
+import type { AllOptions } from "../known-options.js";
 import type { WaitOptions } from "../shell/limited.js";
 import type { SchedulerCall, Session } from "../shell/session.js";
-import { fieldsOf, openRecord, Shared, type SharedValue } from "./shared-values.js";
+import { decodeRecord, Shared, type SharedValue, toRequestFields } from "./shared-values.js";
 
 /** Options of a {@link Queue}. */
 export interface QueueOptions {
@@ -14,7 +14,7 @@ export interface QueueOptions {
   readonly maxSize?: number | undefined;
 }
 
-const queueNames = Object.keys({ maxSize: true } satisfies All<QueueOptions>);
+const queueOptionNames = Object.keys({ maxSize: true } satisfies AllOptions<QueueOptions>);
 
 /**
  * A distributed FIFO queue of plain data or futures, shared by name with all clients and with Python's
@@ -41,10 +41,10 @@ export class Queue<T extends SharedValue | Future = SharedValue | Future> extend
     client?: Client | (ClientOption & QueueOptions),
     options: QueueOptions = {},
   ) {
-    const given = withOptions(client, options);
-    super("Queue", name, given.client);
-    checkOptions(queueNames, given.options);
-    const { maxSize = 0 } = given.options;
+    const parsed = splitClientOptions(client, options);
+    super("Queue", name, parsed.client);
+    checkOptions(queueOptionNames, parsed.options);
+    const { maxSize = 0 } = parsed.options;
     if (!Number.isSafeInteger(maxSize) || maxSize < 0) {
       throw wrongArgument("maxSize of a Queue", maxSize, "a whole number of at least 0");
     }
@@ -57,7 +57,7 @@ export class Queue<T extends SharedValue | Future = SharedValue | Future> extend
 
   /** Appends an item, waiting while the queue is full. @throws WaitTimeoutError; WireFormatError unless plain data */
   async put(value: T, options: WaitOptions = {}): Promise<void> {
-    await this.#request({ op: "queue_put", ...(await fieldsOf(value)) }, options);
+    await this.#request({ op: "queue_put", ...(await toRequestFields(value)) }, options);
   }
 
   /** Removes and returns the first item, waiting until there is one. @throws WaitTimeoutError */
@@ -88,7 +88,7 @@ export class Queue<T extends SharedValue | Future = SharedValue | Future> extend
     const { name } = this;
     const confirm = ({ key }: { key: WireKey }) =>
       session.say({ op: "queue-future-release", name, key });
-    return (record) => openRecord(session, record, confirm) as T;
+    return (record) => decodeRecord(session, record, confirm) as T;
   }
 
   #request(request: SchedulerCall, options?: WaitOptions): Promise<unknown> {

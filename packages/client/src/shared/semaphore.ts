@@ -4,9 +4,9 @@ import { randomUUID } from "node:crypto";
 import { checkOptions, wrongArgument } from "@acme/protocol";
 import { timerMsMax } from "@acme/runtime";
 import type { Client } from "../client.js";
-import { type ClientOption, clientFromArgument, withOptions } from "../current-client.js";
+import { type ClientOption, clientFromArgument, splitClientOptions } from "../current-client.js";
 import { FutureUseError } from "../errors.js";
-import type { All } from "../known-options.js";
+import type { AllOptions } from "../known-options.js";
 import { clientLimits } from "../limits.js";
 import type { WaitOptions } from "../shell/limited.js";
 import { falseOnTimeout, Shared } from "./shared-values.js";
@@ -19,10 +19,10 @@ export interface SemaphoreOptions {
   readonly leaseTimeoutMs?: number | undefined;
 }
 
-const semaphoreNames = Object.keys({
+const semaphoreOptionNames = Object.keys({
   leases: true,
   leaseTimeoutMs: true,
-} satisfies All<SemaphoreOptions>);
+} satisfies AllOptions<SemaphoreOptions>);
 
 /**
  * A distributed semaphore, shared by name with all clients and with Python's `distributed.Semaphore`. Leases are
@@ -36,7 +36,7 @@ const semaphoreNames = Object.keys({
  */
 export class Semaphore extends Shared {
   readonly #leases: string[] = [];
-  readonly #max: number;
+  readonly #maxLeases: number;
   readonly #leaseTimeoutMs: number;
   #timer: NodeJS.Timeout | undefined;
 
@@ -50,22 +50,22 @@ export class Semaphore extends Shared {
     client?: Client | (ClientOption & SemaphoreOptions),
     options: SemaphoreOptions = {},
   ) {
-    const given = withOptions(client, options);
-    super("Semaphore", name, given.client);
-    checkOptions(semaphoreNames, given.options);
-    const { leases = 1, leaseTimeoutMs = clientLimits.leaseTimeoutMs } = given.options;
+    const parsed = splitClientOptions(client, options);
+    super("Semaphore", name, parsed.client);
+    checkOptions(semaphoreOptionNames, parsed.options);
+    const { leases = 1, leaseTimeoutMs = clientLimits.leaseTimeoutMs } = parsed.options;
     if (!Number.isSafeInteger(leases) || leases < 1) {
       throw wrongArgument("leases of a Semaphore", leases, "a whole number of at least 1");
     }
     if (!(leaseTimeoutMs > 0)) {
       throw wrongArgument("leaseTimeoutMs of a Semaphore", leaseTimeoutMs, "milliseconds");
     }
-    this.#max = leases;
+    this.#maxLeases = leases;
     this.#leaseTimeoutMs = leaseTimeoutMs;
   }
 
   protected override settings(): readonly unknown[] {
-    const options = { leases: this.#max, leaseTimeoutMs: this.#leaseTimeoutMs };
+    const options = { leases: this.#maxLeases, leaseTimeoutMs: this.#leaseTimeoutMs };
     return [this.name, undefined, options];
   }
 
@@ -76,11 +76,13 @@ export class Semaphore extends Shared {
    */
   async acquire(options: WaitOptions = {}): Promise<boolean> {
     const lease_timeout = this.#leaseTimeoutMs / 1000;
-    const first = { op: "semaphore_register", max_leases: this.#max, lease_timeout };
+    const registration = { op: "semaphore_register", max_leases: this.#maxLeases, lease_timeout };
     const lease_id = randomUUID().replaceAll("-", "");
-    const acquired = await this.ask({ op: "semaphore_acquire", lease_id }, options, first).catch(
-      falseOnTimeout,
-    );
+    const acquired = await this.ask(
+      { op: "semaphore_acquire", lease_id },
+      options,
+      registration,
+    ).catch(falseOnTimeout);
     if (options.signal?.aborted) {
       // The lease may have been granted before the abort reached the scheduler.
       if (acquired === true) await this.ask({ op: "semaphore_release", lease_id });
@@ -88,8 +90,8 @@ export class Semaphore extends Shared {
     }
     if (acquired !== true) return false;
     this.#leases.push(lease_id);
-    const confirmMs = Math.min(this.#leaseTimeoutMs / 5, timerMsMax);
-    this.#timer ??= setInterval(() => void this.#confirm(), confirmMs);
+    const refreshMs = Math.min(this.#leaseTimeoutMs / 5, timerMsMax);
+    this.#timer ??= setInterval(() => void this.#refreshLeases(), refreshMs);
     this.#timer.unref();
     return true;
   }
@@ -100,7 +102,7 @@ export class Semaphore extends Shared {
     if (lease_id === undefined) {
       throw new FutureUseError(`${this.name} was released more often than it was acquired`);
     }
-    if (this.#leases.length === 0) this.#stop();
+    if (this.#leases.length === 0) this.#stopRefreshing();
     await this.ask({ op: "semaphore_release", lease_id });
   }
 
@@ -123,22 +125,22 @@ export class Semaphore extends Shared {
   async close(): Promise<void> {
     this.#leases.length = 0;
     this.forget();
-    this.#stop();
+    this.#stopRefreshing();
     await this.ask({ op: "semaphore_close" });
   }
 
-  #stop(): void {
+  #stopRefreshing(): void {
     clearInterval(this.#timer);
     this.#timer = undefined;
   }
 
-  async #confirm(): Promise<void> {
+  async #refreshLeases(): Promise<void> {
     const lease_ids = [...this.#leases];
     try {
       await this.ask({ op: "semaphore_refresh_leases", lease_ids });
     } catch {
       // The next refresh may succeed. If none does, the leases should expire.
-      if (!(await this.connected()).isOpen) this.#stop();
+      if (!(await this.connected()).isOpen) this.#stopRefreshing();
     }
   }
 }

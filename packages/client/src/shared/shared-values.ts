@@ -23,7 +23,12 @@ import {
 import { NoClusterError, WaitTimeoutError } from "../errors.js";
 import { Future } from "../future.js";
 import { isInTask } from "../in-task.js";
-import { answeredBy, type WaitOptions, waitingNames, withDeadline } from "../shell/limited.js";
+import {
+  replyDeadline,
+  type WaitOptions,
+  waitOptionNames,
+  withDeadline,
+} from "../shell/limited.js";
 import type { SchedulerCall, Session } from "../shell/session.js";
 import { Submission } from "../shell/submission.js";
 
@@ -46,18 +51,18 @@ export abstract class Shared {
   #session: Session | undefined;
   /** The request that registered this object, and which of the client's schedulers received it. */
   #registration: { readonly scheduler: number; readonly answer: Promise<unknown> } | undefined;
-  #closings = 0;
+  #closeCount = 0;
 
   constructor(kind: string, name: string | undefined, client: Client | ClientOption | undefined) {
-    const right = `new ${kind}("name", client)`;
+    const example = `new ${kind}("name", client)`;
     if (name !== undefined && typeof name !== "string") {
-      throw wrongArgument(`the name of a ${kind}`, name, `a text, as in ${right}`);
+      throw wrongArgument(`the name of a ${kind}`, name, `a text, as in ${example}`);
     }
-    const used = clientFromArgument(client, `a ${kind}`, right) ?? currentClient();
-    if (used === undefined && !isInTask()) {
-      throw new NoClusterError(`a ${kind} needs a client: give one, as in ${right}`);
+    const resolvedClient = clientFromArgument(client, `a ${kind}`, example) ?? currentClient();
+    if (resolvedClient === undefined && !isInTask()) {
+      throw new NoClusterError(`a ${kind} needs a client: give one, as in ${example}`);
     }
-    this.#session = used?.session;
+    this.#session = resolvedClient?.session;
     this.name = name ?? `${kind.toLowerCase()}-${randomUUID()}`;
   }
 
@@ -85,31 +90,31 @@ export abstract class Shared {
   /**
    * @internal Sends a request about this object, waiting for a reconnect if necessary.
    *
-   * @param introduction - a request that registers the object; sent once to each scheduler
+   * @param registration - a request that registers the object; sent once to each scheduler
    * @throws WaitTimeoutError if the scheduler reports a timeout, or is silent or unreachable at the
    *   deadline
    */
   protected async ask(
     request: SchedulerCall,
     options: WaitOptions = {},
-    introduction?: SchedulerCall,
+    registration?: SchedulerCall,
   ): Promise<unknown> {
-    checkOptions(waitingNames, options);
+    checkOptions(waitOptionNames, options);
     const { signal, timeoutMs } = options;
     const session = await this.connected();
     const endMs = performance.now() + (timeoutMs ?? Number.POSITIVE_INFINITY);
-    const deadline = () => answeredBy(endMs, signal);
-    const what = `${request.op} of ${this.name}`;
-    const closings = this.#closings;
+    const deadline = () => replyDeadline(endMs, signal);
+    const description = `${request.op} of ${this.name}`;
+    const closeCount = this.#closeCount;
     // A request that times out in the local queue is still sent, with a timeout of zero, because the
     // scheduler may be able to satisfy it immediately.
-    const line = `${request.op} ${this.name}`;
-    const mayWait = canWait(request) && (await session.lines.enter(line, options));
-    const askOnce = async () => {
+    const queueName = `${request.op} ${this.name}`;
+    const mayWait = canWait(request) && (await session.lines.enter(queueName, options));
+    const requestOnce = async () => {
       // A queued request must not recreate an object that was closed in the meantime.
-      const isWanted = introduction !== undefined && closings === this.#closings;
-      if (isWanted)
-        await withDeadline(this.#introduce(session, introduction), () => what, deadline());
+      const shouldRegister = registration !== undefined && closeCount === this.#closeCount;
+      if (shouldRegister)
+        await withDeadline(this.#register(session, registration), () => description, deadline());
       const timeout = timeoutMs && Math.max(0, endMs - performance.now()) / 1000;
       const callOptions = { ...deadline(), withdraw: withdrawableOps.has(request.op) };
       return session.call({ name: this.name, timeout, ...request }, callOptions, mayWait);
@@ -118,31 +123,31 @@ export abstract class Shared {
       // Retry after each reconnect.
       do {
         try {
-          return await askOnce();
+          return await requestOnce();
         } catch (error) {
           signal?.throwIfAborted();
           if (timeoutMs !== undefined && isTimeout(error)) break;
           if (!session.isOpen || !canRetry(error, request)) throw error;
         }
       } while (await session.untilConnected(signal, endMs));
-      throw new WaitTimeoutError(what, timeoutMs as number);
+      throw new WaitTimeoutError(description, timeoutMs as number);
     } finally {
-      if (mayWait) session.lines.leave(line);
+      if (mayWait) session.lines.leave(queueName);
     }
   }
 
   /** @internal Marks the object as closed. Returns whether it had been registered with a scheduler. */
   protected forget(): boolean {
-    const wasKnown = this.#registration !== undefined;
+    const wasRegistered = this.#registration !== undefined;
     this.#registration = undefined;
-    this.#closings += 1;
-    return wasKnown;
+    this.#closeCount += 1;
+    return wasRegistered;
   }
 
-  #introduce(session: Session, introduction: SchedulerCall): Promise<unknown> {
+  #register(session: Session, registration: SchedulerCall): Promise<unknown> {
     const { schedulers: scheduler } = session;
     if (this.#registration?.scheduler !== scheduler) {
-      const answer = session.call({ name: this.name, ...introduction });
+      const answer = session.call({ name: this.name, ...registration });
       this.#registration = { scheduler, answer };
       answer.catch(() => {
         this.#registration = undefined;
@@ -158,11 +163,11 @@ export function falseOnTimeout(error: unknown): false {
   throw error;
 }
 
-const waitingOps = ["variable_get", "queue_get", "queue_put", "event_wait", "semaphore_acquire"];
+const blockingOps = ["variable_get", "queue_get", "queue_put", "event_wait", "semaphore_acquire"];
 
 /** Whether a request can block. `batch: true` returns the queued items immediately. */
 const canWait = ({ op, batch }: SchedulerCall): boolean =>
-  waitingOps.includes(op) && batch !== true;
+  blockingOps.includes(op) && batch !== true;
 
 /** Whether a retry is safe. A queue's put or get may have taken effect before the connection closed. */
 function canRetry(error: unknown, { op }: SchedulerCall): boolean {
@@ -183,7 +188,7 @@ function isTimeout(error: unknown): boolean {
 }
 
 /** Returns the request fields for a value or future. Copies the value, since it may be sent much later. */
-export async function fieldsOf(value: unknown): Promise<{ key?: string; data?: unknown }> {
+export async function toRequestFields(value: unknown): Promise<{ key?: string; data?: unknown }> {
   if (!(value instanceof Future)) return { data: new Snapshot().take(value) ?? null };
   const key = await value.submitted();
   await value.whenQueued();
@@ -195,15 +200,15 @@ function toPlainData(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(toPlainData);
   if (!(value instanceof Map)) return value;
   const entries = [...value].map(([key, one]) => [key, toPlainData(one)] as const);
-  const isText = entries.every(([key]) => typeof key === "string");
-  return isText ? Object.fromEntries(entries) : new Map(entries);
+  const hasStringKeys = entries.every(([key]) => typeof key === "string");
+  return hasStringKeys ? Object.fromEntries(entries) : new Map(entries);
 }
 
 /**
  * Returns the value or future in a reply. For a future, calls `confirm` once this client holds its own
  * reference to the key.
  */
-export function openRecord(
+export function decodeRecord(
   session: Session,
   record: unknown,
   confirm: (fields: { key: WireKey; token: string }) => void,
@@ -211,7 +216,7 @@ export function openRecord(
   const fields = record as ReadonlyMap<string, unknown>;
   if (fields.get("type") !== "Future") return toPlainData(fields.get("value"));
   const key = fields.get("value") as WireKey;
-  const submission = Submission.ofRecords(session.desire([taskKey(key)]));
+  const submission = Submission.fromRecords(session.desire([taskKey(key)]));
   confirm({ key, token: String(fields.get("token") ?? "") });
   return new Future(session, submission, 0);
 }
@@ -243,7 +248,7 @@ export class Variable<T extends SharedValue | Future = SharedValue | Future> ext
    * @throws WaitTimeoutError if the scheduler does not know the future in time; WireFormatError unless plain data
    */
   async set(value: T, options: WaitOptions = {}): Promise<void> {
-    await this.ask({ op: "variable_set", ...(await fieldsOf(value)) }, options);
+    await this.ask({ op: "variable_set", ...(await toRequestFields(value)) }, options);
   }
 
   /** Returns the value, waiting until one is set. @throws WaitTimeoutError, or the signal's reason */
@@ -251,7 +256,7 @@ export class Variable<T extends SharedValue | Future = SharedValue | Future> ext
     const { name } = this;
     const session = await this.connected();
     const record = await this.ask({ op: "variable_get", client: session.id }, options);
-    return openRecord(session, record, (confirm) => {
+    return decodeRecord(session, record, (confirm) => {
       session.say({ op: "variable-future-received-confirm", name, ...confirm });
     }) as T;
   }

@@ -12,7 +12,7 @@ interface Droppable {
 const forcedGc = { timer: undefined as NodeJS.Timeout | undefined, unreported: 0, nextAtMs: 0 };
 
 /** The finalization registry's entry for a future. It is emptied if the future is released explicitly. */
-export interface Ticket {
+export interface RegistryEntry {
   held: Droppable | null;
 }
 
@@ -20,8 +20,8 @@ export interface Ticket {
  * Reports futures that the program has dropped, with their session as the unregister token. All clients
  * share one registry, because V8 stops serving registries if one is collected with callbacks pending.
  */
-export const droppedFutures: FinalizationRegistry<Ticket> = new FinalizationRegistry(({ held }) =>
-  held?.onDropped(forcedGc.unreported > 0),
+export const droppedFutures: FinalizationRegistry<RegistryEntry> = new FinalizationRegistry(
+  ({ held }) => held?.onDropped(forcedGc.unreported > 0),
 );
 
 /** Marks the end of a forced collection's callbacks, which V8 delivers in one batch, however late. */
@@ -38,10 +38,10 @@ export function scheduleGc(mayWait: boolean): void {
   if (mayWait && forcedGc.timer !== undefined) return;
   clearTimeout(forcedGc.timer);
   const waitMs = mayWait ? Math.max(0, forcedGc.nextAtMs - performance.now()) : 0;
-  forcedGc.timer = setTimeout(collect, waitMs).unref();
+  forcedGc.timer = setTimeout(collectGarbage, waitMs).unref();
 }
 
-function collect(): void {
+function collectGarbage(): void {
   const startMs = performance.now();
   forcedGc.timer = undefined;
   forcedGc.unreported += 1;

@@ -1,7 +1,7 @@
 // Implements `fireAndForget`. Asks the scheduler to run the tasks regardless of their futures, and also
 // keeps a local reference to each task until it ends.
 import { type ClientToScheduler, type TaskKey, wireKey } from "@acme/protocol";
-import { failureOf } from "../values.js";
+import { getFailure } from "../values.js";
 import type { FutureRecord } from "./future-record.js";
 import type { Submission } from "./submission.js";
 
@@ -29,19 +29,19 @@ export class FiredTasks {
     const { records, firedEarly } = submission;
     if (records !== null) this.fire([records[index] as FutureRecord]);
     else if (submission.hasFailed) this.#warn(submission.failure);
-    else if (firedEarly.push(index) === 1) this.#follow(submission);
+    else if (firedEarly.push(index) === 1) this.#trackPacking(submission);
   }
 
   /** Marks tasks as fire-and-forget. Call this before releasing their futures. */
   fire(records: readonly FutureRecord[]): void {
     for (const record of records) if (record.isSettled) this.#onEnded(record);
-    const open = records.filter((record) => !record.isSettled);
-    if (open.length === 0) return;
-    const keys = open.map(({ key }) => wireKey(key));
+    const unsettled = records.filter((record) => !record.isSettled);
+    if (unsettled.length === 0) return;
+    const keys = unsettled.map(({ key }) => wireKey(key));
     this.#session.say({ op: "client-desires-keys", keys, client: "fire-and-forget" });
     // Also hold a reference to each task. The fire-and-forget message is lost if the connection breaks,
     // whereas references are resent after reconnecting.
-    for (const record of open) this.#retain(record);
+    for (const record of unsettled) this.#retain(record);
   }
 
   /** Resolves when all fired calls have been packed and posted. Undefined if they already have been. */
@@ -49,12 +49,12 @@ export class FiredTasks {
     return this.#packing.size === 0 ? undefined : Promise.all(this.#packing);
   }
 
-  #follow(submission: Submission): void {
-    const packed = submission.done.then(() => {
-      this.#packing.delete(packed);
+  #trackPacking(submission: Submission): void {
+    const packing = submission.done.then(() => {
+      this.#packing.delete(packing);
       if (submission.hasFailed) this.#warn(submission.failure);
     });
-    this.#packing.add(packed);
+    this.#packing.add(packing);
   }
 
   #retain({ key }: FutureRecord): void {
@@ -68,9 +68,9 @@ export class FiredTasks {
   }
 
   #onEnded(record: FutureRecord): void {
-    const isWanted =
+    const isExpected =
       record.status === "finished" || expectedCancelReasons.has(record.cancelled?.reason ?? "");
-    if (!isWanted) this.#warn(failureOf(record));
+    if (!isExpected) this.#warn(getFailure(record));
   }
 
   /** Logs a failure, since there may be no future left to report it. */

@@ -78,25 +78,25 @@ export class FutureRecord {
     return isFirst;
   }
 
-  removeWaiters(isMissing: (waiter: ValueWaiter) => boolean): void {
-    const left = this.#waiters.filter((waiter) => !isMissing(waiter));
-    this.#waiters = left.length === 0 ? noWaiters : left;
+  removeWaiters(shouldRemove: (waiter: ValueWaiter) => boolean): void {
+    const remaining = this.#waiters.filter((waiter) => !shouldRemove(waiter));
+    this.#waiters = remaining.length === 0 ? noWaiters : remaining;
   }
 
-  /** Calls `changed` after each status change. Returns a function that unsubscribes. */
-  watch(changed: () => void): () => void {
+  /** Calls `onChange` after each status change. Returns a function that unsubscribes. */
+  watch(onChange: () => void): () => void {
     this.#watchers ??= new Set();
     const watchers = this.#watchers;
-    watchers.add(changed);
-    return () => void watchers.delete(changed);
+    watchers.add(onChange);
+    return () => void watchers.delete(onChange);
   }
 
-  settle(settled: StatusChange): void {
-    this.status = settled.status;
-    this.failure = settled.status === "error" ? settled : null;
-    if (settled.status === "cancelled") this.cancelled = settled;
-    if (settled.status === "error" || settled.status === "cancelled") this.#failWaiters();
-    if (this.#watchers !== null) for (const changed of [...this.#watchers]) changed();
+  settle(change: StatusChange): void {
+    this.status = change.status;
+    this.failure = change.status === "error" ? change : null;
+    if (change.status === "cancelled") this.cancelled = change;
+    if (change.status === "error" || change.status === "cancelled") this.#failWaiters();
+    if (this.#watchers !== null) for (const onChange of [...this.#watchers]) onChange();
   }
 
   /** Passes the result to the waiters, or fails them with `message` if the value is null. */
@@ -132,11 +132,11 @@ const heapBytes = (): number => getHeapStatistics().used_heap_size;
 
 /** All records of one client that are not cancelled, by key. */
 export class FutureRecords {
-  readonly #first = new Map<TaskKey, FutureRecord>();
+  readonly #firstByKey = new Map<TaskKey, FutureRecord>();
   /** The number of futures whose tasks are unfinished. */
   pending = 0;
-  /** The sum of `tasks` over all unreleased records, including cancelled records. */
-  #tasks = 0;
+  /** The sum of `taskCount` over all unreleased records, including cancelled records. */
+  #taskCount = 0;
   /** The memory that futures retain: results on workers, and finished tasks as of the last submit. */
   #valueBytes = 0;
   #taskBytes = 0;
@@ -149,7 +149,7 @@ export class FutureRecords {
   }
 
   has(key: TaskKey): boolean {
-    return this.#first.has(key);
+    return this.#firstByKey.has(key);
   }
 
   /**
@@ -163,16 +163,16 @@ export class FutureRecords {
 
   /** Creates a record, copying the status from any existing record of the same key. */
   add(key: TaskKey, tasks = 1): FutureRecord {
-    this.#tasks += tasks;
+    this.#taskCount += tasks;
     const record = new FutureRecord(key, tasks);
-    const other = this.#first.get(key);
-    if (other !== undefined) {
-      record.next = other;
-      record.status = other.status;
-      record.failure = other.failure;
-      record.lostBecause = other.lostBecause;
+    const existing = this.#firstByKey.get(key);
+    if (existing !== undefined) {
+      record.next = existing;
+      record.status = existing.status;
+      record.failure = existing.failure;
+      record.lostBecause = existing.lostBecause;
     }
-    this.#first.set(key, record);
+    this.#firstByKey.set(key, record);
     if (!record.isSettled) this.pending += 1;
     return record;
   }
@@ -185,54 +185,56 @@ export class FutureRecords {
 
   /** Whether no other future of this client wants the same task. */
   isOnlyReference(record: FutureRecord): boolean {
-    return this.#first.get(record.key) === record && record.next === null;
+    return this.#firstByKey.get(record.key) === record && record.next === null;
   }
 
   release(record: FutureRecord): void {
     record.isReleased = true;
-    this.#tasks -= record.tasks;
+    this.#taskCount -= record.tasks;
     this.#delete(record);
     record.abandon();
   }
 
   #delete(record: FutureRecord): void {
-    const first = this.#first.get(record.key);
-    let before = first;
+    const first = this.#firstByKey.get(record.key);
+    let previous = first;
     if (first === record) {
-      if (record.next === null) this.#first.delete(record.key);
-      else this.#first.set(record.key, record.next);
+      if (record.next === null) this.#firstByKey.delete(record.key);
+      else this.#firstByKey.set(record.key, record.next);
     } else {
-      while (before !== undefined && before.next !== record) before = before.next ?? undefined;
-      if (before === undefined) return;
-      before.next = record.next;
+      while (previous !== undefined && previous.next !== record)
+        previous = previous.next ?? undefined;
+      if (previous === undefined) return;
+      previous.next = record.next;
     }
     record.next = null;
     this.#trackBytes(record, 0);
     if (!record.isSettled) this.pending -= 1;
   }
 
-  settle(settled: StatusChange): void {
-    const records = this.#of(settled.key);
-    if (settled.status === "cancelled") for (const record of records) this.#delete(record);
-    const nbytes = settled.status === "finished" ? (settled.nbytes ?? 0) : 0;
+  settle(change: StatusChange): void {
+    const records = this.#recordsFor(change.key);
+    if (change.status === "cancelled") for (const record of records) this.#delete(record);
+    const nbytes = change.status === "finished" ? (change.nbytes ?? 0) : 0;
     for (const record of records) this.#trackBytes(record, nbytes);
     for (const record of records) {
       const wasSettled = record.isSettled;
-      record.settle(settled);
-      if (settled.status === "cancelled" || record.isSettled === wasSettled) continue;
+      record.settle(change);
+      if (change.status === "cancelled" || record.isSettled === wasSettled) continue;
       this.pending += record.isSettled ? -1 : 1;
     }
   }
 
   /** @param isShared - whether another consumer has the same bytes */
   deliver(key: TaskKey, value: Serialized | null, message: string, isShared: boolean): void {
-    const records = this.#of(key);
-    const several = records.length > 1 && records.filter((record) => record.hasWaiters).length > 1;
-    for (const record of records) record.deliver(value, message, isShared || several);
+    const records = this.#recordsFor(key);
+    const hasSeveralWaiters =
+      records.length > 1 && records.filter((record) => record.hasWaiters).length > 1;
+    for (const record of records) record.deliver(value, message, isShared || hasSeveralWaiters);
   }
 
   *values(): IterableIterator<FutureRecord> {
-    for (const first of this.#first.values()) {
+    for (const first of this.#firstByKey.values()) {
       for (let record: FutureRecord | null = first; record !== null; record = record.next) {
         yield record;
       }
@@ -247,7 +249,7 @@ export class FutureRecords {
   }
 
   #countTasks(): void {
-    this.#taskBytes = (this.#tasks - this.pending) * clientLimits.gcTaskBytes;
+    this.#taskBytes = (this.#taskCount - this.pending) * clientLimits.gcTaskBytes;
   }
 
   #isGcDue(): boolean {
@@ -255,8 +257,8 @@ export class FutureRecords {
   }
 
   /** Returns a key's records as a new array, since callbacks may release records during iteration. */
-  #of(key: TaskKey): FutureRecord[] {
-    const first = this.#first.get(key);
+  #recordsFor(key: TaskKey): FutureRecord[] {
+    const first = this.#firstByKey.get(key);
     if (first === undefined) return [];
     const records = [first];
     for (let record = first.next; record !== null; record = record.next) records.push(record);
@@ -270,7 +272,7 @@ export class KeepAlive {
   #timer: NodeJS.Timeout | undefined;
   /** Where the last scan stopped. Resuming there avoids rescanning records that have finished. */
   #scanCursor: Iterator<FutureRecord>;
-  #awaited: FutureRecord | undefined;
+  #awaitedRecord: FutureRecord | undefined;
 
   constructor(records: FutureRecords) {
     this.#records = records;
@@ -298,9 +300,9 @@ export class KeepAlive {
   }
 
   #findAwaited(): boolean {
-    while (this.#awaited?.isAwaited !== true) {
+    while (this.#awaitedRecord?.isAwaited !== true) {
       const next = this.#scanCursor.next();
-      this.#awaited = next.done ? undefined : next.value;
+      this.#awaitedRecord = next.done ? undefined : next.value;
       if (next.done) return false;
     }
     return true;

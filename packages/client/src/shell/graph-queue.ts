@@ -50,25 +50,27 @@ export class GraphQueue {
     const queued = this.#queued.splice(0);
     clearImmediate(this.#flushTask);
     this.#flushTask = undefined;
-    let together: TaskBatch[] = [];
-    const adopted: (() => void)[] = [];
+    let mergedBatches: TaskBatch[] = [];
+    const callbacks: (() => void)[] = [];
     for (const { batches, keys, onPosted, isAgain = false } of queued) {
-      const known = !isAgain && keys.every((key) => this.#records.isLive(key));
-      const last = keys.length - 1;
-      const inner = tasksWithoutFuture(batches);
-      const records = keys.map((key, at) => this.#records.adopt(key, at < last ? 1 : 1 + inner));
-      if (known) {
+      const allKeysExist = !isAgain && keys.every((key) => this.#records.isLive(key));
+      const lastIndex = keys.length - 1;
+      const intermediateCount = tasksWithoutFuture(batches);
+      const records = keys.map((key, at) =>
+        this.#records.adopt(key, at < lastIndex ? 1 : 1 + intermediateCount),
+      );
+      if (allKeysExist) {
         // Post the pending graphs first, so that a desire cannot overtake the graph that creates its key.
-        this.#post(together);
-        together = [];
+        this.#post(mergedBatches);
+        mergedBatches = [];
         this.#loop.postKeys("desired", keys);
       } else {
-        together.push(...batches);
+        mergedBatches.push(...batches);
       }
-      adopted.push(() => onPosted(records));
+      callbacks.push(() => onPosted(records));
     }
-    this.#post(together);
-    for (const posted of adopted) posted();
+    this.#post(mergedBatches);
+    for (const callback of callbacks) callback();
     this.#loop.now();
   }
 
@@ -84,7 +86,7 @@ export class GraphQueue {
 }
 
 function tasksWithoutFuture(batches: readonly TaskBatch[]): number {
-  let tasks = 0;
-  for (const { desired, keys } of batches) if (!desired) tasks += keys.length;
-  return tasks;
+  let taskCount = 0;
+  for (const { desired, keys } of batches) if (!desired) taskCount += keys.length;
+  return taskCount;
 }

@@ -3,7 +3,7 @@
 import { fieldLimits } from "@acme/protocol";
 import { onAbort, Timer } from "@acme/runtime";
 import { WaitTimeoutError } from "../errors.js";
-import type { All } from "../known-options.js";
+import type { AllOptions } from "../known-options.js";
 import { clientLimits } from "../limits.js";
 
 /** Timeout and abort signal of an operation that waits. */
@@ -14,8 +14,8 @@ export interface WaitOptions {
   readonly timeoutMs?: number | undefined;
 }
 
-export const ofWaiting = { signal: true, timeoutMs: true } satisfies All<WaitOptions>;
-export const waitingNames = Object.keys(ofWaiting);
+export const waitOptionKeys = { signal: true, timeoutMs: true } satisfies AllOptions<WaitOptions>;
+export const waitOptionNames = Object.keys(waitOptionKeys);
 
 /**
  * Converts a timeout to a request's `timeout` field. It is capped because the scheduler rejects Infinity,
@@ -25,7 +25,7 @@ export const timeoutSeconds = (timeoutMs: number | undefined): number | undefine
   timeoutMs === undefined ? undefined : Math.min(timeoutMs / 1000, fieldLimits.seconds);
 
 /** Returns a client-side timeout shortly after `endMs`, in case the scheduler hangs and reports none. */
-export const answeredBy = (endMs: number, signal: AbortSignal | undefined): WaitOptions => ({
+export const replyDeadline = (endMs: number, signal: AbortSignal | undefined): WaitOptions => ({
   signal,
   timeoutMs: Math.max(0, endMs - performance.now()) + clientLimits.lateAnswerMs,
 });
@@ -33,12 +33,12 @@ export const answeredBy = (endMs: number, signal: AbortSignal | undefined): Wait
 /**
  * Waits for `work`, until the timeout expires or the signal aborts.
  *
- * @param what - describes the wait for the error; called lazily, since a key may not be known yet
+ * @param describe - describes the wait for the error; called lazily, since a key may not be known yet
  * @throws WaitTimeoutError, or the reason of the signal
  */
 export function withDeadline<T>(
   work: Promise<T>,
-  what: () => string,
+  describe: () => string,
   options: WaitOptions,
 ): Promise<T> {
   const { signal, timeoutMs } = options;
@@ -48,7 +48,10 @@ export function withDeadline<T>(
     const timer =
       timeoutMs === undefined
         ? undefined
-        : new Timer(() => end(() => reject(new WaitTimeoutError(what(), timeoutMs))), timeoutMs);
+        : new Timer(
+            () => end(() => reject(new WaitTimeoutError(describe(), timeoutMs))),
+            timeoutMs,
+          );
     const end = (settle: () => void) => {
       timer?.clear();
       stop();
@@ -65,7 +68,7 @@ export function withDeadline<T>(
 }
 
 /** Registers a cleanup that runs when the wait is abandoned, or immediately if it already has been. */
-export type OnAbandon = (undo: () => void) => void;
+export type OnAbandon = (cleanup: () => void) => void;
 
 const ignoreAbandon: OnAbandon = () => {};
 
@@ -75,17 +78,19 @@ const ignoreAbandon: OnAbandon = () => {};
  *
  * @throws WaitTimeoutError, or the reason of the signal
  */
-export function limitedWait<T>(
+export function waitWithCleanup<T>(
   begin: (onAbandon: OnAbandon) => Promise<T>,
-  what: () => string,
+  describe: () => string,
   options: WaitOptions,
 ): Promise<T> {
   if (options.signal === undefined && options.timeoutMs === undefined) return begin(ignoreAbandon);
-  let undos: (() => void)[] | undefined = [];
-  const work = begin((undo) => (undos === undefined ? undo() : void undos.push(undo)));
-  return withDeadline(work, what, options).catch((error) => {
-    for (const undo of undos ?? []) undo();
-    undos = undefined;
+  let cleanups: (() => void)[] | undefined = [];
+  const work = begin((cleanup) =>
+    cleanups === undefined ? cleanup() : void cleanups.push(cleanup),
+  );
+  return withDeadline(work, describe, options).catch((error) => {
+    for (const cleanup of cleanups ?? []) cleanup();
+    cleanups = undefined;
     throw error;
   });
 }

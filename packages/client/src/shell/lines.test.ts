@@ -1,10 +1,10 @@
 // Requests are admitted in arrival order, as many as their weights allow.
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { expect, it } from "vitest";
-import { Lines } from "./lines.js";
+import { WaitQueues } from "./lines.js";
 
 it("admits requests in order by weight, and skips one that timed out", async () => {
-  const lines = new Lines(10);
+  const lines = new WaitQueues(10);
   expect(await lines.enter("a", {}, 50)).toBe(true);
   expect(await lines.enter("b", {}, 50)).toBe(true);
   expect(await lines.enter("a", { timeoutMs: 1 }, 9)).toBe(false);

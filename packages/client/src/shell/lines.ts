@@ -8,19 +8,19 @@ import { deferred } from "@acme/runtime";
 import { clientLimits } from "../limits.js";
 import { type WaitOptions, withDeadline } from "./limited.js";
 
-interface Line {
+interface WaitQueue {
   inFlight: number;
   /** The callback that resumes each waiting request, with its weight, in arrival order. */
   readonly waiting: Map<() => void, number>;
 }
 
-export class Lines {
-  readonly #lines = new Map<string, Line>();
+export class WaitQueues {
+  readonly #queues = new Map<string, WaitQueue>();
   readonly #capacity: number;
 
-  /** @param room - a request may start while the total weight in flight of its kind is below this */
-  constructor(room: number = clientLimits.waitingPerName) {
-    this.#capacity = room;
+  /** @param capacity - a request may start while the total weight in flight of its kind is below this */
+  constructor(capacity: number = clientLimits.waitingPerName) {
+    this.#capacity = capacity;
   }
 
   /**
@@ -30,35 +30,35 @@ export class Lines {
    * @throws LimitError, the signal's reason
    */
   async enter(kind: string, options: WaitOptions, weight = 1): Promise<boolean> {
-    const line = this.#lines.get(kind) ?? { inFlight: 0, waiting: new Map() };
-    this.#lines.set(kind, line);
-    if (line.inFlight < this.#capacity) {
-      line.inFlight += weight;
+    const queue = this.#queues.get(kind) ?? { inFlight: 0, waiting: new Map() };
+    this.#queues.set(kind, queue);
+    if (queue.inFlight < this.#capacity) {
+      queue.inFlight += weight;
       return true;
     }
-    const { size } = line.waiting;
+    const { size } = queue.waiting;
     const { poolWaiting } = commLimits;
     if (size >= poolWaiting) throw new LimitError("poolWaiting", size + 1, poolWaiting);
-    const { promise: turn, resolve } = deferred<boolean>();
-    const goOn = () => resolve(true);
-    line.waiting.set(goOn, weight);
-    return withDeadline(turn, () => kind, options).catch(() => {
+    const { promise: admission, resolve } = deferred<boolean>();
+    const resume = () => resolve(true);
+    queue.waiting.set(resume, weight);
+    return withDeadline(admission, () => kind, options).catch(() => {
       // The request may have been admitted just as the wait ended.
-      if (!line.waiting.delete(goOn)) this.leave(kind, weight);
+      if (!queue.waiting.delete(resume)) this.leave(kind, weight);
       options.signal?.throwIfAborted();
       return false;
     });
   }
 
   leave(kind: string, weight = 1): void {
-    const line = this.#lines.get(kind) as Line;
-    line.inFlight -= weight;
-    for (const [goOn, itsWeight] of line.waiting) {
-      if (line.inFlight >= this.#capacity) break;
-      line.waiting.delete(goOn);
-      line.inFlight += itsWeight;
-      goOn();
+    const queue = this.#queues.get(kind) as WaitQueue;
+    queue.inFlight -= weight;
+    for (const [resume, waiterWeight] of queue.waiting) {
+      if (queue.inFlight >= this.#capacity) break;
+      queue.waiting.delete(resume);
+      queue.inFlight += waiterWeight;
+      resume();
     }
-    if (line.inFlight === 0) this.#lines.delete(kind);
+    if (queue.inFlight === 0) this.#queues.delete(kind);
   }
 }

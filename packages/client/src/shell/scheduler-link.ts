@@ -29,7 +29,7 @@ interface LinkOptions {
   /** Receives the scheduler's warning about mismatched versions. */
   readonly onWarning: (message: string) => void;
   /** Called when a registered connection ends. `closeReason` is set if the scheduler announced its shutdown. */
-  readonly onClose: (info: CloseInfo, farewell: string | undefined) => void;
+  readonly onClose: (info: CloseInfo, closeReason: string | undefined) => void;
 }
 
 type Contact = Pick<LinkOptions, "address" | "security">;
@@ -49,7 +49,9 @@ export class SchedulerLink {
   /** Undefined while no client is registered. */
   #client: LinkOptions | undefined;
   /** The registration that is waiting for a reply. */
-  #newcomer: { readonly options: LinkOptions; readonly registered: Deferred } | undefined;
+  #pendingRegistration:
+    | { readonly options: LinkOptions; readonly registered: Deferred }
+    | undefined;
   /** Called after the client has unregistered, with whether the stream stays open. */
   #onUnregistered: ((isKept: boolean) => void) | undefined;
   #closeReason: string | undefined;
@@ -62,7 +64,9 @@ export class SchedulerLink {
       onBatch: (batch) => this.#receive(batch),
       onClose: (info) => {
         const reason = `the connection ended: ${info.reason}`;
-        this.#newcomer?.registered.reject(new RegistrationError(contact.address, reason));
+        this.#pendingRegistration?.registered.reject(
+          new RegistrationError(contact.address, reason),
+        );
         this.#onUnregistered?.(false);
         this.#client?.onClose(info, this.#closeReason);
       },
@@ -72,8 +76,8 @@ export class SchedulerLink {
   /** @throws ConnectError, HandshakeError, RegistrationError */
   static async open(options: LinkOptions): Promise<SchedulerLink> {
     const { address, security, timeoutMs, signal } = options;
-    const idle = await SchedulerLink.#reuseIdle(options);
-    if (idle !== undefined) return idle;
+    const idleLink = await SchedulerLink.#reuseIdle(options);
+    if (idleLink !== undefined) return idleLink;
     const limits = { queuedBytes: clientLimits.queuedBytes };
     const connection = await connect(address, { security, limits, timeoutMs, signal, retry: true });
     const identity = await queryIdentity(connection, options);
@@ -95,28 +99,29 @@ export class SchedulerLink {
   /** Reuses the idle connection. Returns undefined on any failure, leaving a new connection to report it. */
   static async #reuseIdle(options: LinkOptions): Promise<SchedulerLink | undefined> {
     const { address, security, client } = options;
-    const idle = SchedulerLink.#idleLink;
-    if (idle === undefined || !options.isOfTask || options.signal?.aborted) return undefined;
-    const { link, timer } = idle;
+    const idleLink = SchedulerLink.#idleLink;
+    if (idleLink === undefined || !options.isOfTask || options.signal?.aborted) return undefined;
+    const { link, timer } = idleLink;
     if (!isDeepStrictEqual(link.#contact, { address, security })) return undefined;
     SchedulerLink.#idleLink = undefined;
     timer.clear();
     if (!link.#stream.isOpen) return undefined;
     link.#stream.connection.ref();
     const timeoutMs = Math.min(options.timeoutMs, clientLimits.reconnectTryMs);
-    const ask = () => link.#stream.send([{ op: "register-client", client, ...acmeRegistration() }]);
-    return link.#register(options, timeoutMs, ask).then(
+    const sendRequest = () =>
+      link.#stream.send([{ op: "register-client", client, ...acmeRegistration() }]);
+    return link.#register(options, timeoutMs, sendRequest).then(
       () => link,
       () => undefined,
     );
   }
 
-  async #register(options: LinkOptions, timeoutMs: number, ask: () => void): Promise<void> {
+  async #register(options: LinkOptions, timeoutMs: number, sendRequest: () => void): Promise<void> {
     const registered = deferred();
-    this.#newcomer = { options, registered };
+    this.#pendingRegistration = { options, registered };
     const timer = new Timer(() => this.abort("registration took too long"), timeoutMs);
     try {
-      ask();
+      sendRequest();
       await registered.promise;
     } catch (error) {
       this.#client = undefined;
@@ -141,15 +146,15 @@ export class SchedulerLink {
 
   #sendInParts(messages: readonly ClientToScheduler[]): void {
     let start = 0;
-    let keys = 0;
+    let batchKeyCount = 0;
     messages.forEach((message, i) => {
-      const more = keyCount(message);
-      if (i > start && keys + more > clientLimits.keysPerMessage) {
+      const messageKeyCount = keyCount(message);
+      if (i > start && batchKeyCount + messageKeyCount > clientLimits.keysPerMessage) {
         this.#stream.pushAll(messages.slice(start, i));
         start = i;
-        keys = 0;
+        batchKeyCount = 0;
       }
-      keys += more;
+      batchKeyCount += messageKeyCount;
     });
     this.#stream.send(start === 0 ? messages : messages.slice(start));
   }
@@ -190,11 +195,11 @@ export class SchedulerLink {
   }
 
   static #closeIdle(): void {
-    const idle = SchedulerLink.#idleLink;
-    if (idle === undefined) return;
+    const idleLink = SchedulerLink.#idleLink;
+    if (idleLink === undefined) return;
     SchedulerLink.#idleLink = undefined;
-    idle.timer.clear();
-    void idle.link.#stream.close({ reason: "the idle connection expired" });
+    idleLink.timer.clear();
+    void idleLink.link.#stream.close({ reason: "the idle connection expired" });
   }
 
   abort(reason: string): void {
@@ -203,11 +208,11 @@ export class SchedulerLink {
 
   /** Consumes the registration reply, which is the first message, and returns the rest of the batch. */
   #takeReply(batch: WireMap[]): WireMap[] {
-    if (this.#newcomer === undefined) return batch;
-    const { options, registered } = this.#newcomer;
+    if (this.#pendingRegistration === undefined) return batch;
+    const { options, registered } = this.#pendingRegistration;
     const { address } = options;
     const [reply, ...rest] = batch;
-    this.#newcomer = undefined;
+    this.#pendingRegistration = undefined;
     this.wasKnown = reply?.get("known") === true;
     const warning = reply?.get("warning");
     // Ignore Dask's warning, which only says that this client lacks Python packages.
@@ -225,12 +230,12 @@ export class SchedulerLink {
 
   #receive(batch: WireMap[]): void {
     const messages: SchedulerToClient[] = [];
-    for (const each of this.#takeReply(batch)) {
-      if (each.get("op") === keysInMemory.op) {
-        keysInMemory.unfold(each, messages);
+    for (const rawMessage of this.#takeReply(batch)) {
+      if (rawMessage.get("op") === keysInMemory.op) {
+        keysInMemory.unfold(rawMessage, messages);
         continue;
       }
-      const message = schedulerToClient.read(each);
+      const message = schedulerToClient.read(rawMessage);
       // Skip unknown messages, which may come from a newer scheduler.
       if (message.op === null) continue;
       if (message.op === "close") this.#closeReason = defaultCloseReason;
@@ -303,8 +308,8 @@ function translate(message: ClientToScheduler, { messages, replies }: Translatio
     }
     case "client-desires-keys": {
       const { op, keys, client } = message;
-      const inWhoseName = client === undefined ? {} : { client };
-      if (keys.length > 0) messages.push({ op, keys, ...inWhoseName });
+      const clientField = client === undefined ? {} : { client };
+      if (keys.length > 0) messages.push({ op, keys, ...clientField });
       return;
     }
     case "cancel-keys": {

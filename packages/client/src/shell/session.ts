@@ -28,7 +28,7 @@ import { FiredTasks } from "./fired-tasks.js";
 import { type FutureRecord, FutureRecords, KeepAlive } from "./future-record.js";
 import { GraphQueue } from "./graph-queue.js";
 import type { WaitOptions } from "./limited.js";
-import { Lines } from "./lines.js";
+import { WaitQueues } from "./lines.js";
 import { SchedulerLink } from "./scheduler-link.js";
 import { StepLoop } from "./step-loop.js";
 import { runGather, WorkerPeers } from "./worker-peers.js";
@@ -70,20 +70,20 @@ export class Session {
   /** A separate pool for blocking requests, so that a lock's release cannot queue behind its waiters. */
   readonly #waitingPool: RpcPool;
   /** The queues for blocking requests to variables, queues, events and semaphores. */
-  readonly lines: Lines = new Lines();
-  readonly scatterLines: Lines = new Lines(clientLimits.scatteringBytes);
+  readonly lines: WaitQueues = new WaitQueues();
+  readonly scatterLines: WaitQueues = new WaitQueues(clientLimits.scatteringBytes);
   readonly #loop: StepLoop;
   readonly #records = new FutureRecords((mayWait) => this.#collectGarbage(mayWait));
   readonly #subscribers = new Map<string, (event: WireMap) => void>();
-  readonly #warned = new Set<string>();
-  readonly #closing = new AbortController();
+  readonly #shownWarnings = new Set<string>();
+  readonly #closeController = new AbortController();
   readonly #leaveExecutor = holdExecutor();
   #link: SchedulerLink | undefined;
   /** Set by `unref()`. Until then the connection itself keeps the process alive. */
   #keepAlive: KeepAlive | undefined;
-  #lastLink = 0;
+  #lastLinkId = 0;
   #connectionChanges = 0;
-  #schedulers = 0;
+  #schedulerCount = 0;
   #isDask = false;
   #closeReason: string | undefined;
   #address: string;
@@ -100,9 +100,13 @@ export class Session {
     const limits = { poolConnections: clientLimits.waitingConnections };
     this.#waitingPool = new RpcPool({ security: options.security, limits });
     if (options.directToWorkers !== false) {
-      const soon = { timeoutMs: clientLimits.workerLookMs };
-      const ask = (workers: string[]) => this.call({ op: "ncores", workers }, soon);
-      this.workers = new WorkerPeers(options.security, ask as (all: string[]) => Promise<WireMap>);
+      const shortTimeout = { timeoutMs: clientLimits.workerLookMs };
+      const queryWorkers = (workers: string[]) =>
+        this.call({ op: "ncores", workers }, shortTimeout);
+      this.workers = new WorkerPeers(
+        options.security,
+        queryWorkers as (all: string[]) => Promise<WireMap>,
+      );
     }
     const submittingTask =
       options.ownTask === undefined ? null : wireKey(options.ownTask as TaskKey);
@@ -117,7 +121,7 @@ export class Session {
     const session = new Session(options);
     const timeoutMs = options.timeoutMs ?? clientLimits.connectMs;
     try {
-      await session.#find(timeoutMs, options.signal);
+      await session.#connect(timeoutMs, options.signal);
       // Inside a task, the worker has already given this warning.
       const warning = options.ownTask ? undefined : plaintextWarning(options.address);
       if (warning !== undefined) session.#log("warn", "plaintext", warning);
@@ -169,7 +173,7 @@ export class Session {
 
   /** Counts the distinct schedulers that this client has used. Each starts without the previous one's state. */
   get schedulers(): number {
-    return this.#schedulers;
+    return this.#schedulerCount;
   }
 
   /** Waits for a reconnect, and returns false on timeout. @throws ClientClosedError, the signal's reason */
@@ -201,10 +205,10 @@ export class Session {
     mayWait = false,
   ): Promise<WireValue> {
     this.assertOpen();
-    const given = Object.entries(request).filter(([, value]) => value !== undefined);
+    const definedFields = Object.entries(request).filter(([, value]) => value !== undefined);
     return (mayWait ? this.#waitingPool : this.#pool).call(
       this.address,
-      Object.fromEntries(given) as unknown as RpcRequest,
+      Object.fromEntries(definedFields) as unknown as RpcRequest,
       options,
     );
   }
@@ -245,13 +249,13 @@ export class Session {
   /**
    * Cancels futures. A task is cancelled only if no other future of this client refers to it.
    *
-   * @param because - the error that waiters receive; a CancelledError by default
+   * @param error - the error that waiters receive; a CancelledError by default
    */
-  giveUp(records: readonly FutureRecord[], because: Error | null = null): void {
+  giveUp(records: readonly FutureRecord[], error: Error | null = null): void {
     const exclusiveKeys: TaskKey[] = [];
     for (const record of records) {
       if (record.isReleased || record.status === "cancelled") continue;
-      record.givenUp = because;
+      record.givenUp = error;
       if (this.#records.isOnlyReference(record)) {
         exclusiveKeys.push(record.key);
         continue;
@@ -263,8 +267,9 @@ export class Session {
 
   /** Warns of the same thing only once, however many calls it concerns. */
   warnOnce(event: string, message: string): void {
-    if (this.#warned.has(message) || this.#warned.size >= clientLimits.warnings) return;
-    this.#warned.add(message);
+    if (this.#shownWarnings.has(message) || this.#shownWarnings.size >= clientLimits.warnings)
+      return;
+    this.#shownWarnings.add(message);
     this.#log("warn", event, message);
   }
 
@@ -327,7 +332,7 @@ export class Session {
     if (this.#closeReason === undefined) {
       this.graphs.flush();
       this.#closeReason = reason;
-      this.#closing.abort(new ClientClosedError(reason));
+      this.#closeController.abort(new ClientClosedError(reason));
       this.#loop.now({ type: "closed", reason });
       this.#loop.stop();
       droppedFutures.unregister(this);
@@ -341,7 +346,7 @@ export class Session {
   }
 
   /** Connects for the first time. Looks up the address between attempts, since the scheduler may move. */
-  async #find(timeoutMs: number, signal?: AbortSignal): Promise<void> {
+  async #connect(timeoutMs: number, signal?: AbortSignal): Promise<void> {
     const untilMs = performance.now() + timeoutMs;
     for (;;) {
       const leftMs = untilMs - performance.now();
@@ -351,19 +356,19 @@ export class Session {
         return;
       } catch (error) {
         if (isLast || signal?.aborted || !isAcmeError(error, "CONNECT_FAILED")) throw error;
-        await this.#locate();
+        await this.#refreshAddress();
       }
     }
   }
 
-  async #locate(): Promise<void> {
+  async #refreshAddress(): Promise<void> {
     // Keep the last address if the lookup fails.
     this.#address = (await this.#options.locate?.().catch(() => undefined)) ?? this.#address;
   }
 
   async #register(timeoutMs: number, signal?: AbortSignal): Promise<void> {
-    this.#lastLink += 1;
-    const number = this.#lastLink;
+    this.#lastLinkId += 1;
+    const linkId = this.#lastLinkId;
     const link = await SchedulerLink.open({
       address: this.address,
       client: this.id,
@@ -372,27 +377,27 @@ export class Session {
       signal,
       isOfTask: this.#options.ownTask !== undefined,
       onMessages: (messages) => {
-        this.#loop.now({ type: "scheduler-messages", link: number, messages });
+        this.#loop.now({ type: "scheduler-messages", link: linkId, messages });
       },
       onWarning: (message) => this.warnOnce("versions-differ", message),
-      onClose: (info, farewell) => this.#lost(number, info.reason, farewell),
+      onClose: (info, closeReason) => this.#onConnectionLost(linkId, info.reason, closeReason),
     });
     if (!this.isOpen) return link.abort("the client was closed meanwhile");
     this.#link = link;
     if (this.#keepAlive !== undefined) link.unref();
     this.#isDask = link.isDask;
     this.#connectionChanges += 1;
-    if (!link.wasKnown) this.#schedulers += 1;
-    this.#loop.now({ type: "connected", link: number, isNew: !link.wasKnown });
+    if (!link.wasKnown) this.#schedulerCount += 1;
+    this.#loop.now({ type: "connected", link: linkId, isNew: !link.wasKnown });
   }
 
-  #lost(number: number, reason: string, farewell: string | undefined): void {
-    this.#loop.now({ type: "disconnected", link: number });
+  #onConnectionLost(linkId: number, reason: string, closeReason: string | undefined): void {
+    this.#loop.now({ type: "disconnected", link: linkId });
     this.#connectionChanges += 1;
     this.#link = undefined;
     if (!this.isOpen) return;
-    if (farewell !== undefined) {
-      void this.#end("info", farewell);
+    if (closeReason !== undefined) {
+      void this.#closeWithLog("info", closeReason);
       return;
     }
     this.#log("warn", "connection-lost", `lost ${this.address} (${reason}), trying again`);
@@ -400,33 +405,33 @@ export class Session {
   }
 
   async #reconnect(reason: string): Promise<void> {
-    const { signal } = this.#closing;
+    const { signal } = this.#closeController;
     const limitMs = this.#options.reconnectMs ?? clientLimits.reconnectMs;
     const untilMs = performance.now() + limitMs;
     let pauseMs: number = clientLimits.reconnectBackoffMs;
     while (this.isOpen && performance.now() < untilMs) {
       try {
-        await this.#locate();
+        await this.#refreshAddress();
         await this.#register(clientLimits.reconnectTryMs, signal);
         this.#log("info", "reconnected", `reconnected to ${this.address}`);
         return;
       } catch (error) {
         if (!isAcmeError(error)) throw error;
         // Keep the process alive only if there are unfinished futures.
-        const ref = this.#isAwaited();
+        const ref = this.#hasUnsettledRecords();
         await delay(pauseMs, undefined, { signal, ref }).catch(() => {});
         pauseMs = Math.min(pauseMs * 2, clientLimits.reconnectBackoffMaxMs);
       }
     }
     if (!this.isOpen) return;
-    await this.#end(
+    await this.#closeWithLog(
       "warn",
       `${this.address} has been unreachable for ${limitMs / 1000} s: ${reason}`,
     );
   }
 
   /** Closes the client and logs the reason, since the program did not ask for this. */
-  async #end(level: ClientLogEntry["level"], reason: string): Promise<void> {
+  async #closeWithLog(level: ClientLogEntry["level"], reason: string): Promise<void> {
     this.#log(level, "closed", `this client is closed: ${reason}`);
     await this.close(reason);
   }
@@ -443,7 +448,7 @@ export class Session {
     if (this.#mayCollect) scheduleGc(mayWait);
   }
 
-  #isAwaited(): boolean {
+  #hasUnsettledRecords(): boolean {
     for (const record of this.#records.values()) if (!record.isSettled) return true;
     return false;
   }
@@ -460,8 +465,8 @@ export class Session {
       const message = delivered.value === null ? delivered.message : "";
       this.#records.deliver(delivered.key, delivered.value, message, this.#sharesBytes);
     }
-    for (const [topic, timed] of out.events) {
-      this.#subscribers.get(topic)?.((timed as [number, WireMap])[1]);
+    for (const [topic, timedEvent] of out.events) {
+      this.#subscribers.get(topic)?.((timedEvent as [number, WireMap])[1]);
     }
     for (const { level, event, message } of out.log) {
       if (event !== "no-worker" || this.mapsThatWait === 0) this.#log(level, event, message);

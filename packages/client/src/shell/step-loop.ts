@@ -16,12 +16,12 @@ type KeysEvent = Extract<ClientEvent, { type: "desired" | "released" | "wanted" 
 export class StepLoop extends TurnLoop<ClientEvent, ClientOutbox> {
   constructor(identity: Parameters<typeof newState>[0], execute: (out: ClientOutbox) => void) {
     const state = newState(identity);
-    const validates = process.env.ACME_VALIDATE === "1";
+    const shouldValidate = process.env.ACME_VALIDATE === "1";
     super({
       step: (events, nowMs) => {
         const out = newOutbox();
         step(state, events, nowMs, out);
-        if (validates) validate(state);
+        if (shouldValidate) validate(state);
         return out;
       },
       act: execute,

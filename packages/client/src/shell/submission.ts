@@ -29,7 +29,7 @@ export class Submission {
   }
 
   /** Creates a completed submission for keys that the scheduler already knows. */
-  static ofRecords(records: readonly FutureRecord[]): Submission {
+  static fromRecords(records: readonly FutureRecord[]): Submission {
     const submission = new Submission(records.map((record) => record.key));
     submission.markNamed(submission.keys as readonly TaskKey[]);
     submission.markPosted(records);

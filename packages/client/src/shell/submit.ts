@@ -17,8 +17,8 @@ import type { Session } from "./session.js";
 import { Submission } from "./submission.js";
 
 /** Returns the context for packing this client's calls. */
-export const packContext = (session: Session, loans?: BorrowedFutures): PackContext => ({
-  name: (value) => value.keyFor(session, loans),
+export const packContext = (session: Session, borrowedFutures?: BorrowedFutures): PackContext => ({
+  name: (value) => value.keyFor(session, borrowedFutures),
   packFunction: session.isDask ? packByName : undefined,
   onRanks: (ranks) => void checkTeams(session, ranks),
 });
@@ -36,8 +36,10 @@ export function submitCalls(
       context,
     );
     for (const { code, message } of warnings) session.warnOnce(code, message);
-    const named = keys ?? contentKeys(template, packedArgs);
-    return [{ template, keys: named, packedArgs, desired: true, options: batchOptions(options) }];
+    const taskKeys = keys ?? contentKeys(template, packedArgs);
+    return [
+      { template, keys: taskKeys, packedArgs, desired: true, options: batchOptions(options) },
+    ];
   });
 }
 
@@ -63,16 +65,16 @@ export function submitBatches(
     throw new TooManyPendingError(session.pending, maxPending);
   }
   const submission = new Submission(keys);
-  const loans = new BorrowedFutures();
+  const borrowedFutures = new BorrowedFutures();
   session.packing += count;
   void submission.done.then(() => {
     session.packing -= count;
-    loans.end();
+    borrowedFutures.end();
   });
   cancelOnAbortOrTimeout(session, submission, limits);
-  pack(packContext(session, loans)).then(
+  pack(packContext(session, borrowedFutures)).then(
     (batches) => {
-      const named = keys ?? batches.flatMap((batch) => batch.keys);
+      const taskKeys = keys ?? batches.flatMap((batch) => batch.keys);
       try {
         session.assertOpen();
       } catch (error) {
@@ -81,7 +83,7 @@ export function submitBatches(
       }
       session.graphs.add({
         batches,
-        keys: named,
+        keys: taskKeys,
         onPosted: (records) => {
           submission.markPosted(records);
           const { firedEarly, releasedEarly } = submission;
@@ -89,7 +91,7 @@ export function submitBatches(
           for (const index of releasedEarly) session.release(records[index]!);
         },
       });
-      submission.markNamed(named);
+      submission.markNamed(taskKeys);
     },
     (error) => submission.fail(error),
   );
@@ -102,11 +104,11 @@ function cancelOnAbortOrTimeout(
   submission: Submission,
   { signal, timeLimitMs }: CallLimits & Pick<TaskOptions, "signal">,
 ): void {
-  const unsettled = () => (submission.records ?? []).filter((record) => !record.isSettled);
+  const unsettledRecords = () => (submission.records ?? []).filter((record) => !record.isSettled);
   if (timeLimitMs !== undefined) {
     const timer = new Timer(async () => {
       await submission.done;
-      session.giveUp(unsettled(), new CallTimeoutError(timeLimitMs));
+      session.giveUp(unsettledRecords(), new CallTimeoutError(timeLimitMs));
     }, timeLimitMs);
     // The time limit alone must not keep the process alive.
     timer.unref();
@@ -119,7 +121,7 @@ function cancelOnAbortOrTimeout(
   }
   if (signal !== undefined) {
     void submission.done.then(() => {
-      const records = unsettled();
+      const records = unsettledRecords();
       if (records.length === 0) return;
       const stopListening = onAbort(signal, () => session.giveUp(records));
       // Remove the listener once the tasks have settled, since the signal may live much longer.
@@ -133,14 +135,14 @@ function whenAll(
   hasEnded: (record: FutureRecord) => boolean,
   callback: () => void,
 ): void {
-  const open = new Set(records.filter((record) => !hasEnded(record)));
-  if (open.size === 0) callback();
-  for (const record of open) {
+  const remaining = new Set(records.filter((record) => !hasEnded(record)));
+  if (remaining.size === 0) callback();
+  for (const record of remaining) {
     const stop = record.watch(() => {
       if (!hasEnded(record)) return;
       stop();
-      open.delete(record);
-      if (open.size === 0) callback();
+      remaining.delete(record);
+      if (remaining.size === 0) callback();
     });
   }
 }

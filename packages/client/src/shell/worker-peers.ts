@@ -22,26 +22,26 @@ type FilterLiveWorkers = (addresses: string[]) => Promise<{ has(address: string)
 export class WorkerPeers {
   readonly #pool: RpcPool;
   /** When each worker that did not answer may be asked again. */
-  readonly #silentUntilMs = new Map<string, number>();
+  readonly #avoidUntilMs = new Map<string, number>();
   /** The number of requests in flight to each worker. */
   readonly #inFlight = new Map<string, number>();
   readonly #filterLive: FilterLiveWorkers;
   #checkTimer: NodeJS.Timeout | undefined;
 
-  constructor(security: Security | undefined, stillThere: FilterLiveWorkers) {
-    this.#filterLive = stillThere;
+  constructor(security: Security | undefined, filterLive: FilterLiveWorkers) {
+    this.#filterLive = filterLive;
     this.#pool = new RpcPool({ security, connectTimeoutMs: clientLimits.workerConnectMs });
   }
 
   isReachable(address: string): boolean {
     // An in-process connection does not copy bytes, so both sides would share the same memory.
     if (address.startsWith("inproc:")) return false;
-    return (this.#silentUntilMs.get(address) ?? 0) < performance.now();
+    return (this.#avoidUntilMs.get(address) ?? 0) < performance.now();
   }
 
   /** Returns the workers that recently failed to respond. */
   unreachable(): string[] {
-    return [...this.#silentUntilMs.keys()].filter((address) => !this.isReachable(address));
+    return [...this.#avoidUntilMs.keys()].filter((address) => !this.isReachable(address));
   }
 
   /** Fetches results from a worker. Returns an empty map if the worker is busy or unreachable. */
@@ -76,41 +76,41 @@ export class WorkerPeers {
       return await this.#pool.call(address, request, { stallMs, acknowledge });
     } catch (error) {
       if (!isAcmeError(error)) throw error;
-      this.#forgetOldSilence();
-      this.#silentUntilMs.set(address, performance.now() + clientLimits.workerSilenceMs);
+      this.#pruneUnreachable();
+      this.#avoidUntilMs.set(address, performance.now() + clientLimits.workerSilenceMs);
       return undefined;
     } finally {
-      const left = (this.#inFlight.get(address) as number) - 1;
-      if (left === 0) this.#inFlight.delete(address);
-      else this.#inFlight.set(address, left);
+      const remainingCount = (this.#inFlight.get(address) as number) - 1;
+      if (remainingCount === 0) this.#inFlight.delete(address);
+      else this.#inFlight.set(address, remainingCount);
     }
   }
 
   /** Aborts requests to workers that the scheduler has removed. A dead machine never closes its connections. */
   async #abortRemovedPeers(): Promise<void> {
-    const queried = [...this.#inFlight.keys()];
-    if (queried.length === 0) {
+    const busyAddresses = [...this.#inFlight.keys()];
+    if (busyAddresses.length === 0) {
       clearInterval(this.#checkTimer);
       this.#checkTimer = undefined;
       return;
     }
     try {
-      const live = await this.#filterLive(queried);
-      for (const address of queried) if (!live.has(address)) this.#pool.forget(address);
+      const live = await this.#filterLive(busyAddresses);
+      for (const address of busyAddresses) if (!live.has(address)) this.#pool.forget(address);
     } catch (error) {
       if (!isAcmeError(error)) throw error;
     }
   }
 
   /** Removes expired entries, which would otherwise pile up in a long-lived client. */
-  #forgetOldSilence(): void {
-    for (const address of this.#silentUntilMs.keys()) {
-      if (this.isReachable(address)) this.#silentUntilMs.delete(address);
+  #pruneUnreachable(): void {
+    for (const address of this.#avoidUntilMs.keys()) {
+      if (this.isReachable(address)) this.#avoidUntilMs.delete(address);
     }
   }
 }
 
-export function bytesOf(values: Values): number {
+export function totalBytes(values: Values): number {
   let bytes = 0;
   for (const { nbytes } of values.values()) bytes += nbytes;
   return bytes;
@@ -135,8 +135,9 @@ export async function runGather(
       peers === undefined
         ? new Map<TaskKey, Serialized>()
         : await gatherDirect({ keys, holder }, pool, address, peers);
-    const left = values.size === keys.length ? [] : keys.filter((key) => !values.has(key));
-    for (const [key, value] of await throughScheduler(left, pool, address)) values.set(key, value);
+    const missingKeys = values.size === keys.length ? [] : keys.filter((key) => !values.has(key));
+    for (const [key, value] of await gatherViaScheduler(missingKeys, pool, address))
+      values.set(key, value);
     return { type: "gathered", gatherId, values };
   } catch (error) {
     if (!isAcmeError(error) && !(error instanceof TypeError)) throw error;
@@ -144,7 +145,7 @@ export async function runGather(
   }
 }
 
-async function throughScheduler(
+async function gatherViaScheduler(
   wanted: readonly TaskKey[],
   pool: RpcPool,
   address: string,
@@ -156,9 +157,9 @@ async function throughScheduler(
     const request = { op: "gather", keys: keys.map(wireKey) };
     const reply = (await pool.call(address, request as never)) as WireMap;
     if (reply.get("status") === "OK") return readValues(reply.get("data") as WireMap);
-    const known = missing.size;
+    const missingBefore = missing.size;
     for (const key of (reply.get("keys") ?? []) as Iterable<unknown>) missing.add(taskKey(key));
-    if (missing.size === known) throw new TypeError("a gather failed without naming a key");
+    if (missing.size === missingBefore) throw new TypeError("a gather failed without naming a key");
   }
 }
 
@@ -186,21 +187,21 @@ async function gatherDirect(
   peers: WorkerPeers,
 ): Promise<Map<TaskKey, Serialized>> {
   if (holder !== null && peers.isReachable(holder)) {
-    const found = await peers.take(holder, keys);
-    if (found.size === keys.length) return found;
+    const fetched = await peers.take(holder, keys);
+    if (fetched.size === keys.length) return fetched;
   }
   const values = new Map<TaskKey, Serialized>();
-  const ask = (op: string) => queryKeys(keys, op, pool, address);
-  const holders = await ask("who_has");
-  const sizes = keys.length > 1 ? await ask("nbytes") : new Map();
-  const work = [...batchesOf(holders, sizes, peers)].map(async ([peer, batches]) => {
+  const query = (op: string) => queryKeys(keys, op, pool, address);
+  const holders = await query("who_has");
+  const sizes = keys.length > 1 ? await query("nbytes") : new Map();
+  const transfers = [...batchByWorker(holders, sizes, peers)].map(async ([peer, batches]) => {
     for (const batch of batches) {
-      const found = await peers.take(peer, batch.keys);
-      for (const [key, value] of found) values.set(key, value);
-      if (found.size === 0) return;
+      const fetched = await peers.take(peer, batch.keys);
+      for (const [key, value] of fetched) values.set(key, value);
+      if (fetched.size === 0) return;
     }
   });
-  await Promise.all(work);
+  await Promise.all(transfers);
   return values;
 }
 
@@ -221,27 +222,27 @@ async function queryKeys(
 }
 
 /** Assigns each key to its least loaded holder, and splits each worker's keys into batches by size. */
-function batchesOf(
+function batchByWorker(
   holders: WireMap,
   sizes: WireMap,
   peers: WorkerPeers,
 ): ReadonlyMap<string, Batch[]> {
-  const queried = new Map<string, number>();
+  const assignedBytes = new Map<string, number>();
   const batches = new Map<string, Batch[]>();
   for (const [wire, addresses] of holders) {
-    const near = [...(addresses as Iterable<string>)].filter((one) => peers.isReachable(one));
-    const peer = near.reduce<string | undefined>((best, one) => {
+    const reachable = [...(addresses as Iterable<string>)].filter((one) => peers.isReachable(one));
+    const peer = reachable.reduce<string | undefined>((best, one) => {
       if (best === undefined) return one;
-      return (queried.get(one) ?? 0) < (queried.get(best) ?? 0) ? one : best;
+      return (assignedBytes.get(one) ?? 0) < (assignedBytes.get(best) ?? 0) ? one : best;
     }, undefined);
     if (peer === undefined) continue;
     const bytes = Number(sizes.get(wire) ?? 0);
-    queried.set(peer, (queried.get(peer) ?? 0) + bytes);
-    const ofPeer = getOrInsert(batches, peer, () => []);
-    let last = ofPeer.at(-1);
+    assignedBytes.set(peer, (assignedBytes.get(peer) ?? 0) + bytes);
+    const peerBatches = getOrInsert(batches, peer, () => []);
+    let last = peerBatches.at(-1);
     if (last === undefined || last.bytes + bytes > clientLimits.gatherBytes) {
       last = { keys: [], bytes: 0 };
-      ofPeer.push(last);
+      peerBatches.push(last);
     }
     last.keys.push(taskKey(wire as never));
     last.bytes += bytes;

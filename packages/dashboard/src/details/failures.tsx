@@ -1,6 +1,6 @@
 // The failures view: the kinds of errors, most frequent first, and each failure with its details. Failures
 // are listed oldest first, so that new ones do not move the entry being read.
-import { totalsOf } from "@acme/protocol/dashboard";
+import { getTotals } from "@acme/protocol/dashboard";
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
 import { useAnswer, useFunctionColours } from "../shell/asking.js";
@@ -16,13 +16,13 @@ import {
 } from "../shell/parts.js";
 import { linkTo } from "../shell/views.js";
 import {
-  failedIn,
+  countFailures,
   firstLine,
+  groupByKind,
   type Incident,
-  incidentsOf,
-  type Kind,
-  kindsOf,
-  mentions,
+  type IncidentKind,
+  listIncidents,
+  matchesSearch,
 } from "./incidents.js";
 
 const pageSize = 100;
@@ -39,30 +39,34 @@ export function FailuresView({ query }: { query: URLSearchParams }) {
     return <p class={problem ? "failed" : "soft"}>{problem ?? "Loading…"}</p>;
   }
   const { maps } = status.answer;
-  const all = incidentsOf(tasks.answer, maps);
-  const failed = failedIn(tasks.answer, maps);
-  const total = failed.tasks + failed.calls;
+  const allIncidents = listIncidents(tasks.answer, maps);
+  const failedCounts = countFailures(tasks.answer, maps);
+  const total = failedCounts.tasks + failedCounts.calls;
   if (total === 0) return <NoFailures />;
   const kind = query.get("kind");
-  const called = query.get("function");
-  const chosen = all.filter(
+  const functionFilter = query.get("function");
+  const matchingIncidents = allIncidents.filter(
     (one) =>
       (kind === null || one.kind === kind) &&
-      (called === null || one.function === called) &&
-      mentions(one, text),
+      (functionFilter === null || one.function === functionFilter) &&
+      matchesSearch(one, text),
   );
-  if (isLatestFirst) chosen.reverse();
+  if (isLatestFirst) matchingIncidents.reverse();
   return (
     <>
-      <Kinds
-        of={kindsOf(all, maps)}
+      <ErrorKindsTable
+        of={groupByKind(allIncidents, maps)}
         chosen={kind}
         total={total}
-        skipped={totalsOf(status.answer).skipped}
+        skipped={getTotals(status.answer).skipped}
       />
       <Panel
-        title={kind === null && called === null ? "All failures" : `Failures: ${kind ?? called}`}
-        aside={count(chosen.length, "failure")}
+        title={
+          kind === null && functionFilter === null
+            ? "All failures"
+            : `Failures: ${kind ?? functionFilter}`
+        }
+        aside={count(matchingIncidents.length, "failure")}
       >
         <div class="tools">
           <SearchField
@@ -78,12 +82,18 @@ export function FailuresView({ query }: { query: URLSearchParams }) {
           >
             Latest first
           </button>
-          {kind === null && called === null ? null : <a href={linkTo("failures")}>Show all</a>}
+          {kind === null && functionFilter === null ? null : (
+            <a href={linkTo("failures")}>Show all</a>
+          )}
         </div>
-        <Incidents key={`${kind} ${called} ${text} ${isLatestFirst}`} of={chosen} />
-        {total > all.length ? (
+        <Incidents
+          key={`${kind} ${functionFilter} ${text} ${isLatestFirst}`}
+          of={matchingIncidents}
+        />
+        {total > allIncidents.length ? (
           <p class="soft">
-            {count(total - all.length, "other failure")} occurred, for which no details were kept.
+            {count(total - allIncidents.length, "other failure")} occurred, for which no details
+            were kept.
           </p>
         ) : null}
       </Panel>
@@ -98,8 +108,8 @@ const NoFailures = () => (
   </Panel>
 );
 
-function Kinds(props: {
-  of: readonly Kind[];
+function ErrorKindsTable(props: {
+  of: readonly IncidentKind[];
   chosen: string | null;
   total: number;
   skipped: number;
@@ -153,48 +163,54 @@ function Kinds(props: {
   );
 }
 
-function Incidents({ of: all }: { of: readonly Incident[] }) {
-  const [most, setMost] = useState(pageSize);
-  if (all.length === 0) return <p class="soft">No matching failures.</p>;
+function Incidents({ of: allIncidents }: { of: readonly Incident[] }) {
+  const [maxShown, setMaxShown] = useState(pageSize);
+  if (allIncidents.length === 0) return <p class="soft">No matching failures.</p>;
   return (
     <>
       <ol class="incidents">
-        {all.slice(0, most).map((one) => (
-          <IncidentLine key={one.number} of={one} isOpen={all.length === 1} />
+        {allIncidents.slice(0, maxShown).map((one) => (
+          <IncidentLine key={one.number} of={one} isOpen={allIncidents.length === 1} />
         ))}
       </ol>
-      {all.length > most ? (
-        <button type="button" onClick={() => setMost(most + pageSize)}>
-          Show more of {number(all.length)}
+      {allIncidents.length > maxShown ? (
+        <button type="button" onClick={() => setMaxShown(maxShown + pageSize)}>
+          Show more of {number(allIncidents.length)}
         </button>
       ) : null}
     </>
   );
 }
 
-function IncidentLine({ of: one, isOpen }: { of: Incident; isOpen: boolean }) {
-  const [isRead, setRead] = useState(isOpen);
+function IncidentLine({ of: incident, isOpen }: { of: Incident; isOpen: boolean }) {
+  const [isExpanded, setExpanded] = useState(isOpen);
   return (
     <li>
-      <details open={isOpen} onToggle={({ currentTarget }) => setRead(currentTarget.open)}>
+      <details open={isOpen} onToggle={({ currentTarget }) => setExpanded(currentTarget.open)}>
         <summary>
-          <span class="number">{number(one.number)}</span>
-          <span class="soft">{one.atMs === null ? one.name : clock(one.atMs)}</span>
-          <FunctionName name={one.function} />
-          <span class="error">{firstLine(one.error) || "no message"}</span>
-          {one.arguments ? <code class="inputs">{one.arguments}</code> : null}
+          <span class="number">{number(incident.number)}</span>
+          <span class="soft">{incident.atMs === null ? incident.name : clock(incident.atMs)}</span>
+          <FunctionName name={incident.function} />
+          <span class="error">{firstLine(incident.error) || "no message"}</span>
+          {incident.arguments ? <code class="inputs">{incident.arguments}</code> : null}
         </summary>
-        {isRead ? <IncidentStory of={one} /> : null}
+        {isExpanded ? <IncidentDetails of={incident} /> : null}
       </details>
     </li>
   );
 }
 
-/** Shows the details of a failure. Set `isOwn` on the task's own page, which already shows its key and error. */
-export function IncidentStory({ of: one, isOwn = false }: { of: Incident; isOwn?: boolean }) {
-  const { key, worker, atMs, log } = one;
+/** Shows the details of a failure. Set `isOwnToken` on the task's own page, which already shows its key and error. */
+export function IncidentDetails({
+  of: incident,
+  isOwn = false,
+}: {
+  of: Incident;
+  isOwn?: boolean;
+}) {
+  const { key, worker, atMs, log } = incident;
   const details: [string, ComponentChildren][] = [];
-  if (key === null) details.push(["Call", `${one.name} of ${one.function}`]);
+  if (key === null) details.push(["Call", `${incident.name} of ${incident.function}`]);
   else if (!isOwn) details.push(["Task", <TaskLink taskKey={key} />]);
   if (atMs !== null) details.push(["Time", clock(atMs)]);
   if (worker) {
@@ -208,18 +224,18 @@ export function IncidentStory({ of: one, isOwn = false }: { of: Incident; isOwn?
   if (log !== null) details.push(["Log file", <code>{log}</code>]);
   return (
     <div class="incident">
-      {isOwn || one.traceback.startsWith(one.error) ? null : (
-        <p class="failed message">{one.error}</p>
+      {isOwn || incident.traceback.startsWith(incident.error) ? null : (
+        <p class="failed message">{incident.error}</p>
       )}
       <DetailList of={details} />
-      <Part title="Arguments" text={one.arguments} />
-      <Part title="Stack trace" text={one.traceback} />
-      <Part title="Last output" text={one.output} />
+      <TextSection title="Arguments" text={incident.arguments} />
+      <TextSection title="Stack trace" text={incident.traceback} />
+      <TextSection title="Last output" text={incident.output} />
     </div>
   );
 }
 
-const Part = ({ title, text }: { title: string; text: string | null }) =>
+const TextSection = ({ title, text }: { title: string; text: string | null }) =>
   text ? (
     <>
       <h3>{title}</h3>

@@ -1,6 +1,6 @@
 // Failures of tasks and of calls in one list, each once, and kinds with true counts.
 import { expect, it } from "vitest";
-import { failedIn, incidentsOf, kindsOf, mentions } from "./incidents.js";
+import { countFailures, groupByKind, listIncidents, matchesSearch } from "./incidents.js";
 
 const failure = (row: number, more = {}) => ({
   atMs: 1000 * row,
@@ -41,20 +41,20 @@ const map = {
 
 it("numbers failures from the start, even if older ones were dropped", () => {
   const tasks = { count: 12, failures: [failure(9), failure(8)] };
-  const all = incidentsOf(tasks, [map]);
+  const all = listIncidents(tasks, [map]);
   expect(all.map(({ number, name }) => [number, name])).toEqual([
     [11, "parse-8"],
     [12, "parse-9"],
     [13, "call 8"],
     [14, "call 3"],
   ]);
-  expect(failedIn(tasks, [map])).toEqual({ tasks: 12, calls: 37 });
+  expect(countFailures(tasks, [map])).toEqual({ tasks: 12, calls: 37 });
 });
 
 it("groups errors that differ only in numbers, paths and quoted names", () => {
   const odd = failure(5, { error: "KeyError: x" });
   const tasks = { count: 3, failures: [odd, failure(2), failure(1)] };
-  const kinds = kindsOf(incidentsOf(tasks, [map]), [map]);
+  const kinds = groupByKind(listIncidents(tasks, [map]), [map]);
   expect(kinds.map(({ count, function: name, error }) => [count, name, error])).toEqual([
     [36, "align", "Error: sample … is bad"],
     [2, "parse", 'ValueError: row … of "…" is empty'],
@@ -70,7 +70,7 @@ it("distinguishes messages that Python puts in quotes", () => {
     "ValueError('row 2 is bad')",
   ];
   const failures = errors.map((error, i) => failure(i, { error }));
-  const kinds = kindsOf(incidentsOf({ count: 3, failures }, []), []);
+  const kinds = groupByKind(listIncidents({ count: 3, failures }, []), []);
   expect(kinds.map(({ count, error }) => [count, error])).toEqual([
     [2, "ValueError: row … is bad"],
     [1, "ValueError('no rows')"],
@@ -80,12 +80,16 @@ it("distinguishes messages that Python puts in quotes", () => {
 it("lists all calls that the scheduler keeps, and counts those of maps that it has forgotten", () => {
   const calls = [{ map: "m", failures: [call(8), call(3), call(50)] }];
   const tasks = { count: 0, failures: [], callCount: 40, calls };
-  expect(failedIn(tasks, [map])).toEqual({ tasks: 0, calls: 40 });
-  expect(incidentsOf(tasks, [map]).map((one) => one.arguments)).toEqual(["8", "3", "50"]);
+  expect(countFailures(tasks, [map])).toEqual({ tasks: 0, calls: 40 });
+  expect(listIncidents(tasks, [map]).map((one) => one.arguments)).toEqual(["8", "3", "50"]);
 });
 
 it("finds failures by any of their texts", () => {
-  const [first, , third] = incidentsOf({ count: 1, failures: [failure(1)] }, [map]);
-  const found = [mentions(first!, " ROW 1 "), mentions(first!, "W2"), mentions(third!, "HM")];
+  const [first, , third] = listIncidents({ count: 1, failures: [failure(1)] }, [map]);
+  const found = [
+    matchesSearch(first!, " ROW 1 "),
+    matchesSearch(first!, "W2"),
+    matchesSearch(third!, "HM"),
+  ];
   expect(found).toEqual([true, false, true]);
 });

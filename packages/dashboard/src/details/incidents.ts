@@ -9,7 +9,7 @@ export interface Incident {
   readonly name: string;
   readonly function: string;
   readonly error: string;
-  /** The id of its {@link Kind}. */
+  /** The id of its {@link IncidentKind}. */
   readonly kind: string;
   readonly traceback: string;
   /** Null if unknown. The same applies to the fields below. */
@@ -24,7 +24,7 @@ export interface Incident {
 }
 
 /** Failures of one function whose error messages differ only in their values. */
-export interface Kind {
+export interface IncidentKind {
   readonly id: string;
   readonly function: string;
   readonly error: string;
@@ -39,19 +39,19 @@ export function taskIncident(failure: Failure, number: number): Incident {
 }
 
 /** Counts the failed tasks and calls, including those for which no details were kept. */
-export function failedIn({ count, callCount }: Failures, maps: readonly MapStatus[]) {
+export function countFailures({ count, callCount }: Failures, maps: readonly MapStatus[]) {
   return { tasks: count, calls: callCount ?? maps.reduce((sum, { failed }) => sum + failed, 0) };
 }
 
 /** Lists the failures, oldest first. Map calls have no timestamps, so they come after all tasks. */
-export function incidentsOf(tasks: Failures, maps: readonly MapStatus[]): Incident[] {
+export function listIncidents(tasks: Failures, maps: readonly MapStatus[]): Incident[] {
   let number = tasks.count;
-  const all = tasks.failures.map((failure, i) => taskIncident(failure, number - i)).reverse();
+  const merged = tasks.failures.map((failure, i) => taskIncident(failure, number - i)).reverse();
   for (const { id, name, failures } of [...maps].sort((a, b) => a.startedMs - b.startedMs)) {
-    const kept = tasks.calls?.find(({ map }) => map === id)?.failures ?? [];
-    for (const call of kept.length > 0 ? kept : failures) {
+    const recordedFailures = tasks.calls?.find(({ map }) => map === id)?.failures ?? [];
+    for (const call of recordedFailures.length > 0 ? recordedFailures : failures) {
       number += 1;
-      all.push({
+      merged.push({
         ...call,
         number,
         kind: kindId(name, call.error),
@@ -65,32 +65,35 @@ export function incidentsOf(tasks: Failures, maps: readonly MapStatus[]): Incide
       });
     }
   }
-  return all;
+  return merged;
 }
 
 /** Groups failures by kind, most frequent first. */
-export function kindsOf(incidents: readonly Incident[], maps: readonly MapStatus[]): Kind[] {
+export function groupByKind(
+  incidents: readonly Incident[],
+  maps: readonly MapStatus[],
+): IncidentKind[] {
   const kinds = new Map<
     string,
     { function: string; error: string; count: number; some: Incident[] }
   >();
-  const kindAt = (id: string, name: string, error: string) => {
-    const known = kinds.get(id) ?? { function: name, error, count: 0, some: [] };
-    kinds.set(id, known);
-    return known;
+  const getOrAddKind = (id: string, name: string, error: string) => {
+    const entry = kinds.get(id) ?? { function: name, error, count: 0, some: [] };
+    kinds.set(id, entry);
+    return entry;
   };
   for (const incident of incidents) {
-    const known = kindAt(incident.kind, incident.function, incident.error);
-    if (known.error !== incident.error) known.error = errorKind(incident.error);
-    if (incident.key !== null) known.count += 1;
-    known.some.push(incident);
+    const entry = getOrAddKind(incident.kind, incident.function, incident.error);
+    if (entry.error !== incident.error) entry.error = errorKind(incident.error);
+    if (incident.key !== null) entry.count += 1;
+    entry.some.push(incident);
   }
   for (const { name, kinds: reported } of maps) {
     for (const { kind, count } of reported) {
-      const known = kindAt(`${name}: ${kind}`, name, kind);
-      known.count += count;
+      const entry = getOrAddKind(`${name}: ${kind}`, name, kind);
+      entry.count += count;
       // Not every failure of this kind has its message recorded, so show the pattern that they share.
-      if (known.count > known.some.length) known.error = kind;
+      if (entry.count > entry.some.length) entry.error = kind;
     }
   }
   return Array.from(kinds, ([id, { some, ...kind }]) => ({
@@ -106,10 +109,10 @@ const kindId = (name: string, error: string): string => `${name}: ${errorKind(er
 export const firstLine = (text: string): string => text.trim().split("\n", 1)[0] as string;
 
 /** Whether any text field of the incident contains `text`, ignoring case. */
-export function mentions(incident: Incident, text: string): boolean {
-  const wanted = text.trim().toLowerCase();
-  const { name, function: called, error, traceback, arguments: inputs, worker } = incident;
-  return [name, called, error, traceback, inputs, worker, incident.output].some((one) =>
-    one?.toLowerCase().includes(wanted),
+export function matchesSearch(incident: Incident, text: string): boolean {
+  const searchText = text.trim().toLowerCase();
+  const { name, function: functionName, error, traceback, arguments: inputs, worker } = incident;
+  return [name, functionName, error, traceback, inputs, worker, incident.output].some((one) =>
+    one?.toLowerCase().includes(searchText),
   );
 }

@@ -6,27 +6,29 @@ export function taskInGraph(graph: GraphView, key: string | undefined): TaskDeta
   const index = graph.nodes.findIndex(({ name }) => name === key);
   const node = graph.nodes[index];
   if (graph.of !== "tasks" || node === undefined) return undefined;
-  const stateOf = (at: number): string => {
+  const nodeState = (at: number): string => {
     const states = Object.entries(graph.nodes[at]?.states ?? {});
     return states.find(([, count]) => count > 0)?.[0] ?? "";
   };
-  const related = (side: 0 | 1): RelatedTasks => {
-    const others = graph.edges.flatMap((edge) => (edge[side] === index ? [edge[1 - side]] : []));
-    const tasks = others.map((at = 0) => ({
+  const relatedTasks = (side: 0 | 1): RelatedTasks => {
+    const neighbourIndexes = graph.edges.flatMap((edge) =>
+      edge[side] === index ? [edge[1 - side]] : [],
+    );
+    const tasks = neighbourIndexes.map((at = 0) => ({
       key: graph.nodes[at]?.name ?? "",
-      state: stateOf(at),
+      state: nodeState(at),
     }));
     return { count: tasks.length, tasks };
   };
   return {
     key: node.name,
     function: node.function,
-    state: stateOf(index),
+    state: nodeState(index),
     why: "This was its state when the report was written. Reports have details only for failed tasks.",
     workers: [],
     resultBytes: null,
-    dependencies: related(1),
-    dependents: related(0),
+    dependencies: relatedTasks(1),
+    dependents: relatedTasks(0),
     story: [],
     failure: null,
   };

@@ -18,12 +18,12 @@ export const stateStyles: Readonly<Record<string, StateStyle>> = {
   forgotten: { label: "forgotten", tone: "soft" },
 };
 
-export const styleOf = (state: string): StateStyle =>
+export const getStateStyle = (state: string): StateStyle =>
   stateStyles[state] ?? { label: state, tone: "soft" };
 
 /** Shows a state's label beside its colour. */
 export function State({ of: state }: { of: string }) {
-  const { label, tone } = styleOf(state);
+  const { label, tone } = getStateStyle(state);
   return (
     <span class="state">
       <i class={tone} />

@@ -5,16 +5,16 @@ import { useEffect } from "preact/hooks";
 import { useAnswer } from "../shell/asking.js";
 import { bytes, count } from "../shell/formats.js";
 import {
-  Answer,
   DetailList,
   FunctionName,
   MoreItems,
   Notices,
+  QueryResult,
   TaskLink,
   WorkerLink,
 } from "../shell/parts.js";
 import { linkTo } from "../shell/views.js";
-import { IncidentStory } from "./failures.js";
+import { IncidentDetails } from "./failures.js";
 import { taskIncident } from "./incidents.js";
 import { State } from "./states.js";
 
@@ -30,7 +30,7 @@ export function TaskView({ query }: { query: URLSearchParams }) {
   return (
     <div class="details">
       {queryState.answer === undefined ? <h1>{query.get("key") ?? "Task"}</h1> : null}
-      <Answer of={queryState}>{(task) => <Task of={task} />}</Answer>
+      <QueryResult of={queryState}>{(task) => <Task of={task} />}</QueryResult>
     </div>
   );
 }
@@ -63,7 +63,7 @@ function Task({ of: task }: { of: TaskDetails }) {
       {task.failure === null ? null : (
         <section>
           <h2>Failure</h2>
-          <IncidentStory of={taskIncident(task.failure, 0)} isOwn />
+          <IncidentDetails of={taskIncident(task.failure, 0)} isOwn />
           <a href={linkTo("failures", { function: task.function })}>
             All failures of {task.function}
           </a>

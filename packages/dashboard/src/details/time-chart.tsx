@@ -5,7 +5,7 @@ import uPlot from "uplot";
 import { toneColour, useColours } from "../shell/colours.js";
 import { clock } from "../shell/formats.js";
 
-interface Line {
+interface TimeChartProps {
   readonly title: string;
   readonly history: History;
   readonly column: string;
@@ -16,47 +16,48 @@ interface Line {
 
 const heightPx = 110;
 
-export function TimeChart({ title, history, column, format, most }: Line) {
-  const host = useRef<HTMLDivElement>(null);
+export function TimeChart({ title, history, column, format, most }: TimeChartProps) {
+  const containerRef = useRef<HTMLDivElement>(null);
   const plot = useRef<uPlot>(null);
-  const [pointed, setPointed] = useState<number | null>(null);
+  const [cursorIndex, setCursorIndex] = useState<number | null>(null);
   const { isDark } = useColours();
   const { atMs } = history;
   const values = history.columns[column] ?? [];
   useEffect(() => {
-    const target = host.current as HTMLDivElement;
-    const style = { format, most, onPoint: setPointed };
-    const chart = new uPlot(options(target.clientWidth, style), undefined, target);
+    const target = containerRef.current as HTMLDivElement;
+    const style = { format, most, onPoint: setCursorIndex };
+    const chart = new uPlot(chartOptions(target.clientWidth, style), undefined, target);
     plot.current = chart;
-    const sizes = new ResizeObserver(() => {
+    const observer = new ResizeObserver(() => {
       chart.setSize({ width: target.clientWidth, height: heightPx });
     });
-    sizes.observe(target);
+    observer.observe(target);
     return () => {
-      sizes.disconnect();
+      observer.disconnect();
       chart.destroy();
     };
   }, [format, most, isDark]);
   useEffect(() => {
     plot.current?.setData([atMs.map((ms) => ms / 1000), [...values]]);
   }, [history, format, most, isDark]);
-  const shown = pointed !== null && pointed < atMs.length ? pointed : atMs.length - 1;
+  const shownIndex =
+    cursorIndex !== null && cursorIndex < atMs.length ? cursorIndex : atMs.length - 1;
   return (
     <div class="time-chart">
       <h3>
-        {title}: {format(values[shown] ?? null)}
-        {pointed === null ? "" : ` at ${clock(atMs[shown])}`}
+        {title}: {format(values[shownIndex] ?? null)}
+        {cursorIndex === null ? "" : ` at ${clock(atMs[shownIndex])}`}
       </h3>
-      <div ref={host} />
+      <div ref={containerRef} />
     </div>
   );
 }
 
-interface ChartStyle extends Pick<Line, "format" | "most"> {
+interface ChartStyle extends Pick<TimeChartProps, "format" | "most"> {
   readonly onPoint: (target: number | null) => void;
 }
 
-function options(width: number, { format, most, onPoint }: ChartStyle): uPlot.Options {
+function chartOptions(width: number, { format, most, onPoint }: ChartStyle): uPlot.Options {
   const grid = { stroke: toneColour("line"), width: 1 };
   const font = "11px system-ui";
   const axis = { stroke: toneColour("soft"), grid, ticks: { show: false }, font };
@@ -74,7 +75,12 @@ function options(width: number, { format, most, onPoint }: ChartStyle): uPlot.Op
         space: 90,
         size: 24,
       },
-      { ...axis, values: (_, marks) => marks.map((value) => format(value)), space: 24, size: 64 },
+      {
+        ...axis,
+        values: (_, tickValues) => tickValues.map((value) => format(value)),
+        space: 24,
+        size: 64,
+      },
     ],
     series: [{}, { stroke: colour, fill: `${colour}22`, width: 1.5, points: { show: false } }],
     hooks: { setCursor: [({ cursor }) => onPoint(cursor.idx ?? null)] },

@@ -3,7 +3,7 @@ import type { WorkerDetails } from "@acme/protocol/dashboard";
 import { LogLines } from "../events/log-lines.js";
 import { useAnswer, useQueryClient } from "../shell/asking.js";
 import { bytes, count, number, rate } from "../shell/formats.js";
-import { Answer, DetailList, FunctionName } from "../shell/parts.js";
+import { DetailList, FunctionName, QueryResult } from "../shell/parts.js";
 import { RelatedTaskLinks } from "./task.js";
 import { TimeChart } from "./time-chart.js";
 
@@ -15,14 +15,14 @@ export function WorkerView({ query }: { query: URLSearchParams }) {
   return (
     <div class="details">
       {queryState.answer === undefined ? <h1>{address}</h1> : null}
-      <Answer of={queryState}>
+      <QueryResult of={queryState}>
         {(worker) => <Worker of={worker} aroundMs={at === null ? undefined : Number(at)} />}
-      </Answer>
+      </QueryResult>
     </div>
   );
 }
 
-const percents = (value: number | null): string => (value === null ? "–" : `${rate(value)} %`);
+const formatPercent = (value: number | null): string => (value === null ? "–" : `${rate(value)} %`);
 
 function Worker({ of, aroundMs }: { of: WorkerDetails; aroundMs: number | undefined }) {
   const { worker, idle, executing, holds, history, log } = of;
@@ -39,7 +39,9 @@ function Worker({ of, aroundMs }: { of: WorkerDetails; aroundMs: number | undefi
           ["Threads", number(worker.threads)],
           ["Running", count(worker.executing, "task")],
           ["Assigned", count(worker.processing, "task")],
-          ...(worker.cpuPercent === null ? [] : [["CPU", percents(worker.cpuPercent)] as const]),
+          ...(worker.cpuPercent === null
+            ? []
+            : [["CPU", formatPercent(worker.cpuPercent)] as const]),
           ["Memory", `${bytes(worker.memoryBytes)} of ${bytes(worker.memoryLimitBytes)}`],
           ["Managed memory", bytes(worker.heldBytes)],
           ["Spilled to disk", bytes(worker.spilledBytes)],
@@ -67,7 +69,7 @@ function Worker({ of, aroundMs }: { of: WorkerDetails; aroundMs: number | undefi
               title="CPU"
               history={history}
               column="cpuPercent"
-              format={percents}
+              format={formatPercent}
               most={100}
             />
           )}

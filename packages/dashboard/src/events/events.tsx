@@ -1,6 +1,6 @@
 // The scheduler's event log: connections, disconnections, losses and warnings.
 import { useAnswer, useQueryClient } from "../shell/asking.js";
-import { Answer, Panel } from "../shell/parts.js";
+import { Panel, QueryResult } from "../shell/parts.js";
 import { LogLines } from "./log-lines.js";
 
 export function EventsView() {
@@ -9,7 +9,7 @@ export function EventsView() {
   const { timeZone } = Intl.DateTimeFormat().resolvedOptions();
   return (
     <Panel title="Scheduler events" aside={`latest first, times in ${timeZone}`}>
-      <Answer of={queryState}>
+      <QueryResult of={queryState}>
         {(events) =>
           events.length === 0 ? (
             <p class="soft">{isRecorded ? "No events were recorded." : "No events yet."}</p>
@@ -17,7 +17,7 @@ export function EventsView() {
             <LogLines of={events} />
           )
         }
-      </Answer>
+      </QueryResult>
     </Panel>
   );
 }

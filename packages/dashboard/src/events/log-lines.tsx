@@ -2,21 +2,21 @@
 import type { Notice } from "@acme/protocol/dashboard";
 import type { ComponentChildren } from "preact";
 import { useEffect, useRef, useState } from "preact/hooks";
-import { clock, count, rankOf, ranks } from "../shell/formats.js";
+import { clock, count, severities, toSeverity } from "../shell/formats.js";
 import { SearchField, WorkerLink } from "../shell/parts.js";
 
 const pageSize = 500;
-type Rank = (typeof ranks)[number];
+type Rank = (typeof severities)[number];
 
 /** @param props.aroundMs - the time to scroll to and highlight */
 export function LogLines(props: { of: readonly Notice[]; aroundMs?: number | undefined }) {
   const [text, setText] = useState("");
-  const [least, setLeast] = useState<Rank>("debug");
-  const wanted = text.trim().toLowerCase();
-  const found = props.of.filter(
+  const [minLevel, setMinLevel] = useState<Rank>("debug");
+  const searchText = text.trim().toLowerCase();
+  const matchingLines = props.of.filter(
     (line) =>
-      ranks.indexOf(rankOf(line.level)) >= ranks.indexOf(least) &&
-      line.text.toLowerCase().includes(wanted),
+      severities.indexOf(toSeverity(line.level)) >= severities.indexOf(minLevel) &&
+      line.text.toLowerCase().includes(searchText),
   );
   return (
     <>
@@ -24,8 +24,8 @@ export function LogLines(props: { of: readonly Notice[]; aroundMs?: number | und
         <SearchField what="this log" text={text} onChange={setText} />
         <select
           aria-label="Level"
-          value={least}
-          onChange={({ currentTarget }) => setLeast(currentTarget.value as Rank)}
+          value={minLevel}
+          onChange={({ currentTarget }) => setMinLevel(currentTarget.value as Rank)}
         >
           <option value="debug">All levels</option>
           <option value="info">Info and above</option>
@@ -33,13 +33,13 @@ export function LogLines(props: { of: readonly Notice[]; aroundMs?: number | und
           <option value="error">Errors</option>
         </select>
         <span class="soft">
-          {found.length === props.of.length
-            ? count(found.length, "line")
-            : `${found.length} of ${count(props.of.length, "line")}`}
+          {matchingLines.length === props.of.length
+            ? count(matchingLines.length, "line")
+            : `${matchingLines.length} of ${count(props.of.length, "line")}`}
         </span>
       </div>
-      <Lines of={found.slice(0, pageSize)} aroundMs={props.aroundMs} />
-      {found.length > pageSize ? (
+      <Lines of={matchingLines.slice(0, pageSize)} aroundMs={props.aroundMs} />
+      {matchingLines.length > pageSize ? (
         <p class="soft">Older lines are hidden: use the search to find them.</p>
       ) : null}
     </>
@@ -53,23 +53,24 @@ const withLinks = (text: string): ComponentChildren[] =>
     .map((part, i) => (i % 2 === 1 ? <WorkerLink key={part} address={part} /> : part));
 
 function Lines({ of: lines, aroundMs }: { of: readonly Notice[]; aroundMs: number | undefined }) {
-  const near = useRef<HTMLLIElement>(null);
-  useEffect(() => near.current?.scrollIntoView({ block: "center" }), [aroundMs]);
+  const highlightRef = useRef<HTMLLIElement>(null);
+  useEffect(() => highlightRef.current?.scrollIntoView({ block: "center" }), [aroundMs]);
   if (lines.length === 0) return <p class="soft">No matching lines.</p>;
   // Find the last line written before `aroundMs`.
-  const index = aroundMs === undefined ? -1 : lines.findIndex(({ atMs }) => atMs <= aroundMs);
+  const highlightIndex =
+    aroundMs === undefined ? -1 : lines.findIndex(({ atMs }) => atMs <= aroundMs);
   return (
     <ol class="log">
       {lines.map(({ atMs, level, text }, i) => (
         <li
           key={`${lines.length - i}`}
-          ref={i === index ? near : null}
-          class={`${rankOf(level)} ${i === index ? "near" : ""}`}
+          ref={i === highlightIndex ? highlightRef : null}
+          class={`${toSeverity(level)} ${i === highlightIndex ? "near" : ""}`}
         >
           <time title={atMs > 0 ? new Date(atMs).toString() : ""}>
             {atMs > 0 ? clock(atMs) : ""}
           </time>
-          <b>{rankOf(level) === "info" ? "" : rankOf(level)}</b>
+          <b>{toSeverity(level) === "info" ? "" : toSeverity(level)}</b>
           <span>{withLinks(text)}</span>
         </li>
       ))}

@@ -3,7 +3,7 @@
 import type { GraphNode, GraphView } from "@acme/protocol/dashboard";
 import type { ComponentChildren, RefObject } from "preact";
 import { useEffect, useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
-import { stateStyles, styleOf } from "../details/states.js";
+import { getStateStyle, stateStyles } from "../details/states.js";
 import { useColours } from "../shell/colours.js";
 import { number } from "../shell/formats.js";
 import { Meter } from "../shell/parts.js";
@@ -11,13 +11,13 @@ import { linkTo } from "../shell/views.js";
 import { type Box, type Drawing, layOut, type Point } from "./layout.js";
 
 /** Returns the size of a node's box, which fits the longest name up to a limit. */
-function boxOf({ of, nodes }: GraphView): Box {
+function nodeBoxSize({ of, nodes }: GraphView): Box {
   if (of === "functions") return { width: 200, height: 52 };
   const longest = Math.max(...nodes.map((node) => shortName(node).length));
   return { width: 52 + 7.5 * Math.min(20, Math.max(4, longest)), height: 24 };
 }
 
-const space: Readonly<Record<GraphView["of"], Box>> = {
+const nodeSpacing: Readonly<Record<GraphView["of"], Box>> = {
   tasks: { width: 40, height: 6 },
   functions: { width: 70, height: 18 },
 };
@@ -38,14 +38,16 @@ export function Canvas(props: {
   const { of: graph, chosen, children } = props;
   const host = useRef<HTMLDivElement>(null);
   const drawing = useDrawing(graph);
-  const box = boxOf(graph);
-  const selfish = new Set(graph.edges.flatMap(([from, to]) => (from === to ? [from] : [])));
+  const box = nodeBoxSize(graph);
+  const selfDependentNodes = new Set(
+    graph.edges.flatMap(([from, to]) => (from === to ? [from] : [])),
+  );
   const { scale, zoom, showAll } = useZoom(host, drawing);
   useDragging(host);
-  const press = (event: KeyboardEvent) => {
+  const onKeyDown = (event: KeyboardEvent) => {
     if (event.ctrlKey || event.metaKey || event.altKey) return;
     const focused = (event.target as HTMLElement).dataset.place;
-    const step = steps[event.key];
+    const step = arrowDirections[event.key];
     if (event.key === "+" || event.key === "=") zoom(zoomStep);
     else if (event.key === "-") zoom(1 / zoomStep);
     else if (step === undefined || focused === undefined) return;
@@ -73,11 +75,11 @@ export function Canvas(props: {
         ref={host}
         role="application"
         aria-label="Graph: arrow keys move between nodes, Enter opens one"
-        onKeyDown={press}
+        onKeyDown={onKeyDown}
       >
         <div style={{ width: `${width * scale}px`, height: `${height * scale}px` }}>
           <div class="sheet" style={{ transform: `scale(${scale})` }}>
-            <Lines of={graph} drawing={drawing} host={host} />
+            <Edges of={graph} drawing={drawing} host={host} />
             {graph.nodes.map((node, index) => (
               <NodeBox
                 key={node.name}
@@ -85,8 +87,8 @@ export function Canvas(props: {
                 size={box}
                 at={drawing.nodes[index] as Point}
                 place={index}
-                link={linkOf(graph, node, chosen)}
-                hasSelfDependency={selfish.has(index)}
+                link={nodeLink(graph, node, chosen)}
+                hasSelfDependency={selfDependentNodes.has(index)}
               />
             ))}
           </div>
@@ -96,7 +98,7 @@ export function Canvas(props: {
   );
 }
 
-const linkOf = ({ of }: GraphView, { name }: GraphNode, chosen: string | null): string => {
+const nodeLink = ({ of }: GraphView, { name }: GraphNode, chosen: string | null): string => {
   if (of === "tasks") return linkTo("task", { key: name });
   return linkTo("graph", name === chosen ? {} : { function: name });
 };
@@ -110,8 +112,8 @@ function useDrawing(graph: GraphView): Drawing {
   return useMemo(
     () =>
       layOut(graph.nodes.length, graph.edges, {
-        box: boxOf(graph),
-        space: space[graph.of],
+        box: nodeBoxSize(graph),
+        space: nodeSpacing[graph.of],
         shape: innerWidth / innerHeight,
       }),
     [structure],
@@ -120,48 +122,48 @@ function useDrawing(graph: GraphView): Drawing {
 
 /** Manages the zoom. The drawing is fitted to the available space until the user zooms. */
 function useZoom(host: RefObject<HTMLElement | null>, { width, height }: Drawing) {
-  const [chosen, setChosen] = useState<number | null>(null);
-  const [room, setRoom] = useState({ width, height });
+  const [userScale, setUserScale] = useState<number | null>(null);
+  const [viewport, setViewport] = useState({ width, height });
   useLayoutEffect(() => {
     const element = host.current as HTMLElement;
     // The element grows with the drawing, so the available height is its CSS `max-height`.
     const measure = () => {
       const height = Number.parseFloat(getComputedStyle(element).maxHeight) - 2 * margin;
-      setRoom({ width: element.clientWidth - 2 * margin, height });
+      setViewport({ width: element.clientWidth - 2 * margin, height });
     };
     measure();
-    const sizes = new ResizeObserver(measure);
-    sizes.observe(element);
-    return () => sizes.disconnect();
+    const observer = new ResizeObserver(measure);
+    observer.observe(element);
+    return () => observer.disconnect();
   }, [host]);
-  const fitScale = Math.min(1, room.width / width, room.height / height);
-  const scale = chosen ?? Math.max(readableScale, fitScale);
+  const fitScale = Math.min(1, viewport.width / width, viewport.height / height);
+  const scale = userScale ?? Math.max(readableScale, fitScale);
   const zoom = (factor: number, at?: Point) => {
     const element = host.current as HTMLElement;
     const { x, y } = at ?? { x: element.clientWidth / 2, y: element.clientHeight / 2 };
     const next = Math.min(2, Math.max(Math.min(fitScale, readableScale), scale * factor));
     const ratio = next / scale;
-    setChosen(next);
+    setUserScale(next);
     requestAnimationFrame(() => {
       element.scrollLeft = (element.scrollLeft + x) * ratio - x;
       element.scrollTop = (element.scrollTop + y) * ratio - y;
     });
   };
-  const latest = useRef(zoom);
-  latest.current = zoom;
+  const zoomRef = useRef(zoom);
+  zoomRef.current = zoom;
   useEffect(() => {
     const element = host.current as HTMLElement;
-    const turn = (event: WheelEvent) => {
+    const onWheel = (event: WheelEvent) => {
       if (!event.ctrlKey && !event.metaKey) return;
       event.preventDefault();
       const { left, top } = element.getBoundingClientRect();
       const at = { x: event.clientX - left, y: event.clientY - top };
-      latest.current(Math.exp(-event.deltaY / 300), at);
+      zoomRef.current(Math.exp(-event.deltaY / 300), at);
     };
-    element.addEventListener("wheel", turn, { passive: false });
-    return () => element.removeEventListener("wheel", turn);
+    element.addEventListener("wheel", onWheel, { passive: false });
+    return () => element.removeEventListener("wheel", onWheel);
   }, [host]);
-  return { scale, zoom, showAll: () => setChosen(fitScale) };
+  return { scale, zoom, showAll: () => setUserScale(fitScale) };
 }
 
 /** Pans the drawing when the mouse drags its background. Touch scrolling works natively. */
@@ -170,21 +172,22 @@ function useDragging(host: RefObject<HTMLElement | null>): void {
     const element = host.current as HTMLElement;
     const cleanup = new AbortController();
     const { signal } = cleanup;
-    const move = (event: PointerEvent) => {
+    const onPointerMove = (event: PointerEvent) => {
       if (element.hasPointerCapture(event.pointerId)) {
         element.scrollBy(-event.movementX, -event.movementY);
       }
     };
-    const hold = (event: PointerEvent) => {
+    const onPointerDown = (event: PointerEvent) => {
       const isOnBox = (event.target as Element).closest("a") !== null;
       const { left, top } = element.getBoundingClientRect();
-      const isOnGround =
+      const isInsideContent =
         event.clientX - left < element.clientWidth && event.clientY - top < element.clientHeight;
-      if (event.pointerType !== "mouse" || event.button !== 0 || isOnBox || !isOnGround) return;
+      if (event.pointerType !== "mouse" || event.button !== 0 || isOnBox || !isInsideContent)
+        return;
       element.setPointerCapture(event.pointerId);
     };
-    element.addEventListener("pointerdown", hold, { signal });
-    element.addEventListener("pointermove", move, { signal });
+    element.addEventListener("pointerdown", onPointerDown, { signal });
+    element.addEventListener("pointermove", onPointerMove, { signal });
     return () => cleanup.abort();
   }, [host]);
 }
@@ -202,13 +205,15 @@ interface NodeProps {
 function NodeBox({ of: node, size, at, place, link, hasSelfDependency }: NodeProps) {
   const { ofFunction } = useColours();
   const { name, states } = node;
-  const known = Object.keys(stateStyles).filter((state) => (states[state] ?? 0) > 0);
-  const total = known.reduce((sum, state) => sum + (states[state] ?? 0), 0);
-  const summary = known
-    .map((state) => `${number(states[state])} ${styleOf(state).label}`)
+  const presentStates = Object.keys(stateStyles).filter((state) => (states[state] ?? 0) > 0);
+  const total = presentStates.reduce((sum, state) => sum + (states[state] ?? 0), 0);
+  const summary = presentStates
+    .map((state) => `${number(states[state])} ${getStateStyle(state).label}`)
     .join(", ");
   const isTask = size.height < 40;
-  const tone = styleOf(known.includes("erred") ? "erred" : (known[0] ?? "")).tone;
+  const tone = getStateStyle(
+    presentStates.includes("erred") ? "erred" : (presentStates[0] ?? ""),
+  ).tone;
   return (
     <a
       href={link}
@@ -216,7 +221,9 @@ function NodeBox({ of: node, size, at, place, link, hasSelfDependency }: NodePro
       data-place={place}
       draggable={false}
       tabIndex={place === 0 ? 0 : -1}
-      title={isTask ? `${name}: ${styleOf(known[0] ?? "").label}` : `${name}: ${summary}`}
+      title={
+        isTask ? `${name}: ${getStateStyle(presentStates[0] ?? "").label}` : `${name}: ${summary}`
+      }
       style={{
         left: `${at.x - size.width / 2}px`,
         top: `${at.y - size.height / 2}px`,
@@ -233,7 +240,10 @@ function NodeBox({ of: node, size, at, place, link, hasSelfDependency }: NodePro
         <>
           <Meter
             label={summary}
-            parts={known.map((state) => [(states[state] ?? 0) / total, styleOf(state).tone])}
+            parts={presentStates.map((state) => [
+              (states[state] ?? 0) / total,
+              getStateStyle(state).tone,
+            ])}
           />
           <small>
             {number(states.memory ?? 0)} of {number(total)} done
@@ -246,50 +256,50 @@ function NodeBox({ of: node, size, at, place, link, hasSelfDependency }: NodePro
 }
 
 /** Removes the hash from a key: `inc-1f0c…-7` becomes `inc-7`, and `('x-1f0c…', 2, 0)` becomes `x (2, 0)`. */
-function shortName({ name, function: called }: GraphNode): string {
+function shortName({ name, function: functionName }: GraphNode): string {
   const chunk = /^\(.*?['"],\s*(.+?),?\)$/.exec(name)?.[1];
-  if (chunk !== undefined) return `${called} (${chunk})`;
+  if (chunk !== undefined) return `${functionName} (${chunk})`;
   return name.replace(/[-_](?:[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}|[\da-f]{16,})/, "");
 }
 
 /** More edges than this obscure each other, so only the edges of the active node stand out. */
-const manyLines = 600;
+const denseEdgeCount = 600;
 
-interface LinesProps {
+interface EdgesProps {
   readonly of: GraphView;
   readonly drawing: Drawing;
   readonly host: RefObject<HTMLElement | null>;
 }
 
 /** Draws the edges. There may be thousands, so edges of the same width share one SVG path. */
-function Lines({ of: graph, drawing, host }: LinesProps) {
-  const near = useActiveNode(host);
-  const { width, height, edges: ways } = drawing;
+function Edges({ of: graph, drawing, host }: EdgesProps) {
+  const activeNode = useActiveNode(host);
+  const { width, height, edges: routes } = drawing;
   const paths = useMemo(() => {
-    const most = Math.max(2, ...graph.edges.map(([, , tasks]) => tasks));
+    const maxTasks = Math.max(2, ...graph.edges.map(([, , tasks]) => tasks));
     const paths = new Map<number, string>();
     for (const [i, [, , tasks]] of graph.edges.entries()) {
-      const wide = 1 + Math.round((3 * Math.log(tasks)) / Math.log(most));
-      paths.set(wide, (paths.get(wide) ?? "") + curve(ways[i] ?? []));
+      const strokeWidth = 1 + Math.round((3 * Math.log(tasks)) / Math.log(maxTasks));
+      paths.set(strokeWidth, (paths.get(strokeWidth) ?? "") + curve(routes[i] ?? []));
     }
     return [...paths];
   }, [drawing]);
   const activeEdges = graph.edges.flatMap(([from, to], i) =>
-    from === near || to === near ? [i] : [],
+    from === activeNode || to === activeNode ? [i] : [],
   );
   return (
     <svg
       width={width}
       height={height}
-      class={graph.edges.length > manyLines ? "dense" : ""}
+      class={graph.edges.length > denseEdgeCount ? "dense" : ""}
       aria-hidden="true"
     >
-      {paths.map(([wide, path]) => (
-        <path key={wide} d={path} stroke-width={wide} />
+      {paths.map(([strokeWidth, path]) => (
+        <path key={strokeWidth} d={path} stroke-width={strokeWidth} />
       ))}
       <path
         class="near"
-        d={activeEdges.map((i) => curve(ways[i] ?? [])).join("")}
+        d={activeEdges.map((i) => curve(routes[i] ?? [])).join("")}
         stroke-width={2}
       />
     </svg>
@@ -298,29 +308,29 @@ function Lines({ of: graph, drawing, host }: LinesProps) {
 
 /** Returns the index of the hovered or focused node, or −1 if there is none. */
 function useActiveNode(host: RefObject<HTMLElement | null>): number {
-  const [near, setNear] = useState(-1);
+  const [activeNode, setActiveNode] = useState(-1);
   useEffect(() => {
     const cleanup = new AbortController();
     const onHover = ({ target }: Event) => {
       const box = (target as Element).closest<HTMLElement>("[data-place]");
-      setNear(Number(box?.dataset.place ?? -1));
+      setActiveNode(Number(box?.dataset.place ?? -1));
     };
     for (const name of ["mouseover", "focusin"]) {
       host.current?.addEventListener(name, onHover, { signal: cleanup.signal });
     }
     return () => cleanup.abort();
   }, [host]);
-  return near;
+  return activeNode;
 }
 
 /** Returns an SVG path through the points that is horizontal at each point. */
 const curve = (route: readonly Point[]): string =>
   route
     .map(({ x, y }, i) => {
-      const before = route[i - 1];
-      if (before === undefined) return `M${x} ${y}`;
-      const middle = (before.x + x) / 2;
-      return `C${middle} ${before.y} ${middle} ${y} ${x} ${y}`;
+      const previous = route[i - 1];
+      if (previous === undefined) return `M${x} ${y}`;
+      const middle = (previous.x + x) / 2;
+      return `C${middle} ${previous.y} ${middle} ${y} ${x} ${y}`;
     })
     .join("");
 
@@ -333,7 +343,7 @@ function Legend({ of: { nodes } }: { of: GraphView }) {
       {sums.map(([state, sum]) =>
         sum === 0 ? null : (
           <span key={state}>
-            <i class={styleOf(state).tone} /> {number(sum)} {styleOf(state).label}
+            <i class={getStateStyle(state).tone} /> {number(sum)} {getStateStyle(state).label}
           </span>
         ),
       )}
@@ -341,7 +351,7 @@ function Legend({ of: { nodes } }: { of: GraphView }) {
   );
 }
 
-const steps: Readonly<Record<string, Point>> = {
+const arrowDirections: Readonly<Record<string, Point>> = {
   ArrowLeft: { x: -1, y: 0 },
   ArrowRight: { x: 1, y: 0 },
   ArrowUp: { x: 0, y: -1 },
@@ -352,14 +362,14 @@ const steps: Readonly<Record<string, Point>> = {
 function nextBox(nodes: readonly Point[], from: number, step: Point): number {
   const start = nodes[from] as Point;
   let best = from;
-  let least = Number.POSITIVE_INFINITY;
+  let bestDistance = Number.POSITIVE_INFINITY;
   for (const [index, { x, y }] of nodes.entries()) {
     const ahead = (x - start.x) * step.x + (y - start.y) * step.y;
-    const aside = Math.abs((x - start.x) * step.y) + Math.abs((y - start.y) * step.x);
-    const distance = ahead + 3 * aside;
-    if (ahead < 1 || distance >= least) continue;
+    const sideways = Math.abs((x - start.x) * step.y) + Math.abs((y - start.y) * step.x);
+    const distance = ahead + 3 * sideways;
+    if (ahead < 1 || distance >= bestDistance) continue;
     best = index;
-    least = distance;
+    bestDistance = distance;
   }
   return best;
 }

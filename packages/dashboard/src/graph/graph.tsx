@@ -2,17 +2,17 @@
 // Clicking a task opens its details.
 import type { GraphView as Graph, GraphNode, Status } from "@acme/protocol/dashboard";
 import { useMemo } from "preact/hooks";
-import { useAnswer, useFunctionColours, useRepeated } from "../shell/asking.js";
+import { useAnswer, useFunctionColours, usePolling } from "../shell/asking.js";
 import { count, number } from "../shell/formats.js";
-import { Answer, Panel } from "../shell/parts.js";
+import { Panel, QueryResult } from "../shell/parts.js";
 import { linkTo } from "../shell/views.js";
 import { Canvas } from "./canvas.js";
-import { relativesOf } from "./layout.js";
+import { relatedNodes } from "./layout.js";
 
 /** `?function=…` limits the graph to one function with its dependencies and dependents. */
 export function GraphView({ query }: { query: URLSearchParams }) {
   const chosen = query.get("function");
-  const queryState = useRepeated({
+  const queryState = usePolling({
     name: "graph",
     fetch: (source) => source.fetch("graph.json"),
     // Each request makes the scheduler scan all tasks, so poll large graphs less often: every 10 s for
@@ -23,21 +23,25 @@ export function GraphView({ query }: { query: URLSearchParams }) {
   const graph = queryState.answer;
   const functions = graph?.of === "functions" ? status?.functions : undefined;
   // Redraw only after a change. Drawing hundreds of nodes every second would be too slow.
-  const shown = useMemo(
-    () => graph && <GraphContent graph={withLatest(graph, functions)} chosen={chosen} />,
+  const content = useMemo(
+    () => graph && <GraphContent graph={withLatestStates(graph, functions)} chosen={chosen} />,
     [graph, functions, chosen],
   );
   useFunctionColours(graph?.nodes.map((node) => node.function));
-  return <Answer of={queryState}>{({ nodes }) => (nodes.length === 0 ? <Empty /> : shown)}</Answer>;
+  return (
+    <QueryResult of={queryState}>
+      {({ nodes }) => (nodes.length === 0 ? <Empty /> : content)}
+    </QueryResult>
+  );
 }
 
 /** Updates the functions' task counts from the status, which is polled more often than the graph. */
-function withLatest(graph: Graph, functions: Status["functions"] = []): Graph {
+function withLatestStates(graph: Graph, functions: Status["functions"] = []): Graph {
   if (graph.of === "tasks") return graph;
-  const latest = new Map(functions.map(({ name, states }) => [name, states]));
+  const statesByFunction = new Map(functions.map(({ name, states }) => [name, states]));
   const nodes = graph.nodes.map((node) => ({
     ...node,
-    states: latest.get(node.name) ?? node.states,
+    states: statesByFunction.get(node.name) ?? node.states,
   }));
   return { ...graph, nodes };
 }
@@ -53,17 +57,17 @@ const Empty = () => (
 );
 
 function GraphContent({ graph, chosen }: { graph: Graph; chosen: string | null }) {
-  const part = useMemo(() => subgraphAround(graph, chosen), [graph, chosen]);
+  const subgraph = useMemo(() => subgraphAround(graph, chosen), [graph, chosen]);
   return (
     <Panel title="Graph" aside={<GraphSummary graph={graph} />}>
-      {part.nodes.length === 0 ? (
+      {subgraph.nodes.length === 0 ? (
         <p>
           {chosen} has no tasks now. <a href={linkTo("graph")}>Show all functions</a>
         </p>
       ) : (
         <>
-          <Canvas of={part} chosen={chosen}>
-            <Choice of={graph} chosen={chosen} />
+          <Canvas of={subgraph} chosen={chosen}>
+            <FunctionSelect of={graph} chosen={chosen} />
           </Canvas>
           {chosen === null ? null : (
             <p class="soft">
@@ -78,8 +82,8 @@ function GraphContent({ graph, chosen }: { graph: Graph; chosen: string | null }
   );
 }
 
-function Choice({ of: graph, chosen }: { of: Graph; chosen: string | null }) {
-  const functions = useMemo(() => functionsOf(graph), [graph]);
+function FunctionSelect({ of: graph, chosen }: { of: Graph; chosen: string | null }) {
+  const functions = useMemo(() => countTasksByFunction(graph), [graph]);
   const choose = (value: string) => {
     location.hash = linkTo("graph", value === "" ? {} : { function: value });
   };
@@ -109,33 +113,35 @@ function GraphSummary({ graph: { of, looked, total, nodes } }: { graph: Graph })
   );
 }
 
-const tasksIn = ({ states }: GraphNode): number =>
+const countTasks = ({ states }: GraphNode): number =>
   Object.values(states).reduce((sum, one) => sum + one, 0);
 
-function functionsOf({ nodes }: Graph): [string, number][] {
+function countTasksByFunction({ nodes }: Graph): [string, number][] {
   const sums = new Map<string, number>();
   for (const node of nodes) {
-    sums.set(node.function, (sums.get(node.function) ?? 0) + tasksIn(node));
+    sums.set(node.function, (sums.get(node.function) ?? 0) + countTasks(node));
   }
   return [...sums].sort(([a], [b]) => a.localeCompare(b));
 }
 
-const byName = new Intl.Collator("en", { numeric: true }).compare;
+const compareNames = new Intl.Collator("en", { numeric: true }).compare;
 
 /** Returns the subgraph around the chosen function, with nodes in natural order (`load-2` before `load-10`). */
 function subgraphAround(graph: Graph, chosen: string | null): Graph {
   const { nodes, edges } = graph;
-  const places = nodes.flatMap((node, i) =>
+  const chosenIndexes = nodes.flatMap((node, i) =>
     chosen === null || node.function === chosen ? [i] : [],
   );
   const nameAt = (index: number) => nodes[index]?.name ?? "";
-  const kept = [...relativesOf(places, edges)].sort((a, b) => byName(nameAt(a), nameAt(b)));
-  const moved = new Map(kept.map((old, now) => [old, now]));
+  const keptIndexes = [...relatedNodes(chosenIndexes, edges)].sort((a, b) =>
+    compareNames(nameAt(a), nameAt(b)),
+  );
+  const newIndexByOld = new Map(keptIndexes.map((old, now) => [old, now]));
   return {
     ...graph,
-    nodes: kept.map((index) => nodes[index] as GraphNode),
+    nodes: keptIndexes.map((index) => nodes[index] as GraphNode),
     edges: edges.flatMap(([from, to, tasks]) => {
-      const [a, b] = [moved.get(from), moved.get(to)];
+      const [a, b] = [newIndexByOld.get(from), newIndexByOld.get(to)];
       return a === undefined || b === undefined ? [] : [[a, b, tasks] as const];
     }),
   };

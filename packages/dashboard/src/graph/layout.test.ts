@@ -1,6 +1,6 @@
 // Graphs as they are drawn: what needs others is to their right, and no box is on another.
 import { expect, it } from "vitest";
-import { type Edge, layOut, relativesOf } from "./layout.js";
+import { type Edge, layOut, relatedNodes } from "./layout.js";
 
 const rules = { box: { width: 100, height: 20 }, space: { width: 40, height: 6 }, shape: 2 };
 
@@ -79,6 +79,6 @@ it("finds a node's dependencies and dependents, but not their other relatives", 
     [2, 3, 1],
     [4, 3, 1],
   ];
-  expect([...relativesOf([2], edges)].sort()).toEqual([0, 1, 2, 3]);
-  expect([...relativesOf([0], edges)].sort()).toEqual([0, 2, 3]);
+  expect([...relatedNodes([2], edges)].sort()).toEqual([0, 1, 2, 3]);
+  expect([...relatedNodes([0], edges)].sort()).toEqual([0, 2, 3]);
 });

@@ -1,7 +1,7 @@
 // Shows the maps and batch jobs that clients report to the scheduler.
 import type { JobStatus, MapStatus } from "@acme/protocol/dashboard";
 import { clock, count, duration, number } from "../shell/formats.js";
-import { endLabel, unfinishedCalls } from "../shell/map-end.js";
+import { countUnfinishedCalls, endLabel } from "../shell/map-end.js";
 import { Meter, MoreItems } from "../shell/parts.js";
 import { linkTo } from "../shell/views.js";
 
@@ -23,13 +23,13 @@ const stateLabels = { running: "running", done: "done", failed: "failed", cancel
 
 function MapLine({ of: map, atMs }: { of: MapStatus; atMs: number }) {
   const { name, state, startedMs, endedMs } = map;
-  const took = duration((endedMs ?? atMs) - startedMs);
+  const elapsed = duration((endedMs ?? atMs) - startedMs);
   return (
     <div class="map">
       <p>
         <b>{name}</b>{" "}
         <span class={state === "failed" ? "failed" : "soft"}>
-          {stateLabels[state]} {endedMs === null ? `since ${clock(startedMs)}` : `in ${took}`}
+          {stateLabels[state]} {endedMs === null ? `since ${clock(startedMs)}` : `in ${elapsed}`}
         </span>
       </p>
       <Counts of={map} hasEnded={state !== "running"} />
@@ -39,7 +39,7 @@ function MapLine({ of: map, atMs }: { of: MapStatus; atMs: number }) {
 }
 
 /** The summary of a finished map, shown at the top of the overview. */
-export function MapEnd({ of: map, atMs }: { of: MapStatus; atMs: number }) {
+export function MapSummary({ of: map, atMs }: { of: MapStatus; atMs: number }) {
   const endedMs = map.endedMs ?? atMs;
   return (
     <section class="panel map map-end">
@@ -53,7 +53,7 @@ export function MapEnd({ of: map, atMs }: { of: MapStatus; atMs: number }) {
       </p>
       <Counts of={map} hasEnded />
       {/* Calls that end during shutdown are recorded only in the run folder, which is read afterwards. */}
-      {unfinishedCalls(map) > 0 && map.folder !== null ? (
+      {countUnfinishedCalls(map) > 0 && map.folder !== null ? (
         <p class="soft">
           Calls that ended while it was stopping may not be counted. Their results are kept.
         </p>
@@ -70,20 +70,20 @@ export function MapEnd({ of: map, atMs }: { of: MapStatus; atMs: number }) {
 
 function Counts({ of: map, hasEnded }: { of: MapStatus; hasEnded: boolean }) {
   const { name, calls, done, failed } = map;
-  const all = calls ?? done + failed;
-  const unfinished = hasEnded ? unfinishedCalls(map) : 0;
+  const total = calls ?? done + failed;
+  const unfinished = hasEnded ? countUnfinishedCalls(map) : 0;
   return (
     <>
       <Meter
-        label={`${number(done)} of ${count(all, "call")} done`}
+        label={`${number(done)} of ${count(total, "call")} done`}
         parts={[
-          [done / all, "done"],
-          [failed / all, "failed"],
+          [done / total, "done"],
+          [failed / total, "failed"],
         ]}
       />
       <p>
         {number(done)} of {calls === null ? "so far " : ""}
-        {count(all, "call")} done
+        {count(total, "call")} done
         {failed === 0 ? null : (
           <>
             ,{" "}

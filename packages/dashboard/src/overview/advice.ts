@@ -2,15 +2,15 @@
 // links to the view with the details.
 import {
   type Failures,
+  getTotals,
   type History,
   type Status,
-  totalsOf,
   type WorkerStatus,
 } from "@acme/protocol/dashboard";
-import { failedIn, incidentsOf, kindsOf } from "../details/incidents.js";
+import { countFailures, groupByKind, listIncidents } from "../details/incidents.js";
 import { bytes, clock, count, duration, number } from "../shell/formats.js";
 import { linkTo } from "../shell/views.js";
-import { functionProgress, progressOf, silenceOf } from "./numbers.js";
+import { clusterProgress, functionProgress, unresponsiveMs } from "./numbers.js";
 
 export interface Advice {
   readonly tone: "failed" | "warn" | "soft";
@@ -29,53 +29,54 @@ export interface ClusterSnapshot {
   readonly isFinal?: boolean;
 }
 
-export function advise(known: ClusterSnapshot): readonly Advice[] {
-  if (known.isFinal) return [...failures(known)];
+export function advise(snapshot: ClusterSnapshot): readonly Advice[] {
+  if (snapshot.isFinal) return [...failures(snapshot)];
   return [
-    ...noWorkers(known),
-    ...failures(known),
-    ...pausedWorkers(known),
-    ...silentWorkers(known),
-    ...unsuitableWorkers(known),
-    ...busyScheduler(known),
-    ...oneFunction(known),
-    ...idleThreads(known),
-    ...onDisk(known),
+    ...noWorkers(snapshot),
+    ...failures(snapshot),
+    ...pausedWorkers(snapshot),
+    ...silentWorkers(snapshot),
+    ...unsuitableWorkers(snapshot),
+    ...busyScheduler(snapshot),
+    ...dominantFunction(snapshot),
+    ...idleThreads(snapshot),
+    ...spilledResults(snapshot),
   ];
 }
 
 function* noWorkers({ status }: ClusterSnapshot): Generator<Advice> {
   const { workerCount, jobs } = status;
-  const { waiting } = progressOf(status);
+  const { waiting } = clusterProgress(status);
   if (workerCount > 0 || waiting === 0) return;
   const pending = jobs.filter(({ workers }) => workers === 0);
   const starts = pending.flatMap(({ expectedStartMs }) => expectedStartMs ?? []);
-  const first = starts.length === 0 ? "" : `, the first expected at ${clock(Math.min(...starts))}`;
+  const firstStartText =
+    starts.length === 0 ? "" : `, the first expected at ${clock(Math.min(...starts))}`;
   yield {
     tone: "failed",
     problem: `${count(waiting, "task")} ${waiting === 1 ? "waits" : "wait"}: there are no workers.`,
     action:
       pending.length > 0
-        ? `${count(pending.length, "job")} pending in the queue${first}.`
+        ? `${count(pending.length, "job")} pending in the queue${firstStartText}.`
         : "Start workers, for example with acme-worker, or scale the cluster up.",
     link: linkTo("events"),
   };
 }
 
-function* failures({ status, failures: known }: ClusterSnapshot): Generator<Advice> {
-  if (known === undefined) return;
-  const { tasks, calls } = failedIn(known, status.maps);
+function* failures({ status, failures: failureData }: ClusterSnapshot): Generator<Advice> {
+  if (failureData === undefined) return;
+  const { tasks, calls } = countFailures(failureData, status.maps);
   if (tasks + calls === 0) return;
-  const [kind] = kindsOf(incidentsOf(known, status.maps), status.maps);
+  const [kind] = groupByKind(listIncidents(failureData, status.maps), status.maps);
   const subject = [
     ...(tasks > 0 ? [count(tasks, "task")] : []),
     ...(calls > 0 ? [count(calls, "map call", "map calls")] : []),
   ];
-  const others = totalsOf(status).skipped;
-  const also = others > 0 ? `, and ${number(others)} that depend on them` : "";
+  const skippedCount = getTotals(status).skipped;
+  const skippedText = skippedCount > 0 ? `, and ${number(skippedCount)} that depend on them` : "";
   yield {
     tone: "failed",
-    problem: `${subject.join(" and ")} failed${also}.`,
+    problem: `${subject.join(" and ")} failed${skippedText}.`,
     action:
       kind === undefined
         ? ""
@@ -87,7 +88,7 @@ function* failures({ status, failures: known }: ClusterSnapshot): Generator<Advi
 const workerNames = (workers: readonly WorkerStatus[]): string =>
   workers.length === 1 ? `Worker ${workers[0]?.name}` : count(workers.length, "worker");
 
-const linkOf = (workers: readonly WorkerStatus[]): string =>
+const workersLink = (workers: readonly WorkerStatus[]): string =>
   workers.length === 1
     ? linkTo("worker", { address: workers[0]?.address ?? "" })
     : linkTo("workers");
@@ -99,39 +100,39 @@ function* pausedWorkers({ workers }: ClusterSnapshot): Generator<Advice> {
     tone: "warn",
     problem: `${workerNames(paused)} ${paused.length === 1 ? "has" : "have"} paused: memory is full.`,
     action: "Release unused futures, or give workers more memory or fewer threads.",
-    link: linkOf(paused),
+    link: workersLink(paused),
   };
 }
 
 function* silentWorkers({ status, workers }: ClusterSnapshot): Generator<Advice> {
-  const silent = workers.filter((worker) => silenceOf(worker, status.atMs) > 0);
+  const silent = workers.filter((worker) => unresponsiveMs(worker, status.atMs) > 0);
   if (silent.length === 0) return;
-  const longest = Math.max(...silent.map((worker) => silenceOf(worker, status.atMs)));
+  const longest = Math.max(...silent.map((worker) => unresponsiveMs(worker, status.atMs)));
   yield {
     tone: "warn",
     problem: `${workerNames(silent)} ${silent.length === 1 ? "has" : "have"} not responded for ${duration(longest)}.`,
     action: "A node may be down, or a function is blocking the worker process.",
-    link: linkOf(silent),
+    link: workersLink(silent),
   };
 }
 
 function* unsuitableWorkers({ status }: ClusterSnapshot): Generator<Advice> {
-  const homeless = status.tasks["no-worker"] ?? 0;
-  if (status.workerCount === 0 || homeless === 0) return;
+  const noWorkerCount = status.tasks["no-worker"] ?? 0;
+  if (status.workerCount === 0 || noWorkerCount === 0) return;
   const [first] = status.functions.filter(({ states }) => (states["no-worker"] ?? 0) > 0);
   yield {
     tone: "warn",
-    problem: `${count(homeless, "task")}${first ? ` of ${first.name}` : ""} cannot run on any worker.`,
+    problem: `${count(noWorkerCount, "task")}${first ? ` of ${first.name}` : ""} cannot run on any worker.`,
     action: "They require a worker name, resource or language that no worker provides.",
     link: linkTo("tasks"),
   };
 }
 
-const busyShare = 0.8;
+const busyThreshold = 0.8;
 
 function* busyScheduler({ history }: ClusterSnapshot): Generator<Advice> {
   const share = history?.columns.schedulerBusy?.at(-1) ?? 0;
-  if (share < busyShare) return;
+  if (share < busyThreshold) return;
   yield {
     tone: "warn",
     problem: `The scheduler itself is busy ${Math.round(100 * share)} % of the time.`,
@@ -140,36 +141,37 @@ function* busyScheduler({ history }: ClusterSnapshot): Generator<Advice> {
   };
 }
 
-function* oneFunction({ status }: ClusterSnapshot): Generator<Advice> {
-  const { running, waiting } = progressOf(status);
-  const [most] = [...functionProgress(status)].sort((a, b) => b.running - a.running);
-  if (most === undefined || running < status.threads || status.threads < 2) return;
-  if (most.running < running * 0.95 || waiting < status.threads) return;
-  const { name, durationMs } = most.of;
-  const each = durationMs === null ? "" : `, ${duration(durationMs)} each`;
+function* dominantFunction({ status }: ClusterSnapshot): Generator<Advice> {
+  const { running, waiting } = clusterProgress(status);
+  const [busiest] = [...functionProgress(status)].sort((a, b) => b.running - a.running);
+  if (busiest === undefined || running < status.threads || status.threads < 2) return;
+  if (busiest.running < running * 0.95 || waiting < status.threads) return;
+  const { name, durationMs } = busiest.of;
+  const durationText = durationMs === null ? "" : `, ${duration(durationMs)} each`;
   yield {
     tone: "soft",
-    problem: `All threads are busy with ${name}${each}.`,
+    problem: `All threads are busy with ${name}${durationText}.`,
     action: "Add workers to finish sooner; the profile shows where the time goes.",
     link: linkTo("profile", { function: name }),
   };
 }
 
 function* idleThreads({ status }: ClusterSnapshot): Generator<Advice> {
-  const { running, waiting } = progressOf(status);
-  const { waiting: forInputs = 0 } = status.tasks;
+  const { running, waiting } = clusterProgress(status);
+  const { waiting: blockedCount = 0 } = status.tasks;
   const idle = status.threads - running;
-  if (running === 0 || idle < status.threads / 2 || forInputs < waiting / 2 || waiting < 1) return;
-  const [most] = [...functionProgress(status)].sort((a, b) => b.running - a.running);
+  if (running === 0 || idle < status.threads / 2 || blockedCount < waiting / 2 || waiting < 1)
+    return;
+  const [busiest] = [...functionProgress(status)].sort((a, b) => b.running - a.running);
   yield {
     tone: "soft",
     problem: `${number(idle)} of ${count(status.threads, "thread")} are idle.`,
-    action: `${count(forInputs, "task")} wait for dependencies, such as ${most?.of.name}.`,
+    action: `${count(blockedCount, "task")} wait for dependencies, such as ${busiest?.of.name}.`,
     link: linkTo("graph"),
   };
 }
 
-function* onDisk({ status }: ClusterSnapshot): Generator<Advice> {
+function* spilledResults({ status }: ClusterSnapshot): Generator<Advice> {
   const { spilledBytes, heldBytes } = status.memory;
   if (spilledBytes < heldBytes / 5 || spilledBytes < 2 ** 30) return;
   yield {

@@ -27,7 +27,7 @@ export function FunctionsTable({ status, bars, isCompact = false }: FunctionsPro
   const { functionCount } = status;
   const live = functionProgress(status);
   const past = bars === undefined ? [] : pastFunctions(status, bars.header);
-  const rows = [...live.map(rowOfLive), ...past.map(rowOfPast)];
+  const rows = [...live.map(liveFunctionRow), ...past.map(pastFunctionRow)];
   const shown = isCompact ? rows.slice(0, compactRows) : rows;
   if (rows.length === 0) return <p class="soft">No tasks yet.</p>;
   const runTimes = bars?.runTimeByFunction() ?? new Map<string, number>();
@@ -64,21 +64,21 @@ export function FunctionsTable({ status, bars, isCompact = false }: FunctionsPro
   );
 }
 
-interface RowNumbers extends Progress {
+interface FunctionRow extends Progress {
   readonly name: string;
   readonly durationMs: number | null;
   /** Whether some of the function's tasks have no suitable worker. */
   readonly isStuck: boolean;
 }
 
-const rowOfLive = ({ of, ...progress }: FunctionProgress): RowNumbers => ({
+const liveFunctionRow = ({ of, ...progress }: FunctionProgress): FunctionRow => ({
   ...progress,
   name: of.name,
   durationMs: of.durationMs,
   isStuck: (of.states["no-worker"] ?? 0) > 0,
 });
 
-const rowOfPast = ({ name, done, failed, spentMs }: PastFunction): RowNumbers => ({
+const pastFunctionRow = ({ name, done, failed, spentMs }: PastFunction): FunctionRow => ({
   ...{ name, done, failed, running: 0, waiting: 0, all: done + failed, isStuck: false },
   durationMs: spentMs / (done + failed),
 });
@@ -89,7 +89,7 @@ const TimeSpentCell = ({ ms, of }: { ms: number | undefined; of: number }) => (
   </td>
 );
 
-function Row({ one, children }: { one: RowNumbers; children: ComponentChildren }) {
+function Row({ one, children }: { one: FunctionRow; children: ComponentChildren }) {
   const { name, durationMs, isStuck, done, running, waiting, failed, all } = one;
   return (
     <tr>

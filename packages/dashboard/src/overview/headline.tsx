@@ -1,11 +1,11 @@
 // The top row of the overview: progress, throughput and memory use.
-import { openTasks, type Status } from "@acme/protocol/dashboard";
+import { countOpenTasks, type Status } from "@acme/protocol/dashboard";
 import type { ComponentChildren } from "preact";
 import { useRef } from "preact/hooks";
 import { bytes, count, duration, number, percent, rate } from "../shell/formats.js";
 import { Meter, type Tone } from "../shell/parts.js";
 import type { StreamBars } from "../stream/bars.js";
-import { progressOf, speed } from "./numbers.js";
+import { clusterProgress, tasksPerSecond } from "./numbers.js";
 
 interface HeadlineProps {
   readonly status: Status;
@@ -14,7 +14,7 @@ interface HeadlineProps {
 }
 
 export function Headline({ status, recorded }: HeadlineProps) {
-  const { done, running, waiting, failed, all } = progressOf(status);
+  const { done, running, waiting, failed, all } = clusterProgress(status);
   const perSecond = useSpeed(status);
   const { memory, threads } = status;
   const { usedBytes, limitBytes, spilledBytes } = memory;
@@ -44,7 +44,7 @@ export function Headline({ status, recorded }: HeadlineProps) {
           name="waiting"
           tone="waiting"
           value={number(waiting)}
-          note={waitingFor(status, waiting)}
+          note={waitingReason(status, waiting)}
         />
         <Tile
           name="failed"
@@ -93,42 +93,44 @@ const Tile = ({ name, value, note, tone }: TileProps) => (
 );
 
 /** Describes what most of the waiting tasks are waiting for. */
-function waitingFor({ tasks, workerCount }: Status, all: number): string {
-  const { waiting = 0, queued = 0, "no-worker": homeless = 0 } = tasks;
-  if (workerCount === 0 && queued + homeless > 0) return "for a worker";
+function waitingReason({ tasks, workerCount }: Status, waitingTotal: number): string {
+  const { waiting = 0, queued = 0, "no-worker": noWorker = 0 } = tasks;
+  if (workerCount === 0 && queued + noWorker > 0) return "for a worker";
   // Most of the waiting work consists of map calls that have not been submitted as tasks yet.
-  if (all > 2 * openTasks(tasks)) return "to be submitted";
-  if (all === 0 || waiting + queued + homeless === 0) return "";
-  if (homeless > waiting + queued) return "for a suitable worker";
+  if (waitingTotal > 2 * countOpenTasks(tasks)) return "to be submitted";
+  if (waitingTotal === 0 || waiting + queued + noWorker === 0) return "";
+  if (noWorker > waiting + queued) return "for a suitable worker";
   return waiting > queued ? "for dependencies" : "for a free thread";
 }
 
 function timeLeft(
   { timeLeftMs, workerCount, longest }: Status,
-  open: number,
+  openCount: number,
 ): Omit<TileProps, "name"> {
-  if (open === 0) return { value: "–", note: "nothing to do" };
+  if (openCount === 0) return { value: "–", note: "nothing to do" };
   if (timeLeftMs !== null) return { value: duration(timeLeftMs), note: "about" };
   if (longest?.some((run) => run.isOverdue)) return { value: "–", note: "a task is overdue" };
   return { value: "–", note: workerCount === 0 ? "no workers" : "not known yet" };
 }
 
-const spanMs = 5000;
+const speedWindowMs = 5000;
 
 /** Returns tasks per second, averaged over the last few seconds to smooth out noise. */
 function useSpeed(status: Status): number | null {
-  const answers = useRef<Status[]>([]);
-  const { current } = answers;
+  const recentStatuses = useRef<Status[]>([]);
+  const { current } = recentStatuses;
   if (current.at(-1)?.atMs !== status.atMs) {
-    const isSame = current[0]?.id === status.id;
-    const recent = current.filter(({ atMs }) => isSame && status.atMs - atMs <= spanMs);
-    answers.current = [...recent, status];
+    const isSameScheduler = current[0]?.id === status.id;
+    const recent = current.filter(
+      ({ atMs }) => isSameScheduler && status.atMs - atMs <= speedWindowMs,
+    );
+    recentStatuses.current = [...recent, status];
   }
-  return speed(answers.current[0], status);
+  return tasksPerSecond(recentStatuses.current[0], status);
 }
 
 function averageSpeed(status: Status, bars: StreamBars): number | null {
-  const { done, failed } = progressOf(status);
+  const { done, failed } = clusterProgress(status);
   const seconds = (bars.lastMs - bars.firstMs) / 1000;
   return seconds > 0 ? (done + failed) / seconds : null;
 }

@@ -4,7 +4,7 @@ import { duration } from "../shell/formats.js";
 import { FunctionName, Panel, TaskLink, WorkerLink } from "../shell/parts.js";
 import { linkTo } from "../shell/views.js";
 
-export function Longest({ of: runs }: { of: readonly LongRun[] }) {
+export function LongestRunning({ of: runs }: { of: readonly LongRun[] }) {
   if (runs.length === 0) return null;
   return (
     <Panel title="Longest running">

@@ -1,7 +1,7 @@
 // The numbers of the overview are consistent, whatever the scheduler reports.
 import type { FunctionStatus, StateCounts, Status } from "@acme/protocol/dashboard";
 import { expect, it } from "vitest";
-import { functionProgress, pastFunctions, progressOf, speed } from "./numbers.js";
+import { clusterProgress, functionProgress, pastFunctions, tasksPerSecond } from "./numbers.js";
 
 function of(name: string, states: StateCounts): FunctionStatus {
   const open = Object.values(states).reduce((sum, one) => sum + one, 0);
@@ -17,7 +17,7 @@ const status = {
 } as Partial<Status> as Status;
 
 it("counts each task once", () => {
-  const { done, running, waiting, failed, all } = progressOf(status);
+  const { done, running, waiting, failed, all } = clusterProgress(status);
   expect({ done, running, waiting, failed }).toEqual({
     done: 100,
     running: 8,
@@ -39,9 +39,9 @@ it("divides busy threads among functions", () => {
 
 it("computes no speed from one response, or across two schedulers", () => {
   const before = { ...status, atMs: 3000, ended: { finished: 90, erred: 3 } };
-  expect(speed(before, status)).toBe(5);
-  expect(speed(status, status)).toBeNull();
-  expect(speed({ ...before, id: "other" }, status)).toBeNull();
+  expect(tasksPerSecond(before, status)).toBe(5);
+  expect(tasksPerSecond(status, status)).toBeNull();
+  expect(tasksPerSecond({ ...before, id: "other" }, status)).toBeNull();
 });
 
 it("lists functions that have no tasks any more, most time first", () => {

@@ -2,9 +2,9 @@
 // failed always add up to the total.
 import {
   type FunctionStatus,
+  getTotals,
   type Status,
   type Timeline,
-  totalsOf,
   type WorkerStatus,
 } from "@acme/protocol/dashboard";
 
@@ -21,16 +21,16 @@ export interface Progress {
 export const busyThreads = ({ threads, processing }: WorkerStatus): number =>
   Math.min(threads, processing);
 
-const silentMs = 30_000;
+const unresponsiveAfterMs = 30_000;
 
 /** Returns how long a worker has been unresponsive, or 0 if it was seen recently. */
-export function silenceOf({ lastSeenMs }: WorkerStatus, nowMs: number): number {
-  return nowMs - lastSeenMs > silentMs ? nowMs - lastSeenMs : 0;
+export function unresponsiveMs({ lastSeenMs }: WorkerStatus, nowMs: number): number {
+  return nowMs - lastSeenMs > unresponsiveAfterMs ? nowMs - lastSeenMs : 0;
 }
 
 /** Counts all tasks since the scheduler started, including forgotten tasks. */
-export function progressOf(status: Status): Progress {
-  const { done, failed, open } = totalsOf(status);
+export function clusterProgress(status: Status): Progress {
+  const { done, failed, open } = getTotals(status);
   // Workers are assigned more tasks than they have threads. The surplus counts as waiting.
   const running = Math.min(status.busyThreads, status.tasks.processing ?? 0, open);
   return { done, running, waiting: open - running, failed, all: done + failed + open };
@@ -46,17 +46,18 @@ export interface FunctionProgress extends Progress {
  * than threads.
  */
 export function functionProgress(status: Status): readonly FunctionProgress[] {
-  const { running } = progressOf(status);
-  const given = status.tasks.processing ?? 0;
-  let givenBefore = 0;
+  const { running } = clusterProgress(status);
+  const assignedCount = status.tasks.processing ?? 0;
+  let assignedSoFar = 0;
   return status.functions.map((of): FunctionProgress => {
     const { made, failed, open, states } = of;
-    const share = (upTo: number) => (given === 0 ? 0 : Math.round((upTo * running) / given));
-    const before = share(givenBefore);
-    givenBefore += states.processing ?? 0;
-    const own = Math.min(open, share(givenBefore) - before);
+    const share = (upTo: number) =>
+      assignedCount === 0 ? 0 : Math.round((upTo * running) / assignedCount);
+    const threadsBefore = share(assignedSoFar);
+    assignedSoFar += states.processing ?? 0;
+    const runningCount = Math.min(open, share(assignedSoFar) - threadsBefore);
     const done = Math.max(0, made - open - failed);
-    return { of, done, running: own, waiting: open - own, failed, all: made };
+    return { of, done, running: runningCount, waiting: open - runningCount, failed, all: made };
   });
 }
 
@@ -76,23 +77,23 @@ export function pastFunctions(
   const live = new Set(functions.map(({ name }) => name));
   const past = timeline.functions.map((name) => ({ name, done: 0, failed: 0, spentMs: 0 }));
   for (const { function: index, kind, count, ms } of timeline.spent) {
-    const one = past[index];
-    if (one === undefined || (kind !== "compute" && kind !== "failed")) continue;
-    one[kind === "compute" ? "done" : "failed"] += count;
-    one.spentMs += ms;
+    const totals = past[index];
+    if (totals === undefined || (kind !== "compute" && kind !== "failed")) continue;
+    totals[kind === "compute" ? "done" : "failed"] += count;
+    totals.spentMs += ms;
   }
   // The task stream counts executions, which is misleading if a task is retried or runs many map calls. So
   // use the scheduler's counts of final outcomes where they exist.
-  const counted = new Map(outcomes.map((one) => [one.name, one]));
+  const outcomesByName = new Map(outcomes.map((one) => [one.name, one]));
   return past
-    .map((one) => ({ ...one, ...counted.get(one.name) }))
+    .map((one) => ({ ...one, ...outcomesByName.get(one.name) }))
     .filter(({ name, done, failed }) => !live.has(name) && done + failed > 0)
     .sort((a, b) => b.spentMs - a.spentMs);
 }
 
 /** Returns tasks per second between two status responses, or null if they cannot be compared. */
-export function speed(before: Status | undefined, now: Status): number | null {
+export function tasksPerSecond(before: Status | undefined, now: Status): number | null {
   if (before === undefined || before.id !== now.id || now.atMs <= before.atMs) return null;
-  const ended = (status: Status) => totalsOf(status).done + totalsOf(status).failed;
-  return Math.max(0, (1000 * (ended(now) - ended(before))) / (now.atMs - before.atMs));
+  const endedCount = (status: Status) => getTotals(status).done + getTotals(status).failed;
+  return Math.max(0, (1000 * (endedCount(now) - endedCount(before))) / (now.atMs - before.atMs));
 }

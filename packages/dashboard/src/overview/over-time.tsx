@@ -3,11 +3,11 @@ import type { Status } from "@acme/protocol/dashboard";
 import { TimeChart } from "../details/time-chart.js";
 import { useAnswer } from "../shell/asking.js";
 import { bytes, number, rate } from "../shell/formats.js";
-import { Answer } from "../shell/parts.js";
+import { QueryResult } from "../shell/parts.js";
 
-export function OverTime({ status: { threads, memory } }: { status: Status }) {
+export function HistoryCharts({ status: { threads, memory } }: { status: Status }) {
   return (
-    <Answer of={useAnswer("history.json", {}, 5000)}>
+    <QueryResult of={useAnswer("history.json", {}, 5000)}>
       {(history) =>
         history.atMs.length < 2 ? (
           <p class="soft">Charts appear when the first worker connects.</p>
@@ -37,6 +37,6 @@ export function OverTime({ status: { threads, memory } }: { status: Status }) {
           </div>
         )
       }
-    </Answer>
+    </QueryResult>
   );
 }

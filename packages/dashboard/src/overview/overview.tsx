@@ -1,16 +1,16 @@
 // The default view: progress, task stream, failures and advice.
 import type { Status } from "@acme/protocol/dashboard";
-import { useAnswer, useQueryClient, useRepeated } from "../shell/asking.js";
+import { useAnswer, usePolling, useQueryClient } from "../shell/asking.js";
 import { endedMap } from "../shell/map-end.js";
-import { Answer, Panel } from "../shell/parts.js";
+import { Panel, QueryResult } from "../shell/parts.js";
 import { linkTo } from "../shell/views.js";
 import { useTimeline } from "../stream/feed.js";
-import { Jobs, MapEnd, Maps } from "./activities.js";
+import { Jobs, MapSummary, Maps } from "./activities.js";
 import { advise } from "./advice.js";
 import { FunctionsTable } from "./functions.js";
 import { Headline } from "./headline.js";
-import { Longest } from "./longest.js";
-import { OverTime } from "./over-time.js";
+import { LongestRunning } from "./longest.js";
+import { HistoryCharts } from "./over-time.js";
 import { Stream } from "./stream.js";
 import { Workers } from "./workers.js";
 
@@ -18,7 +18,9 @@ export function Overview() {
   const queryState = useAnswer("status.json");
   const { isFinal = false } = queryState;
   return (
-    <Answer of={queryState}>{(status) => <OverviewContent {...{ status, isFinal }} />}</Answer>
+    <QueryResult of={queryState}>
+      {(status) => <OverviewContent {...{ status, isFinal }} />}
+    </QueryResult>
   );
 }
 
@@ -34,16 +36,16 @@ function OverviewContent({ status, isFinal }: ContentProps) {
   const workers = useWorkers(status);
   const { atMs, maps } = status;
   const jobs = isFinal ? [] : status.jobs;
-  const ended = endedMap(status, isFinal);
+  const finishedMap = endedMap(status, isFinal);
   return (
     <>
-      {ended && <MapEnd of={ended} atMs={atMs} />}
-      {ended && isFinal ? null : (
+      {finishedMap && <MapSummary of={finishedMap} atMs={atMs} />}
+      {finishedMap && isFinal ? null : (
         <Headline status={status} recorded={isRecorded || isFinal ? (bars ?? null) : null} />
       )}
-      <Advices {...{ status, workers, isFinal }} />
+      <AdviceList {...{ status, workers, isFinal }} />
       <Stream status={status} workers={workers} />
-      <Longest of={isFinal ? [] : (status.longest ?? [])} />
+      <LongestRunning of={isFinal ? [] : (status.longest ?? [])} />
       <div class="columns">
         <Panel
           title="Functions"
@@ -58,9 +60,9 @@ function OverviewContent({ status, isFinal }: ContentProps) {
           </Panel>
         )}
         <Panel title="Over time" class="whole">
-          <OverTime status={status} />
+          <HistoryCharts status={status} />
         </Panel>
-        {maps.every((map) => map === ended) ? null : (
+        {maps.every((map) => map === finishedMap) ? null : (
           <Panel title="Maps">
             <Maps of={maps} atMs={atMs} />
           </Panel>
@@ -77,23 +79,23 @@ function OverviewContent({ status, isFinal }: ContentProps) {
 
 /** Returns all workers, with an extra request if the list in the status is truncated. */
 export function useWorkers({ workers, workerCount }: Status): Status["workers"] {
-  const isCut = workerCount > workers.length;
-  const { answer } = useRepeated({
-    name: isCut ? "all workers" : "no other workers",
-    fetch: async (source) => (isCut ? (await source.fetch("workers.json")).workers : null),
+  const isTruncated = workerCount > workers.length;
+  const { answer } = usePolling({
+    name: isTruncated ? "all workers" : "no other workers",
+    fetch: async (source) => (isTruncated ? (await source.fetch("workers.json")).workers : null),
     pauseMs: () => 2000,
   });
-  return isCut ? (answer ?? workers) : workers;
+  return isTruncated ? (answer ?? workers) : workers;
 }
 
-function Advices({ status, workers, isFinal }: ContentProps & { workers: Status["workers"] }) {
+function AdviceList({ status, workers, isFinal }: ContentProps & { workers: Status["workers"] }) {
   const { answer: failures } = useAnswer("failures.json", {}, 5000);
   const { answer: history } = useAnswer("history.json", {}, 5000);
-  const all = advise({ status, workers, failures, history, isFinal });
-  if (all.length === 0) return null;
+  const advice = advise({ status, workers, failures, history, isFinal });
+  if (advice.length === 0) return null;
   return (
     <ul class="panel advice">
-      {all.map(({ tone, problem, action, link }) => (
+      {advice.map(({ tone, problem, action, link }) => (
         <li key={problem} class={tone}>
           <b>{problem}</b> <span>{action}</span> <a href={link}>show</a>
         </li>

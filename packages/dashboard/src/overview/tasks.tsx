@@ -2,7 +2,7 @@
 
 import type { Status } from "@acme/protocol/dashboard";
 import { useAnswer } from "../shell/asking.js";
-import { Answer, Panel } from "../shell/parts.js";
+import { Panel, QueryResult } from "../shell/parts.js";
 import { useTimeline } from "../stream/feed.js";
 import { FunctionsTable } from "./functions.js";
 import { useWorkers } from "./overview.js";
@@ -10,7 +10,9 @@ import { Stream } from "./stream.js";
 
 export function TasksView() {
   return (
-    <Answer of={useAnswer("status.json")}>{(status) => <TasksContent status={status} />}</Answer>
+    <QueryResult of={useAnswer("status.json")}>
+      {(status) => <TasksContent status={status} />}
+    </QueryResult>
   );
 }
 

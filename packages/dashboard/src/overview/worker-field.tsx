@@ -8,36 +8,36 @@ import { useWidth } from "../shell/parts.js";
 import { linkTo } from "../shell/views.js";
 import { busyThreads } from "./numbers.js";
 
-interface FieldProps {
+interface GridProps {
   readonly workers: readonly WorkerStatus[];
   readonly isTroubled: (worker: WorkerStatus) => boolean;
 }
 
-const mostHeight = 220;
+const maxHeight = 220;
 const gap = 2;
 
 /** Returns the largest cell size between 5 and 18 pixels at which all workers fit. */
-function sizeOfCells(workers: number, width: number): number {
+function fitCellSize(workerCount: number, width: number): number {
   for (let size = 18; size > 5; size--) {
     const perRow = Math.max(1, Math.floor(width / (size + gap)));
-    if (Math.ceil(workers / perRow) * (size + gap) <= mostHeight) return size;
+    if (Math.ceil(workerCount / perRow) * (size + gap) <= maxHeight) return size;
   }
   return 5;
 }
 
-export function WorkerField({ workers, isTroubled }: FieldProps) {
+export function WorkerGrid({ workers, isTroubled }: GridProps) {
   const host = useRef<HTMLDivElement>(null);
   const canvas = useRef<HTMLCanvasElement>(null);
   const width = useWidth(host);
-  const [pointed, setPointed] = useState<WorkerStatus | null>(null);
+  const [hovered, setHovered] = useState<WorkerStatus | null>(null);
   useColours();
-  const size = sizeOfCells(workers.length, width);
+  const size = fitCellSize(workers.length, width);
   const perRow = Math.max(1, Math.floor(width / (size + gap)));
   useLayoutEffect(() => {
     if (canvas.current === null || width === 0) return;
     draw(canvas.current, { workers, isTroubled, size, perRow, width });
   });
-  const find = (event: MouseEvent) => {
+  const workerAtPointer = (event: MouseEvent) => {
     const { left, top } = (event.currentTarget as Element).getBoundingClientRect();
     const column = Math.floor((event.clientX - left) / (size + gap));
     const row = Math.floor((event.clientY - top) / (size + gap));
@@ -50,31 +50,31 @@ export function WorkerField({ workers, isTroubled }: FieldProps) {
           ref={canvas}
           role="img"
           aria-label={`${number(workers.length)} workers by load and memory`}
-          onMouseMove={(event) => setPointed(find(event))}
-          onMouseLeave={() => setPointed(null)}
+          onMouseMove={(event) => setHovered(workerAtPointer(event))}
+          onMouseLeave={() => setHovered(null)}
           onClick={(event) => {
-            const worker = find(event);
+            const worker = workerAtPointer(event);
             if (worker !== null) location.hash = linkTo("worker", { address: worker.address });
           }}
         />
       </div>
       <p class="soft">
-        {pointed === null
+        {hovered === null
           ? "Each cell is a worker: blue shows busy threads, the line on its left shows memory."
-          : `${pointed.name}: ${number(busyThreads(pointed))} of ${number(pointed.threads)} threads ` +
-            `busy, ${bytes(pointed.memoryBytes)} of ${bytes(pointed.memoryLimitBytes)} memory`}
+          : `${hovered.name}: ${number(busyThreads(hovered))} of ${number(hovered.threads)} threads ` +
+            `busy, ${bytes(hovered.memoryBytes)} of ${bytes(hovered.memoryLimitBytes)} memory`}
       </p>
     </div>
   );
 }
 
-interface Field extends FieldProps {
+interface GridLayout extends GridProps {
   readonly size: number;
   readonly perRow: number;
   readonly width: number;
 }
 
-function draw(canvas: HTMLCanvasElement, { workers, isTroubled, size, perRow, width }: Field) {
+function draw(canvas: HTMLCanvasElement, { workers, isTroubled, size, perRow, width }: GridLayout) {
   const scale = Math.min(2, devicePixelRatio || 1);
   const height = Math.ceil(workers.length / perRow) * (size + gap);
   canvas.width = Math.round(width * scale);
@@ -84,18 +84,18 @@ function draw(canvas: HTMLCanvasElement, { workers, isTroubled, size, perRow, wi
   const context = canvas.getContext("2d");
   if (context === null) return;
   context.scale(scale, scale);
-  const [line, done, soft, failed] = ["line", "running", "soft", "failed"].map(toneColour);
+  const [line, busyColour, soft, failed] = ["line", "running", "soft", "failed"].map(toneColour);
   const memoryWidth = Math.max(1, Math.floor(size / 6));
   for (const [i, worker] of workers.entries()) {
     const x = (i % perRow) * (size + gap);
     const y = Math.floor(i / perRow) * (size + gap);
-    const fill = (colour = "", share: number, left: number, wide: number) => {
-      const high = Math.round(size * Math.min(1, share));
+    const fill = (colour = "", share: number, left: number, barWidth: number) => {
+      const barHeight = Math.round(size * Math.min(1, share));
       context.fillStyle = colour;
-      context.fillRect(x + left, y + size - high, wide, high);
+      context.fillRect(x + left, y + size - barHeight, barWidth, barHeight);
     };
     fill(line, 1, 0, size);
-    fill(done, busyThreads(worker) / (worker.threads || 1), memoryWidth, size - memoryWidth);
+    fill(busyColour, busyThreads(worker) / (worker.threads || 1), memoryWidth, size - memoryWidth);
     fill(soft, (worker.memoryBytes ?? 0) / (worker.memoryLimitBytes || 1), 0, memoryWidth);
     if (!isTroubled(worker)) continue;
     context.strokeStyle = failed ?? "";

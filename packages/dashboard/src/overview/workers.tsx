@@ -3,26 +3,26 @@ import type { WorkerStatus } from "@acme/protocol/dashboard";
 import { useState } from "preact/hooks";
 import { useAnswer } from "../shell/asking.js";
 import { bytes, count, duration, number } from "../shell/formats.js";
-import { Answer, Meter, Panel, SearchField, WorkerLink } from "../shell/parts.js";
+import { Meter, Panel, QueryResult, SearchField, WorkerLink } from "../shell/parts.js";
 import { linkTo } from "../shell/views.js";
 import type { StreamBars } from "../stream/bars.js";
 import { useTimeline } from "../stream/feed.js";
-import { busyThreads, silenceOf } from "./numbers.js";
-import { WorkerField } from "./worker-field.js";
+import { busyThreads, unresponsiveMs } from "./numbers.js";
+import { WorkerGrid } from "./worker-field.js";
 
-const fullMemory = 0.8;
+const memoryWarnShare = 0.8;
 
 /** Describes a worker's problem briefly, or returns null if it is healthy. */
-function problemOf(worker: WorkerStatus, nowMs: number): string | null {
+function describeProblem(worker: WorkerStatus, nowMs: number): string | null {
   const { status, memoryBytes, memoryLimitBytes } = worker;
-  const silence = silenceOf(worker, nowMs);
+  const silence = unresponsiveMs(worker, nowMs);
   if (silence > 0) return `unresponsive for ${duration(silence)}`;
   if (status === "paused") return "paused: memory is full";
   if (status === "closing_gracefully") return "retiring";
   if (status !== "running") return status;
   if (memoryBytes !== null && memoryLimitBytes !== null) {
     const share = memoryBytes / memoryLimitBytes;
-    if (share > fullMemory) return `memory ${Math.round(100 * share)} % full`;
+    if (share > memoryWarnShare) return `memory ${Math.round(100 * share)} % full`;
   }
   return null;
 }
@@ -35,7 +35,7 @@ interface WorkersProps {
 }
 
 const smallClusterWorkers = 16;
-const namedTroubles = 6;
+const maxListedProblems = 6;
 
 /** Shows a table of workers, or a compact grid if there are many. */
 export function Workers({ workers, atMs, bars }: WorkersProps) {
@@ -44,24 +44,27 @@ export function Workers({ workers, atMs, bars }: WorkersProps) {
   }
   if (workers.length <= smallClusterWorkers) return <WorkersTable {...{ workers, atMs, bars }} />;
   const troubled = workers.flatMap((worker) => {
-    const problem = problemOf(worker, atMs);
+    const problem = describeProblem(worker, atMs);
     return problem === null ? [] : [{ worker, trouble: problem }];
   });
   return (
     <>
-      <WorkerField workers={workers} isTroubled={(worker) => problemOf(worker, atMs) !== null} />
+      <WorkerGrid
+        workers={workers}
+        isTroubled={(worker) => describeProblem(worker, atMs) !== null}
+      />
       {troubled.length === 0 ? null : (
         <ul class="troubles">
-          {troubled.slice(0, namedTroubles).map(({ worker, trouble }) => (
+          {troubled.slice(0, maxListedProblems).map(({ worker, trouble }) => (
             <li key={worker.address}>
               <WorkerLink address={worker.address} name={worker.name} />{" "}
               <span class="warn">{trouble}</span>
             </li>
           ))}
-          {troubled.length > namedTroubles ? (
+          {troubled.length > maxListedProblems ? (
             <li>
               <a href={linkTo("workers", { sort: "trouble" })}>
-                and {number(troubled.length - namedTroubles)} more
+                and {number(troubled.length - maxListedProblems)} more
               </a>
             </li>
           ) : null}
@@ -83,33 +86,38 @@ const headings: Record<string, string> = {
 };
 
 /** The sort key of each column. Rows are sorted in descending order. */
-const orders = {
+const sortKeys = {
   worker: null,
   "at work": (worker) => share(busyThreads(worker), worker.threads),
   processor: ({ cpuPercent }) => cpuPercent ?? 0,
   memory: ({ memoryBytes, memoryLimitBytes }) => share(memoryBytes, memoryLimitBytes),
   results: ({ heldBytes }) => heldBytes,
-  trouble: (worker, atMs) => (problemOf(worker, atMs) === null ? 0 : 1),
+  trouble: (worker, atMs) => (describeProblem(worker, atMs) === null ? 0 : 1),
 } satisfies Record<string, ((worker: WorkerStatus, atMs: number) => number) | null>;
 
-type Order = keyof typeof orders;
+type SortColumn = keyof typeof sortKeys;
 
-function sortWorkers(workers: readonly WorkerStatus[], order: Order, atMs: number) {
-  const weigh = orders[order];
-  if (weigh !== null) return [...workers].sort((a, b) => weigh(b, atMs) - weigh(a, atMs));
+function sortWorkers(workers: readonly WorkerStatus[], order: SortColumn, atMs: number) {
+  const sortKey = sortKeys[order];
+  if (sortKey !== null) return [...workers].sort((a, b) => sortKey(b, atMs) - sortKey(a, atMs));
   return [...workers].sort((a, b) => a.name.localeCompare(b.name, "en", { numeric: true }));
 }
 
-function WorkersTable({ workers, atMs, bars, first = "worker" }: WorkersProps & { first?: Order }) {
-  const [order, setOrder] = useState<Order>(first);
-  const [most, setMost] = useState(pageSize);
-  const doing = bars?.runningByWorker();
+function WorkersTable({
+  workers,
+  atMs,
+  bars,
+  first = "worker",
+}: WorkersProps & { first?: SortColumn }) {
+  const [order, setOrder] = useState<SortColumn>(first);
+  const [rowLimit, setRowLimit] = useState(pageSize);
+  const runningByWorker = bars?.runningByWorker();
   return (
     <>
       <table>
         <thead>
           <tr>
-            {(Object.keys(orders) as Order[]).map((name) => (
+            {(Object.keys(sortKeys) as SortColumn[]).map((name) => (
               <th
                 key={name}
                 class={name === "trouble" ? "text" : ""}
@@ -124,17 +132,17 @@ function WorkersTable({ workers, atMs, bars, first = "worker" }: WorkersProps & 
         </thead>
         <tbody>
           {sortWorkers(workers, order, atMs)
-            .slice(0, most)
+            .slice(0, rowLimit)
             .map((worker) => (
               <Row
                 key={worker.address}
-                {...{ worker, atMs, threadsByFunction: doing?.get(worker.address) }}
+                {...{ worker, atMs, threadsByFunction: runningByWorker?.get(worker.address) }}
               />
             ))}
         </tbody>
       </table>
-      {workers.length > most ? (
-        <button type="button" onClick={() => setMost(most + pageSize)}>
+      {workers.length > rowLimit ? (
+        <button type="button" onClick={() => setRowLimit(rowLimit + pageSize)}>
           Show more of {number(workers.length)}
         </button>
       ) : null}
@@ -151,11 +159,11 @@ interface RowProps {
 
 function Row({ worker, atMs, threadsByFunction }: RowProps) {
   const { address, name, threads, cpuPercent, memoryBytes, memoryLimitBytes } = worker;
-  const full = share(memoryBytes, memoryLimitBytes);
-  const problem = problemOf(worker, atMs);
+  const memoryShare = share(memoryBytes, memoryLimitBytes);
+  const problem = describeProblem(worker, atMs);
   // Very short tasks are never reported as running, so a worker can be busy with no function to show.
-  const others = busyThreads(worker) > 0 ? "short tasks" : problem === null ? "idle" : "";
-  const doing = [...(threadsByFunction ?? [])].map(([one, times]) =>
+  const fallbackText = busyThreads(worker) > 0 ? "short tasks" : problem === null ? "idle" : "";
+  const activities = [...(threadsByFunction ?? [])].map(([one, times]) =>
     times > 1 ? `${times} × ${one}` : one,
   );
   return (
@@ -171,14 +179,14 @@ function Row({ worker, atMs, threadsByFunction }: RowProps) {
         {bytes(memoryBytes)}
         {memoryLimitBytes === null ? "" : ` of ${bytes(memoryLimitBytes)}`}
         <Meter
-          label={`${Math.round(100 * full)} % of its memory`}
-          parts={[[full, full > fullMemory ? "warn" : "done"]]}
+          label={`${Math.round(100 * memoryShare)} % of its memory`}
+          parts={[[memoryShare, memoryShare > memoryWarnShare ? "warn" : "done"]]}
         />
       </td>
       <td>{bytes(worker.heldBytes)}</td>
       <td class="text does">
         {problem === null ? null : <span class="warn">{problem} </span>}
-        <span title={doing.join(", ")}>{doing.join(", ") || others}</span>
+        <span title={activities.join(", ")}>{activities.join(", ") || fallbackText}</span>
       </td>
     </tr>
   );
@@ -187,18 +195,18 @@ function Row({ worker, atMs, threadsByFunction }: RowProps) {
 /** The view `#/workers`, which lists all workers. `?sort=…` selects the column to sort by. */
 export function WorkersView({ query }: { query: URLSearchParams }) {
   const status = useAnswer("status.json");
-  const all = useAnswer("workers.json", {}, 2000);
+  const workersQuery = useAnswer("workers.json", {}, 2000);
   const { answer: bars } = useTimeline();
   const [text, setText] = useState("");
   const sort = query.get("sort") ?? "";
   const atMs = status.answer?.atMs ?? 0;
   return (
-    <Panel title="Workers" aside={count(all.answer?.workers.length, "worker")}>
-      <Answer of={all}>
+    <Panel title="Workers" aside={count(workersQuery.answer?.workers.length, "worker")}>
+      <QueryResult of={workersQuery}>
         {({ workers }) => {
-          const wanted = text.trim().toLowerCase();
-          const chosen = workers.filter(({ name, address }) =>
-            `${name} ${address}`.toLowerCase().includes(wanted),
+          const searchText = text.trim().toLowerCase();
+          const matches = workers.filter(({ name, address }) =>
+            `${name} ${address}`.toLowerCase().includes(searchText),
           );
           return (
             <>
@@ -212,15 +220,15 @@ export function WorkersView({ query }: { query: URLSearchParams }) {
               </div>
               <WorkersTable
                 key={sort}
-                first={sort in orders ? (sort as Order) : "worker"}
-                workers={chosen}
+                first={sort in sortKeys ? (sort as SortColumn) : "worker"}
+                workers={matches}
                 atMs={atMs}
                 bars={bars}
               />
             </>
           );
         }}
-      </Answer>
+      </QueryResult>
     </Panel>
   );
 }

@@ -11,13 +11,13 @@ type Call = Frame<ProfileNode>;
 
 export function FlameGraph({ of: root, search }: { of: ProfileNode; search: string }) {
   const host = useRef<HTMLDivElement>(null);
-  const drawn = useRef<Drawn | null>(null);
+  const chartRef = useRef<FlameChart | null>(null);
   const [caption, setCaption] = useState("");
   const width = useWidth(host);
   useEffect(() => {
     if (width === 0) return;
-    drawn.current ??= new Drawn(host.current as HTMLDivElement, setCaption);
-    drawn.current.draw(root, { width, search: search.trim() });
+    chartRef.current ??= new FlameChart(host.current as HTMLDivElement, setCaption);
+    chartRef.current.draw(root, { width, search: search.trim() });
   }, [root, width, search]);
   return (
     <>
@@ -32,19 +32,19 @@ export function FlameGraph({ of: root, search }: { of: ProfileNode; search: stri
         ref={host}
         role="application"
         aria-label="Flame graph: arrow keys move between calls, Enter zooms in"
-        onKeyDown={(event) => drawn.current?.press(event)}
+        onKeyDown={(event) => chartRef.current?.handleKey(event)}
       />
     </>
   );
 }
 
 /** A d3-flame-graph chart mounted in an element. */
-class Drawn {
+class FlameChart {
   readonly #host: HTMLElement;
   readonly #chart: Chart<ProfileNode>;
   /** The path from the root to the zoomed call. */
   #zoomPath: readonly string[] = [];
-  #isNew = true;
+  #isFirstDraw = true;
 
   constructor(host: HTMLElement, onCaption: (text: string) => void) {
     this.#host = host;
@@ -54,14 +54,14 @@ class Drawn {
       .transitionDuration(0)
       .inverted(true)
       .resetHeightOnZoom(true)
-      .setLabelHandler((call) => labelOf(call, this.#root))
-      .setColorMapper(colourOf)
-      .setSearchMatch(({ data }, text) => text !== "" && isLike(data, text.toLowerCase()))
+      .setLabelHandler((call) => callLabel(call, this.#root))
+      .setColorMapper(callColour)
+      .setSearchMatch(({ data }, text) => text !== "" && matchesSearch(data, text.toLowerCase()))
       .setSearchHandler((found, sum, all) => {
         onCaption(`${count(found.length, "call")} found, with ${percent(sum, all)} of the time`);
       })
       .onClick((call) => {
-        this.#zoomPath = pathOf(call);
+        this.#zoomPath = pathFromRoot(call);
       });
   }
 
@@ -72,21 +72,21 @@ class Drawn {
   draw(root: ProfileNode, { width, search }: { width: number; search: string }): void {
     const copy = { ...structuredClone(root), name: "All samples" };
     this.#chart.width(width);
-    if (this.#isNew) select<Call>(this.#host).datum(copy).call(this.#chart);
+    if (this.#isFirstDraw) select<Call>(this.#host).datum(copy).call(this.#chart);
     else this.#chart.update(copy);
-    this.#isNew = false;
-    const enlarged = callAt(this.#root, this.#zoomPath);
-    if (enlarged.parent !== null) this.#chart.zoomTo(enlarged);
+    this.#isFirstDraw = false;
+    const zoomedCall = callAt(this.#root, this.#zoomPath);
+    if (zoomedCall.parent !== null) this.#chart.zoomTo(zoomedCall);
     this.#chart.search(search);
     for (const [i, element] of this.#elements().entries()) element.tabIndex = i === 0 ? 0 : -1;
   }
 
-  press(event: KeyboardEvent): void {
+  handleKey(event: KeyboardEvent): void {
     const element = (event.target as Element).closest("g.frame");
     if (element === null) return;
     const call = select<Call>(element).datum();
     if (event.key === "Enter" || event.key === " ") {
-      this.#zoomPath = pathOf(call);
+      this.#zoomPath = pathFromRoot(call);
       this.#chart.zoomTo(call);
     } else {
       const next = neighbour(call, event.key);
@@ -111,26 +111,26 @@ function neighbour(call: Call, key: string): Call | null | undefined {
   return step === 0 ? undefined : siblings[siblings.indexOf(call) + step];
 }
 
-const idOf = ({ name, file, line }: ProfileNode): string => `${name} ${file}:${line}`;
+const nodeId = ({ name, file, line }: ProfileNode): string => `${name} ${file}:${line}`;
 
-const pathOf = (call: Call): string[] =>
-  call.parent === null ? [] : [...pathOf(call.parent), idOf(call.data)];
+const pathFromRoot = (call: Call): string[] =>
+  call.parent === null ? [] : [...pathFromRoot(call.parent), nodeId(call.data)];
 
 /** Follows `path` as far as it still exists in the current samples. */
 function callAt(root: Call, path: readonly string[]): Call {
   let call = root;
   for (const id of path) {
-    const next = call.children?.find(({ data }) => idOf(data) === id);
+    const next = call.children?.find(({ data }) => nodeId(data) === id);
     if (next === undefined) break;
     call = next;
   }
   return call;
 }
 
-const isLike = ({ name, file }: ProfileNode, text: string): boolean =>
+const matchesSearch = ({ name, file }: ProfileNode, text: string): boolean =>
   `${name} ${file}`.toLowerCase().includes(text);
 
-function labelOf({ data }: Call, root: Call): string {
+function callLabel({ data }: Call, root: Call): string {
   const share = `${percent(data.value, root.data.value)}, ${count(data.value, "sample")}`;
   return [data.name, data.file === "" ? "" : `${data.file}:${data.line}`, share]
     .filter((line) => line !== "")
@@ -138,7 +138,7 @@ function labelOf({ data }: Call, root: Call): string {
 }
 
 /** Mutes the colours of runtime and package code, so that user code stands out. Must match profile.css. */
-function colourOf({ data, highlight }: Call): string {
+function callColour({ data, highlight }: Call): string {
   if (highlight) return "#d68cf0";
   const { file, name } = data;
   if (/node_modules|site-packages|dist-packages/.test(file)) return "#a9c7ea";

@@ -4,10 +4,10 @@ import type { Profile, Status } from "@acme/protocol/dashboard";
 import { useMemo, useState } from "preact/hooks";
 import { useAnswer, useQueryClient } from "../shell/asking.js";
 import { count, number, percent } from "../shell/formats.js";
-import { Answer, Panel, SearchField } from "../shell/parts.js";
+import { Panel, QueryResult, SearchField } from "../shell/parts.js";
 import { linkTo } from "../shell/views.js";
 import { FlameGraph } from "./flame-graph.js";
-import { hottest } from "./hottest.js";
+import { hottestFunctions } from "./hottest.js";
 
 /** `?function=…` and `?worker=…` choose what is sampled. */
 export function ProfileView({ query }: { query: URLSearchParams }) {
@@ -21,10 +21,12 @@ export function ProfileView({ query }: { query: URLSearchParams }) {
       aside={queryState.answer?.samples ? <SampleSummary of={queryState.answer} /> : undefined}
     >
       <div class="tools">
-        {isRecorded || status === undefined ? null : <Choices query={query} status={status} />}
+        {isRecorded || status === undefined ? null : (
+          <ProfileFilters query={query} status={status} />
+        )}
         <SearchField what="names and files" text={search} onChange={setSearch} />
       </div>
-      <Answer of={queryState}>
+      <QueryResult of={queryState}>
         {(profile) =>
           profile.samples === 0 ? (
             <p>{isRecorded ? "No samples were taken." : noSamplesText(profile, status)}</p>
@@ -33,11 +35,11 @@ export function ProfileView({ query }: { query: URLSearchParams }) {
               <div>
                 <FlameGraph of={profile.root} search={search} />
               </div>
-              <Hottest of={profile} onChoose={setSearch} />
+              <HottestTable of={profile} onChoose={setSearch} />
             </div>
           )
         }
-      </Answer>
+      </QueryResult>
     </Panel>
   );
 }
@@ -59,7 +61,7 @@ function noSamplesText({ workers, workerCount }: Profile, status: Status | undef
   return "No samples yet: profiling has just started. They appear in a few seconds.";
 }
 
-function Choices({ query, status }: { query: URLSearchParams; status: Status }) {
+function ProfileFilters({ query, status }: { query: URLSearchParams; status: Status }) {
   const choose = (name: string, value: string) => {
     const next = new URLSearchParams(query);
     if (value === "") next.delete(name);
@@ -75,7 +77,7 @@ function Choices({ query, status }: { query: URLSearchParams; status: Status }) 
           ["function", "All functions", functions],
           ["worker", "All workers", workers],
         ] as const
-      ).map(([name, all, options]) => {
+      ).map(([name, allLabel, options]) => {
         const chosen = query.get(name) ?? "";
         const isListed = chosen === "" || options.some(([value]) => value === chosen);
         return (
@@ -85,7 +87,7 @@ function Choices({ query, status }: { query: URLSearchParams; status: Status }) 
             value={chosen}
             onChange={({ currentTarget }) => choose(name, currentTarget.value)}
           >
-            <option value="">{all}</option>
+            <option value="">{allLabel}</option>
             {isListed ? null : <option value={chosen}>{chosen}</option>}
             {options.map(([value, text]) => (
               <option key={value} value={value}>
@@ -101,8 +103,14 @@ function Choices({ query, status }: { query: URLSearchParams; status: Status }) 
 
 const maxRows = 20;
 
-function Hottest({ of: { root }, onChoose }: { of: Profile; onChoose: (name: string) => void }) {
-  const hot = useMemo(() => hottest(root), [root]);
+function HottestTable({
+  of: { root },
+  onChoose,
+}: {
+  of: Profile;
+  onChoose: (name: string) => void;
+}) {
+  const hotFunctions = useMemo(() => hottestFunctions(root), [root]);
   return (
     <table class="hottest">
       <thead>
@@ -113,7 +121,7 @@ function Hottest({ of: { root }, onChoose }: { of: Profile; onChoose: (name: str
         </tr>
       </thead>
       <tbody>
-        {hot.slice(0, maxRows).map(({ name, place, own, whole }) => (
+        {hotFunctions.slice(0, maxRows).map(({ name, place, own, whole }) => (
           <tr key={`${name} ${place}`}>
             <td>
               <button type="button" title="Find in the flame graph" onClick={() => onChoose(name)}>

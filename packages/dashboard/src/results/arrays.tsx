@@ -8,26 +8,26 @@ import { count } from "../shell/formats.js";
 import { Panel } from "../shell/parts.js";
 import { Chart } from "./chart.js";
 import { colourRange } from "./colour-scale.js";
-import { Choice, filteredText } from "./plots.js";
-import { colourLevels, colourOf, numberAxis } from "./result-charts.js";
-import type { Column, Open, Run } from "./run.js";
+import { ColumnSelect, filteredText } from "./plots.js";
+import { colourByColumn, maxColourLevels, numberAxis } from "./result-charts.js";
+import type { Column, OpenCall, Run } from "./run.js";
 
 /** The number of images shown before the user clicks "Show all". */
 const maxImages = 16;
 /** Curves with at most this many points get markers, so that a point between two gaps is visible. */
-const markedPoints = 30;
+const maxMarkedPoints = 30;
 
 interface Props {
   readonly run: Run;
   readonly previews: readonly ArrayPreview[];
-  readonly open?: Open;
+  readonly open?: OpenCall;
 }
 
-export function Arrays({ run, rows, open }: { run: Run; rows: readonly number[]; open: Open }) {
+export function Arrays({ run, rows, open }: { run: Run; rows: readonly number[]; open: OpenCall }) {
   const groups = useMemo(() => {
     const calls = new Set(rows.map((row) => run.callAt(row)));
     const shown = run.page.previews.filter(({ call }) => calls.has(call));
-    return groupsOf(shown.sort((a, b) => a.call - b.call));
+    return groupPreviews(shown.sort((a, b) => a.call - b.call));
   }, [run, rows]);
   if (groups.length === 0) return null;
   return (
@@ -41,7 +41,7 @@ export function Arrays({ run, rows, open }: { run: Run; rows: readonly number[];
 
 export function CallArrays({ run, call }: { run: Run; call: number }) {
   const groups = useMemo(
-    () => groupsOf(run.page.previews.filter((one) => one.call === call)),
+    () => groupPreviews(run.page.previews.filter((one) => one.call === call)),
     [run, call],
   );
   return (
@@ -53,16 +53,16 @@ export function CallArrays({ run, call }: { run: Run; call: number }) {
   );
 }
 
-const groupsOf = (previews: readonly ArrayPreview[]) => [
+const groupPreviews = (previews: readonly ArrayPreview[]) => [
   ...groupBy(previews, ({ name, width }) => `${name} ${width === undefined}`),
 ];
 
 function Group(props: Props) {
   const { previews } = props;
   const [{ name, shape, width, axis }] = previews as [ArrayPreview];
-  const isAlike = previews.every((one) => String(one.shape) === String(shape));
+  const haveSameShape = previews.every((one) => String(one.shape) === String(shape));
   const details = [
-    isAlike ? `${shape.join(" × ")} values` : "of different shapes",
+    haveSameShape ? `${shape.join(" × ")} values` : "of different shapes",
     shape.filter((size) => size > 1).length > 2 && "its first slice",
     previews.some(({ values }) => values.includes(null)) && "blank where NaN or infinite",
     axis && `against ${axis.name}, which looks like its axis`,
@@ -79,18 +79,18 @@ function Group(props: Props) {
 }
 
 /** Returns the input by which curves are coloured at first: the one with the fewest values, such as a condition. */
-function usualColouring({ inputs, calls, page }: Run): Column {
+function defaultColourColumn({ inputs, calls, page }: Run): Column {
   const settings = inputs.filter(({ name }) => !page.repetitions?.over.includes(name));
   return settings.toSorted((a, b) => a.levels.length - b.levels.length)[0] ?? inputs[0] ?? calls;
 }
 
 function Curves({ run, previews, open }: Props) {
-  const [by, setBy] = useState<Column | undefined>(() => usualColouring(run));
+  const [colourBy, setColourBy] = useState<Column | undefined>(() => defaultColourColumn(run));
   // Curves of different lengths may have different axes.
   const axisName = previews[0]?.axis?.name;
   const hasAxis = axisName !== undefined && previews.every(({ axis }) => axis?.name === axisName);
   const options = (width: number): Plot.PlotOptions => {
-    const colour = by && previews.length > 1 ? colourOf(by) : null;
+    const colour = colourBy && previews.length > 1 ? colourByColumn(colourBy) : null;
     const points = previews.flatMap(({ call, indexes = [], values, axis }) => {
       const row = run.rowOf(call) as number;
       const xs = hasAxis && axis ? axis.values : indexes;
@@ -107,8 +107,8 @@ function Curves({ run, previews, open }: Props) {
       ...(colour && { color: colour.scale }),
       marks: [
         Plot.line(points, { x: "x", y: "y", z: "row", stroke, strokeWidth: 1.25 }),
-        previews.every(({ values }) => values.length <= markedPoints) &&
-        previews.length <= colourLevels
+        previews.every(({ values }) => values.length <= maxMarkedPoints) &&
+        previews.length <= maxColourLevels
           ? Plot.dot(points, { x: "x", y: "y", fill: stroke, r: 2 })
           : null,
         open && Plot.tip(points, Plot.pointer({ x: "x", y: "y", title })),
@@ -118,12 +118,12 @@ function Curves({ run, previews, open }: Props) {
   return (
     <div class="one-chart">
       {open && run.inputs.length > 1 ? (
-        <Choice label="Colour by" of={run.inputs} chosen={by} onChange={setBy} />
+        <ColumnSelect label="Colour by" of={run.inputs} chosen={colourBy} onChange={setColourBy} />
       ) : null}
       <Chart
         label={`${previews[0]?.name} of each call`}
         options={options}
-        of={[previews, by]}
+        of={[previews, colourBy]}
         {...(open && { open })}
       />
     </div>
@@ -131,20 +131,20 @@ function Curves({ run, previews, open }: Props) {
 }
 
 /** Values of both signs get a scale with zero in its middle. */
-function scaleOf(previews: readonly ArrayPreview[]): Plot.ScaleOptions {
+function imageColourScale(previews: readonly ArrayPreview[]): Plot.ScaleOptions {
   const { type, domain, isClipped } = colourRange(
     previews.flatMap((one) => one.values.filter((v) => v !== null)),
   );
-  const [least, most] = domain;
+  const [min, max] = domain;
   const scale = { type, clamp: true, ...(isClipped && { label: "outliers are off the scale" }) };
-  if (!(least < 0 && most > 0)) return { ...scale, scheme: "viridis", domain };
-  const reach = Math.max(most, -least);
-  return { ...scale, scheme: "burd", domain: [-reach, reach] };
+  if (!(min < 0 && max > 0)) return { ...scale, scheme: "viridis", domain };
+  const maxMagnitude = Math.max(max, -min);
+  return { ...scale, scheme: "burd", domain: [-maxMagnitude, maxMagnitude] };
 }
 
 function Images({ run, previews, open }: Props) {
   const [showsAll, setShowsAll] = useState(false);
-  const color = useMemo(() => scaleOf(previews), [previews]);
+  const color = useMemo(() => imageColourScale(previews), [previews]);
   const legend = useRef<HTMLDivElement>(null);
   useEffect(() => {
     legend.current?.replaceChildren(Plot.legend({ color, ticks: 4, tickFormat: "~g" }));

@@ -13,7 +13,7 @@ export function CallDetails({ run, row, close }: { run: Run; row: number; close:
   useEffect(() => dialog.current?.showModal(), []);
   const call = run.callAt(row);
   const { outputs, runWords } = run.page;
-  const words = `${runWords} ${run.callSelector(row)}`;
+  const commandArgs = `${runWords} ${run.callSelector(row)}`;
   const { log, stack } = outputs[call] ?? {};
   const cell = (name: string) => run.column(name).values[row] ?? null;
   const milliseconds = (name: string) => 1000 * Number(cell(name) ?? Number.NaN);
@@ -52,7 +52,7 @@ export function CallDetails({ run, row, close }: { run: Run; row: number; close:
       {log === "" ? <p class="soft">It printed nothing.</p> : null}
       {log === undefined ? <p class="soft">The report has no room for this call's log.</p> : null}
       <h3>To read the whole log, or to run this call again under a debugger</h3>
-      <Preformatted text={`acme log ${words}\nacme debug ${words}`} />
+      <Preformatted text={`acme log ${commandArgs}\nacme debug ${commandArgs}`} />
     </dialog>
   );
 }

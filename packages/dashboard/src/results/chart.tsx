@@ -2,7 +2,7 @@
 import { type PlotOptions, plot } from "@observablehq/plot";
 import { useEffect, useRef } from "preact/hooks";
 import { useWidth } from "../shell/parts.js";
-import type { Open } from "./run.js";
+import type { OpenCall } from "./run.js";
 
 interface Props {
   /** A description for screen readers. */
@@ -11,7 +11,7 @@ interface Props {
   /** The chart is redrawn when any of these values changes. */
   readonly of: readonly unknown[];
   /** Called with the `row` of the clicked point. */
-  readonly open?: Open;
+  readonly open?: OpenCall;
 }
 
 export function Chart({ label, options, of, open }: Props) {

@@ -7,16 +7,17 @@ const outlierSpreads = 3;
 /** Takes finite values. `isClipped` says that outliers lie outside of the domain. */
 export function colourRange(values: readonly number[]) {
   const sorted = values.toSorted((a, b) => a - b);
-  const tenth = sorted.length < 5 ? 0 : Math.ceil((sorted.length - 1) / 10);
-  const middle = sorted.slice(tenth, sorted.length - tenth);
+  const trimCount = sorted.length < 5 ? 0 : Math.ceil((sorted.length - 1) / 10);
+  const middle = sorted.slice(trimCount, sorted.length - trimCount);
   const isLog = isLogarithmic(sorted) && (middle.at(-1) ?? 0) >= 10 * (middle[0] ?? 0);
   const transform = isLog ? Math.log : Number;
   const [low, high] = [transform(middle[0] ?? 0), transform(middle.at(-1) ?? 0)];
-  const reach = outlierSpreads * (high - low) || Number.POSITIVE_INFINITY;
-  const usual = sorted.filter(
-    (value) => transform(value) >= low - reach && transform(value) <= high + reach,
+  const outlierDistance = outlierSpreads * (high - low) || Number.POSITIVE_INFINITY;
+  const inliers = sorted.filter(
+    (value) =>
+      transform(value) >= low - outlierDistance && transform(value) <= high + outlierDistance,
   );
-  const domain: [number, number] = [usual[0] ?? 0, usual.at(-1) ?? 0];
+  const domain: [number, number] = [inliers[0] ?? 0, inliers.at(-1) ?? 0];
   /** Returns a value's place on the scale, where the domain reaches from 0 to 1. */
   const shareOf = (value: number) =>
     (transform(value) - transform(domain[0])) / (transform(domain[1]) - transform(domain[0]));
@@ -24,6 +25,6 @@ export function colourRange(values: readonly number[]) {
     type: isLog ? ("log" as const) : ("linear" as const),
     domain,
     shareOf,
-    isClipped: usual.length < sorted.length,
+    isClipped: inliers.length < sorted.length,
   };
 }

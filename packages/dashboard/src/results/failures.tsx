@@ -4,12 +4,12 @@ import type { FailureGroup } from "@acme/protocol/dashboard";
 import { count, number } from "../shell/formats.js";
 import { Panel } from "../shell/parts.js";
 import { CallLink } from "./call-link.js";
-import type { Open, Run } from "./run.js";
+import type { OpenCall, Run } from "./run.js";
 
 /** The number of example calls listed for each cause. */
-const callsNamed = 3;
+const maxExampleCalls = 3;
 
-export function Failures({ run, open }: { run: Run; open: Open }) {
+export function Failures({ run, open }: { run: Run; open: OpenCall }) {
   const { failures, counts } = run.page;
   if (failures.length === 0) return null;
   return (
@@ -21,29 +21,29 @@ export function Failures({ run, open }: { run: Run; open: Open }) {
   );
 }
 
-function Cause({ run, group, open }: { run: Run; group: FailureGroup; open: Open }) {
-  const rows = group.calls.flatMap((call) => run.rowOf(call) ?? []).slice(0, callsNamed);
-  const more = group.count - rows.length;
+function Cause({ run, group, open }: { run: Run; group: FailureGroup; open: OpenCall }) {
+  const rows = group.calls.flatMap((call) => run.rowOf(call) ?? []).slice(0, maxExampleCalls);
+  const unlistedCount = group.count - rows.length;
   return (
     <article>
       <p class="message failed">
         <b>{number(group.count)} ×</b> {group.error}
         {group.isVerbatim ? null : <span class="soft"> (or the same with other values)</span>}
       </p>
-      {group.count > 1 && run.inputs.length > 0 ? <Common group={group} /> : null}
+      {group.count > 1 && run.inputs.length > 0 ? <CommonInputs group={group} /> : null}
       <ul>
         {rows.map((row) => (
           <li key={row}>
             <CallLink run={run} row={row} open={open} />
           </li>
         ))}
-        {more > 0 ? <li class="soft">and {number(more)} more</li> : null}
+        {unlistedCount > 0 ? <li class="soft">and {number(unlistedCount)} more</li> : null}
       </ul>
     </article>
   );
 }
 
-function Common({ group: { common, matching, count: failed } }: { group: FailureGroup }) {
+function CommonInputs({ group: { common, matching, count: failed } }: { group: FailureGroup }) {
   if (matching === failed && common.length === 0)
     return <p>Every call that has ended failed this way.</p>;
   if (common.length === 0)

@@ -9,13 +9,13 @@ import { Plots } from "./plots.js";
 import { filterRows, noFilter } from "./row-filter.js";
 import { RowsTable } from "./rows-table.js";
 import { Run } from "./run.js";
-import { Origin, Summary } from "./summary.js";
+import { Provenance, Summary } from "./summary.js";
 import { Usage } from "./usage.js";
 import "./results.css";
 
 function Report({ run }: { run: Run }) {
   const [filter, setFilter] = useState(noFilter);
-  const [opened, open] = useState<number | null>(null);
+  const [openRow, open] = useState<number | null>(null);
   const rows = useMemo(() => filterRows(run, filter), [run, filter]);
   return (
     <main class="report">
@@ -25,8 +25,8 @@ function Report({ run }: { run: Run }) {
       <Failures run={run} open={open} />
       <RowsTable run={run} rows={rows} filter={filter} onFilter={setFilter} open={open} />
       <Usage run={run} open={open} />
-      <Origin run={run} />
-      {opened === null ? null : <CallDetails run={run} row={opened} close={() => open(null)} />}
+      <Provenance run={run} />
+      {openRow === null ? null : <CallDetails run={run} row={openRow} close={() => open(null)} />}
     </main>
   );
 }

@@ -7,7 +7,14 @@ import { useMemo } from "preact/hooks";
 import { count } from "../shell/formats.js";
 import { Chart } from "./chart.js";
 import { isGrid } from "./plot-choice.js";
-import { charPx, colourOf, gridChart, levelAxis, numberAxis, tickText } from "./result-charts.js";
+import {
+  charPx,
+  colourByColumn,
+  gridChart,
+  levelAxis,
+  numberAxis,
+  tickText,
+} from "./result-charts.js";
 import { Column, cellText, inputsText } from "./run.js";
 
 /** With more values of the second input, a heat map is easier to read than a curve for each. */
@@ -18,22 +25,27 @@ const maxRanks = 12;
 interface Summary {
   readonly name: string;
   readonly inputs: readonly Column[];
-  readonly settings: readonly ReturnType<typeof settingOf>[];
+  readonly settings: readonly ReturnType<typeof describeSetting>[];
 }
 
 /** Rounds a mean to the second significant digit of its margin, since further digits are noise. */
-function roundedLike(mean: number, margin: number | null): number {
+function roundToMargin(mean: number, margin: number | null): number {
   if (!margin || mean === 0) return mean;
   const exponentOf = (value: number) => Math.floor(Math.log10(Math.abs(value)));
   const digits = exponentOf(mean) - exponentOf(margin) + 2;
   return Number(mean.toPrecision(Math.min(Math.max(digits, 2), 15)));
 }
 
-function settingOf({ mean, margin, count: known }: Mean, at: number, calls: number, label: string) {
+function describeSetting(
+  { mean, margin, count: valueCount }: Mean,
+  at: number,
+  callCount: number,
+  label: string,
+) {
   const value = mean ?? Number.NaN;
   const interval = margin === null ? "" : ` ± ${tickText(Number(margin.toPrecision(2)))}`;
-  const text = mean === null ? "no value" : cellText(roundedLike(mean, margin)) + interval;
-  const basis = `${known < calls ? `only ${known} of ` : ""}${count(calls, "call")}`;
+  const text = mean === null ? "no value" : cellText(roundToMargin(mean, margin)) + interval;
+  const basis = `${valueCount < callCount ? `only ${valueCount} of ` : ""}${count(callCount, "call")}`;
   const [low, high] = [value - (margin ?? 0), value + (margin ?? 0)];
   return {
     at,
@@ -43,7 +55,7 @@ function settingOf({ mean, margin, count: known }: Mean, at: number, calls: numb
     high,
     text,
     basis,
-    note: known < calls ? "*" : "",
+    note: valueCount < callCount ? "*" : "",
     title: `${label}\n${text} (${basis})`,
   };
 }
@@ -56,21 +68,21 @@ export function Means({ of, name }: { of: Repetitions; name: string }) {
       name,
       inputs,
       settings: means.map((mean, at) =>
-        settingOf(mean, at, of.calls[at] ?? 0, inputsText(inputs, at)),
+        describeSetting(mean, at, of.calls[at] ?? 0, inputsText(inputs, at)),
       ),
     };
   }, [of, name]);
   const { inputs, settings } = summary;
   const sorted = rankSettings(summary);
-  const ends =
+  const extremes =
     inputs.length === 0
       ? { Mean: sorted[0] }
       : { "Lowest mean": sorted[0], "Highest mean": sorted.at(-1) };
-  const incomplete = settings.filter(({ note }) => note !== "").length;
+  const incompleteCount = settings.filter(({ note }) => note !== "").length;
   return (
     <>
       <ul class="extremes">
-        {Object.entries(ends).map(
+        {Object.entries(extremes).map(
           ([title, one]) =>
             one && (
               <li key={title}>
@@ -84,29 +96,29 @@ export function Means({ of, name }: { of: Repetitions; name: string }) {
         <div class="one-chart">
           <Chart
             label={`mean ${name} of each setting`}
-            options={(width) => chartOf(summary, width)}
+            options={(width) => meansChart(summary, width)}
             of={[summary]}
           />
         </div>
       )}
       <p class="soft">
         Intervals are 95 % confidence intervals of the mean, if the repetitions are independent.
-        {incomplete > 0 &&
+        {incompleteCount > 0 &&
           inputs.length > 0 &&
-          ` * marks ${count(incomplete, "setting")} with calls that failed, ` +
+          ` * marks ${count(incompleteCount, "setting")} with calls that failed, ` +
             "are unfinished, or gave NaN or infinity. The mean leaves those out."}
       </p>
     </>
   );
 }
 
-export const tiesText = (equal: number, noun: string): string =>
-  equal > 1 ? `, tied with ${count(equal - 1, `other ${noun}`)}` : "";
+export const tiesText = (tiedCount: number, noun: string): string =>
+  tiedCount > 1 ? `, tied with ${count(tiedCount - 1, `other ${noun}`)}` : "";
 
 const rankSettings = ({ settings }: Summary) =>
   settings.filter(({ value }) => !Number.isNaN(value)).sort((a, b) => a.value - b.value);
 
-function chartOf(summary: Summary, width: number): Plot.PlotOptions {
+function meansChart(summary: Summary, width: number): Plot.PlotOptions {
   // The filter may leave an input with a single value.
   const [x, y, third] = summary.inputs
     .filter(({ varies }) => varies)
@@ -132,7 +144,7 @@ const hasLongNames = ({ numbers, levels }: Column, width: number): boolean =>
   levels.length <= 2 * maxRanks &&
   levelAxis(levels.map(String), width - 80).axis.tickRotate !== 0;
 
-const scaleOf = ({ name, settings }: Summary): Plot.ScaleOptions => ({
+const meanAxis = ({ name, settings }: Summary): Plot.ScaleOptions => ({
   ...{ label: `mean ${name}`, labelArrow: false, grid: true, inset: 12 },
   ...numberAxis(settings.flatMap(({ low, high }) => [low, high])),
 });
@@ -146,7 +158,7 @@ function curvesChart(
   width: number,
 ): Plot.PlotOptions {
   const isNumeric = x.numbers?.every(Number.isFinite) === true;
-  const colour = second && colourOf(second);
+  const colour = second && colourByColumn(second);
   const points = summary.settings.map((one) => ({
     ...one,
     x: isNumeric ? x.numbers?.[one.at] : String(x.values[one.at]),
@@ -182,18 +194,18 @@ function curvesChart(
       ...{ label: x.name, labelArrow: false, labelOffset: marginPx - 6, inset: 20 },
       ...(isNumeric ? numberAxis(x.levels.map(Number)) : { type: "point", ...axis }),
     },
-    y: scaleOf(summary),
+    y: meanAxis(summary),
     ...(colour && { color: colour.scale }),
     marks: [...marks, Plot.tip(points, Plot.pointer({ x: "x", y: "value", title: "title" }))],
   };
 }
 
 function rankingChart(summary: Summary, width: number): Plot.PlotOptions {
-  const all = rankSettings(summary).map((one, rank) => ({
+  const ranked = rankSettings(summary).map((one, rank) => ({
     ...one,
     y: `${rank + 1}. ${one.label}`,
   }));
-  const shown = all.filter((_, rank) => rank < maxRanks || rank >= all.length - maxRanks);
+  const shown = ranked.filter((_, rank) => rank < maxRanks || rank >= ranked.length - maxRanks);
   return rowsChart(summary, shown, width);
 }
 
@@ -211,7 +223,7 @@ function rowsChart(
   return {
     marginLeft: chars * charPx + 16,
     marginBottom: 42,
-    x: scaleOf(summary),
+    x: meanAxis(summary),
     y: {
       label: null,
       domain: shown.map(({ y }) => y),

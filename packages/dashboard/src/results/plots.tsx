@@ -7,33 +7,40 @@ import { Panel } from "../shell/parts.js";
 import { CallLink } from "./call-link.js";
 import { Chart } from "./chart.js";
 import { Means, tiesText } from "./means.js";
-import { type Axes, isGrid, maxPlots, maxPoints, plottable, usualAxes } from "./plot-choice.js";
+import {
+  type Axes,
+  defaultAxes,
+  isGrid,
+  maxPlots,
+  maxPoints,
+  plottableColumns,
+} from "./plot-choice.js";
 import { heatMap, pointsChart } from "./result-charts.js";
 import { filterRepetitions } from "./row-filter.js";
-import { type Column, cellText, extremesOf, type Open, type Run } from "./run.js";
+import { type Column, cellText, extremeRows, type OpenCall, type Run } from "./run.js";
 
 interface Props {
   readonly run: Run;
   readonly rows: readonly number[];
-  readonly open: Open;
+  readonly open: OpenCall;
 }
 
 export function Plots({ run, rows, open }: Props) {
-  const results = useMemo(() => plottable(run), [run]);
+  const results = useMemo(() => plottableColumns(run), [run]);
   const [result, setResult] = useState(results[0]);
   const [x, setX] = useState<Column>();
   const [second, setSecond] = useState<Column>();
   const [wantsCalls, setWantsCalls] = useState(false);
   const axes = useMemo(
-    (): Axes[] => (x ? [second ? [x, second] : [x]] : usualAxes(run)),
+    (): Axes[] => (x ? [second ? [x, second] : [x]] : defaultAxes(run)),
     [run, x, second],
   );
   const filteredRepetitions = useMemo(() => filterRepetitions(run, rows), [run, rows]);
   const hasResults = results[0]?.role === "result";
   // Without numeric results, this panel would only push the arrays or failures down the page.
-  const isWanted = hasResults || (run.page.previews.length === 0 && run.page.counts.done > 0);
-  if (result === undefined || !isWanted) return null;
-  const others = run.columns.filter(({ varies, name }) => varies && name !== "error");
+  const shouldShow = hasResults || (run.page.previews.length === 0 && run.page.counts.done > 0);
+  if (result === undefined || !shouldShow) return null;
+  const axisColumns = run.columns.filter(({ varies, name }) => varies && name !== "error");
   const hasMeans = result.role === "result" && !x && run.page.repetitions !== undefined;
   const repetitions = hasMeans ? filteredRepetitions : undefined;
   const means = wantsCalls ? undefined : repetitions;
@@ -44,10 +51,22 @@ export function Plots({ run, rows, open }: Props) {
       aside={filteredText(run, rows)}
     >
       <div class="tools">
-        <Choice label="Plot" of={results} chosen={result} onChange={setResult} />
-        <Choice label="against" of={others} chosen={x} none="the inputs" onChange={setX} />
+        <ColumnSelect label="Plot" of={results} chosen={result} onChange={setResult} />
+        <ColumnSelect
+          label="against"
+          of={axisColumns}
+          chosen={x}
+          none="the inputs"
+          onChange={setX}
+        />
         {x ? (
-          <Choice label="and" of={others} chosen={second} none="nothing" onChange={setSecond} />
+          <ColumnSelect
+            label="and"
+            of={axisColumns}
+            chosen={second}
+            none="nothing"
+            onChange={setSecond}
+          />
         ) : null}
       </div>
       {repetitions && (
@@ -116,8 +135,8 @@ function legendText(
   result: Column,
 ): string {
   const [first] = axes as [Axes];
-  const isMap = isHeatMap(first);
-  const cells = first[0].levels.length * (first[1]?.levels.length ?? 1);
+  const showsHeatMap = isHeatMap(first);
+  const cellCount = first[0].levels.length * (first[1]?.levels.length ?? 1);
   const hasMeans = !first[1] && axes.some(([x]) => 2 * x.levels.length <= x.values.length);
   const statuses = run.column("status").values;
   const undrawn = rows.filter(
@@ -125,12 +144,12 @@ function legendText(
   );
   return [
     undrawn.length > 0 &&
-      `${isMap ? "Grey, or marked with *" : "Not drawn"}: ${count(undrawn.length, "call")} ` +
+      `${showsHeatMap ? "Grey, or marked with *" : "Not drawn"}: ${count(undrawn.length, "call")} ` +
         `whose ${result.name} is NaN, infinite or missing.`,
-    isMap && cells < run.rows.length && "A cell is the mean of its calls.",
+    showsHeatMap && cellCount < run.rows.length && "A cell is the mean of its calls.",
     hasMeans && "Lines and diamonds are means of the calls with the same value.",
     run.page.counts.failed > 0 && "× marks failed calls.",
-    !isMap &&
+    !showsHeatMap &&
       rows.length > maxPoints &&
       `About ${number(maxPoints)} calls are drawn, the extremes included.`,
     axes.length === maxPlots &&
@@ -144,8 +163,8 @@ function legendText(
 function ResultChart({ run, rows, open, result, axes }: Props & { result: Column; axes: Axes }) {
   const [x, second] = axes;
   const options = (width: number) => {
-    const drawing = { run, rows, result, x, second, width };
-    return second && isHeatMap(axes) ? heatMap({ ...drawing, second }) : pointsChart(drawing);
+    const chartInput = { run, rows, result, x, second, width };
+    return second && isHeatMap(axes) ? heatMap({ ...chartInput, second }) : pointsChart(chartInput);
   };
   const label = `${result.name} against ${axes.map((column) => column?.name).join(" and ")}`;
   return <Chart label={label} options={options} of={[rows, result, axes]} open={open} />;
@@ -153,7 +172,7 @@ function ResultChart({ run, rows, open, result, axes }: Props & { result: Column
 
 /** Shows both the lowest and the highest value, since either could be the best. */
 function Extremes({ run, rows, open, result }: Props & { result: Column }) {
-  const extremes = extremesOf(result, rows) ?? [];
+  const extremes = extremeRows(result, rows) ?? [];
   return (
     <ul class="extremes">
       {extremes.map((row, at) => (
@@ -170,7 +189,7 @@ function Extremes({ run, rows, open, result }: Props & { result: Column }) {
   );
 }
 
-export function Choice(props: {
+export function ColumnSelect(props: {
   label: string;
   of: readonly Column[];
   chosen: Column | undefined;

@@ -20,7 +20,7 @@ export interface ChartInput {
 const labelChars = 32;
 export const charPx = 6.5;
 /** Above this many distinct values, colours use a continuous scale instead of categories. */
-export const colourLevels = 10;
+export const maxColourLevels = 10;
 
 export const tickText = (value: unknown): string =>
   typeof value === "number"
@@ -44,25 +44,25 @@ function labelFormat(labels: readonly string[]): (label: string) => string {
 const meanOf = (rows: readonly number[], numbers: Float64Array): number =>
   rows.reduce((sum, row) => sum + (numbers[row] as number), 0) / rows.length;
 
-const failedOf = ({ run, rows }: ChartInput): number[] => {
+const failedRows = ({ run, rows }: ChartInput): number[] => {
   const { values } = run.column("status");
   return rows.filter((row) => values[row] === "failed");
 };
 
 function tipText({ run, result }: ChartInput, row: number): string {
   const value = result.values[row];
-  const what =
+  const outcomeText =
     value === null ? run.column("status").values[row] : `${result.name} = ${cellText(value)}`;
-  return `${run.callName(row)}: ${what}\n${run.inputsText(row)}`;
+  return `${run.callName(row)}: ${outcomeText}\n${run.inputsText(row)}`;
 }
 
 export function numberAxis(values: readonly number[]): Plot.ScaleOptions {
   if (isLogarithmic(values)) return { type: "log", tickFormat: "~g" };
-  const least = values.reduce((a, b) => Math.min(a, b), Number.POSITIVE_INFINITY);
-  const span = values.reduce((a, b) => Math.max(a, b), least) - least;
+  const min = values.reduce((a, b) => Math.min(a, b), Number.POSITIVE_INFINITY);
+  const span = values.reduce((a, b) => Math.max(a, b), min) - min;
   // Over a longer span, Plot's own ticks are whole numbers anyway.
-  const isCounted = span <= 12 && values.every(Number.isInteger);
-  const ticks = isCounted && { ticks: Array.from({ length: span + 1 }, (_, k) => least + k) };
+  const hasIntegerTicks = span <= 12 && values.every(Number.isInteger);
+  const ticks = hasIntegerTicks && { ticks: Array.from({ length: span + 1 }, (_, k) => min + k) };
   return { type: "linear", tickFormat: tickText, ...ticks };
 }
 
@@ -71,40 +71,43 @@ export function levelAxis(labels: readonly string[], roomPx: number, isVertical 
   const tickFormat = labelFormat(labels);
   const longestPx =
     charPx * labels.reduce((most, one) => Math.max(most, tickFormat(one).length), 0);
-  const isTurned = !isVertical && labels.length * (longestPx + 8) > roomPx;
-  const every = Math.ceil((labels.length * 18) / roomPx);
-  const ticks = labels.filter((_, at) => at % every === 0);
-  const axis = { domain: labels, ticks, tickFormat, tickRotate: isTurned ? -40 : 0 };
+  const isRotated = !isVertical && labels.length * (longestPx + 8) > roomPx;
+  const tickStep = Math.ceil((labels.length * 18) / roomPx);
+  const ticks = labels.filter((_, at) => at % tickStep === 0);
+  const axis = { domain: labels, ticks, tickFormat, tickRotate: isRotated ? -40 : 0 };
   // A turned label extends to the left of its tick, so the first one needs a margin.
   const firstPx = charPx * tickFormat(labels[0] ?? "").length;
-  const overhangPx = isTurned ? 0.8 * firstPx - roomPx / labels.length / 2 : 0;
+  const overhangPx = isRotated ? 0.8 * firstPx - roomPx / labels.length / 2 : 0;
   return {
     axis,
     overhangPx,
-    marginPx: isVertical ? longestPx + 30 : 42 + (isTurned ? 0.65 * longestPx : 0),
+    marginPx: isVertical ? longestPx + 30 : 42 + (isRotated ? 0.65 * longestPx : 0),
   };
 }
 
 const labelAt = ({ values }: Column, row: number): string => String(values[row]);
 
 /** Returns a scatter plot. A line joins the points, or their means if several calls share an input value. */
-export function pointsChart(drawing: ChartInput): Plot.PlotOptions {
-  const { rows, result, x, second, width } = drawing;
+export function pointsChart(chartInput: ChartInput): Plot.PlotOptions {
+  const { rows, result, x, second, width } = chartInput;
   const numbers = result.numbers as Float64Array;
   const isNumeric =
     x.numbers !== null && !x.values.includes(null) && x.numbers.every(Number.isFinite);
   const xAt = (row: number) => (isNumeric ? (x.numbers?.[row] as number) : labelAt(x, row));
-  const known = rows.filter((row) => Number.isFinite(numbers[row]));
-  const [drawn, failed] = [downsample(known, result), downsample(failedOf(drawing), result)];
-  const colour = second && colourOf(second);
+  const finiteRows = rows.filter((row) => Number.isFinite(numbers[row]));
+  const [drawn, failed] = [
+    downsample(finiteRows, result),
+    downsample(failedRows(chartInput), result),
+  ];
+  const colour = second && colourByColumn(second);
   const points = drawn.map((row) => ({
     row,
     x: xAt(row),
     y: numbers[row],
     colour: colour?.at(row),
   }));
-  const present = new Set([...drawn, ...failed].map(xAt));
-  const labels = isNumeric ? [] : x.levels.map(String).filter((label) => present.has(label));
+  const drawnXValues = new Set([...drawn, ...failed].map(xAt));
+  const labels = isNumeric ? [] : x.levels.map(String).filter((label) => drawnXValues.has(label));
   const { axis, marginPx, overhangPx } = levelAxis(labels, width - 80);
   const isCrowded = drawn.length > 200;
   return {
@@ -125,7 +128,7 @@ export function pointsChart(drawing: ChartInput): Plot.PlotOptions {
       grid: true,
       insetTop: 6,
       insetBottom: 16,
-      ...numberAxis(known.map((row) => numbers[row] as number)),
+      ...numberAxis(finiteRows.map((row) => numbers[row] as number)),
     },
     ...(colour && { color: colour.scale }),
     marks: [
@@ -136,7 +139,7 @@ export function pointsChart(drawing: ChartInput): Plot.PlotOptions {
         r: isCrowded ? 2 : 3.5,
         fillOpacity: isCrowded ? 0.5 : 0.9,
       }),
-      colour ? null : meansMark(drawing, { xAt, isNumeric }),
+      colour ? null : meansMark(chartInput, { xAt, isNumeric }),
       Plot.dot(failed, {
         x: xAt,
         frameAnchor: "bottom",
@@ -144,7 +147,10 @@ export function pointsChart(drawing: ChartInput): Plot.PlotOptions {
         symbol: "times",
         stroke: "var(--failed)",
       }),
-      Plot.tip(points, Plot.pointer({ x: "x", y: "y", title: ({ row }) => tipText(drawing, row) })),
+      Plot.tip(
+        points,
+        Plot.pointer({ x: "x", y: "y", title: ({ row }) => tipText(chartInput, row) }),
+      ),
     ],
   };
 }
@@ -158,10 +164,10 @@ function meansMark(
   const isSweep = run.inputs.length === 1 && run.inputs[0] === x;
   if (x.levels.length > 500 || !(isRepeated || (isSweep && isNumeric))) return null;
   // Where no call has a value, the mean is NaN and the line has a gap.
-  const isKnown = (row: number) => Number.isFinite(numbers[row]);
+  const hasFiniteValue = (row: number) => Number.isFinite(numbers[row]);
   const means = [...groupBy(all, xAt)].map(([at, rows]) => ({
     x: at,
-    y: meanOf(rows.filter(isKnown), numbers),
+    y: meanOf(rows.filter(hasFiniteValue), numbers),
   }));
   const style = {
     x: "x",
@@ -177,9 +183,9 @@ function meansMark(
 }
 
 /** Returns the scale and accessor for colouring points or curves by a column. */
-export function colourOf(column: Column) {
+export function colourByColumn(column: Column) {
   const { name, numbers, levels } = column;
-  if (numbers !== null && levels.length > colourLevels) {
+  if (numbers !== null && levels.length > maxColourLevels) {
     const scale: Plot.ScaleOptions = {
       legend: true,
       label: name,
@@ -189,7 +195,7 @@ export function colourOf(column: Column) {
     };
     return { scale, at: (row: number): number | string => numbers[row] as number };
   }
-  const legend = levels.length <= colourLevels;
+  const legend = levels.length <= maxColourLevels;
   const format = labelFormat(levels.map(String));
   const tickFormat = (label: string) => `${name} = ${format(label)}`;
   const scale: Plot.ScaleOptions = {
@@ -202,24 +208,25 @@ export function colourOf(column: Column) {
 }
 
 /** Returns a heat map with a cell for each combination of inputs, showing the mean of its calls. */
-export function heatMap(drawing: ChartInput & { readonly second: Column }): Plot.PlotOptions {
-  const { rows, result, x, second: y, width } = drawing;
+export function heatMap(chartInput: ChartInput & { readonly second: Column }): Plot.PlotOptions {
+  const { rows, result, x, second: y, width } = chartInput;
   const numbers = result.numbers as Float64Array;
-  const failed = new Set(failedOf(drawing));
+  const failed = new Set(failedRows(chartInput));
   const groups = groupBy(rows, (row) => JSON.stringify([x.values[row], y.values[row]]));
   const cells = [...groups.values()].map((all) => {
-    const known = all.filter((row) => Number.isFinite(numbers[row]));
-    const [row = all[0]] = known;
-    const value = meanOf(known, numbers);
+    const finiteRows = all.filter((row) => Number.isFinite(numbers[row]));
+    const [row = all[0]] = finiteRows;
+    const value = meanOf(finiteRows, numbers);
     const title =
-      known.length > 1
-        ? `mean of ${known.length} calls: ${cellText(value)}`
-        : tipText(drawing, row);
+      finiteRows.length > 1
+        ? `mean of ${finiteRows.length} calls: ${cellText(value)}`
+        : tipText(chartInput, row);
     const hasFailed = all.some((one) => failed.has(one));
-    const undrawn = all
+    const nonFiniteValue = all
       .map((one) => result.values[one])
       .find((cell) => cell !== null && !Number.isFinite(Number(cell)));
-    const note = known.length === 0 ? cellText(undrawn) : undrawn === undefined ? "" : "*";
+    const note =
+      finiteRows.length === 0 ? cellText(nonFiniteValue) : nonFiniteValue === undefined ? "" : "*";
     return { row, x: labelAt(x, row), y: labelAt(y, row), value, title, hasFailed, note };
   });
   return gridChart(cells, { x, y, width, label: result.name });

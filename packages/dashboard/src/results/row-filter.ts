@@ -1,7 +1,7 @@
 // Filters the rows of a report and the means of their settings, sorts the rows, and writes them as CSV.
 import type { Cell, PageColumn, Repetitions } from "@acme/protocol/dashboard";
-import { roundedText, withoutFormula } from "@acme/runtime/text";
-import { compareKeys, groupBy, type SortKey, sortKeyOf } from "@acme/runtime/values";
+import { escapeFormula, roundedText } from "@acme/runtime/text";
+import { compareKeys, groupBy, type SortKey, toSortKey } from "@acme/runtime/values";
 import type { Column, Run } from "./run.js";
 
 export interface Filter {
@@ -31,22 +31,22 @@ export function filterRows(run: Run, { text, status }: Filter): readonly number[
   const columns = run.columns.toSorted((a, b) => b.name.length - a.name.length);
   const names = columns.map(({ name }) => name.replace(/[\\^$.*+?()[\]{}|]/g, "\\$&")).join("|");
   const comparison = new RegExp(`(?<=^|[\\s,])(${names})\\s*([<>=!]=|[<>=])\\s*([^\\s,]*),?`, "g");
-  const plain = text.replaceAll("≥", ">=").replaceAll("≤", "<=");
-  const rest = plain.replace(comparison, (_, name: string, sign: string, value: string) => {
-    if (value !== "") tests.push(comparisonFilter(run.column(name), sign, value));
+  const asciiText = text.replaceAll("≥", ">=").replaceAll("≤", "<=");
+  const rest = asciiText.replace(comparison, (_, name: string, operator: string, value: string) => {
+    if (value !== "") tests.push(comparisonFilter(run.column(name), operator, value));
     return "";
   });
   for (const word of rest
     .toLowerCase()
     .split(/\s+/)
     .filter((one) => one !== "" && one !== "and")) {
-    const typed = sortKeyOf(word);
-    const has = (cell: Cell | undefined) =>
-      isShownAs(cell, typed) ||
+    const typedKey = toSortKey(word);
+    const containsWord = (cell: Cell | undefined) =>
+      isShownAs(cell, typedKey) ||
       String(cell ?? "")
         .toLowerCase()
         .includes(word);
-    tests.push((row) => run.columns.some(({ values }) => has(values[row])));
+    tests.push((row) => run.columns.some(({ values }) => containsWord(values[row])));
   }
   return tests.length === 0 ? run.rows : run.rows.filter((row) => tests.every((test) => test(row)));
 }
@@ -55,23 +55,25 @@ export function filterRows(run: Run, { text, status }: Filter): readonly number[
  * Checks whether the table shows a cell as the number that was typed. People type the inputs that they see:
  * NumPy's `logspace` gives 9.999999999999999e-6, which is shown as 1e-5 and so must not count as less than that.
  */
-const isShownAs = (cell: Cell | undefined, typed: SortKey): boolean =>
-  typeof cell === "number" && typeof typed === "number" && Number(roundedText(cell)) === typed;
+const isShownAs = (cell: Cell | undefined, typedKey: SortKey): boolean =>
+  typeof cell === "number" &&
+  typeof typedKey === "number" &&
+  Number(roundedText(cell)) === typedKey;
 
 function comparisonFilter(
   { values, role }: Column,
-  sign: string,
+  operator: string,
   value: string,
 ): (row: number) => boolean {
-  const wanted = sortKeyOf(value);
+  const operandKey = toSortKey(value);
   return (row) => {
-    const key = sortKeyOf(values[row]);
-    if (key === null || (typeof key === "string") !== (typeof wanted === "string"))
-      return sign === "!=";
+    const key = toSortKey(values[row]);
+    if (key === null || (typeof key === "string") !== (typeof operandKey === "string"))
+      return operator === "!=";
     // Results are compared unrounded: `p < 0.05` must keep 0.04999999, although it is shown as 0.05.
-    const isEqual = role === "input" && isShownAs(values[row], wanted);
-    const order = isEqual ? 0 : compareKeys(key, wanted);
-    return comparisons[sign]?.(order) === true;
+    const isEqual = role === "input" && isShownAs(values[row], operandKey);
+    const order = isEqual ? 0 : compareKeys(key, operandKey);
+    return comparisons[operator]?.(order) === true;
   };
 }
 
@@ -89,14 +91,14 @@ export function filterRepetitions(run: Run, rows: readonly number[]): Repetition
     JSON.stringify(columns.map(({ values }) => values[at]));
   const columns = inputs.map(({ name }) => run.column(name));
   const rowsBySetting = groupBy(rows, (row) => settingAt(columns, row));
-  const kept = calls.map((_, at) => rowsBySetting.get(settingAt(inputs, at))?.length ?? 0);
-  if (kept.some((count, at) => count > 0 && count !== calls[at])) return undefined;
-  const ofKept = <T>(all: readonly T[]): T[] => all.filter((_, at) => kept[at] !== 0);
+  const keptCounts = calls.map((_, at) => rowsBySetting.get(settingAt(inputs, at))?.length ?? 0);
+  if (keptCounts.some((count, at) => count > 0 && count !== calls[at])) return undefined;
+  const filterKept = <T>(all: readonly T[]): T[] => all.filter((_, at) => keptCounts[at] !== 0);
   return {
     over,
-    inputs: inputs.map((column) => ({ ...column, values: ofKept(column.values) })),
-    calls: ofKept(calls),
-    results: results.map(({ name, means }) => ({ name, means: ofKept(means) })),
+    inputs: inputs.map((column) => ({ ...column, values: filterKept(column.values) })),
+    calls: filterKept(calls),
+    results: results.map(({ name, means }) => ({ name, means: filterKept(means) })),
   };
 }
 
@@ -112,15 +114,15 @@ export function sortRows(run: Run, rows: readonly number[], { name, descends }: 
   const isLast = (row: number) =>
     name !== run.calls.name && name !== "status" && statuses[row] !== "done";
   return rows
-    .map((row) => ({ row, key: sortKeyOf(values[row]), last: Number(isLast(row)) }))
+    .map((row) => ({ row, key: toSortKey(values[row]), last: Number(isLast(row)) }))
     .sort((a, b) => a.last - b.last || compareKeys(a.key, b.key, descends))
     .map(({ row }) => row);
 }
 
-export function csvOf(columns: readonly Column[], rows: readonly number[]): string {
+export function toCsv(columns: readonly Column[], rows: readonly number[]): string {
   const field = (cell: Cell | undefined) =>
     typeof cell === "string"
-      ? `"${withoutFormula(cell).replaceAll('"', '""')}"`
+      ? `"${escapeFormula(cell).replaceAll('"', '""')}"`
       : String(cell ?? "");
   const lines = rows.map((row) => columns.map(({ values }) => field(values[row])).join(","));
   return `${[columns.map(({ name }) => field(name)).join(","), ...lines].join("\n")}\n`;

@@ -3,8 +3,8 @@
 import { useMemo, useState } from "preact/hooks";
 import { count, number } from "../shell/formats.js";
 import { Panel, SearchField } from "../shell/parts.js";
-import { csvOf, type Filter, type Order, sortRows } from "./row-filter.js";
-import { type Column, cellText, type Open, type Run } from "./run.js";
+import { type Filter, type Order, sortRows, toCsv } from "./row-filter.js";
+import { type Column, cellText, type OpenCall, type Run } from "./run.js";
 
 const pageRows = 20;
 
@@ -13,18 +13,18 @@ interface Props {
   readonly rows: readonly number[];
   readonly filter: Filter;
   readonly onFilter: (filter: Filter) => void;
-  readonly open: Open;
+  readonly open: OpenCall;
 }
 
 export function RowsTable({ run, rows, filter, onFilter, open }: Props) {
   const [order, setOrder] = useState<Order>({ name: run.calls.name, descends: false });
-  const [names, setNames] = useState(() => usualColumns(run));
+  const [names, setNames] = useState(() => defaultColumns(run));
   const sorted = useMemo(() => sortRows(run, rows, order), [run, rows, order]);
   // Changing the filter or sort order returns to the first page.
   const [page, setPage] = useState({ of: sorted, from: 0 });
   const from = page.of === sorted ? page.from : 0;
   const to = Math.min(from + pageRows, sorted.length);
-  const turn = (by: number) => () => setPage({ of: sorted, from: from + by * pageRows });
+  const turnPage = (by: number) => () => setPage({ of: sorted, from: from + by * pageRows });
   // Put errors last, because they are wide and would push other columns out of sight.
   const columns = run.columns
     .filter(({ name }) => names.has(name))
@@ -40,7 +40,7 @@ export function RowsTable({ run, rows, filter, onFilter, open }: Props) {
       <ColumnChoice run={run} names={names} onChange={setNames} />
       <div class="scrolls">
         <table>
-          <Heads columns={columns} order={order} onOrder={setOrder} />
+          <TableHeader columns={columns} order={order} onOrder={setOrder} />
           <tbody>
             {sorted.slice(from, to).map((row) => (
               <Row run={run} key={row} columns={columns} row={row} open={open} />
@@ -49,10 +49,10 @@ export function RowsTable({ run, rows, filter, onFilter, open }: Props) {
         </table>
       </div>
       <div class="tools pages">
-        <button type="button" disabled={from === 0} onClick={turn(-1)}>
+        <button type="button" disabled={from === 0} onClick={turnPage(-1)}>
           Previous
         </button>
-        <button type="button" disabled={to === sorted.length} onClick={turn(1)}>
+        <button type="button" disabled={to === sorted.length} onClick={turnPage(1)}>
           Next
         </button>
         <span class="soft" role="status">
@@ -71,13 +71,13 @@ const noMatchText = ({ text }: Filter): string =>
     : "No call matches";
 
 /** Returns the default columns, which omit constant inputs and rarely needed details. */
-function usualColumns({ columns, calls }: Run): ReadonlySet<string> {
-  const isUsual = ({ name, role, varies, values }: Column) => {
+function defaultColumns({ columns, calls }: Run): ReadonlySet<string> {
+  const isDefault = ({ name, role, varies, values }: Column) => {
     if (role === "input") return varies;
     if (name === "error") return values.some(Boolean);
     return role === "result" || [calls.name, "status", "seconds"].includes(name);
   };
-  return new Set(columns.filter(isUsual).map(({ name }) => name));
+  return new Set(columns.filter(isDefault).map(({ name }) => name));
 }
 
 function FilterFields({ run, filter, onFilter }: Pick<Props, "run" | "filter" | "onFilter">) {
@@ -131,7 +131,11 @@ function ColumnChoice(props: {
 
 const alignment = ({ numbers }: Column): string => (numbers === null ? "text" : "");
 
-function Heads(props: { columns: readonly Column[]; order: Order; onOrder: (to: Order) => void }) {
+function TableHeader(props: {
+  columns: readonly Column[];
+  order: Order;
+  onOrder: (to: Order) => void;
+}) {
   const { columns, order, onOrder } = props;
   const direction = order.descends ? "descending" : "ascending";
   return (
@@ -167,7 +171,7 @@ function Row({
   run: Run;
   columns: readonly Column[];
   row: number;
-  open: Open;
+  open: OpenCall;
 }) {
   return (
     <tr onClick={() => open(row)}>
@@ -194,7 +198,7 @@ function Row({
 /** Downloads the filtered rows as CSV, with all columns and in the table's order. */
 function download(run: Run, rows: readonly number[]): void {
   const link = document.createElement("a");
-  link.href = URL.createObjectURL(new Blob([csvOf(run.columns, rows)], { type: "text/csv" }));
+  link.href = URL.createObjectURL(new Blob([toCsv(run.columns, rows)], { type: "text/csv" }));
   link.download = `${run.page.function}.csv`;
   link.click();
 }

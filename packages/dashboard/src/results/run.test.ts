@@ -3,8 +3,8 @@
 import type { Cell, ResultsPage } from "@acme/protocol/dashboard";
 import { expect, test } from "vitest";
 import { colourRange } from "./colour-scale.js";
-import { csvOf, filterRepetitions, filterRows } from "./row-filter.js";
-import { extremesOf, Run } from "./run.js";
+import { filterRepetitions, filterRows, toCsv } from "./row-filter.js";
+import { extremeRows, Run } from "./run.js";
 
 const column = (name: string, role: string, values: Cell[]) => ({ name, role, values });
 const run = new Run({
@@ -23,8 +23,8 @@ const run = new Run({
 } as unknown as ResultsPage);
 
 test("extremes skip NaN and missing values, and are exact for large integers", () => {
-  expect(extremesOf(run.column("loss"), run.rows)).toEqual([1, 3]);
-  expect(extremesOf(run.column("big"), run.rows)).toEqual([0, 1]);
+  expect(extremeRows(run.column("loss"), run.rows)).toEqual([1, 3]);
+  expect(extremeRows(run.column("big"), run.rows)).toEqual([0, 1]);
 });
 
 test("colours ignore a diverged value, and are logarithmic over a wide range", () => {
@@ -98,7 +98,7 @@ test.each([
 
 test("the CSV of filtered rows has their unrounded results", () => {
   const rows = filterRows(nearLimit, { text: "p < 0.05", status: "" });
-  expect(csvOf(nearLimit.columns, rows)).toBe('"call","p","status"\n0,0.049999999,"done"\n');
+  expect(toCsv(nearLimit.columns, rows)).toBe('"call","p","status"\n0,0.049999999,"done"\n');
 });
 
 function meansAfter(text: string, callsPerSetting = 2) {

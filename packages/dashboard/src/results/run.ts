@@ -2,10 +2,10 @@
 // calls.
 import type { Cell, PageColumn, ResultsPage } from "@acme/protocol/dashboard";
 import { inputText, roundedText } from "@acme/runtime/text";
-import { compareKeys, numberIn, sortKeyOf } from "@acme/runtime/values";
+import { compareKeys, numberIn, toSortKey } from "@acme/runtime/values";
 
 /** Shows the details of the call in a row. */
-export type Open = (row: number) => void;
+export type OpenCall = (row: number) => void;
 
 export const cellText = (cell: Cell | undefined): string =>
   typeof cell === "number" ? roundedText(cell) : String(cell ?? "");
@@ -32,11 +32,12 @@ export class Column implements PageColumn {
     if (this.#numbers !== undefined) return this.#numbers;
     const { values, role } = this;
     // Treat boolean results as 0 and 1, so that their mean is a rate.
-    const numberOf = (cell: Cell) =>
+    const toNumber = (cell: Cell) =>
       typeof cell === "boolean" && role === "result" ? Number(cell) : numberIn(cell);
-    const given = values.filter((cell) => cell !== null);
-    const isNumeric = given.length > 0 && given.every((cell) => numberOf(cell) !== undefined);
-    this.#numbers = isNumeric ? Float64Array.from(values, (cell) => numberOf(cell) ?? NaN) : null;
+    const nonNullCells = values.filter((cell) => cell !== null);
+    const isNumeric =
+      nonNullCells.length > 0 && nonNullCells.every((cell) => toNumber(cell) !== undefined);
+    this.#numbers = isNumeric ? Float64Array.from(values, (cell) => toNumber(cell) ?? NaN) : null;
     return this.#numbers;
   }
 
@@ -44,7 +45,7 @@ export class Column implements PageColumn {
   get levels(): readonly Cell[] {
     if (this.role === "input" && this.numbers === null) this.#levels ??= [...new Set(this.values)];
     this.#levels ??= [...new Set(this.values)]
-      .map((cell) => ({ cell, key: sortKeyOf(cell) }))
+      .map((cell) => ({ cell, key: toSortKey(cell) }))
       .sort((a, b) => compareKeys(a.key, b.key))
       .map(({ cell }) => cell);
     return this.#levels;
@@ -52,7 +53,7 @@ export class Column implements PageColumn {
 }
 
 /** The maximum number of inputs in the one-line description of a call. */
-const inputsNamed = 6;
+const maxInputsShown = 6;
 
 export class Run {
   readonly page: ResultsPage;
@@ -60,7 +61,7 @@ export class Run {
   readonly rows: readonly number[];
   /** The input columns that vary between calls. */
   readonly inputs: readonly Column[];
-  #rowsOfCalls: ReadonlyMap<Cell, number> | undefined;
+  #rowByCall: ReadonlyMap<Cell, number> | undefined;
 
   constructor(page: ResultsPage) {
     this.page = page;
@@ -101,8 +102,8 @@ export class Run {
 
   /** Returns the row of a call, or undefined if the call is not among those sampled for the report. */
   rowOf(call: number): number | undefined {
-    this.#rowsOfCalls ??= new Map(this.calls.values.map((one, row) => [one, row]));
-    return this.#rowsOfCalls.get(call);
+    this.#rowByCall ??= new Map(this.calls.values.map((one, row) => [one, row]));
+    return this.#rowByCall.get(call);
   }
 
   /** Formats a row's inputs, as in `lr = 0.1, depth = 3`. */
@@ -112,25 +113,26 @@ export class Run {
 }
 
 export function inputsText(inputs: readonly Column[], row: number): string {
-  const named = inputs.slice(0, inputsNamed);
-  const texts = named.map(
+  const shownInputs = inputs.slice(0, maxInputsShown);
+  const texts = shownInputs.map(
     ({ name, values }) => `${name} = ${cellText(values[row]) || inputText(values[row])}`,
   );
-  return [...texts, ...(named.length < inputs.length ? ["…"] : [])].join(", ");
+  return [...texts, ...(shownInputs.length < inputs.length ? ["…"] : [])].join(", ");
 }
 
 /** The rows with the lowest and the highest value; undefined if none has a number. */
-export function extremesOf(
+export function extremeRows(
   column: Column,
   rows: readonly number[],
 ): readonly [lowest: number, highest: number] | undefined {
   const numbers = column.numbers as Float64Array;
-  const known = rows.filter((row) => !Number.isNaN(numbers[row]));
-  if (known.length === 0) return undefined;
+  const numericRows = rows.filter((row) => !Number.isNaN(numbers[row]));
+  if (numericRows.length === 0) return undefined;
   // Break ties exactly, because different large integers can be equal as doubles.
-  const exact = (row: number) => sortKeyOf(column.values[row]);
+  const exactKey = (row: number) => toSortKey(column.values[row]);
   const compare = (a: number, b: number) =>
-    (numbers[a] as number) - (numbers[b] as number) || compareKeys(exact(a), exact(b));
-  const best = (sign: number) => known.reduce((a, b) => (sign * compare(b, a) < 0 ? b : a));
-  return [best(1), best(-1)];
+    (numbers[a] as number) - (numbers[b] as number) || compareKeys(exactKey(a), exactKey(b));
+  const extremeRow = (sign: number) =>
+    numericRows.reduce((a, b) => (sign * compare(b, a) < 0 ? b : a));
+  return [extremeRow(1), extremeRow(-1)];
 }

@@ -3,7 +3,7 @@ import { count, duration, number } from "../shell/formats.js";
 import { DetailList, Meter, Panel } from "../shell/parts.js";
 import type { Run } from "./run.js";
 
-const states: Readonly<Record<string, readonly [text: string, tone: string]>> = {
+const stateLabels: Readonly<Record<string, readonly [text: string, tone: string]>> = {
   done: ["finished", "done"],
   failed: ["finished, with failures", "failed"],
   running: ["still running", "warn"],
@@ -13,9 +13,9 @@ const states: Readonly<Record<string, readonly [text: string, tone: string]>> = 
 export function Summary({ run }: { run: Run }) {
   const { state, counts, totalSeconds, warnings, advice, notes, madeMs, folder } = run.page;
   const { done, failed, missing } = counts;
-  const all = done + failed + missing;
-  const [usual, tone] = states[state] ?? [state, "failed"];
-  const text = failed > 0 && failed === all ? "every call failed" : usual;
+  const total = done + failed + missing;
+  const [stateText, tone] = stateLabels[state] ?? [state, "failed"];
+  const text = failed > 0 && failed === total ? "every call failed" : stateText;
   const createdText = new Date(madeMs).toLocaleString("en-GB", {
     dateStyle: "medium",
     timeStyle: "long",
@@ -29,15 +29,15 @@ export function Summary({ run }: { run: Run }) {
         {folder}, as of {createdText}
       </p>
       <Meter
-        label={`${done} of ${count(all, "call")} done, ${failed} failed`}
+        label={`${done} of ${count(total, "call")} done, ${failed} failed`}
         parts={[
-          [done / all, "done"],
-          [failed / all, "failed"],
+          [done / total, "done"],
+          [failed / total, "failed"],
         ]}
       />
       <DetailList
         of={[
-          ["Calls", number(all)],
+          ["Calls", number(total)],
           ["Done", number(done)],
           ["Failed", number(failed)],
           ["Not finished", number(missing)],
@@ -61,7 +61,7 @@ const Notices = (props: { label: string; tone: string; texts: readonly string[] 
   </>
 );
 
-export const Origin = ({ run }: { run: Run }) => (
+export const Provenance = ({ run }: { run: Run }) => (
   <Panel title="What made it">
     <Pairs of={run.page.origin} />
   </Panel>

@@ -1,6 +1,6 @@
 // Shows the distributions of time and memory against the requested amounts, and the most expensive calls.
 // The table's filter does not apply here.
-import type { Requested } from "@acme/protocol/dashboard";
+import type { RequestedLimit } from "@acme/protocol/dashboard";
 import { sizeText } from "@acme/runtime/text";
 import * as Plot from "@observablehq/plot";
 import { useMemo } from "preact/hooks";
@@ -8,30 +8,30 @@ import { duration } from "../shell/formats.js";
 import { Panel } from "../shell/parts.js";
 import { CallLink } from "./call-link.js";
 import { Chart } from "./chart.js";
-import type { Open, Run } from "./run.js";
+import type { OpenCall, Run } from "./run.js";
 
-const bins = 30;
-const callsListed = 5;
+const binCount = 30;
+const maxListedCalls = 5;
 /** Values that span more than this factor get a logarithmic axis. */
-const linearSpan = 30;
+const maxLinearRatio = 30;
 
 interface Measure {
   readonly title: string;
   readonly column: string;
   readonly most: string;
   readonly format: (value: number) => string;
-  readonly requested: Requested | undefined;
+  readonly requested: RequestedLimit | undefined;
 }
 
-export function Usage({ run, open }: { run: Run; open: Open }) {
+export function Usage({ run, open }: { run: Run; open: OpenCall }) {
   const { requests } = run.page;
-  const time = (seconds: number) => duration(1000 * seconds);
+  const formatSeconds = (seconds: number) => duration(1000 * seconds);
   const measures: Measure[] = [
     {
       title: "Time",
       column: "seconds",
       most: "Slowest calls",
-      format: time,
+      format: formatSeconds,
       requested: requests.seconds,
     },
     {
@@ -51,13 +51,13 @@ export function Usage({ run, open }: { run: Run; open: Open }) {
   );
 }
 
-function Distribution({ run, open, measure }: { run: Run; open: Open; measure: Measure }) {
+function Distribution({ run, open, measure }: { run: Run; open: OpenCall; measure: Measure }) {
   const { title, column, most, format, requested } = measure;
   const valueAt = (row: number) => run.column(column).numbers?.[row] ?? 0;
   const rows = useMemo(() => {
-    const all = run.column(column).numbers ?? [];
-    const measured = run.rows.filter((row) => (all[row] as number) > 0);
-    return measured.sort((a, b) => (all[b] as number) - (all[a] as number));
+    const numbers = run.column(column).numbers ?? [];
+    const measured = run.rows.filter((row) => (numbers[row] as number) > 0);
+    return measured.sort((a, b) => (numbers[b] as number) - (numbers[a] as number));
   }, [run, column]);
   if (rows.length === 0) return null;
   const options = () => {
@@ -81,7 +81,7 @@ function Distribution({ run, open, measure }: { run: Run; open: Open; measure: M
       <Chart label={`${title} of the calls`} options={options} of={[rows]} />
       <h3>{most}</h3>
       <ol>
-        {rows.slice(0, callsListed).map((row) => (
+        {rows.slice(0, maxListedCalls).map((row) => (
           <li key={row}>
             <b>{format(valueAt(row))}</b>
             <span>
@@ -102,16 +102,16 @@ function histogram(
   format: (value: number) => string,
   limit: readonly [what: string, amount: number] | undefined | 0,
 ): Plot.PlotOptions {
-  const least = values.reduce((a, b) => Math.min(a, b), limit ? limit[1] : Infinity);
-  const most = 1.02 * values.reduce((a, b) => Math.max(a, b), limit ? limit[1] : 0);
-  const isLog = most > linearSpan * least;
-  const edges = Array.from({ length: bins + 1 }, (_, k) =>
-    isLog ? least * (most / least) ** (k / bins) : (most * k) / bins,
+  const min = values.reduce((a, b) => Math.min(a, b), limit ? limit[1] : Infinity);
+  const max = 1.02 * values.reduce((a, b) => Math.max(a, b), limit ? limit[1] : 0);
+  const isLog = max > maxLinearRatio * min;
+  const edges = Array.from({ length: binCount + 1 }, (_, k) =>
+    isLog ? min * (max / min) ** (k / binCount) : (max * k) / binCount,
   );
-  const counts = new Array<number>(bins).fill(0);
+  const counts = new Array<number>(binCount).fill(0);
   for (const value of values) {
-    const share = isLog ? Math.log(value / least) / Math.log(most / least) : value / most;
-    const bin = Math.floor(share * bins);
+    const share = isLog ? Math.log(value / min) / Math.log(max / min) : value / max;
+    const bin = Math.floor(share * binCount);
     counts[bin] = (counts[bin] ?? 0) + 1;
   }
   const bars = counts.map((calls, k) => ({ calls, from: edges[k], to: edges[k + 1] }));
@@ -126,7 +126,7 @@ function histogram(
       type: isLog ? "log" : "linear",
       label: null,
       labelArrow: false,
-      ticks: isLog ? powersOfTen(least, most) : 4,
+      ticks: isLog ? powersOfTen(min, max) : 4,
       tickFormat: format,
     },
     y: {
@@ -153,10 +153,10 @@ function histogram(
   };
 }
 
-function powersOfTen(least: number, most: number): number[] {
-  const first = Math.ceil(Math.log10(least));
+function powersOfTen(min: number, max: number): number[] {
+  const firstExponent = Math.ceil(Math.log10(min));
   return Array.from(
-    { length: Math.floor(Math.log10(most)) - first + 1 },
-    (_, k) => 10 ** (first + k),
+    { length: Math.floor(Math.log10(max)) - firstExponent + 1 },
+    (_, k) => 10 ** (firstExponent + k),
   );
 }

@@ -2,7 +2,7 @@
 // requests are shared, and a hidden tab polls less often.
 import { createContext } from "preact";
 import { useContext, useEffect, useState } from "preact/hooks";
-import type { Answers, Source } from "../source.js";
+import type { Responses, Source } from "../source.js";
 import { isKnownFunction, registerFunctions } from "./colours.js";
 
 export interface QueryState<T> {
@@ -42,18 +42,18 @@ export class QueryClient {
   }
 
   /** Subscribes to a request, and returns a function that unsubscribes. */
-  watch<T>(repeated: PolledQuery<T>, listener: (queryState: QueryState<T>) => void): () => void {
+  watch<T>(polledQuery: PolledQuery<T>, listener: (queryState: QueryState<T>) => void): () => void {
     const { source } = this;
-    const { name } = repeated;
+    const { name } = polledQuery;
     let query = this.#queries.get(name);
     if (query === undefined) {
       const notify = (queryState: QueryState<T>) => {
         query = this.#queries.get(name);
         if (query === undefined) return;
         query.queryState = queryState as QueryState<never>;
-        for (const each of query.listeners) each(query.queryState);
+        for (const subscriber of query.listeners) subscriber(query.queryState);
       };
-      const stop = repeat(source, repeated, notify);
+      const stop = startPolling(source, polledQuery, notify);
       query = { queryState: {}, listeners: new Set(), stop };
       this.#queries.set(name, query);
     }
@@ -73,15 +73,15 @@ export class QueryClient {
 const hiddenFactor = 5;
 const retryPauseMs = 1000;
 
-function repeat<T>(
+function startPolling<T>(
   source: Source,
   { fetch, pauseMs }: PolledQuery<T>,
   notify: (queryState: QueryState<T>) => void,
 ): () => void {
   let queryState: QueryState<T> = {};
   let timer: ReturnType<typeof setTimeout> | undefined;
-  let hasEnded = false;
-  const turn = async (): Promise<void> => {
+  let isStopped = false;
+  const poll = async (): Promise<void> => {
     timer = undefined;
     const isFinal = source.ended?.aborted === true;
     let nextMs = retryPauseMs;
@@ -90,38 +90,38 @@ function repeat<T>(
       queryState = { answer };
       nextMs = pauseMs(answer);
     } catch (error) {
-      const { failingSinceMs = Date.now(), ...before } = queryState;
-      queryState = { ...before, error: (error as Error).message, failingSinceMs };
+      const { failingSinceMs = Date.now(), ...previousState } = queryState;
+      queryState = { ...previousState, error: (error as Error).message, failingSinceMs };
     }
-    if (hasEnded) return;
+    if (isStopped) return;
     // The scheduler shut down during the request, so ask again for the final state.
-    if (!isFinal && source.ended?.aborted) return turn();
+    if (!isFinal && source.ended?.aborted) return poll();
     notify({ ...queryState, isFinal });
     // Recorded and final data never change, so stop polling.
     if (source.isRecorded || isFinal) return;
-    timer = setTimeout(turn, nextMs * (document.hidden ? hiddenFactor : 1));
+    timer = setTimeout(poll, nextMs * (document.hidden ? hiddenFactor : 1));
   };
-  const askNow = () => {
+  const pollNow = () => {
     if (timer === undefined) return;
     clearTimeout(timer);
-    void turn();
+    void poll();
   };
-  const seen = () => document.hidden || askNow();
-  source.ended?.addEventListener("abort", askNow);
-  document.addEventListener("visibilitychange", seen);
-  void turn();
+  const onVisibilityChange = () => document.hidden || pollNow();
+  source.ended?.addEventListener("abort", pollNow);
+  document.addEventListener("visibilitychange", onVisibilityChange);
+  void poll();
   return () => {
-    hasEnded = true;
+    isStopped = true;
     clearTimeout(timer);
-    source.ended?.removeEventListener("abort", askNow);
-    document.removeEventListener("visibilitychange", seen);
+    source.ended?.removeEventListener("abort", pollNow);
+    document.removeEventListener("visibilitychange", onVisibilityChange);
   };
 }
 
-export const InquirerContext = createContext<QueryClient | null>(null);
+export const QueryClientContext = createContext<QueryClient | null>(null);
 
 export function useQueryClient(): QueryClient {
-  const queryClient = useContext(InquirerContext);
+  const queryClient = useContext(QueryClientContext);
   if (queryClient === null) throw new Error("a view was rendered outside InquirerContext");
   return queryClient;
 }
@@ -130,16 +130,16 @@ export function useQueryClient(): QueryClient {
  * Polls with a custom function; for a single endpoint, use {@link useAnswer}. The name must uniquely
  * identify what `fetch` requests.
  */
-export function useRepeated<T>(repeated: PolledQuery<T>): QueryState<T> {
-  const { name } = repeated;
+export function usePolling<T>(polledQuery: PolledQuery<T>): QueryState<T> {
+  const { name } = polledQuery;
   const queryClient = useQueryClient();
   const [result, setResult] = useState<{ name: string; queryState: QueryState<T> }>({
     name,
     queryState: {},
   });
-  // The name identifies the request, so `repeated` need not be a dependency.
+  // The name identifies the request, so `polledQuery` need not be a dependency.
   useEffect(
-    () => queryClient.watch(repeated, (queryState) => setResult({ name, queryState })),
+    () => queryClient.watch(polledQuery, (queryState) => setResult({ name, queryState })),
     [queryClient, name],
   );
   // After the name changes, ignore the response to the previous request.
@@ -147,19 +147,19 @@ export function useRepeated<T>(repeated: PolledQuery<T>): QueryState<T> {
 }
 
 /**
- * Requests `path` now, and again `everyMs` after each response. A recorded report is read only once.
+ * Requests `path` now, and again `intervalMs` after each response. A recorded report is read only once.
  *
  * @example
  * const asked = useAnswer("task.json", { key });
  * return <Answer of={asked}>{(task) => <p>{task.why}</p>}</Answer>;
  */
-export function useAnswer<P extends keyof Answers>(
+export function useAnswer<P extends keyof Responses>(
   path: P,
   query: Readonly<Record<string, string>> = {},
   everyMs = 1000,
-): QueryState<Answers[P]> {
+): QueryState<Responses[P]> {
   const name = `${path} ${JSON.stringify(query)} ${everyMs}`;
-  return useRepeated({
+  return usePolling({
     name,
     fetch: (source) => source.fetch(path, query),
     pauseMs: () => everyMs,
@@ -169,13 +169,13 @@ export function useAnswer<P extends keyof Answers>(
 /** Fetches the scheduler's list of functions if any shown function still has no colour after `timeoutMs`. */
 export function useFunctionColours(shown: readonly string[] = [], timeoutMs = 0): void {
   const { source } = useQueryClient();
-  const isNew = shown.some((name) => !isKnownFunction(name));
+  const hasUnknownFunction = shown.some((name) => !isKnownFunction(name));
   useEffect(() => {
-    if (!isNew) return;
+    if (!hasUnknownFunction) return;
     const timer = setTimeout(async () => {
       const timeline = await source.fetch("timeline.json", { most: "0" }).catch(() => null);
       if (timeline !== null) registerFunctions(timeline.functions);
     }, timeoutMs);
     return () => clearTimeout(timer);
-  }, [source, isNew, timeoutMs]);
+  }, [source, hasUnknownFunction, timeoutMs]);
 }

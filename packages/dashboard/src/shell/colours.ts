@@ -3,7 +3,7 @@
 import { useEffect, useState } from "preact/hooks";
 import { palettes } from "./palettes.js";
 
-const dark = matchMedia("(prefers-color-scheme: dark)");
+const darkModeQuery = matchMedia("(prefers-color-scheme: dark)");
 const colourIndexes = new Map<string, number>();
 const listeners = new Set<() => void>();
 
@@ -12,19 +12,20 @@ export function registerFunctions(names: readonly string[]): void {
   if (names.length <= colourIndexes.size) return;
   colourIndexes.clear();
   for (const [index, name] of names.entries()) colourIndexes.set(name, index);
-  for (const each of listeners) each();
+  for (const notify of listeners) notify();
 }
 
 export const isKnownFunction = (name: string): boolean => colourIndexes.has(name);
 
-dark.addEventListener("change", () => {
-  for (const each of listeners) each();
+darkModeQuery.addEventListener("change", () => {
+  for (const notify of listeners) notify();
 });
 
-export const functionColours = (): readonly string[] => palettes[dark.matches ? "dark" : "light"];
+export const functionColours = (): readonly string[] =>
+  palettes[darkModeQuery.matches ? "dark" : "light"];
 
 /** Returns a function's colour, or grey if it has not run yet. */
-function ofFunction(name: string): string {
+function functionColour(name: string): string {
   const colours = functionColours();
   const index = colourIndexes.get(name);
   return index === undefined ? "var(--waiting)" : (colours[index % colours.length] as string);
@@ -32,13 +33,13 @@ function ofFunction(name: string): string {
 
 /** Returns the colours, and re-renders the component when they change. */
 export function useColours() {
-  const [, setTurn] = useState(0);
+  const [, setRenderCount] = useState(0);
   useEffect(() => {
-    const listener = () => setTurn((turn) => turn + 1);
+    const listener = () => setRenderCount((turn) => turn + 1);
     listeners.add(listener);
     return () => void listeners.delete(listener);
   }, []);
-  return { isDark: dark.matches, ofFunction };
+  return { isDark: darkModeQuery.matches, ofFunction: functionColour };
 }
 
 /** Reads a colour from a custom property of page.css, for drawing on a canvas. */

@@ -13,34 +13,37 @@ export function awaitFinalState(headers: Record<string, string>): Promise<Ending
   return new Promise((resolve) => {
     // Name the channel by the full URL, because schedulers behind a proxy share an origin.
     const url = new URL("end.json", location.href).href;
-    const tabs = new BroadcastChannel(url);
+    const channel = new BroadcastChannel(url);
     let hasEnded = false;
     const end = (finalState: Ending) => {
       hasEnded = true;
-      tabs.close();
+      channel.close();
       resolve(finalState);
     };
-    tabs.onmessage = ({ data }: MessageEvent<Ending>) => end(data);
-    const wait = async () => {
+    channel.onmessage = ({ data }: MessageEvent<Ending>) => end(data);
+    const longPoll = async () => {
       while (!hasEnded) {
-        const finalState = await request(url, headers);
+        const finalState = await fetchFinalState(url, headers);
         if (finalState === undefined) await new Promise((wake) => setTimeout(wake, retryMs));
         else if (!hasEnded) {
-          tabs.postMessage(finalState);
+          channel.postMessage(finalState);
           end(finalState);
         }
       }
     };
     // A sandboxed frame is refused the lock.
-    navigator.locks?.request(url, wait).catch(() => {});
+    navigator.locks?.request(url, longPoll).catch(() => {});
   });
 }
 
 /** Requests the final state. Returns undefined on failure: the page's regular polls already show such errors. */
-async function request(url: string, headers: Record<string, string>): Promise<Ending | undefined> {
+async function fetchFinalState(
+  url: string,
+  headers: Record<string, string>,
+): Promise<Ending | undefined> {
   try {
-    const answer = await fetch(url, { headers });
-    return answer.ok ? await answer.json() : undefined;
+    const response = await fetch(url, { headers });
+    return response.ok ? await response.json() : undefined;
   } catch {
     return undefined;
   }

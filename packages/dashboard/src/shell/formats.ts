@@ -14,8 +14,8 @@ export const number = (value: OptionalNumber): string =>
   isNumber(value) ? integerFormat.format(value) : noValue;
 
 /** Formats a count with its noun: `1 thread`, `2 threads`. */
-export const count = (value: OptionalNumber, one: string, many = `${one}s`): string =>
-  `${number(value)} ${value === 1 ? one : many}`;
+export const count = (value: OptionalNumber, singular: string, plural = `${singular}s`): string =>
+  `${number(value)} ${value === 1 ? singular : plural}`;
 
 /** Formats a rate: `0.4`, `12`, `1,234`. */
 export function rate(value: OptionalNumber): string {
@@ -36,14 +36,14 @@ export function duration(ms: OptionalNumber): string {
   const seconds = Math.round(ms / 1000);
   if (seconds < 60) return `${(ms / 1000).toFixed(ms < 9950 ? 1 : 0)} s`;
   const minutes = Math.floor(seconds / 60);
-  if (minutes < 60) return pair([minutes, "min"], [seconds % 60, "s"]);
+  if (minutes < 60) return formatTwoUnits([minutes, "min"], [seconds % 60, "s"]);
   const hours = Math.floor(minutes / 60);
-  if (hours < 48) return pair([hours, "h"], [minutes % 60, "min"]);
-  return pair([Math.floor(hours / 24), "d"], [hours % 24, "h"]);
+  if (hours < 48) return formatTwoUnits([hours, "h"], [minutes % 60, "min"]);
+  return formatTwoUnits([Math.floor(hours / 24), "d"], [hours % 24, "h"]);
 }
 
 type Amount = readonly [value: number, unit: string];
-const pair = ([a, unitOfA]: Amount, [b, unitOfB]: Amount): string =>
+const formatTwoUnits = ([a, unitOfA]: Amount, [b, unitOfB]: Amount): string =>
   `${a} ${unitOfA}${b > 0 ? ` ${b} ${unitOfB}` : ""}`;
 
 /** Formats a percentage, as in `37 %`. Never rounds to 0 % or 100 %. */
@@ -58,17 +58,17 @@ export function percent(part: OptionalNumber, total: OptionalNumber): string {
 /** Formats the time of day, with the date unless it is today. */
 export function clock(ms: OptionalNumber): string {
   if (!isNumber(ms)) return noValue;
-  const then = new Date(ms);
-  const time = then.toLocaleTimeString("en-GB");
-  return then.toDateString() === new Date().toDateString()
+  const date = new Date(ms);
+  const time = date.toLocaleTimeString("en-GB");
+  return date.toDateString() === new Date().toDateString()
     ? time
-    : `${then.toLocaleDateString("en-GB", { day: "numeric", month: "short" })} ${time}`;
+    : `${date.toLocaleDateString("en-GB", { day: "numeric", month: "short" })} ${time}`;
 }
 
-export const ranks = ["debug", "info", "warn", "error"] as const;
+export const severities = ["debug", "info", "warn", "error"] as const;
 
 /** Maps the log level names of Python and pino to a common severity. */
-export function rankOf(level: string): (typeof ranks)[number] {
+export function toSeverity(level: string): (typeof severities)[number] {
   if (/error|critical|fatal/i.test(level)) return "error";
   if (/warn/i.test(level)) return "warn";
   return /debug|trace/i.test(level) ? "debug" : "info";

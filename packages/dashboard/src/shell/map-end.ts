@@ -1,5 +1,5 @@
 // Selects and describes the finished map that the overview and the tab's title show.
-import { type MapStatus, type Status, totalsOf } from "@acme/protocol/dashboard";
+import { getTotals, type MapStatus, type Status } from "@acme/protocol/dashboard";
 
 /**
  * Returns the latest map if the cluster is idle.
@@ -8,17 +8,17 @@ import { type MapStatus, type Status, totalsOf } from "@acme/protocol/dashboard"
  */
 export function endedMap(status: Status, isFinal: boolean): MapStatus | undefined {
   const [latest] = status.maps;
-  const isIdle = latest?.state !== "running" && totalsOf(status).open === 0;
+  const isIdle = latest?.state !== "running" && getTotals(status).open === 0;
   return isFinal || isIdle ? latest : undefined;
 }
 
 /** Calls that neither have a result nor failed; 0 if their number is not known. */
-export const unfinishedCalls = ({ calls, done, failed }: MapStatus): number =>
+export const countUnfinishedCalls = ({ calls, done, failed }: MapStatus): number =>
   Math.max(0, (calls ?? 0) - done - failed);
 
 export function endLabel(map: MapStatus): string {
   if (map.state === "done") return "finished";
-  const isThrough = map.state === "failed" && map.failed > 0 && unfinishedCalls(map) === 0;
-  if (isThrough) return "finished with failures";
+  const ranAllCalls = map.state === "failed" && map.failed > 0 && countUnfinishedCalls(map) === 0;
+  if (ranAllCalls) return "finished with failures";
   return map.state === "failed" ? "stopped by an error" : "interrupted";
 }

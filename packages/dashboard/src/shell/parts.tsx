@@ -4,7 +4,7 @@ import type { ComponentChildren, JSX, RefObject } from "preact";
 import { useLayoutEffect, useState } from "preact/hooks";
 import type { QueryState } from "./asking.js";
 import { useColours } from "./colours.js";
-import { clock, count, rankOf } from "./formats.js";
+import { clock, count, toSeverity } from "./formats.js";
 import { linkTo } from "./views.js";
 
 /** The semantic colours, which are defined in page.css. */
@@ -29,7 +29,7 @@ export function Panel(props: {
 }
 
 /** Renders a response, or a loading or error message while there is none. */
-export function Answer<T>(props: {
+export function QueryResult<T>(props: {
   of: QueryState<T>;
   children: (answer: T) => ComponentChildren;
 }) {
@@ -96,14 +96,14 @@ export const WorkerLink = ({ address, name = address }: { address: string; name?
 export const MoreItems = ({ shown, of, noun }: { shown: number; of: number; noun: string }) =>
   of > shown ? <p class="soft">and {count(of - shown, `more ${noun}`)}</p> : null;
 
-const toneOfRank = { error: "failed", warn: "warn", info: "", debug: "" } as const;
+const severityTones = { error: "failed", warn: "warn", info: "", debug: "" } as const;
 
 /** Shows log lines in the given order. */
 export const Notices = ({ of }: { of: readonly Notice[] }) => (
   <ol class="notices">
     {of.map(({ atMs, level, text }) => (
       <li key={`${atMs} ${text}`}>
-        <time>{clock(atMs)}</time> <span class={toneOfRank[rankOf(level)]}>{text}</span>
+        <time>{clock(atMs)}</time> <span class={severityTones[toSeverity(level)]}>{text}</span>
       </li>
     ))}
   </ol>
@@ -133,9 +133,9 @@ export function useWidth(ref: RefObject<HTMLElement | null>): number {
   const [width, setWidth] = useState(0);
   useLayoutEffect(() => {
     const element = ref.current as HTMLElement;
-    const sizes = new ResizeObserver(() => setWidth(element.clientWidth));
-    sizes.observe(element);
-    return () => sizes.disconnect();
+    const observer = new ResizeObserver(() => setWidth(element.clientWidth));
+    observer.observe(element);
+    return () => observer.disconnect();
   }, [ref]);
   return width;
 }

@@ -1,5 +1,5 @@
 // The frame around all views: navigation, keyboard shortcuts, connection status and the page title.
-import { type Status, totalsOf } from "@acme/protocol/dashboard";
+import { getTotals, type Status } from "@acme/protocol/dashboard";
 import { Component, type ComponentChildren } from "preact";
 import { useEffect, useLayoutEffect, useRef, useState } from "preact/hooks";
 import { type QueryState, useAnswer, useFunctionColours, useQueryClient } from "./asking.js";
@@ -15,16 +15,18 @@ export function Shell({ views }: { views: readonly View[] }) {
   const queryState = useAnswer("status.json");
   const { main, details, close } = useRoutes(views);
   const [isHelpOpen, setHelpOpen] = useState(false);
-  const named = views.filter(({ name }) => name !== undefined);
-  useKeys({
-    views: named,
+  const navViews = views.filter(({ name }) => name !== undefined);
+  useShortcuts({
+    views: navViews,
     help: () => setHelpOpen((isOpen) => !isOpen),
     close: () => (isHelpOpen ? setHelpOpen(false) : close()),
   });
   useTitle(queryState);
-  const started = queryState.answer?.functions.filter(({ durationMs }) => durationMs !== null);
+  const timedFunctions = queryState.answer?.functions.filter(
+    ({ durationMs }) => durationMs !== null,
+  );
   useFunctionColours(
-    started?.map(({ name }) => name),
+    timedFunctions?.map(({ name }) => name),
     colourDelayMs,
   );
   return (
@@ -34,7 +36,7 @@ export function Shell({ views }: { views: readonly View[] }) {
           acme
         </a>
         <nav>
-          {named.map(({ path, name }, i) => (
+          {navViews.map(({ path, name }, i) => (
             <a
               key={path}
               href={linkTo(path)}
@@ -62,7 +64,7 @@ export function Shell({ views }: { views: readonly View[] }) {
           </ErrorBoundary>
         </Drawer>
       )}
-      {isHelpOpen ? <Help views={named} close={() => setHelpOpen(false)} /> : null}
+      {isHelpOpen ? <Help views={navViews} close={() => setHelpOpen(false)} /> : null}
     </>
   );
 }
@@ -95,40 +97,40 @@ interface ActiveView {
 
 /** Tracks the current view and details drawer. Closing the drawer returns to the view that opened it. */
 function useRoutes(views: readonly View[]) {
-  const find = (route: Route, hash: string): ActiveView => {
+  const resolveView = (route: Route, hash: string): ActiveView => {
     const view = views.find(({ path }) => path === route.path) ?? (views[0] as View);
     return { view, query: route.query, hash };
   };
-  const home = () => find({ path: "", query: new URLSearchParams() }, linkTo(""));
-  const read = (before: ActiveView) => {
-    const now = find(parseRoute(location.hash), location.hash);
-    return now.view.name === undefined
-      ? { main: before, details: now }
-      : { main: now, details: null };
+  const home = () => resolveView({ path: "", query: new URLSearchParams() }, linkTo(""));
+  const readRoutes = (previousMain: ActiveView) => {
+    const current = resolveView(parseRoute(location.hash), location.hash);
+    return current.view.name === undefined
+      ? { main: previousMain, details: current }
+      : { main: current, details: null };
   };
-  const [places, setPlaces] = useState(() => read(home()));
+  const [routes, setRoutes] = useState(() => readRoutes(home()));
   useEffect(() => {
-    const follow = () => setPlaces(({ main }) => read(main));
-    addEventListener("hashchange", follow);
-    return () => removeEventListener("hashchange", follow);
+    const onHashChange = () => setRoutes(({ main }) => readRoutes(main));
+    addEventListener("hashchange", onHashChange);
+    return () => removeEventListener("hashchange", onHashChange);
   }, []);
   const close = () => {
-    if (places.details !== null) location.hash = places.main.hash || linkTo("");
+    if (routes.details !== null) location.hash = routes.main.hash || linkTo("");
   };
-  return { ...places, close };
+  return { ...routes, close };
 }
 
-interface Keys {
+interface ShortcutHandlers {
   readonly views: readonly View[];
   readonly help: () => void;
   readonly close: () => void;
 }
 
 /** Installs the keyboard shortcuts. Digits select views, unless a form field has the focus. */
-function useKeys({ views, help, close }: Keys): void {
+function useShortcuts({ views, help, close }: ShortcutHandlers): void {
   // Register before painting, so that Escape works as soon as a drawer is visible.
   useLayoutEffect(() => {
-    const press = (event: KeyboardEvent) => {
+    const onKeyDown = (event: KeyboardEvent) => {
       if (event.ctrlKey || event.metaKey || event.altKey || event.defaultPrevented) return;
       if (event.key === "Escape") return close();
       if ((event.target as Element).closest?.("input, select, textarea")) return;
@@ -136,17 +138,17 @@ function useKeys({ views, help, close }: Keys): void {
       const view = /^[1-9]$/.test(event.key) ? views[Number(event.key) - 1] : undefined;
       if (view !== undefined) location.hash = linkTo(view.path);
     };
-    addEventListener("keydown", press);
-    return () => removeEventListener("keydown", press);
+    addEventListener("keydown", onKeyDown);
+    return () => removeEventListener("keydown", onKeyDown);
   });
 }
 
 /** Shows the progress in the tab's title. */
 function useTitle({ answer: status, isFinal = false }: QueryState<Status>): void {
-  const { done = 0, failed = 0, open = 0 } = status === undefined ? {} : totalsOf(status);
-  const ended = done + failed;
+  const { done = 0, failed = 0, open = 0 } = status === undefined ? {} : getTotals(status);
+  const endedCount = done + failed;
   const map = status && endedMap(status, isFinal);
-  const progress = open > 0 && !isFinal ? `${percent(ended, ended + open)} – ` : "";
+  const progress = open > 0 && !isFinal ? `${percent(endedCount, endedCount + open)} – ` : "";
   const title = `${map ? `${endLabel(map)} – ` : progress}acme`;
   useEffect(() => {
     document.title = title;
@@ -185,9 +187,9 @@ function ConnectionStatus({ queryState }: { queryState: QueryState<Status> }) {
 function Drawer({ close, children }: { close: () => void; children: ComponentChildren }) {
   const ref = useRef<HTMLElement>(null);
   useEffect(() => {
-    const before = document.activeElement as HTMLElement | null;
+    const previousFocus = document.activeElement as HTMLElement | null;
     ref.current?.focus();
-    return () => before?.focus();
+    return () => previousFocus?.focus();
   }, []);
   return (
     <aside class="drawer" ref={ref} tabIndex={-1}>

@@ -8,7 +8,7 @@ import type { BarStyles } from "./raster.js";
 export const reservedStyles = ["failed", "waiting", "transfer", "disk", "convert"] as const;
 export type ReservedStyle = (typeof reservedStyles)[number];
 
-const styleOfKind: Readonly<Record<Exclude<BarKind, "compute">, ReservedStyle>> = {
+const styleByKind: Readonly<Record<Exclude<BarKind, "compute">, ReservedStyle>> = {
   failed: "failed",
   waiting: "waiting",
   transfer: "transfer",
@@ -19,7 +19,7 @@ const styleOfKind: Readonly<Record<Exclude<BarKind, "compute">, ReservedStyle>> 
 };
 
 export const reservedStyle = (kind: BarKind): ReservedStyle | null =>
-  kind === "compute" ? null : styleOfKind[kind];
+  kind === "compute" ? null : styleByKind[kind];
 
 /** Each pattern selects one of two colours for a pixel of a repeating 8 × 8 tile. */
 const patterns: Readonly<Record<ReservedStyle, (x: number, y: number) => boolean>> = {
@@ -31,23 +31,27 @@ const patterns: Readonly<Record<ReservedStyle, (x: number, y: number) => boolean
 };
 
 /** Wraps pixels as `ImageData` for a canvas. */
-export const imageOf = (pixels: Uint32Array<ArrayBuffer>, width: number): ImageData =>
+export const toImageData = (pixels: Uint32Array<ArrayBuffer>, width: number): ImageData =>
   new ImageData(new Uint8ClampedArray(pixels.buffer), width);
 
 export function currentStyles(): BarStyles {
   const colours = functionColours();
   const count = colours.length + reservedStyles.length;
   const tiles = new Uint32Array(64 * count);
-  for (const [i, colour] of colours.entries()) tiles.fill(pixel(colour), 64 * i, 64 * (i + 1));
-  const ground = pixel(toneColour("panel"));
+  for (const [i, colour] of colours.entries())
+    tiles.fill(toPixelValue(colour), 64 * i, 64 * (i + 1));
+  const panelColour = toPixelValue(toneColour("panel"));
   for (const [i, name] of reservedStyles.entries()) {
-    const colour = pixel(toneColour(name));
+    const colour = toPixelValue(toneColour(name));
     // Use a stronger background for failures, so that they stand out.
-    const other =
-      name === "failed" ? mixColours(colour, ground, 0.35) : mixColours(colour, ground, 0.75);
-    const at = 64 * (colours.length + i);
+    const background =
+      name === "failed"
+        ? mixColours(colour, panelColour, 0.35)
+        : mixColours(colour, panelColour, 0.75);
+    const tileOffset = 64 * (colours.length + i);
     for (let y = 0; y < 8; y++) {
-      for (let x = 0; x < 8; x++) tiles[at + 8 * y + x] = patterns[name](x, y) ? colour : other;
+      for (let x = 0; x < 8; x++)
+        tiles[tileOffset + 8 * y + x] = patterns[name](x, y) ? colour : background;
     }
   }
   return {
@@ -58,12 +62,12 @@ export function currentStyles(): BarStyles {
       const style = reservedStyle(kind);
       return style === null ? -1 : colours.length + reservedStyles.indexOf(style);
     }),
-    ofFunction: (index) => index % colours.length,
+    functionStyle: (index) => index % colours.length,
   };
 }
 
 /** Converts `#rrggbb` to a canvas pixel value. */
-function pixel(colour: string): number {
+function toPixelValue(colour: string): number {
   const rgb = Number.parseInt(colour.slice(1), 16);
   const [r, g, b] = [(rgb >> 16) & 255, (rgb >> 8) & 255, rgb & 255];
   return ((255 << 24) | (b << 16) | (g << 8) | r) >>> 0;

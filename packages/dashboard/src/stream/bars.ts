@@ -7,13 +7,13 @@ import {
   barKinds,
   type Timeline,
   type TimelinePart,
-  timelinePartsPerAnswer,
+  timelinePartsPerResponse,
 } from "@acme/protocol/dashboard";
 import type { Row, Rows } from "./rows.js";
-import { recentMostMs } from "./window.js";
+import { maxRecentMs } from "./window.js";
 
 /** A block of bars in columnar form, with the time range that they cover. */
-export interface Piece {
+export interface BarBlock {
   readonly columns: BarColumns;
   readonly length: number;
   readonly fromMs: number;
@@ -43,7 +43,7 @@ type TimelineHeader = Pick<
   "startMs" | "resolutionMs" | "functions" | "submitters" | "lanes" | "spent" | "leftOut"
 >;
 
-const pauseSeconds = 30;
+const longPauseSeconds = 30;
 
 export class StreamBars {
   header: TimelineHeader = {
@@ -63,62 +63,66 @@ export class StreamBars {
   /** Incremented with each response. */
   revision = 0;
   #epoch = -1;
-  #parts: Piece[] = [];
+  #parts: BarBlock[] = [];
   /** The growing and running bars, which each response replaces. */
-  #latest: Piece[] = [];
+  #liveBlocks: BarBlock[] = [];
 
   /** Whether more parts remain to be fetched. */
   isPart = false;
 
-  /** Fetches the new bars. `ask` must request `/timeline.json`. */
-  async update(ask: (query: Record<string, string>) => Promise<Timeline>): Promise<void> {
-    const answer = await ask(this.#next());
-    this.applyResponse(answer);
-    this.isPart = answer.parts.length >= timelinePartsPerAnswer;
+  /** Fetches the new bars. `fetchTimeline` must request `/timeline.json`. */
+  async update(fetchTimeline: (query: Record<string, string>) => Promise<Timeline>): Promise<void> {
+    const response = await fetchTimeline(this.#nextQuery());
+    this.applyResponse(response);
+    this.isPart = response.parts.length >= timelinePartsPerResponse;
   }
 
-  applyResponse(answer: Timeline): void {
-    if (answer.epoch !== this.#epoch) this.#parts = [];
-    this.#epoch = answer.epoch;
-    this.header = answer;
-    for (const part of answer.parts) {
-      this.#parts[part.index] = pieceOf(part, { part: part.index });
+  applyResponse(response: Timeline): void {
+    if (response.epoch !== this.#epoch) this.#parts = [];
+    this.#epoch = response.epoch;
+    this.header = response;
+    for (const part of response.parts) {
+      this.#parts[part.index] = decodeBlock(part, { part: part.index });
     }
-    this.#latest = [
-      ...answer.growing.map((part) => pieceOf(part, "growing")),
-      ...answer.running.map((part) => pieceOf(part, "running")),
+    this.#liveBlocks = [
+      ...response.growing.map((part) => decodeBlock(part, "growing")),
+      ...response.running.map((part) => decodeBlock(part, "running")),
     ];
     this.revision += 1;
-    const pieces = [...this.pieces()];
-    this.lastMs = Math.max(0, ...pieces.map(({ toMs }) => toMs));
-    this.firstMs = Math.min(this.lastMs, ...pieces.map(({ fromMs }) => fromMs));
-    this.recentMs = this.#beginOfWork();
+    const allBlocks = [...this.blocks()];
+    this.lastMs = Math.max(0, ...allBlocks.map(({ toMs }) => toMs));
+    this.firstMs = Math.min(this.lastMs, ...allBlocks.map(({ fromMs }) => fromMs));
+    this.recentMs = this.#findActivityStart();
   }
 
-  /** Finds the end of the last long pause, searching back second by second for up to `recentMostMs`. */
-  #beginOfWork(): number {
+  /** Finds the end of the last long pause, searching back second by second for up to `maxRecentMs`. */
+  #findActivityStart(): number {
     const { lastMs, firstMs } = this;
-    const beginMs = Math.max(firstMs, lastMs - recentMostMs);
+    const beginMs = Math.max(firstMs, lastMs - maxRecentMs);
     const busy = new Uint8Array(Math.ceil((lastMs - beginMs) / 1000) + 1);
-    for (const { columns, length } of this.pieces(beginMs)) {
+    for (const { columns, length } of this.blocks(beginMs)) {
       for (let i = 0; i < length; i++) {
         const from = ((columns.startMs[i] as number) - beginMs) / 1000;
         const to = from + (columns.durationMs[i] as number) / 1000;
         if (to >= 0) busy.fill(1, Math.max(0, Math.floor(from)), Math.floor(to) + 1);
       }
     }
-    let latest = busy.length - 1;
-    for (let second = latest; second >= 0 && latest - second < pauseSeconds; second--) {
-      if (busy[second] === 1) latest = second;
+    let earliestBusy = busy.length - 1;
+    for (
+      let second = earliestBusy;
+      second >= 0 && earliestBusy - second < longPauseSeconds;
+      second--
+    ) {
+      if (busy[second] === 1) earliestBusy = second;
     }
-    return beginMs + latest * 1000;
+    return beginMs + earliestBusy * 1000;
   }
 
   /** Yields the pieces that overlap a time range. */
-  *pieces(fromMs = Number.NEGATIVE_INFINITY, toMs = Number.POSITIVE_INFINITY): Generator<Piece> {
-    for (const pieces of [this.#parts, this.#latest]) {
-      for (const piece of pieces) {
-        if (piece.length > 0 && piece.toMs >= fromMs && piece.fromMs <= toMs) yield piece;
+  *blocks(fromMs = Number.NEGATIVE_INFINITY, toMs = Number.POSITIVE_INFINITY): Generator<BarBlock> {
+    for (const blockList of [this.#parts, this.#liveBlocks]) {
+      for (const block of blockList) {
+        if (block.length > 0 && block.toMs >= fromMs && block.fromMs <= toMs) yield block;
       }
     }
   }
@@ -138,7 +142,7 @@ export class StreamBars {
   /** Returns, by worker address, how many threads are running each function. */
   runningByWorker(): Map<string, Map<string, number>> {
     const workers = new Map<string, Map<string, number>>();
-    for (const { source, columns, length } of this.#latest) {
+    for (const { source, columns, length } of this.#liveBlocks) {
       if (source !== "running") continue;
       for (let i = 0; i < length; i++) {
         const address = this.header.lanes[columns.lane[i] as number]?.worker ?? "";
@@ -152,39 +156,43 @@ export class StreamBars {
 
   /** Returns a lane's bar at the given time, or the nearest bar within `slackMs`. */
   at(lane: number, ms: number, slackMs: number): Bar | null {
-    let best: readonly [Piece, number] | null = null;
+    let best: readonly [BarBlock, number] | null = null;
     let bestMs = slackMs;
-    for (const piece of this.pieces(ms - slackMs, ms + slackMs)) {
-      const { columns, length } = piece;
+    for (const block of this.blocks(ms - slackMs, ms + slackMs)) {
+      const { columns, length } = block;
       for (let i = 0; i < length; i++) {
         if (columns.lane[i] !== lane) continue;
         const startMs = columns.startMs[i] as number;
-        const awayMs = Math.max(startMs - ms, ms - startMs - (columns.durationMs[i] as number), 0);
-        if (awayMs > bestMs) continue;
-        bestMs = awayMs;
-        best = [piece, i];
+        const distanceMs = Math.max(
+          startMs - ms,
+          ms - startMs - (columns.durationMs[i] as number),
+          0,
+        );
+        if (distanceMs > bestMs) continue;
+        bestMs = distanceMs;
+        best = [block, i];
       }
     }
-    return best === null ? null : this.#barOf(...best);
+    return best === null ? null : this.#readBar(...best);
   }
 
   /** Counts the threads of a row that ran each function at the given time, highest count first. */
   busyAt({ rows, rowOfLane }: Rows, row: Row, ms: number): readonly (readonly [string, number])[] {
     const index = rows.indexOf(row);
-    const found = new Map<string, number>();
-    for (const { columns, length } of this.pieces(ms, ms)) {
+    const threadCounts = new Map<string, number>();
+    for (const { columns, length } of this.blocks(ms, ms)) {
       for (let i = 0; i < length; i++) {
-        const awayMs = ms - (columns.startMs[i] as number);
-        if (awayMs < 0 || awayMs > (columns.durationMs[i] as number)) continue;
+        const sinceStartMs = ms - (columns.startMs[i] as number);
+        if (sinceStartMs < 0 || sinceStartMs > (columns.durationMs[i] as number)) continue;
         if (rowOfLane[columns.lane[i] as number] !== index) continue;
         const name = this.header.functions[columns.function[i] as number] ?? "";
-        found.set(name, (found.get(name) ?? 0) + 1);
+        threadCounts.set(name, (threadCounts.get(name) ?? 0) + 1);
       }
     }
-    return [...found].sort(([, a], [, b]) => b - a);
+    return [...threadCounts].sort(([, a], [, b]) => b - a);
   }
 
-  #barOf({ columns, source }: Piece, i: number): Bar {
+  #readBar({ columns, source }: BarBlock, i: number): Bar {
     const lane = columns.lane[i] as number;
     const index: Record<string, number> =
       typeof source === "string" ? { [source]: lane } : { part: source.part, bar: i };
@@ -205,7 +213,7 @@ export class StreamBars {
   }
 
   /** Returns the query for the next update, which fetches the last part again unless it is full. */
-  #next(): Record<string, string> {
+  #nextQuery(): Record<string, string> {
     if (this.#epoch < 0) return {};
     const last = this.#parts.at(-1);
     const isFull = last !== undefined && last.length === BarColumns.capacity;
@@ -214,7 +222,7 @@ export class StreamBars {
   }
 }
 
-function pieceOf({ bars, length }: TimelinePart, source: Piece["source"]): Piece {
+function decodeBlock({ bars, length }: TimelinePart, source: BarBlock["source"]): BarBlock {
   const text = atob(bars);
   const bytes = new Uint8Array(BarColumns.bytes);
   for (let i = 0; i < bytes.length; i++) bytes[i] = text.charCodeAt(i);

@@ -1,5 +1,5 @@
 // Polls for the task stream's bars while a view shows them, and caches them between views.
-import { type QueryClient, type QueryState, useQueryClient, useRepeated } from "../shell/asking.js";
+import { type QueryClient, type QueryState, usePolling, useQueryClient } from "../shell/asking.js";
 import { registerFunctions } from "../shell/colours.js";
 import { StreamBars } from "./bars.js";
 
@@ -8,14 +8,14 @@ const barsCache = new WeakMap<QueryClient, StreamBars>();
  * The target number of lanes (about one per thread) fetched per second. Each response repeats the running
  * bar of every thread, so large clusters are polled less often.
  */
-const perSecond = 400;
+const lanesPerSecond = 400;
 
 /** Returns the bars. The same object is updated in place with each response. */
 export function useTimeline(): QueryState<StreamBars> {
   const queryClient = useQueryClient();
   const bars = barsCache.get(queryClient) ?? new StreamBars();
   barsCache.set(queryClient, bars);
-  return useRepeated({
+  return usePolling({
     name: "timeline",
     fetch: async (source) => {
       await bars.update((query) => source.fetch("timeline.json", query));
@@ -24,7 +24,7 @@ export function useTimeline(): QueryState<StreamBars> {
     },
     pauseMs: () => {
       if (bars.isPart) return 0;
-      return 1000 * Math.min(5, Math.max(1.5, bars.header.lanes.length / perSecond));
+      return 1000 * Math.min(5, Math.max(1.5, bars.header.lanes.length / lanesPerSecond));
     },
   });
 }

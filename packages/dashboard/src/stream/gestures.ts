@@ -8,7 +8,7 @@ export interface Gestures {
   pan(byPixels: number): void;
   zoom(factor: number, x: number): void;
   /** Called on hover, and with null when hovering ends. */
-  point(at: { x: number; y: number } | null): void;
+  hover(at: { x: number; y: number } | null): void;
   click(at: { x: number; y: number }): void;
 }
 
@@ -16,64 +16,70 @@ export interface Gestures {
 const clickPixels = 4;
 
 export function useGestures(ref: RefObject<HTMLElement | null>, gestures: Gestures): void {
-  const latest = useRef(gestures);
-  latest.current = gestures;
+  const handlers = useRef(gestures);
+  handlers.current = gestures;
   useEffect(() => {
     const element = ref.current;
     if (element === null) return;
     const cleanup = new AbortController();
-    listen(element, latest, cleanup.signal);
+    listen(element, handlers, cleanup.signal);
     return () => cleanup.abort();
   }, [ref]);
 }
 
-function listen(element: HTMLElement, latest: { current: Gestures }, signal: AbortSignal): void {
+function listen(element: HTMLElement, handlers: { current: Gestures }, signal: AbortSignal): void {
   const pointers = new Map<number, number>();
   let movedPixels = 0;
-  const positionOf = (event: MouseEvent) => {
+  const localPosition = (event: MouseEvent) => {
     const { left, top } = element.getBoundingClientRect();
     return { x: event.clientX - left, y: event.clientY - top };
   };
-  const on = <E extends Event>(names: string, act: (event: E) => void) => {
+  const on = <E extends Event>(names: string, listener: (event: E) => void) => {
     for (const name of names.split(" ")) {
-      element.addEventListener(name, act as (event: Event) => void, { signal, passive: false });
+      element.addEventListener(name, listener as (event: Event) => void, {
+        signal,
+        passive: false,
+      });
     }
   };
   on("pointerdown", (event: PointerEvent) => {
     if (event.button !== 0) return;
     element.setPointerCapture(event.pointerId);
     if (pointers.size === 0) movedPixels = 0;
-    pointers.set(event.pointerId, positionOf(event).x);
+    pointers.set(event.pointerId, localPosition(event).x);
   });
   on("pointermove", (event: PointerEvent) => {
-    const at = positionOf(event);
-    const before = pointers.get(event.pointerId);
-    if (before === undefined) return latest.current.point(at);
-    pointers.set(event.pointerId, at.x);
-    movedPixels += Math.abs(at.x - before);
+    const position = localPosition(event);
+    const previousX = pointers.get(event.pointerId);
+    if (previousX === undefined) return handlers.current.hover(position);
+    pointers.set(event.pointerId, position.x);
+    movedPixels += Math.abs(position.x - previousX);
     if (movedPixels < clickPixels) return;
-    latest.current.point(null);
+    handlers.current.hover(null);
     const others = [...pointers].filter(([id]) => id !== event.pointerId);
-    const other = others[0]?.[1];
-    if (other === undefined) latest.current.pan(before - at.x);
-    else if (Math.abs(before - other) > 1) {
-      latest.current.zoom(Math.abs(at.x - other) / Math.abs(before - other) || 1, other);
+    const otherX = others[0]?.[1];
+    if (otherX === undefined) handlers.current.pan(previousX - position.x);
+    else if (Math.abs(previousX - otherX) > 1) {
+      handlers.current.zoom(
+        Math.abs(position.x - otherX) / Math.abs(previousX - otherX) || 1,
+        otherX,
+      );
     }
   });
   on("pointerup", (event: PointerEvent) => {
     if (pointers.delete(event.pointerId) && pointers.size === 0 && movedPixels < clickPixels) {
-      latest.current.click(positionOf(event));
+      handlers.current.click(localPosition(event));
     }
   });
   on("pointercancel pointerleave", (event: PointerEvent) => {
     pointers.delete(event.pointerId);
-    latest.current.point(null);
+    handlers.current.hover(null);
   });
   on("wheel", (event: WheelEvent) => {
     const isSideways = event.shiftKey || Math.abs(event.deltaX) > Math.abs(event.deltaY);
     if (event.ctrlKey || event.metaKey) {
-      latest.current.zoom(Math.exp(-event.deltaY / 200), positionOf(event).x);
-    } else if (isSideways) latest.current.pan(event.deltaX || event.deltaY);
+      handlers.current.zoom(Math.exp(-event.deltaY / 200), localPosition(event).x);
+    } else if (isSideways) handlers.current.pan(event.deltaX || event.deltaY);
     else return;
     event.preventDefault();
   });

@@ -13,7 +13,7 @@ const labels: Readonly<Record<ReservedStyle, string>> = {
   convert: "serialization",
 };
 
-const most = 6;
+const maxFunctions = 6;
 
 export function Legend({ bars }: { bars: StreamBars }) {
   const runTimes = [...bars.runTimeByFunction()].sort(([, a], [, b]) => b - a);
@@ -23,12 +23,12 @@ export function Legend({ bars }: { bars: StreamBars }) {
   );
   return (
     <span class="looks">
-      {runTimes.slice(0, most).map(([name, ms]) => (
+      {runTimes.slice(0, maxFunctions).map(([name, ms]) => (
         <span key={name}>
           <FunctionName name={name} /> {percent(ms, total)}
         </span>
       ))}
-      {runTimes.length > most ? <span>+ {runTimes.length - most}</span> : null}
+      {runTimes.length > maxFunctions ? <span>+ {runTimes.length - maxFunctions}</span> : null}
       {reservedStyles
         .filter((name) => kinds.has(name))
         .map((name) => (

@@ -1,6 +1,6 @@
 // Draws the task stream on a canvas: the bars with their labels, the row labels and the time axis.
 import { toneColour } from "../shell/colours.js";
-import { currentStyles, imageOf } from "./bar-styles.js";
+import { currentStyles, toImageData } from "./bar-styles.js";
 import type { StreamBars } from "./bars.js";
 import { type BarStyles, Raster, type RasterResult } from "./raster.js";
 import type { Row, Rows } from "./rows.js";
@@ -22,16 +22,16 @@ const font = "11px system-ui, sans-serif";
 /** The approximate width of a character in pixels. */
 const charWidth = 6;
 
-const heightOf = (rows: Rows): number => rows.height + axisHeight;
+const canvasHeight = (rows: Rows): number => rows.height + axisHeight;
 
-export class Picture {
+export class StreamRenderer {
   readonly #raster = new Raster();
   /** An offscreen canvas for scaling, which `putImageData` cannot do. */
-  readonly #copy = document.createElement("canvas");
+  readonly #offscreen = document.createElement("canvas");
   #styles: BarStyles | null = null;
 
   /** Discards the cached colours after a theme change. */
-  forgetColours(): void {
+  clearColourCache(): void {
     this.#styles = null;
   }
 
@@ -44,45 +44,45 @@ export class Picture {
   draw(canvas: HTMLCanvasElement, scene: Scene, isMoving: boolean): number {
     const { rows, width, gutter, window } = scene;
     const scale = Math.min(2, devicePixelRatio || 1);
-    const size = [Math.round(width * scale), Math.round(heightOf(rows) * scale)] as const;
+    const size = [Math.round(width * scale), Math.round(canvasHeight(rows) * scale)] as const;
     if (canvas.width !== size[0] || canvas.height !== size[1]) {
       [canvas.width, canvas.height] = size;
       canvas.style.width = `${width}px`;
-      canvas.style.height = `${heightOf(rows)}px`;
+      canvas.style.height = `${canvasHeight(rows)}px`;
     }
     const context = canvas.getContext("2d");
-    const plot = width - gutter;
-    if (context === null || plot < 1) return 0;
+    const plotWidth = width - gutter;
+    if (context === null || plotWidth < 1) return 0;
     this.#styles ??= currentStyles();
     // Half resolution also suffices for grouped rows, which vary little between pixels.
-    const across = isMoving || rows.workersPerRow > 0 ? 0.5 : scale;
-    const frame = { ...window, rows, width: Math.round(plot * across), scale, across };
+    const scaleX = isMoving || rows.workersPerRow > 0 ? 0.5 : scale;
+    const frame = { ...window, rows, width: Math.round(plotWidth * scaleX), scale, across: scaleX };
     const painted = this.#raster.paint(scene.bars, this.#styles, frame);
     context.setTransform(1, 0, 0, 1, 0, 0);
     context.clearRect(0, 0, ...size);
-    const image = imageOf(painted.pixels, frame.width);
-    if (across === scale) context.putImageData(image, Math.round(gutter * scale), 0);
+    const image = toImageData(painted.pixels, frame.width);
+    if (scaleX === scale) context.putImageData(image, Math.round(gutter * scale), 0);
     else {
-      this.#copy.width = image.width;
-      this.#copy.height = image.height;
-      this.#copy.getContext("2d")?.putImageData(image, 0, 0);
+      this.#offscreen.width = image.width;
+      this.#offscreen.height = image.height;
+      this.#offscreen.getContext("2d")?.putImageData(image, 0, 0);
       context.imageSmoothingEnabled = false;
-      context.drawImage(this.#copy, gutter * scale, 0, plot * scale, image.height);
+      context.drawImage(this.#offscreen, gutter * scale, 0, plotWidth * scale, image.height);
     }
     context.setTransform(scale, 0, 0, scale, 0, 0);
     context.font = font;
     context.textBaseline = "middle";
-    this.#nameBars(context, scene, painted, across);
-    nameRows(context, scene);
-    drawTimes(context, scene);
+    this.#drawBarLabels(context, scene, painted, scaleX);
+    drawRowLabels(context, scene);
+    drawTimeAxis(context, scene);
     return painted.mergedBars;
   }
 
-  #nameBars(
+  #drawBarLabels(
     context: CanvasRenderingContext2D,
     { bars, rows, gutter }: Scene,
     { wide }: RasterResult,
-    across: number,
+    scaleX: number,
   ): void {
     const { functions } = bars.header;
     const styles = this.#styles as BarStyles;
@@ -90,13 +90,13 @@ export class Picture {
       const { top, height, threads } = rows.rows[row] as Row;
       const name = functions[index];
       if (height < 11 || threads > 1 || name === undefined) continue;
-      const letters = Math.floor(((to - from) / across - 8) / charWidth);
-      if (letters < 3) continue;
-      context.fillStyle = isLight(styles.tiles[64 * styles.ofFunction(index)] as number)
+      const maxChars = Math.floor(((to - from) / scaleX - 8) / charWidth);
+      if (maxChars < 3) continue;
+      context.fillStyle = isLight(styles.tiles[64 * styles.functionStyle(index)] as number)
         ? "#000000"
         : "#ffffff";
-      const text = name.length > letters ? `${name.slice(0, letters - 1)}…` : name;
-      context.fillText(text, gutter + from / across + 4, top + height / 2 + 0.5);
+      const text = name.length > maxChars ? `${name.slice(0, maxChars - 1)}…` : name;
+      context.fillText(text, gutter + from / scaleX + 4, top + height / 2 + 0.5);
     }
   }
 }
@@ -108,35 +108,35 @@ function isLight(pixel: number): boolean {
 }
 
 /** Labels the first row of each worker, skipping labels that would overlap. */
-function nameRows(context: CanvasRenderingContext2D, { rows, gutter, nameOf }: Scene): void {
+function drawRowLabels(context: CanvasRenderingContext2D, { rows, gutter, nameOf }: Scene): void {
   if (gutter === 0) return;
   context.fillStyle = toneColour("soft");
-  let last = "";
-  let free = 0;
-  const letters = Math.floor((gutter - 10) / charWidth);
+  let previousName = "";
+  let nextFreeY = 0;
+  const maxChars = Math.floor((gutter - 10) / charWidth);
   for (const row of rows.rows) {
     const name = nameOf(row);
     const y = row.top + row.height / 2;
-    if (name === last || y < free) continue;
-    last = name;
-    free = y + 12;
-    const text = name.length > letters ? `…${name.slice(1 - letters)}` : name;
+    if (name === previousName || y < nextFreeY) continue;
+    previousName = name;
+    nextFreeY = y + 12;
+    const text = name.length > maxChars ? `…${name.slice(1 - maxChars)}` : name;
     context.fillText(text, 0, Math.max(6, y + 0.5));
   }
 }
 
-function drawTimes(context: CanvasRenderingContext2D, scene: Scene): void {
+function drawTimeAxis(context: CanvasRenderingContext2D, scene: Scene): void {
   const { bars, rows, window, width, gutter } = scene;
   const { startMs } = bars.header;
   const { fromMs, toMs } = window;
-  const [at, stepMs] = ticks(startMs + fromMs, startMs + toMs, (width - gutter) / 90);
+  const [tickTimes, stepMs] = ticks(startMs + fromMs, startMs + toMs, (width - gutter) / 90);
   const y = rows.height;
   context.fillStyle = toneColour("soft");
-  for (const ms of at) {
+  for (const ms of tickTimes) {
     const x = gutter + ((ms - startMs - fromMs) / (toMs - fromMs)) * (width - gutter);
     context.fillRect(Math.round(x), y, 1, 4);
     const text = tickLabel(ms, stepMs);
-    const room = text.length * charWidth;
-    if (x + room + 8 < width) context.fillText(text, x + 3, y + 11);
+    const labelWidth = text.length * charWidth;
+    if (x + labelWidth + 8 < width) context.fillText(text, x + 3, y + 11);
   }
 }

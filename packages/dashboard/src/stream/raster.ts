@@ -2,7 +2,7 @@
 // activity, so that bars narrower than a pixel still count and a row can represent many threads. The cost
 // depends on the visible bars and pixels, not on the length of the run. A "look" is the colour or pattern
 // of one function or activity.
-import type { Piece, StreamBars } from "./bars.js";
+import type { BarBlock, StreamBars } from "./bars.js";
 import type { Row, Rows } from "./rows.js";
 
 /** The styles of bars, as canvas pixel values. */
@@ -15,7 +15,7 @@ export interface BarStyles {
   /** The look for each of `barKinds`, or −1 to use the function's look. */
   readonly ofKind: Int8Array;
   /** Returns the look for an index into `Timeline.functions`. */
-  ofFunction(index: number): number;
+  functionStyle(index: number): number;
 }
 
 export interface Frame {
@@ -30,7 +30,7 @@ export interface Frame {
 }
 
 /** A bar wide enough for its name. */
-export interface Wide {
+export interface WideBar {
   readonly function: number;
   readonly row: number;
   readonly from: number;
@@ -39,13 +39,13 @@ export interface Wide {
 
 export interface RasterResult {
   readonly pixels: Uint32Array<ArrayBuffer>;
-  readonly wide: readonly Wide[];
+  readonly wide: readonly WideBar[];
   /** The number of bars that were merged because they are narrower than a CSS pixel. */
   readonly mergedBars: number;
 }
 
-const wideFrom = 40;
-const mostWide = 400;
+const minWidePixels = 40;
+const maxWideBars = 400;
 const markWidth = 2;
 
 export class Raster {
@@ -53,19 +53,19 @@ export class Raster {
    * The change in share from the previous column, indexed by look, column and row. Bars arrive in time
    * order, so this layout keeps consecutive writes close together in memory.
    */
-  #steps = new Float32Array(0);
+  #shareDeltas = new Float32Array(0);
   /** Whether each look occurs in the frame. */
   #used = new Uint8Array(0);
   /** Columns of a row in which something failed. */
-  #marks = new Uint8Array(0);
+  #failureMarks = new Uint8Array(0);
   #pixels = new Uint32Array(0);
 
   paint(bars: StreamBars, styles: BarStyles, frame: Frame): RasterResult {
     const { rows, width, scale, fromMs, toMs } = frame;
     this.#clear(rows.rows.length, styles.count, width);
-    const wide: Wide[] = [];
+    const wide: WideBar[] = [];
     let mergedBars = 0;
-    for (const piece of bars.pieces(fromMs, toMs))
+    for (const piece of bars.blocks(fromMs, toMs))
       mergedBars += this.#add(piece, styles, frame, wide);
     const size = width * Math.max(1, Math.round(rows.height * scale));
     if (this.#pixels.length === size) this.#pixels.fill(0);
@@ -78,36 +78,36 @@ export class Raster {
   /** Resets the buffers, skipping looks that the last frame did not use. */
   #clear(rows: number, styles: number, width: number): void {
     const size = rows * (width + 1);
-    if (this.#steps.length !== size * styles) {
-      this.#steps = new Float32Array(size * styles);
+    if (this.#shareDeltas.length !== size * styles) {
+      this.#shareDeltas = new Float32Array(size * styles);
       this.#used = new Uint8Array(styles);
-      this.#marks = new Uint8Array(rows * width);
+      this.#failureMarks = new Uint8Array(rows * width);
       return;
     }
     for (const [style, isUsed] of this.#used.entries()) {
-      if (isUsed === 1) this.#steps.fill(0, style * size, (style + 1) * size);
+      if (isUsed === 1) this.#shareDeltas.fill(0, style * size, (style + 1) * size);
     }
     this.#used.fill(0);
-    this.#marks.fill(0);
+    this.#failureMarks.fill(0);
   }
 
   /** Accumulates the bars of a piece, and returns how many are narrower than a pixel. */
-  #add({ columns, length }: Piece, styles: BarStyles, frame: Frame, wide: Wide[]): number {
+  #add({ columns, length }: BarBlock, styles: BarStyles, frame: Frame, wide: WideBar[]): number {
     const { rows, fromMs, toMs, width, across } = frame;
     const { startMs, durationMs, busyMs, lane, kind, failed } = columns;
     const { rowOfLane } = rows;
     const { length: rowCount } = rows.rows;
-    const steps = this.#steps;
-    const perMs = width / (toMs - fromMs);
-    let joined = 0;
+    const steps = this.#shareDeltas;
+    const pixelsPerMs = width / (toMs - fromMs);
+    let mergedCount = 0;
     for (let i = 0; i < length; i++) {
       const row = rowOfLane[lane[i] as number] as number;
-      const from = ((startMs[i] as number) - fromMs) * perMs;
-      const span = (durationMs[i] as number) * perMs;
+      const from = ((startMs[i] as number) - fromMs) * pixelsPerMs;
+      const span = (durationMs[i] as number) * pixelsPerMs;
       if (!(row >= 0) || from >= width || from + span < 0) continue;
       const index = columns.function[i] as number;
-      const special = styles.ofKind[kind[i] as number] as number;
-      const style = special < 0 ? styles.ofFunction(index) : special;
+      const kindStyle = styles.ofKind[kind[i] as number] as number;
+      const style = kindStyle < 0 ? styles.functionStyle(index) : kindStyle;
       this.#used[style] = 1;
       const at = style * (width + 1) * rowCount + row;
       const share = span > 0 ? Math.min(1, (busyMs[i] as number) / (durationMs[i] as number)) : 1;
@@ -116,7 +116,7 @@ export class Raster {
         const x = at + Math.max(0, Math.floor(from)) * rowCount;
         steps[x] = (steps[x] as number) + span * share;
         steps[x + rowCount] = (steps[x + rowCount] as number) - span * share;
-        if (span < across) joined += 1;
+        if (span < across) mergedCount += 1;
         continue;
       }
       const left = Math.max(0, Math.round(from));
@@ -127,22 +127,26 @@ export class Raster {
       const last = at + right * rowCount;
       steps[first] = (steps[first] as number) + share;
       steps[last] = (steps[last] as number) - share;
-      if (special < 0 && right - left > wideFrom * across && wide.length < mostWide) {
+      if (kindStyle < 0 && right - left > minWidePixels * across && wide.length < maxWideBars) {
         wide.push({ function: index, row, from: left, to: right });
       }
     }
-    return joined;
+    return mergedCount;
   }
 
   /** Marks a failure, so that it is visible however short the run was. */
   #mark(at: number, from: number, width: number): void {
     const x = Math.max(0, Math.floor(from));
-    this.#marks.fill(1, at + x, at + Math.min(width, x + markWidth));
+    this.#failureMarks.fill(1, at + x, at + Math.min(width, x + markWidth));
   }
 
   #showMarks(pixels: Uint32Array, styles: BarStyles, { rows, width, scale }: Frame): void {
     const colour = styles.tiles[64 * styles.functions] as number;
-    for (let at = this.#marks.indexOf(1); at >= 0; at = this.#marks.indexOf(1, at + 1)) {
+    for (
+      let at = this.#failureMarks.indexOf(1);
+      at >= 0;
+      at = this.#failureMarks.indexOf(1, at + 1)
+    ) {
       const { top, height, threads } = rows.rows[Math.floor(at / width)] as Row;
       const first = Math.round(top * scale);
       const last = first + Math.round((threads > 1 ? 2 : height) * scale);
@@ -162,14 +166,14 @@ export class Raster {
     );
     const heights = rows.rows.map(({ height }) => Math.round(height * scale));
     const perThread = rows.rows.map(({ threads }, row) => (heights[row] as number) / threads);
-    const boxes = styles.count * count;
-    const steps = this.#steps;
-    const shares = new Float32Array(boxes);
-    const belows = new Float32Array(boxes);
-    const aboves = new Float32Array(boxes);
-    const froms = new Int32Array(boxes);
-    const highs = new Int32Array(boxes);
-    const lows = new Int32Array(boxes);
+    const boxCount = styles.count * count;
+    const steps = this.#shareDeltas;
+    const shares = new Float32Array(boxCount);
+    const belows = new Float32Array(boxCount);
+    const aboves = new Float32Array(boxCount);
+    const boxLefts = new Int32Array(boxCount);
+    const boxTops = new Int32Array(boxCount);
+    const boxBottoms = new Int32Array(boxCount);
     const filled = new Float32Array(count);
     for (let x = 0; x <= width; x++) {
       filled.fill(0);
@@ -185,20 +189,26 @@ export class Raster {
             continue;
           }
           const share = (shares[box] as number) + step;
-          const more = share > least && x < width ? share * (perThread[row] as number) : 0;
-          const above = Math.min(heights[row] as number, below + more);
+          const addedHeight =
+            share > minShare && x < width ? share * (perThread[row] as number) : 0;
+          const above = Math.min(heights[row] as number, below + addedHeight);
           shares[box] = share;
           belows[box] = below;
           aboves[box] = above;
           filled[row] = above;
           const high = (bottoms[row] as number) - ((above + 0.5) | 0);
           const low = (bottoms[row] as number) - ((below + 0.5) | 0);
-          if (high === highs[box] && low === lows[box]) continue;
-          const area = { from: froms[box], to: x, high: highs[box], low: lows[box] } as Box;
-          if (area.high < area.low) paint({ pixels, width }, styles, style, area);
-          froms[box] = x;
-          highs[box] = high;
-          lows[box] = low;
+          if (high === boxTops[box] && low === boxBottoms[box]) continue;
+          const area = {
+            from: boxLefts[box],
+            to: x,
+            high: boxTops[box],
+            low: boxBottoms[box],
+          } as Box;
+          if (area.high < area.low) paintBox({ pixels, width }, styles, style, area);
+          boxLefts[box] = x;
+          boxTops[box] = high;
+          boxBottoms[box] = low;
         }
       }
     }
@@ -206,9 +216,9 @@ export class Raster {
 }
 
 /** Smaller shares are treated as rounding errors. */
-const least = 1e-3;
+const minShare = 1e-3;
 
-interface Picture {
+interface PixelBuffer {
   readonly pixels: Uint32Array;
   readonly width: number;
 }
@@ -220,8 +230,8 @@ interface Box {
   readonly low: number;
 }
 
-function paint(
-  { pixels, width }: Picture,
+function paintBox(
+  { pixels, width }: PixelBuffer,
   { tiles, functions }: BarStyles,
   style: number,
   box: Box,

@@ -26,38 +26,38 @@ export interface Rows {
   readonly workersPerRow: number;
 }
 
-const leastHeight = 7;
-const mostHeight = 24;
+const minRowHeight = 7;
+const maxRowHeight = 24;
 /** The height of a transfer or waiting row relative to a thread's row. */
-const slimShare = 0.6;
+const slimRowRatio = 0.6;
 
 type Worker = readonly [address: string, lanes: readonly number[]];
 
-/** @param room - height in pixels that the rows may take */
-export function arrange(
+/** @param availableHeight - height in pixels that the rows may take */
+export function arrangeRows(
   lanes: readonly TimelineLane[],
-  room: number,
-  only: ReadonlySet<string> | null = null,
+  availableHeight: number,
+  workerFilter: ReadonlySet<string> | null = null,
 ): Rows {
   const byWorker = new Map<string, number[]>();
   for (const [lane, { worker }] of lanes.entries()) {
-    if (only !== null && !only.has(worker)) continue;
+    if (workerFilter !== null && !workerFilter.has(worker)) continue;
     addTo(byWorker, worker, lane);
   }
   const workers = [...byWorker];
   const isThread = (lane: number) => (lanes[lane] as TimelineLane).thread >= 0;
-  const weigh = (lane: number) => (isThread(lane) ? 1 : slimShare);
+  const laneWeight = (lane: number) => (isThread(lane) ? 1 : slimRowRatio);
   const weight = workers
     .flatMap(([, workerLanes]) => workerLanes)
-    .reduce((sum, lane) => sum + weigh(lane), 0);
-  const most = Math.floor(room / leastHeight);
-  if (weight <= most) return rowPerLane(lanes, workers, room / weight);
-  const workersPerRow = Math.ceil(workers.length / most);
+    .reduce((sum, lane) => sum + laneWeight(lane), 0);
+  const maxRows = Math.floor(availableHeight / minRowHeight);
+  if (weight <= maxRows) return rowPerLane(lanes, workers, availableHeight / weight);
+  const workersPerRow = Math.ceil(workers.length / maxRows);
   const groups: Worker[][] = [];
   for (let i = 0; i < workers.length; i += workersPerRow) {
     groups.push(workers.slice(i, i + workersPerRow));
   }
-  const height = heightOf(room / groups.length);
+  const height = clampRowHeight(availableHeight / groups.length);
   const rowOfLane = new Int32Array(lanes.length).fill(-1);
   const rows = groups.map((group, i): Row => {
     const threads = group.flatMap(([, workerLanes]) => workerLanes.filter(isThread));
@@ -70,7 +70,7 @@ export function arrange(
 }
 
 /** Combines all threads into a single row. */
-export function inOneRow(lanes: readonly TimelineLane[], height: number): Rows {
+export function singleRow(lanes: readonly TimelineLane[], height: number): Rows {
   const rowOfLane = Int32Array.from(lanes, ({ thread }) => (thread < 0 ? -1 : 0));
   const threads = Math.max(
     1,
@@ -80,13 +80,13 @@ export function inOneRow(lanes: readonly TimelineLane[], height: number): Rows {
   return { rows: [row], rowOfLane, height, workersPerRow: 0 };
 }
 
-const heightOf = (room: number): number =>
-  Math.max(leastHeight, Math.min(mostHeight, Math.floor(room))) - 1;
+const clampRowHeight = (heightPerRow: number): number =>
+  Math.max(minRowHeight, Math.min(maxRowHeight, Math.floor(heightPerRow))) - 1;
 
 function rowPerLane(
   lanes: readonly TimelineLane[],
   workers: readonly Worker[],
-  room: number,
+  heightPerRow: number,
 ): Rows {
   const rows: Row[] = [];
   const rowOfLane = new Int32Array(lanes.length).fill(-1);
@@ -97,7 +97,7 @@ function rowPerLane(
     const rank = (lane: number) => (threadOf(lane) < 0 ? 1e9 - threadOf(lane) : threadOf(lane));
     for (const lane of [...workerLanes].sort((a, b) => rank(a) - rank(b))) {
       const thread = threadOf(lane);
-      const height = heightOf(thread < 0 ? room * slimShare : room);
+      const height = clampRowHeight(thread < 0 ? heightPerRow * slimRowRatio : heightPerRow);
       rowOfLane[lane] = rows.length;
       rows.push({ workers: [address], threads: 1, lane, thread, top, height });
       top += height + 1;

@@ -9,8 +9,8 @@ import {
 import { expect, it } from "vitest";
 import { StreamBars } from "./bars.js";
 import { Raster } from "./raster.js";
-import { arrange } from "./rows.js";
-import { panView, recentView, wholeRun, windowOf, zoomView } from "./window.js";
+import { arrangeRows } from "./rows.js";
+import { panView, recentView, visibleWindow, wholeRun, zoomView } from "./window.js";
 
 interface TestBar {
   startMs: number;
@@ -78,26 +78,26 @@ it("keeps received parts, and requests the part that is still growing", async ()
 it("gives each thread a row while there is room, then groups of workers", () => {
   const lanes = (workers: number) =>
     Array.from({ length: workers * 2 }, (_, i) => ({ worker: `w${i >> 1}`, thread: i % 2 }));
-  const few = arrange(lanes(8), 350);
+  const few = arrangeRows(lanes(8), 350);
   expect([few.rows.length, few.workersPerRow]).toEqual([16, 0]);
-  const many = arrange(lanes(800), 350);
+  const many = arrangeRows(lanes(800), 350);
   expect([many.rows.length, many.workersPerRow]).toEqual([50, 16]);
   expect(many.rows[0]).toMatchObject({ threads: 32, lane: -1 });
   expect(many.rowOfLane.at(-1)).toBe(49);
   expect(many.height).toBeLessThanOrEqual(350);
-  expect(arrange(lanes(800), 350, new Set(["w3"])).rows).toHaveLength(2);
+  expect(arrangeRows(lanes(800), 350, new Set(["w3"])).rows).toHaveLength(2);
 });
 
 it("follows the current time until the user pans away", () => {
   const run = { fromMs: 0, toMs: 3_600_000, recentMs: 3_500_000 };
-  expect(windowOf(recentView, run)).toEqual({ fromMs: 3_500_000, toMs: 3_600_000 });
-  expect(windowOf(wholeRun, run)).toEqual({ fromMs: 0, toMs: 3_600_000 });
+  expect(visibleWindow(recentView, run)).toEqual({ fromMs: 3_500_000, toMs: 3_600_000 });
+  expect(visibleWindow(wholeRun, run)).toEqual({ fromMs: 0, toMs: 3_600_000 });
   const closer = zoomView(wholeRun, 4, 1_800_000, run);
-  expect(windowOf(closer, run)).toEqual({ fromMs: 1_350_000, toMs: 2_250_000 });
+  expect(visibleWindow(closer, run)).toEqual({ fromMs: 1_350_000, toMs: 2_250_000 });
   const later = { ...run, toMs: 4_000_000 };
-  expect(windowOf(closer, later)).toEqual(windowOf(closer, run));
+  expect(visibleWindow(closer, later)).toEqual(visibleWindow(closer, run));
   const back = panView(closer, 9_999_999, run);
-  expect(windowOf(back, later).toMs).toBe(4_000_000);
+  expect(visibleWindow(back, later).toMs).toBe(4_000_000);
   expect(zoomView(closer, 1 / 100, 0, run)).toBe(wholeRun);
 });
 
@@ -114,12 +114,12 @@ it("finds where the latest work began", () => {
 const styles = {
   ...{ count: 3, functions: 2, ofKind: Int8Array.from(barKinds, (_, i) => (i === 0 ? -1 : 2)) },
   tiles: new Uint32Array(3 * 64).map((_, i) => 1 + Math.floor(i / 64)),
-  ofFunction: (place: number) => place,
+  functionStyle: (place: number) => place,
 };
 
 /** Looks by column, from above: 0 is nothing, 1 is `f`, 2 is `g`, 3 has failed. */
 function paint(bars: StreamBars, lanes: TimelineLane[], width: number) {
-  const rows = arrange(lanes, 14);
+  const rows = arrangeRows(lanes, 14);
   const frame = { rows, fromMs: 0, toMs: 100, width, scale: 1, across: 1 };
   const { pixels, mergedBars } = new Raster().paint(bars, styles, frame);
   const { height = 0 } = rows.rows[0] ?? {};

@@ -9,10 +9,10 @@ import { linkTo } from "../shell/views.js";
 import type { StreamBars } from "./bars.js";
 import { useGestures } from "./gestures.js";
 import { Minimap } from "./minimap.js";
-import { Picture } from "./picture.js";
-import { arrange, type Row, type Rows } from "./rows.js";
+import { StreamRenderer } from "./picture.js";
+import { arrangeRows, type Row, type Rows } from "./rows.js";
 import { type HoverTarget, StreamTip } from "./tip.js";
-import { panView, recentView, type TimeView, wholeRun, windowOf, zoomView } from "./window.js";
+import { panView, recentView, type TimeView, visibleWindow, wholeRun, zoomView } from "./window.js";
 
 interface StreamProps {
   readonly bars: StreamBars;
@@ -40,17 +40,17 @@ export function TaskStream({
   const plot = useRef<HTMLDivElement>(null);
   const canvas = useRef<HTMLCanvasElement>(null);
   const [view, setView] = useState<TimeView>(recentView);
-  const [only, setOnly] = useState(workers);
-  const [hovered, setPointed] = useState<HoverTarget | null>(null);
+  const [workerFilter, setWorkerFilter] = useState(workers);
+  const [hovered, setHovered] = useState<HoverTarget | null>(null);
   const width = useWidth(plot);
   const gutter = width < narrowWidth ? 0 : gutterWidth;
   const run = { fromMs: bars.firstMs, toMs: endMs, recentMs: bars.recentMs };
-  const window = windowOf(view, run);
+  const window = visibleWindow(view, run);
   const { lanes } = bars.header;
   // Lanes are only appended, so their count suffices to detect a change.
   const rows = useMemo(
-    () => arrange(lanes, availableHeight, only),
-    [lanes.length, availableHeight, only],
+    () => arrangeRows(lanes, availableHeight, workerFilter),
+    [lanes.length, availableHeight, workerFilter],
   );
   const mergedBars = usePicture(canvas, { bars, rows, window, width, gutter, nameOf });
 
@@ -59,7 +59,7 @@ export function TaskStream({
   const zoom = (factor: number, atMs = msAt(width)) =>
     setView((now) => zoomView(now, factor, atMs, run));
   const pan = (byMs: number) => setView((now) => panView(now, byMs, run));
-  const find = ({ x, y }: { x: number; y: number }): HoverTarget | null => {
+  const hitTest = ({ x, y }: { x: number; y: number }): HoverTarget | null => {
     const row = rows.rows.find(({ top, height }) => y >= top && y <= top + height);
     if (row === undefined || x < gutter) return null;
     const slackMs = (slackPixels * spanMs) / (width - gutter);
@@ -69,16 +69,16 @@ export function TaskStream({
   useGestures(canvas, {
     pan: (pixels) => pan((pixels / (width - gutter)) * spanMs),
     zoom: (factor, x) => zoom(factor, msAt(x)),
-    point: (at) => setPointed(at === null ? null : find(at)),
+    hover: (at) => setHovered(at === null ? null : hitTest(at)),
     click: (at) => {
-      const found = find(at);
-      if (found === null) return;
-      if (found.row.lane < 0) setOnly(new Set(found.row.workers));
-      else if (found.bar?.canOpen) location.hash = linkTo("task", found.bar.query);
-      else setPointed(found);
+      const target = hitTest(at);
+      if (target === null) return;
+      if (target.row.lane < 0) setWorkerFilter(new Set(target.row.workers));
+      else if (target.bar?.canOpen) location.hash = linkTo("task", target.bar.query);
+      else setHovered(target);
     },
   });
-  useKeys({ zoom, pan: (share) => pan(share * spanMs), show: setView });
+  useShortcuts({ zoom, pan: (share) => pan(share * spanMs), show: setView });
   return (
     <div class="stream">
       <div class="tools">
@@ -104,13 +104,13 @@ export function TaskStream({
         <button type="button" title="Zoom out (−)" onClick={() => zoom(1 / 2)}>
           −
         </button>
-        {only === workers ? null : (
-          <button type="button" onClick={() => setOnly(workers)}>
-            ✕ {count(only?.size, "worker")} only
+        {workerFilter === workers ? null : (
+          <button type="button" onClick={() => setWorkerFilter(workers)}>
+            ✕ {count(workerFilter?.size, "worker")} only
           </button>
         )}
         <span class="soft">
-          {explain(rows, { mergedBars, msPerPixel: spanMs / Math.max(1, width - gutter) })}
+          {groupingNote(rows, { mergedBars, msPerPixel: spanMs / Math.max(1, width - gutter) })}
         </span>
       </div>
       <div class="plot" ref={plot}>
@@ -127,7 +127,7 @@ export function TaskStream({
 }
 
 /** Returns a note that explains grouped rows and merged bars, if there are any. */
-function explain(
+function groupingNote(
   rows: Rows,
   { mergedBars, msPerPixel }: { mergedBars: number; msPerPixel: number },
 ): string {
@@ -145,45 +145,45 @@ function explain(
   return parts.filter((part) => part !== "").join(" ");
 }
 
-type Scene = Omit<Parameters<Picture["draw"]>[1], "nameOf"> & Pick<StreamProps, "nameOf">;
+type Scene = Omit<Parameters<StreamRenderer["draw"]>[1], "nameOf"> & Pick<StreamProps, "nameOf">;
 
 /** Redraws closer together than this count as movement, and use a lower resolution for speed. */
 const movingMs = 120;
 
 /** Redraws after visible changes, at most once per frame. Returns the number of merged bars. */
 function usePicture(canvas: RefObject<HTMLCanvasElement | null>, scene: Scene): number {
-  const picture = useMemo(() => new Picture(), []);
-  const drawnMs = useRef(0);
-  const [joined, setJoined] = useState(0);
+  const picture = useMemo(() => new StreamRenderer(), []);
+  const lastDrawMs = useRef(0);
+  const [mergedCount, setMergedCount] = useState(0);
   const { isDark } = useColours();
   const { bars, rows, window, width, gutter, nameOf } = scene;
   const spanMs = window.toMs - window.fromMs;
   const toPixel = Math.round((window.toMs / spanMs) * (width - gutter) * devicePixelRatio);
   // A theme change invalidates all colours.
-  useLayoutEffect(() => picture.forgetColours(), [isDark, picture]);
+  useLayoutEffect(() => picture.clearColourCache(), [isDark, picture]);
   // Depends on `toPixel`, so that movements of less than a pixel cause no redraw.
   useLayoutEffect(() => {
     const draw = (isMoving: boolean) => {
       if (canvas.current === null || width === 0) return;
-      const named = ({ workers }: Row) => {
+      const rowLabel = ({ workers }: Row) => {
         const [first = ""] = workers;
         return nameOf(first) + (workers.length > 1 ? ` + ${workers.length - 1}` : "");
       };
-      setJoined(picture.draw(canvas.current, { ...scene, nameOf: named }, isMoving));
-      drawnMs.current = performance.now();
+      setMergedCount(picture.draw(canvas.current, { ...scene, nameOf: rowLabel }, isMoving));
+      lastDrawMs.current = performance.now();
     };
-    const isMoving = performance.now() - drawnMs.current < movingMs;
+    const isMoving = performance.now() - lastDrawMs.current < movingMs;
     const request = requestAnimationFrame(() => draw(isMoving));
-    const rest = isMoving ? setTimeout(draw, movingMs, false) : undefined;
+    const settleTimer = isMoving ? setTimeout(draw, movingMs, false) : undefined;
     return () => {
       cancelAnimationFrame(request);
-      clearTimeout(rest);
+      clearTimeout(settleTimer);
     };
   }, [bars.revision, rows, width, gutter, nameOf, isDark, spanMs, toPixel]);
-  return joined;
+  return mergedCount;
 }
 
-interface Keys {
+interface ShortcutHandlers {
   zoom(factor: number): void;
   /** Pans by a fraction of the visible window. */
   pan(share: number): void;
@@ -191,9 +191,9 @@ interface Keys {
 }
 
 /** Installs page-wide shortcuts, which are ignored while a form field or the details have the focus. */
-function useKeys({ zoom, pan, show }: Keys): void {
+function useShortcuts({ zoom, pan, show }: ShortcutHandlers): void {
   useEffect(() => {
-    const acts: Readonly<Record<string, () => void>> = {
+    const actions: Readonly<Record<string, () => void>> = {
       "+": () => zoom(2),
       "=": () => zoom(2),
       "-": () => zoom(1 / 2),
@@ -202,14 +202,14 @@ function useKeys({ zoom, pan, show }: Keys): void {
       w: () => show(wholeRun),
       n: () => show(recentView),
     };
-    const press = (event: KeyboardEvent) => {
-      const act = acts[event.key];
-      if (act === undefined || event.ctrlKey || event.metaKey || event.altKey) return;
+    const onKeyDown = (event: KeyboardEvent) => {
+      const action = actions[event.key];
+      if (action === undefined || event.ctrlKey || event.metaKey || event.altKey) return;
       if ((event.target as Element).closest?.("input, select, textarea, pre, aside")) return;
       event.preventDefault();
-      act();
+      action();
     };
-    addEventListener("keydown", press);
-    return () => removeEventListener("keydown", press);
+    addEventListener("keydown", onKeyDown);
+    return () => removeEventListener("keydown", onKeyDown);
   });
 }

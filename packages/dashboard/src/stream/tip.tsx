@@ -25,7 +25,7 @@ const tipWidth = 340;
 
 export function StreamTip({ hovered, bars, rows, nameOf, width }: TipProps) {
   const { x, y, row, bar, atMs } = hovered;
-  const [first = ""] = row.workers;
+  const [firstWorker = ""] = row.workers;
   const position = {
     left: `${Math.max(0, Math.min(x + 12, width - tipWidth))}px`,
     top: `${y + 16}px`,
@@ -33,11 +33,11 @@ export function StreamTip({ hovered, bars, rows, nameOf, width }: TipProps) {
   if (row.lane < 0) {
     return (
       <div class="tip" style={position}>
-        <Busy of={bars.busyAt(rows, row, atMs)} row={row} />
+        <BusyThreads of={bars.busyAt(rows, row, atMs)} row={row} />
         <p class="soft">
           {row.workers.length === 1
-            ? nameOf(first)
-            : `${count(row.workers.length, "worker")} from ${nameOf(first)} on`}
+            ? nameOf(firstWorker)
+            : `${count(row.workers.length, "worker")} from ${nameOf(firstWorker)} on`}
           , at {tickLabel(bars.header.startMs + atMs, 1000)}
         </p>
       </div>
@@ -45,16 +45,16 @@ export function StreamTip({ hovered, bars, rows, nameOf, width }: TipProps) {
   }
   return (
     <div class="tip" style={position}>
-      {bar === null ? <p>Nothing ran here.</p> : <Run bar={bar} bars={bars} />}
+      {bar === null ? <p>Nothing ran here.</p> : <BarDetails bar={bar} bars={bars} />}
       <p class="soft">
-        {nameOf(first)}
+        {nameOf(firstWorker)}
         {row.thread >= 0 ? `, thread ${row.thread + 1}` : ""}
       </p>
     </div>
   );
 }
 
-const doings: Readonly<Record<Bar["kind"], string>> = {
+const activityLabels: Readonly<Record<Bar["kind"], string>> = {
   compute: "",
   failed: "failed",
   waiting: "waiting for subtasks",
@@ -65,17 +65,19 @@ const doings: Readonly<Record<Bar["kind"], string>> = {
   deserialize: "unpacked",
 };
 
-function Run({ bar, bars }: { bar: Bar; bars: StreamBars }) {
+function BarDetails({ bar, bars }: { bar: Bar; bars: StreamBars }) {
   const { functions, submitters, startMs } = bars.header;
   const submitter = functions[submitters[bar.function] ?? -1];
   const { kind, failed, isRunning, durationMs } = bar;
   const runs = bar.count > 1 ? `${number(bar.count)} short runs` : "";
   const failures = kind !== "failed" && failed > 0 ? `${number(failed)} of them failed` : "";
-  const what = [doings[kind], runs, failures].filter((text) => text !== "").join(", ");
+  const description = [activityLabels[kind], runs, failures]
+    .filter((text) => text !== "")
+    .join(", ");
   return (
     <>
       <b>{functions[bar.function] ?? "unknown function"}</b>
-      {what === "" ? null : <p class={kind === "failed" ? "failed" : ""}>{what}</p>}
+      {description === "" ? null : <p class={kind === "failed" ? "failed" : ""}>{description}</p>}
       <p>
         {duration(durationMs)}
         {isRunning ? " so far" : ""}, from {tickLabel(startMs + bar.startMs, 1000)}
@@ -85,7 +87,7 @@ function Run({ bar, bars }: { bar: Bar; bars: StreamBars }) {
   );
 }
 
-function Busy({ of, row }: { of: readonly (readonly [string, number])[]; row: Row }) {
+function BusyThreads({ of, row }: { of: readonly (readonly [string, number])[]; row: Row }) {
   const busy = of.reduce((sum, [, threads]) => sum + threads, 0);
   return (
     <>

@@ -19,31 +19,31 @@ export interface TimeView {
   readonly fromMs: number | null;
 }
 
-const leastMs = 2;
-export const recentMostMs = 600_000;
+const minSpanMs = 2;
+export const maxRecentMs = 600_000;
 
 export const recentView: TimeView = { spanMs: "recent", fromMs: null };
 export const wholeRun: TimeView = { spanMs: Number.POSITIVE_INFINITY, fromMs: null };
 
-const lengthOf = ({ fromMs, toMs }: TimeWindow): number => Math.max(leastMs, toMs - fromMs);
+const durationMs = ({ fromMs, toMs }: TimeWindow): number => Math.max(minSpanMs, toMs - fromMs);
 
-export function windowOf({ spanMs, fromMs }: TimeView, run: Run): TimeWindow {
-  const wanted = spanMs === "recent" ? Math.min(recentMostMs, run.toMs - run.recentMs) : spanMs;
-  const span = Math.max(leastMs, Math.min(wanted, lengthOf(run)));
+export function visibleWindow({ spanMs, fromMs }: TimeView, run: Run): TimeWindow {
+  const requestedMs = spanMs === "recent" ? Math.min(maxRecentMs, run.toMs - run.recentMs) : spanMs;
+  const span = Math.max(minSpanMs, Math.min(requestedMs, durationMs(run)));
   const from = fromMs ?? run.toMs - span;
   return { fromMs: from, toMs: from + span };
 }
 
 /** Zooms around `atMs`. A factor above 1 zooms in. */
 export function zoomView(view: TimeView, factor: number, atMs: number, run: Run): TimeView {
-  const { fromMs, toMs } = windowOf(view, run);
-  const spanMs = Math.max(leastMs, Math.min(lengthOf(run), (toMs - fromMs) / factor));
+  const { fromMs, toMs } = visibleWindow(view, run);
+  const spanMs = Math.max(minSpanMs, Math.min(durationMs(run), (toMs - fromMs) / factor));
   const share = (atMs - fromMs) / (toMs - fromMs);
   return clampView(atMs - share * spanMs, spanMs, run);
 }
 
 export function panView(view: TimeView, byMs: number, run: Run): TimeView {
-  const { fromMs, toMs } = windowOf(view, run);
+  const { fromMs, toMs } = visibleWindow(view, run);
   return clampView(fromMs + byMs, toMs - fromMs, run);
 }
 
@@ -52,37 +52,37 @@ export function panView(view: TimeView, byMs: number, run: Run): TimeView {
  * covers the whole run grows with the run.
  */
 export function clampView(fromMs: number, spanMs: number, run: Run): TimeView {
-  if (spanMs >= lengthOf(run)) return wholeRun;
+  if (spanMs >= durationMs(run)) return wholeRun;
   if (fromMs >= run.toMs - spanMs - spanMs / 500) return { spanMs, fromMs: null };
   return { spanMs, fromMs: Math.max(run.fromMs, fromMs) };
 }
 
-const steps = [
+const tickStepsMs = [
   ...[1, 2, 5, 10, 20, 50, 100, 200, 500],
   ...[1, 2, 5, 10, 15, 30].map((s) => s * 1000),
   ...[1, 2, 5, 10, 15, 30].map((min) => min * 60_000),
   ...[1, 2, 3, 6, 12, 24, 48, 96, 168].map((h) => h * 3_600_000),
 ];
 
-/** Returns about `most` or fewer ticks at round local times, and the step between them. */
-export function ticks(fromMs: number, toMs: number, most: number): readonly [number[], number] {
+/** Returns about `maxTicks` or fewer ticks at round local times, and the step between them. */
+export function ticks(fromMs: number, toMs: number, maxTicks: number): readonly [number[], number] {
   const spanMs = toMs - fromMs;
-  const stepMs = steps.find((step) => spanMs / step <= most) ?? spanMs;
+  const stepMs = tickStepsMs.find((step) => spanMs / step <= maxTicks) ?? spanMs;
   const zoneMs = new Date(fromMs).getTimezoneOffset() * 60_000;
-  const at: number[] = [];
+  const tickTimes: number[] = [];
   const first = Math.ceil((fromMs - zoneMs) / stepMs) * stepMs + zoneMs;
-  for (let ms = first; ms <= toMs; ms += stepMs) at.push(ms);
-  return [at, stepMs];
+  for (let ms = first; ms <= toMs; ms += stepMs) tickTimes.push(ms);
+  return [tickTimes, stepMs];
 }
 
 /** Formats a tick with the precision of its step: `14:03`, `14:03:05` or `05.120 s`. */
 export function tickLabel(ms: number, stepMs: number): string {
-  const then = new Date(ms);
+  const date = new Date(ms);
   if (stepMs >= 24 * 3_600_000) {
-    return then.toLocaleDateString("en-GB", { day: "numeric", month: "short" });
+    return date.toLocaleDateString("en-GB", { day: "numeric", month: "short" });
   }
-  const [hours, minutes, seconds] = then.toLocaleTimeString("en-GB").split(":");
+  const [hours, minutes, seconds] = date.toLocaleTimeString("en-GB").split(":");
   if (stepMs >= 60_000) return `${hours}:${minutes}`;
   if (stepMs >= 1000) return `${hours}:${minutes}:${seconds}`;
-  return `${seconds}.${String(then.getMilliseconds()).padStart(3, "0")} s`;
+  return `${seconds}.${String(date.getMilliseconds()).padStart(3, "0")} s`;
 }

@@ -41,7 +41,7 @@ export class AllocationCluster implements ClusterHandle {
   readonly #failed = deferred<string>();
   readonly failed = this.#failed.promise;
   readonly #parts: AllocationParts;
-  readonly #logs: string;
+  readonly #logFolder: string;
   readonly #steps = new Set<NodeStep>();
   readonly #warnedLines = new Set<string>();
   readonly #closed = new AbortController();
@@ -54,12 +54,12 @@ export class AllocationCluster implements ClusterHandle {
     this.schedulerAddress = parts.scheduler.address;
     this.security = parts.directory.security;
     this.dashboardLink = parts.scheduler.dashboardLink;
-    this.#logs = dirname(prologueFailuresPath(parts.directory.name));
-    mkdirSync(this.#logs, { recursive: true, mode: 0o700 });
-    const nodes = placement.map((workers, at) =>
+    this.#logFolder = dirname(prologueFailuresPath(parts.directory.name));
+    mkdirSync(this.#logFolder, { recursive: true, mode: 0o700 });
+    const nodeEndReasons = placement.map((workers, at) =>
       this.#keepRunning(workers, at).catch((error: Error) => error.message),
     );
-    void Promise.all(nodes).then(([reason]) => this.#fail(`no worker is left: ${reason}`));
+    void Promise.all(nodeEndReasons).then(([reason]) => this.#fail(`no worker is left: ${reason}`));
     void parts.scheduler.ended.then(({ reason }) => this.#fail(`the scheduler ended: ${reason}`));
   }
 
@@ -77,20 +77,20 @@ export class AllocationCluster implements ClusterHandle {
   /** Keeps the nodes' logs after the cluster closes, and returns their folder. */
   keepLogs(): string {
     this.#keepsLogs = true;
-    return this.#logs;
+    return this.#logFolder;
   }
 
   /** Warns once about each prologue line that has failed on any node. */
-  warnOfFailedPrologue(): void {
+  warnPrologueFailures(): void {
     const { directory, job } = this.#parts;
-    let notes: string;
+    let failureLog: string;
     try {
-      notes = readFileSync(prologueFailuresPath(directory.name), "utf8");
+      failureLog = readFileSync(prologueFailuresPath(directory.name), "utf8");
     } catch {
       // The file exists only after a failure.
       return;
     }
-    for (const failure of prologueFailures(job.prologue, notes)) {
+    for (const failure of prologueFailures(job.prologue, failureLog)) {
       if (this.#warnedLines.has(failure)) continue;
       this.#warnedLines.add(failure);
       const advice = `Correct the line, or add || true if it may fail; see ${this.keepLogs()}`;
@@ -103,10 +103,10 @@ export class AllocationCluster implements ClusterHandle {
     const { restarts, restartPauseMs, stableMs, stepSpacingMs } = allocationLimits;
     const { signal } = this.#closed;
     const { name } = workers.node;
-    const log = join(this.#logs, `${name}.out`);
+    const log = join(this.#logFolder, `${name}.out`);
     const command = stepCommand(workers, this.#parts.job.jobName, this.#writeScript(workers));
     await sleep(position * stepSpacingMs, undefined, { signal });
-    for (let ends = 1; ; ends++) {
+    for (let exitCount = 1; ; exitCount++) {
       signal.throwIfAborted();
       const startMs = performance.now();
       const step = new NodeStep(command, log);
@@ -121,29 +121,29 @@ export class AllocationCluster implements ClusterHandle {
       if (endReason !== undefined) return endReason;
       signal.throwIfAborted();
       this.#keepsLogs = true;
-      if (performance.now() - startMs > stableMs) ends = 1;
-      const what = `the workers on ${name} ended (${exitText})`;
-      if (ends === 1) this.#parts.warn(`${what} and are started again; see ${log}`);
-      if (ends <= restarts) continue;
-      this.#parts.warn(`${name} is no longer used: its workers ended ${ends} times in a row`);
-      return `${what}; the end of ${log}:\n${await readTail(log, shellLimits.tailBytes)}`;
+      if (performance.now() - startMs > stableMs) exitCount = 1;
+      const exitMessage = `the workers on ${name} ended (${exitText})`;
+      if (exitCount === 1) this.#parts.warn(`${exitMessage} and are started again; see ${log}`);
+      if (exitCount <= restarts) continue;
+      this.#parts.warn(`${name} is no longer used: its workers ended ${exitCount} times in a row`);
+      return `${exitMessage}; the end of ${log}:\n${await readTail(log, shellLimits.tailBytes)}`;
     }
   }
 
   /** Writes the script that starts a node's workers, and returns the command that runs it. */
   #writeScript(workers: NodeWorkers): string[] {
-    const { directory, job: configured } = this.#parts;
+    const { directory, job: baseJob } = this.#parts;
     const { node, count, cpus, memoryBytes, gpus, resources } = workers;
     const job: ResolvedJob = {
-      ...configured,
+      ...baseJob,
       processes: count,
       cores: count * cpus,
       memoryBytes: memoryBytes && count * memoryBytes,
       gpus: count * gpus,
-      resources: { ...configured.resources, ...resources },
+      resources: { ...baseJob.resources, ...resources },
       // Multiple workers require nannies, which are also the only way to restart a single worker.
       nanny: true,
-      prologue: watchedPrologue(configured.prologue, prologueFailuresPath(directory.name)),
+      prologue: watchedPrologue(baseJob.prologue, prologueFailuresPath(directory.name)),
     };
     const entry = createRequire(import.meta.url).resolve("@acme/worker/cli");
     // Include the process id in the name, since the node's previous workers may still be registered.
@@ -170,9 +170,9 @@ export class AllocationCluster implements ClusterHandle {
       await scheduler.close("the cluster was closed");
     } finally {
       await Promise.all([...this.#steps].map((step) => step.end()));
-      this.warnOfFailedPrologue();
+      this.warnPrologueFailures();
       directory.remove();
-      if (!this.#keepsLogs) cleanUpSync(this.#logs);
+      if (!this.#keepsLogs) cleanUpSync(this.#logFolder);
     }
   }
 }

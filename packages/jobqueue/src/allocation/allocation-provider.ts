@@ -5,7 +5,7 @@ import { loadConfig } from "@acme/config";
 import { createPassingCluster } from "@acme/credentials";
 import { isAcmeError } from "@acme/protocol";
 import { standardError } from "@acme/runtime";
-import { counted } from "@acme/runtime/text";
+import { pluralize } from "@acme/runtime/text";
 import { definedOnly } from "@acme/runtime/values";
 import { drivers } from "../drivers/drivers.js";
 import { AllocationError, CommandError } from "../errors.js";
@@ -36,15 +36,18 @@ export const allocationProvider: ClusterProvider = {
     const commands = new Commands();
     const { state, nodes } = await readAllocation(jobId, commands);
     if (state !== "RUNNING") throw new AllocationError(endedText(jobId, state));
-    const sized = await withMemory(nodes, commands);
-    const placement = placeWorkers(sized, request);
+    const sizedNodes = await fillNodeMemory(nodes, commands);
+    const placement = placeWorkers(sizedNodes, request);
     const count = placement.reduce((sum, workers) => sum + workers.count, 0);
-    const line = new StatusLine("acme", request.isQuiet ? { write: () => true } : standardError);
-    const used = placement.length === nodes.length ? "" : `${placement.length} of `;
-    const location = `${used}the ${counted(nodes.length, "node")} of allocation ${jobId}`;
-    const warning = fewerWorkersWarning(sized, request);
-    if (warning !== undefined) line.print(`warning: ${warning}`);
-    line.print(`starting ${counted(count, "worker")} on ${location}`);
+    const statusLine = new StatusLine(
+      "acme",
+      request.isQuiet ? { write: () => true } : standardError,
+    );
+    const usedPrefix = placement.length === nodes.length ? "" : `${placement.length} of `;
+    const location = `${usedPrefix}the ${pluralize(nodes.length, "node")} of allocation ${jobId}`;
+    const warning = fewerWorkersWarning(sizedNodes, request);
+    if (warning !== undefined) statusLine.print(`warning: ${warning}`);
+    statusLine.print(`starting ${pluralize(count, "worker")} on ${location}`);
     const cluster = await startCluster(placement, request, endReasonQuery(jobId, commands));
     try {
       await awaitWorkers(cluster, count, request);
@@ -63,18 +66,18 @@ async function readAllocation(jobId: string, commands: Commands): Promise<Alloca
     const output = await commands.run({ argv, unset: ["SCONTROL_*", "SLURM_CLUSTERS"] });
     return parseAllocation(output, jobId, process.env);
   } catch (error) {
-    const isForgotten = error instanceof CommandError && /Invalid job id/i.test(error.stderr);
-    if (isForgotten) return { state: "unknown to SLURM", nodes: [] };
+    const isUnknownJob = error instanceof CommandError && /Invalid job id/i.test(error.stderr);
+    if (isUnknownJob) return { state: "unknown to SLURM", nodes: [] };
     throw error;
   }
 }
 
 /** Fills in unknown node memory from `sinfo`, so that no node gets more calls than fit. @throws CommandError */
-async function withMemory(nodes: readonly AllocatedNode[], commands: Commands) {
+async function fillNodeMemory(nodes: readonly AllocatedNode[], commands: Commands) {
   const names = nodes.filter(({ memoryBytes }) => memoryBytes === null).map(({ name }) => name);
   if (names.length === 0) return nodes;
-  const which = ["--all", "--Node", `--nodes=${names.join(",")}`];
-  const argv = ["sinfo", "--noheader", ...which, "--format=%N %m %c"];
+  const nodeFlags = ["--all", "--Node", `--nodes=${names.join(",")}`];
+  const argv = ["sinfo", "--noheader", ...nodeFlags, "--format=%N %m %c"];
   return withNodeMemory(nodes, await commands.run({ argv, unset: ["SINFO_*", "SLURM_CLUSTERS"] }));
 }
 
@@ -86,17 +89,17 @@ const endedText = (jobId: string, state: string): string =>
  * the steps of all nodes end together.
  */
 function endReasonQuery(jobId: string, commands: Commands): () => Promise<string | undefined> {
-  let asking: Promise<string | undefined> | undefined;
-  const ask = async () => {
+  let pendingQuery: Promise<string | undefined> | undefined;
+  const query = async () => {
     // If the controller does not answer, assume that the allocation is still running.
     const { state = "RUNNING" } = (await readAllocation(jobId, commands).catch(() => null)) ?? {};
     if (state !== "RUNNING" && state !== "SUSPENDED") return endedText(jobId, state);
-    asking = undefined;
+    pendingQuery = undefined;
     return undefined;
   };
   return () => {
-    asking ??= ask();
-    return asking;
+    pendingQuery ??= query();
+    return pendingQuery;
   };
 }
 
@@ -106,21 +109,21 @@ async function startCluster(
   endReason: () => Promise<string | undefined>,
 ): Promise<AllocationCluster> {
   // Load these on demand, because every program imports the providers.
-  const { jobOf } = await import("../start-parts.js");
+  const { prepareJob } = await import("../start-parts.js");
   const { schedulerInProcess } = await import("../scheduler/own-scheduler.js");
   const { AllocationCluster } = await import("./allocation-cluster.js");
   const { jobScriptPrologue } = jobOptionsFor("slurm", request).options;
-  const given = definedOnly({
+  const userOptions = definedOnly({
     jobScriptPrologue,
     host: request.host,
     interface: request.interface,
   });
-  const sized = { ...given, cores: 1, processes: 1, logDirectory: false } as const;
-  const options = withSchedulerSettings(sized, "slurm", loadConfig());
+  const clusterOptions = { ...userOptions, cores: 1, processes: 1, logDirectory: false } as const;
+  const options = withSchedulerSettings(clusterOptions, "slurm", loadConfig());
   const host = await schedulerHost(options, drivers.slurm, new Commands());
   const directory = createPassingCluster("jobqueue");
   try {
-    const { job } = jobOf("slurm", options, directory.name);
+    const { job } = prepareJob("slurm", options, directory.name);
     const scheduler = await schedulerInProcess(host, options, directory);
     const warn = (text: string) => void standardError.write(`acme: WARNING: ${text}\n`);
     try {
@@ -143,7 +146,7 @@ async function awaitWorkers(
 ): Promise<void> {
   const { firstWorkerMs, otherWorkersMs, allSizesMs } = allocationLimits;
   const client = await Client.connect(cluster, { signal });
-  const arrive = (workers: number, timeoutMs: number): Promise<boolean> =>
+  const waitForCount = (workers: number, timeoutMs: number): Promise<boolean> =>
     client.waitForWorkers(workers, { timeoutMs, signal }).then(
       () => true,
       (error: unknown) => {
@@ -154,15 +157,15 @@ async function awaitWorkers(
   const failed = cluster.failed.then((reason) => Promise.reject(new AllocationError(reason)));
   try {
     const timeoutMs = setupTimeout === undefined ? firstWorkerMs : setupTimeout * 1_000;
-    if (!(await Promise.race([arrive(1, timeoutMs), failed]))) {
+    if (!(await Promise.race([waitForCount(1, timeoutMs), failed]))) {
       throw new AllocationError(
         (spell) =>
           `no worker has connected within ${timeoutMs / 1_000} s: see ${cluster.keepLogs()}, or ` +
           `raise ${spell("setupTimeout")}`,
       );
     }
-    await Promise.race([arrive(count, callsDiffer ? allSizesMs : otherWorkersMs), failed]);
-    cluster.warnOfFailedPrologue();
+    await Promise.race([waitForCount(count, callsDiffer ? allSizesMs : otherWorkersMs), failed]);
+    cluster.warnPrologueFailures();
   } finally {
     await client.close();
   }

@@ -36,28 +36,28 @@ export function parseAllocation(output: string, jobId: string, env: Environment)
     return field(head, "JobId") === jobId || field(head, "HetJobId") === jobId;
   });
   const state = field(records[0] ?? "", "JobState");
-  const nodes = records.flatMap(nodesOf);
+  const nodes = records.flatMap(parseNodes);
   if (state === undefined || (state === "RUNNING" && nodes.length === 0)) {
     throw new BatchOutputError("scontrol", output, `it names no nodes of job ${jobId}`);
   }
-  return { state, nodes: withAnnouncedCpus(nodes, env) };
+  return { state, nodes: capCpuCounts(nodes, env) };
 }
 
 const field = (text: string, name: string): string | undefined =>
   new RegExp(`(?:^|\\s)${name}=(\\S*)`).exec(text)?.[1];
 
-function nodesOf(record: string): AllocatedNode[] {
+function parseNodes(record: string): AllocatedNode[] {
   const jobId = field(record, "HetJobId") ?? field(record, "JobId") ?? "";
   const component = field(record, "HetJobOffset") ?? null;
   const lines = record.split("\n").filter((line) => /^\s+Nodes=\S+ CPU_IDs=/.test(line));
-  const gresOf = (line: string) => genericResources(field(line, "GRES") ?? "");
-  const byGres = groupBy(lines, (line) => JSON.stringify(gresOf(line)));
+  const parseGres = (line: string) => genericResources(field(line, "GRES") ?? "");
+  const byGres = groupBy(lines, (line) => JSON.stringify(parseGres(line)));
   return lines.flatMap((line) => {
     const cpus = expandRanges(field(line, "CPU_IDs") ?? "").length;
     const memoryBytes = Number(field(line, "Mem")) * 2 ** 20 || null;
-    const unlike = [...byGres.values()].filter((alike) => !alike.includes(line)).flat();
-    const unlikeNodes = unlike.map((other) => field(other, "Nodes")).join(",");
-    const gres = { ...gresOf(line), ...(unlikeNodes !== "" && { unlikeNodes }) };
+    const otherGresLines = [...byGres.values()].filter((alike) => !alike.includes(line)).flat();
+    const unlikeNodes = otherGresLines.map((other) => field(other, "Nodes")).join(",");
+    const gres = { ...parseGres(line), ...(unlikeNodes !== "" && { unlikeNodes }) };
     const names = expandHostList(field(line, "Nodes") ?? "");
     return names.map((name) => ({ name, jobId, component, cpus, memoryBytes, ...gres }));
   });
@@ -67,7 +67,7 @@ function nodesOf(record: string): AllocatedNode[] {
  * Caps CPU counts at `SLURM_JOB_CPUS_PER_NODE`. `CPU_IDs` lists hardware threads, even at sites that count
  * a whole core as one CPU.
  */
-function withAnnouncedCpus(nodes: AllocatedNode[], env: Environment): AllocatedNode[] {
+function capCpuCounts(nodes: AllocatedNode[], env: Environment): AllocatedNode[] {
   // The variable looks like `8(x2),4`.
   const counts = (env.SLURM_JOB_CPUS_PER_NODE ?? "").split(",").flatMap((part) => {
     const [, count, times = 1] = /^(\d+)(?:\(x(\d+)\))?$/.exec(part) ?? [];
@@ -85,10 +85,12 @@ function withAnnouncedCpus(nodes: AllocatedNode[], env: Environment): AllocatedN
 export function withNodeMemory(nodes: readonly AllocatedNode[], sizes: string): AllocatedNode[] {
   const rows = sizes.split("\n").map((line) => line.trim().split(/\s+/));
   // 1 MiB is what SLURM assumes of a node whose memory is not configured.
-  const known = rows.filter(([, mib]) => Number(mib) > 1);
-  const perCpu = new Map(known.map(([name, mib, cpus]) => [name, Number(mib) / Number(cpus)]));
+  const configuredRows = rows.filter(([, mib]) => Number(mib) > 1);
+  const mibPerCpu = new Map(
+    configuredRows.map(([name, mib, cpus]) => [name, Number(mib) / Number(cpus)]),
+  );
   return nodes.map((node) => {
-    const share = Math.floor((perCpu.get(node.name) ?? 0) * node.cpus) * 2 ** 20 || null;
+    const share = Math.floor((mibPerCpu.get(node.name) ?? 0) * node.cpus) * 2 ** 20 || null;
     return { ...node, memoryBytes: node.memoryBytes ?? share };
   });
 }

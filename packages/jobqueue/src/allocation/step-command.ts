@@ -3,7 +3,7 @@
 import { shellQuote } from "@acme/runtime/text";
 import { enclosingArrayVariables } from "../array-variables.js";
 import type { Command } from "../drivers/driver.js";
-import { environmentOf } from "../shell/command-environment.js";
+import { commandEnvironment } from "../shell/command-environment.js";
 import type { AllocatedNode, Environment } from "./nodes.js";
 import type { NodeWorkers } from "./placement.js";
 
@@ -20,7 +20,7 @@ export function stepCommand(
       ...(node.component === null ? [] : [`--het-group=${node.component}`]),
       // One task with everything that the allocation has on this node.
       ...["--nodes=1", "--ntasks=1", "--whole", "--mem=0", "--cpu-bind=none"],
-      `--gres=${gresOf(node)}`,
+      `--gres=${gresOption(node)}`,
       // SLURM 22.05 rejects `--gres` unless all nodes that lack these resources are excluded.
       ...(node.unlikeNodes === undefined ? [] : [`--exclude=${node.unlikeNodes}`]),
       // The steps that calls start with srun would otherwise wait for this one to end.
@@ -36,9 +36,9 @@ export function stepCommand(
 }
 
 /** Derives the environment of a step's command from the environment of this process. */
-export const stepEnvironment = (command: Command, stepEnv: Environment): Environment => ({
-  ...environmentOf(command, stepEnv),
-  ...enclosingArrayVariables(stepEnv),
+export const stepEnvironment = (command: Command, parentEnv: Environment): Environment => ({
+  ...commandEnvironment(command, parentEnv),
+  ...enclosingArrayVariables(parentEnv),
   // With `OOMKillStep`, one call that exceeds its memory would end all workers of the node. Unlike the
   // option `--oom-kill-step`, the variable is harmless for releases that do not know it.
   SLURM_OOM_KILL_STEP: "0",
@@ -49,7 +49,7 @@ export const stepEnvironment = (command: Command, stepEnv: Environment): Environ
  * job's request, such as `--gpus=4` across two nodes or `--gpus-per-task=1`, and gets none of the GPUs that
  * came with `--exclusive`.
  */
-function gresOf({ gpus, otherGres = [] }: AllocatedNode): string {
+function gresOption({ gpus, otherGres = [] }: AllocatedNode): string {
   return [...(gpus === 0 ? [] : [`gpu:${gpus}`]), ...otherGres].join(",") || "none";
 }
 
@@ -57,7 +57,7 @@ function gresOf({ gpus, otherGres = [] }: AllocatedNode): string {
  * Step variables to unset. MPI libraries would treat a call as a rank of this step, and a nested srun would
  * use them as options.
  */
-const ofStep =
+const stepVariablePattern =
   "SLURM_(STEP_?[A-Z_]*|SRUN_COMM_[A-Z]*|CPU_BIND[A-Z_]*|MPI_TYPE|DISTRIBUTION|NTASKS|NPROCS|OOM_KILL_STEP)";
 
 /** Returns the script lines that precede the prologue. */
@@ -71,7 +71,7 @@ export function stepLines({ node, count, cpus, gpus, resources }: NodeWorkers): 
     "exec 9<&-",
     // Make calls see a single-node job, like the jobs that a map submits, so that mpirun stays on this
     // node.
-    `unset $(env | grep -Eo '^${ofStep}=' | tr -d =)`,
+    `unset $(env | grep -Eo '^${stepVariablePattern}=' | tr -d =)`,
     `export SLURM_JOB_NODELIST=${name} SLURM_NODELIST=${name} SLURM_JOB_NUM_NODES=1 SLURM_NNODES=1`,
     `export SLURM_JOB_CPUS_PER_NODE=${node.cpus} SLURM_TASKS_PER_NODE=${node.cpus}`,
     // Leave the CPU count unset if calls of different sizes share a worker, since no single value is right.

@@ -15,12 +15,12 @@ import {
   isLive,
   type ReconcileState,
   type Slot,
+  type StepContext,
   setTarget,
   slotName,
-  type Turn,
 } from "./state.js";
 
-export function beginAdapting(turn: Turn, rules: AdaptRules | null): void {
+export function beginAdapting(turn: StepContext, rules: AdaptRules | null): void {
   const { state, nowMs } = turn;
   state.adapting = null;
   if (rules === null) return;
@@ -41,7 +41,7 @@ export function beginAdapting(turn: Turn, rules: AdaptRules | null): void {
 }
 
 /** Requests the scheduler's target number of workers, if the interval has passed. */
-export function requestTarget({ state, out, nowMs }: Turn): void {
+export function requestTarget({ state, out, nowMs }: StepContext): void {
   const { adapting } = state;
   if (adapting === null || nowMs < adapting.nextRequestMs) return;
   if (isShuttingDown(state)) {
@@ -57,26 +57,26 @@ export function requestTarget({ state, out, nowMs }: Turn): void {
  *
  * @param workers - null if the scheduler did not answer
  */
-export function scaleToTarget(turn: Turn, workers: number | null, pythonWorkers = 0): void {
+export function scaleToTarget(turn: StepContext, workers: number | null, pythonWorkers = 0): void {
   const { state, nowMs } = turn;
   const { adapting } = state;
   if (adapting === null) return;
   const { rules, recentTargets } = adapting;
   adapting.nextRequestMs = nowMs + rules.intervalMs;
   if (workers === null || isShuttingDown(state)) return;
-  const forPython = state.pythonProcesses === 0 ? 0 : pythonWorkers / state.pythonProcesses;
-  const jobs = Math.ceil(Math.max(workers / state.processes, forPython));
+  const pythonJobs = state.pythonProcesses === 0 ? 0 : pythonWorkers / state.pythonProcesses;
+  const jobs = Math.ceil(Math.max(workers / state.processes, pythonJobs));
   const targetJobs = Math.max(rules.minimumJobs, Math.min(jobs, rules.maximumJobs));
   adapting.unclampedTarget = jobs;
   recentTargets.push(targetJobs);
   if (recentTargets.length > rules.waitCount) recentTargets.shift();
   // Once submissions have been given up, the target cannot exceed the jobs that exist.
-  if (state.isBroken) state.wantedJobs = Math.min(state.wantedJobs, counts(turn).live);
+  if (state.isBroken) state.wantedJobs = Math.min(state.wantedJobs, countJobs(turn).live);
   if (state.servesMap) dropUnreplaced(turn, rules);
   // Add the jobs that are finishing calls near their time limit, as the scheduler's target excludes those
   // calls.
-  const finishing = state.servesMap ? countSlots(state.slots, isBusyFinishing) : 0;
-  const total = Math.max(targetJobs, Math.min(jobs + finishing, rules.maximumJobs));
+  const finishingCount = state.servesMap ? countSlots(state.slots, isBusyFinishing) : 0;
+  const total = Math.max(targetJobs, Math.min(jobs + finishingCount, rules.maximumJobs));
   if (total >= state.wantedJobs) growTo(turn, adapting, total);
   else shrinkTowards(turn, adapting, targetJobs);
 }
@@ -85,24 +85,24 @@ export function scaleToTarget(turn: Turn, workers: number | null, pythonWorkers 
  * Lowers the target by the jobs that have ended and that the maximum forbids replacing. They would otherwise
  * count against the map's limit on workers forever, and its clusters of other job sizes would get none.
  */
-function dropUnreplaced(turn: Turn, { maximumJobs }: AdaptRules): void {
-  const possible = Math.max(maximumJobs, countSlots(turn.state.slots, countsTowardTarget));
-  if (turn.state.wantedJobs > possible) setTarget(turn, possible, "adapt");
+function dropUnreplaced(turn: StepContext, { maximumJobs }: AdaptRules): void {
+  const maxTarget = Math.max(maximumJobs, countSlots(turn.state.slots, countsTowardTarget));
+  if (turn.state.wantedJobs > maxTarget) setTarget(turn, maxTarget, "adapt");
 }
 
-function growTo(turn: Turn, adapting: AdaptiveState, targetJobs: number): void {
+function growTo(turn: StepContext, adapting: AdaptiveState, targetJobs: number): void {
   const { state, nowMs } = turn;
   adapting.surplus = null;
   if (targetJobs === state.wantedJobs || state.isBroken) return;
   // Do not grow while the queue is slow: new jobs would only wait behind our pending ones. Detached runs
   // are exempt, since they can afford to wait and must regain their size after a change of coordinator.
-  const isQueueLong = counts(turn).waitingSinceMs + adapting.rules.patienceMs < nowMs;
+  const isQueueLong = countJobs(turn).waitingSinceMs + adapting.rules.patienceMs < nowMs;
   if (isQueueLong && state.detached === null) return;
   adapting.lastGrowthMs = nowMs;
   setTarget(turn, targetJobs, "adapt");
 }
 
-function shrinkTowards(turn: Turn, adapting: AdaptiveState, targetJobs: number): void {
+function shrinkTowards(turn: StepContext, adapting: AdaptiveState, targetJobs: number): void {
   const { state, out, nowMs } = turn;
   const { rules, recentTargets } = adapting;
   adapting.surplus ??= { sinceMs: nowMs, most: targetJobs };
@@ -111,26 +111,26 @@ function shrinkTowards(turn: Turn, adapting: AdaptiveState, targetJobs: number):
   // Cancel pending jobs only after `patienceMs`, since they cost nothing and would lose their queue
   // position. A detached run keeps one pending job for each remaining call, in case a running job times
   // out.
-  const { live, up } = counts(turn);
+  const { live, up } = countJobs(turn);
   const unneeded = state.detached === null ? state.wantedJobs - most : live - up - most;
   if (nowMs - sinceMs >= rules.patienceMs) cancelPendingJobs(turn, unneeded);
-  const isHasty =
+  const isTooSoon =
     recentTargets.length < rules.waitCount || nowMs - adapting.lastGrowthMs < rules.cooldownMs;
-  if (isHasty || adapting.awaitsRetireChoice) return;
-  const excess = counts(turn).up - Math.max(...recentTargets);
+  if (isTooSoon || adapting.awaitsRetireChoice) return;
+  const excess = countJobs(turn).up - Math.max(...recentTargets);
   if (excess <= 0) return;
   adapting.awaitsRetireChoice = true;
   out.workersToRetire = excess * state.processes;
 }
 
-/** Cancels up to `most` pending jobs, newest first. */
-function cancelPendingJobs(turn: Turn, most: number): void {
-  const waiting = [...turn.state.slots.values()].filter(
+/** Cancels up to `maxCount` pending jobs, newest first. */
+function cancelPendingJobs(turn: StepContext, maxCount: number): void {
+  const pendingSlots = [...turn.state.slots.values()].filter(
     (slot) => isLive(slot) && (slot.phase === "queued" || slot.phase === "submitting"),
   );
-  const leaving = waiting.reverse().slice(0, Math.max(0, most));
-  for (const slot of leaving) cancel(turn, slot, "unwanted");
-  setTarget(turn, turn.state.wantedJobs - leaving.length, "adapt");
+  const cancelledSlots = pendingSlots.reverse().slice(0, Math.max(0, maxCount));
+  for (const slot of cancelledSlots) cancel(turn, slot, "unwanted");
+  setTarget(turn, turn.state.wantedJobs - cancelledSlots.length, "adapt");
 }
 
 /**
@@ -138,24 +138,26 @@ function cancelPendingJobs(turn: Turn, most: number): void {
  *
  * @param workers - addresses of the workers that may be retired, least useful first
  */
-export function drainSurplusJobs(turn: Turn, workers: readonly string[]): void {
+export function drainSurplusJobs(turn: StepContext, workers: readonly string[]): void {
   const { state } = turn;
   const { adapting } = state;
   if (adapting === null) return;
   adapting.awaitsRetireChoice = false;
   // The target may have risen since the scheduler was asked.
   if (adapting.surplus === null || isShuttingDown(state)) return;
-  const excess = counts(turn).up - Math.max(...adapting.recentTargets);
+  const excess = countJobs(turn).up - Math.max(...adapting.recentTargets);
   const order = new Map(workers.map((address, at) => [address, at]));
-  const free = [...state.slots.values()].filter(
+  const retirableSlots = [...state.slots.values()].filter(
     (slot) => isUp(slot) && slot.workers.every(({ address }) => order.has(address)),
   );
   // Retire the coordinator's job last, because another job would have to take over.
-  const first = (slot: Slot): number =>
+  const retireRank = (slot: Slot): number =>
     isCoordinatorSlot(state, slot) ? order.size : (order.get(slot.workers[0]?.address ?? "") ?? 0);
-  const leaving = free.sort((a, b) => first(a) - first(b)).slice(0, Math.max(0, excess));
-  for (const slot of leaving) drain(turn, slot, "idle");
-  setTarget(turn, state.wantedJobs - leaving.length, "adapt");
+  const retiringSlots = retirableSlots
+    .sort((a, b) => retireRank(a) - retireRank(b))
+    .slice(0, Math.max(0, excess));
+  for (const slot of retiringSlots) drain(turn, slot, "idle");
+  setTarget(turn, state.wantedJobs - retiringSlots.length, "adapt");
 }
 
 /** Whether the cluster is closing or detaching, so that no scaling may start. Detaching can still be aborted. */
@@ -165,7 +167,7 @@ const isShuttingDown = ({ closing, detaching }: ReconcileState): boolean =>
 const isUp = (slot: Slot): boolean => isLive(slot) && slot.phase === "up" && !slot.expiring;
 
 /** Cancels a job whose request can never be met, and stops submitting, since all jobs make the same request. */
-export function cancelImpossibleJob(turn: Turn, slot: Slot): void {
+export function cancelImpossibleJob(turn: StepContext, slot: Slot): void {
   const { state, nowMs } = turn;
   if (state.adapting === null || slot.phase !== "queued" || slot.ref === null) return;
   const name = slotName(slot.ref);
@@ -177,22 +179,22 @@ export function cancelImpossibleJob(turn: Turn, slot: Slot): void {
   stopSubmitting(turn, "NEVER_RUNS", text);
 }
 
-interface Counts {
+interface JobCounts {
   live: number;
   up: number;
   /** When the oldest pending job was queued. */
   waitingSinceMs: number;
 }
 
-function counts({ state }: Turn): Counts {
-  const found: Counts = { live: 0, up: 0, waitingSinceMs: Number.POSITIVE_INFINITY };
+function countJobs({ state }: StepContext): JobCounts {
+  const totals: JobCounts = { live: 0, up: 0, waitingSinceMs: Number.POSITIVE_INFINITY };
   for (const slot of state.slots.values()) {
     if (!isLive(slot) || slot.expiring) continue;
-    found.live += 1;
+    totals.live += 1;
     // Count a suspended job as up. It keeps its task, so no other job needs to be kept for that task.
-    if (slot.phase === "up" || isSuspended(slot.status)) found.up += 1;
+    if (slot.phase === "up" || isSuspended(slot.status)) totals.up += 1;
     if (slot.phase !== "queued") continue;
-    found.waitingSinceMs = Math.min(found.waitingSinceMs, slot.sinceMs);
+    totals.waitingSinceMs = Math.min(totals.waitingSinceMs, slot.sinceMs);
   }
-  return found;
+  return totals;
 }

@@ -22,9 +22,9 @@ import {
   neededJobs,
   type ReconcileState,
   type Slot,
+  type StepContext,
   slotName,
   someSlot,
-  type Turn,
 } from "./state.js";
 
 /** Whether a slot is the job in which this coordinator runs. */
@@ -45,22 +45,28 @@ export function laterMark(a: JobMark | null, b: JobMark | null): JobMark | null 
  * Returns the mark for a job submitted now. Its round is one higher than that of the jobs it replaces, or 0
  * if calls have ended since those were submitted.
  *
- * @param after - for a standby job, the job that it waits for
+ * @param awaitedJob - for a standby job, the job that it waits for
  * @returns undefined if the job may not be submitted. Except for a standby, `detached.obstacle` then says
  *   whether and when to retry.
  */
-export function nextMark(turn: Turn, detached: DetachedState, after?: Slot): JobMark | undefined {
+export function nextMark(
+  turn: StepContext,
+  detached: DetachedState,
+  awaitedJob?: Slot,
+): JobMark | undefined {
   const { state, nowMs } = turn;
   const { endedCalls } = detached;
-  let last = laterMark(detached.lastUsedRound, after?.mark ?? null);
-  for (const slot of state.slots.values()) if (slot.expiring) last = laterMark(last, slot.mark);
-  if (last === null || last.endedCalls < endedCalls) return { round: 0, endedCalls, atMs: nowMs };
-  const round = last.round + 1;
-  const pauseMs = state.limits.roundPausesMs[last.round];
-  if (pauseMs !== undefined && nowMs >= last.atMs + pauseMs)
+  let latestMark = laterMark(detached.lastUsedRound, awaitedJob?.mark ?? null);
+  for (const slot of state.slots.values())
+    if (slot.expiring) latestMark = laterMark(latestMark, slot.mark);
+  if (latestMark === null || latestMark.endedCalls < endedCalls)
+    return { round: 0, endedCalls, atMs: nowMs };
+  const round = latestMark.round + 1;
+  const pauseMs = state.limits.roundPausesMs[latestMark.round];
+  if (pauseMs !== undefined && nowMs >= latestMark.atMs + pauseMs)
     return { round, endedCalls, atMs: nowMs };
-  const retryAtMs = pauseMs === undefined ? null : last.atMs + pauseMs;
-  if (after === undefined) {
+  const retryAtMs = pauseMs === undefined ? null : latestMark.atMs + pauseMs;
+  if (awaitedJob === undefined) {
     const text = state.failures.at(-1)?.text ?? detached.lastEnd;
     recordObstacle(turn, detached, {
       kind: retryAtMs === null ? "given-up" : "failing",
@@ -72,12 +78,12 @@ export function nextMark(turn: Turn, detached: DetachedState, after?: Slot): Job
 }
 
 function recordObstacle(
-  { nowMs }: Turn,
+  { nowMs }: StepContext,
   detached: DetachedState,
   obstacle: Omit<SubmitObstacle, "sinceMs">,
 ): void {
-  const before = detached.obstacle;
-  const sinceMs = before?.kind === obstacle.kind ? before.sinceMs : nowMs;
+  const previous = detached.obstacle;
+  const sinceMs = previous?.kind === obstacle.kind ? previous.sinceMs : nowMs;
   detached.obstacle = { ...obstacle, sinceMs };
 }
 
@@ -85,7 +91,7 @@ function recordObstacle(
  * Clears an obstacle caused by failed jobs. Called once no job is missing. An obstacle caused by a
  * submission error stays, because submitting the standby job would hit the same error.
  */
-export function forgetPause(detached: DetachedState): void {
+export function clearFailureObstacle(detached: DetachedState): void {
   const { kind } = detached.obstacle ?? {};
   if (kind === "failing" || kind === "given-up") detached.obstacle = null;
 }
@@ -119,25 +125,25 @@ export function jobsBlockingSuccessor(state: ReconcileState, detached: DetachedS
   // The standby is not needed: other jobs have all the work, and one of them will become the coordinator.
   if (coordinator.leaveReason === "idle" || coordinator.leaveReason === "unwanted") return standbys;
   if (!countsTowardTarget(coordinator)) {
-    const places = countSlots(state.slots, countsTowardTarget);
-    if (places > 0 && places >= neededJobs(state)) return standbys;
+    const activeCount = countSlots(state.slots, countsTowardTarget);
+    if (activeCount > 0 && activeCount >= neededJobs(state)) return standbys;
     for (const standby of standbys) standby.isStandby = false;
   }
   // If all jobs are about to end and they fill the quota, cancel one, so that this coordinator can still
   // submit a successor. That may interrupt a call, so rely on the supervisor process instead if there is
   // one.
   if (detached.isSupervised || state.quota === null || slots.length < state.quota) return [];
-  const isLast = slots.every((slot) => slot.expiring || slot.isNearLimit);
-  if (!isLast || slots.some(({ phase }) => phase === "cancelling")) return [];
+  const allNearEnd = slots.every((slot) => slot.expiring || slot.isNearLimit);
+  if (!allNearEnd || slots.some(({ phase }) => phase === "cancelling")) return [];
   return slots.filter((slot) => slot !== coordinator).slice(0, 1);
 }
 
 /** Records the mark and description of a job that has ended. */
-export function recordEndedJob({ state }: Turn, slot: Slot, story: string): void {
+export function recordEndedJob({ state }: StepContext, slot: Slot, endText: string): void {
   const { detached } = state;
   if (detached === null) return;
   detached.lastUsedRound = laterMark(detached.lastUsedRound, slot.mark);
-  detached.lastEnd = story;
+  detached.lastEnd = endText;
 }
 
 export function recordAccepted(detached: DetachedState): void {
@@ -148,7 +154,7 @@ export function recordAccepted(detached: DetachedState): void {
 
 /** Plans the next attempt after a submission of one job has failed. */
 export function retryLater(
-  turn: Turn,
+  turn: StepContext,
   detached: DetachedState,
   reason: SubmitFailure,
   text: string,
@@ -156,18 +162,18 @@ export function retryLater(
   const { state, out, nowMs } = turn;
   const { limits } = state;
   const kind = ({ busy: "unanswered", "too-many": "quota", refused: "refused" } as const)[reason];
-  const isNew = detached.obstacle?.kind !== kind;
-  detached.refusals = isNew ? 1 : detached.refusals + 1;
-  const longestMs = kind === "refused" ? limits.refusedPauseMaxMs : limits.retryPauseMaxMs;
-  const pauseMs = Math.min(limits.submitBackoffMs * 2 ** (detached.refusals - 1), longestMs);
+  const isNewKind = detached.obstacle?.kind !== kind;
+  detached.refusals = isNewKind ? 1 : detached.refusals + 1;
+  const maxPauseMs = kind === "refused" ? limits.refusedPauseMaxMs : limits.retryPauseMaxMs;
+  const pauseMs = Math.min(limits.submitBackoffMs * 2 ** (detached.refusals - 1), maxPauseMs);
   if (kind !== "quota") state.submitAfterMs = nowMs + pauseMs;
   const retryAtMs = kind === "quota" ? recordQuotaFull(turn) : state.submitAfterMs;
   recordObstacle(turn, detached, { kind, text, retryAtMs });
-  if (isNew) out.log.push({ level: "warn", text: `a job will be submitted later: ${text}` });
+  if (isNewKind) out.log.push({ level: "warn", text: `a job will be submitted later: ${text}` });
 }
 
 /** Reports the cluster's demand for jobs, if it has changed. */
-export function reportDemand(turn: Turn, detached: DetachedState): void {
+export function reportDemand(turn: StepContext, detached: DetachedState): void {
   const { state, out } = turn;
   const text = state.failures.at(-1)?.text ?? "";
   if (state.isBroken) recordObstacle(turn, detached, { kind: "given-up", text, retryAtMs: null });

@@ -3,8 +3,8 @@
 // runs, coordinators and standby jobs.
 import type { JobRef } from "../drivers/driver.js";
 import {
+  clearFailureObstacle,
   coordinatorSlot,
-  forgetPause,
   isCoordinatorSlot,
   jobsBlockingSuccessor,
   lacksStandby,
@@ -12,47 +12,48 @@ import {
   recordAccepted,
   retryLater,
 } from "./detached.js";
-import { cancel, drain, fail } from "./job-ends.js";
+import { cancel, drain, recordFailure } from "./job-ends.js";
 import type { Phase, ReconcileEvent, Submission } from "./outbox.js";
 import { quotaRemaining, recordQuotaAccepted, recordQuotaFull } from "./quota.js";
 import {
   countSlots,
   countsTowardTarget,
   type DetachedState,
-  enter,
+  enterPhase,
   isLive,
   neededJobs,
   type ReconcileState,
   Slot,
-  type Turn,
+  type StepContext,
 } from "./state.js";
 
 /** Submits the missing jobs, and answers the scale requests whose submissions have completed. */
-export function grow(turn: Turn): void {
+export function grow(turn: StepContext): void {
   const { state } = turn;
   const { limits, slots, detached } = state;
   if (detached !== null)
     for (const slot of jobsBlockingSuccessor(state, detached)) cancel(turn, slot, "unwanted");
-  let missing = Math.min(missingJobs(state), limits.queuedJobs - slots.size);
-  while (missing > 0 && maySubmit(turn)) {
-    const count = Math.min(missing, state.jobsAtOnce, quotaRemaining(turn));
+  let missingCount = Math.min(missingJobs(state), limits.queuedJobs - slots.size);
+  while (missingCount > 0 && maySubmit(turn)) {
+    const count = Math.min(missingCount, state.jobsAtOnce, quotaRemaining(turn));
     const mark = detached === null ? null : nextMark(turn, detached);
     if (mark === undefined) break;
     submit(turn, { count, ...(mark && { mark }) });
-    missing -= count;
+    missingCount -= count;
   }
-  if (missing <= 0) state.isFull = false;
-  if (missing <= 0 && detached !== null) ensureStandby(turn, detached);
+  if (missingCount <= 0) state.isFull = false;
+  if (missingCount <= 0 && detached !== null) ensureStandby(turn, detached);
   if (state.scaling.size === 0) return;
   const { kind = "unanswered" } = detached?.obstacle ?? {};
-  const isHeldUp = state.isBroken || state.isFull || kind !== "unanswered";
-  const open = new Set<number>();
+  const isStalled = state.isBroken || state.isFull || kind !== "unanswered";
+  const pendingSubmissions = new Set<number>();
   for (const { phase, submission } of slots.values())
-    if (phase === "submitting") open.add(submission);
-  for (const [requestId, waited] of state.scaling) {
-    for (const submission of open) waited.add(submission);
-    for (const submission of waited) if (!open.has(submission)) waited.delete(submission);
-    if (waited.size > 0 || (missing > 0 && !isHeldUp)) continue;
+    if (phase === "submitting") pendingSubmissions.add(submission);
+  for (const [requestId, awaitedSubmissions] of state.scaling) {
+    for (const submission of pendingSubmissions) awaitedSubmissions.add(submission);
+    for (const submission of awaitedSubmissions)
+      if (!pendingSubmissions.has(submission)) awaitedSubmissions.delete(submission);
+    if (awaitedSubmissions.size > 0 || (missingCount > 0 && !isStalled)) continue;
     state.scaling.delete(requestId);
     turn.out.replies.push({ requestId, type: "done" });
   }
@@ -60,11 +61,11 @@ export function grow(turn: Turn): void {
 
 function missingJobs(state: ReconcileState): number {
   const { slots, servesMap, adapting, detached } = state;
-  const missing = neededJobs(state) - countSlots(slots, countsTowardTarget);
-  if (!servesMap) return missing;
+  const missingCount = neededJobs(state) - countSlots(slots, countsTowardTarget);
+  if (!servesMap) return missingCount;
   // A new coordinator does not know how many jobs are needed until it has sent its calls.
-  if (adapting === null) return detached?.ownJob && state.scaling.size === 0 ? 0 : missing;
-  return Math.min(missing, adapting.rules.maximumJobs - countSlots(slots, mayRunCalls));
+  if (adapting === null) return detached?.ownJob && state.scaling.size === 0 ? 0 : missingCount;
+  return Math.min(missingCount, adapting.rules.maximumJobs - countSlots(slots, mayRunCalls));
 }
 
 /** Whether a job may be running calls. This includes a draining job, which may be in the middle of a call. */
@@ -72,14 +73,14 @@ const mayRunCalls = (slot: Slot): boolean =>
   countsTowardTarget(slot) ||
   (slot.phase === "draining" && slot.workers.length > 0 && !slot.expiring);
 
-function ensureStandby(turn: Turn, detached: DetachedState): void {
-  forgetPause(detached);
+function ensureStandby(turn: StepContext, detached: DetachedState): void {
+  clearFailureObstacle(detached);
   if (!lacksStandby(turn.state, detached) || !maySubmit(turn)) return;
   const mark = nextMark(turn, detached, coordinatorSlot(turn.state));
   if (mark !== undefined) submit(turn, { count: 1, mark, isStandby: true });
 }
 
-function maySubmit(turn: Turn): boolean {
+function maySubmit(turn: StepContext): boolean {
   const { state, nowMs } = turn;
   if (quotaRemaining(turn) === 0) return false;
   // After an unanswered submission (`unconfirmedSubmitMs`), poll the queue first, since its jobs may exist after all.
@@ -91,7 +92,7 @@ function maySubmit(turn: Turn): boolean {
   return countSlots(state.slots, ({ phase }) => phase === "submitting") === 0;
 }
 
-function submit(turn: Turn, jobs: Omit<Submission, "submission">): void {
+function submit(turn: StepContext, jobs: Omit<Submission, "submission">): void {
   const { state, out, nowMs } = turn;
   const submission = state.nextSubmission;
   state.nextSubmission += 1;
@@ -106,19 +107,19 @@ function submit(turn: Turn, jobs: Omit<Submission, "submission">): void {
   out.submit.push({ submission, ...jobs });
 }
 
-export function onSubmitted(turn: Turn, submission: number, refs: readonly JobRef[]): void {
+export function onSubmitted(turn: StepContext, submission: number, refs: readonly JobRef[]): void {
   const { state, nowMs } = turn;
-  const open = slotsOf(turn, submission);
+  const submittedSlots = submissionSlots(turn, submission);
   state.jobsAtOnce = Math.min(2 * state.jobsAtOnce, state.limits.arraySize);
   recordQuotaAccepted(turn);
   if (state.detached !== null) recordAccepted(state.detached);
-  for (const [i, slot] of open.entries()) {
+  for (const [i, slot] of submittedSlots.entries()) {
     slot.ref = refs[i] ?? null;
     slot.namedMs = nowMs;
     // If the job was cancelled during its submission, send the cancellation now that it has an id.
-    if (slot.leaveReason === null) enter(slot, "queued", nowMs);
+    if (slot.leaveReason === null) enterPhase(slot, "queued", nowMs);
     else {
-      enter(slot, "cancelling", nowMs);
+      enterPhase(slot, "cancelling", nowMs);
       slot.deadlineMs = nowMs + state.limits.cancelMs;
       if (slot.ref !== null) turn.out.cancel.push(slot.ref);
     }
@@ -129,20 +130,23 @@ export function onSubmitted(turn: Turn, submission: number, refs: readonly JobRe
 
 type SubmitFailed = Extract<ReconcileEvent, { type: "submit-failed" }>;
 
-export function submitFailed(turn: Turn, { submission, why, message }: SubmitFailed): void {
+export function onSubmitFailed(
+  turn: StepContext,
+  { submission, why, message }: SubmitFailed,
+): void {
   const { state, out, nowMs } = turn;
-  const refused = slotsOf(turn, submission);
-  for (const slot of refused) state.slots.delete(slot.id);
+  const refusedSlots = submissionSlots(turn, submission);
+  for (const slot of refusedSlots) state.slots.delete(slot.id);
   if (why === "busy") {
-    state.unconfirmedJob = refused[0] ?? null;
+    state.unconfirmedJob = refusedSlots[0] ?? null;
     state.unconfirmedSubmitMs = nowMs + state.limits.catchUpMs;
     state.lateJobsUntilMs = nowMs + state.limits.lateJobMs;
     state.pollAtMs = Math.min(state.pollAtMs, state.unconfirmedSubmitMs + 1);
   }
   // Sites limit the jobs per user and per array, and reveal those limits only by rejecting a submission. So
   // retry with half as many jobs, down to one.
-  if (why === "too-many") state.jobsAtOnce = Math.max(1, Math.floor(refused.length / 2));
-  if (why === "too-many" && refused.length > 1) return;
+  if (why === "too-many") state.jobsAtOnce = Math.max(1, Math.floor(refusedSlots.length / 2));
+  if (why === "too-many" && refusedSlots.length > 1) return;
   const { detached } = state;
   // Report a full quota as an error only at the first submission, when the user is present to fix it.
   const mayWait = detached?.coordinates || state.limits.sharesQuota;
@@ -165,11 +169,11 @@ export function submitFailed(turn: Turn, { submission, why, message }: SubmitFai
   }
   // Give up, since the same request would be rejected again.
   state.isBroken = true;
-  fail(turn, null, message);
+  recordFailure(turn, null, message);
   out.log.push({ level: "warn", text: message });
   out.notifications.push({ type: "error", code: "SUBMIT_FAILED", message });
-  for (const [requestId, waited] of state.scaling) {
-    if (!waited.has(submission)) continue;
+  for (const [requestId, awaitedSubmissions] of state.scaling) {
+    if (!awaitedSubmissions.has(submission)) continue;
     state.scaling.delete(requestId);
     out.replies.push({ requestId, type: "failed", code: "SUBMIT_FAILED", message });
   }
@@ -179,60 +183,66 @@ export function submitFailed(turn: Turn, { submission, why, message }: SubmitFai
  * Continues with the jobs that fit in the user's quota. Returns false if no job was ever accepted, which
  * suggests that the request itself is at fault.
  */
-function continueWithinQuota(turn: Turn, message: string): boolean {
+function continueWithinQuota(turn: StepContext, message: string): boolean {
   const { state, out } = turn;
-  const live = countSlots(state.slots, countsTowardTarget);
-  if (live === 0 && !state.limits.sharesQuota && !state.wasAccepted) return false;
+  const liveCount = countSlots(state.slots, countsTowardTarget);
+  if (liveCount === 0 && !state.limits.sharesQuota && !state.wasAccepted) return false;
   recordQuotaFull(turn);
   if (!state.isFull) {
-    const rest = `${live} of ${state.wantedJobs} jobs are in the queue, others follow as they end`;
-    out.log.push({ level: "warn", text: `no more jobs are allowed now: ${rest} (${message})` });
+    const progressText = `${liveCount} of ${state.wantedJobs} jobs are in the queue, others follow as they end`;
+    out.log.push({
+      level: "warn",
+      text: `no more jobs are allowed now: ${progressText} (${message})`,
+    });
   }
   state.isFull = true;
   return true;
 }
 
-const slotsOf = ({ state }: Turn, submission: number): Slot[] =>
+const submissionSlots = ({ state }: StepContext, submission: number): Slot[] =>
   [...state.slots.values()].filter((slot) => slot.submission === submission && slot.ref === null);
 
 // The order in which jobs are removed when scaling down. Jobs that are not running yet go first, newest
 // first. Then come those whose workers have the least work and data. Only whole jobs are removed.
-const order: readonly Phase[] = ["submitting", "queued", "starting", "silent", "up"];
+const removalOrder: readonly Phase[] = ["submitting", "queued", "starting", "silent", "up"];
 
-export function shrink(turn: Turn): void {
+export function shrink(turn: StepContext): void {
   const { state } = turn;
   if (state.detached?.coordinates === false) return;
   cancelAboveMaximum(turn);
   const excess = countSlots(state.slots, countsTowardTarget) - state.wantedJobs;
   if (excess <= 0) return;
   const live = [...state.slots.values()].filter((slot) => isLive(slot) && !slot.expiring);
-  const ownLast = (a: Slot, b: Slot) =>
+  const coordinatorLast = (a: Slot, b: Slot) =>
     Number(isCoordinatorSlot(state, a)) - Number(isCoordinatorSlot(state, b));
-  for (const slot of live.sort((a, b) => ownLast(a, b) || compare(a, b)).slice(0, excess)) {
+  for (const slot of live
+    .sort((a, b) => coordinatorLast(a, b) || compareForRemoval(a, b))
+    .slice(0, excess)) {
     if (slot.phase === "up") drain(turn, slot, "unwanted");
     else cancel(turn, slot, "unwanted");
   }
 }
 
 /** Cancels pending jobs above the maximum. A new coordinator may inherit one, such as its predecessor's standby. */
-function cancelAboveMaximum(turn: Turn): void {
+function cancelAboveMaximum(turn: StepContext): void {
   const { servesMap, adapting, slots } = turn.state;
   if (!servesMap || adapting === null) return;
   const excess = countSlots(slots, countsTowardTarget) - adapting.rules.maximumJobs;
   if (excess <= 0) return;
-  const waiting = [...slots.values()].filter(
+  const pendingSlots = [...slots.values()].filter(
     (slot) => isLive(slot) && slot.phase === "queued" && slot.status !== null,
   );
-  for (const slot of waiting.sort(compare).slice(0, excess)) cancel(turn, slot, "unwanted");
+  for (const slot of pendingSlots.sort(compareForRemoval).slice(0, excess))
+    cancel(turn, slot, "unwanted");
 }
 
-function compare(a: Slot, b: Slot): number {
-  const phase = order.indexOf(a.phase) - order.indexOf(b.phase);
+function compareForRemoval(a: Slot, b: Slot): number {
+  const phase = removalOrder.indexOf(a.phase) - removalOrder.indexOf(b.phase);
   if (phase !== 0) return phase;
   if (a.phase !== "up") return b.id - a.id;
-  return load(a) - load(b) || b.id - a.id;
+  return retireCostS(a) - retireCostS(b) || b.id - a.id;
 }
 
 /** Estimates the seconds needed to retire a job: its remaining work, plus moving its data at 100 MB/s. */
-const load = ({ members }: Slot): number =>
+const retireCostS = ({ members }: Slot): number =>
   members.reduce((sum, { occupancyS, storedBytes }) => sum + occupancyS + storedBytes / 1e8, 0);

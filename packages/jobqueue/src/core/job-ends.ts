@@ -6,16 +6,16 @@ import { isSuspended } from "./job-states.js";
 import type { ErrorCode } from "./outbox.js";
 import {
   type EndGroup,
-  enter,
+  enterPhase,
   type LeaveReason,
   type ReconcileState,
   type Slot,
+  type StepContext,
   slotName,
-  type Turn,
 } from "./state.js";
 
 export function recordEnd(
-  turn: Turn,
+  turn: StepContext,
   name: string,
   endText: string,
   level: EndGroup["level"],
@@ -24,7 +24,7 @@ export function recordEnd(
 }
 
 /** Logs the jobs that ended in this step, ahead of any messages about the consequences. */
-export function logEndedJobs({ endings, out }: Turn): void {
+export function logEndedJobs({ endings, out }: StepContext): void {
   const lines = [...endings].flatMap(([endText, { level, names }]) =>
     names.length <= maxSeparateLines
       ? names.map((name) => ({ level, text: `job ${name} ended: ${endText}` }))
@@ -39,7 +39,7 @@ export function logEndedJobs({ endings, out }: Turn): void {
  *
  * @param slot - the failed job, or null if its submission failed
  */
-export function fail(turn: Turn, slot: Slot | null, text: string): void {
+export function recordFailure(turn: StepContext, slot: Slot | null, text: string): void {
   const { state, out, nowMs } = turn;
   const { limits } = state;
   state.failures = state.failures.filter((one) => one.atMs > nowMs - limits.failureWindowMs);
@@ -57,20 +57,24 @@ export function fail(turn: Turn, slot: Slot | null, text: string): void {
   // A detached run ignores this limit. It gives up after too many replacements without progress
   // (detached.ts).
   if (count < limits.failures || state.detached !== null) return;
-  const when = `${count} jobs failed within ${limits.failureWindowMs / 1000} s`;
-  stopSubmitting(turn, "JOBS_FAILED", `${when}, the last one: ${text}`);
+  const summary = `${count} jobs failed within ${limits.failureWindowMs / 1000} s`;
+  stopSubmitting(turn, "JOBS_FAILED", `${summary}, the last one: ${text}`);
 }
 
 /** Stops submitting jobs until the next `scale()` or `adapt()`, and reports why. */
-export function stopSubmitting({ state, out }: Turn, code: ErrorCode, message: string): void {
+export function stopSubmitting(
+  { state, out }: StepContext,
+  code: ErrorCode,
+  message: string,
+): void {
   state.isBroken = true;
-  const until = "no more are submitted until the next scale() or adapt()";
-  out.log.push({ level: "error", text: `${message}; ${until}` });
+  const resumeHint = "no more are submitted until the next scale() or adapt()";
+  out.log.push({ level: "error", text: `${message}; ${resumeHint}` });
   out.notifications.push({ type: "error", code, message });
 }
 
 /** Adds the end of a failed job's output to its failure record, and logs it. */
-export function onLogTail({ state, out }: Turn, slot: number, text: string): void {
+export function onLogTail({ state, out }: StepContext, slot: number, text: string): void {
   state.tails.delete(slot);
   const at = state.failures.findIndex((one) => one.slot === slot);
   const failure = state.failures[at];
@@ -79,21 +83,20 @@ export function onLogTail({ state, out }: Turn, slot: number, text: string): voi
   out.log.push({ level: "warn", text });
 }
 
-export const nameOf = ({ ref }: Slot): string => (ref === null ? "?" : slotName(ref));
+export const jobName = ({ ref }: Slot): string => (ref === null ? "?" : slotName(ref));
 
 /** Cancels a job. If it is still being submitted, it is cancelled as soon as it has an id. */
-export function cancel(turn: Turn, slot: Slot, reason: LeaveReason): void {
+export function cancel(turn: StepContext, slot: Slot, reason: LeaveReason): void {
   const { state, out, nowMs } = turn;
-  const isInGoodOrder =
-    state.closing !== null || (slot.phase === "draining" && reason !== "failed");
-  if (isInGoodOrder && isCoordinatorSlot(state, slot)) {
+  const isGraceful = state.closing !== null || (slot.phase === "draining" && reason !== "failed");
+  if (isGraceful && isCoordinatorSlot(state, slot)) {
     untrackJob(turn, slot);
     return;
   }
   slot.leaveReason = reason;
   turn.touched.add(slot.id);
   if (slot.ref === null) return;
-  enter(slot, "cancelling", nowMs);
+  enterPhase(slot, "cancelling", nowMs);
   slot.deadlineMs = nowMs + state.limits.cancelMs;
   out.cancel.push(slot.ref);
   state.pollAtMs = Math.min(state.pollAtMs, nowMs + state.limits.pollAfterChangeMs);
@@ -108,30 +111,30 @@ export function endsWithoutCancel(state: ReconcileState, slot: Slot): boolean {
 }
 
 /** Gives a job time to exit, so that the accounting shows it as completed and not as cancelled. */
-export function awaitExit({ state, nowMs, touched }: Turn, slot: Slot): void {
+export function awaitExit({ state, nowMs, touched }: StepContext, slot: Slot): void {
   slot.leaveReason = "unwanted";
-  enter(slot, "draining", nowMs);
+  enterPhase(slot, "draining", nowMs);
   slot.deadlineMs = nowMs + state.limits.exitMs;
   touched.add(slot.id);
   state.pollAtMs = Math.min(state.pollAtMs, nowMs + state.limits.pollAfterChangeMs);
 }
 
 /** Stops tracking the coordinator's job without cancelling it, since it may still have to write the results file. */
-function untrackJob({ state }: Turn, slot: Slot): void {
+function untrackJob({ state }: StepContext, slot: Slot): void {
   state.slots.delete(slot.id);
-  state.nonWorkerJobs = [...state.nonWorkerJobs, nameOf(slot)];
+  state.nonWorkerJobs = [...state.nonWorkerJobs, jobName(slot)];
   if (state.detached !== null) state.detached.keepsStandby = false;
 }
 
 /** Lets a job's workers finish their tasks and hand over their results, after which the job exits by itself. */
-export function drain(turn: Turn, slot: Slot, reason: LeaveReason): void {
+export function drain(turn: StepContext, slot: Slot, reason: LeaveReason): void {
   if (slot.workers.length === 0) {
     cancel(turn, slot, reason);
     return;
   }
   const { state, out, nowMs } = turn;
   slot.leaveReason = reason;
-  enter(slot, "draining", nowMs);
+  enterPhase(slot, "draining", nowMs);
   // The tasks of an expiring job may run until the batch system enforces its time limit.
   const endMs = reason === "expired" ? (slot.status?.endMs ?? 0) : 0;
   slot.deadlineMs = Math.max(nowMs + state.limits.drainMs, endMs);

@@ -98,7 +98,7 @@ export type Notification =
 
 export type OrphanResultPolicy = "stay" | "wait" | "drop";
 
-interface Retire {
+interface RetireRequest {
   readonly slot: number;
   readonly workers: readonly string[];
   readonly withinMs: number;
@@ -119,7 +119,7 @@ export interface Forecast {
 export class ReconcileOutbox {
   submit: Submission[] = [];
   cancel: JobRef[] = [];
-  retire: Retire[] = [];
+  retire: RetireRequest[] = [];
   /** Failed jobs whose last output should be read for the error message. */
   tail: { slot: number; ref: JobRef }[] = [];
   poll = false;

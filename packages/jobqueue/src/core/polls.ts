@@ -5,12 +5,20 @@ import type { JobRef, JobStatus } from "../drivers/driver.js";
 import { recordAccepted } from "./detached.js";
 import { cancel } from "./job-ends.js";
 import type { ReconcileEvent } from "./outbox.js";
-import { enter, isUnsettled, runningJobs, Slot, slotName, someSlot, type Turn } from "./state.js";
-import { onVanished, statusChanged } from "./watch.js";
+import {
+  enterPhase,
+  isUnsettled,
+  runningJobs,
+  Slot,
+  type StepContext,
+  slotName,
+  someSlot,
+} from "./state.js";
+import { applyStatus, onVanished } from "./watch.js";
 
 type PollEvent = Extract<ReconcileEvent, { type: "polled" }>;
 
-export function onPoll(turn: Turn, { askedMs, statuses }: PollEvent): void {
+export function onPoll(turn: StepContext, { askedMs, statuses }: PollEvent): void {
   const { state, nowMs } = turn;
   state.isPolling = false;
   // Log the recovery at the same level as the outage.
@@ -25,7 +33,7 @@ export function onPoll(turn: Turn, { askedMs, statuses }: PollEvent): void {
     if (status !== undefined) {
       slot.namedMs = nowMs;
       slot.wasListed = true;
-      statusChanged(turn, slot, status);
+      applyStatus(turn, slot, status);
     } else if (mayBeGone(slot, askedMs, state.limits.unknownMs)) onVanished(turn, slot);
   }
   adoptUnknownJobs(turn, statuses);
@@ -35,7 +43,7 @@ export function onPoll(turn: Turn, { askedMs, statuses }: PollEvent): void {
 }
 
 /** Sends the running jobs to the scheduler, so that it does not restart a task that may still run in one. */
-function reportRunning({ state, out, nowMs }: Turn): void {
+function reportRunning({ state, out, nowMs }: StepContext): void {
   const jobs = runningJobs(state, nowMs).join();
   out.reportRunning ||= jobs !== state.reportedRunning;
   state.reportedRunning = jobs;
@@ -45,11 +53,11 @@ function reportRunning({ state, out, nowMs }: Turn): void {
 // controller may not list a new job yet. Jobs that were listed before or cancelled get no grace period.
 function mayBeGone(slot: Slot, askedMs: number, unknownMs: number): boolean {
   if (askedMs <= slot.sinceMs && slot.phase !== "up") return false;
-  const isExpected = slot.wasListed || slot.phase === "cancelling";
-  return askedMs > slot.namedMs + (isExpected ? 0 : unknownMs);
+  const skipsGrace = slot.wasListed || slot.phase === "cancelling";
+  return askedMs > slot.namedMs + (skipsGrace ? 0 : unknownMs);
 }
 
-export function pollFailed(turn: Turn, message: string): void {
+export function onPollFailed(turn: StepContext, message: string): void {
   const { state, out, nowMs } = turn;
   if (state.unconfirmedSubmitMs !== null)
     state.unconfirmedSubmitMs = nowMs + state.limits.catchUpMs;
@@ -59,14 +67,14 @@ export function pollFailed(turn: Turn, message: string): void {
   out.log.push({ level: "warn", text: `the batch system does not answer: ${message}` });
 }
 
-export function planPoll(turn: Turn): void {
+export function planPoll(turn: StepContext): void {
   const { state, out, nowMs } = turn;
   const { slots } = state;
   if (state.isPolling) return;
-  const mayGetOthers = state.detached?.obstacle != null;
+  const expectsOtherJobs = state.detached?.obstacle != null;
   if (
     state.unconfirmedSubmitMs === null &&
-    !mayGetOthers &&
+    !expectsOtherJobs &&
     !someSlot(slots, ({ ref }) => ref !== null)
   ) {
     state.pollAtMs = Number.POSITIVE_INFINITY;
@@ -79,20 +87,20 @@ export function planPoll(turn: Turn): void {
     return;
   }
   if (Number.isFinite(state.pollAtMs)) return;
-  state.pollAtMs = nowMs + pauseMs(turn);
+  state.pollAtMs = nowMs + pollIntervalMs(turn);
 }
 
-function pauseMs({ state }: Turn): number {
+function pollIntervalMs({ state }: StepContext): number {
   const { limits, slots, pollFailures, unconfirmedSubmitMs } = state;
   if (pollFailures > 0) {
     return Math.min(limits.pollWaitingMs * 2 ** (pollFailures - 1), limits.pollBackoffMs);
   }
   // Poll quickly, because the caller of `close()` is waiting.
   if (state.closing !== null) return limits.pollAfterChangeMs;
-  const isBusy =
+  const expectsChanges =
     unconfirmedSubmitMs !== null ||
     someSlot(slots, (slot) => slot.ref !== null && isUnsettled(slot));
-  return isBusy ? limits.pollWaitingMs : limits.pollSteadyMs;
+  return expectsChanges ? limits.pollWaitingMs : limits.pollSteadyMs;
 }
 
 /**
@@ -100,38 +108,41 @@ function pauseMs({ state }: Turn): number {
  * run, from the supervisor process. They count towards the target, so if replacements were submitted in the
  * meantime, the newest jobs are cancelled.
  */
-function adoptUnknownJobs(turn: Turn, statuses: readonly JobStatus[]): void {
+function adoptUnknownJobs(turn: StepContext, statuses: readonly JobStatus[]): void {
   const { state, out, nowMs } = turn;
   if ((nowMs > state.lateJobsUntilMs && state.detached === null) || state.tag === null) return;
   // Unknown jobs may belong to a submit command that is still running.
   if (someSlot(state.slots, ({ phase }) => phase === "submitting")) return;
-  const known = new Set(state.nonWorkerJobs);
-  for (const { ref } of state.slots.values()) if (ref !== null) known.add(slotName(ref));
-  const strays = statuses.filter(
+  const knownNames = new Set(state.nonWorkerJobs);
+  for (const { ref } of state.slots.values()) if (ref !== null) knownNames.add(slotName(ref));
+  const unknownJobs = statuses.filter(
     ({ ref, comment, state: now }) =>
-      comment === state.tag && now !== "ended" && now !== "ending" && !known.has(slotName(ref)),
+      comment === state.tag &&
+      now !== "ended" &&
+      now !== "ending" &&
+      !knownNames.has(slotName(ref)),
   );
-  if (strays.length === 0) return;
-  for (const status of strays) {
+  if (unknownJobs.length === 0) return;
+  for (const status of unknownJobs) {
     const slot = adoptJob(turn, status.ref);
     slot.mark = state.unconfirmedJob?.mark ?? null;
     slot.isStandby = state.unconfirmedJob?.isStandby === true;
-    statusChanged(turn, slot, status);
+    applyStatus(turn, slot, status);
     if (state.closing !== null) cancel(turn, slot, "unwanted");
   }
   state.nextSubmission += 1;
   state.unconfirmedJob = null;
   if (state.detached !== null) recordAccepted(state.detached);
-  const text = `${strays.length} jobs with this cluster's tag were found in the queue and adopted`;
+  const text = `${unknownJobs.length} jobs with this cluster's tag were found in the queue and adopted`;
   out.log.push({ level: "info", text });
 }
 
-export function adoptJob({ state, nowMs, touched }: Turn, ref: JobRef): Slot {
+export function adoptJob({ state, nowMs, touched }: StepContext, ref: JobRef): Slot {
   const slot = new Slot(state.nextSlot, state.nextSubmission, nowMs);
   state.nextSlot += 1;
   slot.ref = ref;
   slot.wasListed = true;
-  enter(slot, "queued", nowMs);
+  enterPhase(slot, "queued", nowMs);
   state.slots.set(slot.id, slot);
   touched.add(slot.id);
   return slot;

@@ -176,9 +176,9 @@ export interface ReconcileOptions {
   detached?: DetachedOptions | undefined;
 }
 
-export const pastJobs = 200;
+export const maxEndedJobs = 200;
 
-export interface Turn {
+export interface StepContext {
   readonly state: ReconcileState;
   readonly out: ReconcileOutbox;
   readonly nowMs: number;
@@ -237,7 +237,7 @@ export class Slot {
 /** Why a job is ending. `idle` comes from adaptive scaling and not from the user, so no work may be lost. */
 export type LeaveReason = "unwanted" | "idle" | "expired" | "failed";
 
-export function enter(slot: Slot, phase: Phase, nowMs: number): void {
+export function enterPhase(slot: Slot, phase: Phase, nowMs: number): void {
   if (slot.phase === phase) return;
   slot.phase = phase;
   slot.sinceMs = nowMs;
@@ -267,10 +267,10 @@ export function neededJobs(state: ReconcileState): number {
   const { servesMap, adapting, wantedJobs, slots, detached } = state;
   if (!servesMap || adapting === null) return wantedJobs;
   const { minimumJobs, maximumJobs } = adapting.rules;
-  const forCalls = adapting.unclampedTarget + countSlots(slots, isBusyFinishing);
+  const jobsForCalls = adapting.unclampedTarget + countSlots(slots, isBusyFinishing);
   // A detached run needs a job after its last call too, for its coordinator.
-  const least = detached === null ? 0 : minimumJobs;
-  return Math.min(wantedJobs, maximumJobs, Math.max(least, forCalls));
+  const minJobs = detached === null ? 0 : minimumJobs;
+  return Math.min(wantedJobs, maximumJobs, Math.max(minJobs, jobsForCalls));
 }
 
 /** Names of the jobs in which tasks may be running or suspended, according to the queue. */
@@ -300,7 +300,7 @@ export function countSlots(slots: Slots, test: (slot: Slot) => boolean): number 
   return count;
 }
 
-export function reportOf(slot: Slot): JobReport {
+export function toJobReport(slot: Slot): JobReport {
   const { ref, status } = slot;
   return {
     slot: slot.id,
@@ -325,7 +325,7 @@ export function reportOf(slot: Slot): JobReport {
 
 /** Returns reports of the current jobs and of the most recently ended ones. */
 export function jobs(state: ReconcileState): { now: JobReport[]; past: readonly JobReport[] } {
-  return { now: Array.from(state.slots.values(), reportOf), past: state.past };
+  return { now: Array.from(state.slots.values(), toJobReport), past: state.past };
 }
 
 /** Returns the batch system's ids of our current jobs. */
@@ -338,7 +338,7 @@ export const mayHaveLateJobs = ({ lateJobsUntilMs }: ReconcileState, nowMs: numb
   nowMs < lateJobsUntilMs;
 
 /** Whether a caller is waiting for workers, or workers are about to join or leave. */
-export function isExpecting(state: ReconcileState): boolean {
+export function expectsWorkerChanges(state: ReconcileState): boolean {
   if (state.waiters.length > 0) return true;
   return someSlot(state.slots, isUnsettled);
 }
@@ -382,7 +382,11 @@ export function countRegistered(state: ReconcileState): number {
 }
 
 /** Sets the target number of jobs, and notifies listeners if it has changed. */
-export function setTarget({ state, out }: Turn, jobs: number, cause: "scale" | "adapt"): void {
+export function setTarget(
+  { state, out }: StepContext,
+  jobs: number,
+  cause: "scale" | "adapt",
+): void {
   const before = state.wantedJobs;
   if (jobs === before) return;
   state.wantedJobs = jobs;

@@ -14,7 +14,7 @@
 import { assertNever } from "@acme/protocol";
 import { beginAdapting, drainSurplusJobs, requestTarget, scaleToTarget } from "./adapt.js";
 import { reportDemand } from "./detached.js";
-import { grow, onSubmitted, shrink, submitFailed } from "./grow.js";
+import { grow, onSubmitFailed, onSubmitted, shrink } from "./grow.js";
 import {
   awaitExit,
   cancel,
@@ -24,8 +24,8 @@ import {
   onLogTail,
 } from "./job-ends.js";
 import type { AdoptedJob, Phase, ReconcileEvent, ReconcileOutbox, RequestId } from "./outbox.js";
-import { adoptJob, onPoll, planPoll, pollFailed } from "./polls.js";
-import { type ReconcileState, reportOf, setTarget, type Turn } from "./state.js";
+import { adoptJob, onPoll, onPollFailed, planPoll } from "./polls.js";
+import { type ReconcileState, type StepContext, setTarget, toJobReport } from "./state.js";
 import { replaceExpiring } from "./time-limits.js";
 import { answerWaiters, forgetRequest, reportForecast } from "./waiters.js";
 import { onRetired, updateWorkers, watchSlots } from "./watch.js";
@@ -36,8 +36,8 @@ export function step(
   nowMs: number,
   out: ReconcileOutbox,
 ): void {
-  const turn: Turn = { state, out, nowMs, touched: new Set(), endings: new Map() };
-  for (const event of events) handle(turn, event);
+  const turn: StepContext = { state, out, nowMs, touched: new Set(), endings: new Map() };
+  for (const event of events) handleEvent(turn, event);
   watchSlots(turn);
   replaceExpiring(turn);
   requestTarget(turn);
@@ -48,7 +48,7 @@ export function step(
   if (state.detached !== null) reportDemand(turn, state.detached);
   answerWaiters(turn);
   // The forecast scans all jobs, so compute it only after a change.
-  if (turn.touched.size > 0 || events.some(({ type }) => type in affectsForecast))
+  if (turn.touched.size > 0 || events.some(({ type }) => type in forecastEventTypes))
     reportForecast(turn);
   endDetaching(turn);
   endClosing(turn);
@@ -56,14 +56,14 @@ export function step(
   logEndedJobs(turn);
   for (const id of turn.touched) {
     const slot = state.slots.get(id);
-    if (slot !== undefined) out.changed.push(reportOf(slot));
+    if (slot !== undefined) out.changed.push(toJobReport(slot));
   }
   out.wakeAtMs = nextWakeMs(state, nowMs);
 }
 
-const affectsForecast = { polled: true, "submit-failed": true, "log-tail": true, scale: true };
+const forecastEventTypes = { polled: true, "submit-failed": true, "log-tail": true, scale: true };
 
-function handle(turn: Turn, event: ReconcileEvent): void {
+function handleEvent(turn: StepContext, event: ReconcileEvent): void {
   switch (event.type) {
     case "scale":
       scale(turn, event.requestId, event.jobs);
@@ -81,13 +81,13 @@ function handle(turn: Turn, event: ReconcileEvent): void {
       onSubmitted(turn, event.submission, event.refs);
       return;
     case "submit-failed":
-      submitFailed(turn, event);
+      onSubmitFailed(turn, event);
       return;
     case "polled":
       onPoll(turn, event);
       return;
     case "poll-failed":
-      pollFailed(turn, event.message);
+      onPollFailed(turn, event.message);
       return;
     case "workers":
       turn.state.nextTaskMs = event.nextTaskMs ?? 0;
@@ -135,7 +135,7 @@ function handle(turn: Turn, event: ReconcileEvent): void {
   }
 }
 
-function scale(turn: Turn, requestId: RequestId, jobs: number): void {
+function scale(turn: StepContext, requestId: RequestId, jobs: number): void {
   const { state } = turn;
   state.adapting = null;
   setTarget(turn, jobs, "scale");
@@ -159,12 +159,12 @@ function nextWakeMs(state: ReconcileState, nowMs: number): number | null {
   return Number.isFinite(next) ? Math.max(next, nowMs) : null;
 }
 
-type Close = Extract<ReconcileEvent, { type: "close" }>;
+type CloseEvent = Extract<ReconcileEvent, { type: "close" }>;
 
-function closeAll(turn: Turn, { requestId, drain: drains, stopsWorkers }: Close): void {
+function closeAll(turn: StepContext, { requestId, drain: drains, stopsWorkers }: CloseEvent): void {
   const { state, out } = turn;
-  const first = state.closing === null;
-  if (!first) out.replies.push({ requestId: state.closing as RequestId, type: "done" });
+  const isFirstClose = state.closing === null;
+  if (!isFirstClose) out.replies.push({ requestId: state.closing as RequestId, type: "done" });
   state.closing = requestId;
   state.wantedJobs = 0;
   rejectAllRequests(turn);
@@ -178,7 +178,7 @@ function closeAll(turn: Turn, { requestId, drain: drains, stopsWorkers }: Close)
   }
 }
 
-function rejectAllRequests({ state, out }: Turn): void {
+function rejectAllRequests({ state, out }: StepContext): void {
   const message = "the cluster is being closed";
   const requests = [...state.scaling.keys(), ...state.waiters.map(({ requestId }) => requestId)];
   for (const requestId of requests) {
@@ -188,7 +188,7 @@ function rejectAllRequests({ state, out }: Turn): void {
   state.waiters = [];
 }
 
-function endClosing({ state, out }: Turn): void {
+function endClosing({ state, out }: StepContext): void {
   if (state.closing === null || state.slots.size > 0) return;
   // An unanswered submission may have created jobs. Wait for a poll to find them, unless polls are failing.
   if (state.unconfirmedSubmitMs !== null && state.pollFailures === 0) return;
@@ -196,10 +196,10 @@ function endClosing({ state, out }: Turn): void {
   out.finished = true;
 }
 
-function adopt(turn: Turn, jobs: number, found: readonly AdoptedJob[]): void {
+function adopt(turn: StepContext, jobs: number, adoptedJobs: readonly AdoptedJob[]): void {
   const { state, nowMs } = turn;
   state.wantedJobs = jobs;
-  for (const { ref, mark = null, isStandby = false } of found) {
+  for (const { ref, mark = null, isStandby = false } of adoptedJobs) {
     Object.assign(adoptJob(turn, ref), { mark, isStandby });
   }
   state.nextSubmission += 1;
@@ -208,7 +208,7 @@ function adopt(turn: Turn, jobs: number, found: readonly AdoptedJob[]): void {
 }
 
 /** Stops scaling in preparation for detaching. */
-function beginDetaching({ state, out }: Turn, requestId: RequestId): void {
+function beginDetaching({ state, out }: StepContext, requestId: RequestId): void {
   if (state.closing === null && state.detaching === null) {
     state.detaching = requestId;
     return;
@@ -220,7 +220,7 @@ function beginDetaching({ state, out }: Turn, requestId: RequestId): void {
 const transitionalPhases = new Set<Phase>(["submitting", "draining", "cancelling"]);
 
 /** Answers the detach request once no job is being submitted, drained or cancelled. */
-function endDetaching({ state, out }: Turn): void {
+function endDetaching({ state, out }: StepContext): void {
   const requestId = state.detaching;
   if (requestId === null || state.hasDetached) return;
   if ([...state.slots.values()].some(({ phase }) => transitionalPhases.has(phase))) return;

@@ -1,9 +1,15 @@
 // Answers requests that wait for workers, either when enough have connected or as soon as that becomes
 // impossible. Also sends a forecast to the scheduler for clients that wait there.
 import type { Forecast, RequestId } from "./outbox.js";
-import { countRegistered, type ReconcileState, slotName, type Turn, type Waiter } from "./state.js";
+import {
+  countRegistered,
+  type ReconcileState,
+  type StepContext,
+  slotName,
+  type Waiter,
+} from "./state.js";
 
-export function answerWaiters(turn: Turn): void {
+export function answerWaiters(turn: StepContext): void {
   const { state, out } = turn;
   if (state.waiters.length === 0) return;
   const connected = countRegistered(state);
@@ -21,58 +27,66 @@ export function answerWaiters(turn: Turn): void {
 }
 
 /** Returns why a wait has failed, or null if the workers may still arrive. */
-function waitFailure({ state, nowMs }: Turn, { workers, deadlineMs }: Waiter, connected: number) {
-  const counted = `${connected} of ${workers} workers are connected`;
+function waitFailure(
+  { state, nowMs }: StepContext,
+  { workers, deadlineMs }: Waiter,
+  connected: number,
+) {
+  const progressText = `${connected} of ${workers} workers are connected`;
   // Wait for the failed jobs' output, which is quick to read and improves the message.
   if (state.isBroken && state.tails.size > 0 && nowMs < deadlineMs) return null;
-  const obstacle = obstacleOf(state);
-  if (obstacle !== null && obstacle.possible < workers) return `${counted}, and ${obstacle.why}`;
+  const obstacle = findObstacle(state);
+  if (obstacle !== null && obstacle.possible < workers)
+    return `${progressText}, and ${obstacle.why}`;
   if (nowMs < deadlineMs) return null;
   const failure = state.failures.at(-1);
   // Mention the last failure, since the state of the current jobs does not explain what went wrong earlier.
-  const before = failure === undefined ? "" : ` Before, ${failure.text}`;
-  return `${counted} after the timeout. ${waitingFor(state)}${before}`;
+  const failureNote = failure === undefined ? "" : ` Before, ${failure.text}`;
+  return `${progressText} after the timeout. ${describeQueue(state)}${failureNote}`;
 }
 
 /** Returns why some jobs can never run and how many workers are still possible, or null if all can run. */
-function obstacleOf(state: ReconcileState): { possible: number; why: string } | null {
+function findObstacle(state: ReconcileState): { possible: number; why: string } | null {
   if (state.isBroken) {
-    const last = state.failures.at(-1)?.text ?? "jobs fail";
-    return { possible: countRegistered(state), why: `no more jobs are submitted: ${last}` };
+    const lastFailureText = state.failures.at(-1)?.text ?? "jobs fail";
+    return {
+      possible: countRegistered(state),
+      why: `no more jobs are submitted: ${lastFailureText}`,
+    };
   }
-  const hopeless = [...state.slots.values()].filter(({ status }) => status?.isHopeless);
-  const [first] = hopeless;
+  const impossibleJobs = [...state.slots.values()].filter(({ status }) => status?.isHopeless);
+  const [first] = impossibleJobs;
   if (first === undefined) return null;
   const name = first.ref === null ? "" : ` (${slotName(first.ref)})`;
-  const jobs = hopeless.length === 1 ? "1 job" : `${hopeless.length} jobs`;
+  const jobs = impossibleJobs.length === 1 ? "1 job" : `${impossibleJobs.length} jobs`;
   return {
-    possible: (state.slots.size - hopeless.length) * state.processes,
+    possible: (state.slots.size - impossibleJobs.length) * state.processes,
     why: `${jobs} can never run${name}: the queue says ${first.status?.reason}`,
   };
 }
 
 /** Sends the forecast to the scheduler if it has changed. */
-export function reportForecast({ state, out }: Turn): void {
-  const forecast = forecastOf(state);
+export function reportForecast({ state, out }: StepContext): void {
+  const forecast = computeForecast(state);
   const { coming, why, never } = state.forecast ?? {};
   if (forecast.coming === coming && forecast.why === why && forecast.never === never) return;
   state.forecast = forecast;
   out.forecast = forecast;
 }
 
-function forecastOf(state: ReconcileState): Forecast {
+function computeForecast(state: ReconcileState): Forecast {
   const connected = countRegistered(state);
-  const wanted = state.wantedJobs * state.processes;
-  const isComplete = connected >= wanted && !state.isBroken;
+  const wantedWorkers = state.wantedJobs * state.processes;
+  const isComplete = connected >= wantedWorkers && !state.isBroken;
   if (state.closing !== null || isComplete) return { coming: 0, why: "", never: false };
-  const obstacle = obstacleOf(state);
+  const obstacle = findObstacle(state);
   if (obstacle === null)
-    return { coming: wanted - connected, why: waitingFor(state), never: false };
+    return { coming: wantedWorkers - connected, why: describeQueue(state), never: false };
   const { possible, why } = obstacle;
   return { coming: Math.max(0, possible - connected), why, never: true };
 }
 
-function waitingFor(state: ReconcileState): string {
+function describeQueue(state: ReconcileState): string {
   const reasons = new Map<string, number>();
   for (const { phase, status } of state.slots.values()) {
     if (phase === "up") continue;

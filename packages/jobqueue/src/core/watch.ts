@@ -5,29 +5,37 @@ import { assertNever } from "@acme/protocol";
 import type { BatchOutcome, JobStatus } from "../drivers/driver.js";
 import { cancelImpossibleJob } from "./adapt.js";
 import { isCoordinatorSlot, recordEndedJob } from "./detached.js";
-import { cancel, drain, fail, nameOf, recordEnd } from "./job-ends.js";
+import { cancel, drain, jobName, recordEnd, recordFailure } from "./job-ends.js";
 import { isBlocked, isSuspended } from "./job-states.js";
 import type { JobReport, WorkerView } from "./outbox.js";
-import { enter, isFinishing, pastJobs, reportOf, type Slot, slotName, type Turn } from "./state.js";
+import {
+  enterPhase,
+  isFinishing,
+  maxEndedJobs,
+  type Slot,
+  type StepContext,
+  slotName,
+  toJobReport,
+} from "./state.js";
 
-export function watchSlots(turn: Turn): void {
+export function watchSlots(turn: StepContext): void {
   const seesWorkers = turn.state.detached?.coordinates !== false;
   for (const slot of turn.state.slots.values()) {
     if (!seesWorkers) slot.deadlineMs = Number.POSITIVE_INFINITY;
     if (turn.nowMs < slot.deadlineMs) continue;
     // A suspended job cannot answer. It gets a new deadline when it is resumed.
-    const isExcused = isSuspended(slot.status) && turn.state.closing === null;
-    if (isExcused && slot.phase !== "cancelling") slot.deadlineMs = Number.POSITIVE_INFINITY;
-    else overdue(turn, slot);
+    const isExempt = isSuspended(slot.status) && turn.state.closing === null;
+    if (isExempt && slot.phase !== "cancelling") slot.deadlineMs = Number.POSITIVE_INFINITY;
+    else handleOverdue(turn, slot);
   }
 }
 
-function overdue(turn: Turn, slot: Slot): void {
+function handleOverdue(turn: StepContext, slot: Slot): void {
   const { limits } = turn.state;
-  const name = nameOf(slot);
+  const name = jobName(slot);
   switch (slot.phase) {
     case "starting":
-      fail(
+      recordFailure(
         turn,
         slot,
         `job ${name} is running, but its workers did not connect within ${limits.startMs / 1000} s`,
@@ -66,13 +74,13 @@ function overdue(turn: Turn, slot: Slot): void {
  * Whether a draining job may run past its deadline, until the batch system ends it. This is allowed for a
  * job near its time limit, and for a job that runs the calls of a map.
  */
-function mayOverrun({ state }: Turn, slot: Slot): boolean {
+function mayOverrun({ state }: StepContext, slot: Slot): boolean {
   if (state.closing !== null || state.detaching !== null || slot.workers.length === 0) return false;
   return slot.leaveReason === "expired" || (state.servesMap && slot.leaveReason === "unwanted");
 }
 
 /** Handles the result of a request to retire a job's workers. */
-export function onRetired(turn: Turn, id: number, ok: boolean, isLost = false): void {
+export function onRetired(turn: StepContext, id: number, ok: boolean, isLost = false): void {
   const { state, nowMs } = turn;
   const slot = state.slots.get(id);
   if (slot?.phase !== "draining") return;
@@ -95,9 +103,9 @@ export function onRetired(turn: Turn, id: number, ok: boolean, isLost = false): 
 }
 
 /** Returns a job to service, because no other worker can take its results. */
-function returnToService({ state, nowMs, touched }: Turn, slot: Slot): void {
+function returnToService({ state, nowMs, touched }: StepContext, slot: Slot): void {
   slot.leaveReason = null;
-  enter(slot, "up", nowMs);
+  enterPhase(slot, "up", nowMs);
   slot.deadlineMs = Number.POSITIVE_INFINITY;
   touched.add(slot.id);
   if (state.adapting === null) return;
@@ -108,13 +116,13 @@ function returnToService({ state, nowMs, touched }: Turn, slot: Slot): void {
 // Updates a slot from the batch system's status of its job. grow.ts decides whether an ended job is
 // replaced.
 
-export function statusChanged(turn: Turn, slot: Slot, reported: JobStatus): void {
+export function applyStatus(turn: StepContext, slot: Slot, reported: JobStatus): void {
   if (reported.state === "ended" && reported.outcome === null) {
     onVanished(turn, slot);
     return;
   }
   const before = slot.status;
-  const status = withEnd(keepPendingIfAcceptedBefore(turn, reported), turn.state.walltimeMs);
+  const status = withEndTime(keepPendingIfAcceptedBefore(turn, reported), turn.state.walltimeMs);
   slot.status = status;
   recordTimes(turn, slot, before, status);
   if (turn.state.requeues && (status.isPreempted || endsEarlier(before, status))) {
@@ -129,13 +137,13 @@ export function statusChanged(turn: Turn, slot: Slot, reported: JobStatus): void
   if (hasChanged) turn.touched.add(slot.id);
   if (status.state === "running") slot.isStandby = false;
   if (status.state === "running" && slot.phase === "queued") {
-    enter(slot, slot.workers.length > 0 ? "up" : "starting", turn.nowMs);
+    enterPhase(slot, slot.workers.length > 0 ? "up" : "starting", turn.nowMs);
     slot.deadlineMs = turn.nowMs + turn.state.limits.startMs;
   }
   // The job was requeued after preemption or a node failure. It keeps its id and is pending again.
-  const waits = status.state === "pending" || status.state === "held";
-  if (waits && (slot.phase === "starting" || slot.phase === "up" || slot.phase === "silent")) {
-    enter(slot, "queued", turn.nowMs);
+  const isWaiting = status.state === "pending" || status.state === "held";
+  if (isWaiting && (slot.phase === "starting" || slot.phase === "up" || slot.phase === "silent")) {
+    enterPhase(slot, "queued", turn.nowMs);
     slot.deadlineMs = Number.POSITIVE_INFINITY;
     slot.expiring = false;
     slot.isPreempted = false;
@@ -143,7 +151,7 @@ export function statusChanged(turn: Turn, slot: Slot, reported: JobStatus): void
 }
 
 /** Keeps a previously valid request pending when a limit is lowered, just as a job array would stay pending. */
-function keepPendingIfAcceptedBefore({ state }: Turn, status: JobStatus): JobStatus {
+function keepPendingIfAcceptedBefore({ state }: StepContext, status: JobStatus): JobStatus {
   if (state.wasAccepted && isBlocked(status)) return { ...status, isHopeless: false };
   // The batch system has not yet examined a pending job for which it gives no reason.
   const isExamined = status.state === "pending" ? status.reason !== "" : status.state === "running";
@@ -151,7 +159,12 @@ function keepPendingIfAcceptedBefore({ state }: Turn, status: JobStatus): JobSta
   return status;
 }
 
-function recordTimes(turn: Turn, slot: Slot, before: JobStatus | null, status: JobStatus): void {
+function recordTimes(
+  turn: StepContext,
+  slot: Slot,
+  before: JobStatus | null,
+  status: JobStatus,
+): void {
   const { state, startMs, endMs, limitMs } = status;
   slot.completingSinceMs = state === "ending" ? (slot.completingSinceMs ?? turn.nowMs) : null;
   if (state === "running" && endMs !== null) {
@@ -163,7 +176,7 @@ function recordTimes(turn: Turn, slot: Slot, before: JobStatus | null, status: J
 }
 
 /** Derives a running job's end time from the requested walltime, if the queue reports none. */
-function withEnd(status: JobStatus, walltimeMs: number | null): JobStatus {
+function withEndTime(status: JobStatus, walltimeMs: number | null): JobStatus {
   const { state, startMs, endMs } = status;
   if (endMs !== null || startMs === null || walltimeMs === null || state !== "running")
     return status;
@@ -179,7 +192,7 @@ function endsEarlier(before: JobStatus | null, { startMs, endMs, limitMs }: JobS
 }
 
 /** Handles a job that has disappeared from the queue, or has ended without a reported outcome. */
-export function onVanished(turn: Turn, slot: Slot): void {
+export function onVanished(turn: StepContext, slot: Slot): void {
   const { status } = slot;
   const wasRunning = status?.state === "running" && !isSuspended(status);
   const isTimeUp = wasRunning && turn.nowMs >= (status.endMs ?? Infinity);
@@ -207,19 +220,19 @@ const isBlameless = ({ phase }: Slot, outcome: BatchOutcome | "lost" | null): bo
     phase !== "queued" &&
     phase !== "starting");
 
-const atTimeLimit =
+const timeLimitText =
   "timeout, at its time limit. Running tasks were interrupted; one that takes longer than a job " +
   "needs a longer walltime";
 
 /** Whether a job hit its time limit. Also checks the time, since not all batch systems report the cause. */
-function isTimedOut(turn: Turn, slot: Slot, outcome: BatchOutcome | "lost" | null): boolean {
+function isTimedOut(turn: StepContext, slot: Slot, outcome: BatchOutcome | "lost" | null): boolean {
   if (outcome === "timeout") return true;
   if (slot.leaveReason !== "expired" || blamelessOutcomes.has(outcome) || slot.limit === null)
     return false;
   return turn.nowMs >= slot.limit.atMs - turn.state.limits.atLimitMs;
 }
 
-function onJobEnded(turn: Turn, slot: Slot, outcome: BatchOutcome | "lost" | null): void {
+function onJobEnded(turn: StepContext, slot: Slot, outcome: BatchOutcome | "lost" | null): void {
   const { state, out, nowMs } = turn;
   state.slots.delete(slot.id);
   turn.touched.delete(slot.id);
@@ -227,7 +240,7 @@ function onJobEnded(turn: Turn, slot: Slot, outcome: BatchOutcome | "lost" | nul
     outcome === "timeout" || (slot.leaveReason === "expired" && outcome !== "node-failed");
   const expired = isExpired && { isExpired };
   const report: JobReport = {
-    ...reportOf(slot),
+    ...toJobReport(slot),
     phase: "over",
     sinceMs: nowMs,
     outcome,
@@ -236,29 +249,29 @@ function onJobEnded(turn: Turn, slot: Slot, outcome: BatchOutcome | "lost" | nul
   };
   out.changed.push(report);
   for (const { address } of slot.workers) {
-    out.notifications.push({ type: "worker", change: "removed", job: nameOf(slot), address });
+    out.notifications.push({ type: "worker", change: "removed", job: jobName(slot), address });
   }
   state.past.push(report);
-  if (state.past.length > pastJobs) state.past.shift();
+  if (state.past.length > maxEndedJobs) state.past.shift();
   if (state.closing !== null) return;
-  recordEndedJob(turn, slot, `job ${nameOf(slot)} ended: ${story(slot, outcome)}`);
+  recordEndedJob(turn, slot, `job ${jobName(slot)} ended: ${describeEnd(slot, outcome)}`);
   // Workers also leave on the signal that announces the limit; their job then looks completed.
-  const isCutOff = outcome === "timeout" || (slot.leaveReason === "expired" && slot.hasWork);
-  if (isCutOff && (slot.leaveReason ?? "expired") === "expired") {
-    recordEnd(turn, nameOf(slot), atTimeLimit, "warn");
+  const wasInterrupted = outcome === "timeout" || (slot.leaveReason === "expired" && slot.hasWork);
+  if (wasInterrupted && (slot.leaveReason ?? "expired") === "expired") {
+    recordEnd(turn, jobName(slot), timeLimitText, "warn");
     return;
   }
   if (slot.leaveReason !== null) return;
-  const endText = story(slot, outcome);
+  const endText = describeEnd(slot, outcome);
   // Workers that get the warning signal may exit before they are asked to.
   const mayExit = slot.phase === "up" || (slot.phase === "silent" && slot.isNearLimit);
-  const isDone = mayExit && outcome === "completed";
-  recordEnd(turn, nameOf(slot), endText, isDone ? "info" : "warn");
-  if (isDone || isBlameless(slot, outcome)) return;
-  fail(turn, slot, `job ${nameOf(slot)} ended: ${endText}`);
+  const exitedNormally = mayExit && outcome === "completed";
+  recordEnd(turn, jobName(slot), endText, exitedNormally ? "info" : "warn");
+  if (exitedNormally || isBlameless(slot, outcome)) return;
+  recordFailure(turn, slot, `job ${jobName(slot)} ended: ${endText}`);
 }
 
-function story({ status, phase }: Slot, outcome: BatchOutcome | "lost" | null): string {
+function describeEnd({ status, phase }: Slot, outcome: BatchOutcome | "lost" | null): string {
   const exit =
     status?.signal != null
       ? `, signal ${status.signal}`
@@ -266,14 +279,15 @@ function story({ status, phase }: Slot, outcome: BatchOutcome | "lost" | null): 
         ? `, exit code ${status.exitCode}`
         : "";
   const reason = status?.reason ? ` (${status.reason})` : "";
-  const when = phase === "queued" || phase === "starting" ? " before its workers connected" : "";
-  return `${outcome ?? "unknown to the queue"}${reason}${exit}${when}`;
+  const phaseText =
+    phase === "queued" || phase === "starting" ? " before its workers connected" : "";
+  return `${outcome ?? "unknown to the queue"}${reason}${exit}${phaseText}`;
 }
 
 // Updates each slot from the scheduler's list of workers.
 
 export function updateWorkers(
-  turn: Turn,
+  turn: StepContext,
   bySlot: ReadonlyMap<string, readonly WorkerView[]>,
   isFresh: boolean,
 ): void {
@@ -286,20 +300,20 @@ export function updateWorkers(
     const isIdle = isFresh && slot.members.every(({ occupancyS }) => occupancyS === 0);
     if (slot.members.length > 0) slot.hasWork = slot.members.some((one) => one.occupancyS > 0);
     slot.isDone = isFinishing(slot) && (isIdle || slot.isDone);
-    recordWorkers(turn, slot);
+    updateWorkerPhase(turn, slot);
   }
 }
 
 function reportWorkerChanges(
-  turn: Turn,
+  turn: StepContext,
   { id, ref, workers }: Slot,
-  now: readonly WorkerView[],
+  currentWorkers: readonly WorkerView[],
 ): void {
-  if (now.length !== workers.length) turn.touched.add(id);
-  if (ref === null || areSameWorkers(now, workers)) return;
+  if (currentWorkers.length !== workers.length) turn.touched.add(id);
+  if (ref === null || areSameWorkers(currentWorkers, workers)) return;
   const job = slotName(ref);
   const { notifications } = turn.out;
-  const [before, after] = [addressesOf(workers), addressesOf(now)];
+  const [before, after] = [addressesOf(workers), addressesOf(currentWorkers)];
   for (const address of before) {
     if (!after.has(address))
       notifications.push({ type: "worker", change: "removed", job, address });
@@ -315,19 +329,19 @@ const areSameWorkers = (a: readonly WorkerView[], b: readonly WorkerView[]): boo
 const addressesOf = (workers: readonly WorkerView[]): Set<string> =>
   new Set(workers.map(({ address }) => address));
 
-function recordWorkers({ state, nowMs }: Turn, slot: Slot): void {
-  const complete = slot.workers.length >= state.processes;
+function updateWorkerPhase({ state, nowMs }: StepContext, slot: Slot): void {
+  const hasAllWorkers = slot.workers.length >= state.processes;
   switch (slot.phase) {
     case "queued":
     case "starting":
     case "silent":
-      if (!complete) return;
-      enter(slot, "up", nowMs);
+      if (!hasAllWorkers) return;
+      enterPhase(slot, "up", nowMs);
       slot.deadlineMs = Number.POSITIVE_INFINITY;
       return;
     case "up":
-      if (complete) return;
-      enter(slot, "silent", nowMs);
+      if (hasAllWorkers) return;
+      enterPhase(slot, "silent", nowMs);
       slot.deadlineMs = nowMs + state.limits.silentMs;
       // Poll soon, since the queue may show why the workers disconnected.
       state.pollAtMs = Math.min(state.pollAtMs, nowMs + state.limits.pollAfterChangeMs);

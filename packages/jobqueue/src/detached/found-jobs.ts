@@ -16,7 +16,7 @@ import type { RecordedJob } from "./job-records.js";
 export const workersTag = (cluster: string): string => `acme:${cluster}`;
 
 /** The tag of coordinator-only jobs. With the workers' tag, they would look like jobs that lost their workers. */
-export const candidateTag = (run: string): string => `acme-coordinator:${run}`;
+export const coordinatorTag = (run: string): string => `acme-coordinator:${run}`;
 
 /** The state that a cluster inherits from earlier processes. */
 export interface Takeover {
@@ -35,7 +35,7 @@ export interface Takeover {
  * @param statuses - undefined if the queue did not answer, in which case all recorded jobs are assumed to
  *   exist
  */
-export function takeoverOf(
+export function planTakeover(
   cluster: string,
   keeper: JobKeeper,
   records: readonly RecordedJob[],
@@ -46,11 +46,11 @@ export function takeoverOf(
   const recorded = new Map(
     records.filter((job) => job.tag === tag).map((job) => [slotName(job.ref), job]),
   );
-  const left = statuses?.filter(
+  const activeStatuses = statuses?.filter(
     ({ ref, comment, state }) =>
       state !== "ended" && (comment === tag || recorded.has(slotName(ref))),
   );
-  const found = (left ?? [...recorded.values()]).map(({ ref }): AdoptedJob => {
+  const found = (activeStatuses ?? [...recorded.values()]).map(({ ref }): AdoptedJob => {
     const { mark, after } = recorded.get(slotName(ref)) ?? {};
     return { ref, mark, isStandby: after !== undefined && after === ownJob?.name };
   });
@@ -59,8 +59,10 @@ export function takeoverOf(
     names.has(name) ? [] : (mark ?? []),
   );
   const canSubmitFromJob = ownJob === undefined || records.some(({ isFromJob }) => isFromJob);
-  const started = predecessor ? (left ?? []) : [];
-  const running = started.filter(({ state }) => state === "running" || state === "ending");
+  const inheritedStatuses = predecessor ? (activeStatuses ?? []) : [];
+  const running = inheritedStatuses.filter(
+    ({ state }) => state === "running" || state === "ending",
+  );
   const nameOf = ({ ref }: JobStatus) => slotName(ref);
   const mayReturn = (status: JobStatus) =>
     status.state === "running" &&
@@ -83,7 +85,7 @@ export function takeoverOf(
       isRefusalFinal: canSubmitFromJob && recorded.size === 0 && found.length === 0,
       endedCalls: keeper.endedCalls(),
       lastUsedRound: endedJobMarks.reduce<DetachedOptions["lastUsedRound"]>(laterMark, null),
-      lastEnd: lastEndOf(recorded, statuses ?? []),
+      lastEnd: describeLastEnd(recorded, statuses ?? []),
     },
   };
 }
@@ -101,7 +103,7 @@ export function hasAnyStarted(
   return statuses.some((status) => names.has(slotName(status.ref)) && hasRun(status));
 }
 
-function lastEndOf(
+function describeLastEnd(
   recorded: ReadonlyMap<string, RecordedJob>,
   statuses: readonly JobStatus[],
 ): string {
@@ -112,13 +114,13 @@ function lastEndOf(
   const last = ended.sort((a, b) => submittedMs(a) - submittedMs(b)).at(-1);
   if (last === undefined) return "the last job has left the queue";
   const code = last.exitCode ? `, exit code ${last.exitCode}` : "";
-  return `job ${slotName(last.ref)} ended: ${textOf(last)}${code}`;
+  return `job ${slotName(last.ref)} ended: ${statusText(last)}${code}`;
 }
 
-const textOf = ({ word, reason }: JobStatus): string =>
+const statusText = ({ word, reason }: JobStatus): string =>
   reason === "" ? word : `${word} (${reason})`;
 
-const states = {
+const runJobStates = {
   pending: "pending",
   held: "held",
   starting: "running",
@@ -128,7 +130,7 @@ const states = {
 } as const;
 
 /** Some batch systems report a job that they have killed at its time limit as failed, or give no outcome. */
-const mayBeTimeout: readonly JobStatus["outcome"][] = ["timeout", "failed", null];
+const timeoutLikeOutcomes: readonly JobStatus["outcome"][] = ["timeout", "failed", null];
 
 /** A run's records of the jobs that it has submitted and cancelled. */
 export interface RunRecords {
@@ -138,7 +140,7 @@ export interface RunRecords {
 }
 
 /** Converts a queue status to a `RunJob`. Returns undefined if the job does not belong to this run. */
-export function runJobOf(
+export function toRunJob(
   status: JobStatus,
   { run, jobs, cancelled }: RunRecords,
 ): RunJob | undefined {
@@ -147,21 +149,21 @@ export function runJobOf(
   // A job has a tag but no record if the submitting process was killed or got no answer.
   const tag = record?.tag ?? status.comment;
   if (!tag.includes(run)) return undefined;
-  const hasWorker = tag !== candidateTag(run);
+  const hasWorker = tag !== coordinatorTag(run);
   const canceller = cancelled.has(name) ? "run" : "user";
-  const alike = record ?? [...jobs.values()].find((job) => job.tag === tag);
+  const sameTagRecord = record ?? [...jobs.values()].find((job) => job.tag === tag);
   return {
     name,
     cluster: hasWorker ? tag.slice(workersTag("").length) : undefined,
-    mayCoordinate: !hasWorker || alike?.mayCoordinate === true,
-    state: isSuspended(status) ? "held" : states[status.state],
+    mayCoordinate: !hasWorker || sameTagRecord?.mayCoordinate === true,
+    state: isSuspended(status) ? "held" : runJobStates[status.state],
     isHopeless: status.isHopeless && !isBlocked(status),
     isBlocked: isBlocked(status),
-    mayHaveTimedOut: status.state === "ended" && mayBeTimeout.includes(status.outcome),
+    mayHaveTimedOut: status.state === "ended" && timeoutLikeOutcomes.includes(status.outcome),
     after: record?.after,
     cancelledBy: status.outcome === "cancelled" ? canceller : undefined,
     submittedMs: record?.mark?.atMs,
     endMs: status.endMs ?? undefined,
-    text: textOf(status),
+    text: statusText(status),
   };
 }

@@ -5,7 +5,7 @@ import { randomUUID } from "node:crypto";
 import { renameSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { KeptCluster } from "@acme/client";
-import { namesInSync, readTextNow, unlessGone } from "@acme/runtime/files";
+import { ignoreIfGone, namesInSync, readTextNow } from "@acme/runtime/files";
 import type { JobQueueOptions } from "../cluster-options.js";
 import { type JobMark, slotName } from "../core/index.js";
 import type { JobRef } from "../drivers/driver.js";
@@ -31,18 +31,19 @@ export function recordJobs(
 ): void {
   if (refs[0] === undefined) return;
   const jobs = refs.map((ref) => ({ ref, ...details }));
-  write(folder, `jobs-${slotName(refs[0])}`, jobs);
+  writeRecord(folder, `jobs-${slotName(refs[0])}`, jobs);
 }
 
 /** Reads all job records. Returns an empty list once the run has ended and its folder is removed. */
-export const recordedJobs = (folder: string): RecordedJob[] => readAll(folder, "jobs-");
+export const recordedJobs = (folder: string): RecordedJob[] => readRecords(folder, "jobs-");
 
 /** Records that the run itself cancelled these jobs, to distinguish them from jobs that the user cancelled. */
 export function recordCancelled(folder: string, refs: readonly JobRef[]): void {
-  if (refs[0] !== undefined) write(folder, `cancelled-${slotName(refs[0])}`, refs.map(slotName));
+  if (refs[0] !== undefined)
+    writeRecord(folder, `cancelled-${slotName(refs[0])}`, refs.map(slotName));
 }
 
-export const cancelledByRun = (folder: string): string[] => readAll(folder, "cancelled-");
+export const cancelledByRun = (folder: string): string[] => readRecords(folder, "cancelled-");
 
 /** A job that ends with the outcome of a submission; see `outcome-jobs.ts`. */
 export interface OutcomeJob {
@@ -54,55 +55,56 @@ export interface OutcomeJob {
 }
 
 export const recordOutcomeJob = (folder: string, job: OutcomeJob): void =>
-  write(folder, `outcome-job-${job.ref.jobId}`, [job]);
+  writeRecord(folder, `outcome-job-${job.ref.jobId}`, [job]);
 
 export const recordedOutcomeJobs = (folder: string): OutcomeJob[] =>
-  readAll(folder, "outcome-job-");
+  readRecords(folder, "outcome-job-");
 
 /** What the queue has shown of the run's own outcome job. */
 type OutcomeEvent = "started" | "cancelled";
 
 export const recordOutcomeEvent = (folder: string, event: OutcomeEvent): void =>
-  write(folder, `outcome-${event}`, true);
+  writeRecord(folder, `outcome-${event}`, true);
 
 export const hasOutcomeEvent = (folder: string, event: OutcomeEvent): boolean =>
-  read(join(folder, `outcome-${event}.json`)) !== undefined;
+  readRecord(join(folder, `outcome-${event}.json`)) !== undefined;
 
 /** Records that the begin time or dependency of the run's first jobs has been met. */
-export const recordStart = (folder: string): void => write(folder, "started", [true]);
+export const recordStart = (folder: string): void => writeRecord(folder, "started", [true]);
 
-export const isStartRecorded = (folder: string): boolean => readAll(folder, "started").length > 0;
+export const isStartRecorded = (folder: string): boolean =>
+  readRecords(folder, "started").length > 0;
 
 /** Records a cluster's options, so that later processes submit identical jobs without querying the partitions. */
 export function recordOptions({ folder, name }: KeptCluster, options: JobQueueOptions): void {
-  const { scheduler: _, ...plain } = options;
-  write(folder, `cluster-${name}`, plain);
+  const { scheduler: _, ...storedOptions } = options;
+  writeRecord(folder, `cluster-${name}`, storedOptions);
 }
 
 /** Undefined if the cluster was never started. */
 export function recordedOptions({ folder, name }: KeptCluster): JobQueueOptions | undefined {
-  return read(join(folder, `cluster-${name}.json`));
+  return readRecord(join(folder, `cluster-${name}.json`));
 }
 
-function write(folder: string, name: string, value: unknown): void {
+function writeRecord(folder: string, name: string, value: unknown): void {
   const temporary = join(folder, `.${randomUUID()}.tmp`);
   try {
     writeFileSync(temporary, JSON.stringify(value));
     renameSync(temporary, join(folder, `${name}.json`));
   } catch (error) {
     // The folder is removed when the run ends, which another process may do at any time.
-    unlessGone(error);
+    ignoreIfGone(error);
   }
 }
 
 /** Undefined if there is no such file. */
-function read<T>(path: string): T | undefined {
+function readRecord<T>(path: string): T | undefined {
   const text = readTextNow(path);
   return text === undefined ? undefined : JSON.parse(text);
 }
 
-function readAll<T>(folder: string, prefix: string): T[] {
+function readRecords<T>(folder: string, prefix: string): T[] {
   const isRecord = (name: string) => name.startsWith(prefix) && name.endsWith(".json");
   const names = namesInSync(folder).filter(isRecord);
-  return names.flatMap((name) => read<T[]>(join(folder, name)) ?? []);
+  return names.flatMap((name) => readRecord<T[]>(join(folder, name)) ?? []);
 }

@@ -9,7 +9,7 @@ import { recordedOptions } from "./job-records.js";
 
 export type DetachableSystem = keyof typeof clusterClasses;
 
-export function startRecorded(
+export function startFromRecord(
   system: DetachableSystem,
   kept: KeptCluster,
   options: JobQueueOptions,
@@ -27,7 +27,7 @@ export async function continueCluster(
   { kept, isOneOfSeveral, signal }: ProvideOptions,
 ): Promise<JobQueueCluster> {
   const run = kept as KeptCluster;
-  const cluster = await startRecorded(system, run, recordedOptions(run) ?? {});
+  const cluster = await startFromRecord(system, run, recordedOptions(run) ?? {});
   const { ownJob, runName } = run.keeper ?? {};
   // A coordinator inside a job must never wait for another job. Other coordinators wait for the first
   // worker, which shows whether the nodes can see the run folder.

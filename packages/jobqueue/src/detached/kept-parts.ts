@@ -13,7 +13,7 @@ import { shellLimits } from "../shell/limits.js";
 import type { QueuePoll } from "../shell/queue-poll.js";
 import type { JobWatch } from "../shell/watchdog.js";
 import type { StartGate } from "../start-gate.js";
-import { hasAnyStarted, takeoverOf, workersTag } from "./found-jobs.js";
+import { hasAnyStarted, planTakeover, workersTag } from "./found-jobs.js";
 import { recordCancelled, recordedJobs, recordJobs } from "./job-records.js";
 import { OutcomeJobs } from "./outcome-jobs.js";
 
@@ -65,44 +65,44 @@ interface DetachedQueue {
   readonly startGate?: StartGate | undefined;
 }
 
-/** @param scriptWith - builds the cluster's job script with additional directives */
+/** @param buildScript - builds the cluster's job script with additional directives */
 export async function detachedParts(
   { name, folder }: KeptCluster,
   keeper: JobKeeper,
   { driver, commands, poll, job, startGate }: DetachedQueue,
-  scriptWith: (directives: readonly string[]) => string,
+  buildScript: (directives: readonly string[]) => string,
 ): Promise<DetachedParts> {
   const records = recordedJobs(folder);
   const refs = records.map(({ ref }) => ref);
-  const queried = records.length === 0 ? Promise.resolve([]) : poll.query(refs);
+  const pendingPoll = records.length === 0 ? Promise.resolve([]) : poll.query(refs);
   // A coordinator must be able to use the existing jobs even if compute nodes cannot query the queue.
-  const statuses = await (keeper.coordinates ? queried.catch(() => undefined) : queried);
-  const takeover = takeoverOf(name, keeper, records, statuses);
+  const statuses = await (keeper.coordinates ? pendingPoll.catch(() => undefined) : pendingPoll);
+  const takeover = planTakeover(name, keeper, records, statuses);
   if (keeper.ownJob?.hasWorker || hasAnyStarted(name, records, statuses ?? [])) startGate?.open();
   const ownName = keeper.ownJob?.name;
   const coordinatorJob = [...refs, ...takeover.found.map(({ ref }) => ref)].find(
     (ref) => slotName(ref) === ownName,
   );
-  const waits = coordinatorJob && driver.after?.(coordinatorJob);
+  const dependency = coordinatorJob && driver.after?.(coordinatorJob);
   const details = {
     tag: workersTag(name),
     mayCoordinate: keeper.launcher !== undefined,
     isFromJob: ownName !== undefined,
   };
-  const logs =
+  const logHint =
     job.logDirectory === null ? "" : `; the output of the jobs is in ${job.logDirectory}`;
   const outcomeJobs = new OutcomeJobs({ name: keeper.runName, folder }, driver, commands);
-  if (statuses !== undefined) void outcomeJobs.listed(statuses);
+  if (statuses !== undefined) void outcomeJobs.onListed(statuses);
   return {
     ...takeover,
-    detached: { ...takeover.detached, lastEnd: takeover.detached.lastEnd + logs },
+    detached: { ...takeover.detached, lastEnd: takeover.detached.lastEnd + logHint },
     keeper,
-    standbyScript: scriptWith(waits ? [waits] : []),
+    standbyScript: buildScript(dependency ? [dependency] : []),
     submitted: (jobs, { mark, isStandby }) => {
       recordJobs(folder, jobs, { ...details, mark, after: isStandby ? ownName : undefined });
-      void outcomeJobs.submitted(jobs);
+      void outcomeJobs.onSubmitted(jobs);
     },
-    listed: (all) => void outcomeJobs.listed(all),
+    listed: (all) => void outcomeJobs.onListed(all),
     cancelling: (jobs) => recordCancelled(folder, jobs),
   };
 }

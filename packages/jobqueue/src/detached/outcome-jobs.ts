@@ -28,7 +28,7 @@ export class OutcomeJobs {
   readonly #driver: BatchDriver;
   readonly #commands: CommandRunner;
   /** The ids of the run's jobs that may still be in the queue. */
-  #live = new Set<string>();
+  #liveJobIds = new Set<string>();
 
   constructor(run: KeptCluster, driver: BatchDriver, commands: CommandRunner) {
     this.#run = run;
@@ -36,29 +36,32 @@ export class OutcomeJobs {
     this.#commands = commands;
   }
 
-  submitted(refs: readonly JobRef[]): Promise<void> {
-    for (const { jobId } of refs) this.#live.add(jobId);
-    return this.#forEach((job) => this.#update(job));
+  onSubmitted(refs: readonly JobRef[]): Promise<void> {
+    for (const { jobId } of refs) this.#liveJobIds.add(jobId);
+    return this.#forEach((job) => this.#updateDependency(job));
   }
 
-  listed(statuses: readonly JobStatus[]): Promise<void> {
+  onListed(statuses: readonly JobStatus[]): Promise<void> {
     return this.#forEach(async (job) => {
-      const recorded = new Set(recordedJobs(this.#run.folder).map(({ ref }) => ref.jobId));
-      const ofRun = statuses.filter(
-        ({ ref, comment }) => recorded.has(ref.jobId) || comment.includes(this.#run.name),
+      const recordedIds = new Set(recordedJobs(this.#run.folder).map(({ ref }) => ref.jobId));
+      const runStatuses = statuses.filter(
+        ({ ref, comment }) => recordedIds.has(ref.jobId) || comment.includes(this.#run.name),
       );
-      this.#live = new Set(ofRun.flatMap(({ ref, state }) => (state === "ended" ? [] : ref.jobId)));
+      this.#liveJobIds = new Set(
+        runStatuses.flatMap(({ ref, state }) => (state === "ended" ? [] : ref.jobId)),
+      );
       const status = statuses.find(({ ref }) => ref.jobId === job.ref.jobId);
       // An answer without any of our jobs may be about another cluster.
-      if (job.isOwn && (status !== undefined || ofRun.length > 0)) this.#recordStatus(status);
-      if (status?.state === "pending" || status?.state === "held") await this.#update(job);
+      if (job.isOwn && (status !== undefined || runStatuses.length > 0)) this.#recordStatus(status);
+      if (status?.state === "pending" || status?.state === "held")
+        await this.#updateDependency(job);
     });
   }
 
   /** Never rejects: the run goes on if its files or the batch system are unavailable for a while. */
-  async #forEach(act: (job: OutcomeJob) => Promise<void>): Promise<void> {
+  async #forEach(action: (job: OutcomeJob) => Promise<void>): Promise<void> {
     try {
-      for (const job of recordedOutcomeJobs(this.#run.folder)) await act(job);
+      for (const job of recordedOutcomeJobs(this.#run.folder)) await action(job);
     } catch {
       // The next poll tries again.
     }
@@ -76,8 +79,8 @@ export class OutcomeJobs {
     }
   }
 
-  async #update(job: OutcomeJob): Promise<void> {
-    const after = [...this.#live];
+  async #updateDependency(job: OutcomeJob): Promise<void> {
+    const after = [...this.#liveJobIds];
     const command = this.#driver.waitFor?.(job.ref, after);
     if (command === undefined || after.every((id) => job.after?.includes(id))) return;
     // Record it first, so that a site which refuses the update is not asked again at every poll.

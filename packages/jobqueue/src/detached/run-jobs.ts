@@ -13,7 +13,7 @@ import { readTail } from "../shell/job-logs.js";
 import { shellLimits } from "../shell/limits.js";
 import { localDriver, siteDriver } from "../shell/local-driver.js";
 import { QueuePoll } from "../shell/queue-poll.js";
-import { candidateTag, type RunRecords, runJobOf } from "./found-jobs.js";
+import { coordinatorTag, type RunRecords, toRunJob } from "./found-jobs.js";
 import {
   cancelledByRun,
   hasOutcomeEvent,
@@ -24,7 +24,7 @@ import {
   recordJobs,
   recordOutcomeJob,
 } from "./job-records.js";
-import { type DetachableSystem, startRecorded } from "./kept-cluster.js";
+import { type DetachableSystem, startFromRecord } from "./kept-cluster.js";
 import { launcherCommand } from "./kept-parts.js";
 import { OutcomeJobs, outcomeRef } from "./outcome-jobs.js";
 
@@ -44,24 +44,26 @@ export class BatchRunJobs implements RunJobs {
 
   async submitCandidate(candidate: CandidateJob): Promise<string> {
     const { launcher, memoryBytes: memory, partition, walltime, account, jobOptions } = candidate;
-    const { jobOf } = await import("../start-parts.js");
+    const { prepareJob } = await import("../start-parts.js");
     const queue = partition === "auto" ? undefined : partition;
     const coordinatorOptions = { in: "job", jobName: "acme-coordinator", memory } as const;
     const options = schedulerJobOptions(
       definedOnly({ queue, walltime, account }),
       coordinatorOptions,
     );
-    const { job } = jobOf(this.#system, options, this.#run.name);
+    const { job } = prepareJob(this.#system, options, this.#run.name);
     const driver = siteDriver(await this.#driver(), job);
     const directives = [...job.directives, ...[jobOptions ?? []].flat()];
-    const small = { ...job, jobMemory: null, directives, epilogue: [] };
-    const tag = candidateTag(this.#run.name);
+    const coordinatorJob = { ...job, jobMemory: null, directives, epilogue: [] };
+    const tag = coordinatorTag(this.#run.name);
     const workerCommand = launcherCommand(launcher, job, driver);
-    const script = driver.script(small, { tag, workerCommand });
-    const printed = await this.#commands.run(driver.submit(script, 1, small)).catch((error) => {
-      throw new SubmitError((error as Error).message, script, error);
-    });
-    const refs = driver.parseSubmit(printed, 1);
+    const script = driver.script(coordinatorJob, { tag, workerCommand });
+    const stdout = await this.#commands
+      .run(driver.submit(script, 1, coordinatorJob))
+      .catch((error) => {
+        throw new SubmitError((error as Error).message, script, error);
+      });
+    const refs = driver.parseSubmit(stdout, 1);
     recordJobs(this.#run.folder, refs, {
       tag,
       mark: { round: 0, endedCalls: 0, atMs: Date.now() },
@@ -74,7 +76,7 @@ export class BatchRunJobs implements RunJobs {
     const options = recordedOptions(kept);
     if (options === undefined) return;
     const nWorkers = jobs * (options.processes ?? 1);
-    const cluster = await startRecorded(this.#system, kept, { ...options, nWorkers });
+    const cluster = await startFromRecord(this.#system, kept, { ...options, nWorkers });
     await cluster.close();
   }
 
@@ -88,7 +90,7 @@ export class BatchRunJobs implements RunJobs {
     const refs = [...this.#recordCache.values()].map(({ ref }) => ref);
     const driver = await this.#driver();
     const outcomeJobs = new OutcomeJobs(this.#run, driver, this.#commands);
-    const poll = new QueuePoll(driver, this.#commands, (all) => outcomeJobs.listed(all));
+    const poll = new QueuePoll(driver, this.#commands, (all) => outcomeJobs.onListed(all));
     const statuses = await poll.query(refs);
     const records: RunRecords = {
       run,
@@ -96,28 +98,29 @@ export class BatchRunJobs implements RunJobs {
       cancelled: new Set(cancelledByRun(folder)),
     };
     return statuses.flatMap((status) => {
-      const job = runJobOf(status, records);
+      const job = toRunJob(status, records);
       return job === undefined ? [] : { job, status };
     });
   }
 
-  async cancel(which: (job: RunJob) => boolean): Promise<void> {
+  async cancel(shouldCancel: (job: RunJob) => boolean): Promise<void> {
     const driver = await this.#driver();
-    const untilMs = performance.now() + shellLimits.closeMs;
+    const deadlineMs = performance.now() + shellLimits.closeMs;
     for (; ; await sleep(shellLimits.commandSpacingMs)) {
-      const left = (await this.#queryJobs()).filter(
-        ({ job }) => job.state !== "ended" && which(job),
+      const remainingJobs = (await this.#queryJobs()).filter(
+        ({ job }) => job.state !== "ended" && shouldCancel(job),
       );
-      if (left.length === 0) return;
-      if (performance.now() > untilMs) {
-        const names = left.map(({ job }) => job.name).join(", ");
+      if (remainingJobs.length === 0) return;
+      if (performance.now() > deadlineMs) {
+        const names = remainingJobs.map(({ job }) => job.name).join(", ");
         throw new JobClusterError(`jobs ${names} were cancelled, but are still in the queue`);
       }
-      const refs = left.map(({ status }) => status.ref);
+      const refs = remainingJobs.map(({ status }) => status.ref);
       recordCancelled(this.#run.folder, refs);
       // Ignore errors, since the next poll shows whether the jobs were cancelled.
       for (const command of driver.cancel(refs)) await this.#commands.run(command).catch(() => {});
-      if (left.some(({ job }) => job.state === "running")) await sleep(shellLimits.schedulerPollMs);
+      if (remainingJobs.some(({ job }) => job.state === "running"))
+        await sleep(shellLimits.schedulerPollMs);
     }
   }
 
@@ -142,8 +145,8 @@ export class BatchRunJobs implements RunJobs {
     const cluster = tag?.split(":")[1] ?? "";
     const options = recordedOptions({ ...this.#run, name: cluster });
     if (ref === undefined || options === undefined) return undefined;
-    const { jobOf } = await import("../start-parts.js");
-    const { job } = jobOf(this.#system, options, cluster);
+    const { prepareJob } = await import("../start-parts.js");
+    const { job } = prepareJob(this.#system, options, cluster);
     const log = siteDriver(await this.#driver(), job).logFile(job, ref);
     const output = await readTail(log, shellLimits.tailBytes);
     const outcome = status?.outcome ?? null;

@@ -33,8 +33,8 @@ export async function startDetached(
     phase !== "over" &&
     workers === 0 &&
     (batchState === "" ? running : returning).includes(name ?? "");
-  const untilMs = performance.now() + (running.length === 0 ? 0 : shellLimits.reconnectGraceMs);
-  while (performance.now() < untilMs) {
+  const deadlineMs = performance.now() + (running.length === 0 ? 0 : shellLimits.reconnectGraceMs);
+  while (performance.now() < deadlineMs) {
     await sleep(shellLimits.schedulerFileMs);
     if (!cluster.jobs().some(isAwaited)) return;
   }
@@ -45,18 +45,20 @@ async function rejectImpossibleJobs(cluster: JobQueueCluster, parts: ClusterPart
   const names = new Set(refs.map(slotName));
   const poll = new QueuePoll(parts.driver, parts.commands);
   // If the poll fails, keep the jobs. The run's status will show why they are pending.
-  const ask = async () =>
+  const queryStatuses = async () =>
     (await poll.query(refs).catch(() => [])).filter(({ ref }) => names.has(slotName(ref)));
   // Give SLURM time to examine the new jobs, since this is the only chance to reject an impossible request.
-  const untilMs =
+  const deadlineMs =
     performance.now() + (parts.driver.system === "slurm" ? shellLimits.examinedMs : 0);
   const isUnexamined = ({ state, reason }: JobStatus) => state === "pending" && reason === "";
-  let statuses = await ask();
-  while (statuses.length > 0 && statuses.every(isUnexamined) && performance.now() < untilMs) {
+  let statuses = await queryStatuses();
+  while (statuses.length > 0 && statuses.every(isUnexamined) && performance.now() < deadlineMs) {
     await sleep(shellLimits.schedulerPollMs);
-    statuses = await ask();
+    statuses = await queryStatuses();
   }
-  const never = statuses.find(({ isHopeless }) => isHopeless);
-  if (never === undefined) return;
-  throw new WorkersNotStartedError(`its jobs can never run: the queue says ${never.reason}`);
+  const impossibleJob = statuses.find(({ isHopeless }) => isHopeless);
+  if (impossibleJob === undefined) return;
+  throw new WorkersNotStartedError(
+    `its jobs can never run: the queue says ${impossibleJob.reason}`,
+  );
 }

@@ -6,7 +6,7 @@ import type { BatchDriver, BatchSystem, Command } from "./driver.js";
 /** Sites that require an account often give users a default account that cannot submit jobs. */
 const defaultAccountLimit = /\bAssoc(?:Max|Grp)SubmitJobs?Limit/;
 /** Does not match plain `accounting`, which appears in all of SLURM's messages about limits. */
-const ofAccount = /\b(?:accounts?|project|accounting.group)\b/i;
+const accountPattern = /\b(?:accounts?|project|accounting.group)\b/i;
 
 /** These systems charge jobs to projects, and have no accounts. */
 const projectOptions: Readonly<Partial<Record<BatchSystem, string>>> = {
@@ -22,7 +22,7 @@ function accountAdvice(stderr: string, system: BatchSystem): string | undefined 
   if (defaultAccountLimit.test(stderr)) {
     return `No account was given. If you have no other jobs, your default account may submit none: ${option}`;
   }
-  return ofAccount.test(stderr)
+  return accountPattern.test(stderr)
     ? `No account was given. If this site needs one, ${option}`
     : undefined;
 }
@@ -43,9 +43,9 @@ export function withAccountAdvice(driver: BatchDriver): BatchDriver {
 const withAdvice = <C extends Command>(command: C, system: BatchSystem): C => ({
   ...command,
   onRefusal(stderr: string) {
-    const after = command.onRefusal?.(stderr) ?? {};
-    if (after.instead !== undefined)
-      return { ...after, instead: withAdvice(after.instead, system) };
-    return { advice: accountAdvice(stderr, system) ?? after.advice };
+    const refusalResult = command.onRefusal?.(stderr) ?? {};
+    if (refusalResult.instead !== undefined)
+      return { ...refusalResult, instead: withAdvice(refusalResult.instead, system) };
+    return { advice: accountAdvice(stderr, system) ?? refusalResult.advice };
   },
 });

@@ -42,11 +42,11 @@ export interface Command {
   /** Called just before the command runs. Throwing prevents it from running. */
   readonly onStart?: (() => void) | undefined;
   /** Called with the command's output after a permanent failure, to suggest an alternative or advice. */
-  readonly onRefusal?: ((stderr: string) => AfterRefusal) | undefined;
+  readonly onRefusal?: ((stderr: string) => RefusalResult) | undefined;
 }
 
 /** The response to a rejected command: an equivalent command to try instead, or advice for the user. */
-export interface AfterRefusal {
+export interface RefusalResult {
   readonly instead?: Command | undefined;
   /** A warning to show when `instead` is used. */
   readonly warning?: string | undefined;
@@ -59,7 +59,7 @@ export interface SubmitCommand extends Command {
 }
 
 /**
- * A job's state in the batch system. `ended` covers all final states, and `outcome` gives the cause.
+ * A job's state in the batch system. `endedState` covers all final states, and `outcome` gives the cause.
  * `ending` is not final, because a job that is being requeued looks like one that is completing.
  */
 export type BatchState = "pending" | "held" | "starting" | "running" | "ending" | "ended";
@@ -118,7 +118,7 @@ export interface ScriptContext {
 }
 
 /** A batch system's syntax for time limits. A limit written in this syntax is passed on unchanged. */
-export interface TimeForm {
+export interface TimeFormat {
   /** Matches the limits that the system accepts. */
   readonly accepts: RegExp;
   /** The unit of a bare number, in milliseconds. */
@@ -128,14 +128,14 @@ export interface TimeForm {
 }
 
 /** Distinguishes systems whose commands have the same names, but different options or output. */
-export interface Dialects {
+export interface DialectDetection {
   readonly question: Command;
   /** Chooses a driver from the output of `question`, even if that command failed. */
   choose(stdout: string, stderr: string): BatchDriver;
 }
 
 /** Checks whether a pending job can ever run, for systems whose queue listing does not show this. */
-export interface Prospects {
+export interface FeasibilityCheck {
   question(ref: JobRef): Command;
   /** Returns why the job can never run, or null if it might. */
   whyNever(stdout: string): string | null;
@@ -174,7 +174,7 @@ export interface BatchDriver extends Poll {
   readonly system: BatchSystem;
   /** Returns a variant of this driver that uses a site's options. */
   forSite?(site: SiteArguments): BatchDriver;
-  readonly timeForm: TimeForm;
+  readonly timeForm: TimeFormat;
   /** The default first line of a job script. If omitted, scripts use bash. */
   readonly shebang?: string;
   /** Builds the job script. */
@@ -193,7 +193,7 @@ export interface BatchDriver extends Poll {
   /** Poll interval while jobs are pending or starting. The default is in `core/limits.ts`. */
   readonly pollMs?: number;
   /** How to detect which variant of the batch system is installed. */
-  readonly dialects?: Dialects;
+  readonly dialects?: DialectDetection;
   /** @throws BatchOutputError */
   parseSubmit(stdout: string, count: number): JobRef[];
   /** Returns as few commands as possible that cancel the jobs. */
@@ -201,7 +201,7 @@ export interface BatchDriver extends Poll {
   /** The poll to use if the normal one is rejected. */
   readonly fallback?: Poll;
   readonly narrower?: NarrowerPoll | undefined;
-  readonly prospects?: Prospects;
+  readonly prospects?: FeasibilityCheck;
   /** Prints addresses of nodes, one per line. */
   readonly nodeAddresses?: Command;
   /**
@@ -220,5 +220,5 @@ export interface BatchDriver extends Poll {
 /** Our interpretation of one of a batch system's job states. */
 export type StateMapping = Pick<JobStatus, "state" | "outcome">;
 
-export const ended = (outcome: BatchOutcome): StateMapping => ({ state: "ended", outcome });
-export const now = (state: BatchState): StateMapping => ({ state, outcome: null });
+export const endedState = (outcome: BatchOutcome): StateMapping => ({ state: "ended", outcome });
+export const activeState = (state: BatchState): StateMapping => ({ state, outcome: null });

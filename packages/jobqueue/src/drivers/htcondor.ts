@@ -14,23 +14,23 @@ import type {
   ScriptContext,
   SiteArguments,
 } from "./driver.js";
-import { ended, now, type StateMapping } from "./driver.js";
+import { activeState, endedState, type StateMapping } from "./driver.js";
 import { arrayRefs } from "./index-ranges.js";
-import { type Fields, numberOf, parseJson, textOf } from "./json.js";
+import { type Fields, numberOrNull, parseJson, stringOrEmpty } from "./json.js";
 import { isSkipped, shellLines } from "./script-text.js";
 
 function htcondorDriver({
   submitCommandExtra = [],
   cancelCommandExtra = [],
 }: SiteArguments): BatchDriver {
-  const which = queueIn([...submitCommandExtra, ...cancelCommandExtra]);
-  const further = cancelCommandExtra.filter((word) => !which.includes(word));
+  const queueOptions = extractQueueOptions([...submitCommandExtra, ...cancelCommandExtra]);
+  const otherCancelOptions = cancelCommandExtra.filter((word) => !queueOptions.includes(word));
   return {
     system: "htcondor",
     forSite: htcondorDriver,
     timeForm: { accepts: /^\d+$/, numberMs: 1000, firstOfTwoMs: null },
     shebang: "#!/usr/bin/env condor_submit",
-    // `argumentsOf` passes the job's name to bash as `$0`.
+    // `argumentsByPath` passes the job's name to bash as `$0`.
     slotExpression: "$0",
     restartsExpression: `$(sed -n 's/^NumJobStarts = //p' "$_CONDOR_JOB_AD")`,
 
@@ -44,38 +44,40 @@ function htcondorDriver({
     parseSubmit,
 
     cancel(refs) {
-      const argv = ["condor_rm", ...which, ...further, ...refs.map(idOf)];
+      const argv = ["condor_rm", ...queueOptions, ...otherCancelOptions, ...refs.map(condorJobId)];
       return refs.length === 0 ? [] : [{ argv, forgives: /not found|Couldn't find/ }];
     },
 
     // Without job ids, condor_q lists this user's jobs.
     poll: (): Command => ({
-      argv: ["condor_q", ...which, "-json", "-attributes", condorAttributes],
+      argv: ["condor_q", ...queueOptions, "-json", "-attributes", condorAttributes],
     }),
     parsePoll: parseCondorJson,
 
     prospects: {
-      question: (ref): Command => ({ argv: ["condor_q", ...which, "-better-analyze", idOf(ref)] }),
+      question: (ref): Command => ({
+        argv: ["condor_q", ...queueOptions, "-better-analyze", condorJobId(ref)],
+      }),
       whyNever: neverRunsReason,
     },
 
     nodeAddresses: { argv: ["condor_status", "-limit", "3", "-autoformat", "Machine"] },
     logFile: ({ logDirectory }, ref) =>
-      logDirectory === null ? null : `${logDirectory}/worker-${idOf(ref)}.out`,
+      logDirectory === null ? null : `${logDirectory}/worker-${condorJobId(ref)}.out`,
   };
 }
 
 function script(job: ResolvedJob, context: ScriptContext): string {
   if (job.queue !== null) {
-    const instead = 'say where jobs may run by jobExtraDirectives, as in ["Requirements = …"]';
-    throw new JobOptionError("queue", `HTCondor has no queues: ${instead}`);
+    const advice = 'say where jobs may run by jobExtraDirectives, as in ["Requirements = …"]';
+    throw new JobOptionError("queue", `HTCondor has no queues: ${advice}`);
   }
   return [
     job.shebang,
     "",
-    ...descriptionOf(job, context),
+    ...descriptionLines(job, context),
     "",
-    `Arguments = ${argumentsOf(job, context)}`,
+    `Arguments = ${bashArguments(job, context)}`,
     "Executable = /bin/bash",
     // Use the node's own bash, even if file transfer is enabled.
     "transfer_executable = False",
@@ -94,31 +96,31 @@ function parseSubmit(stdout: string, count: number): JobRef[] {
 }
 
 /** Extracts the `-pool` and `-name` options, which every command needs at a site with several queues. */
-function queueIn(extra: readonly string[]): string[] {
+function extractQueueOptions(extra: readonly string[]): string[] {
   return ["-pool", "-name"].flatMap((option) => {
     const at = extra.lastIndexOf(option);
     return at < 0 ? [] : extra.slice(at, at + 2);
   });
 }
 
-const idOf = ({ jobId, index }: JobRef): string => `${jobId}.${index ?? 0}`;
+const condorJobId = ({ jobId, index }: JobRef): string => `${jobId}.${index ?? 0}`;
 
 /** Returns the description's lines. As in dask-jobqueue, a repeated key keeps its first position and last value. */
-function descriptionOf(job: ResolvedJob, { tag }: ScriptContext): string[] {
+function descriptionLines(job: ResolvedJob, { tag }: ScriptContext): string[] {
   const lines = [
-    ...requestOf(job),
-    ...outputOf(job),
+    ...requestLines(job),
+    ...logLines(job),
     ...removalPolicy(job),
     `MY.AcmeCluster = "${tag}"`,
   ];
-  const kept = lines.filter((line) => !isSkipped(line, job.skip));
-  const byName = new Map([...kept, ...job.directives].map((line) => [nameIn(line), line]));
+  const keptLines = lines.filter((line) => !isSkipped(line, job.skip));
+  const byName = new Map([...keptLines, ...job.directives].map((line) => [lineKey(line), line]));
   return [...byName.values()];
 }
 
-const nameIn = (line: string): string => line.split("=", 1)[0]?.trim() ?? line;
+const lineKey = (line: string): string => line.split("=", 1)[0]?.trim() ?? line;
 
-function requestOf(job: ResolvedJob): string[] {
+function requestLines(job: ResolvedJob): string[] {
   const { diskBytes, walltimeMs } = job;
   const memoryBytes = requestedBytes(job);
   const memory = job.jobMemory ?? "floor(MY.DaskWorkerMemory / 1048576)";
@@ -140,7 +142,7 @@ function requestOf(job: ResolvedJob): string[] {
 }
 
 /** Returns the logging lines. `$F` strips the quotes from the job id for use in the file name. */
-function outputOf({ logDirectory }: ResolvedJob): string[] {
+function logLines({ logDirectory }: ResolvedJob): string[] {
   if (logDirectory === null) return [];
   return [
     `LogDirectory = ${logDirectory}`,
@@ -163,12 +165,12 @@ const removalPolicy = ({ requeue }: ResolvedJob): string[] => [
 const environmentLines = ["exec 2>&1", "export HOME=~ PATH", `unset ${threadVariables.join(" ")}`];
 
 /** Passes each script line to bash as an argument, since arguments cannot contain newlines. Bash rejoins them. */
-function argumentsOf(job: ResolvedJob, context: ScriptContext): string {
-  const begin = 'printf -v lines "%s\\n" "$@"; set --; eval "$lines"';
+function bashArguments(job: ResolvedJob, context: ScriptContext): string {
+  const bootstrap = 'printf -v lines "%s\\n" "$@"; set --; eval "$lines"';
   const lines = [...environmentLines, ...shellLines(job, context)].flatMap((one) =>
     one.split("\n"),
   );
-  return `"-c ${quoteArgument(begin)} $(ClusterId)_$(ProcId) ${lines.map(quoteArgument).join(" ")}"`;
+  return `"-c ${quoteArgument(bootstrap)} $(ClusterId)_$(ProcId) ${lines.map(quoteArgument).join(" ")}"`;
 }
 
 /** Quotes an argument by doubling its quotes, and escapes any `$` that HTCondor would expand as a macro. */
@@ -187,8 +189,8 @@ function neverRunsReason(stdout: string): string | null {
     ? /^\[\d+\] +0 +0 +(.+)$/gm
     : /^\[\d+\] +0 +(.+)$/gm;
   const unmet = [...stdout.matchAll(row)].map(([, condition]) => condition);
-  const which = unmet.length === 0 ? "" : `: none has ${unmet.join(", ")}`;
-  return `no machine matches the job's requirements${which}`;
+  const unmetText = unmet.length === 0 ? "" : `: none has ${unmet.join(", ")}`;
+  return `no machine matches the job's requirements${unmetText}`;
 }
 
 // The code below parses `condor_q -json`, which prints each job's attributes, or nothing if there are no
@@ -212,7 +214,7 @@ const stateNames = [
   "SUSPENDED",
 ];
 const [idle, removed, completed, held] = [1, 3, 4, 5];
-const byUser = 1;
+const heldByUserCode = 1;
 
 /** @throws BatchOutputError */
 function parseCondorJson(stdout: string): JobStatus[] {
@@ -221,48 +223,50 @@ function parseCondorJson(stdout: string): JobStatus[] {
   if (!Array.isArray(jobs)) {
     throw new BatchOutputError("condor_q -json", stdout, "it is not a list of jobs");
   }
-  return jobs.map(statusOf);
+  return jobs.map(parseStatus);
 }
 
-function statusOf(job: Fields): JobStatus {
-  const code = numberOf(job.JobStatus) ?? 0;
-  const restarts = numberOf(job.NumJobStarts) ?? 0;
-  const holdCode = numberOf(job.HoldReasonCode);
-  const { state, outcome } = meaningOf(job, code, restarts);
-  const startS = state === "pending" || state === "held" ? null : numberOf(job.JobCurrentStartDate);
-  const limitS = numberOf(job.AllowedExecuteDuration);
+function parseStatus(job: Fields): JobStatus {
+  const code = numberOrNull(job.JobStatus) ?? 0;
+  const restarts = numberOrNull(job.NumJobStarts) ?? 0;
+  const holdCode = numberOrNull(job.HoldReasonCode);
+  const { state, outcome } = interpretState(job, code, restarts);
+  const startS =
+    state === "pending" || state === "held" ? null : numberOrNull(job.JobCurrentStartDate);
+  const limitS = numberOrNull(job.AllowedExecuteDuration);
   const hasEnded = code === completed;
   return {
-    ref: { jobId: String(job.ClusterId), index: numberOf(job.ProcId) },
+    ref: { jobId: String(job.ClusterId), index: numberOrNull(job.ProcId) },
     state,
     outcome,
     word: stateNames[code] ?? String(code),
-    reason: code === held ? textOf(job.HoldReason) : "",
-    isHopeless: state === "held" && holdCode !== byUser,
+    reason: code === held ? stringOrEmpty(job.HoldReason) : "",
+    isHopeless: state === "held" && holdCode !== heldByUserCode,
     isPreempted: false,
-    exitCode: hasEnded ? numberOf(job.ExitCode) : null,
-    signal: hasEnded ? numberOf(job.ExitSignal) : null,
-    nodes: textOf(job.RemoteHost).replace(/^.*@/, ""),
+    exitCode: hasEnded ? numberOrNull(job.ExitCode) : null,
+    signal: hasEnded ? numberOrNull(job.ExitSignal) : null,
+    nodes: stringOrEmpty(job.RemoteHost).replace(/^.*@/, ""),
     startMs: startS === null ? null : startS * 1000,
     endMs: startS === null || limitS === null ? null : (startS + limitS) * 1000,
     restarts,
-    comment: textOf(job.AcmeCluster),
+    comment: stringOrEmpty(job.AcmeCluster),
   };
 }
 
 /** Interprets a status. A job that ran and is now held, or idle without `requeue`, is about to be removed. */
-function meaningOf(job: Fields, code: number, starts: number): StateMapping {
-  const hasRun = starts > 0;
+function interpretState(job: Fields, code: number, startCount: number): StateMapping {
+  const hasRun = startCount > 0;
   if (code === idle)
-    return hasRun && job.AcmeRequeue !== true ? ended("preempted") : now("pending");
-  if (code === held) return hasRun ? ended(heldOutcome(numberOf(job.HoldReasonCode))) : now("held");
-  if (code === removed) return now("ending");
-  if (code !== completed) return now("running");
-  return ended(job.ExitCode === 0 ? "completed" : "failed");
+    return hasRun && job.AcmeRequeue !== true ? endedState("preempted") : activeState("pending");
+  if (code === held)
+    return hasRun ? endedState(heldOutcome(numberOrNull(job.HoldReasonCode))) : activeState("held");
+  if (code === removed) return activeState("ending");
+  if (code !== completed) return activeState("running");
+  return endedState(job.ExitCode === 0 ? "completed" : "failed");
 }
 
 function heldOutcome(code: number | null): BatchOutcome {
-  if (code === byUser) return "cancelled";
+  if (code === heldByUserCode) return "cancelled";
   // These codes mean that `allowed_job_duration` or `allowed_execute_duration` was exceeded.
   if (code === 46 || code === 47) return "timeout";
   return code === 34 ? "out-of-memory" : "failed";

@@ -4,7 +4,7 @@ import { BatchOutputError } from "../errors.js";
 import type { JobRef } from "./driver.js";
 
 /** More than any batch system allows in one array. */
-const mostIndices = 10_000_000;
+const maxIndices = 10_000_000;
 
 /** Expands ranges to a list of indices. Returns null if the text is malformed. */
 export function parseRanges(text: string): number[] | null {
@@ -16,7 +16,7 @@ export function parseRanges(text: string): number[] | null {
     const first = Number(match[1]);
     const last = match[2] === undefined ? first : Number(match[2]);
     const step = match[3] === undefined ? 1 : Number(match[3]);
-    if (step < 1 || (last - first) / step >= mostIndices) return null;
+    if (step < 1 || (last - first) / step >= maxIndices) return null;
     for (let index = first; index <= last; index += step) indices.push(index);
   }
   return indices;
@@ -45,9 +45,9 @@ interface JobGroup {
 export function groupRefs(refs: readonly JobRef[]): JobGroup[] {
   const groups = new Map<string, JobGroup>();
   for (const { jobId, index } of refs) {
-    const known = groups.get(jobId);
-    if (known === undefined) groups.set(jobId, { jobId, indices: index === null ? null : [index] });
-    else if (index !== null) known.indices?.push(index);
+    const group = groups.get(jobId);
+    if (group === undefined) groups.set(jobId, { jobId, indices: index === null ? null : [index] });
+    else if (index !== null) group.indices?.push(index);
   }
   return [...groups.values()];
 }
@@ -63,16 +63,16 @@ export const rangeNames = (refs: readonly JobRef[], separator = ""): string[] =>
   );
 
 /** Parses the array indices in a command's output. @throws BatchOutputError */
-export function indicesIn(command: string, text: string): number[] {
+export function parseIndices(command: string, text: string): number[] {
   const indices = parseRanges(text);
   if (indices !== null) return indices;
   throw new BatchOutputError(command, text, "these are not job array indices");
 }
 
 /** Finds the last line that is a job id, since site wrappers may print other lines. @throws BatchOutputError */
-export function lastJobId(command: string, stdout: string, form: RegExp): RegExpExecArray {
-  const found = stdout.split("\n").map((line) => form.exec(line.trim()));
-  const last = found.findLast((match) => match !== null);
+export function lastJobId(command: string, stdout: string, pattern: RegExp): RegExpExecArray {
+  const matches = stdout.split("\n").map((line) => pattern.exec(line.trim()));
+  const last = matches.findLast((match) => match !== null);
   if (last === undefined) throw new BatchOutputError(command, stdout, "no line is a job id");
   return last;
 }

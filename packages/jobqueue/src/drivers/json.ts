@@ -12,7 +12,7 @@ export function parseJson(command: string, stdout: string): unknown {
   }
 }
 
-export const numberOf = (value: unknown): number | null =>
+export const numberOrNull = (value: unknown): number | null =>
   typeof value === "number" ? value : null;
 
-export const textOf = (value: unknown): string => (typeof value === "string" ? value : "");
+export const stringOrEmpty = (value: unknown): string => (typeof value === "string" ? value : "");

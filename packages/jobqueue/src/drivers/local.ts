@@ -12,7 +12,7 @@ import { scriptText } from "./script-text.js";
  * can be killed when it ends, as in a batch system. `set +m` stops `wait` from returning when a job is only
  * suspended.
  */
-const launch = `set -m; script=$(cat)
+const launchScript = `set -m; script=$(cat)
 for ((i = 0; i < $1; i++)); do
   (
     set -m
@@ -26,7 +26,7 @@ for ((i = 0; i < $1; i++)); do
 done`;
 
 /** The script that cancels jobs. It checks each command line first, because process ids are reused. */
-const end = `for job; do
+const cancelScript = `for job; do
   case "$(ps -o args= -p "$job")" in
     *acme-job* | *"\${job}_0"*) kill -TERM -- "-$job" ;;
   esac
@@ -49,7 +49,7 @@ export const local: BatchDriver = {
 
   submit: (script, count) => ({
     submitsTo: "this-machine",
-    argv: ["bash", "-c", launch, "acme-jobs", String(count)],
+    argv: ["bash", "-c", launchScript, "acme-jobs", String(count)],
     stdin: script,
   }),
   parseSubmit(stdout, count): JobRef[] {
@@ -59,26 +59,28 @@ export const local: BatchDriver = {
   },
 
   cancel: (refs) =>
-    refs.length === 0 ? [] : [{ argv: ["bash", "-c", end, "acme-jobs", ...numbers(refs)] }],
+    refs.length === 0
+      ? []
+      : [{ argv: ["bash", "-c", cancelScript, "acme-jobs", ...processIds(refs)] }],
 
   poll: (refs): Command => ({
-    argv: ["ps", "-o", "pid=,stat=,lstart=", "-p", numbers(refs).join(",")],
+    argv: ["ps", "-o", "pid=,stat=,lstart=", "-p", processIds(refs).join(",")],
     // `ps` fails without a message if none of the processes exist.
     forgives: /^$/,
   }),
-  parsePoll: (stdout) => stdout.split("\n").flatMap(statusesIn),
+  parsePoll: (stdout) => stdout.split("\n").flatMap(parsePsLine),
 
   logFile: ({ logDirectory }, { jobId }) =>
     logDirectory === null ? null : `${logDirectory}/${jobId}.out`,
 };
 
-const numbers = (refs: readonly JobRef[]): string[] => refs.map(({ jobId }) => jobId);
+const processIds = (refs: readonly JobRef[]): string[] => refs.map(({ jobId }) => jobId);
 
-function statusesIn(line: string): JobStatus[] {
-  const [, jobId, stat, started] = /^\s*(\d+)\s+(\S+)\s+(.+)$/.exec(line) ?? [];
+function parsePsLine(line: string): JobStatus[] {
+  const [, jobId, stat, startText] = /^\s*(\d+)\s+(\S+)\s+(.+)$/.exec(line) ?? [];
   // A zombie process has already ended.
   if (jobId === undefined || stat === undefined || stat.startsWith("Z")) return [];
-  const startMs = Date.parse(started ?? "");
+  const startMs = Date.parse(startText ?? "");
   const ref = { jobId, index: null };
   return [{ ...statusDefaults, ref, state: "running", word: "RUNNING", startMs }];
 }

@@ -13,7 +13,7 @@ import type {
 } from "./driver.js";
 import { statusDefaults } from "./driver.js";
 import { arrayRefs, groupRefs, rangeNames } from "./index-ranges.js";
-import { clockText, directiveWord, scriptText } from "./script-text.js";
+import { clockText, quoteDirectiveValue, scriptText } from "./script-text.js";
 
 /** Powers of a thousand, as dask-jobqueue counts them. */
 const units = "KMGTPEZ";
@@ -30,12 +30,12 @@ function lsfDriver(unit: string): BatchDriver {
         // biome-ignore lint/suspicious/noTemplateCurlyInString: it is for the shell.
         argv: ["sh", "-c", 'cat "${LSF_ENVDIR:-${LSF_CONFDIR:-/etc}}/lsf.conf"'],
       },
-      choose: (stdout) => lsfDriver(unitIn(stdout) ?? unit),
+      choose: (stdout) => lsfDriver(parseMemoryUnit(stdout) ?? unit),
     },
     restartsExpression: "0",
 
     script: (job, context) =>
-      scriptText({ prefix: "#BSUB", directives: directivesOf(job, unit), job, context }),
+      scriptText({ prefix: "#BSUB", directives: buildDirectives(job, unit), job, context }),
 
     submit: (script, count, { jobName, useStdin }) => ({
       submitsTo: "queue",
@@ -74,18 +74,18 @@ const bjobsCommand = (refs: readonly JobRef[], fields: readonly string[]): Comma
 });
 
 /** Reads the memory unit from `lsf.conf`. If it is set more than once, the last value wins. */
-const unitIn = (configuration: string): string | undefined =>
+const parseMemoryUnit = (configuration: string): string | undefined =>
   [...configuration.matchAll(/^\s*LSF_UNIT_FOR_LIMITS\s*=\s*"?(\w+)/gm)].at(-1)?.[1];
 
-function directivesOf(job: ResolvedJob, unit: string): string[] {
+function buildDirectives(job: ResolvedJob, unit: string): string[] {
   const cores = job.jobCpu ?? job.cores;
-  const memory = memoryOf(job, job.lsfUnits ?? unit);
+  const memory = formatMemoryLimit(job, job.lsfUnits ?? unit);
   const walltime = job.walltime ?? (job.walltimeMs === null ? null : hourMinute(job.walltimeMs));
   const log = job.logDirectory === null ? "/dev/null" : `${job.logDirectory}/%J_%I.out`;
   return [
     `-J ${job.jobName}`,
     // Without `-e`, stderr goes to this file too.
-    `-o ${directiveWord(log)}`,
+    `-o ${quoteDirectiveValue(log)}`,
     ...(job.queue === null ? [] : [`-q ${job.queue}`]),
     ...(job.project === null ? [] : [`-P "${job.project}"`]),
     `-n ${cores}`,
@@ -98,7 +98,7 @@ function directivesOf(job: ResolvedJob, unit: string): string[] {
 }
 
 /** Formats the memory limit. A bare `jobMemory` is in bytes, as in dask-jobqueue; one with a unit is passed on. */
-function memoryOf(job: ResolvedJob, unit: string): string | null {
+function formatMemoryLimit(job: ResolvedJob, unit: string): string | null {
   const { jobMemory } = job;
   if (jobMemory !== null && !/^\d+$/.test(jobMemory)) return jobMemory;
   const bytes = jobMemory === null ? requestedBytes(job) : Number(jobMemory);
@@ -153,9 +153,9 @@ const parseBjobs = (stdout: string, nowMs?: number): JobStatus[] =>
   stdout
     .split("\n")
     .filter((line) => line.includes("^"))
-    .map((line) => statusOf(line, nowMs));
+    .map((line) => parseStatus(line, nowMs));
 
-function statusOf(line: string, nowMs: number | undefined): JobStatus {
+function parseStatus(line: string, nowMs: number | undefined): JobStatus {
   const [id = "", word = "", exit = "", ...rest] = line.split("^").map(fieldValue);
   const [nodes = "", start = "", end = "", exitReason = "", name = "", ...reason] = rest;
   const jobId = /^\d+/.exec(id)?.[0];
@@ -168,20 +168,20 @@ function statusOf(line: string, nowMs: number | undefined): JobStatus {
     ...statusDefaults,
     ref: { jobId, index: index === undefined ? null : Number(index) },
     state,
-    outcome: state === "ended" ? outcomeOf(word, exitReason) : null,
+    outcome: state === "ended" ? toOutcome(word, exitReason) : null,
     word,
     reason: state === "ended" ? exitReason : reason.join("^"),
     exitCode: code !== null && code <= 128 ? code : null,
     signal: code !== null && code > 128 ? code - 128 : null,
     nodes,
-    startMs: timeOf(start, nowMs),
-    endMs: timeOf(end, nowMs),
+    startMs: parseTime(start, nowMs),
+    endMs: parseTime(end, nowMs),
   };
 }
 
 const fieldValue = (field: string): string => (field.trim() === "-" ? "" : field.trim());
 
-function outcomeOf(word: string, reason: string): BatchOutcome {
+function toOutcome(word: string, reason: string): BatchOutcome {
   if (word === "DONE") return "completed";
   if (word === "ZOMBI") return "node-failed";
   return outcomes.find(([pattern]) => pattern.test(reason))?.[1] ?? "failed";
@@ -191,7 +191,7 @@ function outcomeOf(word: string, reason: string): BatchOutcome {
  * Parses a time such as `Feb  8 10:31`, with optional seconds and year. Ignores the trailing letter that
  * says how a running job's end was estimated. A missing year is chosen so that the time is closest to now.
  */
-function timeOf(text: string, nowMs = Number.NaN): number | null {
+function parseTime(text: string, nowMs = Number.NaN): number | null {
   const [, time, year] = /^(\w{3} +\d+ +[\d:]+)(?: +(\d{4}))?(?: +[A-Z])?$/.exec(text) ?? [];
   if (time === undefined) return null;
   const thisYear = new Date(nowMs).getFullYear();

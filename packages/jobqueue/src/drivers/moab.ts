@@ -7,7 +7,7 @@ import type { BatchDriver, BatchState, Command, JobRef, JobStatus } from "./driv
 import { statusDefaults } from "./driver.js";
 import { arrayRefs } from "./index-ranges.js";
 import { pbsScript } from "./pbs.js";
-import { childrenOf, rootOf } from "./xml.js";
+import { childElements, parseXmlRoot } from "./xml.js";
 
 export const moab: BatchDriver = {
   system: "moab",
@@ -37,14 +37,14 @@ export const moab: BatchDriver = {
   cancel: (refs) =>
     refs.length === 0
       ? []
-      : [{ argv: ["canceljob", ...refs.map(nameOf)], forgives: /invalid job specified/i }],
+      : [{ argv: ["canceljob", ...refs.map(moabJobId)], forgives: /invalid job specified/i }],
 
   poll: (): Command => ({ argv: ["showq", "--xml"] }),
   parsePoll: (stdout) =>
-    childrenOf(rootOf("showq --xml", stdout, "Data"))
+    childElements(parseXmlRoot("showq --xml", stdout, "Data"))
       .filter(({ name }) => name === "queue")
-      .flatMap((queue) => childrenOf(queue))
-      .map(statusOf),
+      .flatMap((queue) => childElements(queue))
+      .map(parseStatus),
 
   // The log is named after the job's number in the underlying resource manager, which usually equals
   // Moab's.
@@ -52,7 +52,7 @@ export const moab: BatchDriver = {
     logDirectory === null ? null : `${logDirectory}/${jobName}.o${/\d+$/.exec(jobId)?.[0]}`,
 };
 
-const nameOf = ({ jobId, index }: JobRef): string =>
+const moabJobId = ({ jobId, index }: JobRef): string =>
   index === null ? jobId : `${jobId}[${index}]`;
 
 const states: Readonly<Record<string, BatchState>> = {
@@ -65,7 +65,7 @@ const states: Readonly<Record<string, BatchState>> = {
   Canceling: "ending",
 };
 
-function statusOf({ attributes, text }: XmlElement): JobStatus {
+function parseStatus({ attributes, text }: XmlElement): JobStatus {
   const { JobID = "", State: word = "", MasterHost = "", StartTime, ReqAWDuration } = attributes;
   const [, jobId, index] = /^([^[\]]+)(?:\[(\d+)\])?$/.exec(JobID) ?? [];
   if (jobId === undefined) throw new BatchOutputError("showq --xml", text, "a job has no id");

@@ -13,7 +13,7 @@ import type {
   JobStatus,
 } from "./driver.js";
 import { statusDefaults } from "./driver.js";
-import { type Fields, numberOf, parseJson, textOf } from "./json.js";
+import { type Fields, numberOrNull, parseJson, stringOrEmpty } from "./json.js";
 import { clockText, scriptText } from "./script-text.js";
 
 const prefix = "#OAR";
@@ -27,10 +27,10 @@ export const oar: BatchDriver = {
   restartsExpression: "0",
 
   script(job, context) {
-    const directives = [...job.directives, ...memoryOf(job)];
-    const prologue = [`${oarMark}${context.tag}`, ...job.prologue];
-    const marked = { ...job, directives, prologue };
-    return scriptText({ prefix, directives: directivesOf(job), job: marked, context });
+    const directives = [...job.directives, ...memoryDirectives(job)];
+    const prologue = [`${tagCommentPrefix}${context.tag}`, ...job.prologue];
+    const taggedJob = { ...job, directives, prologue };
+    return scriptText({ prefix, directives: buildDirectives(job), job: taggedJob, context });
   },
 
   submit(script, count) {
@@ -59,8 +59,8 @@ export const oar: BatchDriver = {
 
   // Without `--format`, field names depend on the site. OAR 2.5 prints all fields only with `-f`.
   poll: (refs): Command => {
-    const which = refs.length === 0 ? ["-u"] : ["--sql", of(refs)];
-    return { argv: ["oarstat", "-J", "-f", "--format", "2", ...which] };
+    const selection = refs.length === 0 ? ["-u"] : ["--sql", sqlCondition(refs)];
+    return { argv: ["oarstat", "-J", "-f", "--format", "2", ...selection] };
   },
   parsePoll: parseOarJson,
 
@@ -70,19 +70,20 @@ export const oar: BatchDriver = {
 };
 
 /** Returns an SQL condition for the given jobs, plus active jobs with an acme tag whose ids we may have missed. */
-function of(refs: readonly JobRef[]): string {
+function sqlCondition(refs: readonly JobRef[]): string {
   const ids = refs.map(({ jobId }) => jobId).join(",");
   const live = "state NOT IN ('Terminated','Error')";
-  return `job_id IN (${ids}) OR ${live} AND command LIKE '%${oarMark}acme:%'`;
+  return `job_id IN (${ids}) OR ${live} AND command LIKE '%${tagCommentPrefix}acme:%'`;
 }
 
-function directivesOf(job: ResolvedJob): string[] {
+function buildDirectives(job: ResolvedJob): string[] {
   const { walltimeMs, gpus } = job;
   const cores = job.jobCpu ?? job.cores;
   const walltime = job.walltime ?? (walltimeMs === null ? null : clockText(walltimeMs));
   // Request everything on one node. With GPUs, request the cores that belong to each GPU.
-  const all = gpus === 0 ? `core=${cores}` : `gpu=${gpus}/core=${Math.ceil(cores / gpus)}`;
-  const resources = job.resourceSpec ?? `/nodes=1/${all}`;
+  const nodeResources =
+    gpus === 0 ? `core=${cores}` : `gpu=${gpus}/core=${Math.ceil(cores / gpus)}`;
+  const resources = job.resourceSpec ?? `/nodes=1/${nodeResources}`;
   const log = job.logDirectory === null ? "/dev/null" : `${job.logDirectory}/%jobid%.out`;
   return [
     `-n ${job.jobName}`,
@@ -95,14 +96,14 @@ function directivesOf(job: ResolvedJob): string[] {
 }
 
 /** Requests memory as a node property, in MiB per core. Includes the user's `-p`, as OAR uses only the last. */
-function memoryOf(job: ResolvedJob): string[] {
+function memoryDirectives(job: ResolvedJob): string[] {
   const { memoryPerCorePropertyName: property } = job;
   const memoryBytes = requestedBytes(job);
   if (property === null || property === "not_applicable" || memoryBytes === null) return [];
   const memory = `${property}>=${Math.ceil(memoryBytes / (job.cores * 1024 ** 2))}`;
-  const [, given] =
+  const [, userCondition] =
     job.directives.map(splitDirective).findLast(([option]) => option === "-p") ?? [];
-  return [`-p ${given === undefined ? memory : `(${given}) AND ${memory}`}`];
+  return [`-p ${userCondition === undefined ? memory : `(${userCondition}) AND ${memory}`}`];
 }
 
 /** Splits a directive into option and value, as OAR does. Strips the outer quotes that dask-jobqueue users add. */
@@ -116,7 +117,7 @@ function splitDirective(line: string): string[] {
 // jobs. The names of states and events are from OAR's database.
 
 /** The prefix of the script comment that holds the cluster's tag. OAR has no other field for free text. */
-const oarMark = "# ";
+const tagCommentPrefix = "# ";
 
 const states: Readonly<Record<string, BatchState>> = {
   Waiting: "pending",
@@ -134,7 +135,7 @@ const states: Readonly<Record<string, BatchState>> = {
 };
 
 /** The events that explain why a job ended, in order of priority. */
-const endings: readonly (readonly [event: string, outcome: BatchOutcome])[] = [
+const endEvents: readonly (readonly [event: string, outcome: BatchOutcome])[] = [
   ["WALLTIME", "timeout"],
   ["BESTEFFORT_KILL", "preempted"],
   ["FRAG_JOB_REQUEST", "cancelled"],
@@ -144,48 +145,50 @@ const endings: readonly (readonly [event: string, outcome: BatchOutcome])[] = [
 function parseOarJson(stdout: string): JobStatus[] {
   if (stdout.trim() === "") return [];
   const jobs = parseJson("oarstat -J", stdout) as Record<string, Fields>;
-  return Object.entries(jobs).map(([id, job]) => statusOf(id, job));
+  return Object.entries(jobs).map(([id, job]) => parseStatus(id, job));
 }
 
-function statusOf(jobId: string, job: Fields): JobStatus {
-  const word = textOf(job.state);
+function parseStatus(jobId: string, job: Fields): JobStatus {
+  const word = stringOrEmpty(job.state);
   const state = states[word];
   if (state === undefined) {
     throw new BatchOutputError("oarstat -J", JSON.stringify(job), `job ${jobId} has no state`);
   }
   const events = Array.isArray(job.events) ? (job.events as Fields[]) : [];
   // A raw wait status.
-  const exit = state === "ended" ? numberOf(job.exit_code) : null;
-  const signal = exit === null ? null : exit & 0x7f || null;
-  const startS = numberOf(job.startTime) || numberOf(job.scheduledStart);
-  const walltimeS = numberOf(job.walltime);
+  const waitStatus = state === "ended" ? numberOrNull(job.exit_code) : null;
+  const signal = waitStatus === null ? null : waitStatus & 0x7f || null;
+  const startS = numberOrNull(job.startTime) || numberOrNull(job.scheduledStart);
+  const walltimeS = numberOrNull(job.walltime);
   const nodes = Array.isArray(job.assigned_network_address) ? job.assigned_network_address : [];
   return {
     ...statusDefaults,
     ref: { jobId, index: null },
     state,
-    outcome: state === "ended" ? outcomeOf(exit, events) : null,
+    outcome: state === "ended" ? toOutcome(waitStatus, events) : null,
     word,
-    reason: state === "ended" ? endReason(events) : pendingReason(textOf(job.message)),
-    exitCode: exit === null || signal !== null ? null : exit >> 8,
+    reason: state === "ended" ? endReason(events) : pendingReason(stringOrEmpty(job.message)),
+    exitCode: waitStatus === null || signal !== null ? null : waitStatus >> 8,
     signal,
     nodes: nodes.join(","),
     startMs: startS === null ? null : startS * 1000,
     endMs: !startS || walltimeS === null ? null : (startS + walltimeS) * 1000,
-    comment: /^# (acme:\S+)$/m.exec(textOf(job.command))?.[1] ?? "",
+    comment: /^# (acme:\S+)$/m.exec(stringOrEmpty(job.command))?.[1] ?? "",
   };
 }
 
-function outcomeOf(exit: number | null, events: readonly Fields[]): BatchOutcome {
-  const known = endings.find(([event]) => events.some(({ type }) => type === event));
-  return known?.[1] ?? (exit === 0 ? "completed" : "failed");
+function toOutcome(waitStatus: number | null, events: readonly Fields[]): BatchOutcome {
+  const endEvent = endEvents.find(([event]) => events.some(({ type }) => type === event));
+  return endEvent?.[1] ?? (waitStatus === 0 ? "completed" : "failed");
 }
 
 /** Describes the event that ended a job, ignoring the routine events that every job has. */
 function endReason(events: readonly Fields[]): string {
-  const known = endings.flatMap(([event]) => events.filter(({ type }) => type === event));
-  const others = events.filter(({ type }) => !/^(SWITCH_INTO|SCHEDULER)_/.test(textOf(type)));
-  return textOf([...known, ...others][0]?.description);
+  const knownEvents = endEvents.flatMap(([event]) => events.filter(({ type }) => type === event));
+  const others = events.filter(
+    ({ type }) => !/^(SWITCH_INTO|SCHEDULER)_/.test(stringOrEmpty(type)),
+  );
+  return stringOrEmpty([...knownEvents, ...others][0]?.description);
 }
 
 /** Ignores messages such as `R=1,W=0:10:0,J=B (Karma=0.000,quota_ok)`, which only repeat the request. */

@@ -16,26 +16,26 @@ import type {
 import { statusDefaults } from "./driver.js";
 import { arrayRefs, groupRefs, lastJobId, rangeNames } from "./index-ranges.js";
 import { pbsMemory } from "./memory-text.js";
-import { clockText, directiveWord, scriptText } from "./script-text.js";
+import { clockText, quoteDirectiveValue, scriptText } from "./script-text.js";
 
 // Expands to the first variable that is set, or 0. PBS, Torque and SLURM's qsub wrapper use different
 // names.
-const variable = (...names: string[]): string =>
+const firstSetVariable = (...names: string[]): string =>
   names.reduceRight((rest, name) => `\${${name}:-${rest}}`, "0");
 const slotText = [
   // `12[3].server` is element 3 of job 12.
-  `$(expr "${variable("PBS_JOBID", "SLURM_ARRAY_JOB_ID", "SLURM_JOB_ID")}" : "\\([0-9]*\\)")`,
-  variable("PBS_ARRAY_INDEX", "PBS_ARRAYID", "SLURM_ARRAY_TASK_ID"),
+  `$(expr "${firstSetVariable("PBS_JOBID", "SLURM_ARRAY_JOB_ID", "SLURM_JOB_ID")}" : "\\([0-9]*\\)")`,
+  firstSetVariable("PBS_ARRAY_INDEX", "PBS_ARRAYID", "SLURM_ARRAY_TASK_ID"),
 ].join("_");
 
 function pbsDriver(dialect: PbsDialect): BatchDriver {
-  const [first = [], second] = dialect.pollOptions;
-  const ask = (refs: readonly JobRef[], options: readonly string[]): Command => ({
+  const [primaryOptions = [], fallbackOptions] = dialect.pollOptions;
+  const qstatCommand = (refs: readonly JobRef[], options: readonly string[]): Command => ({
     argv: ["qstat", ...options, ...jobNames(refs)],
     forgives: dialect.endedJobPattern,
   });
   const parsePoll = (stdout: string) =>
-    parseBlocks(stdout).flatMap((block) => pbsJobs(block, dialect));
+    parseBlocks(stdout).flatMap((block) => blockToStatuses(block, dialect));
   return {
     system: "pbs",
     timeForm: { accepts: /^\d+(:\d+){0,2}$/, numberMs: 1_000, firstOfTwoMs: 60_000 },
@@ -73,14 +73,18 @@ function pbsDriver(dialect: PbsDialect): BatchDriver {
         : [{ argv: ["qdel", ...dialect.names(refs)], forgives: dialect.endedJobPattern }],
 
     // Without job ids, qstat lists all users' jobs, so leave out the history in that case.
-    poll: (refs) => ask(refs, refs.length === 0 ? (second ?? first) : first),
+    poll: (refs) =>
+      qstatCommand(refs, refs.length === 0 ? (fallbackOptions ?? primaryOptions) : primaryOptions),
     parsePoll(stdout) {
       // A server without a job history rejects `-x`, but qstat still exits successfully.
-      if (second === undefined || stdout.trim() !== "") return parsePoll(stdout);
+      if (fallbackOptions === undefined || stdout.trim() !== "") return parsePoll(stdout);
       throw new BatchOutputError("qstat", stdout, "it lists no jobs, not even ended ones");
     },
-    ...(second !== undefined && {
-      fallback: { poll: (refs: readonly JobRef[]) => ask(refs, second), parsePoll },
+    ...(fallbackOptions !== undefined && {
+      fallback: {
+        poll: (refs: readonly JobRef[]) => qstatCommand(refs, fallbackOptions),
+        parsePoll,
+      },
     }),
 
     logFile: ({ logDirectory, jobName }, ref) =>
@@ -93,7 +97,8 @@ export const pbsScript = (
   job: ResolvedJob,
   context: ScriptContext,
   dialect: PbsDialect = torque,
-): string => scriptText({ prefix: "#PBS", directives: directivesOf(job, dialect), job, context });
+): string =>
+  scriptText({ prefix: "#PBS", directives: buildDirectives(job, dialect), job, context });
 
 function parseSubmit(stdout: string, count: number): JobRef[] {
   const [, jobId = ""] = lastJobId("qsub", stdout, /^(\d+)(?:\[\])?(?:\.\S+)?$/);
@@ -103,17 +108,17 @@ function parseSubmit(stdout: string, count: number): JobRef[] {
 const jobNames = (refs: readonly JobRef[]): string[] =>
   groupRefs(refs).map(({ jobId, indices }) => (indices === null ? jobId : `${jobId}[]`));
 
-function directivesOf(job: ResolvedJob, { selects }: PbsDialect): string[] {
+function buildDirectives(job: ResolvedJob, { selects }: PbsDialect): string[] {
   const { walltimeMs } = job;
   const memoryBytes = requestedBytes(job);
   const memory = job.jobMemory ?? (memoryBytes === null ? null : pbsMemory(memoryBytes));
   const walltime = job.walltime ?? (walltimeMs === null ? null : clockText(walltimeMs));
-  const log = job.logDirectory === null ? "/dev/null" : directiveWord(`${job.logDirectory}/`);
+  const log = job.logDirectory === null ? "/dev/null" : quoteDirectiveValue(`${job.logDirectory}/`);
   return [
     `-N ${job.jobName}`,
     ...(job.queue === null ? [] : [`-q ${job.queue}`]),
     ...(job.account === null ? [] : [`-A ${job.account}`]),
-    `-l ${job.resourceSpec ?? (selects ? selectionOf(job, memory) : nodeOf(job, memory))}`,
+    `-l ${job.resourceSpec ?? (selects ? selectSpec(job, memory) : nodesSpec(job, memory))}`,
     ...(walltime === null ? [] : [`-l walltime=${walltime}`]),
     `-e ${log}`,
     `-o ${log}`,
@@ -122,14 +127,14 @@ function directivesOf(job: ResolvedJob, { selects }: PbsDialect): string[] {
   ];
 }
 
-const selectionOf = ({ jobCpu, cores, gpus }: ResolvedJob, memory: string | null): string =>
+const selectSpec = ({ jobCpu, cores, gpus }: ResolvedJob, memory: string | null): string =>
   [
     `select=1:ncpus=${jobCpu ?? cores}`,
     ...(gpus === 0 ? [] : [`ngpus=${gpus}`]),
     ...(memory === null ? [] : [`mem=${memory}`]),
   ].join(":");
 
-const nodeOf = ({ jobCpu, cores, gpus }: ResolvedJob, memory: string | null): string =>
+const nodesSpec = ({ jobCpu, cores, gpus }: ResolvedJob, memory: string | null): string =>
   [
     `nodes=1:ppn=${jobCpu ?? cores}${gpus === 0 ? "" : `:gpus=${gpus}`}`,
     ...(memory === null ? [] : [`mem=${memory}`]),
@@ -162,15 +167,15 @@ interface PbsDialect {
 }
 
 /** Disables reruns unless `requeue` is set. We replace lost jobs ourselves, so a rerun would be a duplicate. */
-const rerunnable = ({ requeue }: ResolvedJob): string[] => ["-r", requeue ? "y" : "n"];
+const rerunOptions = ({ requeue }: ResolvedJob): string[] => ["-r", requeue ? "y" : "n"];
 
-const unknown = /(unknown|nonexistent) job ?id|has finished|invalid (for )?state/i;
+const endedJobErrors = /(unknown|nonexistent) job ?id|has finished|invalid (for )?state/i;
 
 const openPbs: PbsDialect = {
   selects: true,
   arrayOption: "-J",
   // OpenPBS rejects arrays that are not rerunnable, so override any `-r n` in the script.
-  submitArguments: (job, count) => (count === 1 ? rerunnable(job) : ["-r", "y"]),
+  submitArguments: (job, count) => (count === 1 ? rerunOptions(job) : ["-r", "y"]),
   needsScriptFile: false,
   // `-x` includes ended jobs, but works only on servers that keep a history.
   pollOptions: [
@@ -178,7 +183,7 @@ const openPbs: PbsDialect = {
     ["-f", "-t"],
   ],
   names: rangeNames,
-  endedJobPattern: unknown,
+  endedJobPattern: endedJobErrors,
   startField: "stime",
   endField: null,
   outcomes: { [-29]: "timeout", [-27]: "out-of-memory" },
@@ -186,7 +191,7 @@ const openPbs: PbsDialect = {
   logName: (_, { jobId, index }) => `${jobId}${index === null ? "" : `[${index}]`}.*.OU`,
 };
 
-const usualLog = (jobName: string, { jobId, index }: JobRef, separator: string): string =>
+const defaultLogName = (jobName: string, { jobId, index }: JobRef, separator: string): string =>
   `${jobName}.o${jobId}${index === null ? "" : `${separator}${index}`}`;
 
 const torque: PbsDialect = {
@@ -194,12 +199,12 @@ const torque: PbsDialect = {
   // Torque accepts `select=`, but then gives the job only one core.
   selects: false,
   arrayOption: "-t",
-  submitArguments: rerunnable,
+  submitArguments: rerunOptions,
   names: (refs) => refs.map(({ jobId, index }) => (index === null ? jobId : `${jobId}[${index}]`)),
   pollOptions: [["-f", "-t"]],
   startField: "start_time",
   outcomes: { [-11]: "timeout", [-10]: "out-of-memory" },
-  logName: (jobName, ref) => usualLog(jobName, ref, "-"),
+  logName: (jobName, ref) => defaultLogName(jobName, ref, "-"),
 };
 
 const slurmQsub: PbsDialect = {
@@ -210,7 +215,7 @@ const slurmQsub: PbsDialect = {
   submitArguments(job) {
     const { logDirectory } = job;
     const output = shellQuote(logDirectory === null ? "/dev/null" : `${logDirectory}/%x.o%j`);
-    return [...rerunnable(job), "-e", output, "-o", output];
+    return [...rerunOptions(job), "-e", output, "-o", output];
   },
   needsScriptFile: true,
   pollOptions: [["-f"]],
@@ -219,7 +224,7 @@ const slurmQsub: PbsDialect = {
   endedJobPattern: /^$/,
   startField: "mtime",
   endField: "ctime",
-  logName: (jobName, ref) => usualLog(jobName, ref, "."),
+  logName: (jobName, ref) => defaultLogName(jobName, ref, "."),
 };
 
 /** Identifies the dialect from the output of `qsub --version`. */
@@ -248,16 +253,16 @@ const states: Readonly<Record<string, BatchState>> = {
 const neverRunsPattern = /^can never run/i;
 
 /** Matches comments that only say where or when a job or array started, and so are not reasons. */
-const noReason = /^(Job (run|array began) at .*?( and |$)|Subjob .*)/i;
+const nonReasonPattern = /^(Job (run|array began) at .*?( and |$)|Subjob .*)/i;
 
 /**
  * Matches the comment of an ended array element on a server without job history. Such a server reports the
  * array's exit code instead of the element's: 0, 1 or 2, from the last element that ended.
  */
-const forgotten = /^subjob (finished|failed|terminated)$/i;
+const noHistoryPattern = /^subjob (finished|failed|terminated)$/i;
 
 /** @throws BatchOutputError */
-function pbsJobs({ id, fields }: QstatBlock, dialect: PbsDialect): JobStatus[] {
+function blockToStatuses({ id, fields }: QstatBlock, dialect: PbsDialect): JobStatus[] {
   const match = /^(\d+)(?:\[(\d*)\])?/.exec(id);
   if (match === null) throw new BatchOutputError("qstat -f", id, "it is not a job id");
   const [, jobId = "", index] = match;
@@ -267,29 +272,31 @@ function pbsJobs({ id, fields }: QstatBlock, dialect: PbsDialect): JobStatus[] {
   const word = fields.get("job_state") ?? "";
   const state = states[word] ?? "running";
   const isWaiting = state === "pending" || state === "held";
-  const isKnown = state === "ended" && !forgotten.test(comment);
+  const hasKnownOutcome = state === "ended" && !noHistoryPattern.test(comment);
   // Pending elements, and ended ones without job history, show their array's exit status, so ignore it.
-  const exit = isKnown ? (fields.get("exit_status") ?? fields.get("Exit_status")) : undefined;
+  const exit = hasKnownOutcome
+    ? (fields.get("exit_status") ?? fields.get("Exit_status"))
+    : undefined;
   const code = exit === undefined ? null : Number(exit);
   return [
     {
       ...statusDefaults,
       ref: { jobId, index: index === undefined ? null : Number(index) },
       state,
-      outcome: isKnown ? outcomeOf(code, comment, dialect) : null,
+      outcome: hasKnownOutcome ? toOutcome(code, comment, dialect) : null,
       word,
-      reason: comment.replace(noReason, ""),
+      reason: comment.replace(nonReasonPattern, ""),
       isHopeless: state === "pending" && neverRunsPattern.test(comment),
       exitCode: code !== null && code >= 0 && code < 256 ? code : null,
       signal: code !== null && code > 256 ? code - 256 : null,
       nodes: fields.get("exec_host") ?? "",
-      ...(isWaiting && index !== undefined ? noTimes : timesOf(fields, dialect)),
+      ...(isWaiting && index !== undefined ? noTimes : parseTimes(fields, dialect)),
       restarts: Math.max(0, Number(fields.get("run_count") ?? 1) - 1),
     },
   ];
 }
 
-function outcomeOf(code: number | null, comment: string, { outcomes }: PbsDialect): BatchOutcome {
+function toOutcome(code: number | null, comment: string, { outcomes }: PbsDialect): BatchOutcome {
   // A terminated job counts as cancelled, whatever its exit code.
   if (code === null || / and terminated\b/.test(comment)) return "cancelled";
   return outcomes[code] ?? (code === 0 ? "completed" : "failed");
@@ -298,19 +305,19 @@ function outcomeOf(code: number | null, comment: string, { outcomes }: PbsDialec
 const noTimes = { startMs: null, endMs: null };
 
 /** The field in which OpenPBS estimates a pending job's start time. */
-const expectedStart = "estimated.start_time";
+const expectedStartField = "estimated.start_time";
 
-function timesOf(fields: ReadonlyMap<string, string>, { startField, endField }: PbsDialect) {
-  const startMs = timeOf(fields.get(startField));
-  if (startMs === null) return { startMs: timeOf(fields.get(expectedStart)), endMs: null };
-  if (endField !== null) return { startMs, endMs: timeOf(fields.get(endField)) };
+function parseTimes(fields: ReadonlyMap<string, string>, { startField, endField }: PbsDialect) {
+  const startMs = parseTime(fields.get(startField));
+  if (startMs === null) return { startMs: parseTime(fields.get(expectedStartField)), endMs: null };
+  if (endField !== null) return { startMs, endMs: parseTime(fields.get(endField)) };
   const limit = /^(\d+):(\d+):(\d+)$/.exec(fields.get("Resource_List.walltime") ?? "");
   if (limit === null) return { startMs, endMs: null };
   const [hours, minutes, seconds] = limit.slice(1).map(Number) as [number, number, number];
   return { startMs, endMs: startMs + ((hours * 60 + minutes) * 60 + seconds) * 1000 };
 }
 
-function timeOf(text: string | undefined): number | null {
+function parseTime(text: string | undefined): number | null {
   const ms = Date.parse(text ?? "");
   return Number.isNaN(ms) ? null : ms;
 }
@@ -322,24 +329,24 @@ interface QstatBlock {
 
 export function parseBlocks(stdout: string): QstatBlock[] {
   const blocks: { id: string; fields: Map<string, string> }[] = [];
-  let last = "";
+  let lastFieldName = "";
   for (const line of stdout.split("\n")) {
     const head = /^Job Id:\s*(\S+)/.exec(line);
     const block = blocks.at(-1);
     if (head !== null) {
       blocks.push({ id: head[1] as string, fields: new Map() });
-      last = "";
+      lastFieldName = "";
       continue;
     }
     if (block === undefined) continue;
-    if (line.startsWith("\t") && last !== "" && !/^\t\s*\S+ = /.test(line)) {
-      block.fields.set(last, `${block.fields.get(last)}${line.slice(1)}`);
+    if (line.startsWith("\t") && lastFieldName !== "" && !/^\t\s*\S+ = /.test(line)) {
+      block.fields.set(lastFieldName, `${block.fields.get(lastFieldName)}${line.slice(1)}`);
       continue;
     }
     const field = /^\s+(\S+) = (.*)$/.exec(line);
     if (field === null) continue;
-    last = field[1] as string;
-    block.fields.set(last, field[2] as string);
+    lastFieldName = field[1] as string;
+    block.fields.set(lastFieldName, field[2] as string);
   }
   // Trim only after joining continuation lines, since a line may have been wrapped at a space.
   for (const { fields } of blocks)

@@ -41,15 +41,15 @@ export function directedMib(directives: readonly string[], cpus: number): number
   if (option === undefined) return undefined;
   const [, amount = 0, unit = ""] = /^(\d+)([KMGT]?)B?$/i.exec(option.value) ?? [];
   const mib = Number(amount) * 1024 ** ("KMGT".indexOf(unit.toUpperCase() || "M") - 1);
-  const times = { "--mem": 1, "--mem-per-cpu": cpus }[option.name] ?? 0;
-  return Math.ceil(mib * times);
+  const multiplier = { "--mem": 1, "--mem-per-cpu": cpus }[option.name] ?? 0;
+  return Math.ceil(mib * multiplier);
 }
 
 /** The GPUs that directives request for a job of one task; undefined if they request none. */
-export function directedGpus(directives: readonly string[]): number | undefined {
-  const counted = lastValue(directives, ["--gpus", "-G", "--gpus-per-node", "--gpus-per-task"]);
-  const generic = lastValue(directives, ["--gres"])?.split(",");
-  const request = counted ?? generic?.find((one) => /^gpu(?::|$)/.test(one));
+export function requestedGpus(directives: readonly string[]): number | undefined {
+  const gpuOption = lastValue(directives, ["--gpus", "-G", "--gpus-per-node", "--gpus-per-task"]);
+  const gresItems = lastValue(directives, ["--gres"])?.split(",");
+  const request = gpuOption ?? gresItems?.find((one) => /^gpu(?::|$)/.test(one));
   return request === undefined ? undefined : Number(/(?:^|:)(\d+)$/.exec(request)?.[1] ?? 1);
 }
 

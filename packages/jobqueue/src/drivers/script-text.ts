@@ -15,10 +15,10 @@ interface ScriptParts {
 
 export function scriptText({ prefix, directives, job, context }: ScriptParts): string {
   // Strip a prefix that the user has included. A directive with two prefixes would be silently ignored.
-  const further = job.directives.map((line) =>
+  const userDirectives = job.directives.map((line) =>
     line.startsWith(prefix) ? line.slice(prefix.length).trimStart() : line,
   );
-  const header = [...directives.filter((line) => !isSkipped(line, job.skip)), ...further];
+  const header = [...directives.filter((line) => !isSkipped(line, job.skip)), ...userDirectives];
   return [
     job.shebang,
     "",
@@ -57,8 +57,8 @@ function threadLimits(job: ResolvedJob): string[] {
 /** Whether a directive is on the skip list. Matches whole options, so `-p` does not skip `--cpus-per-task`. */
 export function isSkipped(line: string, skip: readonly string[]): boolean {
   return skip.some((entry) => {
-    const wanted = entry.trim();
-    return line === wanted || line.startsWith(`${wanted} `) || line.startsWith(`${wanted}=`);
+    const option = entry.trim();
+    return line === option || line.startsWith(`${option} `) || line.startsWith(`${option}=`);
   });
 }
 
@@ -66,11 +66,11 @@ export function isSkipped(line: string, skip: readonly string[]): boolean {
  * Quotes a directive's value only if necessary. The submit command splits directives at spaces, and some
  * systems expand variables in them, so `$` alone causes no quoting.
  */
-export const directiveWord = (text: string): string =>
+export const quoteDirectiveValue = (text: string): string =>
   /[\s"'#\\]/.test(text) ? shellQuote(text) : text;
 
 /** Quotes with double quotes, so that the node's shell still expands variables. */
-export const quoteOpen = (text: string): string => `"${text.replace(/["\\`]/g, "\\$&")}"`;
+export const doubleQuote = (text: string): string => `"${text.replace(/["\\`]/g, "\\$&")}"`;
 
 /** Formats a duration as `HH:MM:SS`, rounded up. */
 export function clockText(milliseconds: number): string {

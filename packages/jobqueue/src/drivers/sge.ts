@@ -6,9 +6,9 @@ import { BatchOutputError } from "../errors.js";
 import type { ResolvedJob } from "../options/job-options.js";
 import type { BatchDriver, BatchState, Command, JobRef, JobStatus } from "./driver.js";
 import { statusDefaults } from "./driver.js";
-import { arrayRefs, formatRanges, groupRefs, indicesIn, lastJobId } from "./index-ranges.js";
-import { clockText, directiveWord, scriptText } from "./script-text.js";
-import { childrenOf, rootOf } from "./xml.js";
+import { arrayRefs, formatRanges, groupRefs, lastJobId, parseIndices } from "./index-ranges.js";
+import { clockText, quoteDirectiveValue, scriptText } from "./script-text.js";
+import { childElements, parseXmlRoot } from "./xml.js";
 
 export const sge: BatchDriver = {
   system: "sge",
@@ -20,7 +20,7 @@ export const sge: BatchDriver = {
   restartsExpression: "${RESTARTED:-0}",
 
   script: (job, context) =>
-    scriptText({ prefix: "#$", directives: directivesOf(job), job, context }),
+    scriptText({ prefix: "#$", directives: buildDirectives(job), job, context }),
 
   after: ({ jobId }) => `-hold_jid ${jobId}`,
 
@@ -51,10 +51,10 @@ export const sge: BatchDriver = {
     logDirectory === null ? null : `${logDirectory}/${jobName}.o${jobId}.${index ?? 1}`,
 };
 
-function directivesOf(job: ResolvedJob): string[] {
+function buildDirectives(job: ResolvedJob): string[] {
   const walltime = job.walltime ?? (job.walltimeMs === null ? null : clockText(job.walltimeMs));
-  const log = job.logDirectory === null ? "/dev/null" : directiveWord(`${job.logDirectory}/`);
-  const shell = shellOf(job.shebang);
+  const log = job.logDirectory === null ? "/dev/null" : quoteDirectiveValue(`${job.logDirectory}/`);
+  const shell = parseShellPath(job.shebang);
   return [
     `-N ${job.jobName}`,
     // Many queues ignore the shebang and would use their own default shell.
@@ -76,7 +76,7 @@ function directivesOf(job: ResolvedJob): string[] {
 }
 
 /** Extracts the shell's path from a shebang. Returns null for `env` with any shell but bash. */
-function shellOf(shebang: string): string | null {
+function parseShellPath(shebang: string): string | null {
   if (/^#!\s*\S*\/env bash$/.test(shebang)) return "/bin/bash";
   const path = /^#!\s*(\/\S+)/.exec(shebang)?.[1] ?? null;
   return path?.endsWith("/env") === true ? null : path;
@@ -84,14 +84,14 @@ function shellOf(shebang: string): string | null {
 
 /** @throws BatchOutputError */
 function parseQstatXml(stdout: string): JobStatus[] {
-  return childrenOf(rootOf("qstat -xml", stdout, "job_info"))
-    .flatMap((list) => childrenOf(list))
+  return childElements(parseXmlRoot("qstat -xml", stdout, "job_info"))
+    .flatMap((list) => childElements(list))
     .filter(({ name }) => name === "job_list")
-    .flatMap((job) => statusesOf(job));
+    .flatMap((job) => parseStatuses(job));
 }
 
-function statusesOf(job: XmlElement): JobStatus[] {
-  const fields = new Map(childrenOf(job).map(({ name, text }) => [name, text.trim()]));
+function parseStatuses(job: XmlElement): JobStatus[] {
+  const fields = new Map(childElements(job).map(({ name, text }) => [name, text.trim()]));
   const field = (name: string): string => fields.get(name) ?? "";
   const jobId = field("JB_job_number");
   if (!/^\d+$/.test(jobId)) {
@@ -101,19 +101,19 @@ function statusesOf(job: XmlElement): JobStatus[] {
   const started = Date.parse(field("JAT_start_time"));
   const status = {
     ...statusDefaults,
-    state: stateOf(word),
+    state: parseState(word),
     word,
     reason: word.includes("E") ? "the job is in an error state: see qstat -j" : "",
     nodes: field("queue_name").split("@")[1] ?? "",
     startMs: Number.isNaN(started) ? null : started,
     restarts: /R/.test(word) ? 1 : 0,
   };
-  const indices = field("tasks") === "" ? [null] : indicesIn("qstat -xml", field("tasks"));
+  const indices = field("tasks") === "" ? [null] : parseIndices("qstat -xml", field("tasks"));
   return indices.map((index) => ({ ...status, ref: { jobId, index } }));
 }
 
 // Letters may be combined: `hqw` is held and waiting, `dr` runs and is being deleted.
-function stateOf(word: string): BatchState {
+function parseState(word: string): BatchState {
   if (word.includes("d")) return "ending";
   if (word.includes("h") || word.includes("E")) return "held";
   if (/[rsST]/.test(word)) return "running";

@@ -4,10 +4,10 @@
 import { CommandError } from "../errors.js";
 import { type ResolvedJob, requestedBytes } from "../options/job-options.js";
 import type {
-  AfterRefusal,
   BatchDriver,
   Command,
   JobRef,
+  RefusalResult,
   ScriptContext,
   SubmitCommand,
 } from "./driver.js";
@@ -15,13 +15,19 @@ import { arrayRefs, lastJobId, rangeNames } from "./index-ranges.js";
 import { slurmMemory } from "./memory-text.js";
 import { lastMemoryOption, withOneMemoryOption } from "./sbatch-options.js";
 import {
-  adviceOn,
+  applyMemoryRule,
+  generalAdvice,
   noRules,
   type SiteRules,
   stricterRules,
-  withMemoryAs,
 } from "./sbatch-refusals.js";
-import { clockText, directiveWord, isSkipped, runsBatchScript, scriptText } from "./script-text.js";
+import {
+  clockText,
+  isSkipped,
+  quoteDirectiveValue,
+  runsBatchScript,
+  scriptText,
+} from "./script-text.js";
 import {
   parseSqueueFields,
   parseSqueueJson,
@@ -30,10 +36,10 @@ import {
   squeueTextFormat,
 } from "./squeue.js";
 
-/** Seconds before its time limit at which a job gets `timeLimitWarning`; SLURM may be a minute early. */
+/** Seconds before its time limit at which a job gets `timeLimitSignal`; SLURM may be a minute early. */
 const signalLeadS = 20;
 /** Jobs with a shorter time limit get no warning signal, since it might arrive right after they start. */
-const signalledMs = 180_000;
+const minSignalLimitMs = 180_000;
 
 export const slurm: BatchDriver = {
   system: "slurm",
@@ -48,9 +54,9 @@ export const slurm: BatchDriver = {
   // biome-ignore lint/suspicious/noTemplateCurlyInString: it is for the shell.
   restartsExpression: "${SLURM_RESTART_COUNT:-0}",
 
-  script(given, context) {
-    const job = { ...given, directives: withOneMemoryOption(given.directives) };
-    const directives = directivesOf(job, context);
+  script(originalJob, context) {
+    const job = { ...originalJob, directives: withOneMemoryOption(originalJob.directives) };
+    const directives = buildDirectives(job, context);
     return scriptText({ prefix: "#SBATCH", directives, job: withoutOpenMode(job), context });
   },
 
@@ -58,19 +64,20 @@ export const slurm: BatchDriver = {
 
   waitFor: (ref, jobIds) => ({
     argv: [
-      ...["scontrol", ...clustersOf([ref]), "update"],
+      ...["scontrol", ...clustersOption([ref]), "update"],
       ...[`JobId=${ref.jobId}`, `Dependency=afterany:${jobIds.join(":")}`],
     ],
   }),
 
-  forSite: ({ skip = [] }) => slurmAt({ ...noRules, acceptsArrays: !isSkipped("--array", skip) }),
+  forSite: ({ skip = [] }) =>
+    slurmForSite({ ...noRules, acceptsArrays: !isSkipped("--array", skip) }),
   submit: (script, count) => sbatch(script, [`--array=0-${count - 1}`]),
   parseSubmit: (stdout, count) => submittedRefs(stdout, (jobId) => arrayRefs(jobId, count)),
 
   cancel: (refs) =>
     [...new Set(refs.map(({ cluster }) => cluster))].map((cluster) => {
       const clusterRefs = refs.filter((ref) => ref.cluster === cluster);
-      const argv = ["scancel", ...clustersOf(clusterRefs), ...rangeNames(clusterRefs, "_")];
+      const argv = ["scancel", ...clustersOption(clusterRefs), ...rangeNames(clusterRefs, "_")];
       return { argv, unset: ["SCANCEL_*"] };
     }),
 
@@ -96,25 +103,30 @@ export const slurm: BatchDriver = {
 };
 
 /** Returns a driver that follows a site's rules, and learns more from rejections. Learned rules are not saved. */
-function slurmAt(known: SiteRules): BatchDriver {
-  let rules = known;
+function slurmForSite(initialRules: SiteRules): BatchDriver {
+  let rules = initialRules;
   const submit = (script: string, count: number, job: ResolvedJob): SubmitCommand => {
-    const used = rules;
-    if (!used.acceptsArrays && count > 1) throw arrayRejectedError();
-    const lines = withMemoryAs(used.memory, script.split("\n"), job.allocatedCpus);
+    const usedRules = rules;
+    if (!usedRules.acceptsArrays && count > 1) throw arrayRejectedError();
+    const lines = applyMemoryRule(usedRules.memory, script.split("\n"), job.allocatedCpus);
     const { unset, ...command } = slurm.submit(script, count, job);
     const text = lines.join("\n");
-    const onRefusal = (stderr: string): AfterRefusal => {
+    const onRefusal = (stderr: string): RefusalResult => {
       // Another rejection has changed the rules in the meantime, so retry with those.
-      if (rules !== used) return { instead: submit(script, count, job) };
-      const stricter = stricterRules(used, stderr, { lines, count });
-      if (stricter === undefined) return { advice: adviceOn(stderr) };
+      if (rules !== usedRules) return { instead: submit(script, count, job) };
+      const stricter = stricterRules(usedRules, stderr, { lines, count });
+      if (stricter === undefined) return { advice: generalAdvice(stderr) };
       rules = stricter;
-      const isDropped = stricter.memory === "never" && used.memory !== "never";
-      return { instead: submit(script, count, job), warning: isDropped ? noMemory : undefined };
+      const dropsMemory = stricter.memory === "never" && usedRules.memory !== "never";
+      return {
+        instead: submit(script, count, job),
+        warning: dropsMemory ? noMemoryWarning : undefined,
+      };
     };
-    const form = used.acceptsArrays ? { ...command, stdin: text } : sbatch(asPlainJob(text), []);
-    return { ...form, unset, onRefusal };
+    const submitCommand = usedRules.acceptsArrays
+      ? { ...command, stdin: text }
+      : sbatch(asPlainJob(text), []);
+    return { ...submitCommand, unset, onRefusal };
   };
   const parseSubmit = (stdout: string, count: number): JobRef[] =>
     rules.acceptsArrays || count > 1
@@ -123,7 +135,7 @@ function slurmAt(known: SiteRules): BatchDriver {
   return { ...slurm, submit, parseSubmit };
 }
 
-const noMemory =
+const noMemoryWarning =
   "this site refuses memory options, so jobs get its default memory for their cores; " +
   "if calls need more, ask for more cores";
 
@@ -152,9 +164,9 @@ const sbatch = (script: string, options: readonly string[]): SubmitCommand => ({
     : ["SBATCH_WAIT", "SBATCH_ARRAY_INX", ...overridingVariables(script)],
 });
 
-function submittedRefs(stdout: string, refsOf: (jobId: string) => JobRef[]): JobRef[] {
+function submittedRefs(stdout: string, toRefs: (jobId: string) => JobRef[]): JobRef[] {
   const [, jobId = "", cluster] = lastJobId("sbatch", stdout, /^(\d+)(?:;(\S+))?$/);
-  const refs = refsOf(jobId);
+  const refs = toRefs(jobId);
   return cluster === undefined ? refs : refs.map((ref) => ({ ...ref, cluster }));
 }
 
@@ -162,11 +174,11 @@ function submittedRefs(stdout: string, refsOf: (jobId: string) => JobRef[]): Job
 // filter jobs out. We avoid `--jobs`, which fails if all the ids are unknown, and `--array`, which omits
 // some elements.
 const squeue = (refs: readonly JobRef[], format: string): Command => ({
-  argv: ["squeue", "--me", "--all", "--states=all", "--noheader", ...clustersOf(refs), format],
+  argv: ["squeue", "--me", "--all", "--states=all", "--noheader", ...clustersOption(refs), format],
   unset: ["SQUEUE_*"],
 });
 
-function clustersOf(refs: readonly JobRef[]): string[] {
+function clustersOption(refs: readonly JobRef[]): string[] {
   const clusters = new Set(refs.flatMap(({ cluster }) => cluster ?? []));
   return clusters.size === 0 ? [] : [`--clusters=${[...clusters].join(",")}`];
 }
@@ -200,23 +212,23 @@ const overridingVariables = (script: string): string[] =>
  * then append to the output of an earlier attempt. A mode that the user has chosen stays.
  */
 function withoutOpenMode(job: ResolvedJob): ResolvedJob {
-  const isChosen =
+  const isUserSet =
     "SLURM_OPEN_MODE" in job.env ||
     isSkipped("--open-mode=append", job.skip) ||
     job.directives.some((line) => line.includes("--open-mode"));
-  return isChosen ? job : { ...job, prologue: ["unset SLURM_OPEN_MODE", ...job.prologue] };
+  return isUserSet ? job : { ...job, prologue: ["unset SLURM_OPEN_MODE", ...job.prologue] };
 }
 
-function directivesOf(job: ResolvedJob, { tag }: ScriptContext): string[] {
+function buildDirectives(job: ResolvedJob, { tag }: ScriptContext): string[] {
   const { walltimeMs, jobMemory, gpus } = job;
   const memoryBytes = requestedBytes(job);
   const memory = jobMemory ?? (memoryBytes === null ? null : slurmMemory(memoryBytes));
   const walltime = job.walltime ?? (walltimeMs === null ? null : clockText(walltimeMs));
   const logs = job.logDirectory?.replaceAll("%", "%%");
   return [
-    `-J ${directiveWord(job.jobName)}`,
+    `-J ${quoteDirectiveValue(job.jobName)}`,
     `--comment=${tag}`,
-    `-o ${logs === undefined ? "/dev/null" : directiveWord(`${logs}/%A_%a.out`)}`,
+    `-o ${logs === undefined ? "/dev/null" : quoteDirectiveValue(`${logs}/%A_%a.out`)}`,
     ...(job.queue === null ? [] : [`-p ${job.queue}`]),
     ...(job.account === null ? [] : [`-A ${job.account}`]),
     "-n 1",
@@ -226,7 +238,9 @@ function directivesOf(job: ResolvedJob, { tag }: ScriptContext): string[] {
     ...(walltime === null ? [] : [`-t ${walltime}`]),
     ...(gpus === 0 ? [] : [`--gres=gpu:${gpus}`]),
     job.requeue ? "--requeue" : "--no-requeue",
-    ...(walltimeMs !== null && walltimeMs < signalledMs ? [] : [`--signal=B:URG@${signalLeadS}`]),
+    ...(walltimeMs !== null && walltimeMs < minSignalLimitMs
+      ? []
+      : [`--signal=B:URG@${signalLeadS}`]),
     "--open-mode=append",
   ];
 }

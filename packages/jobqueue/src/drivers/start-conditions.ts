@@ -3,23 +3,25 @@
 // the batch system may have forgotten the job that a dependency names.
 import type { BatchSystem } from "./driver.js";
 
-const value = `(?:"[^"]*"|'[^']*'|\\S+)`;
+const valuePattern = `(?:"[^"]*"|'[^']*'|\\S+)`;
 /** An option whose value follows after `=` or blanks. */
-const option = (names: string) => new RegExp(`(?<=^|\\s)(?:${names})(?:=|\\s+)${value}`, "g");
+const optionPattern = (names: string) =>
+  new RegExp(`(?<=^|\\s)(?:${names})(?:=|\\s+)${valuePattern}`, "g");
 /** An option of one letter, whose value may also follow directly. */
-const shortOption = (letters: string) => new RegExp(`(?<=^|\\s)-[${letters}]\\s*${value}`, "g");
+const shortOptionPattern = (letters: string) =>
+  new RegExp(`(?<=^|\\s)-[${letters}]\\s*${valuePattern}`, "g");
 
 /** PBS has dependencies in a list of attributes, as in `-W depend=afterok:1,afterany:2,umask=022`. */
-const attributeList = new RegExp(`(?<=^|\\s)(-[Wl])\\s*(${value})`, "g");
+const attributeList = new RegExp(`(?<=^|\\s)(-[Wl])\\s*(${valuePattern})`, "g");
 const dependAttribute = /(?:^|,)(?:depend=|x=depend:)[^,]*(?:,[^,=]*(?=,|$))*/gi;
 
 function withoutPbsConditions(line: string): string {
   return line
-    .replace(shortOption("a"), "")
-    .replace(attributeList, (all, name: string, list: string) => {
+    .replace(shortOptionPattern("a"), "")
+    .replace(attributeList, (match, name: string, list: string) => {
       const [, quote = "", attributes = ""] = /^(["']?)(.*)\1$/.exec(list) ?? [];
       const rest = attributes.replace(dependAttribute, "").replace(/^,/, "");
-      if (rest === attributes) return all;
+      if (rest === attributes) return match;
       return rest === "" ? "" : `${name} ${quote}${rest}${quote}`;
     });
 }
@@ -32,15 +34,15 @@ const removers: Readonly<Partial<Record<BatchSystem, (line: string) => string>>>
   // sbatch accepts abbreviations of long options.
   slurm: (line) =>
     line
-      .replace(option("--be(?:g|gi|gin)?"), "")
-      .replace(shortOption("b"), "")
-      .replace(option("--dep[a-z]*"), onlySingleton)
-      .replace(shortOption("d"), onlySingleton),
+      .replace(optionPattern("--be(?:g|gi|gin)?"), "")
+      .replace(shortOptionPattern("b"), "")
+      .replace(optionPattern("--dep[a-z]*"), onlySingleton)
+      .replace(shortOptionPattern("d"), onlySingleton),
   pbs: withoutPbsConditions,
   moab: withoutPbsConditions,
-  sge: (line) => line.replace(option("-a|-hold_jid|-hold_jid_ad"), ""),
-  lsf: (line) => line.replace(option("-b|-w"), ""),
-  oar: (line) => line.replace(option("-a|--anterior|-r|--reservation"), ""),
+  sge: (line) => line.replace(optionPattern("-a|-hold_jid|-hold_jid_ad"), ""),
+  lsf: (line) => line.replace(optionPattern("-b|-w"), ""),
+  oar: (line) => line.replace(optionPattern("-a|--anterior|-r|--reservation"), ""),
   htcondor: (line) => (/^\s*deferral_time\s*=/i.test(line) ? "" : line),
 };
 

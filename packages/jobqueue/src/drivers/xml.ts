@@ -4,7 +4,7 @@ import type { XmlElement } from "@rgrove/parse-xml";
 import { BatchOutputError } from "../errors.js";
 
 const require = createRequire(import.meta.url);
-const library = () => require("@rgrove/parse-xml") as typeof import("@rgrove/parse-xml");
+const loadXmlParser = () => require("@rgrove/parse-xml") as typeof import("@rgrove/parse-xml");
 
 /**
  * Parses a command's output and returns the root element.
@@ -12,8 +12,8 @@ const library = () => require("@rgrove/parse-xml") as typeof import("@rgrove/par
  * @throws BatchOutputError if it is invalid or truncated. Truncation would otherwise make jobs seem to have
  *   ended.
  */
-export function rootOf(command: string, stdout: string, name: string): XmlElement {
-  const xml = library();
+export function parseXmlRoot(command: string, stdout: string, name: string): XmlElement {
+  const xml = loadXmlParser();
   try {
     const { root } = xml.parseXml(stdout.trim());
     if (root?.name === name) return root;
@@ -24,5 +24,5 @@ export function rootOf(command: string, stdout: string, name: string): XmlElemen
   throw new BatchOutputError(command, stdout, `it is not ${name}`);
 }
 
-export const childrenOf = ({ children }: XmlElement): XmlElement[] =>
-  children.filter((child) => child instanceof library().XmlElement);
+export const childElements = ({ children }: XmlElement): XmlElement[] =>
+  children.filter((child) => child instanceof loadXmlParser().XmlElement);

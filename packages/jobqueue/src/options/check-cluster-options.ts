@@ -2,7 +2,7 @@
 // ignored, or would make the start fail halfway.
 import type { JobQueueOptions } from "../cluster-options.js";
 import { JobOptionError } from "../errors.js";
-import { optionError, wholeNumber } from "./settings.js";
+import { optionError, readInteger } from "./settings.js";
 
 const logLevels: readonly unknown[] = ["info", "warn", "error", "silent"];
 
@@ -10,7 +10,7 @@ const logLevels: readonly unknown[] = ["info", "warn", "error", "silent"];
 export function checkClusterOptions(options: JobQueueOptions): void {
   const { nWorkers = null, logLevel = "warn", scheduler = { in: "process" } } = options;
   if (typeof nWorkers === "string") throw optionError("nWorkers", nWorkers, "a number");
-  wholeNumber({ name: "nWorkers", value: nWorkers }, 0);
+  readInteger({ name: "nWorkers", value: nWorkers }, 0);
   for (const name of ["startTimeoutMs", "drainTimeoutMs"] as const) {
     const { [name]: value = 1 } = options;
     if (!(typeof value === "number" && value > 0)) throw optionError(name, value, "milliseconds");
@@ -19,8 +19,8 @@ export function checkClusterOptions(options: JobQueueOptions): void {
     throw optionError("logLevel", logLevel, `one of ${logLevels.join(", ")}`);
   }
   if (!isSchedulerLocation(scheduler)) {
-    const places = '{ in: "process" }, { in: "job" }, { address } or { contact }';
-    throw new JobOptionError("scheduler", `${JSON.stringify(scheduler)} is none of ${places}`);
+    const validForms = '{ in: "process" }, { in: "job" }, { address } or { contact }';
+    throw new JobOptionError("scheduler", `${JSON.stringify(scheduler)} is none of ${validForms}`);
   }
 }
 

@@ -15,11 +15,11 @@ import {
   readDirectives,
   readDurationMs,
   readFlag,
+  readInteger,
   readLines,
   readNumbers,
   readVariables,
   type Setting,
-  wholeNumber,
 } from "./settings.js";
 import { readWalltime } from "./walltime.js";
 
@@ -78,7 +78,7 @@ export const jobSettings: { readonly [K in keyof JobOptions]-?: readonly string[
 };
 
 /** Maps the option names of the setup functions to those of clusters, for error messages. */
-export const namesInSetups: ReadonlyMap<string, keyof JobOptions> = new Map([
+export const setupOptionAliases: ReadonlyMap<string, keyof JobOptions> = new Map([
   ["coresPerWorker", "cores"],
   ["memPerWorker", "memory"],
   ["processesPerWorker", "processes"],
@@ -94,19 +94,19 @@ const optionNames = [...Object.keys(clusterOptionNames), ...Object.keys(jobSetti
 export function resolveJob(options: JobOptions, context: ResolveContext): ResolvedJob {
   const unknown = unknownOption(options, optionNames);
   if (unknown !== undefined) {
-    const suggestion = namesInSetups.get(unknown.name);
+    const suggestion = setupOptionAliases.get(unknown.name);
     const reason = suggestion === undefined ? unknown.why : `here it is called ${suggestion}`;
     throw new JobOptionError(unknown.name, reason);
   }
   const find = (name: keyof JobOptions): Setting => lookUp(name, options, context);
-  const cores = wholeNumber(find("cores"), 1);
+  const cores = readInteger(find("cores"), 1);
   if (cores === null) {
     throw new JobOptionError(
       "cores",
       "specify the number of cores per job, here or in the configuration",
     );
   }
-  const processes = wholeNumber(find("processes"), 1) ?? 1;
+  const processes = readInteger(find("processes"), 1) ?? 1;
   if (processes > cores) {
     throw new JobOptionError("processes", `${processes} of them cannot share ${cores} cores`);
   }
@@ -120,42 +120,42 @@ export function resolveJob(options: JobOptions, context: ResolveContext): Resolv
     ...accountOptions(find, context),
     ...readWalltime(inSystemUnits(find("walltime")), drivers[context.system].timeForm),
     ...scriptOptions(find, drivers[context.system].shebang),
-    ...ofWorkers(find, context),
+    ...workerOptions(find, context),
     ...systemSpecificOptions(find),
-    ...(context.system === "slurm" ? ofOutput(find("jobExtraDirectives")) : {}),
+    ...(context.system === "slurm" ? outputOptions(find("jobExtraDirectives")) : {}),
   };
 }
 
-type Find = (name: keyof JobOptions) => Setting;
+type SettingLookup = (name: keyof JobOptions) => Setting;
 
-function resourceOptions(find: Find) {
+function resourceOptions(find: SettingLookup) {
   return {
     jobName: optionalText(find("jobName")) ?? "acme-worker",
     queue: optionalText(find("queue")),
-    jobCpu: wholeNumber(find("jobCpu"), 1),
+    jobCpu: readInteger(find("jobCpu"), 1),
     jobMemory: optionalText(find("jobMemory")),
     resourceSpec: optionalText(find("resourceSpec")),
-    gpus: wholeNumber(find("gpus"), 0) ?? 0,
+    gpus: readInteger(find("gpus"), 0) ?? 0,
     requeue: readFlag(find("requeue")) ?? false,
   };
 }
 
-const withAccounts: readonly BatchSystem[] = ["slurm", "pbs", "moab"];
+const accountSystems: readonly BatchSystem[] = ["slurm", "pbs", "moab"];
 
-/** Resolves account and project. On the systems in `withAccounts`, `project` is an old name for `account`. */
-function accountOptions(find: Find, { system, env = {} }: ResolveContext) {
+/** Resolves account and project. On the systems in `accountSystems`, `project` is an old name for `account`. */
+function accountOptions(find: SettingLookup, { system, env = {} }: ResolveContext) {
   const account = optionalText(find("account"));
   const project = optionalText(find("project"));
-  if (!withAccounts.includes(system)) return { account, project };
-  const ofShell = system === "slurm" ? undefined : env.PBS_ACCOUNT;
-  return { account: account ?? (ofShell || project), project: null };
+  if (!accountSystems.includes(system)) return { account, project };
+  const envAccount = system === "slurm" ? undefined : env.PBS_ACCOUNT;
+  return { account: account ?? (envAccount || project), project: null };
 }
 
 /** A numeric walltime means seconds in a program, but the batch system's own unit in the configuration. */
 const inSystemUnits = ({ name, value }: Setting): Setting =>
   typeof value === "number" && name !== "walltime" ? { name, value: `${value}` } : { name, value };
 
-function systemSpecificOptions(find: Find) {
+function systemSpecificOptions(find: SettingLookup) {
   return {
     diskBytes: readBytes(find("disk")),
     submitCommandExtra: readLines(find("submitCommandExtra")),
@@ -166,7 +166,7 @@ function systemSpecificOptions(find: Find) {
   };
 }
 
-function scriptOptions(find: Find, shebang = "#!/usr/bin/env bash") {
+function scriptOptions(find: SettingLookup, shebang = "#!/usr/bin/env bash") {
   return {
     directives: readDirectives(find("jobExtraDirectives")),
     skip: readLines(find("jobDirectivesSkip")),
@@ -177,44 +177,47 @@ function scriptOptions(find: Find, shebang = "#!/usr/bin/env bash") {
 }
 
 /** Uses the folder of a user's `--output` directive as the log directory. */
-function ofOutput(directives: Setting): Pick<ResolvedJob, "directives"> & Partial<ResolvedJob> {
+function outputOptions(
+  directives: Setting,
+): Pick<ResolvedJob, "directives"> & Partial<ResolvedJob> {
   const { folder, rest } = extractOutput(directives.name, readDirectives(directives));
   if (folder === null) return { directives: rest };
   return { directives: rest, logDirectory: folder === false ? null : folder };
 }
 
-function ofWorkers(find: Find, context: ResolveContext) {
-  const logs = find("logDirectory");
-  const path = (found: Setting) =>
-    optionalText(found)?.replace(/^~(?=\/|$)/, () => context.homeDir) ?? null;
+function workerOptions(find: SettingLookup, context: ResolveContext) {
+  const logSetting = find("logDirectory");
+  const readPath = (setting: Setting) =>
+    optionalText(setting)?.replace(/^~(?=\/|$)/, () => context.homeDir) ?? null;
   const deathTimeoutMs = readDurationMs(find("deathTimeout"));
   return {
-    logDirectory: logs.value === false ? null : (path(logs) ?? context.logDirectory),
-    localDirectory: path(find("localDirectory")),
+    logDirectory:
+      logSetting.value === false ? null : (readPath(logSetting) ?? context.logDirectory),
+    localDirectory: readPath(find("localDirectory")),
     interface: optionalText(find("interface")),
     env: readVariables(find("env")),
     deathTimeoutMs: deathTimeoutMs ?? 60_000,
     nanny: readFlag(find("nanny")) ?? true,
     workerExtraArgs: readLines(find("workerExtraArgs")),
-    nodePath: path(find("nodePath")) ?? context.nodePath,
-    python: pythonOf(find("python")),
+    nodePath: readPath(find("nodePath")) ?? context.nodePath,
+    python: readPythonJob(find("python")),
     resources: readNumbers(find("resources")),
   };
 }
 
-function pythonOf({ name, value }: Setting): ResolvedJob["python"] {
+function readPythonJob({ name, value }: Setting): ResolvedJob["python"] {
   if (value === null) return null;
   const { workers, executable, threadsPerWorker } = Object(value) as Record<string, unknown>;
-  const part = (field: string, given: unknown): Setting => ({
+  const subSetting = (field: string, fieldValue: unknown): Setting => ({
     name: `${name}.${field}`,
-    value: given ?? null,
+    value: fieldValue ?? null,
   });
-  const count = wholeNumber(part("workers", workers), 1);
+  const count = readInteger(subSetting("workers", workers), 1);
   if (count === null) throw new JobOptionError(`${name}.workers`, "specify the number of workers");
   return {
     workers: count,
-    executable: optionalText(part("executable", executable)) ?? "python3",
-    threadsPerWorker: wholeNumber(part("threadsPerWorker", threadsPerWorker), 1) ?? 1,
+    executable: optionalText(subSetting("executable", executable)) ?? "python3",
+    threadsPerWorker: readInteger(subSetting("threadsPerWorker", threadsPerWorker), 1) ?? 1,
   };
 }
 
@@ -239,8 +242,8 @@ function lookUp(
   options: JobOptions,
   context: Pick<ResolveContext, "system" | "config">,
 ): Setting {
-  const given = options[name];
-  if (given !== undefined) return { name, value: given };
+  const optionValue = options[name];
+  if (optionValue !== undefined) return { name, value: optionValue };
   for (const key of jobSettings[name]) {
     const path = `jobqueue.${context.system}.${key}`;
     const value = context.config.get<unknown>(path, null);

@@ -3,7 +3,7 @@
 import type { Config } from "@acme/config";
 import type { JobQueueOptions } from "../cluster-options.js";
 import type { BatchSystem } from "../drivers/driver.js";
-import { optionalText, type Setting, wholeNumber } from "./settings.js";
+import { optionalText, readInteger, type Setting } from "./settings.js";
 
 /** @throws JobOptionError naming the setting */
 export function withSchedulerSettings(
@@ -15,15 +15,15 @@ export function withSchedulerSettings(
     const name = `jobqueue.${system}.${key}`;
     return { name, value: config.get<unknown>(name, null) };
   };
-  const port = wholeNumber(find("scheduler-options.port"), 0);
-  const settled = { ...options, schedulerPort: options.schedulerPort ?? port ?? undefined };
-  if (options.host !== undefined || options.schedulerInterface !== undefined) return settled;
+  const port = readInteger(find("scheduler-options.port"), 0);
+  const withPort = { ...options, schedulerPort: options.schedulerPort ?? port ?? undefined };
+  if (options.host !== undefined || options.schedulerInterface !== undefined) return withPort;
   const host = optionalText(find("scheduler-options.host"));
-  if (host !== null) return { ...settled, host };
+  if (host !== null) return { ...withPort, host };
   const schedulerInterface = optionalText(find("scheduler-options.interface"));
-  if (schedulerInterface !== null) return { ...settled, schedulerInterface };
+  if (schedulerInterface !== null) return { ...withPort, schedulerInterface };
   return {
-    ...settled,
+    ...withPort,
     interface: options.interface ?? optionalText(find("interface")) ?? undefined,
   };
 }

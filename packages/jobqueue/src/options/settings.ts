@@ -17,11 +17,11 @@ export function optionalText({ name, value }: Setting): string | null {
   return value;
 }
 
-export function wholeNumber({ name, value }: Setting, least: number): number | null {
+export function readInteger({ name, value }: Setting, min: number): number | null {
   if (value === null) return null;
   const number = typeof value === "string" && value !== "" ? Number(value) : value;
-  if (typeof number === "number" && Number.isSafeInteger(number) && number >= least) return number;
-  throw optionError(name, value, `a whole number of at least ${least}`);
+  if (typeof number === "number" && Number.isSafeInteger(number) && number >= min) return number;
+  throw optionError(name, value, `a whole number of at least ${min}`);
 }
 
 export function readFlag({ name, value }: Setting): boolean | null {
@@ -41,21 +41,24 @@ export function readLines({ name, value }: Setting): string[] {
 }
 
 /** Reads directives. A mapping, as sites use for HTCondor, becomes `name = value` lines. */
-export function readDirectives(found: Setting): string[] {
-  const { value } = found;
-  if (value === null || typeof value !== "object" || Array.isArray(value)) return readLines(found);
+export function readDirectives(setting: Setting): string[] {
+  const { value } = setting;
+  if (value === null || typeof value !== "object" || Array.isArray(value))
+    return readLines(setting);
   const read = (each: unknown) =>
     ["string", "number", "boolean"].includes(typeof each) ? String(each) : null;
-  return Object.entries(entriesOf(found, read, "text")).map(([name, text]) => `${name} = ${text}`);
+  return Object.entries(readMapping(setting, read, "text")).map(
+    ([name, text]) => `${name} = ${text}`,
+  );
 }
 
 /** A bare number below this is rejected: the user has forgotten the unit, and no worker could start. */
-const leastBytes = 1024 ** 2;
+const minBytes = 1024 ** 2;
 
 /** Reads a size in bytes. Returns null if it is unset or false. */
 export function readBytes({ name, value }: Setting): number | null {
   if (value === null || value === false) return null;
-  if (typeof value !== "number" || value >= leastBytes || value < 0) {
+  if (typeof value !== "number" || value >= minBytes || value < 0) {
     return parseOption(name, () => parseBytes(value as string | number));
   }
   const advice = 'write a unit, as in "4 GB", or false to ask for none';
@@ -68,32 +71,35 @@ export function readDurationMs({ name, value }: Setting): number | null {
 }
 
 /** Reads environment variables, converting numbers to strings. */
-export function readVariables(found: Setting): Record<string, string> {
+export function readVariables(setting: Setting): Record<string, string> {
   const read = (value: unknown) =>
     typeof value === "string" || typeof value === "number" ? String(value) : null;
-  const variables = entriesOf(found, read, "text");
-  const bad = Object.keys(variables).find((name) => !/^[A-Za-z_]\w*$/.test(name));
-  if (bad === undefined) return variables;
-  throw new JobOptionError(found.name, `${JSON.stringify(bad)} is not a valid variable name`);
+  const variables = readMapping(setting, read, "text");
+  const invalidName = Object.keys(variables).find((name) => !/^[A-Za-z_]\w*$/.test(name));
+  if (invalidName === undefined) return variables;
+  throw new JobOptionError(
+    setting.name,
+    `${JSON.stringify(invalidName)} is not a valid variable name`,
+  );
 }
 
-export function readNumbers(found: Setting): Record<string, number> {
+export function readNumbers(setting: Setting): Record<string, number> {
   const read = (value: unknown) => (typeof value === "number" && value >= 0 ? value : null);
-  return entriesOf(found, read, "number");
+  return readMapping(setting, read, "number");
 }
 
-function entriesOf<T>(
+function readMapping<T>(
   { name, value }: Setting,
   read: (value: unknown) => T | null,
-  what: string,
+  typeName: string,
 ): Record<string, T> {
   if (value === null) return {};
   if (typeof value !== "object" || Array.isArray(value))
-    throw optionError(name, value, `named ${what}s`);
+    throw optionError(name, value, `named ${typeName}s`);
   const entries = Object.entries(value).map(([key, each]) => {
-    const good = read(each);
-    if (good === null) throw optionError(`${name}.${key}`, each, `a ${what}`);
-    return [key, good] as const;
+    const parsed = read(each);
+    if (parsed === null) throw optionError(`${name}.${key}`, each, `a ${typeName}`);
+    return [key, parsed] as const;
   });
   return Object.fromEntries(entries);
 }
@@ -107,5 +113,5 @@ export function parseOption<T>(name: string, parse: () => T): T {
   }
 }
 
-export const optionError = (name: string, value: unknown, wanted: string): JobOptionError =>
-  new JobOptionError(name, `${JSON.stringify(value)} is not ${wanted}`);
+export const optionError = (name: string, value: unknown, expected: string): JobOptionError =>
+  new JobOptionError(name, `${JSON.stringify(value)} is not ${expected}`);

@@ -2,13 +2,13 @@
 // anything from seconds to hours, SLURM's format with days (`1-12:00`), and acme's durations (`"90 min"`).
 
 import { parseDurationMs } from "@acme/config";
-import type { TimeForm } from "../drivers/driver.js";
+import type { TimeFormat } from "../drivers/driver.js";
 import { JobOptionError } from "../errors.js";
 import { optionError, type Setting } from "./settings.js";
 
 const [dayMs, hourMs, minuteMs, secondMs] = [86_400_000, 3_600_000, 60_000, 1_000] as const;
-const unlimited = /^(unlimited|infinite|infinity)$/i;
-const clock = /^(?:(\d+)-)?(\d*(?::\d*){0,3})$/;
+const unlimitedPattern = /^(unlimited|infinite|infinity)$/i;
+const clockPattern = /^(?:(\d+)-)?(\d*(?::\d*){0,3})$/;
 
 interface Walltime {
   /** The original text if the batch system accepts it. Null if it must be reformatted. */
@@ -18,17 +18,17 @@ interface Walltime {
 }
 
 /** @throws JobOptionError */
-export function readWalltime({ name, value }: Setting, form: TimeForm): Walltime {
+export function readWalltime({ name, value }: Setting, format: TimeFormat): Walltime {
   if (value === null) return { walltime: null, walltimeMs: null };
   if (typeof value === "number" && value > 0) return { walltime: null, walltimeMs: value * 1000 };
   if (typeof value !== "string") throw optionError(name, value, "a time limit");
   const text = value.trim();
-  const walltime = form.accepts.test(text) ? text : null;
-  if (unlimited.test(text)) return { walltime, walltimeMs: null };
-  const [, days, parts = ""] = clock.exec(text) ?? [];
+  const walltime = format.accepts.test(text) ? text : null;
+  if (unlimitedPattern.test(text)) return { walltime, walltimeMs: null };
+  const [, days, parts = ""] = clockPattern.exec(text) ?? [];
   if (/\d/.test(parts)) {
-    const read = days === undefined ? clockMs(parts, form) : daysMs(days, parts);
-    if (read !== null) return { walltime, walltimeMs: read };
+    const parsedMs = days === undefined ? clockMs(parts, format) : daysMs(days, parts);
+    if (parsedMs !== null) return { walltime, walltimeMs: parsedMs };
     const advice = "could be hours or minutes: write HH:MM:SS";
     throw new JobOptionError(name, `${JSON.stringify(text)} ${advice}`);
   }
@@ -40,18 +40,18 @@ export function readWalltime({ name, value }: Setting, form: TimeForm): Walltime
   }
 }
 
-const sum = (parts: string, units: readonly number[]): number =>
+const sumPartsMs = (parts: string, units: readonly number[]): number =>
   parts.split(":").reduce((ms, part, at) => ms + Number(part) * (units[at] ?? 0), 0);
 
 /** Parses a limit with days. The part after the days always starts with hours. */
 const daysMs = (days: string, parts: string): number =>
-  Number(days) * dayMs + sum(parts, [hourMs, minuteMs, secondMs]);
+  Number(days) * dayMs + sumPartsMs(parts, [hourMs, minuteMs, secondMs]);
 
 /** Parses a limit without days. Returns null for an ambiguous `12:00` that the batch system does not define. */
-function clockMs(parts: string, { numberMs, firstOfTwoMs }: TimeForm): number | null {
+function clockMs(parts: string, { numberMs, firstOfTwoMs }: TimeFormat): number | null {
   const count = parts.split(":").length;
-  if (count === 1) return sum(parts, [numberMs]);
-  if (count === 2) return firstOfTwoMs && sum(parts, [firstOfTwoMs, firstOfTwoMs / 60]);
+  if (count === 1) return sumPartsMs(parts, [numberMs]);
+  if (count === 2) return firstOfTwoMs && sumPartsMs(parts, [firstOfTwoMs, firstOfTwoMs / 60]);
   const units = [dayMs, hourMs, minuteMs, secondMs];
-  return sum(parts, units.slice(-count));
+  return sumPartsMs(parts, units.slice(-count));
 }

@@ -17,12 +17,12 @@ export interface Rendezvous {
 
 /** Waits for the contact file. @throws RunnerTimeoutError with the reason why the last check failed */
 export async function awaitScheduler({ path, run, timeoutMs }: Rendezvous): Promise<Contact> {
-  const endMs = performance.now() + timeoutMs;
+  const deadlineMs = performance.now() + timeoutMs;
   for (;;) {
-    const found = tryReadContact(path, run);
-    if (typeof found !== "string") return found;
-    if (performance.now() >= endMs) {
-      throw new RunnerTimeoutError(`No scheduler within ${timeoutMs / 1000} s: ${found}`);
+    const contactOrReason = tryReadContact(path, run);
+    if (typeof contactOrReason !== "string") return contactOrReason;
+    if (performance.now() >= deadlineMs) {
+      throw new RunnerTimeoutError(`No scheduler within ${timeoutMs / 1000} s: ${contactOrReason}`);
     }
     await sleep(runnerDefaults.pollMs);
   }
@@ -36,8 +36,8 @@ function tryReadContact(path: string, run: RunIdentity): Contact | string {
     const contact = readContactFile(path);
     const { jobId, restarts } = contact;
     if (jobId !== run.jobId || restarts !== run.restarts) {
-      const other = `${jobId ?? "no job"} (restart ${restarts})`;
-      return `${path} belongs to ${other}, but this is ${run.jobId} (restart ${run.restarts})`;
+      const otherRun = `${jobId ?? "no job"} (restart ${restarts})`;
+      return `${path} belongs to ${otherRun}, but this is ${run.jobId} (restart ${run.restarts})`;
     }
     if (contact.folder === null || existsNow(contact.folder)) return contact;
     return (

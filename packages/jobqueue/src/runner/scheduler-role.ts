@@ -12,7 +12,7 @@ import { hostScheduler, type SchedulerServer } from "@acme/scheduler/host";
 import { drivers } from "../drivers/drivers.js";
 import { schedulerHost } from "../scheduler-place.js";
 import { Commands } from "../shell/commands.js";
-import { identityOf, type RunnerOptions, type RunnerWorld, runnerDefaults } from "./world.js";
+import { type RunnerOptions, type RunnerWorld, runIdentity, runnerDefaults } from "./world.js";
 import { WorldWatch } from "./world-watch.js";
 
 export interface SchedulerRole {
@@ -30,7 +30,7 @@ export interface SchedulerRole {
 export async function runScheduler(role: SchedulerRole): Promise<number> {
   const directory = createPassingCluster("scheduler");
   try {
-    const scheduler = await start(role, directory);
+    const scheduler = await startScheduler(role, directory);
     try {
       return await waitForEnd(scheduler, role, directory.security);
     } finally {
@@ -42,7 +42,10 @@ export async function runScheduler(role: SchedulerRole): Promise<number> {
   }
 }
 
-async function start(role: SchedulerRole, directory: PassingCluster): Promise<SchedulerServer> {
+async function startScheduler(
+  role: SchedulerRole,
+  directory: PassingCluster,
+): Promise<SchedulerServer> {
   const { options, path, world } = role;
   const { security, token, folder, files } = directory;
   const host = await schedulerHost(options, drivers.slurm, new Commands());
@@ -59,7 +62,7 @@ async function start(role: SchedulerRole, directory: PassingCluster): Promise<Sc
     // Write the cluster directory's copy first, since processes read it as soon as they find the file at
     // `path`.
     for (const file of [files.contact, path]) {
-      writeContactFile(file, { ...contactInfo, ...identityOf(world) });
+      writeContactFile(file, { ...contactInfo, ...runIdentity(world) });
     }
     return scheduler;
   } catch (error) {
@@ -81,11 +84,11 @@ async function waitForEnd(
   const { timeoutMs = runnerDefaults.timeoutMs } = options;
   const watch = new WorldWatch(scheduler, security, { nWorkers: world.nWorkers, timeoutMs });
   try {
-    const ends = [scheduler.ended, aborted, ...(hasClient ? [watch.waitForEnd()] : [])];
-    const end = await Promise.race(ends);
-    if (end === "asked") return hasClient ? 143 : 0;
-    if (end === "over") return 0;
-    if (end !== "client gone") return end.error === undefined ? 0 : 1;
+    const endSignals = [scheduler.ended, aborted, ...(hasClient ? [watch.waitForEnd()] : [])];
+    const endReason = await Promise.race(endSignals);
+    if (endReason === "asked") return hasClient ? 143 : 0;
+    if (endReason === "over") return 0;
+    if (endReason !== "client gone") return endReason.error === undefined ? 0 : 1;
     print("the client process has exited: shutting down");
     return 1;
   } finally {

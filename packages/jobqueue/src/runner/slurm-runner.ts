@@ -11,11 +11,11 @@ import { JobOptionError } from "../errors.js";
 import { awaitScheduler } from "./meeting.js";
 import { runWorker } from "./worker-role.js";
 import {
-  fillIn,
-  identityOf,
+  expandPathTemplate,
   type RunnerOptions,
   type RunnerWorld,
   readWorld,
+  runIdentity,
   runnerDefaults,
 } from "./world.js";
 import { sendClientStatus } from "./world-watch.js";
@@ -53,10 +53,10 @@ export class SLURMRunner {
     options: RunnerOptions & { readonly client?: boolean | undefined },
     main?: RunnerMain<T>,
   ): Promise<T> {
-    const right = "SLURMRunner.run({}, async (client) => { … })";
-    expectKind(["the options of SLURMRunner.run()", options], "object", right);
+    const example = "SLURMRunner.run({}, async (client) => { … })";
+    expectKind(["the options of SLURMRunner.run()", options], "object", example);
     const hasClient = options.client !== false;
-    if (hasClient) expectKind(["the program of SLURMRunner.run()", main], "function", right);
+    if (hasClient) expectKind(["the program of SLURMRunner.run()", main], "function", example);
     const unknown = unknownOption(options, ["client", ...Object.keys(runnerOptions)]);
     if (unknown !== undefined) throw new JobOptionError(unknown.name, unknown.why);
     const world = readWorld(process.env, hasClient);
@@ -64,14 +64,14 @@ export class SLURMRunner {
     // debugger, through which any user of this node could run code as this user.
     if (options.handleSignals !== false || world.role !== "client") process.on("SIGUSR1", () => {});
     const { schedulerFile = runnerDefaults.schedulerFile } = options;
-    const path = resolve(fillIn(schedulerFile, world));
-    const run = new Run(world, options, path);
+    const path = resolve(expandPathTemplate(schedulerFile, world));
+    const run = new RoleRunner(world, options, path);
     if (world.role === "client") return run.client(main as RunnerMain<T>);
     process.exit(await run.runServiceRole(hasClient));
   }
 }
 
-class Run {
+class RoleRunner {
   readonly #world: RunnerWorld;
   readonly #options: RunnerOptions;
   readonly #path: string;
@@ -110,9 +110,9 @@ class Run {
       }
       const { runScheduler } = await import("./scheduler-role.js");
       const { signal } = shutdown;
-      const fixed = { world: this.#world, options: this.#options, path: this.#path };
+      const roleOptions = { world: this.#world, options: this.#options, path: this.#path };
       return await runScheduler({
-        ...fixed,
+        ...roleOptions,
         hasClient,
         signal,
         print: (text) => this.#print(text),
@@ -126,7 +126,7 @@ class Run {
 
   #awaitContact(): Promise<Contact> {
     const { timeoutMs = runnerDefaults.timeoutMs } = this.#options;
-    return awaitScheduler({ path: this.#path, run: identityOf(this.#world), timeoutMs });
+    return awaitScheduler({ path: this.#path, run: runIdentity(this.#world), timeoutMs });
   }
 
   #print(text: string): void {

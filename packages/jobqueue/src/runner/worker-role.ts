@@ -3,7 +3,7 @@
 import { spawn } from "node:child_process";
 import { createRequire } from "node:module";
 import type { Contact } from "@acme/credentials";
-import { type RunnerOptions, type RunnerWorld, runnerDefaults, shareOf } from "./world.js";
+import { processResources, type RunnerOptions, type RunnerWorld, runnerDefaults } from "./world.js";
 
 /** @returns the exit code */
 export function runWorker(
@@ -26,11 +26,11 @@ export function workerFlags(
   options: RunnerOptions,
   env: Readonly<Record<string, string | undefined>>,
 ): string[] {
-  const share = shareOf(env);
+  const share = processResources(env);
   const { nthreads = share.cores, localDirectory, logLevel = "warn" } = options;
   const { timeoutMs = runnerDefaults.timeoutMs } = options;
-  const given = share.memoryMib === null ? undefined : `${share.memoryMib} MiB`;
-  const memory = options.memoryLimit ?? given;
+  const allocatedMemory = share.memoryMib === null ? undefined : `${share.memoryMib} MiB`;
+  const memory = options.memoryLimit ?? allocatedMemory;
   return [
     ...["--cluster", contact.folder as string],
     ...["--name", String(rank)],

@@ -6,19 +6,19 @@ import type { SchedulerServer } from "@acme/scheduler/host";
 import { runnerDefaults } from "./world.js";
 
 /** The scheduler metadata key under which the client reports its progress. */
-const wordKey = "acme-runner";
+const clientStatusKey = "acme-runner";
 
 export type ClientStatus = "begun" | "over";
 
 /** @throws RpcError, ConnectError */
 export async function sendClientStatus(
-  word: ClientStatus,
+  status: ClientStatus,
   address: string,
   security: Security | undefined,
 ): Promise<void> {
   const pool = new RpcPool({ security });
   try {
-    const request = { op: "set_metadata", keys: [wordKey], value: word };
+    const request = { op: "set_metadata", keys: [clientStatusKey], value: status };
     await pool.call(address, request, { timeoutMs: runnerDefaults.timeoutMs });
   } finally {
     await pool.close();
@@ -42,14 +42,14 @@ export class WorldWatch {
   readonly #options: WatchOptions;
   readonly #pool: RpcPool;
   readonly #stopped = new AbortController();
-  readonly #timeoutMs: number;
-  #mostWorkers = 0;
+  readonly #deadlineMs: number;
+  #peakWorkers = 0;
 
   constructor(scheduler: SchedulerServer, security: Security, options: WatchOptions) {
     this.#scheduler = scheduler;
     this.#options = options;
     this.#pool = new RpcPool({ security });
-    this.#timeoutMs = performance.now() + options.timeoutMs;
+    this.#deadlineMs = performance.now() + options.timeoutMs;
   }
 
   stop(): void {
@@ -59,16 +59,16 @@ export class WorldWatch {
 
   /** Resolves once the client has ended, and all workers have connected or the timeout has passed. */
   async waitForEnd(): Promise<"over" | "client gone"> {
-    const end = await this.#clientEnd();
+    const end = await this.#waitForClientEnd();
     // A late worker would otherwise keep waiting for the scheduler until its own timeout.
-    while (this.#mostWorkers < this.#options.nWorkers && performance.now() < this.#timeoutMs) {
+    while (this.#peakWorkers < this.#options.nWorkers && performance.now() < this.#deadlineMs) {
       if (this.#stopped.signal.aborted) break;
       await this.#poll();
     }
     return end;
   }
 
-  async #clientEnd(): Promise<"over" | "client gone"> {
+  async #waitForClientEnd(): Promise<"over" | "client gone"> {
     let seenMs = performance.now();
     let graceMs = this.#options.timeoutMs;
     while (performance.now() - seenMs < graceMs && !this.#stopped.signal.aborted) {
@@ -86,11 +86,11 @@ export class WorldWatch {
     if (signal.aborted) return { clients: 0, workers: 0, word: null };
     const { httpPort, httpToken, address } = this.#scheduler;
     const headers = { authorization: `Bearer ${httpToken}` };
-    const answer = await fetch(`http://127.0.0.1:${httpPort}/status.json`, { headers, signal });
-    const status = (await answer.json()) as { clients: number; workerCount: number };
-    this.#mostWorkers = Math.max(this.#mostWorkers, status.workerCount);
-    const request = { op: "get_metadata", keys: [wordKey], default: null };
-    const word = await this.#pool.call(address, request);
-    return { clients: status.clients, workers: status.workerCount, word };
+    const response = await fetch(`http://127.0.0.1:${httpPort}/status.json`, { headers, signal });
+    const status = (await response.json()) as { clients: number; workerCount: number };
+    this.#peakWorkers = Math.max(this.#peakWorkers, status.workerCount);
+    const request = { op: "get_metadata", keys: [clientStatusKey], default: null };
+    const clientStatus = await this.#pool.call(address, request);
+    return { clients: status.clients, workers: status.workerCount, word: clientStatus };
   }
 }

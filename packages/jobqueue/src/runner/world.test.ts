@@ -1,7 +1,7 @@
 // The role of each process of one srun, and the resources that each was given.
 import { expect, it } from "vitest";
 import { workerFlags } from "./worker-role.js";
-import { fillIn, identityOf, readWorld, shareOf } from "./world.js";
+import { expandPathTemplate, processResources, readWorld, runIdentity } from "./world.js";
 
 const env = (rank: number, size = 4) => ({
   SLURM_JOB_ID: "12",
@@ -34,19 +34,21 @@ it("names the missing srun variables", () => {
 it("distinguishes a run from an earlier one of the same job", () => {
   const first = readWorld(env(0), true);
   const again = readWorld({ ...env(0), SLURM_RESTART_COUNT: "1" }, true);
-  expect(identityOf(first)).toEqual({ jobId: "12.3", restarts: 0 });
-  expect(identityOf(again)).toEqual({ jobId: "12.3", restarts: 1 });
-  expect(fillIn("a-{job_id}.{step_id}-{other}.json", first)).toBe("a-12.3-{other}.json");
+  expect(runIdentity(first)).toEqual({ jobId: "12.3", restarts: 0 });
+  expect(runIdentity(again)).toEqual({ jobId: "12.3", restarts: 1 });
+  expect(expandPathTemplate("a-{job_id}.{step_id}-{other}.json", first)).toBe(
+    "a-12.3-{other}.json",
+  );
 });
 
 it("gives a worker what SLURM gave to its process", () => {
-  expect(shareOf({})).toEqual({ cores: 1, memoryMib: null });
-  expect(shareOf({ SLURM_CPUS_PER_TASK: "2", SLURM_MEM_PER_CPU: "500" })).toEqual({
+  expect(processResources({})).toEqual({ cores: 1, memoryMib: null });
+  expect(processResources({ SLURM_CPUS_PER_TASK: "2", SLURM_MEM_PER_CPU: "500" })).toEqual({
     cores: 2,
     memoryMib: 1000,
   });
   const node = { SLURM_MEM_PER_NODE: "4000", SLURM_STEP_TASKS_PER_NODE: "2(x3),4,1" };
-  expect(shareOf(node)).toEqual({ cores: 1, memoryMib: 1000 });
+  expect(processResources(node)).toEqual({ cores: 1, memoryMib: 1000 });
 });
 
 it("lets options override SLURM's values", () => {

@@ -33,14 +33,14 @@ export function readWorld(env: Environment, hasClient: boolean): RunnerWorld {
   const missing = names.filter((name) => env[name] === undefined || env[name] === "");
   if (missing.length > 0) throw new NotUnderSrunError(missing);
   const [jobId = "", stepId = "", rank, size] = names.map((name) => env[name]);
-  const others = hasClient ? 2 : 1;
-  const world = { rank: Number(rank), size: Number(size), nWorkers: Number(size) - others };
-  if (world.nWorkers < 1) throw new WorldTooSmallError(world.size, others + 1);
+  const nonWorkerCount = hasClient ? 2 : 1;
+  const world = { rank: Number(rank), size: Number(size), nWorkers: Number(size) - nonWorkerCount };
+  if (world.nWorkers < 1) throw new WorldTooSmallError(world.size, nonWorkerCount + 1);
   const restarts = Number(env.SLURM_RESTART_COUNT ?? 0);
-  return { ...world, jobId, stepId, restarts, role: roleOf(world.rank, hasClient) };
+  return { ...world, jobId, stepId, restarts, role: roleForRank(world.rank, hasClient) };
 }
 
-function roleOf(rank: number, hasClient: boolean): Role {
+function roleForRank(rank: number, hasClient: boolean): Role {
   if (rank === 0) return "scheduler";
   return rank === 1 && hasClient ? "client" : "worker";
 }
@@ -52,13 +52,13 @@ export interface RunIdentity {
   readonly restarts: number;
 }
 
-export const identityOf = ({ jobId, stepId, restarts }: RunnerWorld): RunIdentity => ({
+export const runIdentity = ({ jobId, stepId, restarts }: RunnerWorld): RunIdentity => ({
   jobId: `${jobId}.${stepId}`,
   restarts,
 });
 
 /** Substitutes `{job_id}` and `{step_id}` in a path. */
-export function fillIn(path: string, { jobId, stepId }: RunnerWorld): string {
+export function expandPathTemplate(path: string, { jobId, stepId }: RunnerWorld): string {
   const values = new Map([
     ["job_id", jobId],
     ["step_id", stepId],
@@ -67,7 +67,7 @@ export function fillIn(path: string, { jobId, stepId }: RunnerWorld): string {
 }
 
 /** Returns the cores and memory allocated to each process. The memory is null if SLURM does not allocate it. */
-export function shareOf(env: Environment): { cores: number; memoryMib: number | null } {
+export function processResources(env: Environment): { cores: number; memoryMib: number | null } {
   const cores = Math.max(1, Number(env.SLURM_CPUS_PER_TASK ?? 1));
   const perCpu = Number(env.SLURM_MEM_PER_CPU ?? 0);
   if (perCpu > 0) return { cores, memoryMib: perCpu * cores };

@@ -5,10 +5,10 @@ import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
 import {
   claimCluster,
-  markerIn,
+  findStateFile,
+  readSavedSystem,
   type SavedCluster,
   saveCluster,
-  systemAt,
 } from "./detached-file.js";
 
 function left() {
@@ -21,12 +21,12 @@ function left() {
 
 it("is found in its directory and taken once", () => {
   const { folder, saved, marker } = left();
-  expect(markerIn(folder)).toBe(marker);
-  expect(systemAt(marker)).toBe("slurm");
+  expect(findStateFile(folder)).toBe(marker);
+  expect(readSavedSystem(marker)).toBe("slurm");
   const taken = claimCluster(marker);
   expect(taken.saved).toEqual(saved);
   expect(() => claimCluster(marker)).toThrow(expect.objectContaining({ code: "DETACH" }));
-  expect(() => markerIn(folder)).toThrow(/no detached cluster/);
+  expect(() => findStateFile(folder)).toThrow(/no detached cluster/);
   taken.restore();
   claimCluster(marker).commit();
   expect(readdirSync(folder)).toEqual([]);

@@ -30,9 +30,9 @@ export interface ClusterContact {
 export function expectContact(call: string, contact: unknown): void {
   const { folder } = Object(contact) as { folder?: unknown };
   if (typeof contact === "string" || typeof folder === "string") return;
-  const right =
+  const example =
     'what detach() returned, or the name of the cluster, as in attachCluster("analysis")';
-  throw wrongArgument(`the cluster of ${call}`, contact, right);
+  throw wrongArgument(`the cluster of ${call}`, contact, example);
 }
 
 export interface SavedCluster {
@@ -53,34 +53,35 @@ export interface SavedCluster {
 
 const prefix = "detached-";
 
-export const markerOf = ({ folder, tag }: ClusterContact): string =>
+export const stateFilePath = ({ folder, tag }: ClusterContact): string =>
   join(folder, `${prefix}${tag.replaceAll(/[^\w.-]/g, "_")}.json`);
 
 /** Replaces Infinity, which JSON would turn into null and so into a timeout of zero. */
-const finite = (_name: string, value: unknown): unknown =>
+const replaceInfinity = (_name: string, value: unknown): unknown =>
   value === Number.POSITIVE_INFINITY ? Number.MAX_SAFE_INTEGER : value;
 
 /** Writes the state file atomically, and returns its path. */
 export function saveCluster(saved: SavedCluster): string {
-  const marker = markerOf(saved.contact);
-  const fresh = `${marker}.${process.pid}.tmp`;
-  writeFileSync(fresh, `${JSON.stringify(saved, finite, 2)}\n`, { mode: 0o600 });
-  renameSync(fresh, marker);
+  const marker = stateFilePath(saved.contact);
+  const temporaryPath = `${marker}.${process.pid}.tmp`;
+  writeFileSync(temporaryPath, `${JSON.stringify(saved, replaceInfinity, 2)}\n`, { mode: 0o600 });
+  renameSync(temporaryPath, marker);
   return marker;
 }
 
 /** Returns the path of the only state file in a directory. @throws DetachError if there is not exactly one */
-export function markerIn(folder: string): string {
+export function findStateFile(folder: string): string {
   const names = namesInCluster(folder).filter(
     (name) => name.startsWith(prefix) && name.endsWith(".json"),
   );
   if (names.length === 1) return join(folder, names[0] as string);
-  const what = names.length === 0 ? "no detached cluster" : `${names.length} detached clusters`;
-  throw new DetachError(`There is ${what} in ${folder}: give what detach() returned`);
+  const foundText =
+    names.length === 0 ? "no detached cluster" : `${names.length} detached clusters`;
+  throw new DetachError(`There is ${foundText} in ${folder}: give what detach() returned`);
 }
 
 /** Reads the batch system from a state file. */
-export function systemAt(marker: string): BatchSystem {
+export function readSavedSystem(marker: string): BatchSystem {
   return (JSON.parse(readFileSync(marker, "utf8")) as SavedCluster).contact.system;
 }
 
@@ -119,11 +120,11 @@ export function claimCluster(marker: string): ClaimedCluster {
 }
 
 /** @throws DetachError if the cluster cannot go on without this process */
-export function contactOf({ scheduler, directory, driver, tag }: ClusterParts): ClusterContact {
+export function detachContact({ scheduler, directory, driver, tag }: ClusterParts): ClusterContact {
   const { name, folder } = directory;
   if (scheduler.place === "process") {
-    const instead = 'start the cluster with scheduler: { in: "job" }';
-    throw new DetachError(`The scheduler would end with this process: ${instead}`);
+    const advice = 'start the cluster with scheduler: { in: "job" }';
+    throw new DetachError(`The scheduler would end with this process: ${advice}`);
   }
   if (folder === null) {
     const reason = "its scheduler has no directory in which to save its state";
@@ -132,7 +133,7 @@ export function contactOf({ scheduler, directory, driver, tag }: ClusterParts): 
   return { system: driver.system, name, folder, address: scheduler.address, tag };
 }
 
-export function savedFrom(
+export function toSavedCluster(
   { job, script, ownLogs, scheduler, security, options }: ClusterParts,
   contact: ClusterContact,
   jobs: AdoptedJobs,

@@ -12,7 +12,7 @@ import { SchedulerWatch } from "./scheduler-watch.js";
 export type ExternalScheduler = { readonly address: string } | { readonly contact: string };
 
 /** @throws NoCredentialsError, ContactFileError; the errors of `openClusterDirectory` */
-export function accessTo(location: ExternalScheduler): Access {
+export function resolveAccess(location: ExternalScheduler): Access {
   if ("address" in location) return accessByAddress(location.address);
   const { contact } = location;
   const isFile = existsSync(contact) && statSync(contact).isFile();
@@ -34,8 +34,8 @@ export async function connectExternalScheduler({
   watch.start();
   const release = () => watch.stop();
   const { ended } = watch;
-  const end = { ended, unref: () => {}, close: release, release };
-  return { place: "elsewhere", address, dashboardLink: null, ref: null, ...end };
+  const lifecycle = { ended, unref: () => {}, close: release, release };
+  return { place: "elsewhere", address, dashboardLink: null, ref: null, ...lifecycle };
 }
 
 // Returns the directory and job tag to use with an external scheduler. The tag is made unique, because

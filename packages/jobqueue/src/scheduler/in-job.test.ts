@@ -2,7 +2,7 @@
 import type { Contact } from "@acme/credentials";
 import { expect, it } from "vitest";
 import type { JobStatus } from "../drivers/driver.js";
-import { isOf } from "./in-job.js";
+import { isFromCurrentRun } from "./in-job.js";
 
 const ref = { jobId: "12", index: 0 };
 const contact = (jobId: string | null, restarts = 0): Contact => ({
@@ -27,5 +27,5 @@ it.each([
   ["of another job", contact("13_0"), null, false],
   ["of no job", contact(null), null, false],
 ])("trusts only the current job's contact file: a file %s", (_, file, output, expected) => {
-  expect(isOf(file, ref, output)).toBe(expected);
+  expect(isFromCurrentRun(file, ref, output)).toBe(expected);
 });

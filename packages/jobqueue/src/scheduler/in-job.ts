@@ -15,7 +15,7 @@ import { readTail } from "../shell/job-logs.js";
 import { shellLimits } from "../shell/limits.js";
 import { QueuePoll } from "../shell/queue-poll.js";
 import type { JobWatch } from "../shell/watchdog.js";
-import { type NextScheduler, SchedulerOfJobs } from "./scheduler-of-jobs.js";
+import { JobScheduler, type NextScheduler } from "./scheduler-of-jobs.js";
 import type { SchedulerHandle } from "./scheduler-option.js";
 import { SchedulerWatch } from "./scheduler-watch.js";
 
@@ -37,13 +37,13 @@ export interface SchedulerJobParts {
 }
 
 /** Submits the scheduler's job and waits until the scheduler answers. @throws SubmitError, SchedulerJobError */
-export async function schedulerInJob(parts: SchedulerJobParts): Promise<SchedulerHandle> {
+export async function startSchedulerJob(parts: SchedulerJobParts): Promise<SchedulerHandle> {
   const ref = await submit(parts);
   const watch = await waitForScheduler(parts, ref);
-  return new SchedulerOfJobs(parts, { ref, watch }, nextOf(parts));
+  return new JobScheduler(parts, { ref, watch }, toNextScheduler(parts));
 }
 
-const nextOf = (parts: SchedulerJobParts): NextScheduler => ({
+const toNextScheduler = (parts: SchedulerJobParts): NextScheduler => ({
   script: parts.script,
   job: parts.job,
   submit: () => submit(parts),
@@ -56,13 +56,13 @@ const nextOf = (parts: SchedulerJobParts): NextScheduler => ({
  * @param next - the parts for submitting a replacement job, or null if they were not saved when detaching
  * @throws SchedulerJobError
  */
-export async function schedulerOfJob(
+export async function connectSchedulerJob(
   parts: Pick<SchedulerJobParts, "driver" | "commands" | "directory" | "security">,
   ref: JobRef,
   next: SchedulerJobParts | null,
 ): Promise<SchedulerHandle> {
   const watch = await verifyContact(parts.directory.contact(), ref, null, parts.security);
-  if (watch !== null) return new SchedulerOfJobs(parts, { ref, watch }, next && nextOf(next));
+  if (watch !== null) return new JobScheduler(parts, { ref, watch }, next && toNextScheduler(next));
   throw new SchedulerJobError(
     `The scheduler in job ${slotName(ref)} does not answer: has it ended?`,
   );
@@ -77,9 +77,9 @@ async function submit(parts: SchedulerJobParts): Promise<JobRef> {
     return ref as JobRef;
   } catch (error) {
     // After a timeout, the job may have been submitted anyway, or may still appear.
-    const mayBeThere = error instanceof CommandError && error.transient;
-    const ref = mayBeThere ? await findByTag(parts) : undefined;
-    if (ref !== undefined || !mayBeThere) watchdog.submitted(ref === undefined ? [] : [ref]);
+    const mayBeSubmitted = error instanceof CommandError && error.transient;
+    const ref = mayBeSubmitted ? await findByTag(parts) : undefined;
+    if (ref !== undefined || !mayBeSubmitted) watchdog.submitted(ref === undefined ? [] : [ref]);
     if (ref !== undefined) return ref;
     throw new SubmitError((error as Error).message, script, error);
   }
@@ -98,26 +98,26 @@ async function waitForScheduler(parts: SchedulerJobParts, ref: JobRef): Promise<
   const { directory, security, startMs = defaultStartMs, onWaiting } = parts;
   const poll = new QueuePoll(parts.driver, parts.commands);
   let status: JobStatus | null = null;
-  let runsSinceMs = Number.POSITIVE_INFINITY;
-  const unknownMs = performance.now() + shellLimits.schedulerUnknownMs;
+  let runningSinceMs = Number.POSITIVE_INFINITY;
+  const unlistedDeadlineMs = performance.now() + shellLimits.schedulerUnknownMs;
   for (let polls = 0; ; polls++) {
     const watch = await verifyContact(readContactIn(directory), ref, status, security);
     if (watch !== null) return watch;
     if (polls % shellLimits.schedulerChecksPerPoll === shellLimits.schedulerFirstPoll) {
-      const now: JobStatus | "silent" | null = await poll.queryOne(ref);
+      const polled: JobStatus | "silent" | null = await poll.queryOne(ref);
       // Many systems forget a job as soon as it ends, but may also be slow to list a new one.
-      if (now === null && (status !== null || performance.now() >= unknownMs)) {
+      if (polled === null && (status !== null || performance.now() >= unlistedDeadlineMs)) {
         throw await startFailure(parts, ref, "it is not in the queue any more");
       }
-      if (now !== null && now !== "silent") {
-        if (now.reason !== status?.reason) onWaiting(waitingText(now));
-        status = now;
+      if (polled !== null && polled !== "silent") {
+        if (polled.reason !== status?.reason) onWaiting(waitingText(polled));
+        status = polled;
         await rejectImpossibleJob(parts, ref, status);
       }
-      if (status?.state !== "running") runsSinceMs = Number.POSITIVE_INFINITY;
-      else runsSinceMs = Math.min(runsSinceMs, performance.now());
+      if (status?.state !== "running") runningSinceMs = Number.POSITIVE_INFINITY;
+      else runningSinceMs = Math.min(runningSinceMs, performance.now());
     }
-    if (performance.now() - runsSinceMs > startMs) {
+    if (performance.now() - runningSinceMs > startMs) {
       throw await startFailure(
         parts,
         ref,
@@ -159,7 +159,7 @@ async function verifyContact(
   status: JobStatus | null,
   security: Security | undefined,
 ): Promise<SchedulerWatch | null> {
-  if (contact === null || !isOf(contact, ref, status)) return null;
+  if (contact === null || !isFromCurrentRun(contact, ref, status)) return null;
   const watch = new SchedulerWatch(contact.address, security);
   if (await watch.answers()) return watch;
   await watch.stop();
@@ -167,7 +167,7 @@ async function verifyContact(
 }
 
 /** Whether a contact file was written by the current run of a job. `status` is null before the first poll. */
-export function isOf(contact: Contact, ref: JobRef, status: JobStatus | null): boolean {
+export function isFromCurrentRun(contact: Contact, ref: JobRef, status: JobStatus | null): boolean {
   if (contact.jobId !== slotName(ref)) return false;
   return status === null || contact.restarts >= status.restarts;
 }

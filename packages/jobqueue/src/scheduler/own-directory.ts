@@ -22,7 +22,7 @@ export interface OwnedDirectory extends ClusterDirectory {
 }
 
 /** Returns the details of the detached run that this cluster belongs to, or undefined for an ordinary cluster. */
-export const detachedRunOf = ({ scheduler }: JobQueueOptions) =>
+export const getDetachedRun = ({ scheduler }: JobQueueOptions) =>
   scheduler !== undefined && "kept" in scheduler ? scheduler.kept : undefined;
 
 /** @throws CredentialsError, ClusterNameError */
@@ -31,12 +31,14 @@ export function createOwnedDirectory(
   options: JobQueueOptions,
 ): OwnedDirectory {
   const { security, scheduler } = options;
-  const given = typeof security === "object" ? (security as Security) : undefined;
-  const certificates = given as Certificates | undefined;
-  const kept = detachedRunOf(options)?.name;
-  if (kept !== undefined) {
-    const exists = listClusters().includes(kept);
-    return markOwned(exists ? openClusterDirectory(kept) : createClusterDirectory(kept));
+  const userSecurity = typeof security === "object" ? (security as Security) : undefined;
+  const certificates = userSecurity as Certificates | undefined;
+  const detachedName = getDetachedRun(options)?.name;
+  if (detachedName !== undefined) {
+    const exists = listClusters().includes(detachedName);
+    return markOwned(
+      exists ? openClusterDirectory(detachedName) : createClusterDirectory(detachedName),
+    );
   }
   if (scheduler === undefined || !("in" in scheduler) || scheduler.in === "process") {
     return createPassingCluster("jobqueue", { certificates });

@@ -14,21 +14,21 @@ export async function schedulerInProcess(
   { schedulerPort = 0, logLevel = "warn", security: requested }: JobQueueOptions,
   { security, files, folder, token }: OwnedDirectory,
 ): Promise<SchedulerHandle> {
-  const isPlain = requested === false;
-  const listen = [formatAddress(isPlain ? "tcp" : "tls", host, schedulerPort)];
+  const isUnencrypted = requested === false;
+  const listen = [formatAddress(isUnencrypted ? "tcp" : "tls", host, schedulerPort)];
   await refuseUnlessEncrypted(listen);
   const scheduler = await hostScheduler({
     listen,
-    security: isPlain ? undefined : security,
+    security: isUnencrypted ? undefined : security,
     httpAddress: "127.0.0.1:0",
     httpToken: token,
     logLevel,
   });
   const { id, address, addresses, httpPort, httpHost, ended } = scheduler;
-  const source = { id, address, addresses, httpPort, httpHost, folder };
+  const contactInfo = { id, address, addresses, httpPort, httpHost, folder };
   try {
     // Workers find the scheduler through this file.
-    writeContactFile(files.contact, source);
+    writeContactFile(files.contact, contactInfo);
   } catch (error) {
     await scheduler.close("the cluster of jobs could not start");
     throw error;

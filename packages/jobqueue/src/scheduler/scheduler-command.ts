@@ -17,10 +17,10 @@ interface SchedulerLaunch {
 
 export function schedulerCommand(
   job: ResolvedJob,
-  location: SchedulerLaunch,
+  launch: SchedulerLaunch,
   { schedulerInterface, schedulerPort = 0, security, scheduler, logLevel }: JobQueueOptions,
 ): string {
-  const { entry, clusterFolder, reachableFrom, driver } = location;
+  const { entry, clusterFolder, reachableFrom, driver } = launch;
   const { idleTimeout } = scheduler as SchedulerInJob;
   const locationText =
     schedulerInterface === undefined
@@ -45,10 +45,13 @@ export function schedulerCommand(
 }
 
 /** Returns the options for a small job in the workers' queue. Options given for the scheduler take precedence. */
-export function schedulerJobOptions(workers: JobOptions, location: SchedulerInJob): JobOptions {
-  const { in: _in, name: _name, idleTimeout: _idle, ...jobOptions } = location;
+export function schedulerJobOptions(
+  workerOptions: JobOptions,
+  schedulerOption: SchedulerInJob,
+): JobOptions {
+  const { in: _in, name: _name, idleTimeout: _idle, ...jobOptions } = schedulerOption;
   return {
-    ...workers,
+    ...workerOptions,
     cores: 1,
     jobCpu: 1,
     memory: "2 GB",
@@ -61,7 +64,10 @@ export function schedulerJobOptions(workers: JobOptions, location: SchedulerInJo
 }
 
 /** Removes the time limit and `jobMemory` inherited from the workers. The scheduler must outlive their jobs. */
-export function forScheduler(job: ResolvedJob, location: SchedulerInJob): ResolvedJob {
-  const limit = location.walltime === undefined ? { walltime: null, walltimeMs: null } : {};
-  return { ...job, ...limit, jobMemory: location.jobMemory ?? null };
+export function withoutWorkerLimits(
+  job: ResolvedJob,
+  schedulerOption: SchedulerInJob,
+): ResolvedJob {
+  const limit = schedulerOption.walltime === undefined ? { walltime: null, walltimeMs: null } : {};
+  return { ...job, ...limit, jobMemory: schedulerOption.jobMemory ?? null };
 }

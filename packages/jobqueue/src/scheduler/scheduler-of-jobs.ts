@@ -33,7 +33,7 @@ export interface NextScheduler {
   waitForScheduler(ref: JobRef): Promise<SchedulerWatch>;
 }
 
-export class SchedulerOfJobs implements SchedulerHandle {
+export class JobScheduler implements SchedulerHandle {
   readonly place = "job";
   readonly dashboardLink = null;
   readonly #end = deferred<{ readonly reason: string }>();
@@ -48,13 +48,13 @@ export class SchedulerOfJobs implements SchedulerHandle {
   /** The replacement that is pending or starting while the current scheduler still runs. */
   #successor: { readonly ref: JobRef; readonly ready: Promise<SchedulerWatch> } | null = null;
 
-  constructor(location: SchedulerContext, life: SchedulerInstance, next: NextScheduler | null) {
-    this.#context = location;
-    this.#poll = new QueuePoll(location.driver, location.commands);
+  constructor(context: SchedulerContext, instance: SchedulerInstance, next: NextScheduler | null) {
+    this.#context = context;
+    this.#poll = new QueuePoll(context.driver, context.commands);
     this.next = next;
-    this.#instance = life;
-    this.#address = this.#follow(life);
-    void this.#succeedInTime();
+    this.#instance = instance;
+    this.#address = this.#monitor(instance);
+    void this.#replaceBeforeLimit();
   }
 
   get address(): string {
@@ -71,7 +71,7 @@ export class SchedulerOfJobs implements SchedulerHandle {
     this.#stopped.abort();
     await this.#instance.watch.stop();
     // Cancel the replacement, because a process that attaches will look for the current scheduler.
-    if (this.#successor !== null) await this.#leaveQueue(this.#successor.ref);
+    if (this.#successor !== null) await this.#cancelAndWait(this.#successor.ref);
   }
 
   async close(): Promise<void> {
@@ -79,11 +79,11 @@ export class SchedulerOfJobs implements SchedulerHandle {
     const { watch, ref } = this.#instance;
     await watch.terminate();
     await watch.stop();
-    for (const one of [ref, this.#successor?.ref]) if (one) await this.#leaveQueue(one);
+    for (const one of [ref, this.#successor?.ref]) if (one) await this.#cancelAndWait(one);
   }
 
   /** Starts monitoring a scheduler, and returns its address. */
-  #follow({ ref, watch }: SchedulerInstance): string {
+  #monitor({ ref, watch }: SchedulerInstance): string {
     watch.start(async () => {
       if (this.#successor !== null) return null;
       const status = await this.#poll.queryOne(ref);
@@ -102,14 +102,14 @@ export class SchedulerOfJobs implements SchedulerHandle {
     return (this.#context.directory.contact() as Contact).address;
   }
 
-  async #succeedInTime(): Promise<void> {
+  async #replaceBeforeLimit(): Promise<void> {
     const { signal } = this.#stopped;
     while (this.next !== null) {
       try {
-        const leftMs = await this.#msUntilNext();
-        const pauseMs = Math.min(leftMs ?? recheckMs, recheckMs);
+        const remainingMs = await this.#msUntilNext();
+        const pauseMs = Math.min(remainingMs ?? recheckMs, recheckMs);
         if (pauseMs > 0) await sleep(pauseMs, undefined, { signal, ref: false });
-        else await this.#succeed(this.next);
+        else await this.#replaceScheduler(this.next);
       } catch (error) {
         if (signal.aborted) return;
         if (!isAcmeError(error)) throw error;
@@ -128,30 +128,30 @@ export class SchedulerOfJobs implements SchedulerHandle {
     const limitMs = this.next?.job.walltimeMs ?? null;
     const endMs = status.endMs ?? (limitMs === null ? null : status.startMs + limitMs);
     if (endMs === null) return null;
-    return Math.max(0, endMs - leadMsOf(endMs - status.startMs) - Date.now());
+    return Math.max(0, endMs - replacementLeadMs(endMs - status.startMs) - Date.now());
   }
 
-  async #succeed(next: NextScheduler): Promise<void> {
+  async #replaceScheduler(next: NextScheduler): Promise<void> {
     const ref = await next.submit();
     this.onSubmitted(ref);
     const ready = next.waitForScheduler(ref);
     this.#successor = { ref, ready };
     try {
-      const life = { ref, watch: await ready };
-      if (this.#stopped.signal.aborted) return void life.watch.stop();
+      const instance = { ref, watch: await ready };
+      if (this.#stopped.signal.aborted) return void instance.watch.stop();
       await this.#instance.watch.stop();
-      this.#instance = life;
-      this.#address = this.#follow(life);
+      this.#instance = instance;
+      this.#address = this.#monitor(instance);
     } finally {
       if (!this.#stopped.signal.aborted) this.#successor = null;
     }
   }
 
-  async #leaveQueue(ref: JobRef): Promise<void> {
+  async #cancelAndWait(ref: JobRef): Promise<void> {
     const { driver, commands } = this.#context;
     for (const command of driver.cancel([ref])) await commands.run(command);
-    const untilMs = performance.now() + shellLimits.closeMs;
-    while (performance.now() < untilMs) {
+    const deadlineMs = performance.now() + shellLimits.closeMs;
+    while (performance.now() < deadlineMs) {
       if (await this.#poll.hasEnded(ref)) return;
       await sleep(shellLimits.schedulerPollMs);
     }
@@ -160,7 +160,7 @@ export class SchedulerOfJobs implements SchedulerHandle {
 }
 
 /** Returns how long before a job's end to submit its replacement, which may have to queue for hours. */
-const leadMsOf = (totalMs: number): number =>
+const replacementLeadMs = (totalMs: number): number =>
   Math.max(Math.min(reconcileLimits.replaceLeadMs, totalMs / 2), totalMs / 4);
 
 /** Recheck at least this often: the queue may report a limit late, and timers cannot wait for months. */

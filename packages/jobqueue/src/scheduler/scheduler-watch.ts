@@ -21,15 +21,15 @@ export class SchedulerWatch {
   /**
    * Starts monitoring.
    *
-   * @param whyOver - called while the scheduler is silent. Returns why it has ended, or null if it may come
+   * @param getEndReason - called while the scheduler is silent. Returns why it has ended, or null if it may come
    *   back.
    */
-  start(whyOver: () => Promise<string | null> = async () => null): void {
-    void this.#watch(whyOver);
+  start(getEndReason: () => Promise<string | null> = async () => null): void {
+    void this.#watch(getEndReason);
   }
 
   async answers(): Promise<boolean> {
-    return (await this.#problem()) === null;
+    return (await this.#probeError()) === null;
   }
 
   /** Asks the scheduler to shut down with its workers. Ignores errors, since the caller checks the queue. */
@@ -43,26 +43,26 @@ export class SchedulerWatch {
     await this.#pool.close();
   }
 
-  async #watch(whyOver: () => Promise<string | null>): Promise<void> {
+  async #watch(getEndReason: () => Promise<string | null>): Promise<void> {
     const { signal } = this.#stopped;
     const { schedulerCheckMs, schedulerLostMs } = shellLimits;
     let answeredMs = performance.now();
     while (!signal.aborted) {
       await sleep(schedulerCheckMs, undefined, { signal, ref: false }).catch(() => {});
-      const problem = signal.aborted ? null : await this.#problem();
+      const problem = signal.aborted ? null : await this.#probeError();
       if (problem === null) {
         answeredMs = performance.now();
         continue;
       }
       const isLost = performance.now() - answeredMs >= schedulerLostMs;
-      const reason = isLost ? `it does not answer any more: ${problem}` : await whyOver();
+      const reason = isLost ? `it does not answer any more: ${problem}` : await getEndReason();
       if (reason === null) continue;
       this.#end.resolve({ reason });
       return;
     }
   }
 
-  async #problem(): Promise<string | null> {
+  async #probeError(): Promise<string | null> {
     const request = { op: "identity", n_workers: 0 };
     const options = { timeoutMs: shellLimits.workerPollTimeoutMs };
     try {

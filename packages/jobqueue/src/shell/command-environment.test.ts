@@ -3,11 +3,11 @@ import { expect, it } from "vitest";
 import type { BatchSystem } from "../drivers/driver.js";
 import { drivers } from "../drivers/drivers.js";
 import type { ResolvedJob } from "../options/job-options.js";
-import { environmentOf } from "./command-environment.js";
+import { commandEnvironment } from "./command-environment.js";
 
 const job = { jobName: "j", directives: [] } as unknown as ResolvedJob;
 const submitted = (system: BatchSystem, env: Record<string, string>) =>
-  environmentOf(drivers[system].submit("#!/bin/sh\n", 2, job), env);
+  commandEnvironment(drivers[system].submit("#!/bin/sh\n", 2, job), env);
 
 const user = { LANG: "de_DE.UTF-8", SLURM_CONF: "/etc/s.conf", SLURM_TIME_FORMAT: "relative" };
 const enclosing = {

@@ -25,23 +25,30 @@ const slurmSettings = [
   ...["SLURM_MPI_TYPE", "SLURM_TIME_FORMAT", "SLURM_BITSTR_LEN", "SLURM_DEBUG_FLAGS"],
   ...["SLURM_EXIT_*", "PMIX_MCA_*"],
 ];
-const ofSlurmJob = ["SLURM_*", "SLURMD_*", "SRUN_CPUS_PER_TASK", "SRUN_DEBUG", "PMI_*", "PMIX_*"];
-const ofSlurmGpus = [
+const slurmJobVariables = [
+  "SLURM_*",
+  "SLURMD_*",
+  "SRUN_CPUS_PER_TASK",
+  "SRUN_DEBUG",
+  "PMI_*",
+  "PMIX_*",
+];
+const slurmGpuVariables = [
   ...["CUDA_VISIBLE_DEVICES", "ROCR_VISIBLE_DEVICES"],
   ...["GPU_DEVICE_ORDINAL", "ZE_AFFINITY_MASK"],
 ];
 /** A non-array job would inherit these variables and mistake them for its own index. */
-const ofPbsArray = ["PBS_ARRAY_INDEX", "PBS_ARRAY_ID", "PBS_ARRAYID", "MOAB_JOBARRAY*"];
+const pbsArrayVariables = ["PBS_ARRAY_INDEX", "PBS_ARRAY_ID", "PBS_ARRAYID", "MOAB_JOBARRAY*"];
 
 /** Derives a command's environment from that of this process. */
-export function environmentOf(
+export function commandEnvironment(
   { submitsTo, unset = [] }: Command,
-  overrides: Environment,
+  parentEnv: Environment,
 ): Environment {
-  const all = submitsTo === undefined ? { ...overrides, ...querySettings } : overrides;
+  const variables = submitsTo === undefined ? { ...parentEnv, ...querySettings } : parentEnv;
   const isHidden = (name: string) =>
-    matches(name, unset) || (submitsTo === "queue" && isOfEnclosingJob(name, overrides));
-  return Object.fromEntries(Object.entries(all).filter(([name]) => !isHidden(name)));
+    matches(name, unset) || (submitsTo === "queue" && isParentJobVariable(name, parentEnv));
+  return Object.fromEntries(Object.entries(variables).filter(([name]) => !isHidden(name)));
 }
 
 /**
@@ -49,11 +56,12 @@ export function environmentOf(
  * the batch system overwrites only some. For example, `srun` refuses to run if it finds both
  * `SLURM_MEM_PER_CPU` and `SLURM_MEM_PER_NODE`.
  */
-function isOfEnclosingJob(name: string, env: Environment): boolean {
-  if (matches(name, ofPbsArray)) return true;
+function isParentJobVariable(name: string, env: Environment): boolean {
+  if (matches(name, pbsArrayVariables)) return true;
   if ((env.SLURM_JOB_ID ?? env.SLURM_JOBID) === undefined) return false;
-  if (matches(name, ofSlurmGpus)) return (env.SLURM_JOB_GPUS ?? env.SLURM_STEP_GPUS) !== undefined;
-  return matches(name, ofSlurmJob) && !matches(name, slurmSettings);
+  if (matches(name, slurmGpuVariables))
+    return (env.SLURM_JOB_GPUS ?? env.SLURM_STEP_GPUS) !== undefined;
+  return matches(name, slurmJobVariables) && !matches(name, slurmSettings);
 }
 
 const matches = (name: string, patterns: readonly string[]): boolean =>

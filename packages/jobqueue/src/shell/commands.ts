@@ -9,7 +9,7 @@ import { standardError } from "@acme/runtime";
 import { cleanUp } from "@acme/runtime/files";
 import type { Command } from "../drivers/driver.js";
 import { CommandError } from "../errors.js";
-import { environmentOf } from "./command-environment.js";
+import { commandEnvironment } from "./command-environment.js";
 import { shellLimits } from "./limits.js";
 import { isTransient } from "./transient.js";
 
@@ -20,10 +20,10 @@ export interface CommandRunner {
 }
 
 export class Commands implements CommandRunner {
-  #running = 0;
-  readonly #waiting: (() => void)[] = [];
+  #runningCount = 0;
+  readonly #waitQueue: (() => void)[] = [];
   /** The rate limiter's clock: when the latest command would start if commands were evenly spaced. */
-  #stepAtMs = 0;
+  #nextStartMs = 0;
   #spacingMs: number = shellLimits.commandSpacingMs;
   /** Commands started so far. */
   started = 0;
@@ -42,44 +42,44 @@ export class Commands implements CommandRunner {
       }
       throw error;
     } finally {
-      this.#running -= 1;
-      this.#waiting.shift()?.();
+      this.#runningCount -= 1;
+      this.#waitQueue.shift()?.();
     }
   }
 
   async #acquireSlot(): Promise<void> {
-    while (this.#running >= shellLimits.commandsAtOnce) {
-      await new Promise<void>((resolve) => this.#waiting.push(resolve));
+    while (this.#runningCount >= shellLimits.commandsAtOnce) {
+      await new Promise<void>((resolve) => this.#waitQueue.push(resolve));
     }
-    this.#running += 1;
+    this.#runningCount += 1;
     this.started += 1;
     const nowMs = performance.now();
-    this.#stepAtMs = Math.max(this.#stepAtMs, nowMs) + this.#spacingMs;
-    const pauseMs = this.#stepAtMs - this.#spacingMs * shellLimits.commandBurst - nowMs;
+    this.#nextStartMs = Math.max(this.#nextStartMs, nowMs) + this.#spacingMs;
+    const pauseMs = this.#nextStartMs - this.#spacingMs * shellLimits.commandBurst - nowMs;
     if (pauseMs > 0) await sleep(pauseMs);
   }
 }
 
 async function execute(command: Command, timeout: number): Promise<string> {
-  if (command.file === undefined) return executeAs(command, timeout);
+  if (command.file === undefined) return spawnCommand(command, timeout);
   const folder = await mkdtemp(join(tmpdir(), "acme-job-"));
   try {
     const path = join(folder, "script");
     await writeFile(path, command.file);
-    return await executeAs({ ...command, argv: [...command.argv, path] }, timeout);
+    return await spawnCommand({ ...command, argv: [...command.argv, path] }, timeout);
   } finally {
     await cleanUp(folder);
   }
 }
 
-async function executeAs(command: Command, timeout: number): Promise<string> {
+async function spawnCommand(command: Command, timeout: number): Promise<string> {
   const { argv, stdin, forgives } = command;
   const [file = "", ...args] = argv;
   // Load execa on demand, since it takes longer to load than the rest of this package.
   const { execa } = await import("execa");
   const result = await execa(file, args, {
     ...(stdin === undefined ? { stdin: "ignore" as const } : { input: stdin }),
-    env: environmentOf(command, process.env),
+    env: commandEnvironment(command, process.env),
     extendEnv: false,
     timeout,
     maxBuffer: shellLimits.commandOutputBytes,
@@ -88,8 +88,12 @@ async function executeAs(command: Command, timeout: number): Promise<string> {
   });
   const { stderr, stdout, timedOut, exitCode = null, code } = result;
   // Some commands print their errors to stdout.
-  const refusal = stderr.trim() === "" ? stdout : stderr;
-  if (!result.failed || isIgnorableError(stderr, forgives) || isIgnorableError(refusal, forgives)) {
+  const errorOutput = stderr.trim() === "" ? stdout : stderr;
+  if (
+    !result.failed ||
+    isIgnorableError(stderr, forgives) ||
+    isIgnorableError(errorOutput, forgives)
+  ) {
     return command.answersOnStderr ? stderr : stdout;
   }
   const output = stderr.trim() || stdout.trim().slice(0, 1_000);

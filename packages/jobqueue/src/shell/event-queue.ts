@@ -1,5 +1,5 @@
 // A bounded queue of cluster events for one reader. A reader that falls behind loses the oldest events, and
-// receives a `missed` event with their count.
+// receives a `missedCount` event with their count.
 import type { JobReport, Notification } from "../core/index.js";
 import { shellLimits } from "./limits.js";
 
@@ -24,13 +24,13 @@ export type ClusterEvent = WithTime<
 export class EventQueue implements AsyncIterableIterator<ClusterEvent, undefined> {
   readonly #onClose: (queue: EventQueue) => void;
   readonly #signal: AbortSignal | undefined;
-  #waiting: ClusterEvent[] = [];
-  #missed = 0;
+  #events: ClusterEvent[] = [];
+  #missedCount = 0;
   #isClosed = false;
   readonly #readers: (() => void)[] = [];
 
-  constructor(onOver: (queue: EventQueue) => void, signal: AbortSignal | undefined) {
-    this.#onClose = onOver;
+  constructor(onClose: (queue: EventQueue) => void, signal: AbortSignal | undefined) {
+    this.#onClose = onClose;
     this.#signal = signal;
     signal?.addEventListener("abort", this.#abort, { once: true });
     if (signal?.aborted) this.#abort();
@@ -38,10 +38,10 @@ export class EventQueue implements AsyncIterableIterator<ClusterEvent, undefined
 
   push(event: ClusterEvent): void {
     if (this.#isClosed) return;
-    this.#waiting.push(event);
-    if (this.#waiting.length > shellLimits.eventsWaiting) {
-      this.#waiting.shift();
-      this.#missed += 1;
+    this.#events.push(event);
+    if (this.#events.length > shellLimits.eventsWaiting) {
+      this.#events.shift();
+      this.#missedCount += 1;
     }
     this.#wake();
   }
@@ -56,17 +56,17 @@ export class EventQueue implements AsyncIterableIterator<ClusterEvent, undefined
   }
 
   async next(): Promise<IteratorResult<ClusterEvent, undefined>> {
-    while (this.#waiting.length === 0 && !this.#isClosed) {
+    while (this.#events.length === 0 && !this.#isClosed) {
       await new Promise<void>((resolve) => this.#readers.push(resolve));
     }
-    const [first] = this.#waiting;
+    const [first] = this.#events;
     if (first === undefined) return { done: true, value: undefined };
-    if (this.#missed > 0) {
-      const count = this.#missed;
-      this.#missed = 0;
+    if (this.#missedCount > 0) {
+      const count = this.#missedCount;
+      this.#missedCount = 0;
       return { done: false, value: { type: "missed", count, atMs: first.atMs } };
     }
-    this.#waiting.shift();
+    this.#events.shift();
     return { done: false, value: first };
   }
 
@@ -80,7 +80,7 @@ export class EventQueue implements AsyncIterableIterator<ClusterEvent, undefined
   }
 
   readonly #abort = (): void => {
-    this.#waiting = [];
+    this.#events = [];
     this.end();
   };
 

@@ -28,24 +28,28 @@ export async function readTail(path: string | null, bytes: number): Promise<stri
 }
 
 async function resolveLogPath(path: string): Promise<string> {
-  const [start = "", end] = basename(path).split("*");
-  if (end === undefined) return path;
+  const [prefix = "", suffix] = basename(path).split("*");
+  if (suffix === undefined) return path;
   const names = await namesIn(dirname(path));
-  const name = names.find((each) => each.startsWith(start) && each.endsWith(end));
+  const name = names.find((each) => each.startsWith(prefix) && each.endsWith(suffix));
   return name === undefined ? path : join(dirname(path), name);
 }
 
 /**
  * Removes the old logs of clusters that no longer exist. Such logs were kept because something went wrong.
  *
- * @param logs - the folder with one log folder per cluster
- * @param clusters - the folder with the directories of existing clusters
+ * @param logsFolder - the folder with one log folder per cluster
+ * @param clustersFolder - the folder with the directories of existing clusters
  */
-export function removeOldLogs(logs: string, clusters: string, olderThanMs: number): void {
-  for (const name of namesInSync(logs)) {
-    if (existsSync(join(clusters, name))) continue;
-    const folder = join(logs, name);
-    const changed = statCached(folder)?.mtimeMs ?? olderThanMs;
-    if (changed < olderThanMs) cleanUpSync(folder);
+export function removeOldLogs(
+  logsFolder: string,
+  clustersFolder: string,
+  olderThanMs: number,
+): void {
+  for (const name of namesInSync(logsFolder)) {
+    if (existsSync(join(clustersFolder, name))) continue;
+    const folder = join(logsFolder, name);
+    const modifiedMs = statCached(folder)?.mtimeMs ?? olderThanMs;
+    if (modifiedMs < olderThanMs) cleanUpSync(folder);
   }
 }

@@ -43,10 +43,11 @@ export class JobReporter {
     const { cluster, jobName, jobs } = this.#source;
     const { now, past } = jobs();
     const { jobsPerReport, pastJobsPerReport } = shellLimits;
-    const last = past.slice(-pastJobsPerReport).toReversed();
-    const reports = [...now.slice(0, jobsPerReport - last.length), ...last].flatMap((report) =>
-      statusOf(report, cluster, jobName),
-    );
+    const recentlyEnded = past.slice(-pastJobsPerReport).toReversed();
+    const reports = [
+      ...now.slice(0, jobsPerReport - recentlyEnded.length),
+      ...recentlyEnded,
+    ].flatMap((report) => toDashboardStatus(report, cluster, jobName));
     const text = JSON.stringify(reports);
     if (text === this.#lastReport) return;
     this.#lastReport = text;
@@ -55,7 +56,7 @@ export class JobReporter {
 }
 
 /** Converts a report for the dashboard. Skips a job that is still being submitted, since it has no id yet. */
-function statusOf(report: JobReport, cluster: string, jobName: string): JobStatus[] {
+function toDashboardStatus(report: JobReport, cluster: string, jobName: string): JobStatus[] {
   const { name: id, phase, batchState, outcome, reason, startMs, workers } = report;
   if (id === null) return [];
   return [

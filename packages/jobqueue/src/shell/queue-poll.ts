@@ -11,7 +11,7 @@ import type { CommandRunner } from "./commands.js";
 import { shellLimits } from "./limits.js";
 
 /** A per-process cache of the batch system's version output, by command and PATH. */
-const releases = new Map<string, Promise<string>>();
+const versionCache = new Map<string, Promise<string>>();
 
 type AnswerListener = (statuses: readonly JobStatus[]) => unknown;
 
@@ -36,12 +36,15 @@ export class QueuePoll {
     await this.#onAnswer?.(statuses);
     if (this.#driver.prospects === undefined) return statuses;
     const slotNames = new Set(refs.map(slotName));
-    const waits = ({ ref, state }: JobStatus) =>
+    const isOurPendingJob = ({ ref, state }: JobStatus) =>
       state === "pending" && slotNames.has(slotName(ref));
-    const first = statuses.find(waits);
-    const reason = first === undefined ? null : await this.#checkFeasibility(first.ref);
+    const firstPending = statuses.find(isOurPendingJob);
+    const reason =
+      firstPending === undefined ? null : await this.#checkFeasibility(firstPending.ref);
     if (reason === null) return statuses;
-    return statuses.map((one) => (waits(one) ? { ...one, reason, isHopeless: true } : one));
+    return statuses.map((one) =>
+      isOurPendingJob(one) ? { ...one, reason, isHopeless: true } : one,
+    );
   }
 
   /** Returns a job's status, null if the queue does not list it, or "silent" if the query failed. */
@@ -64,8 +67,8 @@ export class QueuePoll {
     if (prospects === undefined || nowMs < this.#feasibilityCheckAtMs) return this.#neverRunsReason;
     this.#feasibilityCheckAtMs = nowMs + shellLimits.feasibilityCheckMs;
     // If the query fails, assume that the job can still run.
-    const answer = await this.#commands.run(prospects.question(ref)).catch(() => "");
-    this.#neverRunsReason = prospects.whyNever(answer);
+    const stdout = await this.#commands.run(prospects.question(ref)).catch(() => "");
+    this.#neverRunsReason = prospects.whyNever(stdout);
     return this.#neverRunsReason;
   }
 
@@ -86,29 +89,29 @@ export class QueuePoll {
   async #initialMethod(): Promise<Poll> {
     const { narrower } = this.#driver;
     if (narrower === undefined) return this.#driver;
-    const ask = () => this.#commands.run(narrower.question).catch(() => "");
-    const release = await getOrInsert(
-      releases,
+    const queryVersion = () => this.#commands.run(narrower.question).catch(() => "");
+    const version = await getOrInsert(
+      versionCache,
       `${narrower.question.argv} ${process.env.PATH}`,
-      ask,
+      queryVersion,
     );
-    return narrower.isNeeded(release) ? narrower : this.#driver;
+    return narrower.isNeeded(version) ? narrower : this.#driver;
   }
 
   async #queryWith(method: Poll, refs: readonly JobRef[]): Promise<JobStatus[]> {
     const command = method.poll(refs);
-    const answer = await sharedQuery(command.argv, () => this.#commands.run(command));
-    return method.parsePoll(answer, Date.now());
+    const stdout = await sharedQuery(command.argv, () => this.#commands.run(command));
+    return method.parsePoll(stdout, Date.now());
   }
 }
 
 /** At multi-cluster sites, copies each job's cluster from the request, since the output does not include it. */
 function withClusters(refs: readonly JobRef[], statuses: JobStatus[]): JobStatus[] {
   if (refs.every(({ cluster }) => cluster === undefined)) return statuses;
-  const places = new Map(refs.map(({ jobId, cluster }) => [jobId, cluster]));
-  const [first] = places.values();
+  const clusterByJobId = new Map(refs.map(({ jobId, cluster }) => [jobId, cluster]));
+  const [defaultCluster] = clusterByJobId.values();
   return statuses.map((status) => {
-    const cluster = places.get(status.ref.jobId) ?? first;
+    const cluster = clusterByJobId.get(status.ref.jobId) ?? defaultCluster;
     return { ...status, ref: { ...status.ref, cluster } };
   });
 }

@@ -69,7 +69,7 @@ export type LogEntry = ReconcileOutbox["log"][number];
 type Request = Extract<ReconcileEvent, { requestId: number }>;
 type WithoutId<T> = T extends unknown ? Omit<T, "requestId"> : never;
 
-function failureOf(error: unknown): SubmitFailure {
+function classifyFailure(error: unknown): SubmitFailure {
   if (!(error instanceof CommandError)) return "refused";
   if (error.transient) return "busy";
   return isTooMany(error.stderr) ? "too-many" : "refused";
@@ -84,7 +84,7 @@ export class Reconciler {
   readonly #pendingRequests = new Map<number, Deferred>();
   readonly #poll: QueuePoll;
   readonly #reporter: JobReporter;
-  #requests = 0;
+  #nextRequestId = 0;
   #submitFailure: unknown;
   #workerPollTimer: NodeJS.Timeout | undefined;
   #stopped = false;
@@ -94,10 +94,10 @@ export class Reconciler {
     this.#poll = new QueuePoll(options.driver, options.commands, options.kept?.listed);
     const { processes, requeue: requeues, walltimeMs } = options.job;
     const { tag, nonWorkerJobs, limits, kept } = options;
-    const shape = { processes, pythonProcesses: expectedPython(options.job)?.workers };
+    const processCounts = { processes, pythonProcesses: expectedPython(options.job)?.workers };
     const detached = kept?.detached;
     this.#state = newState({
-      ...shape,
+      ...processCounts,
       requeues,
       walltimeMs,
       tag,
@@ -118,7 +118,7 @@ export class Reconciler {
         step(this.#state, [...progress, ...events], now, out);
         return out;
       },
-      act: (out) => this.#act(out),
+      act: (out) => this.#applyOutbox(out),
       onCrash: (error) => this.#crash(error),
       // The cluster itself keeps the process alive, until `unref()` is called.
       keepsAlive: false,
@@ -133,18 +133,18 @@ export class Reconciler {
   request(request: WithoutId<Request>, signal?: AbortSignal | undefined): Promise<void> {
     if (this.#stopped) return Promise.reject(new ClusterClosedError("The cluster is closed"));
     if (signal?.aborted) return Promise.reject(signal.reason);
-    const requestId = this.#requests;
-    this.#requests += 1;
+    const requestId = this.#nextRequestId;
+    this.#nextRequestId += 1;
     const onAbort = () => {
       this.#pendingRequests.get(requestId)?.reject(signal?.reason);
       this.#pendingRequests.delete(requestId);
       this.#loop.post({ type: "request-gone", requestId });
     };
     signal?.addEventListener("abort", onAbort, { once: true });
-    const answered = deferred();
-    this.#pendingRequests.set(requestId, answered);
+    const reply = deferred();
+    this.#pendingRequests.set(requestId, reply);
     this.#loop.post({ ...request, requestId } as ReconcileEvent);
-    return answered.promise.finally(() => signal?.removeEventListener("abort", onAbort));
+    return reply.promise.finally(() => signal?.removeEventListener("abort", onAbort));
   }
 
   /** Refreshes the workers' load before scaling down to `jobs`, since it determines which jobs are retired. */
@@ -202,16 +202,16 @@ export class Reconciler {
     this.#pendingRequests.clear();
   }
 
-  #act(out: ReconcileOutbox): void {
+  #applyOutbox(out: ReconcileOutbox): void {
     const { kept, name } = this.#options;
     if (out.demand !== null) kept?.keeper.onDemand(name, out.demand);
     for (const jobs of out.submit) void this.#submit(jobs);
     if (out.cancel.length > 0) void this.#cancel(out.cancel);
-    for (const untaken of new Set(out.retire.map((one) => one.orphanResults))) {
-      const together = out.retire.filter((one) => one.orphanResults === untaken);
-      void this.#retire(together, untaken);
+    for (const policy of new Set(out.retire.map((one) => one.orphanResults))) {
+      const retirements = out.retire.filter((one) => one.orphanResults === policy);
+      void this.#retire(retirements, policy);
     }
-    for (const { slot, ref } of out.tail) void this.#tail(slot, ref);
+    for (const { slot, ref } of out.tail) void this.#readLogTail(slot, ref);
     if (out.poll) void this.#pollQueue();
     if (out.targetRequestMs !== null) void this.#requestTarget(out.targetRequestMs);
     if (out.workersToRetire !== null) void this.#requestRetireChoice(out.workersToRetire);
@@ -243,7 +243,7 @@ export class Reconciler {
       kept?.submitted(refs, jobs);
       this.#loop.post({ type: "submitted", submission, refs });
     } catch (error) {
-      const reason = failureOf(error);
+      const reason = classifyFailure(error);
       // After a `busy` failure the jobs may still appear, so the watchdog must keep expecting them.
       if (reason !== "busy") watchdog.submitted([]);
       if (reason === "refused") this.#submitFailure = error;
@@ -276,22 +276,22 @@ export class Reconciler {
     const { feed, onLog } = this.#options;
     const workers = retirements.flatMap((one) => one.workers);
     const withinMs = Math.max(...retirements.map((one) => one.withinMs));
-    let left: Awaited<ReturnType<WorkerFeed["retire"]>> = { staying: workers, lost: [] };
+    let result: Awaited<ReturnType<WorkerFeed["retire"]>> = { staying: workers, lost: [] };
     try {
-      left = await feed.retire(workers, { timeoutMs: withinMs, orphanResults });
+      result = await feed.retire(workers, { timeoutMs: withinMs, orphanResults });
     } catch (error) {
       // A timeout is normal for a job near its time limit, for example if the limit was extended.
       const level = orphanResults === "wait" ? "info" : "warn";
       onLog({ level, text: `workers were not retired: ${(error as Error).message}` });
     }
-    for (const { slot, workers: members } of retirements) {
-      const ok = members.every((address) => !left.staying.includes(address));
-      const isLost = members.some((address) => left.lost.includes(address));
+    for (const { slot, workers: jobWorkers } of retirements) {
+      const ok = jobWorkers.every((address) => !result.staying.includes(address));
+      const isLost = jobWorkers.some((address) => result.lost.includes(address));
       this.#loop.post({ type: "retired", slot, ok, isLost });
     }
   }
 
-  async #tail(slot: number, ref: JobRef): Promise<void> {
+  async #readLogTail(slot: number, ref: JobRef): Promise<void> {
     const { driver, job } = this.#options;
     const text = await readTail(driver.logFile(job, ref), shellLimits.tailBytes);
     this.#loop.post({ type: "log-tail", slot, text });
@@ -311,10 +311,12 @@ export class Reconciler {
     const { feed, job } = this.#options;
     const jobs = view.refs(this.#state).map(slotName);
     const python = expectedPython(job);
-    const ofPython = { lang: "py", ...(python?.areNamed && { jobs }) };
+    const pythonFilter = { lang: "py", ...(python?.areNamed && { jobs }) };
     const targets = Promise.all([
       feed.fetchTarget(targetDurationMs, threadsPerWorker(job), { lang: "js", jobs }),
-      python === null ? 0 : feed.fetchTarget(targetDurationMs, python.threadsPerWorker, ofPython),
+      python === null
+        ? 0
+        : feed.fetchTarget(targetDurationMs, python.threadsPerWorker, pythonFilter),
     ]);
     // If the scheduler is too busy to answer, keep the current size.
     const [workers, pythonWorkers] = await targets.catch(() => [null, 0] as const);
@@ -331,14 +333,14 @@ export class Reconciler {
 
   #reply(replies: ReconcileOutbox["replies"]): void {
     for (const reply of replies) {
-      const asker = this.#pendingRequests.get(reply.requestId);
+      const pending = this.#pendingRequests.get(reply.requestId);
       this.#pendingRequests.delete(reply.requestId);
-      if (reply.type === "done") asker?.resolve();
-      else asker?.reject(this.#errorOf(reply));
+      if (reply.type === "done") pending?.resolve();
+      else pending?.reject(this.#toError(reply));
     }
   }
 
-  #errorOf({ code, message }: Extract<ReconcileOutbox["replies"][number], { type: "failed" }>) {
+  #toError({ code, message }: Extract<ReconcileOutbox["replies"][number], { type: "failed" }>) {
     if (code === "SUBMIT_FAILED") {
       return new SubmitError(message, this.#options.script(), this.#submitFailure);
     }
@@ -352,7 +354,9 @@ export class Reconciler {
       return;
     if (this.#state.detached?.coordinates === false) return;
     const { workerPollWaitingMs, workerPollSteadyMs } = shellLimits;
-    const pauseMs = view.isExpecting(this.#state) ? workerPollWaitingMs : workerPollSteadyMs;
+    const pauseMs = view.expectsWorkerChanges(this.#state)
+      ? workerPollWaitingMs
+      : workerPollSteadyMs;
     this.#workerPollTimer = setTimeout(() => void this.#pollWorkers(), pauseMs).unref();
   }
 

@@ -27,7 +27,7 @@ export const isTransient = (stderr: string): boolean =>
   transientPatterns.some((text) => text.test(stderr)) &&
   !permanentPatterns.some((text) => text.test(stderr));
 
-const tooMany = [
+const tooManyPatterns = [
   // SLURM's limits on jobs per user, account or partition, and on array size.
   /(max|grp)submitjobs?\w*limit/i,
   /job submit limit/i,
@@ -49,4 +49,4 @@ const sizeLimitPattern = /\b(?:QOS|Assoc)(?:Max|Min)(?!Submit|Jobs)\w+/;
 
 /** Returns whether the same request might succeed with fewer jobs. */
 export const isTooMany = (stderr: string): boolean =>
-  tooMany.some((text) => text.test(stderr)) && !sizeLimitPattern.test(stderr);
+  tooManyPatterns.some((text) => text.test(stderr)) && !sizeLimitPattern.test(stderr);

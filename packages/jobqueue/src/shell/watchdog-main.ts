@@ -17,7 +17,7 @@ import { localDriver, siteDriver } from "./local-driver.js";
 import { QueuePoll } from "./queue-poll.js";
 import type { DetachedCluster, WatchdogLine } from "./watchdog.js";
 
-class Legacy {
+class ClientState {
   driver: BatchDriver | undefined;
   tag = "";
   readonly refs = new Map<string, JobRef>();
@@ -53,23 +53,24 @@ class Legacy {
 }
 
 /** Cancels the known jobs, and then polls and cancels until none of our jobs remain. */
-async function clearQueue(known: BatchDriver, legacy: Legacy): Promise<void> {
+async function clearQueue(baseDriver: BatchDriver, state: ClientState): Promise<void> {
   const commands = new Commands();
-  const driver = await localDriver(known, commands);
+  const driver = await localDriver(baseDriver, commands);
   const poll = new QueuePoll(driver, commands);
   const startedMs = performance.now();
-  const since = (): number => performance.now() - startedMs;
-  await cancel([...legacy.refs.values()], driver, commands);
-  while (since() < shellLimits.watchdogGiveUpMs) {
-    const left = await alive(poll, legacy).catch(() => null);
-    if (left !== null && left.length > 0) await cancel(left, driver, commands);
-    const mayAppear = legacy.pendingSubmissions > 0 && since() < shellLimits.watchdogLateJobsMs;
-    if (left !== null && left.length === 0 && !mayAppear) return;
+  const elapsedMs = (): number => performance.now() - startedMs;
+  await cancel([...state.refs.values()], driver, commands);
+  while (elapsedMs() < shellLimits.watchdogGiveUpMs) {
+    const remainingJobs = await listActiveJobs(poll, state).catch(() => null);
+    if (remainingJobs !== null && remainingJobs.length > 0)
+      await cancel(remainingJobs, driver, commands);
+    const mayAppear = state.pendingSubmissions > 0 && elapsedMs() < shellLimits.watchdogLateJobsMs;
+    if (remainingJobs !== null && remainingJobs.length === 0 && !mayAppear) return;
     await sleep(shellLimits.watchdogPollMs);
   }
 }
 
-async function alive(poll: QueuePoll, { tag, refs }: Legacy): Promise<JobRef[]> {
+async function listActiveJobs(poll: QueuePoll, { tag, refs }: ClientState): Promise<JobRef[]> {
   const statuses = await poll.query([...refs.values()]);
   const clusterJobs = statuses.filter(
     ({ ref, comment }) => comment === tag || refs.has(slotName(ref)),
@@ -82,23 +83,23 @@ async function cancel(refs: JobRef[], driver: BatchDriver, commands: Commands): 
   for (const command of driver.cancel(refs)) await commands.run(command).catch(() => {});
 }
 
-const legacy = new Legacy();
+const clientState = new ClientState();
 // Ignore signals, so that the cleanup always completes. SIGUSR1 would open Node's debugger to all local
 // users.
 const ignoredSignals = ["SIGINT", "SIGHUP", "SIGTERM", "SIGUSR1", "SIGUSR2"] as const;
 for (const signal of ignoredSignals) process.on(signal, () => {});
 for await (const line of createInterface({ input: process.stdin })) {
   try {
-    legacy.handleLine(JSON.parse(line) as WatchdogLine);
+    clientState.handleLine(JSON.parse(line) as WatchdogLine);
   } catch {
     // The client died in the middle of a line.
   }
 }
-const { driver, hasEnded, detached, folder } = legacy;
+const { driver, hasEnded, detached, folder } = clientState;
 if (driver !== undefined && !hasEnded) {
   const isOrphan = detached === null || (await guardDetached(driver, detached)) === "orphaned";
   if (isOrphan) {
-    if (legacy.hasSubmitted) await clearQueue(driver, legacy);
+    if (clientState.hasSubmitted) await clearQueue(driver, clientState);
     if (folder !== null) cleanUpSync(folder);
   }
 }
@@ -112,7 +113,7 @@ async function guardDetached(
   const poll = new QueuePoll(driver, new Commands());
   let reachedMs = performance.now();
   while (existsNow(marker)) {
-    const address = addressIn(directory);
+    const address = readSchedulerAddress(directory);
     const { watchdogOrphanMs, watchdogNoContactMs } = shellLimits;
     // A scheduler that shuts down cleanly removes its contact file.
     const allowedMs = address === null ? watchdogNoContactMs : watchdogOrphanMs;
@@ -127,7 +128,7 @@ async function guardDetached(
   return "taken";
 }
 
-function addressIn(directory: string): string | null {
+function readSchedulerAddress(directory: string): string | null {
   try {
     const text = readFileSync(join(directory, "scheduler.json"), "utf8");
     return (JSON.parse(text) as { address: string }).address;

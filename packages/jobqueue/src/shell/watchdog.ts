@@ -5,7 +5,7 @@ import { fileURLToPath } from "node:url";
 import type { BatchSystem, JobRef, SiteArguments } from "../drivers/driver.js";
 
 /** The cluster that a watchdog is responsible for. */
-export interface WatchdogDuty extends SiteArguments {
+export interface WatchedCluster extends SiteArguments {
   readonly system: BatchSystem;
   /** The tag that identifies the jobs in the queue. */
   readonly tag: string;
@@ -25,7 +25,7 @@ export interface DetachedCluster {
 
 /** A message to the watchdog, sent as one line of JSON. */
 export type WatchdogLine =
-  | ({ type: "hello" } & WatchdogDuty)
+  | ({ type: "hello" } & WatchedCluster)
   | { type: "submitting" }
   | { type: "submitted"; refs: readonly JobRef[] }
   | ({ type: "detached" } & DetachedCluster)
@@ -45,7 +45,10 @@ entry.pathname = entry.pathname.replace(/\/src\/shell\/([^/]+)$/, "/dist/bundle/
 export class Watchdog {
   readonly #child: ChildProcess;
 
-  constructor({ job, ...duty }: Omit<WatchdogDuty, keyof SiteArguments> & { job: SiteArguments }) {
+  constructor({
+    job,
+    ...watched
+  }: Omit<WatchedCluster, keyof SiteArguments> & { job: SiteArguments }) {
     // Use a separate session, so that neither Ctrl-C nor closing the terminal kills it.
     this.#child = spawn(process.execPath, [fileURLToPath(entry)], {
       detached: true,
@@ -58,7 +61,7 @@ export class Watchdog {
     this.#child.unref();
     (this.#child.stdin as unknown as { unref(): void } | null)?.unref();
     const { submitCommandExtra = [], cancelCommandExtra = [] } = job;
-    this.#send({ type: "hello", ...duty, submitCommandExtra, cancelCommandExtra });
+    this.#send({ type: "hello", ...watched, submitCommandExtra, cancelCommandExtra });
   }
 
   submitting(): void {

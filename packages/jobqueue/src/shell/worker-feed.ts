@@ -33,10 +33,10 @@ export class WorkerFeed {
   }
 
   /**
-   * Returns all workers, grouped by job name. Their load figures may be out of date unless `isFresh` is
+   * Returns all workers, grouped by job name. Their load figures may be out of date unless `isFirstChunk` is
    * set.
    *
-   * @param isFresh - whether to fetch the full list even if its version has not changed
+   * @param isFirstChunk - whether to fetch the full list even if its version has not changed
    */
   async fetchWorkers(isFresh = false): Promise<ReadonlyMap<string, readonly WorkerView[]>> {
     const version = isFresh ? undefined : this.#version;
@@ -47,7 +47,7 @@ export class WorkerFeed {
     const rows = reply.get("workers");
     if (!Array.isArray(rows)) return this.#bySlot;
     this.#version = String(reply.get("version"));
-    this.#bySlot = bySlotOf(rows as Row[]);
+    this.#bySlot = groupBySlot(rows as Row[]);
     return this.#bySlot;
   }
 
@@ -93,15 +93,15 @@ export class WorkerFeed {
     };
     const request = { op: "retire_workers", workers, ...retireOptions };
     const retired = (await this.#call(request, timeoutMs)) as WireMap;
-    const rest = workers.filter((address) => !retired.has(address));
-    if (rest.length === 0) return { staying: [], lost: [] };
+    const unretired = workers.filter((address) => !retired.has(address));
+    if (unretired.length === 0) return { staying: [], lost: [] };
     // The reply also omits workers that have disappeared in the meantime.
     const bySlot = await this.fetchWorkers();
     const connected = new Set(
       [...bySlot.values()].flatMap((all) => all.map(({ address }) => address)),
     );
-    const staying = rest.filter((address) => connected.has(address));
-    return { staying, lost: rest.filter((address) => !connected.has(address)) };
+    const staying = unretired.filter((address) => connected.has(address));
+    return { staying, lost: unretired.filter((address) => !connected.has(address)) };
   }
 
   /** Sends the forecast for clients that wait for workers. Ignores errors, as Dask and older schedulers reject it. */
@@ -136,7 +136,7 @@ export class WorkerFeed {
 
 type Row = readonly [address: string, name: string, status: string, workS: number, bytes: number];
 
-function bySlotOf(rows: readonly Row[]): Map<string, WorkerView[]> {
+function groupBySlot(rows: readonly Row[]): Map<string, WorkerView[]> {
   const bySlot = new Map<string, WorkerView[]>();
   for (const [address, name, status, occupancyS, storedBytes] of rows) {
     const slot = jobOfWorker(name);

@@ -17,7 +17,7 @@ export type AccountingLimits = Readonly<
 >;
 
 /** Where a job is charged. An undefined account or quality of service stands for the user's default. */
-export interface Charge {
+export interface BillingTarget {
   readonly cluster: string;
   readonly partition: string;
   readonly partitionQos: string | null;
@@ -40,20 +40,20 @@ interface LimitSource {
   readonly lists: readonly string[];
 }
 
-const rowsOf = (output: string): string[][] => output.split("\n").map((line) => line.split("|"));
+const parseRows = (output: string): string[][] => output.split("\n").map((line) => line.split("|"));
 
 export function parseAccountingLimits(
   output: { readonly associations: string; readonly qos: string },
-  charge: Charge,
+  charge: BillingTarget,
 ): AccountingLimits {
-  const sources = sourcesOf(output, charge);
-  const count = (name: string) => (list: string) =>
+  const sources = limitSources(output, charge);
+  const countParser = (name: string) => (list: string) =>
     Number(new RegExp(`(?:^|,)${name}=(\\d+)(?:,|$)`).exec(list)?.[1]) || null;
   return {
-    cpus: strictest(sources, count("cpu")),
-    gpus: strictest(sources, count("gres/gpu")),
-    memoryMib: strictest(sources, parseQosMemory),
-    timeMs: strictest(
+    cpus: strictestLimit(sources, countParser("cpu")),
+    gpus: strictestLimit(sources, countParser("gres/gpu")),
+    memoryMib: strictestLimit(sources, parseQosMemory),
+    timeMs: strictestLimit(
       sources.map(({ owner, lists }) => ({ owner, lists: lists.slice(-1) })),
       (text) => parseTimeLimit(text) ?? null,
     ),
@@ -61,24 +61,26 @@ export function parseAccountingLimits(
 }
 
 /** Lists the sources of limits in SLURM's order of precedence. The first to set a limit wins, even if higher. */
-function sourcesOf(
+function limitSources(
   output: { readonly associations: string; readonly qos: string },
-  charge: Charge,
+  charge: BillingTarget,
 ): LimitSource[] {
-  const ofAccount = rowsOf(output.associations).filter(
-    ([cluster, byDefault, account]) =>
-      cluster === charge.cluster && account === (charge.account?.toLowerCase() ?? byDefault),
+  const accountRows = parseRows(output.associations).filter(
+    ([cluster, defaultAccount, account]) =>
+      cluster === charge.cluster && account === (charge.account?.toLowerCase() ?? defaultAccount),
   );
-  const inPartition = (name: string) => ofAccount.find(([, , , partition]) => partition === name);
+  const inPartition = (name: string) => accountRows.find(([, , , partition]) => partition === name);
   const association = inPartition(charge.partition) ?? inPartition("");
   if (association === undefined) return [];
   const [, , account, , defaultQos, allowedQos = "", ...lists] = association;
   const onlyQos = allowedQos.includes(",") ? "" : allowedQos;
   const qosRow = (name: string | null) =>
-    rowsOf(output.qos).find(([each]) => each === name?.toLowerCase());
-  const ofJob = qosRow(charge.qos ?? (defaultQos || onlyQos || "normal"));
-  const ofPartition = qosRow(charge.partitionQos);
-  const rows = /OverPartQOS/i.test(ofJob?.[1] ?? "") ? [ofJob, ofPartition] : [ofPartition, ofJob];
+    parseRows(output.qos).find(([each]) => each === name?.toLowerCase());
+  const jobQosRow = qosRow(charge.qos ?? (defaultQos || onlyQos || "normal"));
+  const partitionQosRow = qosRow(charge.partitionQos);
+  const rows = /OverPartQOS/i.test(jobQosRow?.[1] ?? "")
+    ? [jobQosRow, partitionQosRow]
+    : [partitionQosRow, jobQosRow];
   return [
     ...rows.flatMap((row) =>
       row === undefined ? [] : { owner: `the quality of service ${row[0]}`, lists: row.slice(2) },
@@ -87,16 +89,16 @@ function sourcesOf(
   ];
 }
 
-function strictest(
+function strictestLimit(
   sources: readonly LimitSource[],
-  amountIn: (list: string) => number | null,
+  parseAmount: (list: string) => number | null,
 ): AccountingLimit | undefined {
   const limits = scopes.flatMap((scope, at) => {
-    const set = sources.flatMap(({ owner, lists }) => {
-      const amount = amountIn(lists[at] ?? "");
+    const definedLimits = sources.flatMap(({ owner, lists }) => {
+      const amount = parseAmount(lists[at] ?? "");
       return amount === null ? [] : { amount, owner, scope };
     });
-    return set.slice(0, 1);
+    return definedLimits.slice(0, 1);
   });
   return limits.sort((a, b) => a.amount - b.amount)[0];
 }

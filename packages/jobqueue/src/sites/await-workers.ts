@@ -2,7 +2,7 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import type { Question } from "@acme/client";
-import { counted } from "@acme/runtime/text";
+import { pluralize } from "@acme/runtime/text";
 import type { JobReport } from "../core/index.js";
 import { WorkersNotStartedError } from "../errors.js";
 import type { StatusLine } from "./status-line.js";
@@ -37,7 +37,7 @@ const tickMs = 1_000;
  */
 export async function awaitWorkers(
   cluster: StartingCluster,
-  line: StatusLine,
+  statusLine: StatusLine,
   options: AwaitOptions,
 ): Promise<boolean> {
   if (options.atLeast === 0) return true;
@@ -46,24 +46,28 @@ export async function awaitWorkers(
   const stop = new AbortController();
   const signals = options.signal === undefined ? [] : [options.signal];
   const signal = AbortSignal.any([stop.signal, ...signals]);
-  const enough = cluster.waitForWorkers(options.atLeast, { signal });
+  const workersReady = cluster.waitForWorkers(options.atLeast, { signal });
   // Avoid an unhandled rejection. The loop below awaits this promise.
-  enough.catch(() => {});
+  workersReady.catch(() => {});
   try {
     for (;;) {
       const elapsedMs = performance.now() - startMs;
-      line.show({ ...progressOf(cluster), elapsedMs, timeoutMs });
+      statusLine.show({ ...startupProgress(cluster), elapsedMs, timeoutMs });
       const pause = sleep(Math.min(tickMs, Math.max(timeoutMs - elapsedMs, 0)), "tick" as const);
-      if ((await Promise.race([enough, pause])) !== "tick") break;
+      if ((await Promise.race([workersReady, pause])) !== "tick") break;
       if (performance.now() - startMs < timeoutMs) continue;
-      const decision = await handleLateWorkers(cluster, line, options);
+      const decision = await handleLateWorkers(cluster, statusLine, options);
       if (decision !== "keep") return decision === "continue";
       timeoutMs = performance.now() - startMs + options.timeoutMs;
     }
-    line.show({ ...progressOf(cluster), elapsedMs: performance.now() - startMs, timeoutMs });
+    statusLine.show({
+      ...startupProgress(cluster),
+      elapsedMs: performance.now() - startMs,
+      timeoutMs,
+    });
     return true;
   } finally {
-    line.end();
+    statusLine.end();
     stop.abort();
   }
 }
@@ -72,12 +76,12 @@ type Decision = "keep" | "continue" | "stop";
 
 async function handleLateWorkers(
   cluster: StartingCluster,
-  line: StatusLine,
+  statusLine: StatusLine,
   { timeoutMs, answerMs, prompt, keepsWaiting = false }: AwaitOptions,
 ): Promise<Decision> {
-  const { ready, wanted, others } = progressOf(cluster);
+  const { ready, wanted, others } = startupProgress(cluster);
   if (prompt === null && ready === 0 && keepsWaiting) return "keep";
-  line.end();
+  statusLine.end();
   if (prompt === null && ready === 0) {
     const reason = others === "" ? "" : ` (${others})`;
     const message = `No worker started within ${Math.round(timeoutMs / 1000)} s${reason}`;
@@ -86,23 +90,23 @@ async function handleLateWorkers(
     );
   }
   if (prompt === null) {
-    line.print(
-      `only ${ready} of ${counted(wanted, "worker")} so far: continuing, the others join as they start`,
+    statusLine.print(
+      `only ${ready} of ${pluralize(wanted, "worker")} so far: continuing, the others join as they start`,
     );
     return "continue";
   }
-  const keep = `[k]eep waiting for ${Math.round(timeoutMs / 1000)} s`;
+  const keepChoice = `[k]eep waiting for ${Math.round(timeoutMs / 1000)} s`;
   const text =
     ready === 0
-      ? `No worker yet. ${keep} or [a]bort?`
-      : `${ready} of ${counted(wanted, "worker")}. ${keep}, [a]bort, or [c]ontinue with ${ready}?`;
-  const none = keepsWaiting ? ["k", "a"] : ["a", "k"];
-  const answers = ready === 0 ? none : ["c", "k", "a"];
+      ? `No worker yet. ${keepChoice} or [a]bort?`
+      : `${ready} of ${pluralize(wanted, "worker")}. ${keepChoice}, [a]bort, or [c]ontinue with ${ready}?`;
+  const noWorkerAnswers = keepsWaiting ? ["k", "a"] : ["a", "k"];
+  const answers = ready === 0 ? noWorkerAnswers : ["c", "k", "a"];
   const answer = await prompt({ text, answers, waitMs: answerMs });
   return answer === "k" ? "keep" : answer === "c" ? "continue" : "stop";
 }
 
-function progressOf(cluster: StartingCluster) {
+function startupProgress(cluster: StartingCluster) {
   const { nRegistered: ready, nWorkers: wanted } = cluster;
   return { ready, wanted, others: describeJobs(cluster.jobs()) };
 }

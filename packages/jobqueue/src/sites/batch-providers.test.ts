@@ -3,7 +3,7 @@ import { afterEach, expect, it, vi } from "vitest";
 import { batchOptionsFor } from "./batch-providers.js";
 import { readSetup } from "./setup-options.js";
 import { genericSite } from "./site.js";
-import { setupFor } from "./slurm-provider.js";
+import { toSetupOptions } from "./slurm-provider.js";
 
 afterEach(() => vi.unstubAllEnvs());
 
@@ -39,7 +39,7 @@ it("adds a map's prologue and job options to the configured ones", () => {
   }
   vi.stubEnv("DASK_JOBQUEUE__SLURM__JOB_EXTRA_DIRECTIVES", '["--qos=lab"]');
   vi.stubEnv("DASK_JOBQUEUE__SGE__JOB_EXTRA_DIRECTIVES", '["-pe openmp 4"]');
-  const onSlurm = (request: object) => readSetup(setupFor(request), genericSite).cluster;
+  const onSlurm = (request: object) => readSetup(toSetupOptions(request), genericSite).cluster;
   const prologue = "module load fsl";
   const jobScriptPrologue = ["module load nodejs", prologue];
   expect(onSlurm({}).jobExtraDirectives).toEqual(["--qos=lab"]);
@@ -82,7 +82,7 @@ it.each([
 });
 
 it("leaves jobs their configured name", () => {
-  expect(setupFor({ jobName: "fit" }).jobName).toBe("fit");
+  expect(toSetupOptions({ jobName: "fit" }).jobName).toBe("fit");
   vi.stubEnv("DASK_JOBQUEUE__SLURM__NAME", "mine");
-  expect(setupFor({ jobName: "fit" }).jobName).toBeUndefined();
+  expect(toSetupOptions({ jobName: "fit" }).jobName).toBeUndefined();
 });

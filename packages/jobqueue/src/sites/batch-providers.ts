@@ -2,15 +2,15 @@
 // because `qsub` alone could belong to any of four systems.
 import type { ClusterProvider, ProvideOptions } from "@acme/client";
 import { standardError } from "@acme/runtime";
-import { counted, formatBytes } from "@acme/runtime/text";
+import { formatBytes, pluralize } from "@acme/runtime/text";
 import { definedOnly } from "@acme/runtime/values";
 import * as clusters from "../batch-clusters.js";
 import type { JobQueueOptions } from "../cluster-options.js";
 import type { BatchSystem } from "../drivers/driver.js";
-import { awaitFirstWorker, coordinatorMibOf, jobOptionsFor, startsEmpty } from "./map-jobs.js";
+import { awaitFirstWorker, coordinatorMemoryMib, jobOptionsFor, startsEmpty } from "./map-jobs.js";
 import { coordinatorText, mib, parseMemory } from "./memory-request.js";
 import { StatusLine } from "./status-line.js";
-import { workersFor } from "./worker-count.js";
+import { mapWorkerCount } from "./worker-count.js";
 
 const systems = [
   ["pbs", "PBS", clusters.PBSCluster],
@@ -21,25 +21,30 @@ const systems = [
   ["oar", "OAR", clusters.OARCluster],
 ] as const;
 
-export const batchProviders: readonly ClusterProvider[] = systems.map(([name, title, kind]) => ({
-  name,
-  title: `${title} jobs`,
-  isAvailable: ({ batchSystem }) => batchSystem === name,
+export const batchProviders: readonly ClusterProvider[] = systems.map(
+  ([name, title, clusterClass]) => ({
+    name,
+    title: `${title} jobs`,
+    isAvailable: ({ batchSystem }) => batchSystem === name,
 
-  async start(request) {
-    const line = new StatusLine(
-      "acme",
-      request.isQuiet ? { write: () => true } : standardError,
-      title,
-    );
-    const options = batchOptionsFor(name, request);
-    const added = coordinatorText(coordinatorMibOf(request), (options.coordinatorBytes ?? 0) / mib);
-    const each = `${sizeText(options)} each${added}`;
-    if (startsEmpty(request)) return kind.start({ ...options, nWorkers: undefined });
-    line.print(`asking ${title} for ${counted(options.nWorkers, "worker")}: ${each}`);
-    return awaitFirstWorker(await kind.start(options), line, request);
-  },
-}));
+    async start(request) {
+      const line = new StatusLine(
+        "acme",
+        request.isQuiet ? { write: () => true } : standardError,
+        title,
+      );
+      const options = batchOptionsFor(name, request);
+      const coordinatorNote = coordinatorText(
+        coordinatorMemoryMib(request),
+        (options.coordinatorBytes ?? 0) / mib,
+      );
+      const workerSizeText = `${sizeText(options)} each${coordinatorNote}`;
+      if (startsEmpty(request)) return clusterClass.start({ ...options, nWorkers: undefined });
+      line.print(`asking ${title} for ${pluralize(options.nWorkers, "worker")}: ${workerSizeText}`);
+      return awaitFirstWorker(await clusterClass.start(options), line, request);
+    },
+  }),
+);
 
 /** Returns a map's cluster options, with one call per job. Unspecified options come from the configuration. */
 export function batchOptionsFor(system: BatchSystem, request: ProvideOptions) {
@@ -47,14 +52,15 @@ export function batchOptionsFor(system: BatchSystem, request: ProvideOptions) {
   const memoryMib = memoryBytes === undefined ? null : parseMemory(memoryBytes);
   const job = jobOptionsFor(system, request);
   const { configured } = job;
-  const given = [configured.directives, request.jobOptions ?? []].flat();
-  const canAdd =
+  const userDirectives = [configured.directives, request.jobOptions ?? []].flat();
+  const canAddMemory =
     system === "sge"
-      ? memoryMib !== null && !given.some((line) => sgeMemory.test(line))
+      ? memoryMib !== null && !userDirectives.some((line) => sgeMemoryPattern.test(line))
       : (memoryMib ?? configured.memoryBytes) !== null && !configured.isMemoryFixed;
-  const addedMib = canAdd ? coordinatorMibOf(request) : 0;
+  const addedMib = canAddMemory ? coordinatorMemoryMib(request) : 0;
   const requestMib = memoryMib === null ? null : memoryMib + addedMib;
-  const directives = system === "sge" ? forGridEngine(given, cpus, requestMib) : given;
+  const directives =
+    system === "sge" ? gridEngineDirectives(userDirectives, cpus, requestMib) : userDirectives;
   return {
     ...job.options,
     ...definedOnly({
@@ -65,27 +71,31 @@ export function batchOptionsFor(system: BatchSystem, request: ProvideOptions) {
     }),
     cores: cpus,
     processes: 1,
-    nWorkers: workersFor(request) ?? 1,
+    nWorkers: mapWorkerCount(request) ?? 1,
   } satisfies JobQueueOptions;
 }
 
-const sgeMemory = /mem\w*=/;
+const sgeMemoryPattern = /mem\w*=/;
 
 /** Requests cores and memory under their usual names, unless the user has given the site's own directives. */
-function forGridEngine(given: readonly string[], cpus: number, memoryMib: number | null): string[] {
-  const lacks = (pattern: RegExp) => !given.some((line) => pattern.test(line));
+function gridEngineDirectives(
+  userDirectives: readonly string[],
+  cpus: number,
+  memoryMib: number | null,
+): string[] {
+  const lacks = (pattern: RegExp) => !userDirectives.some((line) => pattern.test(line));
   return [
     ...(cpus > 1 && lacks(/(^|\s)-pe\s/) ? [`-pe smp ${cpus}`] : []),
-    ...(memoryMib !== null && lacks(sgeMemory) ? [`-l mem_free=${memoryMib}M`] : []),
-    ...given,
+    ...(memoryMib !== null && lacks(sgeMemoryPattern) ? [`-l mem_free=${memoryMib}M`] : []),
+    ...userDirectives,
   ];
 }
 
 function sizeText({ cores, memory, gpus }: ReturnType<typeof batchOptionsFor>): string {
   const sizes = [
-    counted(cores, "core"),
+    pluralize(cores, "core"),
     memory && formatBytes(memory),
-    gpus && counted(gpus, "GPU"),
+    gpus && pluralize(gpus, "GPU"),
   ];
   return sizes.filter(Boolean).join(", ");
 }

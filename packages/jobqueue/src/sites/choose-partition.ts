@@ -17,38 +17,44 @@ export interface PartitionChoice {
 }
 
 /** @throws JobOptionError if the named partition is not available, or none is suitable */
-export function choosePartition(all: readonly Partition[], choice: PartitionChoice): Partition {
-  const allowed = all.filter(({ name }) => !choice.excluded.includes(name));
+export function choosePartition(
+  partitions: readonly Partition[],
+  choice: PartitionChoice,
+): Partition {
+  const allowed = partitions.filter(({ name }) => !choice.excluded.includes(name));
   if (choice.wanted === "auto") return smallestSufficient(allowed, choice);
-  const named = allowed.find(({ name }) => name === choice.wanted);
-  if (named !== undefined) return named;
+  const namedPartition = allowed.find(({ name }) => name === choice.wanted);
+  if (namedPartition !== undefined) return namedPartition;
   const names = allowed.map(({ name }) => name).join(", ");
   throw new JobOptionError("partition", `there is no ${choice.wanted}; there are ${names}`);
 }
 
-function smallestSufficient(all: readonly Partition[], choice: PartitionChoice): Partition {
-  const up = all.filter(({ isUp }) => isUp);
+function smallestSufficient(partitions: readonly Partition[], choice: PartitionChoice): Partition {
+  const upPartitions = partitions.filter(({ isUp }) => isUp);
   const { needMib, marginMib } = choice;
-  const first = up.find(({ isDefault }) => isDefault) ?? up[0];
-  if (first === undefined) throw new JobOptionError("partition", "no partition is up");
-  if (needMib === null) return first;
-  const sized = up.map((partition) => ({ partition, size: sizeOf(partition, choice) }));
-  const enough = sized.filter(({ size }) => size - marginMib >= needMib);
+  const defaultPartition = upPartitions.find(({ isDefault }) => isDefault) ?? upPartitions[0];
+  if (defaultPartition === undefined) throw new JobOptionError("partition", "no partition is up");
+  if (needMib === null) return defaultPartition;
+  const sized = upPartitions.map((partition) => ({
+    partition,
+    size: maxWorkerMib(partition, choice),
+  }));
+  const sufficient = sized.filter(({ size }) => size - marginMib >= needMib);
   // Break ties in favour of the default partition, and then by SLURM's order, since the sort is stable.
-  enough.sort(
+  sufficient.sort(
     (a, b) => a.size - b.size || Number(b.partition.isDefault) - Number(a.partition.isDefault),
   );
-  const best = enough[0];
+  const best = sufficient[0];
   if (best !== undefined) return best.partition;
-  const most = Math.max(...sized.map(({ size }) => size - marginMib));
-  const reason = `a worker needs ${needMib} MiB, and no partition has more than ${most} MiB for one`;
+  const maxMib = Math.max(...sized.map(({ size }) => size - marginMib));
+  const reason = `a worker needs ${needMib} MiB, and no partition has more than ${maxMib} MiB for one`;
   throw new JobOptionError("partition", reason);
 }
 
 /** Returns the most memory that one worker can get in a partition, in MiB. */
-function sizeOf(partition: Partition, { sizeInName }: PartitionChoice): number {
+function maxWorkerMib(partition: Partition, { sizeInName }: PartitionChoice): number {
   const gigabytes = sizeInName?.exec(partition.name)?.[1];
-  const named = gigabytes === undefined ? null : (Number(gigabytes) * 1e9) / mib;
-  const limits = [named, partition.maxMemPerNodeMib, partition.nodeMemoryMib];
+  const mibFromName = gigabytes === undefined ? null : (Number(gigabytes) * 1e9) / mib;
+  const limits = [mibFromName, partition.maxMemPerNodeMib, partition.nodeMemoryMib];
   return Math.floor(Math.min(...limits.filter((limit) => limit !== null)));
 }

@@ -33,17 +33,22 @@ export interface ClusterSetup {
  * ```
  */
 export function defineSite(site: Site): ClusterSetup {
-  const right = 'defineSite({ name: "myClusterSetup", … })';
-  expectKind(["what defineSite() is given", site], "object", right);
-  expectKind(["the name of a site", site.name], "text", right);
-  return async (first?: number | SetupOptions, partition?: string, options?: SetupOptions) => {
-    if (typeof first === "object" || first === undefined) return setUpSite(first ?? {}, site);
+  const example = 'defineSite({ name: "myClusterSetup", … })';
+  expectKind(["what defineSite() is given", site], "object", example);
+  expectKind(["the name of a site", site.name], "text", example);
+  return async (
+    countOrOptions?: number | SetupOptions,
+    partition?: string,
+    options?: SetupOptions,
+  ) => {
+    if (typeof countOrOptions === "object" || countOrOptions === undefined)
+      return setUpSite(countOrOptions ?? {}, site);
     // Catch swapped arguments: Python's ACME takes the partition first.
-    if (typeof first !== "number" || typeof partition !== "string") {
-      const right = `${site.name}(10, "8GBXS")`;
+    if (typeof countOrOptions !== "number" || typeof partition !== "string") {
+      const example = `${site.name}(10, "8GBXS")`;
       throw new JobOptionError(
         "partition",
-        `specify the number of workers and the partition, as in ${right}`,
+        `specify the number of workers and the partition, as in ${example}`,
       );
     }
     if (options !== undefined) {
@@ -53,7 +58,7 @@ export function defineSite(site: Site): ClusterSetup {
         `${site.name}(10, "8GBXS", { timeout: 60 })`,
       );
     }
-    return setUpSite({ ...options, nWorkers: first, partition }, site);
+    return setUpSite({ ...options, nWorkers: countOrOptions, partition }, site);
   };
 }
 

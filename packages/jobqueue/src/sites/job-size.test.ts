@@ -6,7 +6,7 @@ import { parseNodes } from "./nodes.js";
 import { type Partition, parsePartitions } from "./partitions.js";
 import { readSetup } from "./setup-options.js";
 import { genericSite } from "./site.js";
-import { setupFor } from "./slurm-provider.js";
+import { toSetupOptions } from "./slurm-provider.js";
 
 const node = (cores: number, more = "") =>
   `NodeName=n CoresPerSocket=${cores} Sockets=1 CPUTot=${cores} RealMemory=${cores * 2000} Partitions=q,p ${more}`;
@@ -19,7 +19,7 @@ function sized(
   endsJobsOnOom = false,
 ) {
   const [partition] = parsePartitions("PartitionName=p", "p|up|128|256000") as [Partition];
-  const setup = readSetup(setupFor(request), genericSite);
+  const setup = readSetup(toSetupOptions(request), genericSite);
   return sizeJobs(
     { ...setup, isForOneCall: request.needs !== undefined, coordinatorMib, demand: request },
     {

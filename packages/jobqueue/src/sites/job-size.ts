@@ -1,15 +1,15 @@
 // Computes the size and number of a setup's SLURM jobs, and the message that describes them to the user.
-import { counted } from "@acme/runtime/text";
+import { pluralize } from "@acme/runtime/text";
 import type { JobQueueOptions } from "../cluster-options.js";
-import { directedGpus, directedMib, lastValue } from "../drivers/sbatch-options.js";
+import { directedMib, lastValue, requestedGpus } from "../drivers/sbatch-options.js";
 import { siteLimits } from "./limits.js";
 import {
   coordinatorText,
-  forcedCores,
   type JobRequest,
-  limitFor,
+  memoryLimitMib,
   type PartitionLimits,
   parseMemory,
+  requiredCores,
   resolveRequest,
   withCoordinator,
 } from "./memory-request.js";
@@ -47,7 +47,12 @@ export function workerRequest(setup: Setup): JobQueueOptions {
   const memoryMib = parseMemory(setup.memPerWorker);
   const cores = Math.max(setup.coresPerWorker ?? 1, setup.processes);
   const jobMib = memoryMib && memoryMib + (setup.coordinatorMib ?? 0);
-  return { ...memoryOptions(memoryMib, jobMib), cores, processes: 1, ...tasksFor(setup, cores) };
+  return {
+    ...memoryOptions(memoryMib, jobMib),
+    cores,
+    processes: 1,
+    ...mpiTaskOptions(setup, cores),
+  };
 }
 
 /** @throws JobOptionError */
@@ -56,51 +61,56 @@ export function sizeJobs(setup: Setup, context: SizingContext): JobSize {
   const { warnings } = request;
   const { demand, cluster } = setup;
   if (demand === undefined || context.wholeNodes.length === 0) {
-    const described = asDescribed(setup, request, context);
-    return { ...described, warnings: [...warnings, ...described.warnings] };
+    const size = sizeAsRequested(setup, request, context);
+    return { ...size, warnings: [...warnings, ...size.warnings] };
   }
   // If only a raw directive requests GPUs, we do not know how many calls can share them.
-  const hidesGpus = !cluster.gpus && Boolean(directedGpus(cluster.jobExtraDirectives ?? []));
-  const filled = hidesGpus ? undefined : onWholeNodes(setup, demand, request, context);
-  if (filled !== undefined) return { ...filled, warnings };
+  const hasRawGpuRequest =
+    !cluster.gpus && Boolean(requestedGpus(cluster.jobExtraDirectives ?? []));
+  const wholeNodeSize = hasRawGpuRequest
+    ? undefined
+    : sizeForWholeNodes(setup, demand, request, context);
+  if (wholeNodeSize !== undefined) return { ...wholeNodeSize, warnings };
   const nWorkers = Math.min(setup.nWorkers, demand.workers ?? siteLimits.defaultMaxNodes);
-  const advice = hidesGpus ? ": give the GPUs per call instead of a job option to fill it" : "";
+  const advice = hasRawGpuRequest
+    ? ": give the GPUs per call instead of a job option to fill it"
+    : "";
   return {
-    ...asDescribed({ ...setup, nWorkers }, request, context),
+    ...sizeAsRequested({ ...setup, nWorkers }, request, context),
     warnings: [...warnings, `each worker takes a whole node${advice}`],
   };
 }
 
-function asDescribed(setup: Setup, request: JobRequest, context: SizingContext) {
+function sizeAsRequested(setup: Setup, request: JobRequest, context: SizingContext) {
   const { nWorkers, processes, coordinatorMib = 0 } = setup;
   const cores = Math.max(request.cores, processes);
-  const directed = directedMib(setup.cluster.jobExtraDirectives ?? [], cores);
-  const isOwn = directed === undefined && !context.skipsMemory;
+  const directiveMib = directedMib(setup.cluster.jobExtraDirectives ?? [], cores);
+  const setsMemory = directiveMib === undefined && !context.skipsMemory;
   // Limit a worker to the memory that the directives request, unless the user has set `memPerWorker`.
-  const memoryMib = (setup.memPerWorker === "auto" && directed) || request.memoryMib;
-  const wanted = isOwn ? coordinatorMib : 0;
-  const { jobMib, addedMib } = withCoordinator({ memoryMib, cores }, wanted, context);
+  const memoryMib = (setup.memPerWorker === "auto" && directiveMib) || request.memoryMib;
+  const extraMib = setsMemory ? coordinatorMib : 0;
+  const { jobMib, addedMib } = withCoordinator({ memoryMib, cores }, extraMib, context);
   // Extra cores that are requested only to get enough memory must not run additional calls.
   const slots = setup.isForOneCall
     ? { cores: setup.coresPerWorker ?? 1, jobCpu: cores }
     : { cores };
-  const each = `${workerText(cores, memoryMib, setup)} each${coordinatorText(coordinatorMib, addedMib)}`;
-  const job = { cores, gpus: setup.cluster.gpus ?? 0, memoryMib: isOwn ? memoryMib : null };
+  const workerSizeText = `${workerText(cores, memoryMib, setup)} each${coordinatorText(coordinatorMib, addedMib)}`;
+  const job = { cores, gpus: setup.cluster.gpus ?? 0, memoryMib: setsMemory ? memoryMib : null };
   return {
     options: {
       ...memoryOptions(memoryMib, jobMib),
       ...slots,
-      ...tasksFor(setup, cores),
+      ...mpiTaskOptions(setup, cores),
       processes,
       nWorkers,
     },
-    text: `${counted(nWorkers, "worker")}${partitionText(context)}: ${each}`,
+    text: `${pluralize(nWorkers, "worker")}${partitionText(context)}: ${workerSizeText}`,
     warnings: requestWarnings(setup, job, context),
   };
 }
 
 /** Requests one task for each MPI rank, if the job's cores can be divided among them. */
-function tasksFor({ ranks = 1, cluster }: Setup, cores: number): JobQueueOptions {
+function mpiTaskOptions({ ranks = 1, cluster }: Setup, cores: number): JobQueueOptions {
   const { jobExtraDirectives: directives = [] } = cluster;
   const hasTasks = directives.some((line) => /(?:^|\s)(?:--ntasks|-n)/.test(line));
   if (ranks === 1 || cores % ranks !== 0 || hasTasks) return {};
@@ -110,7 +120,12 @@ function tasksFor({ ranks = 1, cluster }: Setup, cores: number): JobQueueOptions
 }
 
 /** Fills whole nodes with workers of the usual size. Returns undefined if no known node fits a worker. */
-function onWholeNodes(setup: Setup, demand: Demand, request: JobRequest, context: SizingContext) {
+function sizeForWholeNodes(
+  setup: Setup,
+  demand: Demand,
+  request: JobRequest,
+  context: SizingContext,
+) {
   const { coordinatorMib = 0, marginMib } = setup;
   const { gpus = 0, jobExtraDirectives: directives = [] } = setup.cluster;
   const cores = setup.isForOneCall ? (setup.coresPerWorker ?? 1) : request.cores;
@@ -118,21 +133,22 @@ function onWholeNodes(setup: Setup, demand: Demand, request: JobRequest, context
   const worker = { cores, gpus, memoryMib: requestedMib ?? siteLimits.leastWorkerMib };
   const allowed = nodesMatching(context.wholeNodes, lastValue(directives, ["--constraint", "-C"]));
   const nodes = allowed.map((node) => {
-    const limit = directedMib(directives, node.cpus) || (limitFor(node.cpus, context) ?? Infinity);
+    const limit =
+      directedMib(directives, node.cpus) || (memoryLimitMib(node.cpus, context) ?? Infinity);
     const memoryMib = Math.min(node.memoryMib, limit) - marginMib - coordinatorMib;
-    return { ...node, memoryMib, gpus: Math.min(node.gpus, directedGpus(directives) ?? Infinity) };
+    return { ...node, memoryMib, gpus: Math.min(node.gpus, requestedGpus(directives) ?? Infinity) };
   });
   const filling = fillNodes(nodes, worker, demand);
   if (filling === undefined) return undefined;
   const { workers, smallest } = filling;
   // The default memory is per CPU, so scale it by the number of hardware threads per core.
-  const usualMib = ((request.memoryMib ?? Infinity) * smallest.cpus) / smallest.cores;
-  const eachMib = requestedMib ?? Math.floor(Math.min(usualMib, smallest.memoryMib / workers));
-  const jobMib = workers * eachMib + coordinatorMib;
+  const defaultMib = ((request.memoryMib ?? Infinity) * smallest.cpus) / smallest.cores;
+  const workerMib = requestedMib ?? Math.floor(Math.min(defaultMib, smallest.memoryMib / workers));
+  const jobMib = workers * workerMib + coordinatorMib;
   const options = {
-    ...memoryOptions(workers * eachMib, jobMib),
+    ...memoryOptions(workers * workerMib, jobMib),
     cores: workers * cores,
-    jobCpu: Math.max(workers * cores, forcedCores(jobMib, context)),
+    jobCpu: Math.max(workers * cores, requiredCores(jobMib, context)),
     allocatedCpus: smallest.cpus,
     ...(gpus > 0 && { gpus: workers * gpus }),
     // One call's OOM must not kill the node's other workers. Releases without `OOMKillStep` reject this
@@ -141,18 +157,18 @@ function onWholeNodes(setup: Setup, demand: Demand, request: JobRequest, context
     processes: workers,
     nWorkers: filling.nodes * workers,
   };
-  const location = `${counted(filling.nodes, "whole node")}${partitionText(context)}`;
-  const each = `${workerText(cores, eachMib, setup)} each`;
+  const location = `${pluralize(filling.nodes, "whole node")}${partitionText(context)}`;
+  const workerSizeText = `${workerText(cores, workerMib, setup)} each`;
   const reserveText =
     coordinatorMib === 0 ? "" : `, leaving ${coordinatorMib} MiB for the coordinator`;
   return {
     options,
-    text: `${location}, with ${counted(workers, "worker")} per node: ${each}${reserveText}`,
+    text: `${location}, with ${pluralize(workers, "worker")} per node: ${workerSizeText}${reserveText}`,
   };
 }
 
 function workerText(cores: number, memoryMib: number | null, { cluster }: Setup): string {
   const memory = memoryMib === null ? "" : `, ${memoryMib} MiB`;
-  const gpus = cluster.gpus ? `, ${counted(cluster.gpus, "GPU")}` : "";
-  return `${counted(cores, "core")}${memory}${gpus}`;
+  const gpus = cluster.gpus ? `, ${pluralize(cluster.gpus, "GPU")}` : "";
+  return `${pluralize(cores, "core")}${memory}${gpus}`;
 }

@@ -8,7 +8,7 @@ import type { Commands } from "../shell/commands.js";
 import {
   type AccountingLimits,
   associationFormat,
-  type Charge,
+  type BillingTarget,
   parseAccountingLimits,
   qosFormat,
 } from "./accounting-limits.js";
@@ -27,14 +27,14 @@ export async function listPartitions(
   commands: Commands,
   isNamed: boolean,
 ): Promise<Partition[] | null> {
-  const all = isNamed ? ["--all"] : [];
-  const sinfo = ["sinfo", "--noheader", "--exact", ...all, `--format=${sinfoFormat}`];
+  const allFlag = isNamed ? ["--all"] : [];
+  const sinfo = ["sinfo", "--noheader", "--exact", ...allFlag, `--format=${sinfoFormat}`];
   try {
     // Run these sequentially, because scontrol may hang for a long time in cases where sinfo fails.
-    const kinds = await commands.run({ argv: sinfo, unset: ["SINFO_*"] });
-    const argv = ["scontrol", "--oneliner", ...all, "show", "partition"];
+    const sinfoOutput = await commands.run({ argv: sinfo, unset: ["SINFO_*"] });
+    const argv = ["scontrol", "--oneliner", ...allFlag, "show", "partition"];
     const partitions = await commands.run({ argv });
-    return parsePartitions(partitions, kinds);
+    return parsePartitions(partitions, sinfoOutput);
   } catch (error) {
     if (error instanceof CommandError && error.isMissing) return null;
     throw error;
@@ -42,11 +42,14 @@ export async function listPartitions(
 }
 
 /** Looks up the memory limit of a partition's QOS. Sites without accounting have no such limit. */
-export async function limitsOf(partition: Partition, commands: Commands): Promise<PartitionLimits> {
+export async function queryPartitionLimits(
+  partition: Partition,
+  commands: Commands,
+): Promise<PartitionLimits> {
   const { qos } = partition;
   if (qos === null) return { partition, qosMemoryMib: null };
-  const which = ["show", "qos", `name=${qos}`, "format=MaxTRES"];
-  const argv = ["sacctmgr", "--parsable2", "--noheader", ...which];
+  const qosArgs = ["show", "qos", `name=${qos}`, "format=MaxTRES"];
+  const argv = ["sacctmgr", "--parsable2", "--noheader", ...qosArgs];
   try {
     return { partition, qosMemoryMib: parseQosMemory(await commands.run({ argv })) };
   } catch (error) {
@@ -57,34 +60,36 @@ export async function limitsOf(partition: Partition, commands: Commands): Promis
 
 /** Returns SLURM's cluster-wide settings by name. The map is empty if the site hides them. */
 export async function clusterSettings(commands: Commands): Promise<Map<string, string>> {
-  const lines = (await show(commands, "show", "config")).matchAll(/^(\w+)[ \t]*= *(.*?) *$/gm);
+  const lines = (await runScontrol(commands, "show", "config")).matchAll(
+    /^(\w+)[ \t]*= *(.*?) *$/gm,
+  );
   return new Map([...lines].map(([, name = "", value = ""]) => [name, value]));
 }
 
 /** Runs scontrol. Returns "" if the site hides the information from users. */
-const show = (commands: Commands, ...what: string[]): Promise<string> =>
-  commands.run({ argv: ["scontrol", ...what] }).catch((error: unknown) => {
+const runScontrol = (commands: Commands, ...args: string[]): Promise<string> =>
+  commands.run({ argv: ["scontrol", ...args] }).catch((error: unknown) => {
     if (error instanceof CommandError && !error.transient) return "";
     throw error;
   });
 
 /** Returns the user's accounting limits. They are empty if not enforced, or if the query fails. */
-export async function accountingLimitsOf(
-  charge: Omit<Charge, "cluster">,
+export async function queryAccountingLimits(
+  charge: Omit<BillingTarget, "cluster">,
   settings: ReadonlyMap<string, string>,
   commands: Commands,
 ): Promise<AccountingLimits> {
   if (!/limits/.test(settings.get("AccountingStorageEnforce") ?? "")) return {};
-  const ask = (...what: string[]) => {
-    const argv = ["sacctmgr", "--parsable2", "--noheader", "show", ...what];
+  const runSacctmgr = (...args: string[]) => {
+    const argv = ["sacctmgr", "--parsable2", "--noheader", "show", ...args];
     return commands.run({ argv }, siteLimits.accountingAnswerMs);
   };
   const user = orElse(() => userInfo().username, process.env.USER);
   if (!user) return {};
   try {
     const [associations, qos] = await Promise.all([
-      ask("user", `name=${user}`, "withassoc", `format=${associationFormat}`),
-      ask("qos", `format=${qosFormat}`),
+      runSacctmgr("user", `name=${user}`, "withassoc", `format=${associationFormat}`),
+      runSacctmgr("qos", `format=${qosFormat}`),
     ]);
     const cluster = settings.get("ClusterName") ?? "";
     return parseAccountingLimits({ associations, qos }, { ...charge, cluster });
@@ -95,19 +100,19 @@ export async function accountingLimitsOf(
 }
 
 /** Returns a partition's nodes if jobs with these directives get whole nodes, and otherwise an empty list. */
-export async function wholeNodesOf(
+export async function queryWholeNodes(
   partition: Partition,
   directives: readonly string[],
   settings: ReadonlyMap<string, string>,
   commands: Commands,
 ): Promise<SlurmNode[]> {
-  const isWhole =
+  const getsWholeNodes =
     partition.isExclusive ||
     requestsWholeNodes(directives) ||
     settings.get("SelectType") === "select/linear";
-  if (!isWhole) return [];
-  const listed = await show(commands, "--oneliner", "--all", "show", "node");
-  const nodes = parseNodes(listed, partition.name);
+  if (!getsWholeNodes) return [];
+  const nodeOutput = await runScontrol(commands, "--oneliner", "--all", "show", "node");
+  const nodes = parseNodes(nodeOutput, partition.name);
   const { nodeCpus: cpus, nodeMemoryMib: memoryMib } = partition;
   if (nodes.length > 0 || cpus === null || memoryMib === null) return nodes;
   return [{ cpus, cores: cpus, memoryMib, gpus: 0, features: [] }];

@@ -11,20 +11,20 @@ import { awaitWorkers } from "./await-workers.js";
 import { siteLimits } from "./limits.js";
 import { type CallMemory, mib } from "./memory-request.js";
 import type { StatusLine } from "./status-line.js";
-import { workersFor } from "./worker-count.js";
+import { mapWorkerCount } from "./worker-count.js";
 
 /** The timeout that the status line shows without `setupTimeout`. The wait continues after it. */
-const waitMs = 60_000;
+const defaultWaitMs = 60_000;
 
 /** Whether a cluster starts with only its adopted jobs, and leaves it to the map to request more. */
 export const startsEmpty = ({ workers, isOneOfSeveral }: ProvideOptions): boolean =>
   workers === 0 && isOneOfSeveral === true;
 
-export const coordinatorMibOf = ({ coordinatorBytes = 0 }: ProvideOptions): number =>
+export const coordinatorMemoryMib = ({ coordinatorBytes = 0 }: ProvideOptions): number =>
   Math.ceil(coordinatorBytes / mib);
 
 /** Returns the memory requested per call, or undefined if the user has not specified it. */
-export function callMemoryOf({
+export function requestedCallMemory({
   needs,
   optionStyle,
 }: Pick<ProvideOptions, "needs" | "optionStyle">): CallMemory | undefined {
@@ -44,10 +44,10 @@ function jobNameFor(system: BatchSystem, name = ""): string | undefined {
   // OAR takes only letters, digits and underscores.
   const joined = system === "oar" ? words.join("_").replace(/\W/g, "_") : words.join("_");
   // Grid Engine and PBS require a leading letter, and Grid Engine reserves three names.
-  const isRefused = system !== "slurm" && /^\d|^(?:all|none|template)$/i.test(joined);
+  const needsPrefix = system !== "slurm" && /^\d|^(?:all|none|template)$/i.test(joined);
   const isPbs = system === "pbs" || system === "moab";
   const length = isPbs ? siteLimits.pbsNameLength : siteLimits.nameLength;
-  return `${isRefused ? "acme_" : ""}${joined}`.slice(0, length);
+  return `${needsPrefix ? "acme_" : ""}${joined}`.slice(0, length);
 }
 
 /**
@@ -79,11 +79,11 @@ export async function awaitFirstWorker<C extends JobQueueCluster>(
   if (isOneOfSeveral) return cluster;
   try {
     // Neither the program nor spark-submit has specified a number of workers.
-    if (cluster.nWorkers === 0) await cluster.scale(workersFor({ calls }) ?? 1);
-    const timeoutMs = setupTimeout === undefined ? waitMs : setupTimeout * 1_000;
+    if (cluster.nWorkers === 0) await cluster.scale(mapWorkerCount({ calls }) ?? 1);
+    const timeoutMs = setupTimeout === undefined ? defaultWaitMs : setupTimeout * 1_000;
     const keepsWaiting = setupTimeout === undefined;
-    const asksNobody = { atLeast: isTrial ? 0 : 1, answerMs: 0, prompt: null };
-    await awaitWorkers(cluster, line, { ...asksNobody, timeoutMs, keepsWaiting, signal });
+    const nonInteractive = { atLeast: isTrial ? 0 : 1, answerMs: 0, prompt: null };
+    await awaitWorkers(cluster, line, { ...nonInteractive, timeoutMs, keepsWaiting, signal });
     return cluster;
   } catch (error) {
     await cluster.close();

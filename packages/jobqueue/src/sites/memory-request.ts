@@ -2,7 +2,7 @@
 // a fair share of a node by default.
 
 import { parseBytes } from "@acme/config";
-import { counted, type Spelling } from "@acme/runtime/text";
+import { pluralize, type Spelling } from "@acme/runtime/text";
 import { JobOptionError } from "../errors.js";
 import { parseOption } from "../options/settings.js";
 import type { AccountingLimits } from "./accounting-limits.js";
@@ -61,35 +61,36 @@ export function memoryPerCoreLimit(limits: PartitionLimits): number | null {
 }
 
 /** A smaller `DefMemPerCPU` is probably not deliberate, and is raised to this value. */
-const leastMemPerCpuMib = 1000;
+const minMemPerCpuMib = 1000;
 
 /** @throws JobOptionError */
 export function resolveRequest(options: MemoryRequestOptions, limits: PartitionLimits): JobRequest {
   const requested = parseMemory(options.memPerWorker);
-  const memoryMib = requested ?? withinAccounting(shareOf(options, limits), limits);
-  const forced =
+  const memoryMib = requested ?? withinAccounting(defaultMemoryMib(options, limits), limits);
+  const minCores =
     options.isForOneCall && requested !== null
-      ? forcedCores(requested + options.marginMib, limits)
+      ? requiredCores(requested + options.marginMib, limits)
       : 1;
-  const cores = Math.max(forced, options.coresPerWorker ?? coresFor(memoryMib, limits));
-  const limit = limitFor(cores, limits);
-  const most = limit === null ? null : Math.max(1, limit - options.marginMib);
-  if (memoryMib === null || most === null || memoryMib <= most) {
+  const cores = Math.max(minCores, options.coresPerWorker ?? coresFor(memoryMib, limits));
+  const limit = memoryLimitMib(cores, limits);
+  const maxMib = limit === null ? null : Math.max(1, limit - options.marginMib);
+  if (memoryMib === null || maxMib === null || memoryMib <= maxMib) {
     return { memoryMib, cores, warnings: [] };
   }
   const location = `partition ${limits.partition.name}`;
   if (options.isForOneCall && requested !== null) {
-    const reason = `a call and its worker need ${memoryMib} MiB, and a job in ${location} can have ${most} MiB`;
+    const reason = `a call and its worker need ${memoryMib} MiB, and a job in ${location} can have ${maxMib} MiB`;
     const { call } = options;
-    const mostForCall = most - memoryMib + (call?.memoryMib ?? 0);
-    const less = call && mostForCall > 0 ? ` (${atMostText(mostForCall, call.spell)} fits)` : "";
+    const maxCallMib = maxMib - memoryMib + (call?.memoryMib ?? 0);
+    const fittingHint =
+      call && maxCallMib > 0 ? ` (${atMostText(maxCallMib, call.spell)} fits)` : "";
     throw new JobOptionError(
       "partition",
-      `${reason}: ask for less, or name another partition${less}`,
+      `${reason}: ask for less, or name another partition${fittingHint}`,
     );
   }
-  const warning = `${location} does not allow ${memoryMib} MiB for ${counted(cores, "core")}: using ${most} MiB`;
-  return { memoryMib: most, cores, warnings: requested === null ? [] : [warning] };
+  const warning = `${location} does not allow ${memoryMib} MiB for ${pluralize(cores, "core")}: using ${maxMib} MiB`;
+  return { memoryMib: maxMib, cores, warnings: requested === null ? [] : [warning] };
 }
 
 /**
@@ -105,12 +106,12 @@ export function withCoordinator(
   const baseMib = memoryMib ?? limits.partition.defMemPerNodeMib;
   if (baseMib === null) return { jobMib: null, addedMib: 0 };
   const perCore = memoryPerCoreLimit(limits) ?? Infinity;
-  const most = Math.min(
-    limitFor(cores, limits) ?? Infinity,
+  const maxMib = Math.min(
+    memoryLimitMib(cores, limits) ?? Infinity,
     perCore * Math.max(cores, Math.ceil(baseMib / perCore)),
     limits.accounting?.memoryMib?.amount ?? Infinity,
   );
-  const addedMib = Math.max(0, Math.min(coordinatorMib, most - baseMib));
+  const addedMib = Math.max(0, Math.min(coordinatorMib, maxMib - baseMib));
   return { jobMib: addedMib === 0 ? memoryMib : baseMib + addedMib, addedMib };
 }
 
@@ -118,8 +119,9 @@ export function withCoordinator(
 export function coordinatorText(wantedMib: number, addedMib: number): string {
   if (wantedMib === 0) return "";
   if (addedMib === 0) return `; the coordinator's ${wantedMib} MiB could not be added`;
-  const less = addedMib < wantedMib ? ` (it needs ${wantedMib} MiB, but no more is allowed)` : "";
-  return `, plus ${addedMib} MiB for the coordinator${less}`;
+  const shortfallNote =
+    addedMib < wantedMib ? ` (it needs ${wantedMib} MiB, but no more is allowed)` : "";
+  return `, plus ${addedMib} MiB for the coordinator${shortfallNote}`;
 }
 
 /** Memory in MiB, rounded up; null for `"auto"`. @throws JobOptionError */
@@ -131,27 +133,27 @@ export function parseMemory(value: string | number): number | null {
 }
 
 /** Returns the maximum memory in MiB for a job with this many cores, or null if unknown. */
-export function limitFor(cores: number, limits: PartitionLimits): number | null {
+export function memoryLimitMib(cores: number, limits: PartitionLimits): number | null {
   const { partition, qosMemoryMib } = limits;
   const perCore = partition.maxMemPerCpuMib;
-  const known = [
+  const knownLimits = [
     qosMemoryMib ?? (perCore === null ? null : perCore * cores),
     partition.maxMemPerNodeMib,
     partition.nodeMemoryMib,
   ].filter((limit) => limit !== null);
-  return known.length === 0 ? null : Math.min(...known);
+  return knownLimits.length === 0 ? null : Math.min(...knownLimits);
 }
 
 // Returns a worker's default memory. Per-node and per-job limits are too large for that, unless
 // `memFromQos` is set.
-function shareOf(
+function defaultMemoryMib(
   options: MemoryRequestOptions,
   { partition, qosMemoryMib }: PartitionLimits,
 ): number | null {
   const cores = options.coresPerWorker ?? 1;
   const perCore = partition.maxMemPerCpuMib ?? perCoreMib(partition);
-  const ofSite = options.memFromQos ? qosMemoryMib : null;
-  const share = ofSite ?? (perCore === null ? null : Math.floor(perCore * cores));
+  const siteDefaultMib = options.memFromQos ? qosMemoryMib : null;
+  const share = siteDefaultMib ?? (perCore === null ? null : Math.floor(perCore * cores));
   return share === null ? null : Math.max(1, share - options.marginMib);
 }
 
@@ -160,7 +162,7 @@ const withinAccounting = (shareMib: number | null, { accounting }: PartitionLimi
   shareMib && Math.min(shareMib, accounting?.memoryMib?.amount ?? Infinity);
 
 function perCoreMib({ defMemPerCpuMib, nodeMemoryMib, nodeCpus }: Partition): number | null {
-  if (defMemPerCpuMib !== null) return Math.max(leastMemPerCpuMib, defMemPerCpuMib);
+  if (defMemPerCpuMib !== null) return Math.max(minMemPerCpuMib, defMemPerCpuMib);
   return nodeMemoryMib === null || nodeCpus === null ? null : nodeMemoryMib / nodeCpus;
 }
 
@@ -168,12 +170,15 @@ function perCoreMib({ defMemPerCpuMib, nodeMemoryMib, nodeCpus }: Partition): nu
 function coresFor(memoryMib: number | null, limits: PartitionLimits): number {
   const perCore = perCoreMib(limits.partition);
   if (memoryMib === null || perCore === null) return 1;
-  const filling = Math.min(Math.floor(memoryMib / perCore), limits.partition.nodeCpus ?? Infinity);
-  return Math.max(filling, forcedCores(memoryMib, limits));
+  const coresForMemory = Math.min(
+    Math.floor(memoryMib / perCore),
+    limits.partition.nodeCpus ?? Infinity,
+  );
+  return Math.max(coresForMemory, requiredCores(memoryMib, limits));
 }
 
 /** Returns the minimum number of cores that `MaxMemPerCPU` requires for this much memory. */
-export function forcedCores(
+export function requiredCores(
   memoryMib: number,
   { partition, qosMemoryMib }: PartitionLimits,
 ): number {

@@ -47,7 +47,7 @@ export function parsePartitions(scontrol: string, sinfo: string): Partition[] {
   const kinds = parseNodeKinds(sinfo);
   const lines = scontrol.split("\n").filter((line) => line.trim() !== "");
   return lines.map((line) => {
-    const fields = fieldsOf(line);
+    const fields = parseFields(line);
     const name = fields.get("PartitionName");
     if (name === undefined) {
       throw new BatchOutputError("scontrol show partition", line, "a line names no partition");
@@ -60,14 +60,14 @@ export function parsePartitions(scontrol: string, sinfo: string): Partition[] {
       isExclusive:
         fields.get("OverSubscribe") === "EXCLUSIVE" ||
         /^(NODE|TOPO)$/.test(fields.get("Exclusive") ?? ""),
-      defMemPerCpuMib: limitOf(fields.get("DefMemPerCPU")),
-      defMemPerNodeMib: limitOf(fields.get("DefMemPerNode")),
+      defMemPerCpuMib: parseLimit(fields.get("DefMemPerCPU")),
+      defMemPerNodeMib: parseLimit(fields.get("DefMemPerNode")),
       hasGpuDefaults: /PerGPU/i.test(fields.get("JobDefaults") ?? ""),
-      maxMemPerCpuMib: limitOf(fields.get("MaxMemPerCPU")),
-      maxMemPerNodeMib: limitOf(fields.get("MaxMemPerNode")),
+      maxMemPerCpuMib: parseLimit(fields.get("MaxMemPerCPU")),
+      maxMemPerNodeMib: parseLimit(fields.get("MaxMemPerNode")),
       defaultTimeMs: parseTimeLimit(fields.get("DefaultTime")),
       maxTimeMs: parseTimeLimit(fields.get("MaxTime")),
-      qos: qosOf(fields.get("QoS")),
+      qos: parseQosName(fields.get("QoS")),
       nodeMemoryMib: largest?.memoryMib ?? null,
       nodeCpus: largest?.cpus ?? null,
     };
@@ -99,8 +99,8 @@ function parseNodeKinds(sinfo: string): Map<string, NodeKind> {
   const kinds = new Map<string, NodeKind>();
   for (const line of sinfo.split("\n")) {
     if (line.trim() === "") continue;
-    const [marked = "", state = "", cpus = "", memory = ""] = line.split("|");
-    const name = marked.trim().replace(/\*$/, "");
+    const [starredName = "", state = "", cpus = "", memory = ""] = line.split("|");
+    const name = starredName.trim().replace(/\*$/, "");
     const kind = {
       memoryMib: Number.parseInt(memory, 10),
       cpus: Number.parseInt(cpus, 10),
@@ -114,14 +114,14 @@ function parseNodeKinds(sinfo: string): Map<string, NodeKind> {
   return kinds;
 }
 
-export const fieldsOf = (line: string): Map<string, string> =>
+export const parseFields = (line: string): Map<string, string> =>
   new Map([...line.matchAll(/(\S+?)=(\S*)/g)].map(([, name = "", value = ""]) => [name, value]));
 
 /** Parses a limit. Returns null for `UNLIMITED` and 0. */
-function limitOf(text: string | undefined): number | null {
+function parseLimit(text: string | undefined): number | null {
   const limit = Number(text);
   return Number.isFinite(limit) && limit > 0 ? limit : null;
 }
 
-const qosOf = (text: string | undefined): string | null =>
+const parseQosName = (text: string | undefined): string | null =>
   text === undefined || /^(N\/A|\(null\)|)$/.test(text) ? null : text;

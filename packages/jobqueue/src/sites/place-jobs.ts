@@ -48,8 +48,8 @@ export async function placeJobs(
       sizeInName: site.sizeInName ?? null,
       marginMib: setup.marginMib,
     });
-  const named = (partition: Partition) => ({ partition, queue: partition.name });
-  if (setup.partition !== null) return named(choose(setup.partition));
+  const explicitPlacement = (partition: Partition) => ({ partition, queue: partition.name });
+  if (setup.partition !== null) return explicitPlacement(choose(setup.partition));
 
   const find = async (list: string | null | undefined) => {
     const isListed = ({ name }: Partition) => list?.split(",").includes(name);
@@ -57,23 +57,27 @@ export async function placeJobs(
       ? (partitions.find(isListed) ?? (await context.listAll()).find(isListed))
       : undefined;
   };
-  const usual = partitions.find(({ isDefault }) => isDefault);
-  const fallback = () => choose(usual?.name ?? "auto");
-  const directed = lastValue(setup.cluster.jobExtraDirectives ?? [], ["--partition", "-p"]);
-  const given = directed ?? setup.cluster.queue ?? context.configured;
-  const ofUser = await find(given);
+  const defaultPartition = partitions.find(({ isDefault }) => isDefault);
+  const fallback = () => choose(defaultPartition?.name ?? "auto");
+  const directiveQueue = lastValue(setup.cluster.jobExtraDirectives ?? [], ["--partition", "-p"]);
+  const requestedQueue = directiveQueue ?? setup.cluster.queue ?? context.configured;
+  const userPartition = await find(requestedQueue);
   // One configuration file may serve several clusters.
-  if (given !== null && directed === undefined && ofUser === undefined)
-    return { ...named(fallback()), warning: `the configured queue ${given} does not exist here` };
+  if (requestedQueue !== null && directiveQueue === undefined && userPartition === undefined)
+    return {
+      ...explicitPlacement(fallback()),
+      warning: `the configured queue ${requestedQueue} does not exist here`,
+    };
 
   const answer = await context.test();
   const reported = await find(answer.partition);
   if (reported !== undefined) {
-    const isExcluded = given === null && excluded.includes(reported.name);
-    return isExcluded ? named(choose("auto")) : { partition: reported, answer };
+    const isExcluded = requestedQueue === null && excluded.includes(reported.name);
+    return isExcluded ? explicitPlacement(choose("auto")) : { partition: reported, answer };
   }
-  if (given === null && usual === undefined && mayLackPartition(answer)) return named(fallback());
-  return { partition: ofUser ?? fallback(), isGuess: ofUser === undefined, answer };
+  if (requestedQueue === null && defaultPartition === undefined && mayLackPartition(answer))
+    return explicitPlacement(fallback());
+  return { partition: userPartition ?? fallback(), isGuess: userPartition === undefined, answer };
 }
 
 /** A site that refuses the job for another reason may still choose partitions. Without an answer, few do. */

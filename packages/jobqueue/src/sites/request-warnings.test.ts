@@ -1,13 +1,13 @@
 // A map's request and warnings where the memory that it adds costs a core or exceeds a limit.
 import { mapLimits, type ProvideOptions } from "@acme/client";
 import { expect, it } from "vitest";
-import { type Charge, parseAccountingLimits } from "./accounting-limits.js";
+import { type BillingTarget, parseAccountingLimits } from "./accounting-limits.js";
 import { type SizingContext, sizeJobs } from "./job-size.js";
-import { callMemoryOf } from "./map-jobs.js";
+import { requestedCallMemory } from "./map-jobs.js";
 import { type Partition, parsePartitions } from "./partitions.js";
 import { readSetup } from "./setup-options.js";
 import { genericSite } from "./site.js";
-import { setupFor } from "./slurm-provider.js";
+import { toSetupOptions } from "./slurm-provider.js";
 
 const call = (mib: number, cpus = 1): ProvideOptions => ({
   needs: { cpus, memoryBytes: mib * 2 ** 20 + mapLimits.workerBytes },
@@ -17,9 +17,9 @@ const call = (mib: number, cpus = 1): ProvideOptions => ({
 /** As a detached run, whose jobs have room for a coordinator. */
 function sized(request: ProvideOptions, fields: string, context: Partial<SizingContext> = {}) {
   const [partition] = parsePartitions(`PartitionName=p ${fields}`, "p|up|8|16000") as [Partition];
-  const setup = { ...readSetup(setupFor(request), genericSite), coordinatorMib: 300 };
+  const setup = { ...readSetup(toSetupOptions(request), genericSite), coordinatorMib: 300 };
   const { options, warnings } = sizeJobs(
-    { ...setup, isForOneCall: request.needs !== undefined, call: callMemoryOf(request) },
+    { ...setup, isForOneCall: request.needs !== undefined, call: requestedCallMemory(request) },
     { partition, qosMemoryMib: null, wholeNodes: [], skipsMemory: false, ...context },
   );
   return { cores: options.jobCpu ?? options.cores, memory: options.jobMemory, warnings };
@@ -35,13 +35,13 @@ const accounting = {
   ].join("\n"),
   qos: "normal|||||\nmem1g|DenyOnLimit|mem=1G|||\ncpu2|||||cpu=2\nbig|OverPartQOS|mem=8G|||\n",
 };
-const limitsFor = (charge: Partial<Charge>) =>
+const limitsFor = (charge: Partial<BillingTarget>) =>
   parseAccountingLimits(accounting, {
     ...{ cluster: "here", partition: "p", partitionQos: null, account: undefined, qos: undefined },
     ...charge,
   });
 
-it.each<[Partial<Charge>, number]>([
+it.each<[Partial<BillingTarget>, number]>([
   [{}, 4096],
   [{ account: "Small" }, 3000],
   [{ account: "small", partition: "gpu" }, 2500],

@@ -1,7 +1,7 @@
 // Warns about jobs that use more cores than their calls requested, or that exceed a limit and so can never
 // start. If acme's memory overhead is the cause, the warning gives the largest request that avoids the
 // problem.
-import { counted } from "@acme/runtime/text";
+import { pluralize } from "@acme/runtime/text";
 import type { AccountingLimit } from "./accounting-limits.js";
 import { atMostText, memoryPerCoreLimit, type PartitionLimits } from "./memory-request.js";
 import type { Setup } from "./setup-options.js";
@@ -29,8 +29,8 @@ export function requestWarnings(
     addedCoreWarning(setup, { ...job, cores }, perCoreMib, marginMib),
     addedMemoryWarning(setup, job, memoryMib) ??
       overLimitWarning(job.memoryMib ?? 0, memoryMib, (mib) => `${mib} MiB`),
-    overLimitWarning(cores, cpus, (count) => counted(count, "core")),
-    overLimitWarning(job.gpus, gpus, (count) => counted(count, "GPU")),
+    overLimitWarning(cores, cpus, (count) => pluralize(count, "core")),
+    overLimitWarning(job.gpus, gpus, (count) => pluralize(count, "GPU")),
   ].filter((text) => text !== undefined);
 }
 
@@ -42,13 +42,13 @@ function addedCoreWarning(
 ): string | undefined {
   const { call, coresPerWorker } = setup;
   if (call === undefined || job.memoryMib === null || perCoreMib === Infinity) return undefined;
-  const ownCores = Math.max(coresPerWorker ?? 1, Math.ceil(call.memoryMib / perCoreMib));
-  if (job.cores <= ownCores) return undefined;
+  const callCores = Math.max(coresPerWorker ?? 1, Math.ceil(call.memoryMib / perCoreMib));
+  if (job.cores <= callCores) return undefined;
   const addedMib = job.memoryMib - call.memoryMib + marginMib;
-  const mostMib = ownCores * perCoreMib - addedMib;
-  const advice = mostMib > 0 ? `; ${atMostText(mostMib, call.spell)} avoids that` : "";
+  const maxCallMib = callCores * perCoreMib - addedMib;
+  const advice = maxCallMib > 0 ? `; ${atMostText(maxCallMib, call.spell)} avoids that` : "";
   return (
-    `each job takes ${counted(job.cores, "core")} instead of ${ownCores}, because SLURM allows ` +
+    `each job takes ${pluralize(job.cores, "core")} instead of ${callCores}, because SLURM allows ` +
     `${perCoreMib} MiB per core here (MaxMemPerCPU), and acme needs ${addedMib} MiB ` +
     `besides the call's ${call.memoryMib} MiB${advice}`
   );
@@ -62,8 +62,8 @@ function addedMemoryWarning(
   if (call === undefined || memoryMib === null || limit === undefined) return undefined;
   if (memoryMib <= limit.amount || call.memoryMib > limit.amount) return undefined;
   const addedMib = memoryMib - call.memoryMib;
-  const mostMib = limit.amount - addedMib;
-  const advice = mostMib > 0 ? `; ${atMostText(mostMib, call.spell)} fits` : "";
+  const maxCallMib = limit.amount - addedMib;
+  const advice = maxCallMib > 0 ? `; ${atMostText(maxCallMib, call.spell)} fits` : "";
   return (
     `${limit.owner} allows ${limit.amount} MiB ${limit.scope}, and a job needs ${memoryMib} MiB, ` +
     `because acme adds ${addedMib} MiB for the worker to the call's ${call.memoryMib} MiB${advice}`
@@ -73,11 +73,11 @@ function addedMemoryWarning(
 function overLimitWarning(
   requested: number,
   limit: AccountingLimit | undefined,
-  textOf: (amount: number) => string,
+  format: (amount: number) => string,
 ): string | undefined {
   if (limit === undefined || requested <= limit.amount) return undefined;
   return (
-    `each job needs ${textOf(requested)}, and ${limit.owner} allows ${textOf(limit.amount)} ${limit.scope}: ` +
+    `each job needs ${format(requested)}, and ${limit.owner} allows ${format(limit.amount)} ${limit.scope}: ` +
     "no job can start under this limit, so ask for less"
   );
 }

@@ -3,10 +3,10 @@
 // and only if SLURM still accepts the job for the same partition.
 import { isDeepStrictEqual } from "node:util";
 import { mapLimits, type ProvideOptions } from "@acme/client";
-import { counted, formatWalltime } from "@acme/runtime/text";
+import { formatWalltime, pluralize } from "@acme/runtime/text";
 import { exportScriptJob, exportScriptThreads } from "@acme/runtime/values";
 import type { JobQueueOptions } from "../cluster-options.js";
-import { directedGpus, lastMemoryOption, lastValue } from "../drivers/sbatch-options.js";
+import { lastMemoryOption, lastValue, requestedGpus } from "../drivers/sbatch-options.js";
 import { isSkipped } from "../drivers/script-text.js";
 import { type JobSize, partitionText, type SizingContext } from "./job-size.js";
 import { siteLimits } from "./limits.js";
@@ -15,7 +15,7 @@ import { type Partition, parseTimeLimit } from "./partitions.js";
 import type { Setup } from "./setup-options.js";
 import type { SubmissionTest, TestAnswer } from "./test-submission.js";
 
-type Shape = NonNullable<ProvideOptions["script"]>;
+type ScriptShape = NonNullable<ProvideOptions["script"]>;
 
 interface ScriptContext extends SizingContext {
   readonly partitions: readonly Partition[];
@@ -26,7 +26,7 @@ interface ScriptContext extends SizingContext {
 
 interface ScriptJobs {
   readonly setup: Setup;
-  readonly shape: Shape;
+  readonly shape: ScriptShape;
   readonly context: ScriptContext;
 }
 
@@ -44,7 +44,7 @@ const allExtras: readonly Extras[] = [
 ];
 
 /** Returns what the script itself asks for. */
-export function scriptRequest(setup: Setup, shape: Shape, skip: readonly string[]) {
+export function scriptRequest(setup: Setup, shape: ScriptShape, skip: readonly string[]) {
   const memoryMib = isSkipped("--mem", setup.cluster.jobDirectivesSkip ?? skip)
     ? undefined
     : setup.call?.memoryMib;
@@ -66,38 +66,38 @@ export function scriptRequest(setup: Setup, shape: Shape, skip: readonly string[
  * Returns the size with the most extras that SLURM treats like the script's own request. The limits that we
  * can read do not show a submit plugin's rules, or which nodes a job may use.
  *
- * @param known - SLURM's answer to {@link scriptRequest}, if it has been asked
+ * @param knownAnswer - SLURM's answer to {@link scriptRequest}, if it has been asked
  */
 export async function fitScriptJobs(
   jobs: ScriptJobs,
   test: SubmissionTest,
-  known?: TestAnswer,
+  knownAnswer?: TestAnswer,
 ): Promise<JobSize> {
-  const plain = sizeScriptJobs(jobs, { time: false, memory: false });
+  const baseSize = sizeScriptJobs(jobs, { time: false, memory: false });
   const sizes = allExtras.map((extras) => sizeScriptJobs(jobs, extras));
-  const [full = plain] = sizes;
-  if (isDeepStrictEqual(full.options, plain.options)) return full;
-  const { partition } = known ?? (await test(plain.options));
-  if (partition === undefined) return full;
-  const tried = [plain];
+  const [fullSize = baseSize] = sizes;
+  if (isDeepStrictEqual(fullSize.options, baseSize.options)) return fullSize;
+  const { partition } = knownAnswer ?? (await test(baseSize.options));
+  if (partition === undefined) return fullSize;
+  const triedSizes = [baseSize];
   for (const size of sizes) {
-    if (tried.some(({ options }) => isDeepStrictEqual(options, size.options))) continue;
-    tried.push(size);
+    if (triedSizes.some(({ options }) => isDeepStrictEqual(options, size.options))) continue;
+    triedSizes.push(size);
     const answer = await test(size.options);
     // A busy controller says nothing about the job.
     if (answer.partition === partition || answer.failure?.transient) return size;
   }
-  return plain;
+  return baseSize;
 }
 
 function sizeScriptJobs({ setup, shape, context }: ScriptJobs, extras: Extras): JobSize {
   const { nWorkers, cluster } = setup;
-  const { callLimitMs, jobLimitMs: longestMs } = timesOf(setup, shape, context);
-  const jobLimitMs = extras.time ? longestMs : callLimitMs;
+  const { callLimitMs, jobLimitMs: extendedLimitMs } = timeLimits(setup, shape, context);
+  const jobLimitMs = extras.time ? extendedLimitMs : callLimitMs;
   const requested = scriptRequest(setup, shape, context.skip);
   const memory = extras.memory ? addedMemory(setup, shape, context) : undefined;
   const extraDirectives = cluster.jobExtraDirectives ?? [];
-  const ofMemory = memory
+  const memoryDirectives = memory
     ? [memory.directive]
     : requested.jobExtraDirectives.slice(extraDirectives.length);
   // One call's OOM must not kill the worker, and a coordinator beside it. Releases without `OOMKillStep`
@@ -110,7 +110,7 @@ function sizeScriptJobs({ setup, shape, context }: ScriptJobs, extras: Extras): 
     jobExtraDirectives: [
       ...(guardsOom ? ["--oom-kill-step=0"] : []),
       ...extraDirectives,
-      ...ofMemory,
+      ...memoryDirectives,
     ],
     jobScriptPrologue: [
       exportScriptJob(callLimitMs, jobLimitMs),
@@ -122,29 +122,29 @@ function sizeScriptJobs({ setup, shape, context }: ScriptJobs, extras: Extras): 
     ],
   };
   const isLimited = Number.isFinite(jobLimitMs);
-  const sizes = [
-    ...ofMemory,
+  const sizeFlags = [
+    ...memoryDirectives,
     ...(isLimited ? [`--time=${formatWalltime(jobLimitMs / 1_000)}`] : []),
   ];
   const lacksTime = isLimited && jobLimitMs === callLimitMs && !shape.isJobPerCall;
   const text =
-    `${counted(nWorkers, "job")}${partitionText(context)}` +
-    (sizes.length > 0 ? ` with ${sizes.join(" ")}` : "") +
+    `${pluralize(nWorkers, "job")}${partitionText(context)}` +
+    (sizeFlags.length > 0 ? ` with ${sizeFlags.join(" ")}` : "") +
     (lacksTime ? "; no more time is allowed there, so calls cannot share jobs" : "");
   return { options, text, warnings: [] };
 }
 
-function timesOf(
+function timeLimits(
   { cluster }: Setup,
-  shape: Shape,
+  shape: ScriptShape,
   { partition, partitions, accounting }: ScriptContext,
 ) {
   // The added time must not exclude a job from any partition of a list.
-  const listed = lastValue(cluster.jobExtraDirectives ?? [], ["--partition"])?.split(",") ?? [
-    partition.name,
-  ];
+  const partitionNames = lastValue(cluster.jobExtraDirectives ?? [], ["--partition"])?.split(
+    ",",
+  ) ?? [partition.name];
   const limits = partitions.flatMap(({ name, maxTimeMs = Infinity }) =>
-    listed.includes(name) ? maxTimeMs : [],
+    partitionNames.includes(name) ? maxTimeMs : [],
   );
   const maxTimeMs = Math.min(...limits, accounting?.timeMs?.amount ?? Infinity);
   const callLimitMs =
@@ -154,14 +154,17 @@ function timesOf(
   return { callLimitMs, jobLimitMs: Math.min(callLimitMs + siteLimits.scriptExtraMs, maxTimeMs) };
 }
 
-const memoryDirective = (memoryMib: number, { hasMemoryPerCpu, cpusPerNode }: Shape): string =>
+const memoryDirective = (
+  memoryMib: number,
+  { hasMemoryPerCpu, cpusPerNode }: ScriptShape,
+): string =>
   hasMemoryPerCpu ? `--mem-per-cpu=${Math.floor(memoryMib / cpusPerNode)}M` : `--mem=${memoryMib}M`;
 
 /**
  * Returns the request that includes memory for acme's processes. Undefined if nothing can be added: if a
  * directive such as `--mem=0` or `--mem-per-gpu` decides, if the site's default is not known, or at a limit.
  */
-function addedMemory(setup: Setup, shape: Shape, context: SizingContext) {
+function addedMemory(setup: Setup, shape: ScriptShape, context: SizingContext) {
   const { cpusPerNode } = shape;
   const { call, cluster } = setup;
   const directives = cluster.jobExtraDirectives ?? [];
@@ -171,9 +174,9 @@ function addedMemory(setup: Setup, shape: Shape, context: SizingContext) {
   const { defMemPerCpuMib, defMemPerNodeMib } = context.partition;
   const memoryMib = call?.memoryMib ?? (defMemPerCpuMib && defMemPerCpuMib * cpusPerNode);
   // The job must still fit the smallest whole node that the script fits.
-  const room = context.wholeNodes.map((node) => node.memoryMib - (memoryMib ?? 0));
-  const ownMib = mapLimits.workerBytes / mib + (setup.coordinatorMib ?? 0);
-  const wantedMib = Math.min(ownMib, ...room.filter((left) => left >= 0));
+  const spareMibByNode = context.wholeNodes.map((node) => node.memoryMib - (memoryMib ?? 0));
+  const overheadMib = mapLimits.workerBytes / mib + (setup.coordinatorMib ?? 0);
+  const wantedMib = Math.min(overheadMib, ...spareMibByNode.filter((left) => left >= 0));
   const { jobMib, addedMib } = withCoordinator(
     { memoryMib, cores: cpusPerNode },
     wantedMib,
@@ -181,10 +184,10 @@ function addedMemory(setup: Setup, shape: Shape, context: SizingContext) {
   );
   if (jobMib === null || addedMib === 0) return undefined;
   const hasMemoryPerCpu = shape.hasMemoryPerCpu && memoryMib !== null;
-  const [variable, parts] = hasMemoryPerCpu
+  const [variable, divisor] = hasMemoryPerCpu
     ? ["SLURM_MEM_PER_CPU", cpusPerNode]
     : ["SLURM_MEM_PER_NODE", 1];
-  const callMib = Math.floor((memoryMib ?? defMemPerNodeMib ?? jobMib) / parts);
+  const callMib = Math.floor((memoryMib ?? defMemPerNodeMib ?? jobMib) / divisor);
   return {
     directive: memoryDirective(jobMib, { ...shape, hasMemoryPerCpu }),
     // Scripts size heaps and `srun` sizes steps by this variable, so it must not include acme's share.
@@ -197,7 +200,7 @@ function addedMemory(setup: Setup, shape: Shape, context: SizingContext) {
  * addition per CPU by a number that we do not know, and a memory option would replace `DefMemPerGPU`.
  */
 function isSizedBySlurm(directives: readonly string[], context: SizingContext): boolean {
-  const hasGpus = directedGpus(directives) ?? lastValue(directives, ["--gpus-per-socket"]);
+  const hasGpus = requestedGpus(directives) ?? lastValue(directives, ["--gpus-per-socket"]);
   return (
     context.wholeNodes.length > 0 ||
     lastValue(directives, ["--cpus-per-gpu", "--ntasks-per-gpu", "--mincpus"]) !== undefined ||

@@ -8,7 +8,7 @@ import { unknownOption } from "@acme/runtime/text";
 import { clusterOptionNames, type JobQueueOptions } from "../cluster-options.js";
 import { JobOptionError } from "../errors.js";
 import { extractOutput, type OutputChoice } from "../options/output-directive.js";
-import { jobSettings, namesInSetups } from "../options/resolve-job.js";
+import { jobSettings, setupOptionAliases } from "../options/resolve-job.js";
 import { parseOption } from "../options/settings.js";
 import { type CallMemory, mib, parseMemory } from "./memory-request.js";
 import { genericSite, type Site } from "./site.js";
@@ -73,9 +73,9 @@ export interface Setup {
 }
 
 /** @throws JobOptionError naming the option */
-export function readSetup(options: SetupOptions, given: Site): Setup {
+export function readSetup(options: SetupOptions, partialSite: Site): Setup {
   rejectUnknownOptions(options);
-  const site = filledIn(given);
+  const site = withSiteDefaults(partialSite);
   const {
     nWorkers = site.nWorkers,
     partition,
@@ -92,30 +92,31 @@ export function readSetup(options: SetupOptions, given: Site): Setup {
     memCushion = site.memCushion,
     ...cluster
   } = options;
-  const output = extractOutput("jobExtra", directives(jobExtra));
+  const output = extractOutput("jobExtra", checkDirectives(jobExtra));
   const { jobExtraDirectives = site.options?.jobExtraDirectives ?? [] } = cluster;
   return {
-    nWorkers: count("nWorkers", nWorkers, 1),
+    nWorkers: checkCount("nWorkers", nWorkers, 1),
     partition: partition ?? null,
     memPerWorker,
     estimateMib: memoryEstimate === undefined ? null : parseMemory(memoryEstimate),
-    coresPerWorker: coresPerWorker === null ? null : count("coresPerWorker", coresPerWorker, 1),
-    processes: count("processesPerWorker", processesPerWorker, 1),
-    atLeast: Math.min(count("nWorkersStartup", nWorkersStartup, 0), nWorkers),
-    timeoutMs: duration("timeout", timeout),
+    coresPerWorker:
+      coresPerWorker === null ? null : checkCount("coresPerWorker", coresPerWorker, 1),
+    processes: checkCount("processesPerWorker", processesPerWorker, 1),
+    atLeast: Math.min(checkCount("nWorkersStartup", nWorkersStartup, 0), nWorkers),
+    timeoutMs: parseDurationOption("timeout", timeout),
     interactive: interactive ?? null,
-    answerMs: duration("interactiveWait", interactiveWait),
+    answerMs: parseDurationOption("interactiveWait", interactiveWait),
     marginMib: memCushion === 0 ? 0 : (parseMemory(memCushion) ?? 0),
     cluster: {
       ...site.options,
       ...cluster,
-      ...logFolder(output.folder),
+      ...logFolderOptions(output.folder),
       jobExtraDirectives: [...jobExtraDirectives, ...output.rest],
     },
   };
 }
 
-const filledIn = (site: Site) => ({
+const withSiteDefaults = (site: Site) => ({
   nWorkers: site.nWorkers ?? genericSite.nWorkers,
   memPerWorker: site.memPerWorker ?? genericSite.memPerWorker,
   // Do not use `??` here, because null is a meaningful value.
@@ -127,22 +128,22 @@ const filledIn = (site: Site) => ({
   options: site.options,
 });
 
-function count(name: string, value: number, least: number): number {
-  if (Number.isSafeInteger(value) && value >= least) return value;
-  throw new JobOptionError(name, `${value} is not a whole number of at least ${least}`);
+function checkCount(name: string, value: number, min: number): number {
+  if (Number.isSafeInteger(value) && value >= min) return value;
+  throw new JobOptionError(name, `${value} is not a whole number of at least ${min}`);
 }
 
-const duration = (name: string, value: number | string): number =>
+const parseDurationOption = (name: string, value: number | string): number =>
   parseOption(name, () => parseDurationMs(value));
 
-function directives(lines: readonly string[]): readonly string[] {
-  const bad = lines.find((line) => typeof line !== "string" || !/^-[^\r\n]+$/.test(line));
-  if (bad === undefined) return lines;
-  throw new JobOptionError("jobExtra", `${JSON.stringify(bad)} is not an sbatch option`);
+function checkDirectives(lines: readonly string[]): readonly string[] {
+  const invalidLine = lines.find((line) => typeof line !== "string" || !/^-[^\r\n]+$/.test(line));
+  if (invalidLine === undefined) return lines;
+  throw new JobOptionError("jobExtra", `${JSON.stringify(invalidLine)} is not an sbatch option`);
 }
 
 /** @throws JobOptionError */
-function logFolder(folder: OutputChoice["folder"]): JobQueueOptions {
+function logFolderOptions(folder: OutputChoice["folder"]): JobQueueOptions {
   if (folder === null) return {};
   if (folder === false || existsSync(folder)) return { logDirectory: folder };
   throw new JobOptionError("jobExtra", `--output: there is no folder ${folder}`);
@@ -170,11 +171,15 @@ const setupOptionNames = [
 ] as const satisfies readonly (keyof SetupOptions)[];
 
 const replacementNames: ReadonlyMap<string, string> = new Map(
-  Array.from(namesInSetups, ([setupName, ofClusters]) => [ofClusters, setupName]),
+  Array.from(setupOptionAliases, ([setupName, clusterName]) => [clusterName, setupName]),
 );
 
-const all = [...setupOptionNames, ...Object.keys(clusterOptionNames), ...Object.keys(jobSettings)];
-const known = all.filter((name) => !replacementNames.has(name));
+const allOptionNames = [
+  ...setupOptionNames,
+  ...Object.keys(clusterOptionNames),
+  ...Object.keys(jobSettings),
+];
+const knownOptionNames = allOptionNames.filter((name) => !replacementNames.has(name));
 
 /**
  * Rejects an unknown option. Suggests the right name if the user wrote the name that Python's ACME or the
@@ -183,7 +188,7 @@ const known = all.filter((name) => !replacementNames.has(name));
  * @throws JobOptionError
  */
 function rejectUnknownOptions(options: object): void {
-  const unknown = unknownOption(options, known);
+  const unknown = unknownOption(options, knownOptionNames);
   if (unknown === undefined) return;
   const { name, why } = unknown;
   const suggestion = replacementNames.get(name);

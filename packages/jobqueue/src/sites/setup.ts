@@ -14,22 +14,22 @@ import {
 import { loadConfig } from "@acme/config";
 import { dashboardLines } from "@acme/credentials/dashboard-link";
 import { standardError } from "@acme/runtime";
-import { counted } from "@acme/runtime/text";
+import { pluralize } from "@acme/runtime/text";
 import { definedOnly } from "@acme/runtime/values";
 import { SLURMCluster } from "../batch-clusters.js";
 import { lastValue } from "../drivers/sbatch-options.js";
 import { isSkipped } from "../drivers/script-text.js";
-import { JobClusterError, WorkersNotStartedError, withoutBatchSystem } from "../errors.js";
+import { JobClusterError, localRunAdvice, WorkersNotStartedError } from "../errors.js";
 import { configuredJob } from "../options/resolve-job.js";
 import { Commands } from "../shell/commands.js";
 import { awaitWorkers } from "./await-workers.js";
 import { type SizingContext, sizeJobs, workerRequest } from "./job-size.js";
 import {
-  accountingLimitsOf,
   clusterSettings,
-  limitsOf,
   listPartitions,
-  wholeNodesOf,
+  queryAccountingLimits,
+  queryPartitionLimits,
+  queryWholeNodes,
 } from "./list-partitions.js";
 import type { Partition } from "./partitions.js";
 import { placeJobs } from "./place-jobs.js";
@@ -51,7 +51,7 @@ export async function setUpSite(options: SetupOptions, site: Site): Promise<Clie
     return existing;
   }
   const cluster = await startWorkers({ setup, site, line });
-  if (cluster === null) return withoutSlurm(setup, site, line);
+  if (cluster === null) return fallBackToLocal(setup, site, line);
   try {
     return await connectClient(cluster, line);
   } catch (error) {
@@ -60,9 +60,9 @@ export async function setUpSite(options: SetupOptions, site: Site): Promise<Clie
   }
 }
 
-const loudness = ["info", "warn", "error", "silent"];
+const logLevels = ["info", "warn", "error", "silent"];
 
-interface WorkersStart {
+interface StartupContext {
   readonly setup: Setup;
   readonly site: Site;
   readonly line: StatusLine;
@@ -77,21 +77,21 @@ interface WorkersStart {
  * @returns null if SLURM is not installed
  * @throws the errors listed at {@link defineSite}; the signal's reason
  */
-export async function startWorkers(start: WorkersStart): Promise<SLURMCluster | null> {
+export async function startWorkers(start: StartupContext): Promise<SLURMCluster | null> {
   const { setup, line, signal } = start;
   const commands = new Commands();
   const isNamed = setup.partition !== null && setup.partition !== "auto";
   const partitions = await listPartitions(commands, isNamed);
   if (partitions === null) return null;
   signal?.throwIfAborted();
-  const cluster = await startOn(partitions, commands, start);
+  const cluster = await startSlurmCluster(partitions, commands, start);
   // Print log messages through the status line, so that they do not break into the middle of it.
   const { logLevel = "warn" } = setup.cluster;
   cluster.on("log", ({ level, text }) => {
-    if (loudness.indexOf(level) >= loudness.indexOf(logLevel)) line.print(`${level}: ${text}`);
+    if (logLevels.indexOf(level) >= logLevels.indexOf(logLevel)) line.print(`${level}: ${text}`);
   });
   try {
-    const goesOn = await awaitWorkers(cluster, line, {
+    const shouldContinue = await awaitWorkers(cluster, line, {
       atLeast: setup.atLeast,
       timeoutMs: setup.timeoutMs,
       answerMs: setup.answerMs,
@@ -99,7 +99,7 @@ export async function startWorkers(start: WorkersStart): Promise<SLURMCluster | 
       keepsWaiting: start.keepsWaiting,
       signal,
     });
-    if (goesOn) return cluster;
+    if (shouldContinue) return cluster;
     throw new WorkersNotStartedError(
       "Aborted at the prompt (or by its timeout) before workers started: all jobs were cancelled",
     );
@@ -122,22 +122,22 @@ async function healthyClient(): Promise<Client | undefined> {
   return undefined;
 }
 
-async function withoutSlurm(setup: Setup, site: Site, line: StatusLine): Promise<Client> {
-  const wasRequested = (setup.interactive ?? true) && hasTerminal();
+async function fallBackToLocal(setup: Setup, site: Site, line: StatusLine): Promise<Client> {
+  const canPrompt = (setup.interactive ?? true) && hasTerminal();
   const text = "There is no SLURM here. Start workers on this machine instead, [y]es or [n]o?";
   const question = { text, answers: ["n", "y"], waitMs: setup.answerMs };
-  if (!site.isForgiving || (wasRequested && (await askUser(question)) === "n")) {
+  if (!site.isForgiving || (canPrompt && (await askUser(question)) === "n")) {
     const reason = "There is no SLURM on this machine: sinfo is not installed";
-    throw new JobClusterError((spell) => `${reason}; ${withoutBatchSystem(spell)}`);
+    throw new JobClusterError((spell) => `${reason}; ${localRunAdvice(spell)}`);
   }
   line.print("there is no SLURM on this machine: starting workers here instead");
   return connectClient(await LocalCluster.start({}), line);
 }
 
-async function startOn(
+async function startSlurmCluster(
   partitions: readonly Partition[],
   commands: Commands,
-  { setup, site, line }: WorkersStart,
+  { setup, site, line }: StartupContext,
 ): Promise<SLURMCluster> {
   const configured = configuredJob("slurm", loadConfig());
   const { script } = setup;
@@ -150,12 +150,12 @@ async function startOn(
     configured: configured.queue,
     test: () => test(requested),
   });
-  const location = definedOnly({ queue });
+  const queueOption = definedOnly({ queue });
   const context = { ...(await sizingContext(setup, partition, commands)), isGuess };
   const { options, text, warnings } = script
     ? await fitScriptJobs(
         { setup, shape: script, context: { ...context, ...configured, partitions } },
-        (options) => test({ ...options, ...location }),
+        (options) => test({ ...options, ...queueOption }),
         answer,
       )
     : sizeJobs(setup, { ...context, memFromQos: site.memFromQos });
@@ -165,7 +165,7 @@ async function startOn(
     ...(await localSiteOptions(site, new Date())),
     ...setup.cluster,
     ...options,
-    ...location,
+    ...queueOption,
     nWorkers: setup.startsEmpty ? undefined : options.nWorkers,
     // `startWorkers` prints the log through the status line instead.
     logLevel: "silent",
@@ -190,11 +190,13 @@ async function sizingContext(
   };
   const settings = await clusterSettings(commands);
   return {
-    ...(await limitsOf(partition, commands)),
+    ...(await queryPartitionLimits(partition, commands)),
     hasGpuDefaults: partition.hasGpuDefaults || /PerGPU/i.test(settings.get("JobDefaults") ?? ""),
     clusterMemPerCpuMib: Number(settings.get("MaxMemPerCPU")) || null,
-    accounting: await accountingLimitsOf(charge, settings, commands),
-    wholeNodes: setup.demand ? await wholeNodesOf(partition, directives, settings, commands) : [],
+    accounting: await queryAccountingLimits(charge, settings, commands),
+    wholeNodes: setup.demand
+      ? await queryWholeNodes(partition, directives, settings, commands)
+      : [],
     skipsMemory: isSkipped("--mem", jobDirectivesSkip),
     endsJobsOnOom: /OOMKillStep/i.test(settings.get("TaskPluginParam") ?? ""),
   };
@@ -209,9 +211,9 @@ async function connectClient(
   setCurrentClient(client.unref());
   const { nWorkers: ready } = await client.schedulerInfo(0);
   const wanted = cluster.nWorkers;
-  const of = ready < wanted ? `${ready} of ${wanted} workers` : counted(ready, "worker");
-  const rest = ready < wanted ? "; the others join as they start" : "";
-  line.print(`ready: ${of} at ${client.schedulerAddress}${rest}`);
+  const workersText = ready < wanted ? `${ready} of ${wanted} workers` : pluralize(ready, "worker");
+  const pendingNote = ready < wanted ? "; the others join as they start" : "";
+  line.print(`ready: ${workersText} at ${client.schedulerAddress}${pendingNote}`);
   if (cluster instanceof SLURMCluster) printDashboardLink(cluster, line);
   return client;
 }

@@ -4,7 +4,7 @@ import { createServer } from "node:net";
 import { tmpdir, userInfo } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { freePort, localSiteOptions } from "./site.js";
+import { findFreePort, localSiteOptions } from "./site.js";
 
 let folder: string;
 beforeEach(() => {
@@ -46,8 +46,10 @@ it("tries the next port, and reports when none is left", async () => {
   await new Promise<void>((resolve) => server.listen(0, "127.0.0.1", resolve));
   const { port } = server.address() as { port: number };
   try {
-    await expect(freePort("127.0.0.1", [port, port])).rejects.toThrow(/no port of 127\.0\.0\.1/);
-    const next = await freePort("127.0.0.1", [port, Math.min(port + 50, 65_535)]);
+    await expect(findFreePort("127.0.0.1", [port, port])).rejects.toThrow(
+      /no port of 127\.0\.0\.1/,
+    );
+    const next = await findFreePort("127.0.0.1", [port, Math.min(port + 50, 65_535)]);
     expect(next).toBeGreaterThan(port);
   } finally {
     server.close();

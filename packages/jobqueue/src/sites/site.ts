@@ -101,8 +101,8 @@ export async function localSiteOptions(site: Site, now: Date): Promise<JobQueueO
 
 function logOptions({ logDirectory }: Site, now: Date): JobQueueOptions {
   if (logDirectory === undefined) return {};
-  const fixed = logDirectory.slice(0, logDirectory.search(/\{|$/));
-  if (!existsSync(fixed)) return {};
+  const fixedPrefix = logDirectory.slice(0, logDirectory.search(/\{|$/));
+  if (!existsSync(fixedPrefix)) return {};
   const values = new Map([
     ["user", userInfo().username],
     ["stamp", formatStamp(now)],
@@ -115,27 +115,27 @@ function logOptions({ logDirectory }: Site, now: Date): JobQueueOptions {
 async function networkOptions(site: Site): Promise<JobQueueOptions> {
   const { schedulerNetwork, openPorts } = site;
   if (schedulerNetwork === undefined) return {};
-  const all = Object.values(networkInterfaces()).flatMap((each) => each ?? []);
-  const host = all.find(({ address }) => address.startsWith(schedulerNetwork))?.address;
+  const addresses = Object.values(networkInterfaces()).flatMap((each) => each ?? []);
+  const host = addresses.find(({ address }) => address.startsWith(schedulerNetwork))?.address;
   if (host === undefined) return {};
   if (openPorts === undefined) return { host };
   const range = openPorts.join(":");
   return {
     host,
-    schedulerPort: await freePort(host, openPorts),
+    schedulerPort: await findFreePort(host, openPorts),
     workerExtraArgs: ["--worker-port", range, "--nanny-port", range],
   };
 }
 
 /** @throws JobClusterError */
-export async function freePort(host: string, [first, last]: readonly [number, number]) {
+export async function findFreePort(host: string, [first, last]: readonly [number, number]) {
   for (let port = first; port <= last; port += 1) {
-    if (await isFree(host, port)) return port;
+    if (await isPortFree(host, port)) return port;
   }
   throw new JobClusterError(`no port of ${host} from ${first} to ${last} is free`);
 }
 
-function isFree(host: string, port: number): Promise<boolean> {
+function isPortFree(host: string, port: number): Promise<boolean> {
   return new Promise((resolve) => {
     const server = createServer();
     server.once("error", () => resolve(false));

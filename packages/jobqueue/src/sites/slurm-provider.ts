@@ -7,15 +7,20 @@ import { delimiter, join } from "node:path";
 import type { ClusterProvider, ProvideOptions } from "@acme/client";
 import { standardError } from "@acme/runtime";
 import type { Wording } from "@acme/runtime/text";
-import { CommandError, hasNoSystem, JobClusterError } from "../errors.js";
+import { CommandError, JobClusterError, lacksBatchSystem } from "../errors.js";
 import { Commands } from "../shell/commands.js";
 import { shellLimits } from "../shell/limits.js";
-import { callMemoryOf, coordinatorMibOf, jobOptionsFor, startsEmpty } from "./map-jobs.js";
+import {
+  coordinatorMemoryMib,
+  jobOptionsFor,
+  requestedCallMemory,
+  startsEmpty,
+} from "./map-jobs.js";
 import { startWorkers } from "./setup.js";
 import { readSetup, type SetupOptions } from "./setup-options.js";
 import { genericSite, knownSites, type Site } from "./site.js";
 import { StatusLine } from "./status-line.js";
-import { workersFor } from "./worker-count.js";
+import { mapWorkerCount } from "./worker-count.js";
 
 export const slurmProvider: ClusterProvider = {
   name: "slurm",
@@ -26,7 +31,7 @@ export const slurmProvider: ClusterProvider = {
     if (!isOnPath("sinfo")) return false;
     // If the user named the batch system, stay quiet: the map fails instead of falling back to this
     // machine.
-    const line = lineFor(isQuiet || batchSystem !== undefined);
+    const line = createStatusLine(isQuiet || batchSystem !== undefined);
     const { SLURM_CONF: configuration = "" } = process.env;
     // sinfo would wait a minute for the missing file to appear.
     if (configuration !== "" && !existsSync(configuration)) {
@@ -49,7 +54,10 @@ export const slurmProvider: ClusterProvider = {
       const [reason] = error.message.split("\n");
       // A user who gives job options wants compute nodes, so do not fall back to what is probably a login
       // node.
-      if ((partition ?? walltime ?? account ?? jobOptions) !== undefined && !hasNoSystem(error)) {
+      if (
+        (partition ?? walltime ?? account ?? jobOptions) !== undefined &&
+        !lacksBatchSystem(error)
+      ) {
         const text: Wording = (spell) =>
           `SLURM does not answer (${reason}), so no job can go to ${partition ?? "its queue"}: try again later, or ` +
           `give ${spell("local: true", "--local")} to compute on this machine`;
@@ -63,25 +71,27 @@ export const slurmProvider: ClusterProvider = {
   },
 
   async start({ isQuiet = false, signal, ...request }: ProvideOptions) {
-    const site = siteOf(hostname());
+    const site = siteForHost(hostname());
     // A job name in the site's options takes precedence over the map's.
-    const options = setupFor(site.options?.jobName ? { ...request, jobName: undefined } : request);
-    const isOpen = request.partition === "auto" && options.memPerWorker === undefined;
-    const memoryEstimate = isOpen ? await request.estimateMemory?.() : undefined;
+    const options = toSetupOptions(
+      site.options?.jobName ? { ...request, jobName: undefined } : request,
+    );
+    const needsEstimate = request.partition === "auto" && options.memPerWorker === undefined;
+    const memoryEstimate = needsEstimate ? await request.estimateMemory?.() : undefined;
     const setup = {
       ...readSetup({ ...options, memoryEstimate }, site),
       isForOneCall: request.needs !== undefined,
       script: request.script,
       ranks: request.ranks,
-      call: callMemoryOf(request),
-      coordinatorMib: coordinatorMibOf(request),
+      call: requestedCallMemory(request),
+      coordinatorMib: coordinatorMemoryMib(request),
       startsEmpty: startsEmpty(request),
       demand: {
         workers: request.mostWorkers ?? (request.workers || undefined),
         calls: request.calls,
       },
     };
-    const line = lineFor(isQuiet);
+    const line = createStatusLine(isQuiet);
     // Without a `setupTimeout`, wait in the queue for as long as it takes.
     const keepsWaiting = request.setupTimeout === undefined;
     const cluster = await startWorkers({ setup, site, line, signal, keepsWaiting });
@@ -91,12 +101,12 @@ export const slurmProvider: ClusterProvider = {
 };
 
 /** Converts a map's options to those of a setup function. */
-export function setupFor(request: ProvideOptions): SetupOptions {
+export function toSetupOptions(request: ProvideOptions): SetupOptions {
   const { partition, needs, setupTimeout: timeout, interactive, jobOptions } = request;
   const { options, configured } = jobOptionsFor("slurm", request);
   const { directives } = configured;
   return {
-    nWorkers: workersFor(startsEmpty(request) ? { calls: request.calls } : request),
+    nWorkers: mapWorkerCount(startsEmpty(request) ? { calls: request.calls } : request),
     partition,
     timeout,
     interactive,
@@ -110,7 +120,7 @@ export function setupFor(request: ProvideOptions): SetupOptions {
 }
 
 /** Returns the site that matches a host name, or the generic site. */
-export function siteOf(host: string): Site {
+export function siteForHost(host: string): Site {
   return knownSites.find(({ hostNames }) => hostNames?.test(host)) ?? genericSite;
 }
 
@@ -119,7 +129,7 @@ const warnControllerDown = (line: StatusLine, reason = "") =>
     `SLURM's commands are installed, but it does not answer (${reason}): using this machine`,
   );
 
-const lineFor = (isQuiet: boolean): StatusLine =>
+const createStatusLine = (isQuiet: boolean): StatusLine =>
   new StatusLine("acme", isQuiet ? { write: () => true } : standardError);
 
 /** Searches PATH without spawning a process, so that maps start quickly on machines without SLURM. */

@@ -21,8 +21,8 @@ interface StartStatus {
 export class StatusLine {
   readonly #name: string;
   readonly #stream: StatusStream;
-  #last = "";
-  #isOpen = false;
+  #lastProgress = "";
+  #needsNewline = false;
 
   readonly #system: string;
 
@@ -40,17 +40,17 @@ export class StatusLine {
     const text = `<${this.#name}> ${statusText(status, this.#system)}`;
     if (this.#stream.isTTY) {
       const width = Math.max((this.#stream.columns || 80) - 1, 20);
-      const fitting = [text, ...shorterTexts(status, this.#system)].find(
+      const fittingText = [text, ...shorterTexts(status, this.#system)].find(
         ({ length }) => length <= width,
       );
-      const shown = fitting ?? `${shorterTexts(status, this.#system).at(-1)}`.slice(0, width);
+      const shown = fittingText ?? `${shorterTexts(status, this.#system).at(-1)}`.slice(0, width);
       this.#stream.write(`\r${shown}\u001b[K`);
-      this.#isOpen = true;
+      this.#needsNewline = true;
       return;
     }
     const progress = `${status.ready} ${status.others}`;
-    if (progress === this.#last) return;
-    this.#last = progress;
+    if (progress === this.#lastProgress) return;
+    this.#lastProgress = progress;
     this.#stream.write(`${text}\n`);
   }
 
@@ -58,28 +58,28 @@ export class StatusLine {
   print(text: string): void {
     this.end();
     // Erase any other progress bar on this line. Its owner will redraw it below.
-    const start = this.#stream.isTTY ? "\r\u001b[K" : "";
-    this.#stream.write(`${start}<${this.#name}> ${text}\n`);
+    const erasePrefix = this.#stream.isTTY ? "\r\u001b[K" : "";
+    this.#stream.write(`${erasePrefix}<${this.#name}> ${text}\n`);
   }
 
   /** Finishes the status line, so that later output starts on a new line. */
   end(): void {
-    if (this.#isOpen) this.#stream.write("\n");
-    this.#isOpen = false;
+    if (this.#needsNewline) this.#stream.write("\n");
+    this.#needsNewline = false;
   }
 }
 
 /** `SLURM workers ready: 2/4  [elapsed time 00:07 | timeout at 01:00] 2 pending: Resources` */
 export function statusText(status: StartStatus, system = "SLURM"): string {
   const { ready, wanted, elapsedMs, timeoutMs, others } = status;
-  const times = `[elapsed time ${clock(elapsedMs)} | timeout at ${clock(timeoutMs)}]`;
+  const times = `[elapsed time ${formatPaddedClock(elapsedMs)} | timeout at ${formatPaddedClock(timeoutMs)}]`;
   return `${system} workers ready: ${ready}/${wanted}  ${times} ${others}`.trimEnd();
 }
 
 /** Returns progressively shorter texts for narrow terminals, each starting with the most important part. */
 function shorterTexts(status: StartStatus, system: string): string[] {
   const { ready, wanted, elapsedMs, timeoutMs, others } = status;
-  const times = `${clock(elapsedMs)}/${clock(timeoutMs)}`;
+  const times = `${formatPaddedClock(elapsedMs)}/${formatPaddedClock(timeoutMs)}`;
   return [
     statusText(status, system),
     `workers ready: ${ready}/${wanted} [${times}] ${others}`.trimEnd(),
@@ -88,4 +88,5 @@ function shorterTexts(status: StartStatus, system: string): string[] {
 }
 
 /** Formats a duration as a clock time, padding its first field to two digits. */
-const clock = (ms: number): string => formatClock(Math.floor(ms / 1000)).replace(/^\d:/, "0$&");
+const formatPaddedClock = (ms: number): string =>
+  formatClock(Math.floor(ms / 1000)).replace(/^\d:/, "0$&");

@@ -34,7 +34,7 @@ export async function testSubmission(
   const script = driver.script(job, { tag: "acme-test", workerCommand: "true" });
   try {
     const output = await commands.run(
-      asTest(driver.submit(script, 1, job)),
+      withTestOnly(driver.submit(script, 1, job)),
       siteLimits.testAnswerMs,
     );
     return { partition: /\bJob \d+ to start at .* in partition (\S+)/.exec(output)?.[1] };
@@ -45,12 +45,12 @@ export async function testSubmission(
 }
 
 /** Follows a site's refusals as a real submission does, but leaves the warnings to that. */
-const asTest = (command: Command): Command => ({
+const withTestOnly = (command: Command): Command => ({
   ...command,
   argv: [...command.argv, "--test-only"],
   answersOnStderr: true,
   onRefusal: (stderr) => {
     const { instead } = command.onRefusal?.(stderr) ?? {};
-    return { instead: instead && asTest(instead) };
+    return { instead: instead && withTestOnly(instead) };
   },
 });

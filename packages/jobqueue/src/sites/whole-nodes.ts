@@ -37,23 +37,23 @@ export function fillNodes(
   worker: WorkerSize,
   { workers: limit, calls }: Demand,
 ): NodePacking | undefined {
-  const fit = bestFit(nodes.map((node) => fitOn(node, worker)));
+  const fit = bestWorkersPerJob(nodes.map((node) => nodeCapacity(node, worker)));
   if (fit === 0) return undefined;
-  const workers = limit === undefined ? fit : within(limit, fit);
-  const unasked = Math.min(
+  const workers = limit === undefined ? fit : workersWithinLimit(limit, fit);
+  const defaultNodeLimit = Math.min(
     Math.ceil(siteLimits.defaultMaxWorkers / fit),
     siteLimits.defaultMaxNodes,
   );
-  const most = limit === undefined ? unasked : Math.floor(limit / workers);
-  const needed = Math.ceil((calls ?? limit ?? 1) / workers);
+  const maxNodes = limit === undefined ? defaultNodeLimit : Math.floor(limit / workers);
+  const neededNodes = Math.ceil((calls ?? limit ?? 1) / workers);
   const smallest = nodes
-    .filter((node) => fitOn(node, worker) >= workers)
+    .filter((node) => nodeCapacity(node, worker) >= workers)
     .reduce((least, node) => (node.memoryMib < least.memoryMib ? node : least));
-  return { workers, nodes: Math.max(1, Math.min(most, needed)), smallest };
+  return { workers, nodes: Math.max(1, Math.min(maxNodes, neededNodes)), smallest };
 }
 
 /** Counts the workers that fit on a node by physical cores, as two calls on one core take almost twice as long. */
-function fitOn(node: SlurmNode, { cores, memoryMib, gpus }: WorkerSize): number {
+function nodeCapacity(node: SlurmNode, { cores, memoryMib, gpus }: WorkerSize): number {
   const byCores = cores > node.cpus ? 0 : Math.max(1, node.cores / cores);
   const byGpus = gpus === 0 ? Infinity : node.gpus / gpus;
   return Math.max(0, Math.floor(Math.min(byCores, node.memoryMib / memoryMib, byGpus)));
@@ -63,15 +63,15 @@ function fitOn(node: SlurmNode, { cores, memoryMib, gpus }: WorkerSize): number 
  * Returns the workers per job with which the partition can run the most calls at once. All jobs are
  * identical, so sizing them for a few large nodes would leave the small nodes unused.
  */
-function bestFit(fits: readonly number[]): number {
+function bestWorkersPerJob(fits: readonly number[]): number {
   const descending = fits.toSorted((a, b) => b - a);
   const totals = descending.map((fit, at) => fit * (at + 1));
   return descending[totals.indexOf(Math.max(...totals))] ?? 0;
 }
 
 /** Returns the workers per node for at most `limit` in total. Uses an extra node only if that runs more calls. */
-function within(limit: number, fit: number): number {
+function workersWithinLimit(limit: number, fit: number): number {
   const nodes = Math.ceil(limit / fit);
-  const each = Math.floor(limit / nodes);
-  return each * nodes > fit * (nodes - 1) ? each : fit;
+  const perNode = Math.floor(limit / nodes);
+  return perNode * nodes > fit * (nodes - 1) ? perNode : fit;
 }

@@ -2,7 +2,7 @@
 import type { ProvideOptions } from "@acme/client";
 import { siteLimits } from "./limits.js";
 
-export function workersFor({ workers, calls, script }: ProvideOptions): number | undefined {
+export function mapWorkerCount({ workers, calls, script }: ProvideOptions): number | undefined {
   if (calls === undefined) return workers;
   // A user's batch script gets one job per call, as it would in a job array.
   if (script) return Math.max(1, Math.min(calls, workers ?? siteLimits.scriptJobs));

@@ -53,14 +53,14 @@ export function addSparkCommands(acme: Command, actions: SparkActions): void {
     .option("--release <label>", "EMR 7 release label", newestRelease)
     .option("--master-type <type>", "EC2 instance type that runs the program", "m5.xlarge")
     .option("--core-type <type>", "EC2 instance type of the worker nodes", "m5.xlarge")
-    .option("--core-nodes <n>", "number of worker nodes", count, 4)
+    .option("--core-nodes <n>", "number of worker nodes", parseCount, 4)
     .option("--region <name>", "AWS region (default: from your AWS configuration)")
     .option("--archive <file>", "archive made by acme spark pack", "acme-node.tar.gz")
     .option("-o, --output <folder>", "write the scripts to this folder instead of printing them")
     .action((flags: EmrFlags) => actions.emrRender(flags));
 }
 
-function count(text: string): number {
+function parseCount(text: string): number {
   if (/^\d{1,5}$/.test(text)) return Number(text);
   throw new InvalidArgumentError("Give a whole number.");
 }

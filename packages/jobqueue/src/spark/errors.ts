@@ -8,8 +8,8 @@ export class SparkStartError extends AcmeError {
   readonly log: string | null;
 
   constructor(reason: string, log: string | null, cause?: unknown) {
-    const more = log === null ? "" : `; Spark's full output is in ${log}`;
-    super(`Spark was not started: ${reason}${more}`, { cause });
+    const logHint = log === null ? "" : `; Spark's full output is in ${log}`;
+    super(`Spark was not started: ${reason}${logHint}`, { cause });
     this.log = log;
   }
 }

@@ -78,7 +78,7 @@ async function launchSpark(options: SparkOptions, log: string): Promise<SparkApp
       code ?? (signal === undefined ? `exit code ${exitCode}` : `signal ${signal}`),
   );
   try {
-    const session = await firstAnswer(control, ended, log);
+    const session = await awaitDriver(control, ended, log);
     // Remove the socket file, so that no other process can connect. The open connection does not need it.
     cleanUpSync(folder);
     const close = async () => {
@@ -107,11 +107,11 @@ function submitCommand({ sparkHome = process.env.SPARK_HOME ?? "" }: SparkOption
 const startupSettings =
   /^spark\.(driver|jars|yarn|kubernetes|hadoop|files|archives|master|submit|pyspark|kerberos)\b/;
 /** Settings that must stay off the command line. A keytab setting is only a path, so it is allowed. */
-const secret = /secret|password|token|credential|\.key(?!tab$)/i;
+const secretPattern = /secret|password|token|credential|\.key(?!tab$)/i;
 
 export function submitArguments({ master, conf = {} }: SparkOptions, control: string): string[] {
   const settings = Object.entries(conf).filter(
-    ([name]) => startupSettings.test(name) && !secret.test(name),
+    ([name]) => startupSettings.test(name) && !secretPattern.test(name),
   );
   return [
     ...(master === undefined ? [] : ["--master", master]),
@@ -121,30 +121,30 @@ export function submitArguments({ master, conf = {} }: SparkOptions, control: st
   ];
 }
 
-async function firstAnswer(control: string, ended: Promise<string>, log: string) {
-  let end: string | undefined;
+async function awaitDriver(control: string, ended: Promise<string>, log: string) {
+  let exitReason: string | undefined;
   void ended.then((exitText) => {
-    end = exitText;
+    exitReason = exitText;
   });
-  while (end === undefined) {
+  while (exitReason === undefined) {
     const session = await SparkSession.connect(control).catch(() => null);
     if (session !== null) return session;
     await sleep(sparkLimits.connectRetryMs);
   }
-  if (end !== "ENOENT") {
-    const output = errorLineIn(readFileSync(log, "utf8"));
-    throw new SparkStartError(`spark-submit ended with ${end}: ${output}`, log);
+  if (exitReason !== "ENOENT") {
+    const output = findErrorLine(readFileSync(log, "utf8"));
+    throw new SparkStartError(`spark-submit ended with ${exitReason}: ${output}`, log);
   }
-  const places = "set SPARK_HOME or the option sparkHome to the folder of Spark";
+  const advice = "set SPARK_HOME or the option sparkHome to the folder of Spark";
   throw new SparkStartError(
-    `there is no spark-submit: ${places}, or install it by \`pip install pyspark\``,
+    `there is no spark-submit: ${advice}, or install it by \`pip install pyspark\``,
     null,
   );
 }
 
 /** Returns the most informative line of Spark's output: the first exception or error, or else the last line. */
-function errorLineIn(text: string): string {
+function findErrorLine(text: string): string {
   const lines = text.split("\n").filter((line) => line.trim() !== "" && !/^\s+at /.test(line));
-  const found = lines.find((line) => /Exception|Error|error:/.test(line)) ?? lines.at(-1);
-  return (found ?? "it printed nothing").trim().slice(0, 1_000);
+  const errorLine = lines.find((line) => /Exception|Error|error:/.test(line)) ?? lines.at(-1);
+  return (errorLine ?? "it printed nothing").trim().slice(0, 1_000);
 }

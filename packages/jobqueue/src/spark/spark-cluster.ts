@@ -78,11 +78,11 @@ export class SparkCluster extends JobQueueCluster {
 
   /** Closes the application, keeping the process alive until it has ended, even after `unref()`. */
   async #endApplication(): Promise<void> {
-    const awake = setInterval(() => {}, shellLimits.keepAliveMs);
+    const keepAliveTimer = setInterval(() => {}, shellLimits.keepAliveMs);
     try {
       await this.#application.close();
     } finally {
-      clearInterval(awake);
+      clearInterval(keepAliveTimer);
     }
   }
 }

@@ -48,39 +48,39 @@ export const spark: BatchDriver = {
     if (ids.length === count) return ids.map((jobId) => ({ jobId, index: null }));
     throw new BatchOutputError("Spark", stdout, `these are not the names of ${count} tasks`);
   },
-  cancel: (refs) => (refs.length === 0 ? [] : [{ argv: ["cancel", ...names(refs)] }]),
-  poll: (refs): Command => ({ argv: ["poll", ...names(refs)] }),
-  parsePoll: (stdout) => stdout.split("\n").filter(Boolean).map(statusOf),
+  cancel: (refs) => (refs.length === 0 ? [] : [{ argv: ["cancel", ...jobIds(refs)] }]),
+  poll: (refs): Command => ({ argv: ["poll", ...jobIds(refs)] }),
+  parsePoll: (stdout) => stdout.split("\n").filter(Boolean).map(parseStatus),
 
   logFile: ({ logDirectory }, { jobId }) =>
     logDirectory === null ? null : `${logDirectory}/${jobId}.out`,
 };
 
-const names = (refs: readonly JobRef[]): string[] => refs.map(({ jobId }) => jobId);
+const jobIds = (refs: readonly JobRef[]): string[] => refs.map(({ jobId }) => jobId);
 
-function statusOf(line: string): JobStatus {
+function parseStatus(line: string): JobStatus {
   const report = JSON.parse(line) as TaskReport;
   const { id, state, host = "" } = report;
-  const known = { ...statusDefaults, ref: { jobId: id, index: null }, nodes: host };
+  const baseStatus = { ...statusDefaults, ref: { jobId: id, index: null }, nodes: host };
   // Treat the job as unable to run anywhere, since all machines of an application are alike.
   if (report.missing !== undefined) {
     const reason = installHint(host, report.missing);
-    return { ...known, state: "held", word: "HELD", reason, isHopeless: true };
+    return { ...baseStatus, state: "held", word: "HELD", reason, isHopeless: true };
   }
   if (state !== "ended") {
     // Spark reports no more than this. Its log may show why no executor is available.
     const reason = state === "pending" ? "no executor of this size is free" : "";
-    return { ...known, state, word: state.toUpperCase(), reason };
+    return { ...baseStatus, state, word: state.toUpperCase(), reason };
   }
   if (report.error !== undefined) {
-    const { outcome, reason } = endOfTask(report.error);
-    return { ...known, state, word: "ENDED", outcome, reason };
+    const { outcome, reason } = parseTaskEnd(report.error);
+    return { ...baseStatus, state, word: "ENDED", outcome, reason };
   }
   const { code = 0 } = report;
   const signal = code > 128 ? code - 128 : null;
   const outcome = code === 0 ? "completed" : "failed";
   const exitCode = signal === null ? code : null;
-  return { ...known, state, word: "ENDED", outcome, reason: `on ${host}`, exitCode, signal };
+  return { ...baseStatus, state, word: "ENDED", outcome, reason: `on ${host}`, exitCode, signal };
 }
 
 const installHint = (host: string, missing: string): string =>
@@ -88,14 +88,14 @@ const installHint = (host: string, missing: string): string =>
   `${commandText("acme")} spark pack acme-node.tar.gz, and the option archive: "acme-node.tar.gz"`;
 
 /** Extracts the outcome and cause from Spark's error message, dropping the stack trace. */
-function endOfTask(error: string): { outcome: BatchOutcome; reason: string } {
-  const [, last = error] =
+function parseTaskEnd(error: string): { outcome: BatchOutcome; reason: string } {
+  const [, lastFailure = error] =
     /most recent failure: (?:Lost task \S+ in stage \S+ \(TID \d+\) )?(.*)/s.exec(error) ?? [];
-  const reason = (pythonError(last) ?? last)
+  const reason = (pythonError(lastFailure) ?? lastFailure)
     .replace(/\s*\n\s*Driver stacktrace:.*/s, "")
     .replace(/\s+/g, " ")
     .slice(0, 1_000);
-  return { outcome: outcomeOf(error), reason };
+  return { outcome: toOutcome(error), reason };
 }
 
 /** Returns the exception at the end of a Python traceback, which says more than Spark's frames above it. */
@@ -106,7 +106,7 @@ function pythonError(text: string): string | undefined {
   return [...traces].at(-1)?.[1];
 }
 
-function outcomeOf(error: string): BatchOutcome {
+function toOutcome(error: string): BatchOutcome {
   if (/cancelled/i.test(error)) return "cancelled";
   if (/exceeding (physical|virtual) memory/i.test(error)) return "out-of-memory";
   // Losing the executor, its machine or the network is not the worker's fault.

@@ -42,11 +42,11 @@ export interface SparkOptions extends Pick<JobQueueOptions, keyof typeof sharedO
   sparkHome?: string | undefined;
 }
 
-const sparkOptions = ["master", "conf", "archive", "sparkHome"] as const;
+const sparkOptionNames = ["master", "conf", "archive", "sparkHome"] as const;
 
 /** @throws JobOptionError naming the option */
 export function checkSparkOptions(options: SparkOptions): void {
-  const unknown = unknownOption(options, [...Object.keys(sharedOptions), ...sparkOptions]);
+  const unknown = unknownOption(options, [...Object.keys(sharedOptions), ...sparkOptionNames]);
   if (unknown !== undefined) throw new JobOptionError(unknown.name, unknown.why);
   for (const name of ["master", "archive", "sparkHome"] as const) {
     const { [name]: value = "-" } = options;
@@ -63,13 +63,13 @@ export function checkSparkOptions(options: SparkOptions): void {
     }
   }
   if (conf["spark.submit.deployMode"] === "cluster") {
-    const instead = "hand the program to spark-submit with --deploy-mode cluster";
-    throw new JobOptionError("conf.spark.submit.deployMode", `this program runs here: ${instead}`);
+    const advice = "hand the program to spark-submit with --deploy-mode cluster";
+    throw new JobOptionError("conf.spark.submit.deployMode", `this program runs here: ${advice}`);
   }
 }
 
 /** Extracts the general job-queue options. */
-export function jobQueueOptionsOf(options: SparkOptions): JobQueueOptions {
+export function pickJobQueueOptions(options: SparkOptions): JobQueueOptions {
   const entries = Object.entries(options).filter(
     ([name, value]) => name in sharedOptions && value !== undefined,
   );

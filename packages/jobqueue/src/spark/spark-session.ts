@@ -30,8 +30,8 @@ export class SparkSession implements CommandRunner {
   readonly #pendingCommands = new Map<number, PendingCommand>();
   /** The driver's first message. Rejects if the connection closes before it arrives. */
   readonly hello: Promise<Hello>;
-  #greet: (hello: Hello) => void = () => {};
-  #requests = 0;
+  #resolveHello: (hello: Hello) => void = () => {};
+  #nextRequestId = 0;
   #hasEnded = false;
   /** Resolves when either side has closed the connection. */
   readonly ended: Promise<void>;
@@ -44,8 +44,8 @@ export class SparkSession implements CommandRunner {
       this.#end();
     });
     this.hello = new Promise((resolve, reject) => {
-      this.#greet = resolve;
-      void this.ended.then(() => reject(failure(["start"], "its driver has ended")));
+      this.#resolveHello = resolve;
+      void this.ended.then(() => reject(commandError(["start"], "its driver has ended")));
     });
     this.hello.catch(() => {});
     const lines = createInterface({ input: socket });
@@ -62,8 +62,8 @@ export class SparkSession implements CommandRunner {
 
   async run({ argv, stdin }: Command): Promise<string> {
     if (this.#hasEnded) return answerAfterExit(argv);
-    const id = this.#requests;
-    this.#requests += 1;
+    const id = this.#nextRequestId;
+    this.#nextRequestId += 1;
     return new Promise((resolve, reject) => {
       this.#pendingCommands.set(id, { argv, resolve, reject });
       this.#socket.write(`${JSON.stringify({ id, argv, stdin })}\n`);
@@ -81,35 +81,35 @@ export class SparkSession implements CommandRunner {
 
   #onMessage(message: Hello | Reply): void {
     if ("given" in message) {
-      this.#greet(message);
+      this.#resolveHello(message);
       return;
     }
-    const asker = this.#pendingCommands.get(message.id);
+    const pending = this.#pendingCommands.get(message.id);
     this.#pendingCommands.delete(message.id);
     const { stdout, error } = message;
-    if (stdout !== undefined) asker?.resolve(stdout);
-    else asker?.reject(failure(asker.argv, error ?? ""));
+    if (stdout !== undefined) pending?.resolve(stdout);
+    else pending?.reject(commandError(pending.argv, error ?? ""));
   }
 
   #end(): void {
     this.#hasEnded = true;
     for (const { argv, resolve, reject } of this.#pendingCommands.values()) {
       if (argv[0] === "poll" || argv[0] === "cancel") resolve(answerAfterExit(argv));
-      else reject(failure(argv, "its driver has ended"));
+      else reject(commandError(argv, "its driver has ended"));
     }
     this.#pendingCommands.clear();
   }
 }
 
 /** Answers a command locally after the driver has exited, since all its tasks have ended with it. */
-function answerAfterExit([what = "", ...ids]: readonly string[]): string {
-  if (what === "cancel") return "";
-  if (what !== "poll") throw failure([what], "its driver has ended");
+function answerAfterExit([commandName = "", ...ids]: readonly string[]): string {
+  if (commandName === "cancel") return "";
+  if (commandName !== "poll") throw commandError([commandName], "its driver has ended");
   const error = "SparkContext was shut down";
   return ids.map((id) => JSON.stringify({ id, state: "ended", error })).join("\n");
 }
 
-function failure([what = ""]: readonly string[], reason: string): CommandError {
-  const rest = { exitCode: null, stderr: reason, transient: false, isMissing: false };
-  return new CommandError({ argv: ["Spark", what], why: reason, ...rest });
+function commandError([commandName = ""]: readonly string[], reason: string): CommandError {
+  const details = { exitCode: null, stderr: reason, transient: false, isMissing: false };
+  return new CommandError({ argv: ["Spark", commandName], why: reason, ...details });
 }

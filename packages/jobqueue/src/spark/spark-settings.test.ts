@@ -4,7 +4,7 @@ import { expect, it } from "vitest";
 import { resolveJob } from "../options/resolve-job.js";
 import { submitArguments } from "./launch-spark.js";
 import { checkSparkOptions, type SparkOptions } from "./spark-options.js";
-import { nWorkers, sizeFrom, sparkSettings } from "./spark-settings.js";
+import { defaultWorkerSize, initialWorkerCount, sparkSettings } from "./spark-settings.js";
 
 const paths = { nodePath: "/node", logDirectory: "/logs", homeDir: "/home/ada" };
 const config = loadConfig({ env: {}, homeDir: "/nowhere" });
@@ -68,17 +68,19 @@ it("prefers the program's settings to those of spark-submit", () => {
     "spark.speculation": "true",
   });
   const given = { "spark.executor.instances": "7" };
-  expect([nWorkers({}, given), nWorkers({ nWorkers: 2 }, given), nWorkers({}, {})]).toEqual([
-    7, 2, 0,
-  ]);
+  expect([
+    initialWorkerCount({}, given),
+    initialWorkerCount({ nWorkers: 2 }, given),
+    initialWorkerCount({}, {}),
+  ]).toEqual([7, 2, 0]);
 });
 
 it("gives a worker the executor memory that the JVM does not need", () => {
   const GiB = 1024 ** 3;
-  expect(sizeFrom({})).toEqual({ cores: 1, memory: GiB / 2, gpus: 0 });
+  expect(defaultWorkerSize({})).toEqual({ cores: 1, memory: GiB / 2, gpus: 0 });
   const given = { "spark.executor.memory": "16g", "spark.executor.cores": "4" };
-  expect(sizeFrom(given)).toEqual({ cores: 4, memory: 15.5 * GiB, gpus: 0 });
-  expect(sizeFrom({ "spark.executor.memory": "2048" }).memory).toBe(1.5 * GiB);
+  expect(defaultWorkerSize(given)).toEqual({ cores: 4, memory: 15.5 * GiB, gpus: 0 });
+  expect(defaultWorkerSize({ "spark.executor.memory": "2048" }).memory).toBe(1.5 * GiB);
 });
 
 it.each([

@@ -13,7 +13,7 @@ const javaMib = 512;
 /** Extra memory for Python and the JVM's off-heap use, where containers are killed for exceeding their size. */
 const overheadMib = 512;
 /** Spark's default memory for an executor. */
-const sparkDefault = "1g";
+const defaultExecutorMemory = "1g";
 
 /**
  * Disables the JVM's optimizing compiler, which halves its startup time; it has little to do here anyway.
@@ -25,27 +25,29 @@ export const javaOptions = "-XX:TieredStopAtLevel=1";
 const hasContainers = (master: string): boolean => /^(yarn|k8s:)/.test(master);
 
 /**
- * Returns the settings to apply. The program's options take precedence over `given`, which comes from
+ * Returns the settings to apply. The program's options take precedence over `siteSettings`, which comes from
  * `spark-submit` and the site's files, and that takes precedence over our defaults.
  */
 export function sparkSettings(
   job: ResolvedJob,
   options: SparkOptions,
-  given: SparkSettings,
+  siteSettings: SparkSettings,
 ): SparkSettings {
-  const { conf = {}, master = given["spark.master"] ?? "" } = options;
-  const executors = nWorkers(options, given);
-  const usual = Object.entries(usualSettings(master)).filter(([name]) => !(name in given));
+  const { conf = {}, master = siteSettings["spark.master"] ?? "" } = options;
+  const executors = initialWorkerCount(options, siteSettings);
+  const defaults = Object.entries(defaultSettings(master)).filter(
+    ([name]) => !(name in siteSettings),
+  );
   const requested = Object.entries(conf).map(([name, value]) => [name, String(value)] as const);
   return {
-    ...Object.fromEntries(usual),
+    ...Object.fromEntries(defaults),
     ...(options.master === undefined ? {} : { "spark.master": options.master }),
     // This is the initial number with dynamic allocation, and otherwise the fixed number.
     ...(executors === 0 ? {} : { "spark.executor.instances": String(executors) }),
     "spark.executor.cores": String(job.cores),
     "spark.task.cpus": String(job.cores),
     ...(typeof options.memory === "undefined" ? {} : memorySettings(job, master)),
-    ...(master.startsWith("yarn") ? virtualMemorySettings(job, options, given) : {}),
+    ...(master.startsWith("yarn") ? virtualMemorySettings(job, options, siteSettings) : {}),
     ...(job.gpus === 0 ? {} : gpuSettings(job.gpus)),
     // Spark must not retry tasks, since only acme knows whether a lost worker is still needed.
     "spark.task.maxFailures": "1",
@@ -61,7 +63,7 @@ export function sparkSettings(
   };
 }
 
-function usualSettings(master: string): SparkSettings {
+function defaultSettings(master: string): SparkSettings {
   return {
     "spark.dynamicAllocation.enabled": "true",
     "spark.dynamicAllocation.shuffleTracking.enabled": "true",
@@ -89,41 +91,46 @@ function memorySettings({ memoryBytes }: ResolvedJob, master: string): SparkSett
 /** Address space that processes reserve beside their data, whether they use it or not. */
 const reservedMib = { java: 2_300, python: 600, nannyAndWorker: 2_000, thread: 600 };
 /** Returns Spark's default overhead: 10% of the heap, and at least 384 MiB. */
-const usualOverheadMib = (heapMib: number): number => Math.max(384, Math.floor(heapMib / 10));
+const defaultOverheadMib = (heapMib: number): number => Math.max(384, Math.floor(heapMib / 10));
 
 /**
  * Enlarges YARN containers, unless their memory overhead was set explicitly. By default YARN kills a
  * container whose virtual memory exceeds 2.1 times its size, and Java and Node reserve that much just by
  * starting.
  */
-function virtualMemorySettings(job: ResolvedJob, options: SparkOptions, given: SparkSettings) {
+function virtualMemorySettings(
+  job: ResolvedJob,
+  options: SparkOptions,
+  siteSettings: SparkSettings,
+) {
   const {
     "yarn.nodemanager.vmem-check-enabled": isChecked = "true",
     "yarn.nodemanager.vmem-pmem-ratio": ratio = "2.1",
     "yarn.scheduler.maximum-allocation-mb": largestMib = "8192",
-  } = given;
+  } = siteSettings;
   if (isChecked.trim().toLowerCase() === "false") return {};
   const memoryConf = options.memory === undefined ? {} : memorySettings(job, "yarn");
-  const all: Record<string, unknown> = { ...given, ...memoryConf, ...options.conf };
-  const overhead = (role: string, usualHeap: string, otherMib: number): SparkSettings => {
+  const merged: Record<string, unknown> = { ...siteSettings, ...memoryConf, ...options.conf };
+  const overhead = (role: string, defaultHeap: string, otherMib: number): SparkSettings => {
     const name = `spark.${role}.memoryOverhead`;
-    if (!(name in memoryConf) && (name in all || `${name}Factor` in all)) return {};
-    const heapMib = mibOf(String(all[`spark.${role}.memory`] ?? usualHeap));
+    if (!(name in memoryConf) && (name in merged || `${name}Factor` in merged)) return {};
+    const heapMib = parseMib(String(merged[`spark.${role}.memory`] ?? defaultHeap));
     const neededMib = (heapMib + reservedMib.java + otherMib) / Number(ratio);
     const mib = Math.ceil(Math.min(neededMib, Number(largestMib)) - heapMib);
-    const beforeMib = name in all ? mibOf(String(all[name])) : usualOverheadMib(heapMib);
-    return mib > beforeMib ? { [name]: `${mib}m` } : {};
+    const currentMib =
+      name in merged ? parseMib(String(merged[name])) : defaultOverheadMib(heapMib);
+    return mib > currentMib ? { [name]: `${mib}m` } : {};
   };
   const { python, nannyAndWorker, thread } = reservedMib;
   const reserved = python + job.processes * nannyAndWorker + job.cores * thread;
   return {
-    ...overhead("executor", sparkDefault, reserved + (job.memoryBytes ?? 0) / MiB),
+    ...overhead("executor", defaultExecutorMemory, reserved + (job.memoryBytes ?? 0) / MiB),
     ...overhead("yarn.am", "512m", 0),
   };
 }
 
 /** Parses a Spark memory size. Its units are binary, and a bare number means MiB. */
-function mibOf(memory: string): number {
+function parseMib(memory: string): number {
   const [, number = "1024", unit = "m"] = /^(\d+)\s*([kmgtp]?)b?$/i.exec(memory.trim()) ?? [];
   return parseBytes(`${number} ${(unit || "m").toUpperCase()}iB`) / MiB;
 }
@@ -134,16 +141,16 @@ const gpuSettings = (gpus: number): SparkSettings => ({
 });
 
 /** Returns the initial number of workers, which defaults to the configured number of executors. */
-export const nWorkers = (options: SparkOptions, given: SparkSettings): number =>
-  options.nWorkers ?? Number(given["spark.executor.instances"] ?? 0);
+export const initialWorkerCount = (options: SparkOptions, siteSettings: SparkSettings): number =>
+  options.nWorkers ?? Number(siteSettings["spark.executor.instances"] ?? 0);
 
 /** Derives a worker's default size from the configured executor size. */
-export function sizeFrom(given: SparkSettings) {
-  const { "spark.executor.memory": memory = sparkDefault } = given;
-  const bytes = mibOf(memory) * MiB;
+export function defaultWorkerSize(siteSettings: SparkSettings) {
+  const { "spark.executor.memory": memory = defaultExecutorMemory } = siteSettings;
+  const bytes = parseMib(memory) * MiB;
   return {
-    cores: Number(given["spark.executor.cores"] ?? 1),
+    cores: Number(siteSettings["spark.executor.cores"] ?? 1),
     memory: Math.max(bytes - javaMib * MiB, bytes / 2),
-    gpus: Number(given["spark.task.resource.gpu.amount"] ?? 0),
+    gpus: Number(siteSettings["spark.task.resource.gpu.amount"] ?? 0),
   };
 }

@@ -16,13 +16,13 @@ import { createOwnedDirectory, type OwnedDirectory } from "../scheduler/own-dire
 import { schedulerInProcess } from "../scheduler/own-scheduler.js";
 import { schedulerHost } from "../scheduler-place.js";
 import type { JobWatch } from "../shell/watchdog.js";
-import { jobOf } from "../start-parts.js";
+import { prepareJob } from "../start-parts.js";
 import { workerCommand } from "../worker-command.js";
 import { SparkStartError } from "./errors.js";
 import { openSpark, type SparkApplication } from "./launch-spark.js";
 import { spark, sparkPaths } from "./spark-driver.js";
-import { jobQueueOptionsOf, type SparkOptions } from "./spark-options.js";
-import { nWorkers, sizeFrom, sparkSettings } from "./spark-settings.js";
+import { pickJobQueueOptions, type SparkOptions } from "./spark-options.js";
+import { defaultWorkerSize, initialWorkerCount, sparkSettings } from "./spark-settings.js";
 
 export interface SparkParts extends ClusterParts {
   readonly application: SparkApplication;
@@ -32,41 +32,45 @@ export interface SparkParts extends ClusterParts {
 }
 
 /** @throws SparkStartError, JobOptionError, SchedulerStartError, InterfaceError, CredentialsError */
-export async function startSparkParts(requested: SparkOptions): Promise<SparkParts> {
-  const options = withSchedulerSettings(jobQueueOptionsOf(requested), "spark", loadConfig());
+export async function startSparkParts(sparkOptions: SparkOptions): Promise<SparkParts> {
+  const options = withSchedulerSettings(pickJobQueueOptions(sparkOptions), "spark", loadConfig());
   const directory = createOwnedDirectory("spark", options);
   const logs = join(clustersFolder(), "..", "logs", directory.name);
   makeFolder(logs);
   let application: SparkApplication | undefined;
   try {
-    application = await openSpark(requested, join(logs, "spark.log"));
+    application = await openSpark(sparkOptions, join(logs, "spark.log"));
     const { given } = await application.session.hello;
-    const { job } = jobOf("spark", { ...sizeFrom(given), ...options }, directory.name);
+    const { job } = prepareJob(
+      "spark",
+      { ...defaultWorkerSize(given), ...options },
+      directory.name,
+    );
     const host = await schedulerHost(options, spark, application.session);
     const scheduler = await schedulerInProcess(host, options, directory);
     let applicationId: string;
     try {
       applicationId = await openContext(application, {
         log: application.isOwn ? null : application.log,
-        settings: sparkSettings(job, requested, given),
-        archive: requested.archive ?? null,
+        settings: sparkSettings(job, sparkOptions, given),
+        archive: sparkOptions.archive ?? null,
         logs: job.logDirectory,
         ...workerPaths(job, directory),
-        isNodeGiven: requested.nodePath !== undefined,
+        isNodeGiven: sparkOptions.nodePath !== undefined,
       });
     } catch (error) {
       await scheduler.close("Spark was not started");
       throw error;
     }
-    const ended = Promise.race([scheduler.ended, endOf(application)]);
+    const ended = Promise.race([scheduler.ended, awaitDriverEnd(application)]);
     const tag = `acme:${directory.name}`;
     return {
       driver: spark,
       commands: application.session,
-      watchdog: watchOf(application),
+      watchdog: sparkJobWatch(application),
       job,
       tag,
-      script: scriptOf(job, tag),
+      script: workerScript(job, tag),
       options,
       directory,
       ownLogs: logs,
@@ -75,7 +79,7 @@ export async function startSparkParts(requested: SparkOptions): Promise<SparkPar
       adopted: null,
       application,
       applicationId,
-      nWorkers: nWorkers(requested, given),
+      nWorkers: initialWorkerCount(sparkOptions, given),
     };
   } catch (error) {
     await application?.close();
@@ -87,7 +91,7 @@ export async function startSparkParts(requested: SparkOptions): Promise<SparkPar
 }
 
 /** The argument of the Spark driver's `open` command; see texts/acme_spark.py. */
-interface OpenOrder extends ReturnType<typeof workerPaths> {
+interface OpenRequest extends ReturnType<typeof workerPaths> {
   /** The file to which Spark's output should be redirected. Null if it already is. */
   readonly log: string | null;
   readonly settings: Readonly<Record<string, string>>;
@@ -97,9 +101,12 @@ interface OpenOrder extends ReturnType<typeof workerPaths> {
 }
 
 /** Opens the Spark context, and returns the application id. */
-async function openContext({ session, log }: SparkApplication, order: OpenOrder): Promise<string> {
+async function openContext(
+  { session, log }: SparkApplication,
+  request: OpenRequest,
+): Promise<string> {
   try {
-    return await session.run({ argv: ["open"], stdin: JSON.stringify(order) });
+    return await session.run({ argv: ["open"], stdin: JSON.stringify(request) });
   } catch (error) {
     if (!(error instanceof CommandError)) throw error;
     throw new SparkStartError(error.stderr, log);
@@ -107,7 +114,7 @@ async function openContext({ session, log }: SparkApplication, order: OpenOrder)
 }
 
 /** An expression that resolves the worker's entry script, when evaluated in a folder with a program's packages. */
-const findEntry = `["@acme/acme", "@acme/jobqueue"].reduce((from, name) => {
+const findEntryExpression = `["@acme/acme", "@acme/jobqueue"].reduce((from, name) => {
   try {
     return require("module").createRequire(from.resolve(name + "/package.json"));
   } catch {
@@ -123,13 +130,13 @@ function workerPaths({ nodePath: node }: ResolvedJob, { files }: OwnedDirectory)
   return {
     node,
     entry: createRequire(import.meta.url).resolve("@acme/worker/cli"),
-    resolve: findEntry,
+    resolve: findEntryExpression,
     cwd: process.cwd(),
     files: Object.fromEntries(entries) as Record<string, string>,
   };
 }
 
-function scriptOf(job: ResolvedJob, tag: string): string {
+function workerScript(job: ResolvedJob, tag: string): string {
   const { nodePath, localDirectory, ...location } = sparkPaths;
   const remoteJob = { ...job, nodePath, localDirectory: job.localDirectory ?? localDirectory };
   const { slotExpression } = spark;
@@ -142,13 +149,13 @@ function scriptOf(job: ResolvedJob, tag: string): string {
   return spark.script(job, { tag, workerCommand: command });
 }
 
-async function endOf({ session, log }: SparkApplication) {
+async function awaitDriverEnd({ session, log }: SparkApplication) {
   await session.ended;
   return { who: "the Spark driver", reason: `its output is in ${log}` };
 }
 
 /** Spark needs no watchdog process: the driver cancels its tasks when its connection to this process closes. */
-const watchOf = ({ session }: SparkApplication): JobWatch => ({
+const sparkJobWatch = ({ session }: SparkApplication): JobWatch => ({
   submitting() {},
   submitted() {},
   detach() {},

@@ -107,7 +107,7 @@ export function step(
   nowMs: number,
   out: TeamOutbox,
 ): void {
-  for (const event of events) handle(state, event, nowMs, out);
+  for (const event of events) handleEvent(state, event, nowMs, out);
   for (const [id, call] of state.calls) checkCall(state, id, call, nowMs, out);
   for (const [at, { call, heartbeatMs }] of state.members.entries()) {
     if (call === null || nowMs - heartbeatMs < state.limits.heartbeatTimeoutMs) continue;
@@ -117,7 +117,7 @@ export function step(
     );
   }
   if (state.broken === null) {
-    for (const id of state.calls.keys()) if (!start(state, id, nowMs, out)) break;
+    for (const id of state.calls.keys()) if (!startCall(state, id, nowMs, out)) break;
   } else {
     const outcome: CallOutcome = { type: "lost", reason: state.broken };
     for (const call of state.calls.keys()) out.settled.push({ call, how: outcome });
@@ -127,7 +127,7 @@ export function step(
   out.wakeAtMs = nextCheckMs(state, nowMs);
 }
 
-function handle(state: TeamState, event: TeamEvent, nowMs: number, out: TeamOutbox): void {
+function handleEvent(state: TeamState, event: TeamEvent, nowMs: number, out: TeamOutbox): void {
   if (event.type === "asked") {
     const { call, ranks } = event;
     const rest = { ended: new Set<number>(), failed: null, isWanted: true };
@@ -186,8 +186,8 @@ function checkCall(state: TeamState, id: CallId, call: Call, nowMs: number, out:
     state.calls.delete(id);
     out.settled.push({ call: id, how: outcome });
   };
-  const open = members.filter((member) => !ended.has(member));
-  if (open.length === 0) {
+  const unfinished = members.filter((member) => !ended.has(member));
+  if (unfinished.length === 0) {
     for (const member of members) (state.members[member] as Member).call = null;
     settle(
       failed === null
@@ -197,9 +197,9 @@ function checkCall(state: TeamState, id: CallId, call: Call, nowMs: number, out:
   } else if (nowMs >= call.deadlineMs) {
     const cause = failed === null ? "the call was cancelled" : `member ${failed} has failed`;
     settle(failed === null ? { type: "lost", reason: cause } : { type: "threw", member: failed });
-    breakTeam(state, `${cause}, and member ${open[0]} does not end`);
-  } else if (nowMs >= stuckAt(state, open)) {
-    const reason = open
+    breakTeam(state, `${cause}, and member ${unfinished[0]} does not end`);
+  } else if (nowMs >= deadlockAtMs(state, unfinished)) {
+    const reason = unfinished
       .map((member) => `member ${member} in ${state.members[member]?.waiting?.operation}`)
       .join(", ");
     settle({ type: "stuck", reason });
@@ -208,8 +208,8 @@ function checkCall(state: TeamState, id: CallId, call: Call, nowMs: number, out:
 }
 
 /** Returns when these members will count as deadlocked, or Infinity if any of them is not blocked. */
-function stuckAt(state: TeamState, open: readonly number[]): number {
-  const times = open.map((member) => {
+function deadlockAtMs(state: TeamState, unfinished: readonly number[]): number {
+  const times = unfinished.map((member) => {
     const { waiting } = state.members[member] as Member;
     return waiting === null ? Number.POSITIVE_INFINITY : waiting.sinceMs + waiting.allowedMs;
   });
@@ -221,12 +221,12 @@ function breakTeam(state: TeamState, reason: string): void {
 }
 
 /** Starts a call. Returns false if it must wait; later calls then wait too, so that large calls cannot starve. */
-function start(state: TeamState, id: CallId, nowMs: number, out: TeamOutbox): boolean {
+function startCall(state: TeamState, id: CallId, nowMs: number, out: TeamOutbox): boolean {
   const call = state.calls.get(id) as Call;
   if (call.members.length > 0) return true;
-  const free = [...state.members.keys()].filter((at) => state.members[at]?.call === null);
-  if (free.length < call.ranks) return false;
-  call.members = free.slice(0, call.ranks);
+  const idleMembers = [...state.members.keys()].filter((at) => state.members[at]?.call === null);
+  if (idleMembers.length < call.ranks) return false;
+  call.members = idleMembers.slice(0, call.ranks);
   for (const member of call.members) {
     state.members[member] = { heartbeatMs: nowMs, waiting: null, call: id };
   }
@@ -240,8 +240,8 @@ function nextCheckMs(state: TeamState, nowMs: number): number {
   const times = busy.map(({ heartbeatMs }) => heartbeatMs + state.limits.heartbeatTimeoutMs);
   for (const { members, ended, deadlineMs } of state.calls.values()) {
     if (members.length === 0) continue;
-    const open = members.filter((member) => !ended.has(member));
-    times.push(deadlineMs, stuckAt(state, open));
+    const unfinished = members.filter((member) => !ended.has(member));
+    times.push(deadlineMs, deadlockAtMs(state, unfinished));
   }
   return Math.max(nowMs, Math.min(...times));
 }

@@ -94,18 +94,20 @@ export async function loadLibmpi(isOpenMpi: boolean, path: string | undefined): 
   const koffi = await loadKoffi();
   const names = path === undefined ? libraryNames(isOpenMpi) : [path];
   // Load the symbols globally, because Open MPI's plugins look them up in the global namespace.
-  const library = firstOf(names, (name) => koffi.load(name, { global: true, lazy: true }));
-  const text = Buffer.alloc(versionBytes);
+  const library = loadFirstAvailable(names, (name) =>
+    koffi.load(name, { global: true, lazy: true }),
+  );
+  const versionBuffer = Buffer.alloc(versionBytes);
   const length = new Int32Array(1);
-  library.func("MPI_Get_library_version", "int", ["void *", "void *"])(text, length);
-  const [version = ""] = text.toString("latin1", 0, length[0]).split(/[\n\0]/);
+  library.func("MPI_Get_library_version", "int", ["void *", "void *"])(versionBuffer, length);
+  const [version = ""] = versionBuffer.toString("latin1", 0, length[0]).split(/[\n\0]/);
   const addressOf = (symbol: string) => Number(koffi.address(library.symbol(symbol)));
   const abi = /Open MPI/.test(version) ? openMpiAbi(addressOf) : mpichAbi;
   const types = { h: abi.handle, i: "int", m: "void *" };
   const calls = Object.fromEntries(
     Object.entries(signatures).map(([name, signature]) => {
-      const given = [...signature].map((letter) => types[letter as keyof typeof types]);
-      return [name, library.func(`MPI_${name}`, "int", given)];
+      const argumentTypes = [...signature].map((letter) => types[letter as keyof typeof types]);
+      return [name, library.func(`MPI_${name}`, "int", argumentTypes)];
     }),
   ) as unknown as Functions;
   const errorString = library.func("MPI_Error_string", "int", ["int", "void *", "void *"]);
@@ -115,9 +117,9 @@ export async function loadLibmpi(isOpenMpi: boolean, path: string | undefined): 
     calls,
     check(code) {
       if (code === 0) return;
-      const words = Buffer.alloc(errorBytes);
-      errorString(code, words, length);
-      throw new CommunicatorError(`MPI says: ${words.toString("latin1", 0, length[0])}`);
+      const messageBuffer = Buffer.alloc(errorBytes);
+      errorString(code, messageBuffer, length);
+      throw new CommunicatorError(`MPI says: ${messageBuffer.toString("latin1", 0, length[0])}`);
     },
     newHandle: () => (abi.handle === "int" ? new Int32Array(1) : new BigInt64Array(1)),
   };
@@ -127,8 +129,8 @@ type Koffi = typeof import("koffi");
 
 async function loadKoffi(): Promise<Koffi> {
   try {
-    const loaded = await import("koffi");
-    return (loaded as unknown as { default?: Koffi }).default ?? loaded;
+    const koffiModule = await import("koffi");
+    return (koffiModule as unknown as { default?: Koffi }).default ?? koffiModule;
   } catch (cause) {
     throw new MpiStartError(
       "The package koffi is missing, through which node calls MPI\n" +
@@ -139,7 +141,7 @@ async function loadKoffi(): Promise<Koffi> {
   }
 }
 
-function firstOf<T>(names: readonly string[], load: (name: string) => T): T {
+function loadFirstAvailable<T>(names: readonly string[], load: (name: string) => T): T {
   const problems: string[] = [];
   for (const name of names) {
     try {

@@ -17,16 +17,16 @@ export class LaunchedTeam {
   readonly name: string;
   /** Resolves when the team's worker can run tasks. */
   readonly ready: Promise<void>;
-  readonly #end = deferred<string>();
+  readonly #endReason = deferred<string>();
   /** Resolves to a readable reason once the team can run no more calls. */
-  readonly unusable = this.#end.promise;
+  readonly unusable = this.#endReason.promise;
   /** Resolves when the launcher has exited. */
   readonly ended: Promise<void>;
   isReady = false;
   readonly #process: ChildProcess;
-  #hasEnded = false;
+  #hasFailed = false;
   #isWanted = true;
-  #tail = "";
+  #outputTail = "";
   #killTimer: NodeJS.Timeout | undefined;
 
   private constructor(name: string, launcher: ChildProcess) {
@@ -34,27 +34,28 @@ export class LaunchedTeam {
     this.#process = launcher;
     // Ignore write errors, since the launcher's exit status is more informative.
     launcher.stdin?.on("error", () => {});
-    launcher.stderr?.on("data", (chunk: Buffer) => this.#print(chunk.toString()));
+    launcher.stderr?.on("data", (chunk: Buffer) => this.#forwardOutput(chunk.toString()));
     this.ready = new Promise((resolve) => {
       createInterface({ input: launcher.stdout as NodeJS.ReadableStream }).on("line", (line) => {
         const at = line.indexOf(statusPrefix);
-        if (at < 0) this.#print(`${line}\n`);
+        if (at < 0) this.#forwardOutput(`${line}\n`);
         else this.#onStatus(JSON.parse(line.slice(at + statusPrefix.length)), resolve);
       });
     });
     this.ended = new Promise((resolve) => {
       launcher.once("error", (error) => {
-        this.#end.resolve(error.message);
+        this.#endReason.resolve(error.message);
         resolve();
       });
       launcher.once("close", (code, signal) => {
         clearTimeout(this.#killTimer);
         const exitText =
           signal === null ? `its launcher ended with exit code ${code}` : `it received ${signal}`;
-        if (this.isReady) this.#end.resolve(exitText);
+        if (this.isReady) this.#endReason.resolve(exitText);
         // Members that are still starting leave by killing themselves, which launchers report as a crash.
-        else if (!this.#isWanted) this.#end.resolve("it was no longer wanted before it was ready");
-        else this.#end.resolve(`${exitText}\n${this.#tail.trim()}`);
+        else if (!this.#isWanted)
+          this.#endReason.resolve("it was no longer wanted before it was ready");
+        else this.#endReason.resolve(`${exitText}\n${this.#outputTail.trim()}`);
         resolve();
       });
     });
@@ -101,19 +102,19 @@ export class LaunchedTeam {
     }, ms);
   }
 
-  #onStatus(word: MemberStatus, reportReady: () => void): void {
-    if ("ready" in word) {
+  #onStatus(status: MemberStatus, reportReady: () => void): void {
+    if ("ready" in status) {
       this.isReady = true;
       reportReady();
     } else {
-      this.#hasEnded = true;
-      this.#end.resolve(word.failed);
+      this.#hasFailed = true;
+      this.#endReason.resolve(status.failed);
     }
   }
 
   /** Forwards the output of tasks. After a failure, the launcher's messages are dropped, as ours are more precise. */
-  #print(text: string): void {
-    this.#tail = (this.#tail + text).slice(-mpiLimits.tailCharacters);
-    if (this.isReady && !this.#hasEnded) standardError.write(text);
+  #forwardOutput(text: string): void {
+    this.#outputTail = (this.#outputTail + text).slice(-mpiLimits.tailCharacters);
+    if (this.isReady && !this.#hasFailed) standardError.write(text);
   }
 }

@@ -31,7 +31,7 @@ import {
 import { withoutLauncher } from "../launcher.js";
 import { mpiLimits } from "../limits.js";
 import { launcherVariable, type MemberOptions, teamVariable } from "./member-options.js";
-import { allowedMs } from "./thread-messages.js";
+import { allowedTransferMs } from "./thread-messages.js";
 
 interface LeadOptions {
   readonly size: number;
@@ -59,7 +59,7 @@ class TeamLead {
   readonly #teamCalls = new Map<number, TeamCall>();
   readonly #loop: TurnLoop<TeamEvent, TeamOutbox>;
   #listener!: Listener;
-  #lastCall = 0;
+  #lastCallId = 0;
   #hasEnded = false;
 
   private constructor(options: LeadOptions) {
@@ -99,23 +99,23 @@ class TeamLead {
 
   #readConnection(connection: Connection): void {
     let rank: number | undefined;
-    const calls = new Map<number, number>();
+    const callIds = new Map<number, number>();
     connection.onMessages((messages) => {
-      for (const each of messages) {
-        const message = messageToTeam.read(each as WireMap);
+      for (const wireMessage of messages) {
+        const message = messageToTeam.read(wireMessage as WireMap);
         if (message.op === null) continue;
         if (message.op === "member") {
           rank = message.rank;
           this.#join(connection, rank);
         } else if (message.op === "call")
-          calls.set(message.call, this.#startCall(connection, message));
-        else if (message.op === "cancel") this.#cancel(calls.get(message.call));
+          callIds.set(message.call, this.#startCall(connection, message));
+        else if (message.op === "cancel") this.#cancel(callIds.get(message.call));
         else if (rank !== undefined) this.#onMemberMessage(rank, message);
       }
     });
     void connection.closed.then(() => {
       if (rank !== undefined) this.#loop.post({ type: "lost", member: rank, how: "has ended" });
-      for (const call of calls.values()) this.#cancel(call);
+      for (const call of callIds.values()) this.#cancel(call);
     });
   }
 
@@ -126,10 +126,10 @@ class TeamLead {
   }
 
   #startCall(caller: Connection, request: CallRequest): number {
-    this.#lastCall += 1;
-    this.#teamCalls.set(this.#lastCall, { caller, request, values: new Map() });
-    this.#loop.post({ type: "asked", call: this.#lastCall, ranks: request.ranks });
-    return this.#lastCall;
+    this.#lastCallId += 1;
+    this.#teamCalls.set(this.#lastCallId, { caller, request, values: new Map() });
+    this.#loop.post({ type: "asked", call: this.#lastCallId, ranks: request.ranks });
+    return this.#lastCallId;
   }
 
   #cancel(call: number | undefined): void {
@@ -140,11 +140,11 @@ class TeamLead {
   #onMemberMessage(member: number, message: ToTeam): void {
     if (message.op === "heartbeat") {
       send(this.#members[member], { op: "heartbeat" });
-      const reported = message.waiting;
-      const waiting = reported && {
-        operation: reported.operation,
-        sinceMs: Date.now() - reported.for_ms,
-        allowedMs: allowedMs(reported.bytes),
+      const reportedWait = message.waiting;
+      const waiting = reportedWait && {
+        operation: reportedWait.operation,
+        sinceMs: Date.now() - reportedWait.for_ms,
+        allowedMs: allowedTransferMs(reportedWait.bytes),
       };
       this.#loop.post({ type: "heartbeat", member, waiting });
     } else if (message.op === "ended") {
@@ -167,8 +167,8 @@ class TeamLead {
     for (const { call, members } of out.start) {
       const { context, template, items } = (this.#teamCalls.get(call) as TeamCall).request;
       for (const [at, member] of members.entries()) {
-        const order = { op: "run" as const, call, members: [...members], context };
-        send(this.#members[member], at === 0 ? { ...order, template, items } : order);
+        const runMessage = { op: "run" as const, call, members: [...members], context };
+        send(this.#members[member], at === 0 ? { ...runMessage, template, items } : runMessage);
       }
     }
     for (const { call, members } of out.abort) {
@@ -204,7 +204,7 @@ function send(to: Connection | undefined, message: FromTeam): void {
   if (to?.isOpen) to.send(message);
 }
 
-interface FirstMemberParts {
+interface FirstMemberOptions {
   /** Number of members in the team. */
   readonly size: number;
   readonly scheduler: string;
@@ -217,35 +217,35 @@ interface FirstMemberParts {
 }
 
 export class FirstMember {
-  readonly #parts: FirstMemberParts;
+  readonly #parts: FirstMemberOptions;
   #lead!: TeamLead;
   #nanny: NannyServer | undefined;
 
-  private constructor(parts: FirstMemberParts) {
+  private constructor(parts: FirstMemberOptions) {
     this.#parts = parts;
   }
 
   /** @throws ListenError */
-  static async start(parts: FirstMemberParts): Promise<FirstMember> {
-    const first = new FirstMember(parts);
+  static async start(parts: FirstMemberOptions): Promise<FirstMember> {
+    const firstMember = new FirstMember(parts);
     const { scheme, host } = parseAddress(parts.scheduler);
     const localHost = parts.options.host ?? (await addressTowards(host));
     const listen = formatAddress(scheme, localHost, 0);
     const { size, security, onBroken } = parts;
-    first.#lead = await TeamLead.start({
+    firstMember.#lead = await TeamLead.start({
       size,
       listen,
       security,
       onComplete: async () => {
-        const nanny = await first.#startWorker(listen);
-        first.#nanny = nanny;
-        void nanny.ended.then(() => first.#lead.shutDown());
+        const nanny = await firstMember.#startWorker(listen);
+        firstMember.#nanny = nanny;
+        void nanny.ended.then(() => firstMember.#lead.shutDown());
         await nanny.ready;
         parts.onReady();
       },
       onBroken,
     });
-    return first;
+    return firstMember;
   }
 
   /** The address to which members connect. */

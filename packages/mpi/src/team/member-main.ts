@@ -10,8 +10,8 @@ import { die, Member } from "./member.js";
 import { type MemberOptions, type MemberStatus, statusPrefix } from "./member-options.js";
 
 const options = JSON.parse(process.argv[2] as string) as MemberOptions;
-const report = (word: MemberStatus) =>
-  process.stdout.write(`${statusPrefix}${JSON.stringify(word)}\n`);
+const reportStatus = (status: MemberStatus) =>
+  process.stdout.write(`${statusPrefix}${JSON.stringify(status)}\n`);
 
 async function main(): Promise<void> {
   const launcher = readLauncher(process.env);
@@ -21,45 +21,45 @@ async function main(): Promise<void> {
   // Read this before the first member removes the launcher's variables.
   const isOpenMpi = prefersOpenMpi(launcher);
   const access = accessByName(options.cluster);
-  const first = launcher.rank === 0 ? await startFirst(launcher.size, access) : null;
+  const firstMember = launcher.rank === 0 ? await startFirstMember(launcher.size, access) : null;
   const { address, security } = access;
   const data = {
     isOpenMpi,
     library: options.library ?? undefined,
     size: launcher.size,
-    address: first?.address ?? null,
+    address: firstMember?.address ?? null,
     cluster: { address, security },
   };
   new Member({ data, security, onFailed: fail });
 }
 
 function fail(message: string): void {
-  report({ failed: message });
+  reportStatus({ failed: message });
   setTimeout(die, mpiLimits.heartbeatMs);
 }
 
-async function startFirst(size: number, { address, security }: Access): Promise<FirstMember> {
+async function startFirstMember(size: number, { address, security }: Access): Promise<FirstMember> {
   const timer = setTimeout(() => {
     const seconds = mpiLimits.startMs / 1_000;
     fail(`${options.name} was not ready within ${seconds} s: does MPI start on all its machines?`);
   }, mpiLimits.startMs);
-  const first = await FirstMember.start({
+  const firstMember = await FirstMember.start({
     size,
     scheduler: address,
     security,
     options,
     onReady: () => {
       clearTimeout(timer);
-      report({ ready: true });
+      reportStatus({ ready: true });
     },
     onBroken: (reason) => {
-      report({ failed: reason });
-      first.shutDown(mpiLimits.brokenRetireMs);
+      reportStatus({ failed: reason });
+      firstMember.shutDown(mpiLimits.brokenRetireMs);
       setTimeout(die, mpiLimits.brokenRetireMs);
     },
   });
-  retireWithLauncher((graceMs) => first.shutDown(graceMs));
-  return first;
+  retireWithLauncher((graceMs) => firstMember.shutDown(graceMs));
+  return firstMember;
 }
 
 /** Retires the team when the cluster writes a line to the launcher's standard input, or closes it. */

@@ -21,10 +21,10 @@ import {
   type CallContext,
   type FromThread,
   prepareCopy,
-  type RunOrder,
+  type RunRequest,
+  SharedWaitState,
   type ThreadData,
   type ToThread,
-  WaitingCell,
 } from "./thread-messages.js";
 
 const port = parentPort;
@@ -32,27 +32,31 @@ assert(port !== null, "member-thread runs in a worker thread only");
 const data = workerData as ThreadData;
 
 /** `MPI_THREAD_FUNNELED`: only this thread calls MPI. */
-const funneled = 1;
+const mpiThreadFunneled = 1;
 
 interface ActiveCall {
-  readonly order: RunOrder;
+  readonly order: RunRequest;
   readonly abort: AbortController;
   ended: boolean;
 }
 
-let running: ActiveCall | undefined;
+let activeCall: ActiveCall | undefined;
 /** The previous call's communicator. It is freed at the next call, when all its members have finished. */
 let previousCommunicator: MpiCommunicator | undefined;
 
 /** Handles multi-byte characters that are split across writes. */
 const decoder = new StringDecoder("utf8");
 
-const post = (message: FromThread, given: ArrayBuffer[] = []) => port.postMessage(message, given);
+const post = (message: FromThread, transferList: ArrayBuffer[] = []) =>
+  port.postMessage(message, transferList);
 
 async function join(): Promise<MpiCommunicator> {
   const mpi = await loadLibmpi(data.isOpenMpi, data.library);
-  mpi.check(mpi.calls.Init_thread(null, null, funneled, new Int32Array(1)));
-  const world = new MpiCommunicator({ mpi, watch: new WaitingCell(data.waiting) }, mpi.abi.world);
+  mpi.check(mpi.calls.Init_thread(null, null, mpiThreadFunneled, new Int32Array(1)));
+  const world = new MpiCommunicator(
+    { mpi, watch: new SharedWaitState(data.waiting) },
+    mpi.abi.world,
+  );
   if (world.size !== data.size) {
     throw new MpiStartError(
       `The launcher started ${data.size} processes, but they are not connected in ${mpi.version}\n` +
@@ -71,19 +75,19 @@ async function join(): Promise<MpiCommunicator> {
   return team;
 }
 
-async function run(world: MpiCommunicator, order: RunOrder): Promise<void> {
-  const current = { order, abort: new AbortController(), ended: false };
-  running = current;
+async function run(world: MpiCommunicator, request: RunRequest): Promise<void> {
+  const current = { order: request, abort: new AbortController(), ended: false };
+  activeCall = current;
   try {
     previousCommunicator?.free();
-    const comm = world.subgroup(order.members);
+    const comm = world.subgroup(request.members);
     previousCommunicator = comm;
     const value = await call(comm, current);
     const { frames } =
       comm.rank === 0 ? await encodeValue(value, { isResult: true }) : { frames: null };
-    end(current, false, frames);
+    endCall(current, false, frames);
   } catch (error) {
-    end(current, true, encodeError(error).frames);
+    endCall(current, true, encodeError(error).frames);
   }
 }
 
@@ -91,40 +95,46 @@ async function call(comm: MpiCommunicator, current: ActiveCall): Promise<unknown
   const { parts, context } = current.order;
   const [template = [], items = []] = broadcastFrames(comm, parts);
   const { fn, args } = await decodeCall(template, items);
-  const [given] = args as [never[]];
-  return calls.run(contextOf(context, comm, current), async () =>
-    collectGenerator(await fn(...given)),
+  const [callArgs] = args as [never[]];
+  return contextStorage.run(createTaskContext(context, comm, current), async () =>
+    collectGenerator(await fn(...callArgs)),
   );
 }
 
 /** Broadcasts a call's frames from its first member: the small ones together, and each large one separately. */
-function broadcastFrames(comm: MpiCommunicator, parts: RunOrder["parts"]): Uint8Array[][] {
+function broadcastFrames(comm: MpiCommunicator, parts: RunRequest["parts"]): Uint8Array[][] {
   const isSmall = ({ byteLength }: Uint8Array) => byteLength <= mpiLimits.combinedFrameBytes;
-  const together = parts?.map((frames) => frames.map((frame) => (isSmall(frame) ? frame : null)));
+  const smallFrames = parts?.map((frames) =>
+    frames.map((frame) => (isSmall(frame) ? frame : null)),
+  );
   return comm
-    .bcast(together as (Uint8Array | null)[][])
+    .bcast(smallFrames as (Uint8Array | null)[][])
     .map((frames, part) =>
       frames.map((frame, at) => frame ?? comm.bcast(parts?.[part]?.[at] as Uint8Array)),
     );
 }
 
-function end(current: ActiveCall, failed: boolean, frames: readonly Uint8Array[] | null): void {
+function endCall(current: ActiveCall, failed: boolean, frames: readonly Uint8Array[] | null): void {
   if (current.ended) return;
   current.ended = true;
-  if (running === current) running = undefined;
+  if (activeCall === current) activeCall = undefined;
   const { call } = current.order;
   if (frames === null) post({ type: "ended", call, failed, frames });
   else {
-    const [detachedFrames, given] = prepareCopy(frames);
-    post({ type: "ended", call, failed, frames: detachedFrames }, given);
+    const [detachedFrames, transferList] = prepareCopy(frames);
+    post({ type: "ended", call, failed, frames: detachedFrames }, transferList);
   }
 }
 
 /** Provide the context for `getTaskContext()`, and for `Client.connect()` inside a task. */
-const calls = callStorage<object>();
+const contextStorage = callStorage<object>();
 provideRunningTask(currentTask);
 
-function contextOf(context: CallContext, comm: MpiCommunicator, { abort }: ActiveCall): object {
+function createTaskContext(
+  context: CallContext,
+  comm: MpiCommunicator,
+  { abort }: ActiveCall,
+): object {
   return {
     taskId: context.task_id,
     seed: context.seed,
@@ -137,8 +147,8 @@ function contextOf(context: CallContext, comm: MpiCommunicator, { abort }: Activ
 }
 
 function currentTask(): RunningTask | undefined {
-  if (running === undefined) return undefined;
-  const { order, abort } = running;
+  if (activeCall === undefined) return undefined;
+  const { order, abort } = activeCall;
   return {
     key: order.context.key,
     workerAddress: order.context.worker,
@@ -150,28 +160,29 @@ function currentTask(): RunningTask | undefined {
 }
 
 function print(data: string | Uint8Array): boolean {
-  if (running === undefined) return false;
+  if (activeCall === undefined) return false;
   const text = typeof data === "string" ? data : decoder.write(data as Buffer);
-  post({ type: "printed", call: running.order.call, text });
+  post({ type: "printed", call: activeCall.order.call, text });
   return true;
 }
 
 captureOutput(print);
 
 /** Fails the running call with an uncaught error, or prints the error if no call is running. */
-const uncaught = (error: unknown) => {
-  if (running === undefined) process.stderr.write(`${String((error as Error)?.stack ?? error)}\n`);
-  else end(running, true, encodeError(error).frames);
+const onUncaughtError = (error: unknown) => {
+  if (activeCall === undefined)
+    process.stderr.write(`${String((error as Error)?.stack ?? error)}\n`);
+  else endCall(activeCall, true, encodeError(error).frames);
 };
-process.on("uncaughtException", uncaught);
-process.on("unhandledRejection", uncaught);
+process.on("uncaughtException", onUncaughtError);
+process.on("unhandledRejection", onUncaughtError);
 
 join().then(
   (world) => {
     port.on("message", (message: ToThread) => {
       if (message.type === "run") void run(world, message);
       else if (message.type === "abort") {
-        if (running?.order.call === message.call) running.abort.abort();
+        if (activeCall?.order.call === message.call) activeCall.abort.abort();
       } else {
         previousCommunicator?.free();
         world.finalize();

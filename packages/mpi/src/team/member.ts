@@ -9,9 +9,9 @@ import { mpiLimits } from "../limits.js";
 import {
   type FromThread,
   prepareTransfer,
+  SharedWaitState,
   type ThreadData,
   type ToThread,
-  WaitingCell,
 } from "./thread-messages.js";
 
 /** Kills this process. A normal exit would hang, because a thread blocked in MPI cannot be stopped. */
@@ -36,7 +36,7 @@ export function startMpiThread(workerData: ThreadData): Worker {
   return new Worker(new URL("./member-thread.js", import.meta.url), { workerData });
 }
 
-export interface MemberParts {
+export interface MemberInit {
   readonly data: Omit<ThreadData, "waiting">;
   readonly security: Security | undefined;
   /** Called if MPI fails to start in this process. */
@@ -44,17 +44,17 @@ export interface MemberParts {
 }
 
 export class Member {
-  readonly #parts: MemberParts;
-  readonly #cell = new WaitingCell();
+  readonly #init: MemberInit;
+  readonly #cell = new SharedWaitState();
   readonly #thread: Worker;
   #team: Connection | undefined;
-  #heartbeat: NodeJS.Timeout | undefined;
+  #heartbeatTimer: NodeJS.Timeout | undefined;
   #lastMessageMs = 0;
   #isExiting = false;
 
-  constructor(parts: MemberParts) {
-    this.#parts = parts;
-    this.#thread = startMpiThread({ ...parts.data, waiting: this.#cell.memory });
+  constructor(init: MemberInit) {
+    this.#init = init;
+    this.#thread = startMpiThread({ ...init.data, waiting: this.#cell.memory });
     this.#thread.on("message", (message: FromThread) => this.#onThreadMessage(message));
     this.#thread.on("error", (error) => void this.#reportCrashAndExit(`failed: ${error.message}`));
     this.#thread.on("exit", (code) => {
@@ -65,12 +65,12 @@ export class Member {
   /** Handles the MPI thread's messages. Ignores unknown ones, as `node --watch` and user modules may use the port. */
   #onThreadMessage(message: FromThread): void {
     if (message.type === "joined") void this.#join(message);
-    else if (message.type === "failed") this.#parts.onFailed(message.message);
+    else if (message.type === "failed") this.#init.onFailed(message.message);
     else if (message.type === "left") void this.#exit();
     else if (message.type === "printed") {
       this.#send({ op: "printed", call: message.call, text: message.text });
     } else if (message.type === "ended") {
-      clearInterval(this.#heartbeat);
+      clearInterval(this.#heartbeatTimer);
       const { call, failed, frames } = message;
       const value = frames === null ? {} : { value: Serialized.acme(frames) };
       this.#send({ op: "ended", call, failed, ...value });
@@ -79,13 +79,13 @@ export class Member {
 
   async #join({ rank, address }: Extract<FromThread, { type: "joined" }>): Promise<void> {
     try {
-      this.#team = await connect(address, { security: this.#parts.security });
+      this.#team = await connect(address, { security: this.#init.security });
     } catch {
       die();
     }
     this.#team.onMessages((messages) => {
       this.#lastMessageMs = performance.now();
-      for (const each of messages) this.#onTeamMessage(each as WireMap);
+      for (const wireMessage of messages) this.#onTeamMessage(wireMessage as WireMap);
     });
     // Losing the first member ends the team, unless it is already shutting down cleanly.
     void this.#team.closed.then(() => {
@@ -103,17 +103,20 @@ export class Member {
     } else if (message.op === "abort") this.#sendToThread({ type: "abort", call: message.call });
     else if (message.op === "run") {
       const { call, members, context, template, items } = message;
-      const [first, given] = prepareTransfer(template?.frames ?? []);
-      const [second, also] = prepareTransfer(items?.frames ?? []);
-      const parts = template === undefined ? null : ([first, second] as const);
-      this.#sendToThread({ type: "run", call, members, context, parts }, [...given, ...also]);
-      clearInterval(this.#heartbeat);
-      this.#heartbeat = setInterval(() => this.#beat(), mpiLimits.heartbeatMs);
+      const [templateFrames, templateBuffers] = prepareTransfer(template?.frames ?? []);
+      const [itemFrames, itemBuffers] = prepareTransfer(items?.frames ?? []);
+      const parts = template === undefined ? null : ([templateFrames, itemFrames] as const);
+      this.#sendToThread({ type: "run", call, members, context, parts }, [
+        ...templateBuffers,
+        ...itemBuffers,
+      ]);
+      clearInterval(this.#heartbeatTimer);
+      this.#heartbeatTimer = setInterval(() => this.#sendHeartbeat(), mpiLimits.heartbeatMs);
     }
   }
 
   /** Sends a heartbeat. Heartbeats are sent only during a call, so that an idle team uses no CPU. */
-  #beat(): void {
+  #sendHeartbeat(): void {
     // The first member answers every heartbeat, so silence means that it has been stopped.
     if (performance.now() - this.#lastMessageMs > mpiLimits.heartbeatTimeoutMs) die();
     this.#send({ op: "heartbeat", waiting: this.#cell.read() });
@@ -126,8 +129,8 @@ export class Member {
     process.exit(0);
   }
 
-  #sendToThread(message: ToThread, given: ArrayBuffer[] = []): void {
-    this.#thread.postMessage(message, given);
+  #sendToThread(message: ToThread, transferList: ArrayBuffer[] = []): void {
+    this.#thread.postMessage(message, transferList);
   }
 
   #send(message: ToTeam): void {
@@ -135,8 +138,8 @@ export class Member {
   }
 
   /** Reports that the MPI thread has died, and kills this process. The launcher then ends the other members. */
-  async #reportCrashAndExit(how: string): Promise<void> {
-    this.#send({ op: "gone", how });
+  async #reportCrashAndExit(reason: string): Promise<void> {
+    this.#send({ op: "gone", how: reason });
     await this.#team?.drained();
     setTimeout(die, mpiLimits.brokenRetireMs);
   }

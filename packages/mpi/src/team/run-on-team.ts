@@ -8,7 +8,7 @@ import { callStorage, type RunningTask, runningTask } from "@acme/runtime/task";
 import { NotOnTeamError, StuckTeamError, TeamLostError } from "../errors.js";
 import { teamVariable } from "./member-options.js";
 
-interface Call {
+interface CallInfo {
   readonly taskId: number;
   readonly seed: number;
   readonly attempt: number;
@@ -35,10 +35,10 @@ export async function runOnTeam(
   const { encodeItems } = await import("@acme/serialize");
   const [items] = await encodeItems([[args]]);
   const { Serialized } = await import("@acme/protocol");
-  const team = await teamAt(address, task);
-  const call = team.nextCall();
-  const context = contextOf(task);
-  const order: ToTeam = {
+  const team = await getTeamConnection(address, task);
+  const call = team.nextCallId();
+  const context = buildCallContext(task);
+  const request: ToTeam = {
     op: "call",
     call,
     ranks,
@@ -46,11 +46,11 @@ export async function runOnTeam(
     template: Serialized.acme(template),
     items: Serialized.acme(items?.frames ?? []),
   };
-  return team.call(order, context.signal);
+  return team.call(request, context.signal);
 }
 
-function contextOf({ key, workerAddress, signal }: RunningTask) {
-  const call = callStorage<Call>().getStore();
+function buildCallContext({ key, workerAddress, signal }: RunningTask) {
+  const call = callStorage<CallInfo>().getStore();
   const { taskId = 0, seed = 0, attempt = 1, outputDir = null } = call ?? {};
   const callContext = {
     task_id: taskId,
@@ -70,16 +70,16 @@ interface Waiter {
   readonly write: (text: string) => void;
 }
 
-class Team {
+class TeamConnection {
   readonly #connection: Connection;
   readonly #waiters = new Map<number, Waiter>();
-  #lastCall = 0;
+  #lastCallId = 0;
 
   constructor(connection: Connection, read: (message: WireMap) => FromTeam | { op: null }) {
     this.#connection = connection;
     connection.onMessages((messages) => {
-      for (const each of messages) {
-        const message = read(each as WireMap);
+      for (const wireMessage of messages) {
+        const message = read(wireMessage as WireMap);
         if (message.op !== null) void this.#onMessage(message);
       }
     });
@@ -93,13 +93,13 @@ class Team {
     return this.#connection.isOpen;
   }
 
-  nextCall(): number {
-    this.#lastCall += 1;
-    return this.#lastCall;
+  nextCallId(): number {
+    this.#lastCallId += 1;
+    return this.#lastCallId;
   }
 
-  call(order: Extract<ToTeam, { op: "call" }>, signal: AbortSignal): Promise<unknown> {
-    const { call } = order;
+  call(request: Extract<ToTeam, { op: "call" }>, signal: AbortSignal): Promise<unknown> {
+    const { call } = request;
     const cancel = () => {
       if (this.isConnected) this.#connection.send({ op: "cancel", call } satisfies ToTeam);
     };
@@ -107,7 +107,7 @@ class Team {
     const answer = new Promise((resolve, reject) => {
       const write = AsyncResource.bind((text: string) => void process.stdout.write(text));
       this.#waiters.set(call, { resolve, reject, write });
-      this.#connection.send(order);
+      this.#connection.send(request);
       if (signal.aborted) cancel();
     });
     return answer.finally(() => signal.removeEventListener("abort", cancel));
@@ -134,9 +134,11 @@ class Team {
 }
 
 /** The connection to the team, shared by all tasks of this thread. */
-let sharedConnection: { readonly address: string; readonly team: Promise<Team> } | undefined;
+let sharedConnection:
+  | { readonly address: string; readonly team: Promise<TeamConnection> }
+  | undefined;
 
-async function teamAt(address: string, task: RunningTask): Promise<Team> {
+async function getTeamConnection(address: string, task: RunningTask): Promise<TeamConnection> {
   if (
     sharedConnection?.address !== address ||
     !(await sharedConnection.team.catch(() => undefined))?.isConnected
@@ -146,14 +148,14 @@ async function teamAt(address: string, task: RunningTask): Promise<Team> {
   return sharedConnection.team;
 }
 
-async function connectTo(address: string, task: RunningTask): Promise<Team> {
+async function connectTo(address: string, task: RunningTask): Promise<TeamConnection> {
   const [{ connect }, { messageFromTeam }, { security }] = await Promise.all([
     import("@acme/comm"),
     import("@acme/protocol"),
     task.cluster(),
   ]);
   try {
-    return new Team(await connect(address, { security }), (message) =>
+    return new TeamConnection(await connect(address, { security }), (message) =>
       messageFromTeam.read(message),
     );
   } catch (error) {

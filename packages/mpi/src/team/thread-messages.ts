@@ -27,7 +27,7 @@ export interface ThreadData {
   readonly waiting: SharedArrayBuffer;
 }
 
-export interface RunOrder {
+export interface RunRequest {
   readonly type: "run";
   readonly call: number;
   readonly members: readonly number[];
@@ -37,7 +37,7 @@ export interface RunOrder {
 }
 
 export type ToThread =
-  RunOrder | { readonly type: "abort"; readonly call: number } | { readonly type: "leave" };
+  RunRequest | { readonly type: "abort"; readonly call: number } | { readonly type: "leave" };
 
 export type FromThread =
   | { readonly type: "joined"; readonly rank: number; readonly address: string }
@@ -66,7 +66,7 @@ const operations = [
 ];
 
 /** Shared memory through which the main thread can see which operation the MPI thread is blocked in. */
-export class WaitingCell {
+export class SharedWaitState {
   /** Shared by both threads. */
   readonly memory: SharedArrayBuffer;
   readonly #fields: Float64Array;
@@ -95,7 +95,7 @@ export class WaitingCell {
   }
 }
 
-export const allowedMs = (bytes: number): number => bytes / mpiLimits.slowBytesPerMs;
+export const allowedTransferMs = (bytes: number): number => bytes / mpiLimits.slowBytesPerMs;
 
 /** Prepares frames for transfer to another thread, copying those that are views of a larger buffer. */
 export function prepareTransfer(frames: readonly Uint8Array[]): [Uint8Array[], ArrayBuffer[]] {

@@ -8,7 +8,7 @@ import { type Launcher, prefersOpenMpi } from "../launcher.js";
 import { mpiLimits } from "../limits.js";
 import { FirstMember } from "./lead.js";
 import { die, Member, startMpiThread } from "./member.js";
-import { type FromThread, type ToThread, WaitingCell } from "./thread-messages.js";
+import { type FromThread, SharedWaitState, type ToThread } from "./thread-messages.js";
 
 export interface WorldMember {
   readonly launcher: Launcher;
@@ -25,15 +25,15 @@ export interface WorldMember {
   readonly onFailed: (message: string) => void;
 }
 
-const startedBy = { openmpi: "mpirun", pmi: "mpiexec", slurm: "srun" } as const;
+const launcherCommands = { openmpi: "mpirun", pmi: "mpiexec", slurm: "srun" } as const;
 
 /** Makes this process a member of a team. The process exits when the scheduler closes the team's worker. */
 export async function joinWorld(member: WorldMember): Promise<void> {
   const { launcher, team, ranks, scheduler, security, host, onFailed } = member;
   const name = `team-${team}`;
   // Read this before the first member removes the launcher's variables.
-  const ofLauncher = dataOf(launcher);
-  const first = member.isFirst
+  const launcherData = toThreadData(launcher);
+  const firstMember = member.isFirst
     ? await FirstMember.start({
         size: ranks,
         scheduler,
@@ -44,16 +44,17 @@ export async function joinWorld(member: WorldMember): Promise<void> {
           memoryLimitBytes: null,
           localDirectory: null,
           logLevel: "error",
-          launcher: startedBy[launcher.kind],
+          launcher: launcherCommands[launcher.kind],
         },
         onReady: () => {},
-        onBroken: (reason, thrown) => onFailed(thrown ? `${reason}\n${stackOf(thrown)}` : reason),
+        onBroken: (reason, thrown) =>
+          onFailed(thrown ? `${reason}\n${decodeStack(thrown)}` : reason),
       })
     : null;
   const data = {
-    ...ofLauncher,
+    ...launcherData,
     team,
-    address: first?.address ?? null,
+    address: firstMember?.address ?? null,
     cluster: { address: scheduler, security },
   };
   new Member({ data, security, onFailed });
@@ -66,9 +67,9 @@ export class NonMember {
 
   /** @param onFailed - called if MPI fails to start in this process */
   constructor(launcher: Launcher, onFailed: (message: string) => void) {
-    const waiting = new WaitingCell().memory;
+    const waiting = new SharedWaitState().memory;
     const emptyContext = { team: null, address: null, cluster: { address: "" } };
-    this.#thread = startMpiThread({ ...dataOf(launcher), ...emptyContext, waiting });
+    this.#thread = startMpiThread({ ...toThreadData(launcher), ...emptyContext, waiting });
     this.#finalized = new Promise((resolve) => {
       this.#thread.on("message", (message: FromThread) => {
         if (message.type === "failed") onFailed(message.message);
@@ -93,9 +94,9 @@ export class NonMember {
 
 export { die };
 
-const stackOf = ({ frames }: Serialized) => decodeError(frames).stack;
+const decodeStack = ({ frames }: Serialized) => decodeError(frames).stack;
 
-const dataOf = (launcher: Launcher) => ({
+const toThreadData = (launcher: Launcher) => ({
   isOpenMpi: prefersOpenMpi(launcher),
   library: undefined,
   size: launcher.size,

@@ -37,7 +37,7 @@ const columnMessages = {
 export const messagesInColumns = messageReader(columnMessages);
 
 type Table = MessageOf<typeof columnMessages>;
-type Of<Message, Op> = Extract<Message, { op: Op }>;
+type WithOp<Message, Op> = Extract<Message, { op: Op }>;
 
 /**
  * The columnar codec for the most frequent message in one direction.
@@ -67,24 +67,25 @@ interface Layout<Message extends { op: string }, Folded extends Table> {
   /** Returns the message's value, or undefined if the message cannot be represented in columns. */
   valueOf(message: Message): Uint8Array | undefined;
   /** Creates empty columns with the shared fields of `message`. */
-  begin(message: Message): Folded;
+  createTable(message: Message): Folded;
   /** Appends all fields except key and value. Returns false if the shared fields differ. */
   add(table: Folded, message: Message): boolean;
   row(table: Folded, at: number, value: Uint8Array): Message;
 }
 
-function columns<Message extends { op: string; key: Table["keys"][0] }, Folded extends Table>(
-  layout: Layout<Message, Folded>,
-): Columns<Message> {
+function createColumnCodec<
+  Message extends { op: string; key: Table["keys"][0] },
+  Folded extends Table,
+>(layout: Layout<Message, Folded>): Columns<Message> {
   /** Combines the similar messages starting at `from`. Returns the first index not consumed. */
-  function foldRow(messages: readonly { op: string }[], from: number, into: object[]): number {
+  function foldRun(messages: readonly { op: string }[], from: number, into: object[]): number {
     const values: Uint8Array[] = [];
     let table: Folded | undefined;
     for (let at = from; at < messages.length; at++) {
       const message = messages[at] as Message;
       const value = message.op === layout.single ? layout.valueOf(message) : undefined;
       if (value === undefined || value.length > columnValueBytes) break;
-      table ??= layout.begin(message);
+      table ??= layout.createTable(message);
       if (!layout.add(table, message)) break;
       table.keys.push(message.key);
       table.lengths.push(value.length);
@@ -100,7 +101,7 @@ function columns<Message extends { op: string; key: Table["keys"][0] }, Folded e
     fold(messages) {
       const folded: object[] = [];
       for (let at = 0; at < messages.length; ) {
-        const end = foldRow(messages, at, folded);
+        const end = foldRun(messages, at, folded);
         if (end === at) folded.push(messages[at++]!);
         else at = end;
       }
@@ -109,9 +110,9 @@ function columns<Message extends { op: string; key: Table["keys"][0] }, Folded e
     unfold(map, into) {
       const table = checkTable(messagesInColumns.read(map) as Folded);
       const { lengths, values } = table;
-      const all = into.length + lengths.length;
-      if (all > expandedMessagesMax)
-        throw new LimitError("expandedMessagesMax", all, expandedMessagesMax);
+      const totalCount = into.length + lengths.length;
+      if (totalCount > expandedMessagesMax)
+        throw new LimitError("expandedMessagesMax", totalCount, expandedMessagesMax);
       for (let at = 0, start = 0; at < lengths.length; at++) {
         const end = start + lengths[at]!;
         into.push(layout.row(table, at, lengths.length > 1 ? values.subarray(start, end) : values));
@@ -141,9 +142,9 @@ const noBytes = new Uint8Array(0);
 const isEmpty = (map: unknown): boolean => map instanceof Map && map.size === 0;
 
 /** Columns for `compute-task` messages that share a function and have no dependencies or restrictions. */
-export const computeTasks: Columns<SchedulerToWorker> = columns<
-  Of<SchedulerToWorker, "compute-task">,
-  Of<Table, "compute-tasks">
+export const computeTasks: Columns<SchedulerToWorker> = createColumnCodec<
+  WithOp<SchedulerToWorker, "compute-task">,
+  WithOp<Table, "compute-tasks">
 >({
   single: "compute-task",
   op: "compute-tasks",
@@ -161,7 +162,7 @@ export const computeTasks: Columns<SchedulerToWorker> = columns<
       isEmpty(message.annotations);
     return isPlain ? spec.items : undefined;
   },
-  begin: ({ priority, run_spec, stimulus_id }) => ({
+  createTable: ({ priority, run_spec, stimulus_id }) => ({
     op: "compute-tasks",
     keys: [],
     lengths: [],
@@ -196,9 +197,9 @@ export const computeTasks: Columns<SchedulerToWorker> = columns<
 });
 
 /** Columns for `task-finished` messages with a single compute span and small results of one type. */
-export const tasksFinished: Columns<WorkerToScheduler> = columns<
-  Of<WorkerToScheduler, "task-finished">,
-  Of<Table, "tasks-finished">
+export const tasksFinished: Columns<WorkerToScheduler> = createColumnCodec<
+  WithOp<WorkerToScheduler, "task-finished">,
+  WithOp<Table, "tasks-finished">
 >({
   single: "task-finished",
   op: "tasks-finished",
@@ -214,7 +215,7 @@ export const tasksFinished: Columns<WorkerToScheduler> = columns<
       startstops[0]!.get("action") === "compute";
     return isPlain ? value : undefined;
   },
-  begin: ({ typename, stimulus_id }) => ({
+  createTable: ({ typename, stimulus_id }) => ({
     op: "tasks-finished",
     keys: [],
     lengths: [],
@@ -256,15 +257,15 @@ export const tasksFinished: Columns<WorkerToScheduler> = columns<
 });
 
 /** Columns for `key-in-memory` messages that include a small result. */
-export const keysInMemory: Columns<SchedulerToClient> = columns<
-  Of<SchedulerToClient, "key-in-memory">,
-  Of<Table, "keys-in-memory">
+export const keysInMemory: Columns<SchedulerToClient> = createColumnCodec<
+  WithOp<SchedulerToClient, "key-in-memory">,
+  WithOp<Table, "keys-in-memory">
 >({
   single: "key-in-memory",
   op: "keys-in-memory",
   valueOf: ({ type, workers, result }) =>
     type === undefined && workers === undefined ? result?.loneFrame : undefined,
-  begin: () => ({ op: "keys-in-memory", keys: [], lengths: [], values: noBytes }),
+  createTable: () => ({ op: "keys-in-memory", keys: [], lengths: [], values: noBytes }),
   add: () => true,
   row: ({ keys }, at, value) => ({
     op: "key-in-memory",

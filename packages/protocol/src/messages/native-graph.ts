@@ -46,7 +46,7 @@ const taskTemplate = record({
 });
 export type TaskTemplate = ReturnType<typeof taskTemplate>;
 
-const constraint = integerIn(-1, 2 ** 32);
+const constraintIndex = integerIn(-1, 2 ** 32);
 
 export const nativeGraph = record({
   templates: list(taskTemplate),
@@ -68,7 +68,7 @@ export const nativeGraph = record({
   desired: either(literal("all"), list(count)),
   constraints: list(constraintSpec),
   /** Index into `constraints`, or -1 for no constraint. */
-  constraint_of: either(constraint, list(constraint)),
+  constraint_of: either(constraintIndex, list(constraintIndex)),
   retries: either(count, mapOf(count, count)),
   user_priority: either(number, mapOf(count, number)),
 });
@@ -91,12 +91,12 @@ const itemBytes = 4;
  * Builds a graph with a dummy function that cannot be run, for warm-up, tests and benchmarks.
  *
  * @param rows - for each task, the indices of its dependencies
- * @param given - fields that override the defaults
+ * @param overrides - fields that override the defaults
  */
 export function outlineGraph(
   keys: readonly string[],
   rows: readonly (readonly number[])[] = [],
-  given: Partial<NativeGraph> = {},
+  overrides: Partial<NativeGraph> = {},
 ): NativeGraph {
   const offsets = Uint32Array.from({ length: keys.length + 1 }, (_, i) => i * itemBytes);
   const items = [new Uint8Array(offsets.buffer), new Uint8Array(keys.length * itemBytes)];
@@ -110,17 +110,19 @@ export function outlineGraph(
     items: Serialized.acme(items),
     buffers: null,
     buffer_of: new Map(),
-    dependencies: rows.some(({ length }) => length > 0) ? Serialized.acme(sparse(rows)) : null,
+    dependencies: rows.some(({ length }) => length > 0)
+      ? Serialized.acme(encodeSparseRows(rows))
+      : null,
     desired: "all",
     constraints: [],
     constraint_of: -1,
     retries: 0,
     user_priority: 0,
-    ...given,
+    ...overrides,
   };
 }
 
-function sparse(rows: readonly (readonly number[])[]): Uint8Array[] {
+function encodeSparseRows(rows: readonly (readonly number[])[]): Uint8Array[] {
   const offsets = new Uint32Array(rows.length + 1);
   for (const [i, row] of rows.entries()) offsets[i + 1] = (offsets[i] as number) + row.length;
   const indices = Uint32Array.from(rows.flat());

@@ -3,7 +3,6 @@
 import {
   amount,
   anything,
-  asSent,
   bool,
   byteCount,
   bytes,
@@ -26,6 +25,7 @@ import {
   seconds,
   slotCount,
   text,
+  verbatim,
   workerName,
 } from "./schema.js";
 import { workerStatus } from "./streams.js";
@@ -237,14 +237,14 @@ const schedulerRequests = {
   get_story: { keys_or_stimuli: list(key) },
   /** acme only: returns text that explains why a task is not running. */
   explain: { key },
-  set_metadata: { keys: list(key), value: asSent },
-  get_metadata: { keys: list(key), default: optional(asSent) },
+  set_metadata: { keys: list(key), value: verbatim },
+  get_metadata: { keys: list(key), default: optional(verbatim) },
   versions: {},
   /** `successor` (acme only) means that a new scheduler has taken over, and peers should connect to it. */
   terminate: { successor: optional(bool) },
 };
 
-const worker = {
+const workerRequests = {
   identity: {},
   /** Returns {status: "OK", data}, which the caller acknowledges with "OK", or {status: "busy"}. */
   get_data: { keys: list(key), who: requester, serializers: optional(anything) },
@@ -267,7 +267,7 @@ const worker = {
   terminate: { reason: optional(text) },
 };
 
-const nanny = {
+const nannyRequests = {
   identity: {},
   instantiate: {},
   kill: { reason: optional(text), timeout: optional(amount) },
@@ -285,7 +285,7 @@ const pickle = either(bytes, payload);
 const plugin = { plugin: bytes, name, idempotent: optional(bool) };
 
 /** Administrative requests: data placement, plugins, profiles, logs and dumps. */
-const operations = {
+const adminRequests = {
   /** Returns nil, or {status: "partial-fail", keys} with the keys that no worker holds. */
   replicate: {
     keys: list(key),
@@ -347,7 +347,7 @@ const operations = {
   logs: { n: optional(count) },
   /** Returns {address: [[level, line]]}. */
   worker_logs: { n: optional(count), workers, nanny: optional(bool) },
-  log_event: { topic: either(name, list(name)), msg: asSent },
+  log_event: { topic: either(name, list(name)), msg: verbatim },
   /** Returns [[seconds, message]] for one topic, or {topic: [[seconds, message]]} for all. */
   events: { topic: optional(name) },
   /** Returns [{key, worker, status, nbytes, thread, type, typename, startstops, …}]. */
@@ -392,7 +392,7 @@ const operations = {
   /** Returns the time at which the cluster became idle, in epoch seconds, or nil while it is busy. */
   check_idle: {},
   /** Every Dask server supports `echo` and `dump_state`. */
-  echo: { data: optional(asSent) },
+  echo: { data: optional(verbatim) },
   dump_state: { exclude: optional(list(name)) },
 };
 
@@ -413,14 +413,14 @@ const extensionRequests = {
   variable_set: {
     name: key,
     key: optional(key),
-    data: optional(asSent),
+    data: optional(verbatim),
     timeout,
     client: optional(name),
   },
   /** Returns {type: "msgpack", value} or {type: "Future", value: key, token, state, exception?, …}. */
   variable_get: { name: key, client: optional(name), timeout },
   queue_create: { name: key, maxsize: optional(capacity) },
-  queue_put: { name: key, key: optional(key), data: optional(asSent), timeout },
+  queue_put: { name: key, key: optional(key), data: optional(verbatim), timeout },
   /** Returns a record like that of `variable_get` but without a token, or a list of them with `batch`. */
   queue_get: { name: key, timeout, batch: optional(either(bool, integer)) },
   queue_qsize: { name: key },
@@ -468,9 +468,9 @@ export type ExtensionRequest = MessageOf<typeof extensionRequests>;
 /** The ops of all {@link ExtensionRequest}s, for code that only forwards them. */
 export const extensionOps = Object.keys(extensionRequests) as readonly ExtensionRequest["op"][];
 
-const scheduler = { ...operations, ...schedulerRequests, ...extensionRequests };
+const allSchedulerRequests = { ...adminRequests, ...schedulerRequests, ...extensionRequests };
 
-export type SchedulerRequest = MessageOf<typeof scheduler>;
+export type SchedulerRequest = MessageOf<typeof allSchedulerRequests>;
 /**
  * Selects the workers that a cluster manager's query covers (default: all). Workers and tasks of another
  * `lang` are ignored. Workers outside `jobs` can take tasks and data, but the manager cannot start or stop
@@ -481,8 +481,8 @@ export type OwnWorkers = {
     | Extract<SchedulerRequest, { op: "adaptive_target" }>[K]
     | undefined;
 };
-export type WorkerRequest = MessageOf<typeof worker>;
-export type NannyRequest = MessageOf<typeof nanny>;
-export const schedulerRequest = messageReader(scheduler);
-export const workerRequest = messageReader(worker);
-export const nannyRequest = messageReader(nanny);
+export type WorkerRequest = MessageOf<typeof workerRequests>;
+export type NannyRequest = MessageOf<typeof nannyRequests>;
+export const schedulerRequest = messageReader(allSchedulerRequests);
+export const workerRequest = messageReader(workerRequests);
+export const nannyRequest = messageReader(nannyRequests);

@@ -42,7 +42,7 @@ type OptionalNames<F> = {
 type ValueOf<R> = R extends OptionalField<infer T> ? T : R extends Field<infer T> ? T : never;
 
 /** The object type that a set of fields reads. */
-type Read<F> = { [K in RequiredNames<F>]: ValueOf<F[K]> } & {
+type RecordOf<F> = { [K in RequiredNames<F>]: ValueOf<F[K]> } & {
   [K in OptionalNames<F>]?: ValueOf<F[K]>;
 };
 
@@ -51,12 +51,12 @@ type Schemas = Record<string, Fields>;
 
 /** The closed union of messages that a table of schemas describes. */
 export type MessageOf<S extends Schemas> = {
-  [Op in keyof S & string]: { op: Op } & Read<S[Op]>;
+  [Op in keyof S & string]: { op: Op } & RecordOf<S[Op]>;
 }[keyof S & string];
 
-function throwInvalid(path: string, wanted: string, value: unknown): never {
+function throwInvalid(path: string, expected: string, value: unknown): never {
   const got = value === null ? "nil" : value === undefined ? "nothing" : typeof value;
-  throw new WireFormatError(`Expected ${wanted} at ${path}, got ${got}`, { path });
+  throw new WireFormatError(`Expected ${expected} at ${path}, got ${got}`, { path });
 }
 
 /** Accepts any value. Its depth is limited, because it may be forwarded inside other messages. */
@@ -66,7 +66,7 @@ export const anything: Field<unknown> = defineField({ type: "anything" }, (value
 });
 
 /** Like `anything`, but keeps whole floats as floats, for values that are returned to the user. */
-export const asSent: Field<unknown> = defineField({ type: "anything" }, (value, path) => {
+export const verbatim: Field<unknown> = defineField({ type: "anything" }, (value, path) => {
   if (typeof value === "object" && value !== null) checkDepth(value, path, 1);
   return value ?? null;
 });
@@ -79,14 +79,14 @@ function checkDepth(value: object, path: string, depth: number): boolean {
   if (value instanceof WholeFloat) return true;
   if (value instanceof Uint8Array || value instanceof Serialized || value instanceof Pickled)
     return false;
-  let found = false;
+  let hasWholeFloat = false;
   for (const items of value instanceof Map ? [value.keys(), value.values()] : [value]) {
     for (const item of items as Iterable<unknown>) {
       if (typeof item !== "object" || item === null) continue;
-      if (checkDepth(item, path, depth + 1)) found = true;
+      if (checkDepth(item, path, depth + 1)) hasWholeFloat = true;
     }
   }
-  return found;
+  return hasWholeFloat;
 }
 
 /** A field with a cheap type test, so that `either` can choose it without catching errors. */
@@ -94,23 +94,27 @@ export interface PlainField<T> extends Field<T> {
   readonly is: (value: unknown) => boolean;
 }
 
-function plain<T>(shape: Shape, wanted: string, is: (value: unknown) => boolean): PlainField<T> {
+function plainField<T>(
+  shape: Shape,
+  expected: string,
+  is: (value: unknown) => boolean,
+): PlainField<T> {
   const read = (value: unknown, path: string): T =>
-    is(value) ? (value as T) : throwInvalid(path, wanted, value);
+    is(value) ? (value as T) : throwInvalid(path, expected, value);
   return Object.assign(read, { is, shape });
 }
 
-const { MAX_SAFE_INTEGER: most } = Number;
+const { MAX_SAFE_INTEGER: maxSafeInteger } = Number;
 
-export const text = plain<string>(
+export const text = plainField<string>(
   { type: "text" },
   "a string",
   (value) => typeof value === "string",
 );
 
 /** A user's note, such as a cancel reason. Never rejected: objects become "unknown", other values text. */
-export const freeText: Field<string> = defineField(anything.shape, (given) => {
-  const value = plainNumber(given);
+export const freeText: Field<string> = defineField(anything.shape, (rawValue) => {
+  const value = plainNumber(rawValue);
   return typeof value === "object" ? "unknown" : String(value);
 });
 
@@ -135,32 +139,32 @@ export const name: PlainField<string> = Object.assign(
 
 /** An integer within inclusive bounds. Python may send it as a float. */
 export function integerIn(min: number, max: number): PlainField<number> {
-  const isAny = min === -most && max === most;
-  const wanted = isAny ? "an integer" : `an integer from ${min} to ${max}`;
-  const is = (given: unknown): boolean => {
-    const value = plainNumber(given);
+  const isUnbounded = min === -maxSafeInteger && max === maxSafeInteger;
+  const expected = isUnbounded ? "an integer" : `an integer from ${min} to ${max}`;
+  const is = (rawValue: unknown): boolean => {
+    const value = plainNumber(rawValue);
     return Number.isSafeInteger(value) && min <= Number(value) && Number(value) <= max;
   };
   const read = (value: unknown, path: string): number => {
     if (typeof value === "number" && value % 1 === 0 && min <= value && value <= max) return value;
-    return is(value) ? (plainNumber(value) as number) : throwInvalid(path, wanted, value);
+    return is(value) ? (plainNumber(value) as number) : throwInvalid(path, expected, value);
   };
   return Object.assign(read, { is, shape: { type: "integer", min, max } as const });
 }
 
-export const integer = integerIn(-most, most);
-export const count = integerIn(0, most);
+export const integer = integerIn(-maxSafeInteger, maxSafeInteger);
+export const count = integerIn(0, maxSafeInteger);
 
 /** A maximum count. Huge values are clamped, since users pass `math.inf` or `sys.maxsize` for no limit. */
-export const capacity: Field<number> = defineField(integer.shape, (given, path) => {
-  const value = plainNumber(given);
-  const isHuge = (typeof value === "number" || typeof value === "bigint") && value > most;
-  return isHuge ? most : integer(given, path);
+export const capacity: Field<number> = defineField(integer.shape, (rawValue, path) => {
+  const value = plainNumber(rawValue);
+  const isHuge = (typeof value === "number" || typeof value === "bigint") && value > maxSafeInteger;
+  return isHuge ? maxSafeInteger : integer(rawValue, path);
 });
 
 export const byteCount = integerIn(0, fieldLimits.valueBytes);
 export const slotCount = integerIn(0, fieldLimits.slots);
-export const bytes = plain<Uint8Array>(
+export const bytes = plainField<Uint8Array>(
   { type: "bytes" },
   "bytes",
   (value) => value instanceof Uint8Array,
@@ -173,10 +177,10 @@ const isNumber = (value: unknown): boolean =>
 function numberIn(min: number, max: number): PlainField<number> {
   const is = (value: unknown): boolean =>
     isNumber(value) && min <= Number(value) && Number(value) <= max;
-  const wanted = max === Number.MAX_VALUE ? "a finite number" : `a number from ${min} to ${max}`;
+  const expected = max === Number.MAX_VALUE ? "a finite number" : `a number from ${min} to ${max}`;
   const read = (value: unknown, path: string): number => {
     if (typeof value === "number" && min <= value && value <= max) return value;
-    return is(value) ? Number(value) : throwInvalid(path, wanted, value);
+    return is(value) ? Number(value) : throwInvalid(path, expected, value);
   };
   return Object.assign(read, { is, shape: { type: "number", min, max } as const });
 }
@@ -186,13 +190,13 @@ export const amount = numberIn(0, Number.MAX_VALUE);
 export const seconds = numberIn(-fieldLimits.seconds, fieldLimits.seconds);
 
 /** A serialized or pickled payload. */
-export const payload = plain<Serialized | Pickled>(
+export const payload = plainField<Serialized | Pickled>(
   { type: "payload" },
   "a payload",
   (value) => value instanceof Serialized || value instanceof Pickled,
 );
 
-export const serialized = plain<Serialized>(
+export const serialized = plainField<Serialized>(
   { type: "serialized" },
   "a serialized payload",
   (value) => value instanceof Serialized,
@@ -219,7 +223,7 @@ function canonicalKey(value: unknown, path: string): string {
 }
 
 /** Reads an element of a list or map. For speed, the element's path is only built on failure. */
-function partOf<T>(field: Field<T>, value: unknown, path: string, part: number | string): T {
+function readElement<T>(field: Field<T>, value: unknown, path: string, part: number | string): T {
   try {
     return field(value, path);
   } catch {
@@ -230,10 +234,10 @@ function partOf<T>(field: Field<T>, value: unknown, path: string, part: number |
 /** Also accepts a set, because Dask sends sets, tuples and lists for the same field. */
 export function list<T>(item: Field<T>): Field<T[]> {
   return defineField({ type: "list", of: item.shape }, (value, path) => {
-    const given = value instanceof Set ? [...value] : value;
-    if (!Array.isArray(given)) return throwInvalid(path, "a list", value);
+    const elements = value instanceof Set ? [...value] : value;
+    if (!Array.isArray(elements)) return throwInvalid(path, "a list", value);
     const items: T[] = [];
-    for (let i = 0; i < given.length; i++) items.push(partOf(item, given[i], path, i));
+    for (let i = 0; i < elements.length; i++) items.push(readElement(item, elements[i], path, i));
     return items;
   });
 }
@@ -243,28 +247,28 @@ export function mapOf<K, V>(keyField: Field<K>, valueField: Field<V>): Field<Map
   const shape: Shape = { type: "map", key: keyField.shape, of: valueField.shape };
   return defineField(shape, (value, path) => {
     if (!(value instanceof Map)) throwInvalid(path, "a map", value);
-    const read = value as Map<K, V>;
+    const inputMap = value as Map<K, V>;
     let isSame = true;
-    for (const [k, v] of read) {
-      const key = partOf(keyField, k, path, "key");
-      const item = partOf(valueField, v, path, "value");
+    for (const [k, v] of inputMap) {
+      const key = readElement(keyField, k, path, "key");
+      const item = readElement(valueField, v, path, "value");
       if (key !== k || item !== v) isSame = false;
     }
-    if (isSame) return read;
-    return new Map(Array.from(read, ([k, v]) => [keyField(k, path), valueField(v, path)]));
+    if (isSame) return inputMap;
+    return new Map(Array.from(inputMap, ([k, v]) => [keyField(k, path), valueField(v, path)]));
   });
 }
 
-export function record<F extends Fields>(fields: F): Field<Read<F>> {
+export function record<F extends Fields>(fields: F): Field<RecordOf<F>> {
   const read = compile(fields);
-  return defineField({ type: "record", fields: shapesOf(fields) }, (value, path) => {
+  return defineField({ type: "record", fields: fieldShapes(fields) }, (value, path) => {
     if (!(value instanceof Map)) throwInvalid(path, "a map", value);
-    return read(value as Map<unknown, unknown>, {}, path) as Read<F>;
+    return read(value as Map<unknown, unknown>, {}, path) as RecordOf<F>;
   });
 }
 
 export function literal<const T extends string>(...allowed: readonly T[]): PlainField<T> {
-  return plain<T>({ type: "literal", allowed }, allowed.join(" or "), (value) =>
+  return plainField<T>({ type: "literal", allowed }, allowed.join(" or "), (value) =>
     allowed.includes(value as T),
   );
 }
@@ -286,9 +290,9 @@ export function either<A, B>(first: PlainField<A>, second: Field<B>): Field<A | 
  * workerNameOf(["10.0.0.1", 4000]); // "10.0.0.1:4000"
  * ```
  */
-export function workerNameOf(given: unknown): string {
-  if (!Array.isArray(given) || given.length !== 2) return String(given);
-  const [host = "", port] = given.map(String);
+export function workerNameOf(rawValue: unknown): string {
+  if (!Array.isArray(rawValue) || rawValue.length !== 2) return String(rawValue);
+  const [host = "", port] = rawValue.map(String);
   return host.includes(":") && !host.startsWith("[") ? `[${host}]:${port}` : `${host}:${port}`;
 }
 
@@ -314,7 +318,7 @@ export function optional<T>(field: Field<T>): OptionalField<T> {
   return Object.assign(read, { optional: true as const, shape });
 }
 
-function shapesOf(fields: Fields): Readonly<Record<string, Shape>> {
+function fieldShapes(fields: Fields): Readonly<Record<string, Shape>> {
   return Object.fromEntries(Object.entries(fields).map(([name, { shape }]) => [name, shape]));
 }
 
@@ -330,11 +334,11 @@ function compile(fields: Fields): CompiledReader {
   return (map, into, at) => {
     for (let i = 0; i < names.length; i++) {
       const name = names[i] as string;
-      const read = (readers[i] as Field<unknown>)(
+      const fieldValue = (readers[i] as Field<unknown>)(
         map.get(name),
         at === "" ? name : `${at}.${name}`,
       );
-      if (read !== undefined) into[name] = read;
+      if (fieldValue !== undefined) into[name] = fieldValue;
     }
     return into;
   };
@@ -360,7 +364,7 @@ export function messageReader<S extends Schemas>(schemas: S): MessageReader<Mess
   for (const [op, fields] of Object.entries(schemas)) table.set(op, compile(fields));
   return {
     ops: Object.keys(schemas),
-    shapes: new Map(Object.entries(schemas).map(([op, fields]) => [op, shapesOf(fields)])),
+    shapes: new Map(Object.entries(schemas).map(([op, fields]) => [op, fieldShapes(fields)])),
     read(value) {
       if (!(value instanceof Map)) throwInvalid("message", "a map with an op", value);
       const map = value as Map<unknown, unknown>;
@@ -390,11 +394,11 @@ const secondsPerUnit: Readonly<Record<string, number>> = {
   d: 86_400,
 };
 
-const pattern = /^\s*([+-]?(?:\d+\.?\d*|\.\d+)(?:e[+-]?\d+)?)?\s*([a-z]*)\s*$/i;
+const durationPattern = /^\s*([+-]?(?:\d+\.?\d*|\.\d+)(?:e[+-]?\d+)?)?\s*([a-z]*)\s*$/i;
 
-function secondsOf(text: string): number | undefined {
+function parseSeconds(text: string): number | undefined {
   if (text.length > 64) return undefined;
-  const [, amount, unit = ""] = pattern.exec(text) ?? [];
+  const [, amount, unit = ""] = durationPattern.exec(text) ?? [];
   if (amount === undefined && unit === "") return undefined;
   const word = unit.toLowerCase();
   const factor = word === "" ? 1 : (secondsPerUnit[word] ?? secondsPerUnit[word.slice(0, -1)]);
@@ -406,17 +410,17 @@ function secondsOf(text: string): number | undefined {
  * that later code only sees numbers. A negative duration has already expired.
  */
 export const duration: Field<number> = Object.assign(
-  (given: unknown, path: string): number => {
-    const value = plainNumber(given);
+  (rawValue: unknown, path: string): number => {
+    const value = plainNumber(rawValue);
     const seconds =
       typeof value === "string"
-        ? secondsOf(value)
+        ? parseSeconds(value)
         : typeof value === "number" || typeof value === "bigint"
           ? Number(value)
           : undefined;
-    const { seconds: most } = fieldLimits;
+    const { seconds: maxSeconds } = fieldLimits;
     if (seconds !== undefined && !Number.isNaN(seconds)) {
-      return Math.max(-most, Math.min(seconds, most));
+      return Math.max(-maxSeconds, Math.min(seconds, maxSeconds));
     }
     throw new WireFormatError(`Expected seconds or a text such as "30 s" at ${path}`, { path });
   },

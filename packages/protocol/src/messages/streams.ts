@@ -5,7 +5,6 @@ import {
   amount,
   anyKey,
   anything,
-  asSent,
   bool,
   byteCount,
   bytes,
@@ -28,6 +27,7 @@ import {
   seconds,
   serialized,
   text,
+  verbatim,
 } from "./schema.js";
 
 /**
@@ -72,7 +72,7 @@ const workerMessages = {
     nbytes: byteCount,
     type: nullable(wireBytes),
     typename: name,
-    metadata: optional(asSent),
+    metadata: optional(verbatim),
     thread: optional(anything),
     startstops: list(startStop),
     stimulus_id: name,
@@ -111,7 +111,7 @@ const workerMessages = {
     /** acme only, with `closing_gracefully`: the worker stays until its running tasks have ended. */
     drain: optional(bool),
   },
-  "log-event": { topic: either(name, list(name)), msg: asSent },
+  "log-event": { topic: either(name, list(name)), msg: verbatim },
   "keep-alive": {},
   "close-stream": {},
 };
@@ -197,7 +197,7 @@ const clientMessages = {
     fifo_timeout: optional(either(number, name)),
     actors: optional(either(bool, list(key))),
     user_priority: optional(either(number, mapOf(key, number))),
-    annotations: optional(asSent),
+    annotations: optional(verbatim),
     stimulus_id: optional(name),
   },
   "client-releases-keys": { keys: list(anyKey) },

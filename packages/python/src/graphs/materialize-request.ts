@@ -25,17 +25,20 @@ export type MaterializeRequest =
 /**
  * Builds the first request for a graph, without copying its frames.
  *
- * @param isWhole - whether to include large buffers, which is necessary if unpickling reads them. Otherwise
+ * @param includesBuffers - whether to include large buffers, which is necessary if unpickling reads them. Otherwise
  *   Python receives only their sizes, and replies with the ranges that each task uses
  */
-export function materializeRequest(graph: FoldedGraph, isWhole: boolean): MaterializeRequest {
-  return { frames: framesOf(graph, isWhole) };
+export function materializeRequest(
+  graph: FoldedGraph,
+  includesBuffers: boolean,
+): MaterializeRequest {
+  return { frames: encodeGraph(graph, includesBuffers) };
 }
 
 /**
  * Starts unfolding several graphs with one request.
  *
- * @param isWhole - as for {@link materializeRequest}
+ * @param includesBuffers - as for {@link materializeRequest}
  * @returns the first answer for each graph that Python processed, in order
  * @example
  * ```ts
@@ -45,21 +48,21 @@ export function materializeRequest(graph: FoldedGraph, isWhole: boolean): Materi
  */
 export async function firstAnswers(
   graphs: readonly FoldedGraph[],
-  isWhole: boolean,
+  includesBuffers: boolean,
   ask: (request: MaterializeRequest) => Promise<Uint8Array>,
 ): Promise<Uint8Array[]> {
-  const each = graphs.map((graph) => framesOf(graph, isWhole));
-  const frames = each.flat();
+  const framesPerGraph = graphs.map((graph) => encodeGraph(graph, includesBuffers));
+  const frames = framesPerGraph.flat();
   // Do not batch a single graph: it may be large, and joining answers copies them.
-  if (each.length === 1) return [await ask({ frames })];
-  return splitPieces(await ask({ frames, counts: each.map(({ length }) => length) }));
+  if (framesPerGraph.length === 1) return [await ask({ frames })];
+  return splitPieces(await ask({ frames, counts: framesPerGraph.map(({ length }) => length) }));
 }
 
-function framesOf(graph: FoldedGraph, isWhole: boolean): Uint8Array[] {
+function encodeGraph(graph: FoldedGraph, includesBuffers: boolean): Uint8Array[] {
   const { expr_ser, keys, internal_priority, annotations } = graph;
-  const missing = isWhole ? new Map<number, number>() : sizesOfLarge(expr_ser);
+  const missing = includesBuffers ? new Map<number, number>() : largeBufferSizes(expr_ser);
   return encodeMessage({
-    expr_ser: without(expr_ser, missing) ?? null,
+    expr_ser: omitBuffers(expr_ser, missing) ?? null,
     missing,
     keys,
     internal_priority: internal_priority ?? null,
@@ -68,36 +71,41 @@ function framesOf(graph: FoldedGraph, isWhole: boolean): Uint8Array[] {
 }
 
 /** Returns the sizes of a pickled graph's large buffers, by frame index. */
-function sizesOfLarge(folded: FoldedGraph["expr_ser"]): Map<number, number> {
+function largeBufferSizes(pickled: FoldedGraph["expr_ser"]): Map<number, number> {
   const sizes = new Map<number, number>();
-  if (!(folded instanceof Serialized) || folded.header.get("serializer") !== "pickle") return sizes;
-  if (folded.header.has("compression") || folded.header.has("split-offsets")) return sizes;
-  for (const [at, { byteLength }] of folded.frames.entries()) {
+  if (!(pickled instanceof Serialized) || pickled.header.get("serializer") !== "pickle")
+    return sizes;
+  if (pickled.header.has("compression") || pickled.header.has("split-offsets")) return sizes;
+  for (const [at, { byteLength }] of pickled.frames.entries()) {
     if (at > 0 && byteLength > smallFrameBytes) sizes.set(at, byteLength);
   }
   return sizes;
 }
 
-function without(
-  folded: FoldedGraph["expr_ser"],
+function omitBuffers(
+  pickled: FoldedGraph["expr_ser"],
   missing: ReadonlyMap<number, number>,
 ): FoldedGraph["expr_ser"] {
-  if (folded === undefined || missing.size === 0) return folded;
-  const frames = folded.frames.map((frame, at) => (missing.has(at) ? new Uint8Array(0) : frame));
-  return new Serialized(folded.headerBytes, frames);
+  if (pickled === undefined || missing.size === 0) return pickled;
+  const frames = pickled.frames.map((frame, at) => (missing.has(at) ? new Uint8Array(0) : frame));
+  return new Serialized(pickled.headerBytes, frames);
 }
 
 /** Wraps a question in a `run` request for an unmodified Dask worker. Large frames are not copied. */
 export function unfoldRequest(request: MaterializeRequest): RunFields<Pickled> {
-  const { bytes, buffers } = writePickle(ticketOf(request), { outOfBandBytes: smallFrameBytes });
+  const { bytes, buffers } = writePickle(buildTicket(request), { outOfBandBytes: smallFrameBytes });
   return runRequest("aside", "acme_unfold", Pickled.of(bytes, buffers));
 }
 
 /** As {@link unfoldRequest}, for programs that expect plain bytes: all frames are copied into them. */
 export const runFields = (request: MaterializeRequest): RunFields =>
-  runRequest("aside", "acme_unfold", writePickle(new Map([["ticket", ticketOf(request)]])).bytes);
+  runRequest(
+    "aside",
+    "acme_unfold",
+    writePickle(new Map([["ticket", buildTicket(request)]])).bytes,
+  );
 
-function ticketOf(request: MaterializeRequest): PickleNode {
+function buildTicket(request: MaterializeRequest): PickleNode {
   const keywords = new Map(Object.entries(request) as [string, PickleNode][]);
   const frames = "frames" in request ? request.frames.map((one) => new PyBuffer(one)) : null;
   keywords.set("frames", frames);
@@ -107,17 +115,17 @@ function ticketOf(request: MaterializeRequest): PickleNode {
   return new PyObject("call", Ticket, [programFunction("materialize", "reply"), keywords]);
 }
 
-const frame = 0x95;
+const frameOpcode = 0x95;
 const headBytes = 2;
 /** The opcodes of long strings and bytes, with the size of their length field and their Python type. */
-const long = new Map<number, readonly [number, string]>([
+const longValueOpcodes = new Map<number, readonly [number, string]>([
   [0x42, [4, "bytes"]],
   [0x8e, [8, "bytes"]],
   [0x58, [4, "str"]],
   [0x8d, [8, "str"]],
 ]);
 /** Operand sizes of the opcodes that can appear outside frames. Python does not frame fewer than 4 bytes. */
-const short = new Map<number, number>([
+const operandSizes = new Map<number, number>([
   ...[0x28, 0x29, 0x2e, 0x52, 0x5d, 0x61, 0x62, 0x65, 0x73, 0x74, 0x75, 0x7d].map(bareOpcode),
   ...[0x81, 0x85, 0x86, 0x87, 0x88, 0x89, 0x8f, 0x90, 0x91, 0x92, 0x94, 0x97, 0x98].map(bareOpcode),
   ...[0x4b, 0x68].map((opcode): [number, number] => [opcode, 1]),
@@ -134,45 +142,49 @@ function bareOpcode(opcode: number): [number, number] {
  * full parse.
  *
  * @returns the graph for materialize.py, with each long value replaced by an `_acme_kept` call that names
- *   its buffer; or `folded` itself if it has no long values or an unexpected layout
+ *   its buffer; or `pickled` itself if it has no long values or an unexpected layout
  */
-export function thinGraph(folded: Serialized): Serialized {
-  const [pickle, ...buffers] = folded.frames;
-  if (pickle === undefined || pickle.byteLength <= smallFrameBytes) return folded;
-  if (folded.header.get("serializer") !== "pickle" || folded.header.has("compression")) {
-    return folded;
+export function thinGraph(pickled: Serialized): Serialized {
+  const [pickle, ...buffers] = pickled.frames;
+  if (pickle === undefined || pickle.byteLength <= smallFrameBytes) return pickled;
+  if (pickled.header.get("serializer") !== "pickle" || pickled.header.has("compression")) {
+    return pickled;
   }
-  const extracted = extractBuffers(pickle, folded.frames.length);
-  if (extracted === null || extracted.long.length === 0) return folded;
-  const thin = Buffer.concat(extracted.rest);
-  return new Serialized(folded.header, [thin, ...buffers, ...extracted.long]);
+  const extracted = extractBuffers(pickle, pickled.frames.length);
+  if (extracted === null || extracted.long.length === 0) return pickled;
+  const strippedPickle = Buffer.concat(extracted.rest);
+  return new Serialized(pickled.header, [strippedPickle, ...buffers, ...extracted.long]);
 }
 
 function extractBuffers(pickle: Uint8Array, firstNumber: number) {
   const bytes = Buffer.from(pickle.buffer, pickle.byteOffset, pickle.byteLength);
   if (bytes[0] !== 0x80) return null;
   const rest: Uint8Array[] = [bytes.subarray(0, headBytes)];
-  const found: Uint8Array[] = [];
+  const longValues: Uint8Array[] = [];
   for (let at = headBytes; at < bytes.byteLength; ) {
     const opcode = bytes[at] as number;
-    const [wordBytes, kind] = opcode === frame ? [8, null] : (long.get(opcode) ?? [0, null]);
+    const [wordBytes, kind] =
+      opcode === frameOpcode ? [8, null] : (longValueOpcodes.get(opcode) ?? [0, null]);
     const start = at + 1 + wordBytes;
     if (start > bytes.byteLength) return null;
-    const length = wordBytes === 0 ? short.get(opcode) : lengthAt(bytes, at + 1, wordBytes);
+    const length = wordBytes === 0 ? operandSizes.get(opcode) : lengthAt(bytes, at + 1, wordBytes);
     if (length === undefined || start + length > bytes.byteLength) return null;
     const end = start + length;
-    if (kind === null) rest.push(bytes.subarray(opcode === frame ? start : at, end));
-    else rest.push(call(kind, firstNumber + found.push(bytes.subarray(start, end)) - 1));
+    if (kind === null) rest.push(bytes.subarray(opcode === frameOpcode ? start : at, end));
+    else
+      rest.push(
+        encodeBufferRef(kind, firstNumber + longValues.push(bytes.subarray(start, end)) - 1),
+      );
     at = end;
   }
-  return { rest, long: found };
+  return { rest, long: longValues };
 }
 
 const lengthAt = (bytes: Buffer, at: number, wordBytes: number): number =>
   wordBytes === 4 ? bytes.readUInt32LE(at) : Number(bytes.readBigUInt64LE(at));
 
 /** Encodes an `_acme_kept` call with GLOBAL, BININT, TUPLE1 and REDUCE, none of which changes the memo. */
-function call(kind: string, number: number): Uint8Array {
+function encodeBufferRef(kind: string, number: number): Uint8Array {
   const integer = Buffer.alloc(4);
   integer.writeInt32LE(number);
   return Buffer.concat([Buffer.from(`c_acme_kept\n${kind}\nJ`), integer, Buffer.of(0x85, 0x52)]);

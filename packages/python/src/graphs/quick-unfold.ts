@@ -23,7 +23,7 @@ import {
 import { readPickle } from "../pickle/read-pickle.js";
 import { writePickle } from "../pickle/write-pickle.js";
 import { programFunction } from "../python-programs.js";
-import { keyOfNode } from "../specs/run-spec.js";
+import { nodeToTaskKey } from "../specs/run-spec.js";
 import type { FoldedGraph } from "./materialize-request.js";
 
 /** PROTO 5 and FRAME, whose length follows. */
@@ -36,7 +36,7 @@ const picklePrefix = Buffer.from(
 );
 /** Matches `}, token, {})`, the fixed-length bytes that follow the task. */
 const pickleSuffix = /^s\x8c\x20[0-9a-f]{32}\x94\}\x94t\x94R\x94\.$/;
-const closingBytes = 43;
+const suffixBytes = 43;
 /** A task's fields, in the order of their names: _data_producer, _dependencies, …, key, kwargs. */
 const stateLength = 9;
 const keyField = 7;
@@ -50,22 +50,22 @@ export interface QuickGraph {
 
 /** @returns null if only Python can unfold it */
 export function quickUnfold(graph: FoldedGraph): QuickGraph | null {
-  const { expr_ser: folded, keys } = graph;
-  if (!(folded instanceof Serialized) || keys.length !== 1) return null;
-  const [pickle, ...buffers] = folded.frames;
-  if (pickle === undefined || folded.header.get("serializer") !== "pickle") return null;
-  if (folded.header.has("compression") || folded.header.has("split-offsets")) return null;
+  const { expr_ser: pickled, keys } = graph;
+  if (!(pickled instanceof Serialized) || keys.length !== 1) return null;
+  const [pickle, ...buffers] = pickled.frames;
+  if (pickle === undefined || pickled.header.get("serializer") !== "pickle") return null;
+  if (pickled.header.has("compression") || pickled.header.has("split-offsets")) return null;
   const task = truncateAfterTask(pickle);
   if (task === null) return null;
   try {
-    const annotations = annotationsOf(graph.annotations);
+    const annotations = readAnnotations(graph.annotations);
     const tree = readPickle(pickle, buffers);
-    const info = taskInfoOf(tree);
+    const info = readTaskInfo(tree);
     if (annotations === null || info === null) return null;
     if (info.key !== taskKey(keys[0])) return null;
-    const { names, mayFail } = importsOf(tree);
-    const read = mayFail ? guardTask(info.keyNode, task, buffers) : task;
-    const spec = new Pickled({ "pickled-obj": read }, buffers);
+    const { names, mayFail } = listImports(tree);
+    const taskPickle = mayFail ? guardTask(info.keyNode, task, buffers) : task;
+    const spec = new Pickled({ "pickled-obj": taskPickle }, buffers);
     return { graph: singleTaskGraph(info, spec, annotations), names };
   } catch (error) {
     if (isAcmeError(error)) return null;
@@ -78,7 +78,7 @@ function truncateAfterTask(pickle: Uint8Array): Uint8Array | null {
   const { byteLength } = pickle;
   if (byteLength > pythonLimits.quickBytes) return null;
   const bytes = Buffer.from(pickle.buffer, pickle.byteOffset, byteLength);
-  const end = byteLength - closingBytes;
+  const end = byteLength - suffixBytes;
   if (end <= headBytes + picklePrefix.byteLength || !startsWith(bytes, 0, head)) return null;
   // The whole pickle must be one frame.
   if (bytes.readBigUInt64LE(head.byteLength) !== BigInt(byteLength - headBytes)) return null;
@@ -106,7 +106,7 @@ interface TaskInfo {
   readonly isProducer: boolean;
 }
 
-function taskInfoOf(expression: PickleNode): TaskInfo | null {
+function readTaskInfo(expression: PickleNode): TaskInfo | null {
   const tasks = expression instanceof PyObject ? expression.args[1] : undefined;
   if (!(tasks instanceof Map) || tasks.size !== 1) return null;
   const [node] = tasks.values();
@@ -117,9 +117,9 @@ function taskInfoOf(expression: PickleNode): TaskInfo | null {
   if (state.length !== stateLength || key === undefined) return null;
   if (typeof isProducer !== "boolean" || !(dependencies instanceof PyFrozenSet)) return null;
   return {
-    key: keyOfNode(key),
+    key: nodeToTaskKey(key),
     keyNode: key,
-    dependencies: dependencies.items.map(keyOfNode),
+    dependencies: dependencies.items.map(nodeToTaskKey),
     isProducer,
   };
 }
@@ -148,12 +148,12 @@ function singleTaskGraph(
 }
 
 /** Reads annotations with simple values. Returns null if any of them needs Python. */
-function annotationsOf(annotations: unknown): ReadonlyMap<string, unknown> | null {
+function readAnnotations(annotations: unknown): ReadonlyMap<string, unknown> | null {
   if (annotations == null) return new Map();
   if (annotations instanceof Map) return annotations.size === 0 ? annotations : null;
   if (!(annotations instanceof Pickled) || annotations.frames.length > 0) return null;
-  const read = toWireValue(readPickle(annotations.pickle, [], true));
-  return read instanceof Map ? read : null;
+  const wireValue = toWireValue(readPickle(annotations.pickle, [], true));
+  return wireValue instanceof Map ? wireValue : null;
 }
 
 /** Converts a pickle node to a wire value, or returns undefined if that is impossible. */
@@ -163,18 +163,18 @@ function toWireValue(node: PickleNode): unknown {
   if (node instanceof PyTuple) return toWireValues(node.items);
   if (Array.isArray(node) || node instanceof Set) return toWireValues([...node]);
   if (!(node instanceof Map)) return undefined;
-  const found = new Map<unknown, unknown>();
+  const wireMap = new Map<unknown, unknown>();
   for (const [name, value] of node) {
-    const read = toWireValue(value);
-    if (typeof name !== "string" || read === undefined) return undefined;
-    found.set(name, read);
+    const wireValue = toWireValue(value);
+    if (typeof name !== "string" || wireValue === undefined) return undefined;
+    wireMap.set(name, wireValue);
   }
-  return found;
+  return wireMap;
 }
 
 function toWireValues(items: readonly PickleNode[]): unknown[] | undefined {
-  const read = items.map(toWireValue);
-  return read.includes(undefined) ? undefined : read;
+  const wireValues = items.map(toWireValue);
+  return wireValues.includes(undefined) ? undefined : wireValues;
 }
 
 const cloudpickle = "cloudpickle.cloudpickle";
@@ -200,7 +200,7 @@ const safeCallables = new Set([
 const isSafeCallable = (name: string): boolean =>
   safeCallables.has(name) || /^dask\._task_spec:\w+$/.test(name);
 
-const nameOf = ({ module, name }: PyGlobal): string => `${module}:${name}`;
+const qualifiedName = ({ module, name }: PyGlobal): string => `${module}:${name}`;
 
 /**
  * Returns the name that Python must be able to import for this call to succeed. Returns null if the call
@@ -208,7 +208,8 @@ const nameOf = ({ module, name }: PyGlobal): string => `${module}:${name}`;
  */
 function callableName({ callable, maker, args }: PyObject): string | null {
   if (maker?.is(cloudpickle, "subimport")) return `${String(args[0])}:`;
-  if (maker !== undefined) return isSafeCallable(nameOf(maker)) ? nameOf(maker) : null;
+  if (maker !== undefined)
+    return isSafeCallable(qualifiedName(maker)) ? qualifiedName(maker) : null;
   // Include the argument count of a code object, which differs between Python versions.
   const isCode =
     callable instanceof PyObject &&
@@ -221,26 +222,26 @@ function callableName({ callable, maker, args }: PyObject): string | null {
  * Lists the globals that unpickling imports, as `module:name`. `mayFail` is true if unpickling can fail
  * even though all the imports succeed.
  */
-function importsOf(tree: PickleNode): { names: Set<string>; mayFail: boolean } {
+function listImports(tree: PickleNode): { names: Set<string>; mayFail: boolean } {
   let mayFail = false;
   const names = new Set<string>();
   const seen = new Set<object>();
-  const open: unknown[] = [tree];
-  while (open.length > 0) {
-    const node = open.pop();
+  const stack: unknown[] = [tree];
+  while (stack.length > 0) {
+    const node = stack.pop();
     if (typeof node !== "object" || node === null || node instanceof Uint8Array) continue;
     if (seen.has(node)) continue;
     seen.add(node);
-    if (node instanceof PyGlobal) names.add(nameOf(node));
+    if (node instanceof PyGlobal) names.add(qualifiedName(node));
     else if (node instanceof PyObject) {
       const { callable, args, kwargs, state: objectState, items, entries } = node;
       const name = callableName(node);
       if (name === null) mayFail = true;
       else names.add(name);
-      open.push(callable, ...args, kwargs, objectState, items, entries);
-    } else if (node instanceof Map) open.push(...node.keys(), ...node.values());
-    else if (node instanceof PyTuple || node instanceof PyFrozenSet) open.push(...node.items);
-    else if (Array.isArray(node) || node instanceof Set) open.push(...node);
+      stack.push(callable, ...args, kwargs, objectState, items, entries);
+    } else if (node instanceof Map) stack.push(...node.keys(), ...node.values());
+    else if (node instanceof PyTuple || node instanceof PyFrozenSet) stack.push(...node.items);
+    else if (Array.isArray(node) || node instanceof Set) stack.push(...node);
   }
   return { names, mayFail };
 }

@@ -3,12 +3,12 @@
 import { encodeMessage } from "@acme/protocol";
 import { expect, it } from "vitest";
 import { PythonError } from "../errors.js";
-import { AnswerReader, headOfPieces, splitPieces } from "../processes/python-child.js";
+import { AnswerReader, encodePiecesHeader, splitPieces } from "../processes/python-child.js";
 import { PythonHelper } from "../processes/unfolding-process.js";
 import { UnfoldedReader } from "./unfolded-graph.js";
 
 const joined = (pieces: Uint8Array[]): Uint8Array =>
-  Buffer.concat([headOfPieces(pieces), ...pieces]);
+  Buffer.concat([encodePiecesHeader(pieces), ...pieces]);
 const packed = (value: object): Uint8Array => encodeMessage(value)[0] as Uint8Array;
 const toUint32Array = (...values: number[]): Uint8Array =>
   new Uint8Array(Uint32Array.from(values).buffer);

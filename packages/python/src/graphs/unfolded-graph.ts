@@ -35,14 +35,14 @@ type ParsedReply = UnfoldedGraph | UnfoldFailure | MissingBuffers | { readonly t
 export class UnfoldedReader {
   #columns: Omit<UnfoldedGraph, "slabs"> | undefined;
   #token = 0;
-  #tasks = 0;
+  #taskCount = 0;
   readonly #slabs: SpecSlab[] = [];
   readonly #buffers: Uint8Array[] = [];
-  readonly #sent: readonly Uint8Array[];
+  readonly #sentFrames: readonly Uint8Array[];
 
   /** @param sent - the frames of the pickled graph, to which answers may refer */
   constructor(sent: readonly Uint8Array[] = []) {
-    this.#sent = sent;
+    this.#sentFrames = sent;
   }
 
   /**
@@ -61,24 +61,24 @@ export class UnfoldedReader {
   }
 
   #parseReply(pieces: Uint8Array[]): ParsedReply {
-    const first = document(pieces[0]);
-    if (first.has("lacks")) return { lacks: true };
-    if (first.has("error")) return failureOf(first);
-    if (first.has("gone")) throw malformedError("it has forgotten the graph");
+    const firstDocument = decodeDocument(pieces[0]);
+    if (firstDocument.has("lacks")) return { lacks: true };
+    if (firstDocument.has("error")) return readFailure(firstDocument);
+    if (firstDocument.has("gone")) throw malformedError("it has forgotten the graph");
     if (this.#columns === undefined) {
-      this.#columns = columnsOf(first);
-      this.#token = Number(first.get("token"));
+      this.#columns = readColumns(firstDocument);
+      this.#token = Number(firstDocument.get("token"));
       pieces.shift();
     }
-    const header = document(pieces[0]);
+    const header = decodeDocument(pieces[0]);
     this.#addSlab(header, pieces.slice(1));
     if (header.get("done") !== true) return { token: this.#token };
     const { keys } = this.#columns;
-    if (this.#tasks !== keys.length) throw malformedError("it has more keys than run specs");
+    if (this.#taskCount !== keys.length) throw malformedError("it has more keys than run specs");
     return { ...this.#columns, slabs: this.#slabs };
   }
 
-  #addSlab(header: Document, [offsetBytes, bytes, ...fresh]: Uint8Array[]): void {
+  #addSlab(header: Document, [offsetBytes, bytes, ...newBuffers]: Uint8Array[]): void {
     if (offsetBytes === undefined || bytes === undefined)
       throw malformedError("a slab lacks pieces");
     const offsets = toUint32Array(offsetBytes);
@@ -91,53 +91,60 @@ export class UnfoldedReader {
       throw malformedError("a slab is shorter than its offsets say");
     }
     // Copy the buffers, so that a long-lived task does not keep the whole answer in memory.
-    this.#buffers.push(...fresh.map(copyBytes));
-    const buffers = this.#buffersOf(header.get("buffers_of"));
+    this.#buffers.push(...newBuffers.map(copyBytes));
+    const buffers = this.#resolveBuffers(header.get("buffers_of"));
     this.#slabs.push({ ...patchBytes(offsets, bytes), buffers });
-    this.#tasks += count;
+    this.#taskCount += count;
   }
 
-  #buffersOf(wanted: unknown): SpecSlab["buffers"] {
-    if (!(wanted instanceof Map) || wanted.size === 0) return null;
-    const found = new Map<number, Uint8Array[]>();
-    for (const [at, places] of wanted as Map<number, unknown[]>) {
-      const buffers = places.map((location) =>
-        Array.isArray(location) ? this.#partOf(location) : this.#buffers[location as number],
+  #resolveBuffers(locationsByTask: unknown): SpecSlab["buffers"] {
+    if (!(locationsByTask instanceof Map) || locationsByTask.size === 0) return null;
+    const buffersByTask = new Map<number, Uint8Array[]>();
+    for (const [at, locations] of locationsByTask as Map<number, unknown[]>) {
+      const buffers = locations.map((location) =>
+        Array.isArray(location)
+          ? this.#sliceSentFrame(location)
+          : this.#buffers[location as number],
       );
       if (buffers.includes(undefined)) throw malformedError("a buffer is missing");
-      found.set(Number(at), buffers as Uint8Array[]);
+      buffersByTask.set(Number(at), buffers as Uint8Array[]);
     }
-    return found;
+    return buffersByTask;
   }
 
   /** Returns a view of a sent frame. It needs no copy, because a large frame has its own allocation. */
-  #partOf([frame, start, length]: number[]): Uint8Array | undefined {
+  #sliceSentFrame([frame, start, length]: number[]): Uint8Array | undefined {
     const end = (start as number) + (length as number);
-    const whole = this.#sent[frame as number];
-    if (whole === undefined || !(end <= whole.byteLength)) return undefined;
-    return whole.subarray(start, end);
+    const sentFrame = this.#sentFrames[frame as number];
+    if (sentFrame === undefined || !(end <= sentFrame.byteLength)) return undefined;
+    return sentFrame.subarray(start, end);
   }
 }
 
-function columnsOf(first: Document): Omit<UnfoldedGraph, "slabs"> {
-  const keys = (first.get("keys") as WireKey[]).map((key) => taskKey(key));
-  const externals = (first.get("external") as WireKey[]).map((key) => taskKey(key));
-  const offsets = column(first, "offsets", (bytes) => toUint32Array(bytes), keys.length + 1);
-  const indices = column(first, "indices", (bytes) => toUint32Array(bytes));
+function readColumns(firstDocument: Document): Omit<UnfoldedGraph, "slabs"> {
+  const keys = (firstDocument.get("keys") as WireKey[]).map((key) => taskKey(key));
+  const externals = (firstDocument.get("external") as WireKey[]).map((key) => taskKey(key));
+  const offsets = readColumn(
+    firstDocument,
+    "offsets",
+    (bytes) => toUint32Array(bytes),
+    keys.length + 1,
+  );
+  const indices = readColumn(firstDocument, "indices", (bytes) => toUint32Array(bytes));
   if (indices?.some((index) => index >= keys.length + externals.length)) {
     throw malformedError("a task depends on a key that is not named");
   }
-  const annotations = (first.get("annotations") as Uint8Array[]).map(annotationsOf);
+  const annotations = (firstDocument.get("annotations") as Uint8Array[]).map(decodeAnnotations);
   return {
     keys,
     externals,
     rows: offsets === null || indices === null ? null : { offsets, indices },
-    ranks: column(first, "ranks", (bytes) => toUint32Array(bytes), keys.length),
-    producers: column(first, "producers", (bytes) => bytes, keys.length),
-    javascript: column(first, "javascript", (bytes) => bytes, keys.length),
+    ranks: readColumn(firstDocument, "ranks", (bytes) => toUint32Array(bytes), keys.length),
+    producers: readColumn(firstDocument, "producers", (bytes) => bytes, keys.length),
+    javascript: readColumn(firstDocument, "javascript", (bytes) => bytes, keys.length),
     annotations,
-    annotationOf: column(
-      first,
+    annotationOf: readColumn(
+      firstDocument,
       "annotation_of",
       (bytes) => new Int32Array(toUint32Array(bytes).buffer),
       keys.length,
@@ -145,13 +152,13 @@ function columnsOf(first: Document): Omit<UnfoldedGraph, "slabs"> {
   };
 }
 
-function column<T extends { readonly length: number }>(
-  from: Document,
+function readColumn<T extends { readonly length: number }>(
+  source: Document,
   name: string,
   read: (bytes: Uint8Array) => T,
   length?: number,
 ): T | null {
-  const bytes = from.get(name);
+  const bytes = source.get(name);
   if (!(bytes instanceof Uint8Array)) return null;
   const values = read(bytes);
   if (length !== undefined && values.length !== length) {
@@ -169,8 +176,8 @@ function toUint32Array(bytes: Uint8Array): Uint32Array {
 }
 
 /** Decodes annotations. Values that msgpack cannot represent arrive pickled and stay pickled. */
-function annotationsOf(packed: Uint8Array): ReadonlyMap<string, unknown> {
-  return withPickles(document(packed, true)) as ReadonlyMap<string, unknown>;
+function decodeAnnotations(packed: Uint8Array): ReadonlyMap<string, unknown> {
+  return withPickles(decodeDocument(packed, true)) as ReadonlyMap<string, unknown>;
 }
 
 function withPickles(value: unknown): unknown {
@@ -181,21 +188,21 @@ function withPickles(value: unknown): unknown {
   return new Map(Array.from(value, ([key, one]) => [key, withPickles(one)]));
 }
 
-function document(bytes: Uint8Array | undefined, keepsFloats = false): Document {
+function decodeDocument(bytes: Uint8Array | undefined, keepsFloats = false): Document {
   const value = bytes === undefined ? null : decodeMessage([bytes], keepsFloats);
   if (value instanceof Map) return value as unknown as Document;
   throw malformedError("a piece of it is not a map");
 }
 
-function failureOf(from: Document): UnfoldFailure {
-  const exception = from.get("exception");
-  const traceback = from.get("traceback");
+function readFailure(source: Document): UnfoldFailure {
+  const exception = source.get("exception");
+  const traceback = source.get("traceback");
   if (!(exception instanceof Uint8Array))
     throw malformedError("an error comes without its exception");
   return {
-    error: String(from.get("error")),
+    error: String(source.get("error")),
     exception,
-    lacksCode: from.get("lacks_code") === true,
+    lacksCode: source.get("lacks_code") === true,
     traceback: traceback instanceof Uint8Array ? traceback : null,
   };
 }

@@ -97,12 +97,12 @@ export class PyObject {
   entries: Map<PickleNode, PickleNode> | null = null;
 
   constructor(
-    made: "call" | "new",
+    creation: "call" | "new",
     callable: PickleNode,
     args: readonly PickleNode[],
     parts: PyObjectParts = {},
   ) {
-    this.made = made;
+    this.made = creation;
     this.callable = callable;
     this.args = args;
     this.kwargs = parts.kwargs ?? null;

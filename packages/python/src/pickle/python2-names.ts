@@ -104,6 +104,9 @@ const names = new Map<string, readonly [module: string, name: string]>([
 ]);
 
 /** Returns the Python 3 name for a Python 2 name. Other names are returned unchanged. */
-export function currentName(module: string, name: string): readonly [module: string, name: string] {
+export function toPython3Name(
+  module: string,
+  name: string,
+): readonly [module: string, name: string] {
   return names.get(`${module}:${name}`) ?? [modules.get(module) ?? module, name];
 }

@@ -5,7 +5,7 @@ import { PickleFormatError } from "../errors.js";
 import { pickleLimits } from "../limits.js";
 import { type PickleNode, PyFloat, PyFrozenSet, PyGlobal, PyObject, PyTuple } from "./nodes.js";
 import { opcodes as op } from "./opcodes.js";
-import { currentName } from "./python2-names.js";
+import { toPython3Name } from "./python2-names.js";
 
 type Action = (machine: Machine) => void;
 
@@ -40,7 +40,7 @@ const table: readonly [number, Action][] = [
   [op.TUPLE1, (m) => m.tuple(1)],
   [op.TUPLE2, (m) => m.tuple(2)],
   [op.TUPLE3, (m) => m.tuple(3)],
-  [op.TUPLE, (m) => m.tupleOf(m.popMark())],
+  [op.TUPLE, (m) => m.pushTuple(m.popMark())],
   [op.EMPTY_LIST, (m) => m.push([])],
   [op.LIST, (m) => m.push(m.popMark())],
   [op.APPEND, (m) => m.append([m.pop()])],
@@ -132,8 +132,8 @@ class Machine {
   /** Heights of the stack at the open marks. */
   readonly #marks: number[] = [];
   readonly #memo: PickleNode[] = [];
-  #memoized = 0;
-  #nodes = 0;
+  #memoCount = 0;
+  #nodeCount = 0;
   readonly #buffers: readonly Uint8Array[];
   #nextBuffer = 0;
 
@@ -151,9 +151,9 @@ class Machine {
   }
 
   push(node: PickleNode): void {
-    this.#nodes += 1;
-    if (this.#nodes > pickleLimits.nodes) {
-      throw new LimitError("nodes", this.#nodes, pickleLimits.nodes);
+    this.#nodeCount += 1;
+    if (this.#nodeCount > pickleLimits.nodes) {
+      throw new LimitError("nodes", this.#nodeCount, pickleLimits.nodes);
     }
     this.#stack.push(node);
   }
@@ -184,12 +184,12 @@ class Machine {
   }
 
   memoize(): void {
-    this.put(this.#memoized);
+    this.put(this.#memoCount);
   }
 
   put(index: number): void {
     const node = this.top();
-    if (!(index in this.#memo)) this.#memoized += 1;
+    if (!(index in this.#memo)) this.#memoCount += 1;
     this.#memo[index] = node;
   }
 
@@ -212,7 +212,7 @@ class Machine {
     this.push(new PyTuple(items));
   }
 
-  tupleOf(items: readonly PickleNode[]): void {
+  pushTuple(items: readonly PickleNode[]): void {
     this.push(new PyTuple(items));
   }
 
@@ -250,15 +250,16 @@ class Machine {
     if (typeof module !== "string" || typeof name !== "string") {
       throw this.source.error("a name that is not a string");
     }
-    const [current, ofCurrent] = this.protocol < 3 ? currentName(module, name) : [module, name];
-    this.push(new PyGlobal(current, ofCurrent));
+    const [moduleName, globalName] =
+      this.protocol < 3 ? toPython3Name(module, name) : [module, name];
+    this.push(new PyGlobal(moduleName, globalName));
   }
 
-  object(made: "call" | "new"): void {
+  object(creation: "call" | "new"): void {
     const args = this.pop();
     const callable = this.pop();
     if (!(args instanceof PyTuple)) throw this.source.error("arguments that are not a tuple");
-    this.push(new PyObject(made, callable, args.items));
+    this.push(new PyObject(creation, callable, args.items));
   }
 
   objectWithKeywords(): void {
@@ -309,12 +310,12 @@ class ByteSource {
   offset = 0;
   readonly #bytes: Uint8Array;
   readonly #view: DataView;
-  readonly #text: Buffer;
+  readonly #buffer: Buffer;
 
   constructor(bytes: Uint8Array) {
     this.#bytes = bytes;
     this.#view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
-    this.#text = Buffer.from(bytes.buffer as ArrayBuffer, bytes.byteOffset, bytes.byteLength);
+    this.#buffer = Buffer.from(bytes.buffer as ArrayBuffer, bytes.byteOffset, bytes.byteLength);
   }
 
   get isAtEnd(): boolean {
@@ -357,7 +358,7 @@ class ByteSource {
 
   text(length: number): string {
     const at = this.#advance(length);
-    const text = this.#text.toString("utf8", at, at + length);
+    const text = this.#buffer.toString("utf8", at, at + length);
     // U+FFFD may be genuine, or may stand for a lone surrogate or invalid bytes.
     return text.includes("\ufffd") ? this.#decodeWithSurrogates(at, at + length) : text;
   }
@@ -376,15 +377,15 @@ class ByteSource {
     if (length > maxBytes) throw new LimitError("integerBytes", length, maxBytes);
     const at = this.#advance(length);
     if (length === 0) return 0;
-    if (length <= 6) return this.#text.readIntLE(at, length);
+    if (length <= 6) return this.#buffer.readIntLE(at, length);
     const digits = Buffer.from(this.#bytes.subarray(at, at + length)).reverse();
     const value = BigInt.asIntN(length * 8, BigInt(`0x${digits.toString("hex")}`));
     const number = Number(value);
     return Number.isSafeInteger(number) ? number : value;
   }
 
-  error(what: string): PickleFormatError {
-    return new PickleFormatError(what, this.offset);
+  error(message: string): PickleFormatError {
+    return new PickleFormatError(message, this.offset);
   }
 
   #advance(length: number): number {
@@ -396,22 +397,23 @@ class ByteSource {
 
   /** Decodes text with lone surrogates, which Python writes as three bytes although UTF-8 forbids them. */
   #decodeWithSurrogates(from: number, to: number): string {
-    const strict = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
+    const decoder = new TextDecoder("utf-8", { fatal: true, ignoreBOM: true });
     let text = "";
     let start = from;
     for (let at = from; at + 2 < to; at++) {
       if (this.#bytes[at] !== 0xed || this.#bytes[at + 1]! < 0xa0) continue;
-      const half = 0xd000 | ((this.#bytes[at + 1]! & 0x3f) << 6) | (this.#bytes[at + 2]! & 0x3f);
-      text += this.#strictText(strict, start, at) + String.fromCharCode(half);
+      const surrogate =
+        0xd000 | ((this.#bytes[at + 1]! & 0x3f) << 6) | (this.#bytes[at + 2]! & 0x3f);
+      text += this.#strictText(decoder, start, at) + String.fromCharCode(surrogate);
       start = at + 3;
       at += 2;
     }
-    return text + this.#strictText(strict, start, to);
+    return text + this.#strictText(decoder, start, to);
   }
 
-  #strictText(strict: InstanceType<typeof TextDecoder>, from: number, to: number): string {
+  #strictText(decoder: InstanceType<typeof TextDecoder>, from: number, to: number): string {
     try {
-      return strict.decode(this.#bytes.slice(from, to));
+      return decoder.decode(this.#bytes.slice(from, to));
     } catch {
       throw this.error("text that is not UTF-8");
     }

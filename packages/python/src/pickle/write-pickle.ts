@@ -49,7 +49,7 @@ export function writePickle(node: PickleNode, options: PickleOptions = {}): Pick
 }
 
 /** Strings within these lengths are memoized, since they are likely to be repeated names. */
-const rememberedText = { min: 4, max: 64 };
+const memoizedTextLength = { min: 4, max: 64 };
 
 /** Items per opcode, as Python writes them. */
 const batchItems = 1000;
@@ -59,7 +59,7 @@ export class PickleWriter {
   readonly #sink = new ByteSink();
   readonly #options: PickleOptions;
   readonly #memo = new Map<unknown, number>();
-  #memoized = 0;
+  #memoCount = 0;
   readonly #conversions = new Map<unknown, PickleNode>();
   readonly #buffers: Uint8Array[] = [];
   #depth = 0;
@@ -88,19 +88,19 @@ export class PickleWriter {
 
   /** Saves the state of the memo for `rollback()`. */
   checkpoint(): void {
-    this.#sinceCheckpoint = { memoized: this.#memoized, added: [] };
+    this.#sinceCheckpoint = { memoized: this.#memoCount, added: [] };
   }
 
   /** Restores the memo to the checkpoint. */
   rollback(): void {
-    const since = this.#sinceCheckpoint;
-    if (since === undefined) return;
-    for (const what of since.added) {
-      this.#memo.delete(what);
-      this.#conversions.delete(what);
+    const savedState = this.#sinceCheckpoint;
+    if (savedState === undefined) return;
+    for (const memoKey of savedState.added) {
+      this.#memo.delete(memoKey);
+      this.#conversions.delete(memoKey);
     }
-    since.added.length = 0;
-    this.#memoized = since.memoized;
+    savedState.added.length = 0;
+    this.#memoCount = savedState.memoized;
   }
 
   /** Writes one opcode alone. */
@@ -139,10 +139,10 @@ export class PickleWriter {
   }
 
   #text(text: string): void {
-    const isName = text.length >= rememberedText.min && text.length <= rememberedText.max;
+    const isName = text.length >= memoizedTextLength.min && text.length <= memoizedTextLength.max;
     if (isName && this.#writeMemoized(text)) return;
     writeText(this.#sink, text);
-    if (isName) this.#remember(text);
+    if (isName) this.#memoize(text);
   }
 
   #global(node: PyGlobal): void {
@@ -151,20 +151,20 @@ export class PickleWriter {
     this.#text(node.module);
     this.#text(node.name);
     this.#sink.u8(op.STACK_GLOBAL);
-    this.#remember(name);
+    this.#memoize(name);
   }
 
   #list(items: readonly unknown[]): void {
     this.#sink.u8(op.EMPTY_LIST);
-    this.#remember(items);
+    this.#memoize(items);
     this.#items(items, op.APPENDS);
   }
 
   #set(items: ReadonlySet<unknown>): void {
     this.#sink.u8(op.EMPTY_SET);
-    this.#remember(items);
+    this.#memoize(items);
     this.#items(
-      Array.from(items, (item) => this.#key(item)),
+      Array.from(items, (item) => this.#toHashableKey(item)),
       op.ADDITEMS,
     );
   }
@@ -180,49 +180,51 @@ export class PickleWriter {
 
   #dict(entries: ReadonlyMap<unknown, unknown>): void {
     this.#sink.u8(op.EMPTY_DICT);
-    this.#remember(entries);
+    this.#memoize(entries);
     this.#entries(entries);
   }
 
   #entries(entries: ReadonlyMap<unknown, unknown>): void {
-    let open = 0;
+    let batchCount = 0;
     for (const [key, value] of entries) {
-      if (open === 0) this.#sink.u8(op.MARK);
-      this.write(this.#key(key));
+      if (batchCount === 0) this.#sink.u8(op.MARK);
+      this.write(this.#toHashableKey(key));
       this.write(value);
-      open += 1;
-      if (open < batchItems) continue;
+      batchCount += 1;
+      if (batchCount < batchItems) continue;
       this.#sink.u8(op.SETITEMS);
-      open = 0;
+      batchCount = 0;
     }
-    if (open > 0) this.#sink.u8(op.SETITEMS);
+    if (batchCount > 0) this.#sink.u8(op.SETITEMS);
   }
 
   /** Makes a user's value hashable. Without a converter, keys are already nodes and stay unchanged. */
-  #key(key: unknown): unknown {
+  #toHashableKey(key: unknown): unknown {
     const { convert } = this.#options;
     if (typeof key !== "object" || key === null || convert === undefined) return key;
-    return hashable(key, (value) => (isPlainBytes(value, this.#options) ? value : convert(value)));
+    return toHashable(key, (value) =>
+      isPlainBytes(value, this.#options) ? value : convert(value),
+    );
   }
 
   #tuple(tuple: PyTuple): void {
     this.#arguments(tuple.items);
-    if (tuple.items.length > 0) this.#remember(tuple);
+    if (tuple.items.length > 0) this.#memoize(tuple);
   }
 
   /** Writes a tuple without memoizing it. */
   #arguments(items: readonly unknown[]): void {
-    const short = [op.EMPTY_TUPLE, op.TUPLE1, op.TUPLE2, op.TUPLE3][items.length];
-    if (short === undefined) this.#sink.u8(op.MARK);
+    const shortOpcode = [op.EMPTY_TUPLE, op.TUPLE1, op.TUPLE2, op.TUPLE3][items.length];
+    if (shortOpcode === undefined) this.#sink.u8(op.MARK);
     for (const item of items) this.write(item);
-    this.#sink.u8(short ?? op.TUPLE);
+    this.#sink.u8(shortOpcode ?? op.TUPLE);
   }
 
   #frozenSet(set: PyFrozenSet): void {
     this.#sink.u8(op.MARK);
-    for (const item of set.items) this.write(this.#key(item));
+    for (const item of set.items) this.write(this.#toHashableKey(item));
     this.#sink.u8(op.FROZENSET);
-    this.#remember(set);
+    this.#memoize(set);
   }
 
   #writeObject(node: PyObject): void {
@@ -234,7 +236,7 @@ export class PickleWriter {
     if (node.kwargs !== null) this.write(node.kwargs);
     if (node.made === "call") this.#sink.u8(op.REDUCE);
     else this.#sink.u8(node.kwargs === null ? op.NEWOBJ : op.NEWOBJ_EX);
-    this.#remember(node);
+    this.#memoize(node);
     if (node.items !== null) this.#items(node.items, op.APPENDS);
     if (node.entries !== null) this.#entries(node.entries);
     if (node.state === undefined) return;
@@ -252,7 +254,7 @@ export class PickleWriter {
       this.#sink.u64(bytes.length);
       this.#sink.bytes(bytes);
     }
-    this.#remember(node);
+    this.#memoize(node);
   }
 
   #float(node: PyFloat): void {
@@ -274,8 +276,8 @@ export class PickleWriter {
     this.write(node);
   }
 
-  #writeMemoized(what: unknown): boolean {
-    const index = this.#memo.get(what);
+  #writeMemoized(memoKey: unknown): boolean {
+    const index = this.#memo.get(memoKey);
     if (index === undefined) return false;
     if (index < 256) {
       this.#sink.u8(op.BINGET);
@@ -287,10 +289,10 @@ export class PickleWriter {
     return true;
   }
 
-  #remember(what: unknown): void {
-    this.#memo.set(what, this.#memoized);
-    this.#sinceCheckpoint?.added.push(what);
-    this.#memoized += 1;
+  #memoize(memoKey: unknown): void {
+    this.#memo.set(memoKey, this.#memoCount);
+    this.#sinceCheckpoint?.added.push(memoKey);
+    this.#memoCount += 1;
     this.#sink.u8(op.MEMOIZE);
   }
 }
@@ -371,8 +373,8 @@ function encodeWithSurrogates(text: string): Uint8Array {
   const parts: Uint8Array[] = [];
   for (const char of text) {
     const code = char.codePointAt(0)!;
-    const isHalf = code >= 0xd800 && code < 0xe000;
-    if (!isHalf) parts.push(Buffer.from(char));
+    const isSurrogate = code >= 0xd800 && code < 0xe000;
+    if (!isSurrogate) parts.push(Buffer.from(char));
     else parts.push(Uint8Array.of(0xed, 0x80 | ((code >> 6) & 0x3f), 0x80 | (code & 0x3f)));
   }
   return Buffer.concat(parts);
@@ -456,20 +458,20 @@ class ByteSink {
  * @param convert - converts a JavaScript value to a node
  * @throws PythonValueError for an unhashable value, such as a dict or a NumPy array
  */
-function hashable(key: unknown, convert: (value: object) => unknown, depth = 0): unknown {
+function toHashable(key: unknown, convert: (value: object) => unknown, depth = 0): unknown {
   if (typeof key !== "object" || key === null) return key;
   if (depth > pickleLimits.depth) throw new LimitError("depth", depth, pickleLimits.depth);
-  const below = (each: unknown) => hashable(each, convert, depth + 1) as never;
-  if (Array.isArray(key)) return new PyTuple(Array.from(key, below));
-  if (key instanceof PyTuple) return new PyTuple(key.items.map(below));
-  if (key instanceof Set) return new PyFrozenSet([...key].map(below));
+  const convertChild = (each: unknown) => toHashable(each, convert, depth + 1) as never;
+  if (Array.isArray(key)) return new PyTuple(Array.from(key, convertChild));
+  if (key instanceof PyTuple) return new PyTuple(key.items.map(convertChild));
+  if (key instanceof Set) return new PyFrozenSet([...key].map(convertChild));
   if (key instanceof Map) throw unsupportedError("a dictionary");
   if (key instanceof PyObject) {
     if (key.isMadeBy("numpy", "ndarray")) throw unsupportedError("an array of NumPy");
     return key;
   }
-  const note = convert(key);
-  return note === key ? key : below(note);
+  const converted = convert(key);
+  return converted === key ? key : convertChild(converted);
 }
 
 const unsupportedError = (what: string): PythonValueError =>

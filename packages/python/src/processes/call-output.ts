@@ -32,10 +32,10 @@ export class CallOutput {
       this.#laterOutputs.push([]);
       rest = rest.subarray(at + marker.length);
     }
-    const last = rest.lastIndexOf(0);
-    const mayBeMarker = last >= 0 && marker.indexOf(rest.subarray(last)) === 0;
-    this.#partialMarker = mayBeMarker ? rest.subarray(last) : undefined;
-    this.#add(mayBeMarker ? rest.subarray(0, last) : rest);
+    const lastNulIndex = rest.lastIndexOf(0);
+    const mayBeMarker = lastNulIndex >= 0 && marker.indexOf(rest.subarray(lastNulIndex)) === 0;
+    this.#partialMarker = mayBeMarker ? rest.subarray(lastNulIndex) : undefined;
+    this.#add(mayBeMarker ? rest.subarray(0, lastNulIndex) : rest);
   }
 
   /** Advances to the next call, and writes its buffered output. */
@@ -57,9 +57,9 @@ export class CallOutput {
 
   #add(bytes: Buffer): void {
     if (bytes.length === 0) return;
-    const later = this.#laterOutputs.at(-1);
-    if (later === undefined) this.#emit(bytes);
-    else later.push(bytes);
+    const laterOutput = this.#laterOutputs.at(-1);
+    if (laterOutput === undefined) this.#emit(bytes);
+    else laterOutput.push(bytes);
   }
 
   #emit(bytes: Buffer): void {

@@ -6,14 +6,14 @@ import { PythonCrashError } from "../errors.js";
 import { pythonLimits } from "../limits.js";
 import { writePickle } from "../pickle/write-pickle.js";
 import {
-  keywordRule,
+  keywordsExpression,
   type PythonCallRules,
   type PythonImport,
   type PythonSource,
 } from "../python-programs.js";
 import { type ExceptionDetails, PythonException } from "../values/exceptions.js";
 import { readPython } from "../values/read-value.js";
-import { valueWriting } from "../values/write-value.js";
+import { valuePickleOptions } from "../values/write-value.js";
 import { CallOutput } from "./call-output.js";
 import { HeldArrays, type HoldingProcess } from "./held-arrays.js";
 import { PythonChild, splitPieces } from "./python-child.js";
@@ -108,7 +108,7 @@ interface BatchLimits {
   readonly keptBytes?: number;
 }
 
-const json = (value: unknown): Buffer => Buffer.from(JSON.stringify(value));
+const encodeJson = (value: unknown): Buffer => Buffer.from(JSON.stringify(value));
 const decoder = new TextDecoder();
 const parseJson = (bytes: Uint8Array | undefined) => JSON.parse(decoder.decode(bytes));
 
@@ -124,7 +124,7 @@ export class CallProcess {
   readonly #answers: Uint8Array[] = [];
   #wake = (): void => {};
   /** Why the process ended, or undefined while it runs. */
-  #end: string | undefined;
+  #endReason: string | undefined;
   #resolveEnded = (): void => {};
   /** Resolves when the process has ended. */
   readonly ended = new Promise<void>((resolve) => {
@@ -147,7 +147,7 @@ export class CallProcess {
   /** The untouched placeholder buffers of the previous call's held arrays, kept for reuse. */
   #placeholders: ArrayBufferLike[] = [];
   /** The buffers into which the next answers are read. */
-  #memory: Uint8Array[] = [];
+  #receiveBuffers: Uint8Array[] = [];
   /** How long Python took for the last answer. */
   durationMs = 0;
   /** Whether batching is possible: output must arrive directly, so that markers can split it by call. */
@@ -156,7 +156,7 @@ export class CallProcess {
   hasMoreAnswers = false;
   readonly #output: CallOutput;
   /** The previous call's arguments, which Python still has. */
-  #sent: readonly unknown[] = [];
+  #previousArgs: readonly unknown[] = [];
 
   constructor({ executable, cwd, env, records, onOutput, isAttached = false }: CallProcessOptions) {
     this.#records = records;
@@ -174,9 +174,9 @@ export class CallProcess {
         this.#answers.push(answer);
         this.#wake();
       },
-      memoryFor: () => this.#memory.shift(),
+      memoryFor: () => this.#receiveBuffers.shift(),
       onEnd: (reason) => {
-        this.#end ??= reason;
+        this.#endReason ??= reason;
         this.#resolveEnded();
         this.#wake();
       },
@@ -190,17 +190,17 @@ export class CallProcess {
 
   /** Whether the process has ended. Stays false until the answers that it did send have been consumed. */
   get hasEnded(): boolean {
-    return this.#end !== undefined && !this.hasMoreAnswers;
+    return this.#endReason !== undefined && !this.hasMoreAnswers;
   }
 
   /**
-   * Warms up this process as a spare, ready to load a function similar to `like`.
+   * Warms up this process as a spare, ready to load a function similar to `similar`.
    *
    * @param packages - the installed modules to import in advance
    * @throws PythonException, PythonCrashError
    */
-  async prepare(like: PythonImport | ServedFile, packages: readonly string[]): Promise<void> {
-    await this.#request({ ...like, op: "prepare", packages });
+  async prepare(similar: PythonImport | ServedFile, packages: readonly string[]): Promise<void> {
+    await this.#request({ ...similar, op: "prepare", packages });
   }
 
   /**
@@ -219,7 +219,7 @@ export class CallProcess {
    * @throws PythonException, PythonCrashError
    */
   async reset(next: ServedFunction): Promise<string | undefined> {
-    this.#sent = [];
+    this.#previousArgs = [];
     this.#placeholders = [];
     return ((await this.#request({ ...next, op: "reset" })) as string | null) ?? undefined;
   }
@@ -233,7 +233,7 @@ export class CallProcess {
   async load(served: ServedFunction, isKept = false): Promise<void> {
     const rules = {
       isKept,
-      by_name: keywordRule(),
+      by_name: keywordsExpression(),
       isAttached: this.#isAttached,
       marker: this.#output.marker,
       records: this.#records,
@@ -246,12 +246,12 @@ export class CallProcess {
    *
    * @throws PythonException, PythonCrashError; PythonValueError for an unconvertible argument
    */
-  call(first: Call, following: readonly Call[] = [], limits: BatchLimits = {}): Promise<unknown> {
+  call(first: Call, laterCalls: readonly Call[] = [], limits: BatchLimits = {}): Promise<unknown> {
     this.files = undefined;
     this.warned = undefined;
     const calls = [this.#encode(first)];
     try {
-      for (const call of following) calls.push(this.#encode(call));
+      for (const call of laterCalls) calls.push(this.#encode(call));
     } catch {
       // End the batch before a call that cannot be encoded. It fails later, as the first of its own batch.
     }
@@ -263,17 +263,22 @@ export class CallProcess {
   }
 
   #encode({ args, keywords, environment, holdsArrays = false }: Call) {
-    const named = Object.entries(keywords).filter(([, value]) => value !== undefined);
-    const values = [...args, ...named.map(([, value]) => value)];
+    const keywordEntries = Object.entries(keywords).filter(([, value]) => value !== undefined);
+    const values = [...args, ...keywordEntries.map(([, value]) => value)];
     // Skip objects that the previous call also received, since shared arguments may be large.
     const pickles = values.map((value, at) => {
-      if (typeof value === "object" && value === this.#sent[at]) return [];
-      const { bytes, buffers } = writePickle(value as never, valueWriting);
+      if (typeof value === "object" && value === this.#previousArgs[at]) return [];
+      const { bytes, buffers } = writePickle(value as never, valuePickleOptions);
       return [bytes, ...buffers];
     });
-    this.#sent = values;
+    this.#previousArgs = values;
     const pieces = pickles.map(({ length }) => length);
-    const head = { pieces, keywords: named.map(([name]) => name), environment, holdsArrays };
+    const head = {
+      pieces,
+      keywords: keywordEntries.map(([name]) => name),
+      environment,
+      holdsArrays,
+    };
     return { head, pieces: pickles.flat() };
   }
 
@@ -301,7 +306,7 @@ export class CallProcess {
   }
 
   #request(head: object, pieces: readonly Uint8Array[] = []): Promise<unknown> {
-    this.#child.write([json(head), ...pieces]);
+    this.#child.write([encodeJson(head), ...pieces]);
     return this.nextAnswer();
   }
 
@@ -313,7 +318,7 @@ export class CallProcess {
     this.isDueToReuse = false;
     this.durationMs = 0;
     this.#output.next();
-    const [head, body] = splitPieces(this.#answers.shift() ?? (await this.#next()));
+    const [head, body] = splitPieces(this.#answers.shift() ?? (await this.#nextMessage()));
     const answer = parseJson(head);
     const { outcome, buffers, usage, randomStates, warned, files, ms, isLast } = answer;
     this.importMs = answer.importMs ?? undefined;
@@ -326,7 +331,7 @@ export class CallProcess {
     const frames = [body as Uint8Array];
     const held: Uint8Array[] = [];
     for (const heldBytes of buffers as readonly (number | null)[]) {
-      const frame = heldBytes === null ? await this.#next() : this.#placeholder(heldBytes);
+      const frame = heldBytes === null ? await this.#nextMessage() : this.#placeholder(heldBytes);
       if (heldBytes !== null) held.push(frame);
       frames.push(frame);
     }
@@ -336,7 +341,7 @@ export class CallProcess {
     for (let turn = 0; turn < 2 && !this.#output.isComplete; turn++) await nextTurn();
     if (isLast) this.#output.end();
     if (files) this.files = { ...files, wroteNothing: files.writtenBytes === this.#output.bytes };
-    if (outcome === "failed") throw exceptionOf(parseJson(body));
+    if (outcome === "failed") throw toException(parseJson(body));
     return readPython(new Serialized({ serializer: "pickle", writeable: [] }, frames));
   }
 
@@ -350,26 +355,26 @@ export class CallProcess {
 
   readonly #arrayHolder: HoldingProcess = {
     ask: async (request) => {
-      this.#child.write([json(request)]);
-      return parseJson(splitPieces(await this.#next())[0]);
+      this.#child.write([encodeJson(request)]);
+      return parseJson(splitPieces(await this.#nextMessage())[0]);
     },
     askInto: async (request, memory) => {
-      this.#memory = [...memory];
-      this.#child.write([json(request)]);
-      for (const _ of memory) await this.#next();
+      this.#receiveBuffers = [...memory];
+      this.#child.write([encodeJson(request)]);
+      for (const _ of memory) await this.#nextMessage();
     },
-    tell: (request) => this.#child.write([json(request)]),
+    tell: (request) => this.#child.write([encodeJson(request)]),
   };
 
-  #woken(): Promise<void> {
+  #waitForWake(): Promise<void> {
     return new Promise((resolve) => {
       this.#wake = resolve;
     });
   }
 
-  async #next(): Promise<Uint8Array> {
+  async #nextMessage(): Promise<Uint8Array> {
     this.#child.keepAlive(true);
-    while (this.#answers.length === 0 && this.#end === undefined) await this.#woken();
+    while (this.#answers.length === 0 && this.#endReason === undefined) await this.#waitForWake();
     // The end of a process can be noticed before its last answers and output have been read.
     if (this.#answers.length === 0) await sleep(pythonLimits.finalOutputMs).then(() => nextTurn());
     this.#child.keepAlive(false);
@@ -377,10 +382,10 @@ export class CallProcess {
     if (answer !== undefined) return answer;
     this.hasMoreAnswers = false;
     this.#output.end();
-    throw new PythonCrashError(this.#executable, this.#end as string);
+    throw new PythonCrashError(this.#executable, this.#endReason as string);
   }
 }
 
-function exceptionOf({ cause, ...details }: ExceptionDetails): PythonException {
-  return new PythonException(cause ? { ...details, cause: exceptionOf(cause as never) } : details);
+function toException({ cause, ...details }: ExceptionDetails): PythonException {
+  return new PythonException(cause ? { ...details, cause: toException(cause as never) } : details);
 }

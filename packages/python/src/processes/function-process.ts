@@ -24,8 +24,8 @@ export interface FunctionProcessOptions {
   readonly onHandlers: (ops: readonly string[]) => void;
 }
 
-const text = new TextDecoder();
-const bytes = (value: string): Uint8Array => new TextEncoder().encode(value);
+const decoder = new TextDecoder();
+const encodeText = (value: string): Uint8Array => new TextEncoder().encode(value);
 
 /**
  * A running function process. It is not restarted after it exits.
@@ -44,7 +44,7 @@ export class FunctionProcess {
   /** Resolves when the process has exited or been asked to. */
   readonly ended = this.#end.promise;
   readonly #child: PythonChild;
-  readonly #waiting = new Map<string, Deferred<readonly Uint8Array[]>>();
+  readonly #pendingRequests = new Map<string, Deferred<readonly Uint8Array[]>>();
   readonly #options: FunctionProcessOptions;
   #requestCount = 0;
   #hasEnded = false;
@@ -63,11 +63,11 @@ export class FunctionProcess {
       this.#onEnd("did not start in time");
     }, pythonLimits.helperStartMs);
     // The greeting has an empty request id.
-    this.ready = this.#answerTo("")
+    this.ready = this.#waitForAnswer("")
       .then((pieces) => this.#readHello(pieces))
       .finally(() => clearTimeout(timer));
     this.ready.catch(() => this.stop());
-    this.#child.write([bytes(address), bytes(id)]);
+    this.#child.write([encodeText(address), encodeText(id)]);
   }
 
   /**
@@ -78,11 +78,11 @@ export class FunctionProcess {
    * @throws PythonError if the process ends meanwhile
    */
   async ask(message: object, files: readonly string[] = []): Promise<WireValue> {
-    if (this.#hasEnded) throw this.#failure("has ended");
+    if (this.#hasEnded) throw this.#unavailableError("has ended");
     const frames = encodeMessage(message);
-    const number = `${++this.#requestCount}`;
-    const answer = this.#answerTo(number);
-    this.#child.write([bytes(number), bytes(files.join("\n")), ...frames]);
+    const requestId = `${++this.#requestCount}`;
+    const answer = this.#waitForAnswer(requestId);
+    this.#child.write([encodeText(requestId), encodeText(files.join("\n")), ...frames]);
     return decodeMessage(await answer);
   }
 
@@ -92,37 +92,38 @@ export class FunctionProcess {
     this.#onEnd("was stopped");
   }
 
-  #answerTo(number: string): Promise<readonly Uint8Array[]> {
+  #waitForAnswer(requestId: string): Promise<readonly Uint8Array[]> {
     const answer = deferred<readonly Uint8Array[]>();
-    this.#waiting.set(number, answer);
+    this.#pendingRequests.set(requestId, answer);
     return answer.promise;
   }
 
   #readHello([problem, dask, python]: readonly Uint8Array[]): FunctionPython {
-    if (dask === undefined) throw this.#failure(`cannot import dask: ${text.decode(problem)}`);
-    return { dask: text.decode(dask), python: text.decode(python) };
+    if (dask === undefined)
+      throw this.#unavailableError(`cannot import dask: ${decoder.decode(problem)}`);
+    return { dask: decoder.decode(dask), python: decoder.decode(python) };
   }
 
   #onReply([name, ...pieces]: readonly Uint8Array[]): void {
-    const number = text.decode(name);
-    const waiting = this.#waiting.get(number);
-    this.#waiting.delete(number);
-    if (number !== "") {
-      const handlers = text.decode(pieces.shift());
+    const requestId = decoder.decode(name);
+    const pending = this.#pendingRequests.get(requestId);
+    this.#pendingRequests.delete(requestId);
+    if (requestId !== "") {
+      const handlers = decoder.decode(pieces.shift());
       if (handlers !== "") this.#options.onHandlers(handlers.split("\n"));
     }
-    waiting?.resolve(pieces);
+    pending?.resolve(pieces);
   }
 
   #onEnd(reason: string): void {
     this.#hasEnded = true;
     this.#end.resolve();
-    const error = this.#failure(reason);
-    for (const one of this.#waiting.values()) one.reject(error);
-    this.#waiting.clear();
+    const error = this.#unavailableError(reason);
+    for (const pending of this.#pendingRequests.values()) pending.reject(error);
+    this.#pendingRequests.clear();
   }
 
-  #failure(reason: string): PythonError {
+  #unavailableError(reason: string): PythonError {
     const message = `${this.#options.executable}, which runs functions beside the scheduler, ${reason}`;
     return new PythonError("PYTHON_UNAVAILABLE", message);
   }

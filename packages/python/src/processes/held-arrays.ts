@@ -7,7 +7,7 @@ export interface HoldingProcess {
   /** Sends a request and returns the answer. */
   ask(request: object): Promise<unknown>;
   /** Sends a request and reads the answers into the given buffers. */
-  askInto(request: object, memory: readonly Uint8Array[]): Promise<void>;
+  askInto(request: object, placeholders: readonly Uint8Array[]): Promise<void>;
   tell(request: object): void;
 }
 
@@ -35,21 +35,21 @@ interface WriteAnswer {
 export class HeldArrays {
   readonly #process: HoldingProcess;
   /** Maps each placeholder to the array's index in Python. */
-  readonly #numbers: Map<ArrayBufferLike, number>;
+  readonly #indexByBuffer: Map<ArrayBufferLike, number>;
 
-  /** @param memory - the placeholders, each of which spans a whole buffer */
-  constructor(process: HoldingProcess, memory: readonly Uint8Array[]) {
+  /** @param placeholders - the placeholders, each of which spans a whole buffer */
+  constructor(process: HoldingProcess, placeholders: readonly Uint8Array[]) {
     this.#process = process;
-    this.#numbers = new Map(memory.map(({ buffer }, k) => [buffer, k]));
+    this.#indexByBuffer = new Map(placeholders.map(({ buffer }, k) => [buffer, k]));
   }
 
   /** The placeholders of the arrays that are still held. */
   get buffers(): readonly ArrayBufferLike[] {
-    return [...this.#numbers.keys()];
+    return [...this.#indexByBuffer.keys()];
   }
 
   holds({ buffer }: ArrayBufferView): boolean {
-    return this.#numbers.has(buffer);
+    return this.#indexByBuffer.has(buffer);
   }
 
   /**
@@ -64,7 +64,7 @@ export class HeldArrays {
     parts: readonly PlacedPart[],
   ): Promise<readonly number[] | undefined> {
     const ranges = parts.map(({ part: { buffer, byteOffset, length }, at }) => [
-      this.#numbers.get(buffer),
+      this.#indexByBuffer.get(buffer),
       byteOffset,
       byteOffset + length,
       at,
@@ -77,15 +77,15 @@ export class HeldArrays {
 
   /** Copies the arrays into their placeholders, and frees them in Python. @throws PythonCrashError */
   async fetch(): Promise<void> {
-    const memory = this.buffers.map((buffer) => new Uint8Array(buffer));
-    if (memory.length === 0) return;
-    await this.#process.askInto({ op: "send" }, memory);
-    this.#numbers.clear();
+    const placeholders = this.buffers.map((buffer) => new Uint8Array(buffer));
+    if (placeholders.length === 0) return;
+    await this.#process.askInto({ op: "send" }, placeholders);
+    this.#indexByBuffer.clear();
   }
 
   /** Lets Python free what it still holds. */
   release(): void {
-    if (this.#numbers.size > 0) this.#process.tell({ op: "release" });
-    this.#numbers.clear();
+    if (this.#indexByBuffer.size > 0) this.#process.tell({ op: "release" });
+    this.#indexByBuffer.clear();
   }
 }

@@ -34,9 +34,9 @@ export class PythonChild {
   constructor(options: ChildOptions) {
     const { executable, role, env, group, onAnswer, memoryFor, onEnd, onStderr } = options;
     const args = pythonArguments(role);
-    const errors = onStderr === undefined ? "inherit" : "pipe";
+    const stderrMode = onStderr === undefined ? "inherit" : "pipe";
     const spawnOptions = group && { ...group, detached: !options.isAttached };
-    const stdio = ["pipe", "pipe", errors, ...(options.isAttached ? [0, 1] : [])] as const;
+    const stdio = ["pipe", "pipe", stderrMode, ...(options.isAttached ? [0, 1] : [])] as const;
     this.#child = spawn(executable, args, { ...spawnOptions, stdio: [...stdio], env }) as Child;
     const reader = new AnswerReader(onAnswer, memoryFor);
     this.#child.stdout.on("data", (bytes: Buffer) => {
@@ -60,17 +60,17 @@ export class PythonChild {
   }
 
   /** Sets whether the child keeps this process alive. */
-  keepAlive(keeps: boolean): void {
+  keepAlive(shouldKeepAlive: boolean): void {
     const { stdin, stdout, stderr } = this.#child;
     // Node implements these pipes as sockets.
     for (const handle of [this.#child, ...([stdin, stdout, stderr] as (Socket | null)[])]) {
-      handle?.[keeps ? "ref" : "unref"]();
+      handle?.[shouldKeepAlive ? "ref" : "unref"]();
     }
   }
 
   /** Sends one request; nothing is copied. */
   write(pieces: readonly Uint8Array[]): void {
-    const head = headOfPieces(pieces);
+    const head = encodePiecesHeader(pieces);
     const size = Buffer.alloc(8);
     const bytes = pieces.reduce((sum, { byteLength }) => sum + byteLength, head.byteLength);
     size.writeBigUInt64LE(BigInt(bytes));
@@ -96,7 +96,7 @@ export class AnswerReader {
   readonly #head = Buffer.alloc(8);
   #headBytes = 0;
   #answer: Uint8Array | undefined;
-  #filled = 0;
+  #filledBytes = 0;
 
   constructor(onAnswer: (answer: Uint8Array) => void, memoryFor?: ChildOptions["memoryFor"]) {
     this.#memoryFor = memoryFor;
@@ -113,28 +113,28 @@ export class AnswerReader {
   }
 
   #readHead(bytes: Uint8Array): number {
-    const copied = Math.min(8 - this.#headBytes, bytes.byteLength);
-    this.#head.set(bytes.subarray(0, copied), this.#headBytes);
-    this.#headBytes += copied;
-    if (this.#headBytes < 8) return copied;
+    const copiedBytes = Math.min(8 - this.#headBytes, bytes.byteLength);
+    this.#head.set(bytes.subarray(0, copiedBytes), this.#headBytes);
+    this.#headBytes += copiedBytes;
+    if (this.#headBytes < 8) return copiedBytes;
     const size = Number(this.#head.readBigUInt64LE());
     const memory = this.#memoryFor?.();
     if (size > pythonLimits.answerBytes || (memory !== undefined && memory.length !== size)) {
       throw new PythonError("PYTHON_FAILED", `an answer claims to have ${size} bytes`);
     }
     this.#headBytes = 0;
-    this.#filled = 0;
+    this.#filledBytes = 0;
     this.#answer = memory ?? new Uint8Array(size);
     if (size === 0) this.#finish(this.#answer);
-    return copied;
+    return copiedBytes;
   }
 
   #readBody(bytes: Uint8Array, answer: Uint8Array): number {
-    const copied = Math.min(answer.byteLength - this.#filled, bytes.byteLength);
-    answer.set(bytes.subarray(0, copied), this.#filled);
-    this.#filled += copied;
-    if (this.#filled === answer.byteLength) this.#finish(answer);
-    return copied;
+    const copiedBytes = Math.min(answer.byteLength - this.#filledBytes, bytes.byteLength);
+    answer.set(bytes.subarray(0, copiedBytes), this.#filledBytes);
+    this.#filledBytes += copiedBytes;
+    if (this.#filledBytes === answer.byteLength) this.#finish(answer);
+    return copiedBytes;
   }
 
   #finish(answer: Uint8Array): void {
@@ -169,7 +169,7 @@ export function splitPieces(bytes: Uint8Array): Uint8Array[] {
 }
 
 /** Returns the header to write before the pieces. */
-export function headOfPieces(pieces: readonly Uint8Array[]): Uint8Array {
+export function encodePiecesHeader(pieces: readonly Uint8Array[]): Uint8Array {
   const head = new Uint8Array(headBytes(pieces.length));
   const view = new DataView(head.buffer);
   view.setUint32(0, pieces.length, true);

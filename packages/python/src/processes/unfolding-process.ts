@@ -32,10 +32,10 @@ type HelperRequest = MaterializeRequest & {
  */
 export class PythonHelper {
   readonly executable: string;
-  readonly #importFrom: () => readonly string[];
+  readonly #getImportPaths: () => readonly string[];
   #process: PythonProcess | undefined;
   /** The start times of recent processes, except those stopped on purpose. Used to count crashes. */
-  #deathsMs: number[] = [];
+  #recentStartsMs: number[] = [];
   #isClosed = false;
   /** Outdated processes that still have requests to answer. */
   readonly #retired = new Set<PythonProcess>();
@@ -44,23 +44,23 @@ export class PythonHelper {
 
   /**
    * @param executable - a path, or a command on the PATH
-   * @param importFrom - returns extra folders and archives for Python's import path
+   * @param getImportPaths - returns extra folders and archives for Python's import path
    */
-  constructor(executable: string, importFrom: () => readonly string[] = () => []) {
+  constructor(executable: string, getImportPaths: () => readonly string[] = () => []) {
     this.executable = executable;
-    this.#importFrom = importFrom;
+    this.#getImportPaths = getImportPaths;
   }
 
   /** Makes later requests go to a new process, which imports all modules again. */
   renew(): void {
-    const old = this.#process;
-    if (old === undefined || old.hasEnded) return;
+    const oldProcess = this.#process;
+    if (oldProcess === undefined || oldProcess.hasEnded) return;
     this.#process = undefined;
-    this.#deathsMs.pop();
-    this.#retired.add(old);
+    this.#recentStartsMs.pop();
+    this.#retired.add(oldProcess);
     // A process that is still starting must not fail those who wait for it.
-    const stop = () => this.#stopIfRetired(old);
-    old.ready.then(stop, stop);
+    const stop = () => this.#stopIfRetired(oldProcess);
+    oldProcess.ready.then(stop, stop);
   }
 
   /**
@@ -112,13 +112,13 @@ export class PythonHelper {
   /** Ends the process. */
   close(): void {
     this.#isClosed = true;
-    for (const one of [this.#process, ...this.#retired]) one?.stop();
+    for (const helperProcess of [this.#process, ...this.#retired]) helperProcess?.stop();
   }
 
   /** Stops the process without counting this as a crash. */
-  #stop(running: PythonProcess): void {
-    running.stop();
-    if (running === this.#process) this.#deathsMs.pop();
+  #stop(helperProcess: PythonProcess): void {
+    helperProcess.stop();
+    if (helperProcess === this.#process) this.#recentStartsMs.pop();
   }
 
   #ensureRunning(): PythonProcess {
@@ -127,14 +127,14 @@ export class PythonHelper {
     const nowMs = performance.now();
     if (this.#startFailure !== undefined && nowMs < this.#startFailure.untilMs)
       throw this.#startFailure.error;
-    const since = nowMs - pythonLimits.helperDeathsMs;
-    this.#deathsMs = this.#deathsMs.filter((atMs) => atMs > since);
-    if (this.#deathsMs.length >= pythonLimits.helperDeaths) {
-      const message = `the helper process ${this.executable} has died ${this.#deathsMs.length} times`;
+    const cutoffMs = nowMs - pythonLimits.helperDeathsMs;
+    this.#recentStartsMs = this.#recentStartsMs.filter((atMs) => atMs > cutoffMs);
+    if (this.#recentStartsMs.length >= pythonLimits.helperDeaths) {
+      const message = `the helper process ${this.executable} has died ${this.#recentStartsMs.length} times`;
       throw new PythonError("PYTHON_UNAVAILABLE", message);
     }
-    this.#process = new PythonProcess(this.executable, this.#importFrom());
-    this.#deathsMs.push(nowMs);
+    this.#process = new PythonProcess(this.executable, this.#getImportPaths());
+    this.#recentStartsMs.push(nowMs);
     this.#process.ready.then(
       () => {
         this.#startFailure = undefined;
@@ -153,18 +153,18 @@ export class PythonProcess {
   readonly ready: Promise<PythonVersions>;
   readonly #executable: string;
   readonly #child: PythonChild;
-  readonly #waiting: Deferred<Uint8Array>[] = [];
+  readonly #pendingAnswers: Deferred<Uint8Array>[] = [];
   #stderrTail = "";
   #hasEnded = false;
 
-  /** @param importFrom - extra folders and archives for Python's import path */
-  constructor(executable: string, importFrom: readonly string[] = []) {
+  /** @param getImportPaths - extra folders and archives for Python's import path */
+  constructor(executable: string, importPaths: readonly string[] = []) {
     this.#executable = executable;
     this.#child = new PythonChild({
       executable,
       role: "dask-graphs",
-      env: { ...process.env, PYTHONPATH: pathOf(importFrom) },
-      onAnswer: (answer) => this.#waiting.shift()?.resolve(answer),
+      env: { ...process.env, PYTHONPATH: buildPythonPath(importPaths) },
+      onAnswer: (answer) => this.#pendingAnswers.shift()?.resolve(answer),
       onEnd: (reason) => this.#onEnd(reason),
       onStderr: (bytes) => {
         this.#stderrTail = (this.#stderrTail + bytes.toString()).slice(
@@ -172,7 +172,7 @@ export class PythonProcess {
         );
       },
     });
-    this.ready = this.#next(pythonLimits.helperStartMs).then(versionsOf);
+    this.ready = this.#nextAnswer(pythonLimits.helperStartMs).then(parseVersions);
     this.ready.catch(() => this.stop());
   }
 
@@ -182,13 +182,13 @@ export class PythonProcess {
 
   /** The number of unanswered requests. */
   get pendingRequests(): number {
-    return this.#waiting.length;
+    return this.#pendingAnswers.length;
   }
 
   /** Queues a request. @throws PythonError if the process ends before answering */
   request(request: HelperRequest): Promise<Uint8Array> {
     const { frames, ...header } = { frames: [], ...request };
-    const answer = this.#next(pythonLimits.helperAnswerMs);
+    const answer = this.#nextAnswer(pythonLimits.helperAnswerMs);
     this.#child.write([...encodeMessage(header), ...frames]);
     return answer;
   }
@@ -199,24 +199,24 @@ export class PythonProcess {
     this.#onEnd("was stopped");
   }
 
-  #next(timeoutMs: number): Promise<Uint8Array> {
-    if (this.#hasEnded) return Promise.reject(this.#failure("has ended"));
+  #nextAnswer(timeoutMs: number): Promise<Uint8Array> {
+    if (this.#hasEnded) return Promise.reject(this.#unavailableError("has ended"));
     const timer = setTimeout(() => {
       this.#onEnd(`gave no answer within ${timeoutMs / 1000} s`);
       this.#child.kill();
     }, timeoutMs);
     const answer = deferred<Uint8Array>();
-    this.#waiting.push(answer);
+    this.#pendingAnswers.push(answer);
     return answer.promise.finally(() => clearTimeout(timer));
   }
 
   #onEnd(reason: string): void {
     this.#hasEnded = true;
-    const error = this.#failure(reason);
-    for (const one of this.#waiting.splice(0)) one.reject(error);
+    const error = this.#unavailableError(reason);
+    for (const pending of this.#pendingAnswers.splice(0)) pending.reject(error);
   }
 
-  #failure(reason: string): PythonError {
+  #unavailableError(reason: string): PythonError {
     const lastLine = this.#stderrTail.trim().split("\n").at(-1) ?? "";
     const output = lastLine === "" ? "" : `; it said: ${lastLine}`;
     const message = `the helper process ${this.#executable} ${reason}${output}`;
@@ -228,12 +228,12 @@ export class PythonProcess {
  * Builds PYTHONPATH, in which uploaded files come first, as on Dask's workers. Drops empty entries, as in
  * `:/more`, which would add the working directory.
  */
-function pathOf(importFrom: readonly string[]): string {
-  const given = (process.env.PYTHONPATH ?? "").split(delimiter);
-  return [...importFrom, ...given.filter((folder) => folder !== "")].join(delimiter);
+function buildPythonPath(importPaths: readonly string[]): string {
+  const inheritedPaths = (process.env.PYTHONPATH ?? "").split(delimiter);
+  return [...importPaths, ...inheritedPaths.filter((folder) => folder !== "")].join(delimiter);
 }
 
-function versionsOf(hello: Uint8Array): PythonVersions {
+function parseVersions(hello: Uint8Array): PythonVersions {
   const [first = new Uint8Array(0)] = splitPieces(hello);
   const header = decodeMessage([first]);
   const versions = header instanceof Map ? header.get("versions") : undefined;

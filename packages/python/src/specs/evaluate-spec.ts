@@ -23,30 +23,30 @@ export interface SpecSurroundings {
  * Computes a task from its run spec; functions may be asynchronous.
  *
  * @param spec - from `readRunSpec`
- * @param surroundings - where inputs, functions and plain values come from
+ * @param context - where inputs, functions and plain values come from
  * @throws what the functions throw; RunSpecError if the spec calls Python or is inconsistent
  * @example
  * ```ts
  * const value = await evaluateSpec(spec, { input: (key) => inputs.get(key), load, value });
  * ```
  */
-export function evaluateSpec(spec: Spec, surroundings: SpecSurroundings): Promise<unknown> {
-  return new Evaluation(surroundings).of(spec);
+export function evaluateSpec(spec: Spec, context: SpecSurroundings): Promise<unknown> {
+  return new Evaluation(context).evaluate(spec);
 }
 
 class Evaluation {
   readonly #context: SpecSurroundings;
   /** The inner tasks of a fused task. */
-  readonly #inner: ReadonlyMap<TaskKey, Spec>;
+  readonly #innerTasks: ReadonlyMap<TaskKey, Spec>;
   readonly #started = new Set<TaskKey>();
   readonly #results = new Map<TaskKey, unknown>();
 
-  constructor(surroundings: SpecSurroundings, inner: ReadonlyMap<TaskKey, Spec> = new Map()) {
-    this.#context = surroundings;
-    this.#inner = inner;
+  constructor(context: SpecSurroundings, innerTasks: ReadonlyMap<TaskKey, Spec> = new Map()) {
+    this.#context = context;
+    this.#innerTasks = innerTasks;
   }
 
-  async of(spec: Spec): Promise<unknown> {
+  async evaluate(spec: Spec): Promise<unknown> {
     switch (spec.type) {
       case "value":
         return this.#context.value(spec.node, spec.place);
@@ -54,9 +54,9 @@ class Evaluation {
         return this.#ref(spec.key);
       case "list":
       case "tuple":
-        return this.#all(spec.items);
+        return this.#evaluateAll(spec.items);
       case "set":
-        return new Set(await this.#all(spec.items));
+        return new Set(await this.#evaluateAll(spec.items));
       case "dict":
         return this.#dict(spec.entries);
       case "call":
@@ -70,36 +70,37 @@ class Evaluation {
 
   async #ref(key: TaskKey): Promise<unknown> {
     if (this.#results.has(key)) return this.#results.get(key);
-    const spec = this.#inner.get(key);
+    const spec = this.#innerTasks.get(key);
     if (spec === undefined || (spec.type === "ref" && spec.key === key)) {
       return this.#context.input(key);
     }
     // Evaluation is sequential, so reaching an unfinished task again means a cycle.
     if (this.#started.has(key)) throw new RunSpecError(`task ${key} needs itself`);
     this.#started.add(key);
-    const value = await this.of(spec);
+    const value = await this.evaluate(spec);
     this.#results.set(key, value);
     return value;
   }
 
   /** Evaluates specs sequentially, so that a task's functions never run concurrently. */
-  async #all(specs: readonly Spec[]): Promise<unknown[]> {
+  async #evaluateAll(specs: readonly Spec[]): Promise<unknown[]> {
     const values: unknown[] = [];
-    for (const spec of specs) values.push(await this.of(spec));
+    for (const spec of specs) values.push(await this.evaluate(spec));
     return values;
   }
 
   async #dict(entries: readonly (readonly [Spec, Spec])[]): Promise<unknown> {
     const pairs: [unknown, unknown][] = [];
-    for (const [key, value] of entries) pairs.push([await this.of(key), await this.of(value)]);
-    return dictOf(pairs);
+    for (const [key, value] of entries)
+      pairs.push([await this.evaluate(key), await this.evaluate(value)]);
+    return toObjectOrMap(pairs);
   }
 
   async #call(spec: SpecCall): Promise<unknown> {
-    const args = await this.#all(spec.args);
+    const args = await this.#evaluateAll(spec.args);
     if (spec.kwargs.length > 0) {
       const options: [string, unknown][] = [];
-      for (const [name, value] of spec.kwargs) options.push([name, await this.of(value)]);
+      for (const [name, value] of spec.kwargs) options.push([name, await this.evaluate(value)]);
       args.push(Object.fromEntries(options));
     }
     const call = await this.#context.load(spec.function);
@@ -108,7 +109,7 @@ class Evaluation {
 }
 
 /** Converts a dict to an object if all its keys are strings, and otherwise to a Map. */
-function dictOf(pairs: readonly (readonly [unknown, unknown])[]): unknown {
+function toObjectOrMap(pairs: readonly (readonly [unknown, unknown])[]): unknown {
   const isRecord = pairs.every(([key]) => typeof key === "string" && key !== "__proto__");
   return isRecord ? Object.fromEntries(pairs as [string, unknown][]) : new Map(pairs);
 }
@@ -129,17 +130,17 @@ export function readSpecValue(node: PickleNode, path: SpecPath | null, runSpec: 
   const value = reader.read(node);
   if (!reader.foundHandle) return value;
   // Refer to the original pickle. Re-pickling the node would lose calls made only for their side effects.
-  const whole = new PythonObject("dask._task_spec.GraphNode", runSpec, []);
-  const { bytes, buffers } = writePickle(partOf(path, whole as never), pickleOptions);
+  const root = new PythonObject("dask._task_spec.GraphNode", runSpec, []);
+  const { bytes, buffers } = writePickle(nodeAtPath(path, root as never), pickleOptions);
   const writeable = buffers.map(() => true);
   const payload = new Serialized({ serializer: "pickle", writeable }, [bytes, ...buffers]);
   return new ValueReader(payload).read(node);
 }
 
-function partOf(path: SpecPath | null, whole: PickleNode): PickleNode {
-  if (path === null) return whole;
+function nodeAtPath(path: SpecPath | null, root: PickleNode): PickleNode {
+  if (path === null) return root;
   const { of, attribute, item } = path;
-  let part = partOf(of, whole);
+  let part = nodeAtPath(of, root);
   if (attribute !== "") {
     const getter = new PyObject("call", pyGlobal("operator", "attrgetter"), [attribute]);
     part = new PyObject("call", getter, [part]);

@@ -93,13 +93,13 @@ class SpecReader {
     }
     switch (maker.name) {
       case "TaskRef":
-        return { type: "ref", key: keyOfNode(argument(node, 0)) };
+        return { type: "ref", key: nodeToTaskKey(requireArgument(node, 0)) };
       case "Alias":
-        return { type: "ref", key: keyOfNode(argument(node, 1)) };
+        return { type: "ref", key: nodeToTaskKey(requireArgument(node, 1)) };
       case "DataNode":
         return {
           type: "value",
-          node: argument(node, 1),
+          node: requireArgument(node, 1),
           place: { of: path, attribute: "value" },
         };
       case "Task":
@@ -107,19 +107,21 @@ class SpecReader {
       case "List":
       case "Tuple":
       case "Set": {
-        const { args } = fieldsOf(node, containerState);
+        const { args } = readFields(node, containerState);
         return { type: containers[maker.name], items: this.#items(args, path, depth + 1) };
       }
       case "Dict":
-        return this.#dict(fieldsOf(node, containerState).args, path, depth + 1);
+        return this.#dict(readFields(node, containerState).args, path, depth + 1);
       default:
         throw new RunSpecError(`dask's ${maker.name} is not known here`);
     }
   }
 
   /** The `args` of a node. */
-  #items(args: readonly PickleNode[], of: SpecPath | null, depth: number): Spec[] {
-    return args.map((node, item) => this.read(node, { of, attribute: "args", item }, depth));
+  #items(args: readonly PickleNode[], parent: SpecPath | null, depth: number): Spec[] {
+    return args.map((node, item) =>
+      this.read(node, { of: parent, attribute: "args", item }, depth),
+    );
   }
 
   #dict(args: readonly PickleNode[], path: SpecPath | null, depth: number): Spec {
@@ -129,58 +131,58 @@ class SpecReader {
     return { type: "dict", entries };
   }
 
-  #task(node: PyObject, of: SpecPath | null, depth: number): Spec {
-    const { args, state } = fieldsOf(node, taskState);
+  #task(node: PyObject, parent: SpecPath | null, depth: number): Spec {
+    const { args, state } = readFields(node, taskState);
     const func = state[taskState.func] as PickleNode;
     const keywords = state[taskState.kwargs];
     if (func instanceof PyGlobal && func.is(specModule, "_execute_subgraph")) {
-      return this.#parseFused(args, of, depth);
+      return this.#parseFused(args, parent, depth);
     }
-    const reference = jsReferenceOf(func);
+    const reference = readJsReference(func);
     if (reference === undefined) {
-      this.callsPython ??= nameOf(func);
-      return { type: "value", node, place: of };
+      this.callsPython ??= describeFunction(func);
+      return { type: "value", node, place: parent };
     }
     this.callsJs = true;
     const kwargs: [string, Spec][] = [];
     for (const [name, value] of keywords instanceof Map ? keywords : []) {
       if (typeof name !== "string") throw new RunSpecError("a keyword argument has no name");
-      kwargs.push([name, this.read(value, { of, attribute: "kwargs", item: name }, depth)]);
+      kwargs.push([name, this.read(value, { of: parent, attribute: "kwargs", item: name }, depth)]);
     }
-    return { type: "call", function: reference, args: this.#items(args, of, depth), kwargs };
+    return { type: "call", function: reference, args: this.#items(args, parent, depth), kwargs };
   }
 
   /** Parses `_execute_subgraph(tasks, output, keys, *values)`, where `values` are the inputs named by `keys`. */
-  #parseFused(args: readonly PickleNode[], of: SpecPath | null, depth: number): Spec {
-    const [inner, output, keys, ...values] = args;
-    if (!(inner instanceof Map) || output === undefined || !(keys instanceof PyTuple)) {
+  #parseFused(args: readonly PickleNode[], parent: SpecPath | null, depth: number): Spec {
+    const [innerTasks, output, keys, ...values] = args;
+    if (!(innerTasks instanceof Map) || output === undefined || !(keys instanceof PyTuple)) {
       throw new RunSpecError("a fused task has no tasks");
     }
     const tasks = new Map<TaskKey, Spec>();
-    const first: SpecPath = { of, attribute: "args", item: 0 };
-    for (const [key, task] of inner) {
-      const path: SpecPath = { of: first, attribute: "", item: key };
-      tasks.set(keyOfNode(key), this.read(task, path, depth));
+    const tasksPath: SpecPath = { of: parent, attribute: "args", item: 0 };
+    for (const [key, task] of innerTasks) {
+      const path: SpecPath = { of: tasksPath, attribute: "", item: key };
+      tasks.set(nodeToTaskKey(key), this.read(task, path, depth));
     }
     for (const [index, key] of keys.items.entries()) {
       const value = values[index];
       // Skip inputs that refer to other tasks. They have the same key inside and outside the fused task, so
       // they would look like self-references.
-      const path: SpecPath = { of, attribute: "args", item: index + 3 };
+      const path: SpecPath = { of: parent, attribute: "args", item: index + 3 };
       const spec = value === undefined ? undefined : this.read(value, path, depth);
-      if (spec !== undefined && spec.type !== "ref") tasks.set(keyOfNode(key), spec);
+      if (spec !== undefined && spec.type !== "ref") tasks.set(nodeToTaskKey(key), spec);
     }
-    return { type: "fused", tasks, output: keyOfNode(output) };
+    return { type: "fused", tasks, output: nodeToTaskKey(output) };
   }
 }
 
-function argument(node: PyObject, index: number): PickleNode {
+function requireArgument(node: PyObject, index: number): PickleNode {
   const value = node.args[index];
   if (value === undefined) throw new RunSpecError(`dask's ${node.maker?.name} has no arguments`);
   return value;
 }
 
-function fieldsOf(node: PyObject, layout: { readonly length: number; readonly args: number }) {
+function readFields(node: PyObject, layout: { readonly length: number; readonly args: number }) {
   const { state } = node;
   const fields = state instanceof PyTuple ? state.items : state;
   const args = Array.isArray(fields) ? fields[layout.args] : undefined;
@@ -194,34 +196,34 @@ function fieldsOf(node: PyObject, layout: { readonly length: number; readonly ar
 }
 
 /** Returns a Python function's name for messages. */
-function nameOf(node: PickleNode): string {
+function describeFunction(node: PickleNode): string {
   if (node instanceof PyGlobal) return `${node.module}.${node.name}`;
   if (!(node instanceof PyObject)) return "an object";
   const { maker, args } = node;
-  if (maker?.is("functools", "partial") && args[0] !== undefined) return nameOf(args[0]);
+  if (maker?.is("functools", "partial") && args[0] !== undefined) return describeFunction(args[0]);
   if (maker?.module.startsWith("cloudpickle")) return "a function sent by value";
   return maker === undefined ? "an object" : `an instance of ${maker.module}.${maker.name}`;
 }
 
-const method = "__js__";
+const jsMethodName = "__js__";
 
 /**
  * Reads `operator.methodcaller("__js__", "module#export")`.
  *
  * @returns undefined if the node is anything else
  */
-export function jsReferenceOf(node: PickleNode): JsReference | undefined {
+export function readJsReference(node: PickleNode): JsReference | undefined {
   if (!(node instanceof PyObject) || node.made !== "call") return undefined;
   const { maker, args } = node;
   if (maker?.name !== "methodcaller") return undefined;
   if (maker.module !== "operator" && maker.module !== "_operator") return undefined;
-  return args.length === 2 && args[0] === method ? parseJsReference(args[1]) : undefined;
+  return args.length === 2 && args[0] === jsMethodName ? parseJsReference(args[1]) : undefined;
 }
 
-/** Encodes a reference as a pickle node; the inverse of {@link jsReferenceOf}. */
+/** Encodes a reference as a pickle node; the inverse of {@link readJsReference}. */
 export function jsCallable(reference: JsReference): PyObject {
   const text = `${reference.module}#${reference.export}`;
-  return new PyObject("call", new PyGlobal("operator", "methodcaller"), [method, text]);
+  return new PyObject("call", new PyGlobal("operator", "methodcaller"), [jsMethodName, text]);
 }
 
 /** `module#export`; without `#export` the default export is meant. */
@@ -245,13 +247,13 @@ export function keyNode(key: WireKey): PickleNode {
  *
  * @throws RunSpecError if the node cannot be one
  */
-export function keyOfNode(node: PickleNode): TaskKey {
-  return taskKey(wireOf(node, 0));
+export function nodeToTaskKey(node: PickleNode): TaskKey {
+  return taskKey(toWireKey(node, 0));
 }
 
 const depthMax = 32;
 
-function wireOf(node: PickleNode, depth: number): WireKey {
+function toWireKey(node: PickleNode, depth: number): WireKey {
   switch (typeof node) {
     case "string":
     case "number":
@@ -262,7 +264,7 @@ function wireOf(node: PickleNode, depth: number): WireKey {
   }
   if (node instanceof Uint8Array) return node;
   if (node instanceof PyTuple && depth < depthMax) {
-    return node.items.map((item) => wireOf(item, depth + 1));
+    return node.items.map((item) => toWireKey(item, depth + 1));
   }
   throw new RunSpecError("a task key is not a string, number or tuple of them");
 }

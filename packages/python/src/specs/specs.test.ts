@@ -6,7 +6,7 @@ import { type PickleNode, PyObject, PyTuple, pyCall, pyGlobal } from "../pickle/
 import { writePickle } from "../pickle/write-pickle.js";
 import { evaluateSpec, type SpecSurroundings } from "./evaluate-spec.js";
 import { daskSpecs } from "./fixtures/dask-specs.js";
-import { jsCallable, jsReferenceOf, parseJsReference, readRunSpec } from "./run-spec.js";
+import { jsCallable, parseJsReference, readJsReference, readRunSpec } from "./run-spec.js";
 
 const read = (name: keyof typeof daskSpecs) => readRunSpec(Buffer.from(daskSpecs[name], "hex"));
 
@@ -116,9 +116,9 @@ describe("references to functions", () => {
     expect(parseJsReference("pkg")).toEqual({ module: "pkg", export: "default" });
     for (const bad of ["#f", "m#", "", 5]) expect(parseJsReference(bad)).toBeUndefined();
     const reference = { module: "./m.mjs", export: "f" };
-    expect(jsReferenceOf(jsCallable(reference))).toEqual(reference);
-    expect(jsReferenceOf(pyCall("operator", "methodcaller", "upper", "x#y"))).toBeUndefined();
-    expect(jsReferenceOf(pyCall("other", "methodcaller", "__js__", "x#y"))).toBeUndefined();
+    expect(readJsReference(jsCallable(reference))).toEqual(reference);
+    expect(readJsReference(pyCall("operator", "methodcaller", "upper", "x#y"))).toBeUndefined();
+    expect(readJsReference(pyCall("other", "methodcaller", "__js__", "x#y"))).toBeUndefined();
   });
 });
 

@@ -16,10 +16,15 @@ import {
 import { opcodes } from "../pickle/opcodes.js";
 import { PickleWriter } from "../pickle/write-pickle.js";
 import { PythonObject } from "../values/read-value.js";
-import { describedArray, openedHandle, pythonNode, valueWriting } from "../values/write-value.js";
-import { jsReferenceOf, keyNode } from "./run-spec.js";
+import {
+  pythonNode,
+  readArrayDescriptor,
+  unpackHandle,
+  valuePickleOptions,
+} from "../values/write-value.js";
+import { keyNode, readJsReference } from "./run-spec.js";
 
-const specs = "dask._task_spec";
+const specModule = "dask._task_spec";
 
 /** Returns the key if the value refers to another task's result, and otherwise undefined. */
 export type ReferenceOf = (value: object) => string | undefined;
@@ -57,20 +62,20 @@ export interface WrittenCall {
 export class CallWriter {
   /** The part that all calls share: head, tail and large buffers. */
   readonly template: WrittenCall & { readonly id: string };
-  readonly #writer = new PickleWriter(valueWriting);
-  readonly #refOf: ReferenceOf;
+  readonly #writer = new PickleWriter(valuePickleOptions);
+  readonly #resolveRef: ReferenceOf;
   readonly #target: PickleNode;
   readonly #shared: readonly unknown[];
   readonly #keywords: ReadonlyMap<string, unknown>;
-  readonly #isForNode: boolean;
+  readonly #isJsFunction: boolean;
   /** Caches each array's node, so that its data is written only once. */
   readonly #arrays = new WeakMap<object, PickleNode>();
   #refs = new Set<string>();
 
   /** @throws PythonValueError for shared arguments that have no form in Python */
-  constructor({ target, shared, keywords }: PythonCalls, refOf: ReferenceOf) {
-    this.#refOf = refOf;
-    this.#isForNode = jsReferenceOf(target) !== undefined;
+  constructor({ target, shared, keywords }: PythonCalls, resolveRef: ReferenceOf) {
+    this.#resolveRef = resolveRef;
+    this.#isJsFunction = readJsReference(target) !== undefined;
     this.#target = this.#callable(target);
     this.#shared = shared.map((each) => this.#argument(each, 0));
     this.#keywords = this.#arguments(keywords);
@@ -89,16 +94,19 @@ export class CallWriter {
     this.#writer.rollback();
     const args = [...callArgs.map((each) => this.#argument(each, 0)), ...this.#shared];
     const last = args.at(-1);
-    const hasOwn = last instanceof KeywordArguments;
-    if (hasOwn) args.pop();
-    const keywords = hasOwn
+    const hasCallKeywords = last instanceof KeywordArguments;
+    if (hasCallKeywords) args.pop();
+    const keywords = hasCallKeywords
       ? new Map([...this.#keywords, ...this.#arguments(last.entries)])
       : this.#keywords;
     if (!isGraphNode(this.#target)) {
       for (const node of [this.#target, ...args]) this.#writer.write(node);
     } else {
-      const list = args.some(isGraphNode) ? pyCall(specs, "List", ...(args as PickleNode[])) : args;
-      for (const node of [apply, this.#target, list, dictOf(keywords)]) this.#writer.write(node);
+      const list = args.some(isGraphNode)
+        ? pyCall(specModule, "List", ...(args as PickleNode[]))
+        : args;
+      for (const node of [apply, this.#target, list, toDictNode(keywords)])
+        this.#writer.write(node);
     }
     const { bytes, buffers } = this.#writer.take();
     return { frames: [bytes, ...buffers], refs: [...this.#refs] };
@@ -108,8 +116,8 @@ export class CallWriter {
     const writer = this.#writer;
     writer.begin();
     // Write and pop the shared objects, so that each call can refer to them through the memo.
-    const common = [this.#target, apply, ...this.#shared, ...this.#keywords.values()];
-    for (const node of common) {
+    const sharedNodes = [this.#target, apply, ...this.#shared, ...this.#keywords.values()];
+    for (const node of sharedNodes) {
       if (typeof node !== "object" || node === null || node instanceof KeywordArguments) continue;
       writer.write(node);
       writer.opcode(opcodes.POP);
@@ -134,46 +142,46 @@ export class CallWriter {
 
   #reference(key: string): PickleNode {
     this.#refs.add(key);
-    return pyCall(specs, "TaskRef", keyNode(wireKey(key as TaskKey)));
+    return pyCall(specModule, "TaskRef", keyNode(wireKey(key as TaskKey)));
   }
 
   #arguments(entries: Readonly<Record<string, unknown>>): Map<string, unknown> {
-    const given = Object.entries(entries).filter(([, value]) => value !== undefined);
-    return new Map(given.map(([key, value]) => [key, this.#argument(value, 0)]));
+    const definedEntries = Object.entries(entries).filter(([, value]) => value !== undefined);
+    return new Map(definedEntries.map(([key, value]) => [key, this.#argument(value, 0)]));
   }
 
   /** Wraps a value in Dask's graph nodes if it contains references, and otherwise returns it unchanged. */
   #argument(value: unknown, depth: number): unknown {
     if (typeof value !== "object" || value === null) return value;
     if (depth > pickleLimits.depth) throw new LimitError("depth", depth, pickleLimits.depth);
-    const key = this.#refOf(value);
+    const key = this.#resolveRef(value);
     if (key !== undefined) return this.#reference(key);
     if (value instanceof PythonObject) return handleTask(value);
-    const below = (each: unknown) => this.#argument(each, depth + 1);
-    if (Array.isArray(value)) return this.#container("List", value, value.map(below));
+    const convertChild = (each: unknown) => this.#argument(each, depth + 1);
+    if (Array.isArray(value)) return this.#container("List", value, value.map(convertChild));
     if (value instanceof PyTuple) {
-      return this.#container("Tuple", value, value.items.map(below));
+      return this.#container("Tuple", value, value.items.map(convertChild));
     }
-    if (value instanceof Set) return this.#container("Set", value, [...value].map(below));
+    if (value instanceof Set) return this.#container("Set", value, [...value].map(convertChild));
     if (value instanceof Map) {
-      const items = [...value].flatMap(([name, each]) => [name, below(each)]);
+      const items = [...value].flatMap(([name, each]) => [name, convertChild(each)]);
       return this.#container("Dict", value, items);
     }
     const prototype: unknown = Object.getPrototypeOf(value);
     const isPlain = prototype === Object.prototype || prototype === null;
-    if (ArrayBuffer.isView(value) || describedArray(value) !== undefined) {
+    if (ArrayBuffer.isView(value) || readArrayDescriptor(value) !== undefined) {
       return this.#array(value) ?? value;
     }
     if (!isPlain) return value;
-    const items = Object.entries(value).flatMap(([name, each]) => [name, below(each)]);
+    const items = Object.entries(value).flatMap(([name, each]) => [name, convertChild(each)]);
     return this.#container("Dict", value, items);
   }
 
   /** Returns a task that builds a NumPy array. Undefined for other values, or for a JavaScript function. */
   #array(value: object): PickleNode | undefined {
-    if (this.#isForNode || Buffer.isBuffer(value)) return undefined;
-    const known = this.#arrays.get(value);
-    if (known !== undefined) return known;
+    if (this.#isJsFunction || Buffer.isBuffer(value)) return undefined;
+    const cachedTask = this.#arrays.get(value);
+    if (cachedTask !== undefined) return cachedTask;
     const node = pythonNode(value);
     if (!(node instanceof PyObject) || !node.isMadeBy("numpy", "ndarray")) return undefined;
     const task = arrayTask(node);
@@ -182,12 +190,12 @@ export class CallWriter {
   }
 
   #container(kind: string, value: object, items: unknown[]): unknown {
-    return items.some(isGraphNode) ? pyCall(specs, kind, ...(items as PickleNode[])) : value;
+    return items.some(isGraphNode) ? pyCall(specModule, kind, ...(items as PickleNode[])) : value;
   }
 }
 
 const apply = pyGlobal("dask.utils", "apply");
-const taskClass = pyGlobal(specs, "Task");
+const taskClass = pyGlobal(specModule, "Task");
 const tail = Uint8Array.of(opcodes.TUPLE, opcodes.REDUCE, opcodes.STOP);
 
 /**
@@ -211,8 +219,8 @@ function arrayTask({ args }: PyObject): PyObject {
 }
 
 function handleTask(handle: PythonObject): PyObject {
-  const { header, frames, path } = openedHandle(handle);
-  const whole = deferredCall(
+  const { header, frames, path } = unpackHandle(handle);
+  const payloadTask = deferredCall(
     "distributed.protocol.serialize",
     "merge_and_deserialize",
     header,
@@ -220,14 +228,14 @@ function handleTask(handle: PythonObject): PyObject {
   );
   return path.reduce<PyObject>(
     (part, step) => deferredCall("operator", "getitem", part, step),
-    whole,
+    payloadTask,
   );
 }
 
 const isGraphNode = (value: unknown): boolean =>
-  value instanceof PyObject && value.maker?.module === specs;
+  value instanceof PyObject && value.maker?.module === specModule;
 
-function dictOf(entries: ReadonlyMap<string, unknown>): unknown {
+function toDictNode(entries: ReadonlyMap<string, unknown>): unknown {
   if (![...entries.values()].some(isGraphNode)) return entries;
-  return pyCall(specs, "Dict", ...([...entries].flat() as PickleNode[]));
+  return pyCall(specModule, "Dict", ...([...entries].flat() as PickleNode[]));
 }

@@ -32,7 +32,7 @@ export interface PythonArray {
   readonly strides?: readonly number[];
 }
 
-interface Kind {
+interface DtypeInfo {
   readonly name: string;
   readonly of: new (buffer: ArrayBuffer, offset: number, length: number) => ArrayData;
   /** Entries of the typed array per element. */
@@ -41,7 +41,7 @@ interface Kind {
   readonly isIdentifiedByClass: boolean;
 }
 
-const kinds: Readonly<Record<string, Kind>> = {
+const dtypeInfos: Readonly<Record<string, DtypeInfo>> = {
   f8: { name: "float64", of: Float64Array, entries: 1, isIdentifiedByClass: true },
   f4: { name: "float32", of: Float32Array, entries: 1, isIdentifiedByClass: true },
   f2: { name: "float16", of: Uint16Array, entries: 1, isIdentifiedByClass: false },
@@ -74,20 +74,20 @@ interface ArrayMemory {
  *
  * @throws WireFormatError if the shape does not fit the memory; LimitError
  */
-function arrayOf(memory: ArrayMemory): ArrayData | PythonArray | undefined {
+function toJsArray(memory: ArrayMemory): ArrayData | PythonArray | undefined {
   const { dtype, shape, strides } = memory;
-  const kind = kinds[dtype.replace(/^[<>=|]/, "")];
+  const kind = dtypeInfos[dtype.replace(/^[<>=|]/, "")];
   if (kind === undefined && !textDtype.test(dtype)) return undefined;
   if (strides.length !== shape.length || !strides.every(isLength)) return undefined;
   const isC = isContiguous(memory, "C");
   const isFortran = !isC && kind !== undefined && isContiguous(memory, "F");
-  const bytes = isC || isFortran ? memory.bytes : inCOrder(memory);
+  const bytes = isC || isFortran ? memory.bytes : toCOrderBytes(memory);
   if (sizeOf(shape) * itemBytesOf(dtype) !== bytes.byteLength) throw sizeMismatchError(memory);
-  if (kind === undefined) return { data: textsIn({ ...memory, bytes }), shape, dtype: "str" };
+  if (kind === undefined) return { data: decodeStrings({ ...memory, bytes }), shape, dtype: "str" };
   const entryBytes = itemBytesOf(dtype) / kind.entries;
   const littleEndian = dtype.startsWith(">")
     ? swapBytes(bytes, entryBytes)
-    : aligned(bytes, entryBytes);
+    : alignBytes(bytes, entryBytes);
   const data = new kind.of(
     littleEndian.buffer as ArrayBuffer,
     littleEndian.byteOffset,
@@ -110,11 +110,12 @@ const sizeMismatchError = ({ shape, dtype, bytes }: ArrayMemory): WireFormatErro
   new WireFormatError(`[${shape}] of ${dtype} does not fit ${bytes.byteLength} bytes`);
 
 /** A copy of an array whose axes are permuted or broadcast. */
-function inCOrder(memory: ArrayMemory): Uint8Array {
+function toCOrderBytes(memory: ArrayMemory): Uint8Array {
   const { shape, strides, bytes } = memory;
   const itemBytes = itemBytesOf(memory.dtype);
-  const last = shape.reduce((sum, length, axis) => sum + (length - 1) * strides[axis]!, 0);
-  if (itemBytes === 0 || (last + 1) * itemBytes > bytes.byteLength) throw sizeMismatchError(memory);
+  const lastIndex = shape.reduce((sum, length, axis) => sum + (length - 1) * strides[axis]!, 0);
+  if (itemBytes === 0 || (lastIndex + 1) * itemBytes > bytes.byteLength)
+    throw sizeMismatchError(memory);
   const byteLength = sizeOf(shape) * itemBytes;
   if (byteLength > Math.max(bytes.byteLength, broadcastBytesMax)) {
     throw new LimitError("broadcastBytesMax", byteLength, broadcastBytesMax);
@@ -124,33 +125,35 @@ function inCOrder(memory: ArrayMemory): Uint8Array {
 
 /** Returns a dtype's short form, such as `"<c16"` for `"complex128"`, or undefined if it is unsupported. */
 export function shortDtype(name: string): string | undefined {
-  const short = name.replace(/^[<=|]/, "");
-  if (kinds[short] !== undefined) return withOrder(short);
-  const found = Object.entries(kinds).find(([, kind]) => kind.name === short);
-  return found && withOrder(found[0]);
+  const shortName = name.replace(/^[<=|]/, "");
+  if (dtypeInfos[shortName] !== undefined) return withByteOrder(shortName);
+  const entry = Object.entries(dtypeInfos).find(([, kind]) => kind.name === shortName);
+  return entry && withByteOrder(entry[0]);
 }
 
 /** The dtype of the elements of a typed array. */
 export function dtypeOfData(data: ArrayBufferView): string | undefined {
   if (data instanceof Uint8ClampedArray) return "|u1";
-  const found = Object.entries(kinds).find(
+  const entry = Object.entries(dtypeInfos).find(
     ([, { of, isIdentifiedByClass }]) => isIdentifiedByClass && data instanceof of,
   );
-  return found && withOrder(found[0]);
+  return entry && withByteOrder(entry[0]);
 }
 
 /** Entries of a typed array per element of a dtype in short form. */
-export const entriesOf = (short: string): number => kinds[short.slice(1)]?.entries ?? 1;
+export const entryCountForDtype = (shortName: string): number =>
+  dtypeInfos[shortName.slice(1)]?.entries ?? 1;
 
-const withOrder = (short: string): string => (short.endsWith("1") ? `|${short}` : `<${short}`);
+const withByteOrder = (shortName: string): string =>
+  shortName.endsWith("1") ? `|${shortName}` : `<${shortName}`;
 
-function aligned(bytes: Uint8Array, entryBytes: number): Uint8Array {
+function alignBytes(bytes: Uint8Array, entryBytes: number): Uint8Array {
   // Copy unaligned bytes with the constructor, because `slice` on a Buffer returns a view.
   return bytes.byteOffset % entryBytes === 0 ? bytes : new Uint8Array(bytes);
 }
 
 /** Decodes a string array, removing the NUL padding. */
-function textsIn({ dtype, shape, bytes }: ArrayMemory): string[] {
+function decodeStrings({ dtype, shape, bytes }: ArrayMemory): string[] {
   const width = itemBytesOf(dtype) / 4;
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
   const isLittle = !dtype.startsWith(">");
@@ -165,8 +168,8 @@ function textsIn({ dtype, shape, bytes }: ArrayMemory): string[] {
   });
 }
 
-/** Encodes strings in NumPy's layout; the inverse of {@link textsIn}. */
-export function textMemory(texts: readonly string[]): { data: Uint32Array; dtype: string } {
+/** Encodes strings in NumPy's layout; the inverse of {@link decodeStrings}. */
+export function encodeStrings(texts: readonly string[]): { data: Uint32Array; dtype: string } {
   const codes = texts.map((text) => Array.from(text, (sign) => sign.codePointAt(0) as number));
   const width = codes.reduce((most, { length }) => Math.max(most, length), 1);
   const data = new Uint32Array(texts.length * width);
@@ -179,15 +182,18 @@ export function arrayFromHeader(
   fields: ReadonlyMap<unknown, unknown>,
   bytes: Uint8Array,
 ): ArrayData | PythonArray | undefined {
-  const [described, inBytes] = [fields.get("dtype"), fields.get("strides")];
-  const shape = lengthsIn(fields.get("broadcast_to") ?? fields.get("shape"));
-  if (!Array.isArray(described) || !Array.isArray(inBytes) || shape === undefined) return undefined;
-  const [isCustom, dtype] = described;
+  const [dtypeField, byteStrides] = [fields.get("dtype"), fields.get("strides")];
+  const shape = readShape(fields.get("broadcast_to") ?? fields.get("shape"));
+  if (!Array.isArray(dtypeField) || !Array.isArray(byteStrides) || shape === undefined)
+    return undefined;
+  const [isCustom, dtype] = dtypeField;
   if (isCustom !== 0 || typeof dtype !== "string") return undefined;
   // Ignore the stride of an axis of length 1, which may be arbitrary or even negative.
   const isUsed = (axis: number) => shape[axis] !== 1 && bytes.byteLength > 0;
-  const strides = inBytes.map((stride, axis) => (isUsed(axis) ? stride / itemBytesOf(dtype) : 0));
-  return arrayOf({ dtype, shape, strides, bytes });
+  const strides = byteStrides.map((stride, axis) =>
+    isUsed(axis) ? stride / itemBytesOf(dtype) : 0,
+  );
+  return toJsArray({ dtype, shape, strides, bytes });
 }
 
 /**
@@ -195,15 +201,15 @@ export function arrayFromHeader(
  * shape is that of the memory, and the array is its transpose by `axes`.
  */
 export function arrayFromBuffer({ args }: PyObject): ArrayData | PythonArray | undefined {
-  const [bytes, dtype, shape, order, axisOrder = null, ...unknown] = args;
-  const memory = memoryOf(dtypeName(dtype), shape, order === "K" ? "C" : order, bytes);
-  if (memory === undefined || unknown.length > 0) return undefined;
-  if (order !== "K") return axisOrder === null ? arrayOf(memory) : undefined;
-  const axes = lengthsIn(axisOrder);
+  const [bytes, dtype, shape, order, axisOrder = null, ...extraArgs] = args;
+  const memory = toArrayMemory(dtypeName(dtype), shape, order === "K" ? "C" : order, bytes);
+  if (memory === undefined || extraArgs.length > 0) return undefined;
+  if (order !== "K") return axisOrder === null ? toJsArray(memory) : undefined;
+  const axes = readShape(axisOrder);
   if (axes?.length !== memory.shape.length) return undefined;
   if (!axes.every((_, axis) => axes.includes(axis))) return undefined;
   const permuted = (values: readonly number[]) => axes.map((axis) => values[axis]!);
-  return arrayOf({ ...memory, shape: permuted(memory.shape), strides: permuted(memory.strides) });
+  return toJsArray({ ...memory, shape: permuted(memory.shape), strides: permuted(memory.strides) });
 }
 
 /** An array that is pickled as `_reconstruct(...)` and a state `(version, shape, dtype, F, bytes)`. */
@@ -211,25 +217,25 @@ export function arrayFromState({ state }: PyObject): ArrayData | PythonArray | u
   if (!(state instanceof PyTuple) || state.items.length !== 5) return undefined;
   const [version, shape, dtype, isFortran, data] = state.items;
   if (version !== 1 || typeof isFortran !== "boolean") return undefined;
-  const memory = memoryOf(dtypeName(dtype), shape, isFortran ? "F" : "C", data);
-  return memory && arrayOf(memory);
+  const memory = toArrayMemory(dtypeName(dtype), shape, isFortran ? "F" : "C", data);
+  return memory && toJsArray(memory);
 }
 
 /** `numpy.ndarray(shape, dtype, buffer, 0, None, order)`, as this package writes them. */
 export function arrayFromCall({ args }: PyObject): ArrayData | PythonArray | undefined {
   const [shape, dtype, bytes, offset = 0, strides = null, order = "C"] = args;
   if (typeof dtype !== "string" || offset !== 0 || strides !== null) return undefined;
-  const memory = memoryOf(dtype, shape, order, bytes);
-  return memory && arrayOf(memory);
+  const memory = toArrayMemory(dtype, shape, order, bytes);
+  return memory && toJsArray(memory);
 }
 
-function memoryOf(
+function toArrayMemory(
   dtype: string | undefined,
   lengths: PickleNode | undefined,
   order: PickleNode | undefined,
   data: PickleNode | undefined,
 ): ArrayMemory | undefined {
-  const [shape, bytes] = [lengthsIn(lengths), bytesOf(data)];
+  const [shape, bytes] = [readShape(lengths), readBytes(data)];
   if (dtype === undefined || shape === undefined || bytes === undefined) return undefined;
   if (order !== "C" && order !== "F") return undefined;
   return { dtype, shape, strides: stridesOf(shape, order), bytes };
@@ -238,9 +244,9 @@ function memoryOf(
 /** A scalar: `scalar(dtype, bytes)`. */
 export function numpyScalar({ args }: PyObject): unknown {
   const dtype = dtypeName(args[0]);
-  const bytes = bytesOf(args[1]);
+  const bytes = readBytes(args[1]);
   if (dtype === undefined || bytes === undefined) return undefined;
-  const array = arrayOf({ dtype, shape: [1], strides: [1], bytes });
+  const array = toJsArray({ dtype, shape: [1], strides: [1], bytes });
   if (array === undefined) return undefined;
   if (ArrayBuffer.isView(array)) return exactNumber(array[0]!);
   const { data, dtype: name } = array;
@@ -264,14 +270,14 @@ function dtypeName(node: PickleNode | undefined): string | undefined {
 }
 
 /** Reads a shape, or returns undefined if the node is not a valid one. */
-function lengthsIn(node: unknown): number[] | undefined {
+function readShape(node: unknown): number[] | undefined {
   const items = node instanceof PyTuple ? node.items : node;
   const isShape = Array.isArray(items) && items.length <= pickleLimits.dimensions;
   return isShape && items.every(isLength) ? items : undefined;
 }
 
 /** Reads bytes, including protocol 2's encoding of them as Latin-1 text. */
-export function bytesOf(node: PickleNode | undefined): Uint8Array | undefined {
+export function readBytes(node: PickleNode | undefined): Uint8Array | undefined {
   if (node instanceof Uint8Array) return node;
   if (!(node instanceof PyObject)) return undefined;
   const [first, second] = node.args;

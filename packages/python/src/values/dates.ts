@@ -2,29 +2,29 @@
 // and only fixed-offset time zones are supported.
 import { PythonValueError } from "../errors.js";
 import { type PickleNode, PyObject, pyCall } from "../pickle/nodes.js";
-import { bytesOf } from "./arrays.js";
+import { readBytes } from "./arrays.js";
 
 const dayMs = 86_400_000;
 
 /** Reads a pickled `datetime`, treating a naive one as UTC. Returns undefined for an unsupported zone. */
 export function readDatetime({ args }: PyObject): Date | undefined {
-  const bytes = bytesOf(args[0]);
+  const bytes = readBytes(args[0]);
   if (bytes?.length !== 10) return undefined;
   const offsetMs = args.length < 2 ? 0 : readOffset(args[1]);
   if (offsetMs === undefined) return undefined;
   const [y1, y2, month, day, hours, minutes, seconds, u1, u2, u3] = bytes as unknown as number[];
   const ms = Math.floor(((u1! << 16) | (u2! << 8) | u3!) / 1000);
   // The month's highest bit is the `fold` flag.
-  const date = utc((y1! << 8) | y2!, (month! & 0x7f) - 1, day!);
+  const date = utcDate((y1! << 8) | y2!, (month! & 0x7f) - 1, day!);
   date.setUTCHours(hours!, minutes!, seconds!, ms);
   return new Date(date.getTime() - offsetMs);
 }
 
 /** Midnight in UTC of a pickled `datetime.date`. */
 export function readDate({ args }: PyObject): Date | undefined {
-  const bytes = bytesOf(args[0]);
+  const bytes = readBytes(args[0]);
   if (bytes?.length !== 4) return undefined;
-  return utc((bytes[0]! << 8) | bytes[1]!, bytes[2]! - 1, bytes[3]!);
+  return utcDate((bytes[0]! << 8) | bytes[1]!, bytes[2]! - 1, bytes[3]!);
 }
 
 /** A `datetime` in UTC. @throws PythonValueError beyond the years 1 to 9999 */
@@ -46,7 +46,7 @@ export function writeDate(date: Date): PickleNode {
 }
 
 /** Like `Date.UTC`, but without mapping the years 0 to 99 to the 1900s. */
-function utc(year: number, month: number, day: number): Date {
+function utcDate(year: number, month: number, day: number): Date {
   const date = new Date(0);
   date.setUTCFullYear(year, month, day);
   return date;

@@ -60,7 +60,7 @@ export class PythonException extends RemoteError {
   readonly #details: ExceptionDetails;
 
   constructor(details: ExceptionDetails) {
-    const message = details.message ?? messageOf(details);
+    const message = details.message ?? formatMessage(details);
     super(message, details.cause === undefined ? undefined : { cause: details.cause });
     this.pythonType = details.module === "" ? details.name : `${details.module}.${details.name}`;
     this.args = details.args;
@@ -95,16 +95,16 @@ export class PythonException extends RemoteError {
 }
 
 /** Approximates Python's `str(exception)`. */
-function messageOf({ name, args }: ExceptionDetails): string {
-  const [what, locationText] = args;
+function formatMessage({ name, args }: ExceptionDetails): string {
+  const [firstArg, locationText] = args;
   if (syntaxErrors.has(name) && Array.isArray(locationText)) {
     const line = typeof locationText[3] === "string" ? `: ${locationText[3].trim()}` : "";
-    return `${textOf(what)} (${locationText[0]}, line ${locationText[1]})${line}`;
+    return `${pythonStr(firstArg)} (${locationText[0]}, line ${locationText[1]})${line}`;
   }
-  if (args.length === 1) return name === "KeyError" ? pythonRepr(args[0]) : textOf(args[0]);
+  if (args.length === 1) return name === "KeyError" ? pythonRepr(args[0]) : pythonStr(args[0]);
   const [errno, reason, file] = args;
-  const isOs = typeof errno === "number" && typeof reason === "string" && args.length <= 5;
-  if (isOs && osErrors.has(name)) {
+  const hasErrnoArgs = typeof errno === "number" && typeof reason === "string" && args.length <= 5;
+  if (hasErrnoArgs && osErrors.has(name)) {
     const location = file === undefined || file === null ? "" : `: ${pythonRepr(file)}`;
     return `[Errno ${errno}] ${reason}${location}`;
   }
@@ -122,7 +122,7 @@ const osErrors = new Set([
   ...["ConnectionResetError", "ProcessLookupError", "TimeoutError"],
 ]);
 
-function textOf(value: unknown): string {
+function pythonStr(value: unknown): string {
   return typeof value === "string" ? value : pythonRepr(value);
 }
 
@@ -160,37 +160,37 @@ export function isException(node: PyObject): boolean {
   if (maker === undefined) return false;
   if (maker.module === "tblib.pickling_support") return maker.name.startsWith("unpickle_exception");
   const isBuiltin = maker.module === "builtins" || maker.module.endsWith("exceptions");
-  const named = /(?:Error|Exception|Warning|Exit|Interrupt|Iteration|Group)$/;
-  return isBuiltin && named.test(maker.name);
+  const exceptionSuffix = /(?:Error|Exception|Warning|Exit|Interrupt|Iteration|Group)$/;
+  return isBuiltin && exceptionSuffix.test(maker.name);
 }
 
 /** @param depth - the position in the chain of causes */
 export function readException(node: PyObject, read: ReadNode, depth = 0): PythonException {
-  const parts = partsOf(node);
+  const parts = exceptionParts(node);
   const [module, name] = className(parts.cls);
   const cause =
     parts.cause instanceof PyObject && depth < causeLimit
       ? readException(parts.cause, read, depth + 1)
       : undefined;
-  const notes = itemsOf(parts.notes).filter((note) => typeof note === "string");
-  const output = notes.find((note) => note.startsWith(outputMark));
+  const notes = sequenceItems(parts.notes).filter((note) => typeof note === "string");
+  const output = notes.find((note) => note.startsWith(outputNotePrefix));
   return new PythonException({
     module,
     name,
-    args: itemsOf(parts.args).map(read),
+    args: sequenceItems(parts.args).map(read),
     traceback: tracebackText(parts.traceback),
     notes: notes.filter((note) => note !== output),
-    ...(output === undefined ? {} : detailsIn(output)),
+    ...(output === undefined ? {} : parseOutputNote(output)),
     ...(cause === undefined ? {} : { cause }),
   });
 }
 
 /** The prefix of the exception note in which calls.py attaches a call's output and its printed exception. */
-const outputMark = "acme output: ";
+const outputNotePrefix = "acme output: ";
 
-function detailsIn(note: string): Pick<ExceptionDetails, "output" | "printed"> {
+function parseOutputNote(note: string): Pick<ExceptionDetails, "output" | "printed"> {
   try {
-    const [tail, shown, printed = ""] = JSON.parse(note.slice(outputMark.length));
+    const [tail, shown, printed = ""] = JSON.parse(note.slice(outputNotePrefix.length));
     return { output: { tail: String(tail), shown: String(shown) }, printed: String(printed) };
   } catch {
     // The note has the prefix but was not written by acme.
@@ -199,16 +199,17 @@ function detailsIn(note: string): Pick<ExceptionDetails, "output" | "printed"> {
 }
 
 /** Extracts an exception's parts from tblib's format, or from a plain constructor call. */
-function partsOf(
+function exceptionParts(
   node: PyObject,
 ): Partial<Record<"cls" | "args" | "cause" | "traceback" | "notes", PickleNode | undefined>> {
   const { maker } = node;
   if (maker?.module !== "tblib.pickling_support") {
     return { cls: node.callable, args: new PyTuple(node.args) };
   }
-  const [cls, second, cause, traceback, context, , notes] = node.args;
-  const hasAttributes = maker.name === "unpickle_exception_with_attrs" && second instanceof Map;
-  const args = hasAttributes ? second.get("args") : second;
+  const [cls, argsOrAttributes, cause, traceback, context, , notes] = node.args;
+  const hasAttributes =
+    maker.name === "unpickle_exception_with_attrs" && argsOrAttributes instanceof Map;
+  const args = hasAttributes ? argsOrAttributes.get("args") : argsOrAttributes;
   return { cls, args, cause: cause ?? context, traceback, notes };
 }
 
@@ -226,11 +227,11 @@ export function tracebackText(node: PickleNode | undefined): string {
   const lines: string[] = [];
   let next = node;
   while (next instanceof PyObject && lines.length < frameLimit) {
-    const [frame, line, after] = tracebackParts(next);
+    const [frame, line, nextNode] = tracebackParts(next);
     const code = field(frame, "f_code");
     const file = String(field(code, "co_filename") ?? "?");
     lines.push(`  File "${file}", line ${line}, in ${String(field(code, "co_name") ?? "?")}`);
-    next = after;
+    next = nextNode;
   }
   return lines.join("\n");
 }
@@ -245,7 +246,7 @@ function field(node: PickleNode | undefined, name: string): PickleNode | undefin
   return state instanceof Map ? state.get(name) : undefined;
 }
 
-function itemsOf(node: PickleNode | undefined): readonly PickleNode[] {
+function sequenceItems(node: PickleNode | undefined): readonly PickleNode[] {
   if (node instanceof PyTuple) return node.items;
   return Array.isArray(node) ? node : [];
 }
@@ -264,7 +265,7 @@ const textMax = 10_000;
  * ```
  */
 export function jsException(thrown: unknown): Serialized {
-  return encodeBytes(pickledJsError(textsOf(thrown)));
+  return encodeBytes(pickledJsError(extractErrorTexts(thrown)));
 }
 
 /** The parts of a thrown value, as strings. */
@@ -277,19 +278,19 @@ interface JsErrorTexts {
 /** The pickle of {@link jsException}. */
 function pickledJsError({ name, message, stack }: JsErrorTexts): Uint8Array {
   const text = name === "Error" || name === "" ? message : `${name}: ${message}`;
-  const exception = new PyObject("call", pyGlobal("builtins", "RuntimeError"), [cut(text)]);
+  const exception = new PyObject("call", pyGlobal("builtins", "RuntimeError"), [truncate(text)]);
   const state = new Map<PickleNode, PickleNode>([
     ["js_name", name],
-    ["js_message", cut(message)],
-    ["js_stack", cut(stack)],
+    ["js_message", truncate(message)],
+    ["js_stack", truncate(stack)],
   ]);
-  if (stack !== "") state.set("__notes__", [`JavaScript stack:\n${cut(stack)}`]);
+  if (stack !== "") state.set("__notes__", [`JavaScript stack:\n${truncate(stack)}`]);
   exception.state = state;
   return writePickle(exception).bytes;
 }
 
 /** Extracts the strings from a thrown value. Never throws, even if a getter does. */
-function textsOf(thrown: unknown): JsErrorTexts {
+function extractErrorTexts(thrown: unknown): JsErrorTexts {
   try {
     if (!(thrown instanceof Error)) return { name: "", message: String(thrown), stack: "" };
     const { name, message, stack } = thrown;
@@ -303,7 +304,7 @@ function textsOf(thrown: unknown): JsErrorTexts {
   }
 }
 
-const cut = (text: string): string =>
+const truncate = (text: string): string =>
   text.length <= textMax ? text : `${text.slice(0, textMax)} …`;
 
 /**
@@ -349,30 +350,30 @@ export function pythonException(fields: PayloadHeader): Uint8Array {
     case "KILLED_WORKER":
       return pickledException("distributed.scheduler", "KilledWorker", [
         keyNode(fields.get("wire")),
-        lastWorker(String(fields.get("worker"))),
+        workerStateNode(String(fields.get("worker"))),
         Number(fields.get("deaths") ?? 1) - 1,
       ]);
     case "NO_VALID_WORKER":
-      return noWorker(fields);
+      return pickledNoWorkerError(fields);
     case "P2P_CONSISTENCY":
       return pickledException("distributed.shuffle._exceptions", "P2PConsistencyError", [message]);
     case "ACTOR_LOST":
       return pickledException("builtins", "RuntimeError", ["Worker holding Actor was lost"]);
     case "JS_ERROR":
-      return pickledJsError(textsOfPrinted(message, String(fields.get("stack") ?? "")));
+      return pickledJsError(parseErrorTexts(message, String(fields.get("stack") ?? "")));
     default:
       return pickledException("builtins", "RuntimeError", [message]);
   }
 }
 
 /** Parses an error of the form `Name: message`. */
-function textsOfPrinted(printed: string, stack: string): JsErrorTexts {
+function parseErrorTexts(printed: string, stack: string): JsErrorTexts {
   const [, name = "", message = printed] = /^([\w$]+): (.*)$/s.exec(printed) ?? [];
   return { name, message, stack };
 }
 
 /** Returns Dask's NoValidWorkerError for a task with restrictions, and otherwise its NoWorkerError. */
-function noWorker(fields: PayloadHeader): Uint8Array {
+function pickledNoWorkerError(fields: PayloadHeader): Uint8Array {
   const key = keyNode(fields.get("wire"));
   const timeout = new PyFloat(Number(fields.get("timeout")));
   const workers = (fields.get("workers") ?? []) as string[];
@@ -394,10 +395,10 @@ function keyNode(wire: unknown): PickleNode {
 }
 
 /** Builds a Dask `WorkerState` for the worker that died last. Only its address is real. */
-function lastWorker(address: string): PyObject {
+function workerStateNode(address: string): PyObject {
   const kind = pyGlobal("distributed.scheduler", "WorkerState");
   const status = new PyObject("call", pyGlobal("distributed.core", "Status"), ["closed"]);
-  const named: [string, PickleNode][] = [
+  const keywords: [string, PickleNode][] = [
     ["address", address],
     ["name", address],
     ["server_id", address],
@@ -408,7 +409,7 @@ function lastWorker(address: string): PyObject {
     ["nanny", null],
   ];
   // The constructor is keyword-only, and a pickle can pass keywords only through `functools.partial`.
-  const state = PyTuple.of(kind, PyTuple.of(), new Map<PickleNode, PickleNode>(named), null);
+  const state = PyTuple.of(kind, PyTuple.of(), new Map<PickleNode, PickleNode>(keywords), null);
   const partial = new PyObject("call", pyGlobal("functools", "partial"), [kind], { state });
   return new PyObject("call", partial, []);
 }

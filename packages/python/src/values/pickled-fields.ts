@@ -63,21 +63,21 @@ export function pythonFields({ payload, path }: PythonObject): Record<string, un
   if (!fieldsCache.has(payload)) {
     const fields = readPickledFields(pickle);
     const reader = new ValueReader(payload, null);
-    fieldsCache.set(payload, fields && complete(fields, readPickle(pickle), reader));
+    fieldsCache.set(payload, fields && fillFields(fields, readPickle(pickle), reader));
   }
-  let found = fieldsCache.get(payload);
+  let current = fieldsCache.get(payload);
   for (const step of path) {
     const name = typeof step === "number" ? `result_${step}` : String(step);
-    found = isPlainObject(found) ? found[name] : undefined;
+    current = isPlainObject(current) ? current[name] : undefined;
   }
-  return isPlainObject(found) ? found : undefined;
+  return isPlainObject(current) ? current : undefined;
 }
 
 /** Caches the fields by payload, since a result may have many handles. */
 const fieldsCache = new WeakMap<object, unknown>();
 
 /** Fills in the non-scalar fields from the pickle itself. */
-function complete(fields: unknown, node: PickleNode | undefined, reader: ValueReader): unknown {
+function fillFields(fields: unknown, node: PickleNode | undefined, reader: ValueReader): unknown {
   if (fields instanceof PythonObject) {
     return node === undefined
       ? new PythonObject("object", fields.payload, null)
@@ -85,18 +85,18 @@ function complete(fields: unknown, node: PickleNode | undefined, reader: ValueRe
   }
   if (!isPlainObject(fields)) return fields;
   const entries = Object.entries(fields);
-  const parts = partsOf(node);
+  const parts = recordFieldNodes(node);
   const partAt = (name: string, at: number) => {
     if (parts instanceof Map) return parts.get(name);
     return parts?.length === entries.length ? parts[at] : undefined;
   };
   return Object.fromEntries(
-    entries.map(([name, field], at) => [name, complete(field, partAt(name, at), reader)]),
+    entries.map(([name, field], at) => [name, fillFields(field, partAt(name, at), reader)]),
   );
 }
 
 /** The fields of a record, by name or in their order. */
-function partsOf(
+function recordFieldNodes(
   node: PickleNode | undefined,
 ): Map<PickleNode, PickleNode> | readonly PickleNode[] | undefined {
   if (node instanceof Map) return node;

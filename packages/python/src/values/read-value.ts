@@ -20,8 +20,8 @@ import {
   arrayFromCall,
   arrayFromHeader,
   arrayFromState,
-  bytesOf,
   numpyScalar,
+  readBytes,
 } from "./arrays.js";
 import { readDate, readDatetime } from "./dates.js";
 import { isException, PythonException, readException, tracebackText } from "./exceptions.js";
@@ -50,7 +50,7 @@ export function readPythonException(
   exception: Serialized | Pickled | Uint8Array,
   traceback?: Serialized | Pickled | Uint8Array | null,
 ): PythonException {
-  const node = nodeOf(exception);
+  const node = parsePickle(exception);
   const text = traceback === undefined || traceback === null ? "" : readTraceback(traceback);
   if (!(node instanceof PyObject)) {
     const message = typeof node === "string" ? node : "an exception that cannot be read here";
@@ -64,22 +64,22 @@ export function readPythonException(
   }
   const payload = exception instanceof Uint8Array ? undefined : exception;
   const reader = new ValueReader(payload as Serialized, null);
-  const found = readException(node, (each) => reader.read(each));
-  return text === "" ? found : found.withTraceback(text);
+  const error = readException(node, (each) => reader.read(each));
+  return text === "" ? error : error.withTraceback(text);
 }
 
 function readTraceback(traceback: Serialized | Pickled | Uint8Array): string {
-  const node = nodeOf(traceback);
+  const node = parsePickle(traceback);
   return typeof node === "string" ? node : tracebackText(node);
 }
 
 /** Parses a pickle, which may be wrapped in a serialized `bytes` payload. */
-function nodeOf(source: Serialized | Pickled | Uint8Array): PickleNode {
+function parsePickle(source: Serialized | Pickled | Uint8Array): PickleNode {
   if (source instanceof Uint8Array) return readPickle(source);
   const part = openPayload(source);
   if (part.type !== "value") throw new WireFormatError("an exception that is not a pickle");
   if (part.serializer === "pickle") {
-    const node = nodeOfPart(part);
+    const node = parsePicklePart(part);
     return node instanceof Uint8Array ? readPickle(node) : node;
   }
   const [bytes] = part.frames;
@@ -87,9 +87,9 @@ function nodeOf(source: Serialized | Pickled | Uint8Array): PickleNode {
   return readPickle(bytes);
 }
 
-function nodeOfPart({ header, frames }: ValuePart): PickleNode {
-  const inHeader = header.get("pickled-obj");
-  if (inHeader instanceof Uint8Array) return readPickle(inHeader, frames);
+function parsePicklePart({ header, frames }: ValuePart): PickleNode {
+  const headerPickle = header.get("pickled-obj");
+  if (headerPickle instanceof Uint8Array) return readPickle(headerPickle, frames);
   const [pickle, ...buffers] = frames;
   if (pickle === undefined) throw new WireFormatError("a pickle without bytes");
   return readPickle(pickle, buffers);
@@ -127,11 +127,11 @@ function readValue(
   path: readonly PickleNode[],
 ): unknown {
   const { serializer, header, frames } = part;
-  if (serializer === "pickle") return new ValueReader(payload, path).read(nodeOfPart(part));
+  if (serializer === "pickle") return new ValueReader(payload, path).read(parsePicklePart(part));
   const type = String(header.get("type") ?? "object");
   if (serializer === "dask") {
-    const isBytes = ["bytes", "builtins.bytes", "bytearray", "builtins.bytearray", "memoryview"];
-    if (isBytes.includes(type) && frames.length === 1) return asBuffer(frames[0]);
+    const bytesTypes = ["bytes", "builtins.bytes", "bytearray", "builtins.bytearray", "memoryview"];
+    if (bytesTypes.includes(type) && frames.length === 1) return asBuffer(frames[0]);
     const array = isNumpy(part) ? readArray(payload, part, path) : undefined;
     if (array !== undefined) return array;
   }
@@ -143,8 +143,8 @@ function readArray(
   part: ValuePart,
   path: readonly PickleNode[],
 ): unknown {
-  const sub = part.header.get("sub-header");
-  const fields = sub instanceof Map ? sub : part.header;
+  const subHeader = part.header.get("sub-header");
+  const fields = subHeader instanceof Map ? subHeader : part.header;
   if (fields.get("pickle") === true) {
     return new ValueReader(payload, path).read(readPickle(part.frames[0]!, part.frames.slice(1)));
   }
@@ -156,7 +156,7 @@ export class ValueReader {
   readonly #payload: Serialized | Pickled;
   /** The keys and indices that lead to the current node, or null if indexing cannot reach it. */
   #path: readonly PickleNode[] | null;
-  readonly #done = new Map<object, unknown>();
+  readonly #converted = new Map<object, unknown>();
   #depth = 0;
   /** Whether any value was unconvertible and became a handle. */
   foundHandle = false;
@@ -171,15 +171,15 @@ export class ValueReader {
   read(node: PickleNode): unknown {
     if (typeof node !== "object" || node === null) return node;
     if (node instanceof Uint8Array) return asBuffer(node);
-    const known = this.#done.get(node);
-    if (known !== undefined) return known;
+    const cachedValue = this.#converted.get(node);
+    if (cachedValue !== undefined) return cachedValue;
     this.#depth += 1;
     if (this.#depth > pickleLimits.depth) {
       throw new LimitError("depth", this.#depth, pickleLimits.depth);
     }
     const value = this.#object(node);
     this.#depth -= 1;
-    this.#done.set(node, value);
+    this.#converted.set(node, value);
     return value;
   }
 
@@ -189,8 +189,8 @@ export class ValueReader {
     if (node instanceof Map) return this.#dict(node, node);
     if (node instanceof Set) return this.#set(node, [...node]);
     if (node instanceof PyFrozenSet) return this.#set(node, node.items);
-    if (node instanceof PyObject) return this.#readObject(node) ?? this.#opaque(node);
-    return this.#opaque(node);
+    if (node instanceof PyObject) return this.#readObject(node) ?? this.#createHandle(node);
+    return this.#createHandle(node);
   }
 
   #readObject(node: PyObject): unknown {
@@ -225,7 +225,7 @@ export class ValueReader {
       case "_codecs:encode":
       case "builtins:bytearray":
       case "builtins:bytes":
-        return asBuffer(bytesOf(node) ?? bytesOf(args[0]));
+        return asBuffer(readBytes(node) ?? readBytes(args[0]));
       default:
         return undefined;
     }
@@ -233,17 +233,17 @@ export class ValueReader {
 
   #list(node: object, items: readonly PickleNode[]): unknown[] {
     const values: unknown[] = new Array(items.length);
-    this.#done.set(node, values);
-    for (let i = 0; i < items.length; i++) values[i] = this.#part(i, items[i]!);
+    this.#converted.set(node, values);
+    for (let i = 0; i < items.length; i++) values[i] = this.#readChild(i, items[i]!);
     return values;
   }
 
   #dict(node: object, entries: ReadonlyMap<PickleNode, PickleNode>): unknown {
     for (const key of entries.keys()) if (typeof key !== "string") return this.#map(node, entries);
     const values: Record<string, unknown> = {};
-    this.#done.set(node, values);
-    for (const [key, each] of entries as ReadonlyMap<string, PickleNode>) {
-      const value = this.#part(key, each);
+    this.#converted.set(node, values);
+    for (const [key, childNode] of entries as ReadonlyMap<string, PickleNode>) {
+      const value = this.#readChild(key, childNode);
       if (key !== "__proto__") values[key] = value;
       else Object.defineProperty(values, key, { value, ...dataDescriptor });
     }
@@ -252,39 +252,40 @@ export class ValueReader {
 
   #map(node: object, entries: ReadonlyMap<PickleNode, PickleNode>): Map<unknown, unknown> {
     const values = new Map<unknown, unknown>();
-    this.#done.set(node, values);
-    for (const [key, each] of entries) values.set(this.#readUnindexed(key), this.#part(key, each));
+    this.#converted.set(node, values);
+    for (const [key, childNode] of entries)
+      values.set(this.#readUnindexed(key), this.#readChild(key, childNode));
     return values;
   }
 
   #set(node: object, items: readonly PickleNode[]): unknown {
     const values = new Set<unknown>();
-    this.#done.set(node, values);
+    this.#converted.set(node, values);
     for (const item of items) values.add(this.#readUnindexed(item));
     return values;
   }
 
   /** Reads a child node, with its key or index appended to the path. */
-  #part(step: PickleNode, node: PickleNode): unknown {
+  #readChild(step: PickleNode, node: PickleNode): unknown {
     // Most nodes are scalars, which need no path.
     if (typeof node !== "object" || node === null) return node;
-    const before = this.#path;
-    this.#path = before === null ? null : [...before, step];
+    const previousPath = this.#path;
+    this.#path = previousPath === null ? null : [...previousPath, step];
     const value = this.read(node);
-    this.#path = before;
+    this.#path = previousPath;
     return value;
   }
 
   /** Reads a node that indexing cannot reach: a set member, a dict key or an argument. */
   #readUnindexed(node: PickleNode): unknown {
-    const before = this.#path;
+    const previousPath = this.#path;
     this.#path = null;
     const value = this.read(node);
-    this.#path = before;
+    this.#path = previousPath;
     return value;
   }
 
-  #opaque(node: PickleNode): PythonObject {
+  #createHandle(node: PickleNode): PythonObject {
     this.foundHandle = true;
     return new PythonObject(typeNameOf(node), this.#payload, this.#path);
   }

@@ -15,13 +15,19 @@ import {
   pyGlobal,
 } from "../pickle/nodes.js";
 import { type PickleOptions, writePickle } from "../pickle/write-pickle.js";
-import { type ArrayData, dtypeOfData, entriesOf, shortDtype, textMemory } from "./arrays.js";
+import {
+  type ArrayData,
+  dtypeOfData,
+  encodeStrings,
+  entryCountForDtype,
+  shortDtype,
+} from "./arrays.js";
 import { writeDate } from "./dates.js";
 import { PythonException } from "./exceptions.js";
 import { PythonObject } from "./read-value.js";
 
 /** The pickle options for all values sent to Python. */
-export const valueWriting: PickleOptions = {
+export const valuePickleOptions: PickleOptions = {
   convert: pythonNode,
   outOfBandBytes: pickleLimits.outOfBandBytes,
 };
@@ -43,15 +49,16 @@ export function writePython(value: unknown): Serialized {
     if (payload instanceof Serialized) return payload;
   }
   if (ArrayBuffer.isView(value) && !(value instanceof DataView)) {
-    const data = value instanceof Uint8ClampedArray ? bytesOf(value) : value;
+    const data = value instanceof Uint8ClampedArray ? toByteView(value) : value;
     return encodeNumpy(data as NumpyData);
   }
-  const described = typeof value === "object" && value !== null ? describedArray(value) : undefined;
-  if (described !== undefined && isIdentifiedByClass(described.dtype)) {
-    const { data, shape, order } = described;
+  const descriptor =
+    typeof value === "object" && value !== null ? readArrayDescriptor(value) : undefined;
+  if (descriptor !== undefined && isIdentifiedByClass(descriptor.dtype)) {
+    const { data, shape, order } = descriptor;
     return encodeNumpy(data as NumpyData, shape, order);
   }
-  const { bytes, buffers } = writePickle(value as never, valueWriting);
+  const { bytes, buffers } = writePickle(value as never, valuePickleOptions);
   const writeable = buffers.map(() => true);
   return new Serialized({ serializer: "pickle", writeable }, [bytes, ...buffers]);
 }
@@ -80,7 +87,7 @@ export function pythonNode(value: unknown): PickleNode {
 }
 
 /** Reads `{ data, shape, dtype?, strides? }` as an array. Returns undefined for any other object. */
-export function describedArray(
+export function readArrayDescriptor(
   value: object,
 ): { data: ArrayData; dtype: string; shape: readonly number[]; order: "C" | "F" } | undefined {
   const { data, shape, dtype } = value as Record<string, unknown>;
@@ -88,20 +95,21 @@ export function describedArray(
   const size = shape.reduce((product: number, length) => product * Number(length), 1);
   const isText = dtype === "str" && Array.isArray(data) && data.length === size;
   if (isText && data.every((text) => typeof text === "string")) {
-    return { ...textMemory(data), shape, order: orderOf(value, shape) };
+    return { ...encodeStrings(data), shape, order: detectOrder(value, shape) };
   }
   if (!ArrayBuffer.isView(data) || data instanceof DataView) return undefined;
-  const short = typeof dtype === "string" ? shortDtype(dtype) : dtypeOfData(data);
+  const shortName = typeof dtype === "string" ? shortDtype(dtype) : dtypeOfData(data);
   const array = data as ArrayData;
-  if (short === undefined || size * entriesOf(short) !== array.length) return undefined;
-  return { data: array, dtype: short, shape, order: orderOf(value, shape) };
+  if (shortName === undefined || size * entryCountForDtype(shortName) !== array.length)
+    return undefined;
+  return { data: array, dtype: shortName, shape, order: detectOrder(value, shape) };
 }
 
-function orderOf(value: object, shape: readonly number[]): "C" | "F" {
+function detectOrder(value: object, shape: readonly number[]): "C" | "F" {
   const { strides, stride, offset } = value as Record<string, unknown>;
-  const given = strides ?? stride;
-  if (given === undefined) return "C";
-  const steps = Array.from(given as ArrayLike<number>);
+  const rawStrides = strides ?? stride;
+  if (rawStrides === undefined) return "C";
+  const steps = Array.from(rawStrides as ArrayLike<number>);
   const order = (["C", "F"] as const).find((one) => isContiguous({ shape, strides: steps }, one));
   if ((offset ?? 0) === 0 && order !== undefined) return order;
   throw new PythonValueError(
@@ -110,12 +118,12 @@ function orderOf(value: object, shape: readonly number[]): "C" | "F" {
 }
 
 function arrayNode(value: object): PickleNode | undefined {
-  const array = describedArray(value);
+  const array = readArrayDescriptor(value);
   return array && ndarray(array.data, array.dtype, array.shape, array.order);
 }
 
 function viewNode(view: ArrayBufferView): PickleNode {
-  if (view instanceof DataView) return Buffer.from(bytesOf(view));
+  if (view instanceof DataView) return Buffer.from(toByteView(view));
   const dtype = dtypeOfData(view);
   if (dtype === undefined) throw unsupportedError(view);
   return ndarray(view, dtype, [(view as ArrayData).length], "C");
@@ -127,16 +135,16 @@ function ndarray(
   shape: readonly number[],
   order: "C" | "F",
 ): PickleNode {
-  const memory = new PyBuffer(bytesOf(view));
+  const memory = new PyBuffer(toByteView(view));
   return pyCall("numpy", "ndarray", new PyTuple(shape), dtype, memory, 0, null, order);
 }
 
-function bytesOf({ buffer, byteOffset, byteLength }: ArrayBufferView): Uint8Array {
+function toByteView({ buffer, byteOffset, byteLength }: ArrayBufferView): Uint8Array {
   return new Uint8Array(buffer, byteOffset, byteLength);
 }
 
 /** The Python equivalents of JavaScript error classes. */
-const exceptions: Readonly<Record<string, string>> = {
+const pythonExceptionNames: Readonly<Record<string, string>> = {
   TypeError: "TypeError",
   RangeError: "ValueError",
   SyntaxError: "SyntaxError",
@@ -150,7 +158,7 @@ function errorNode(error: Error): PickleNode {
     const name = error.pythonType.slice("builtins.".length);
     return new PyObject("call", pyGlobal("builtins", name), error.args as PickleNode[]);
   }
-  const name = exceptions[error.name];
+  const name = pythonExceptionNames[error.name];
   if (name !== undefined) return pyCall("builtins", name, error.message);
   const text = error.name === "Error" ? error.message : `${error.name}: ${error.message}`;
   return pyCall("builtins", "RuntimeError", text);
@@ -158,7 +166,7 @@ function errorNode(error: Error): PickleNode {
 
 /** Returns a node that deserializes a handle's original payload and indexes down to the object. */
 function handleNode(handle: PythonObject): PickleNode {
-  const { header, frames, path } = openedHandle(handle);
+  const { header, frames, path } = unpackHandle(handle);
   return path.reduce<PickleNode>(
     (whole, step) => pyCall("operator", "getitem", whole, step),
     pyCall("distributed.protocol.serialize", "merge_and_deserialize", header, frames),
@@ -170,7 +178,7 @@ function handleNode(handle: PythonObject): PickleNode {
  *
  * @throws PythonValueError if the handle has no path
  */
-export function openedHandle({ payload, path, typeName }: PythonObject): {
+export function unpackHandle({ payload, path, typeName }: PythonObject): {
   readonly header: Map<PickleNode, PickleNode>;
   readonly frames: PickleNode[];
   readonly path: readonly PickleNode[];
@@ -207,9 +215,10 @@ function headerNode(value: unknown): PickleNode {
 }
 
 function unsupportedError(value: unknown): PythonValueError {
-  const what = typeof value === "object" ? `a ${value?.constructor?.name}` : `a ${typeof value}`;
+  const description =
+    typeof value === "object" ? `a ${value?.constructor?.name}` : `a ${typeof value}`;
   return new PythonValueError(
-    `${what} cannot be converted to Python: send numbers, text, bytes, typed arrays, dates, arrays, ` +
+    `${description} cannot be converted to Python: send numbers, text, bytes, typed arrays, dates, arrays, ` +
       "plain objects, Map and Set, or a handle that came from there",
   );
 }

@@ -21,18 +21,19 @@ import {
   streamedDataset,
   textWidth,
 } from "@acme/hdf5";
-import { isGone, systemCodeOf } from "@acme/runtime/files";
+import { isGone, systemErrorCode } from "@acme/runtime/files";
 import { type CallList, taskIdAt } from "../core/match-calls.js";
-import { separateOutputs, type WrittenResult } from "../files/result-files.js";
+import type { WrittenResult } from "../files/result-files.js";
+import { separateOutputs } from "../files/result-names.js";
 import type { FileOutputKind, ResultLayout } from "../files/result-values.js";
 import {
-  arrayOfSmall,
   type ElementSource,
   elementsInFile,
-  elementsOf,
+  restoreSmallArray,
   type SmallArray,
   stackedElements,
   stackedShape,
+  toElementSource,
 } from "../files/stacked-arrays.js";
 import { inspectStored, type StoredFile, storedFile } from "../files/stored-files.js";
 import { type ArgumentColumn, inputAttributes, inputValues } from "../inputs/given-arguments.js";
@@ -83,23 +84,28 @@ export async function buildMembers(
   const { paths, layout, early } = content;
   const members = new Map<string, Member>();
   // Results that are already encoded need not be read from their files.
-  const isAllKnown = early !== undefined && early.size === results.length;
-  const later = () => results.map((one, i) => (early?.groupOf(i) ? undefined : one));
-  const found = isAllKnown ? [] : await arraysOf(paths.payload, early ? later() : results);
-  if (layout !== null) members.set("result_0", stackOf(layout, found));
-  const components = new Components(content);
+  const isAllEncoded = early !== undefined && early.size === results.length;
+  const unencodedResults = () => results.map((one, i) => (early?.groupOf(i) ? undefined : one));
+  const diskResults = isAllEncoded
+    ? []
+    : await loadResultArrays(paths.payload, early ? unencodedResults() : results);
+  if (layout !== null) members.set("result_0", buildStackedDataset(layout, diskResults));
+  const groupBuilder = new CallGroupBuilder(content);
   const lost = new Set<number>();
   for (let i = 0; i < results.length; i++) {
-    const result = found[i];
+    const result = diskResults[i];
     if (result === undefined && results[i]?.shapes !== undefined && !early?.groupOf(i)) lost.add(i);
-    const member = early?.groupOf(i) ?? (result && components.buildMember(i, result));
+    const member = early?.groupOf(i) ?? (result && groupBuilder.buildMember(i, result));
     if (member !== undefined) members.set(`comp_${i}`, await member);
   }
   return { members, lost };
 }
 
-function stackOf(layout: ResultLayout, found: readonly (DiskResult | undefined)[]): Member {
-  const sources = found.map((result) => result?.arrays[0]?.elements);
+function buildStackedDataset(
+  layout: ResultLayout,
+  diskResults: readonly (DiskResult | undefined)[],
+): Member {
+  const sources = diskResults.map((result) => result?.arrays[0]?.elements);
   const { dtype, blocks } = stackedElements(layout, sources);
   return streamedDataset({ shape: stackedShape(layout, sources), dtype, blocks });
 }
@@ -108,16 +114,16 @@ function stackOf(layout: ResultLayout, found: readonly (DiskResult | undefined)[
 export class EarlyGroups {
   readonly draft = new FileDraft();
   readonly #groups = new Map<number, Member>();
-  readonly #components: Components;
+  readonly #groupBuilder: CallGroupBuilder;
 
   constructor(content: ContainerContent) {
-    this.#components = new Components(content);
+    this.#groupBuilder = new CallGroupBuilder(content);
   }
 
   /** Encodes a small result. Returns false if the result is too large. */
   add(index: number, result: WrittenResult): boolean {
     if (result.small === undefined || result.small.arrays.length > patternMembersMax) return false;
-    const member = this.#components.buildMember(index, smallResult(result)) as FilledGroupNode;
+    const member = this.#groupBuilder.buildMember(index, smallResult(result)) as FilledGroupNode;
     this.#groups.set(index, this.draft.add(member));
     return true;
   }
@@ -135,7 +141,7 @@ export class EarlyGroups {
 const patternMembersMax = 32;
 
 /** Builds one HDF5 group per call. Groups that differ only in their values share a pattern, which is encoded once. */
-class Components {
+class CallGroupBuilder {
   readonly #content: ContainerContent;
   readonly #inputs: readonly ArgumentColumn[];
   readonly #patterns = new Map<string, GroupNode>();
@@ -147,9 +153,9 @@ class Components {
 
   /** Returns a call's group, or undefined if the stacked array already holds its whole result. */
   buildMember(index: number, result: DiskResult): Member | Promise<Member> | undefined {
-    const from = this.#content.layout === null ? 0 : 1;
-    const arrays = from === 0 ? result.arrays : result.arrays.slice(from);
-    if (from > 0 && arrays.length === 0 && result.apart === undefined) return undefined;
+    const firstOutput = this.#content.layout === null ? 0 : 1;
+    const arrays = firstOutput === 0 ? result.arrays : result.arrays.slice(firstOutput);
+    if (firstOutput > 0 && arrays.length === 0 && result.apart === undefined) return undefined;
     const cached = arrays.map((array) => array.cached);
     if (
       arrays.length > patternMembersMax ||
@@ -158,10 +164,14 @@ class Components {
     ) {
       return this.#group(index, { ...result, arrays });
     }
-    return this.#byPattern(index, { ...result, arrays }, cached as readonly CachedElements[]);
+    return this.#buildFromPattern(
+      index,
+      { ...result, arrays },
+      cached as readonly CachedElements[],
+    );
   }
 
-  #byPattern(index: number, result: DiskResult, arrays: readonly CachedElements[]): Member {
+  #buildFromPattern(index: number, result: DiskResult, arrays: readonly CachedElements[]): Member {
     let key = `${result.host} ${result.codeHash}`;
     for (const { dtype, shape } of arrays) key += ` ${dtype}[${shape}]`;
     let pattern = this.#patterns.get(key);
@@ -185,8 +195,8 @@ class Components {
   async #group(index: number, result: DiskResult): Promise<Member> {
     const members = new Map<string, Member>();
     for (const array of result.arrays) {
-      const copied = await array.copy();
-      if (copied !== undefined) members.set(array.name, copied);
+      const arrayCopy = await array.copy();
+      if (arrayCopy !== undefined) members.set(array.name, arrayCopy);
     }
     return group({ members, attributes: this.#attributes(index, result) });
   }
@@ -233,18 +243,18 @@ export interface DiskResult {
 }
 
 /** Returns the arrays of each HDF5 result. The entry is undefined for other formats and for lost results. */
-async function arraysOf(
+async function loadResultArrays(
   payload: string,
   results: WrittenResults,
 ): Promise<(DiskResult | undefined)[]> {
-  const found = new Array<DiskResult | undefined>(results.length);
-  let room: number = storageLimits.stackBytes;
-  const inFiles: number[] = [];
+  const diskResults = new Array<DiskResult | undefined>(results.length);
+  let remainingBytes: number = storageLimits.stackBytes;
+  const filePositions: number[] = [];
   for (const [at, result] of results.entries()) {
-    if (result?.small !== undefined) found[at] = smallResult(result);
-    else if (result?.shapes !== undefined) inFiles.push(at);
+    if (result?.small !== undefined) diskResults[at] = smallResult(result);
+    else if (result?.shapes !== undefined) filePositions.push(at);
   }
-  await forEachFile(inFiles.reverse(), async (at) => {
+  await forEachFile(filePositions.reverse(), async (at) => {
     const { apart } = results[at] as WrittenResult;
     const file = storedFile(payload, results[at] as WrittenResult);
     const { path } = file;
@@ -252,12 +262,12 @@ async function arraysOf(
     if (summary === undefined) return;
     const [host, codeHash] = ["host", "code_hash"].map((name) => summary.attributes.get(name));
     const arrays = summary.datasets.map((one) => {
-      room -= one.elements?.length ?? 0;
-      return arrayInFile(path, room > 0 ? one : withoutElements(one));
+      remainingBytes -= one.elements?.length ?? 0;
+      return arrayInFile(path, remainingBytes > 0 ? one : withoutElements(one));
     });
-    found[at] = { host: String(host ?? ""), codeHash: codeHash as string, apart, arrays };
+    diskResults[at] = { host: String(host ?? ""), codeHash: codeHash as string, apart, arrays };
   });
-  return found;
+  return diskResults;
 }
 
 /** Inspects a packed result. Like `inspectFile`, returns undefined if it is missing or damaged. */
@@ -265,7 +275,7 @@ async function inspectPacked(file: StoredFile) {
   try {
     return await inspectStored(file);
   } catch (error) {
-    if (systemCodeOf(error) === undefined || isGone(error)) return undefined;
+    if (systemErrorCode(error) === undefined || isGone(error)) return undefined;
     throw error;
   }
 }
@@ -277,11 +287,11 @@ function withoutElements({ elements: _, ...summary }: DatasetSummary): DatasetSu
 /** Builds a result from the small arrays in a worker's report. */
 function smallResult({ small, shapes, codeHash }: WrittenResult): DiskResult {
   const { host, arrays } = small as NonNullable<WrittenResult["small"]>;
-  const found = arrays.map((one, k) => {
+  const memoryArrays = arrays.map((one, k) => {
     const shape = shapes?.[k] ?? [];
-    return new MemoryArray(`result_${k}`, { shape, ...one }, () => arrayOfSmall(one, shape));
+    return new MemoryArray(`result_${k}`, { shape, ...one }, () => restoreSmallArray(one, shape));
   });
-  return { host, codeHash, arrays: found };
+  return { host, codeHash, arrays: memoryArrays };
 }
 
 /** An array in memory. Conversions are lazy, because there may be a hundred thousand instances. */
@@ -311,7 +321,7 @@ class MemoryArray implements ResultArray {
   }
 
   get elements(): ElementSource {
-    return elementsOf(this.#array());
+    return toElementSource(this.#array());
   }
 
   copy(): Member {

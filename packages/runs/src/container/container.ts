@@ -20,7 +20,8 @@ import {
 import { ArgumentError } from "@acme/protocol";
 import { taskIdAt } from "../core/match-calls.js";
 import { OutputExistsError } from "../errors.js";
-import { payloadFile, separateOutputs, type WrittenResult } from "../files/result-files.js";
+import type { WrittenResult } from "../files/result-files.js";
+import { payloadFile, separateOutputs } from "../files/result-names.js";
 import { commonDtype, type ResultLayout } from "../files/result-values.js";
 import { raggedLengths } from "../files/stacked-arrays.js";
 import type { CallInputs } from "../inputs/call-layout.js";
@@ -59,7 +60,7 @@ export async function linkResults(content: ContainerContent): Promise<void> {
  *
  * @returns whether it holds every call's result, so that the per-call files are no longer needed
  */
-export const holdResults = (content: ContainerContent): Promise<boolean> =>
+export const copyResults = (content: ContainerContent): Promise<boolean> =>
   replaceContainer(content, "copied");
 
 /**
@@ -93,11 +94,11 @@ export async function endContainer(
   { holds = content.kind === "single" }: { readonly holds?: boolean } = {},
 ): Promise<{ readonly isWhole: boolean; readonly linkedBecause?: LinkReason }> {
   // Always copy packed results. They share files, and HDF5 cannot link to a part of a file.
-  if (content.kind === "packed") return { isWhole: await holdResults(content) };
+  if (content.kind === "packed") return { isWhole: await copyResults(content) };
   let linkedBecause: LinkReason = content.isLinked ? "asked" : "too-large";
   if (holds || (!content.isLinked && shouldCopyResults(content))) {
     try {
-      return { isWhole: await holdResults(content) };
+      return { isWhole: await copyResults(content) };
     } catch (error) {
       // If the disk is full, fall back to links, which need almost no space.
       if (!isDiskFull(error) || content.kind === "single") throw error;
@@ -134,15 +135,17 @@ export function isCopied(
 /** Whether to copy the results into the container: either they are small enough, or a virtual dataset is unsafe. */
 function shouldCopyResults({ layout, count, results = [] }: ContainerContent): boolean {
   const arrays = results.filter((result) => result?.shapes !== undefined) as WrittenResult[];
-  let all = 0;
-  let small = 0;
+  let totalBytes = 0;
+  let smallResultBytes = 0;
   for (const { bytes, shapes = [] } of arrays) {
-    all += bytes;
-    if (bytes <= storageLimits.smallBytes) small += elementsOf(shapes) * elementBytes;
+    totalBytes += bytes;
+    if (bytes <= storageLimits.smallBytes) smallResultBytes += countElements(shapes) * elementBytes;
   }
   if (layout !== null && !isSafeView(count, results)) return true;
   if (layout === null && arrays.length > storageLimits.componentsHeld) return false;
-  return all <= storageLimits.containerBytes && small <= storageLimits.componentsBytes;
+  return (
+    totalBytes <= storageLimits.containerBytes && smallResultBytes <= storageLimits.componentsBytes
+  );
 }
 
 /**
@@ -158,7 +161,7 @@ const isText = (result: WrittenResult | undefined): boolean =>
 /** An estimate of the size of an element. Complex numbers are larger, but precision does not matter here. */
 const elementBytes = 8;
 
-const elementsOf = (shapes: readonly (readonly number[])[]): number =>
+const countElements = (shapes: readonly (readonly number[])[]): number =>
   shapes.reduce((sum, shape) => sum + shape.reduce((product, size) => product * size, 1), 0);
 
 async function containerTree(
@@ -193,17 +196,23 @@ async function containerTree(
   members.set("completed", dataset(mask, { dimensions }));
   if (inputs.length > 0) members.set("inputs", inputsGroup(inputs, count, dimension));
   if (form !== "begun" && content.usages) members.set("usage", usageGroup(content, dimension));
-  const named = fields && {
+  const fieldAttributes = fields && {
     result_fields: JSON.stringify(
       addFieldGroups(members, fields.columns, { dimension, completed }),
     ),
     fields_left_out: JSON.stringify(fields.leftOut),
   };
   const isComplete = !completed.includes(0);
-  const whole = isComplete ? { [completeAttribute]: 1n } : {};
-  const location = holds ? whole : { results_are_in: linksText(content, members.has("result_0")) };
+  const completeMarker = isComplete ? { [completeAttribute]: 1n } : {};
+  const location = holds
+    ? completeMarker
+    : { results_are_in: linksText(content, members.has("result_0")) };
   const draft = holds ? content.early?.draft : undefined;
-  const tree = file({ draft, members, attributes: { ...attributes, ...location, ...named } });
+  const tree = file({
+    draft,
+    members,
+    attributes: { ...attributes, ...location, ...fieldAttributes },
+  });
   return { tree, isComplete };
 }
 
@@ -257,25 +266,26 @@ function linkedMembers(content: ContainerContent): Map<string, Member> {
   // If the links are permanent, omit a virtual dataset that might wrongly show NaN.
   const hasView = !isHuge && (!content.isLinked || isSafeView(content.count, content.results));
   const results = content.results ?? (isHuge ? [] : undefined);
-  const shown = { ...content, layout: hasView ? content.layout : null, results };
-  if (shown.layout !== null) members.set("result_0", viewOfAll(content, shown.layout));
+  const visibleContent = { ...content, layout: hasView ? content.layout : null, results };
+  if (visibleContent.layout !== null)
+    members.set("result_0", buildVirtualDataset(content, visibleContent.layout));
   for (let i = 0; i < content.count; i++) {
-    const member = linkedCall(shown, i);
+    const member = linkToCall(visibleContent, i);
     if (member !== undefined) members.set(`comp_${i}`, member);
   }
   return members;
 }
 
 /** Links to a call's whole file, or to its other outputs if `result_0` is stacked. */
-function linkedCall(content: ContainerContent, i: number): Member | undefined {
+function linkToCall(content: ContainerContent, i: number): Member | undefined {
   const { layout, results } = content;
-  const outputs = results?.[i]?.shapes?.length;
-  if (results !== undefined && outputs === undefined) return undefined;
-  const source = sourceOf(content, i);
+  const outputCount = results?.[i]?.shapes?.length;
+  if (results !== undefined && outputCount === undefined) return undefined;
+  const source = resultFilePath(content, i);
   if (layout === null) return externalLink(source, "/");
-  if (outputs === undefined || outputs < 2) return undefined;
+  if (outputCount === undefined || outputCount < 2) return undefined;
   const separateFiles = separateOutputs(results?.[i]?.apart);
-  const count = outputs + Object.keys(separateFiles).length;
+  const count = outputCount + Object.keys(separateFiles).length;
   const names = Array.from({ length: count - 1 }, (_, k) => `result_${k + 1}`);
   const links = names
     .filter((name) => !Object.hasOwn(separateFiles, name))
@@ -283,14 +293,15 @@ function linkedCall(content: ContainerContent, i: number): Member | undefined {
   return group({ members: new Map(links) });
 }
 
-function viewOfAll(content: ContainerContent, layout: ResultLayout): VirtualDatasetNode {
+function buildVirtualDataset(content: ContainerContent, layout: ResultLayout): VirtualDatasetNode {
   const { count, results = [] } = content;
   const { slot, stackAt } = layout;
-  const found = results.filter((result) => result?.shapes !== undefined);
+  const arrayResults = results.filter((result) => result?.shapes !== undefined);
   // HDF5 converts types on reading, so a provisional dtype is fine while there are no results.
-  const common = layout.dtype ?? commonDtype(found.map((result) => result?.dtype ?? "float64"));
+  const sharedDtype =
+    layout.dtype ?? commonDtype(arrayResults.map((result) => result?.dtype ?? "float64"));
   // HDF5 has no virtual datasets of text, so reading this one fails until the run has ended.
-  const dtype = textWidth(common) === undefined ? common : "float64";
+  const dtype = textWidth(sharedDtype) === undefined ? sharedDtype : "float64";
   const growsAt = slot.indexOf(Number.POSITIVE_INFINITY);
   const lengths = raggedLengths(
     layout,
@@ -298,18 +309,18 @@ function viewOfAll(content: ContainerContent, layout: ResultLayout): VirtualData
   );
   const longest = (lengths ?? []).reduce((most, length) => Math.max(most, length), 0);
   const withCalls = (size: number, sizes: readonly number[]) => sizes.toSpliced(stackAt, 0, size);
-  const present = slot.map((size, at) => (at === growsAt ? longest : size));
+  const currentSlot = slot.map((size, at) => (at === growsAt ? longest : size));
   const zeros = slot.map(() => 0);
   const selection = growsAt < 0 ? {} : { selection: { start: zeros, count: slot } };
   return virtualDataset({
-    shape: withCalls(count, present),
+    shape: withCalls(count, currentSlot),
     maxShape: withCalls(count, slot),
     dtype,
     // Leave out outdated results, whose files still exist.
     sources: Array.from({ length: count }, (_, i) => i)
       .filter((i) => results[i] || !content.outdated?.has(taskIdAt(content.calls, i)))
       .map((i) => ({
-        file: sourceOf(content, i),
+        file: resultFilePath(content, i),
         dataset: "result_0",
         start: withCalls(i, zeros),
         count: withCalls(1, slot),
@@ -318,7 +329,7 @@ function viewOfAll(content: ContainerContent, layout: ResultLayout): VirtualData
   });
 }
 
-const sourceOf = ({ paths, calls }: ContainerContent, i: number): string =>
+const resultFilePath = ({ paths, calls }: ContainerContent, i: number): string =>
   `${paths.payloadName}/${payloadFile(paths.name, taskIdAt(calls, i))}`;
 
 /** The user's options for the container. */
@@ -352,9 +363,9 @@ export function ownAttributes(
     ...(resultDims === undefined ? {} : { result_dims: resultDims }),
     ...(units === undefined ? {} : { result_units: units }),
   };
-  const isTaken = (name: string) =>
+  const isReserved = (name: string) =>
     Object.hasOwn(baseAttributes, name) || reservedAttributes.includes(name);
-  const reservedInUse = Object.keys(attributes).filter(isTaken);
+  const reservedInUse = Object.keys(attributes).filter(isReserved);
   if (reservedInUse.length === 0) return { ...baseAttributes, ...attributes };
   throw new ArgumentError(
     `attributes: ${reservedInUse.join(", ")} is written by acme, use another name`,
@@ -370,18 +381,18 @@ function nameDimensions(
   members: Map<string, Member>,
   { layout, count, attributes, calls }: ContainerContent,
 ): string {
-  const given = attributes.result_dims as readonly string[] | undefined;
-  const usual = (_: unknown, at: number) => (at === stackAt ? "call" : `dim_${at}`);
+  const userDims = attributes.result_dims as readonly string[] | undefined;
+  const defaultName = (_: unknown, at: number) => (at === stackAt ? "call" : `dim_${at}`);
   const stackAt = layout?.stackAt ?? 0;
-  const names = given ?? Array.from({ length: (layout?.slot.length ?? 0) + 1 }, usual);
+  const names = userDims ?? Array.from({ length: (layout?.slot.length ?? 0) + 1 }, defaultName);
   const call = names[stackAt] as string;
   const sizes = new Map([[call, count]]);
-  const whole = members.get("result_0");
-  if (layout !== null && whole !== undefined && "shape" in whole) {
-    for (const [at, name] of names.entries()) sizes.set(name, whole.shape[at] as number);
+  const stackedDataset = members.get("result_0");
+  if (layout !== null && stackedDataset !== undefined && "shape" in stackedDataset) {
+    for (const [at, name] of names.entries()) sizes.set(name, stackedDataset.shape[at] as number);
     const { result_units: units } = attributes;
     const baseAttributes = units === undefined ? {} : { attributes: { units } };
-    members.set("result_0", { ...whole, dimensions: names, ...baseAttributes } as Member);
+    members.set("result_0", { ...stackedDataset, dimensions: names, ...baseAttributes } as Member);
   }
   for (const [name, length] of sizes) {
     const indexes = Int32Array.from({ length }, (_, i) => (name === call ? taskIdAt(calls, i) : i));

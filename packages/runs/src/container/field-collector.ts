@@ -4,26 +4,27 @@
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { isStorableText, type NDArray, readDataset } from "@acme/hdf5";
 import { sizeOf } from "@acme/runtime/values";
-import { separateOutputs, type WrittenResult } from "../files/result-files.js";
+import type { WrittenResult } from "../files/result-files.js";
+import { separateOutputs } from "../files/result-names.js";
 import { hasStorableTexts } from "../files/result-values.js";
 import {
-  copyOf,
+  copyArrayData,
   type ElementSource,
   elementsInFile,
-  elementsOf,
-  inFixedWidth,
+  toElementSource,
+  toFixedWidth,
 } from "../files/stacked-arrays.js";
 import { inspectStored, type StoredFile, storedFile } from "../files/stored-files.js";
 import { isSmallJson } from "../inputs/arguments-text.js";
 import { resultLimits, storageLimits } from "../limits.js";
-import { keyOf, onlyElement, type Scalar, scalarOf } from "./fields.js";
+import { fieldKey, onlyElement, type Scalar, toScalar } from "./fields.js";
 import {
-  arrayIn,
   hasUnread,
   type ObjectFile,
   objectFiles,
   readFields,
   type StoredFields,
+  tryAsArray,
 } from "./object-files.js";
 
 /** One field of one call. `texts` holds strings whose lengths vary too much for a fixed-width type. */
@@ -157,10 +158,10 @@ interface Output {
 }
 
 /** Lists each dataset under its own name and, for a named tuple, also under the member's name. */
-function outputsOf({ shapes = [], apart, names }: WrittenResult): Output[] {
-  const others = separateOutputs(apart);
+function listOutputs({ shapes = [], apart, names }: WrittenResult): Output[] {
+  const separateFiles = separateOutputs(apart);
   return Array.from({ length: shapes.length + (apart?.length ?? 0) }, (_, k) => `result_${k}`)
-    .filter((dataset) => !Object.hasOwn(others, dataset))
+    .filter((dataset) => !Object.hasOwn(separateFiles, dataset))
     .flatMap((dataset, k) => {
       const isSingle = sizeOf(shapes[k] ?? []) === 1;
       return [names?.[k] ?? [], dataset].flat().map((field) => ({ field, dataset, isSingle }));
@@ -179,7 +180,7 @@ class FieldCollector {
   #textBytesLeft: number = resultLimits.textBytes;
   #arrayBytesLeft: number = storageLimits.stackBytes;
   /** Caches the array that was re-read last, because it is requested in pieces. */
-  #reread: { readonly of: object; readonly elements: ElementSource } | undefined;
+  #lastReread: { readonly of: object; readonly elements: ElementSource } | undefined;
 
   constructor(copiesLarge: boolean) {
     this.#copiesLarge = copiesLarge;
@@ -195,17 +196,17 @@ class FieldCollector {
 
   add(at: number, files: readonly ObjectFile[]): void {
     this.calls += 1;
-    let all: StoredFields[];
+    let storedFields: StoredFields[];
     try {
-      all = files.map((file) => readFields(file));
+      storedFields = files.map((file) => readFields(file));
     } catch {
       this.#lost.add(at);
       return;
     }
-    for (const [k, stored] of all.entries()) {
+    for (const [k, stored] of storedFields.entries()) {
       for (const [index, { path }] of stored.fields.entries()) {
-        const cell = this.#cellOf(files[k] as ObjectFile, stored, index);
-        const column = cell === unstorable ? undefined : this.#columnOf(path);
+        const cell = this.#toCell(files[k] as ObjectFile, stored, index);
+        const column = cell === unstorable ? undefined : this.#getOrAddColumn(path);
         if (column !== undefined) column.cells[at] = cell as Cell | undefined;
         else if (this.#omitted.size < resultLimits.fields) this.#omitted.add(path.join("."));
       }
@@ -218,60 +219,61 @@ class FieldCollector {
    * already, because another call's tuple contained `None`.
    */
   *singleOutputs(results: readonly (WrittenResult | undefined)[]): Generator<[number, Output[]]> {
-    const started = [...this.#columns.values()]
+    const existingColumns = [...this.#columns.values()]
       .filter(({ path, cells }) => path.length === 1 && cells.every((c) => typeof c !== "object"))
       .flatMap(({ path }) => path.filter((name) => /^result_\d+$/.test(name)));
-    const wanted = (result: WrittenResult | undefined) =>
-      result === undefined || (result.names === undefined && started.length === 0)
+    const columnOutputs = (result: WrittenResult | undefined) =>
+      result === undefined || (result.names === undefined && existingColumns.length === 0)
         ? []
-        : outputsOf(result).filter(
-            ({ field, dataset }) => field !== dataset || started.includes(field),
+        : listOutputs(result).filter(
+            ({ field, dataset }) => field !== dataset || existingColumns.includes(field),
           );
-    const arrays = new Set<string>();
+    const arrayFields = new Set<string>();
     for (const result of results) {
-      for (const { field, isSingle } of wanted(result)) if (!isSingle) arrays.add(field);
+      for (const { field, isSingle } of columnOutputs(result))
+        if (!isSingle) arrayFields.add(field);
     }
-    for (const field of arrays) {
+    for (const field of arrayFields) {
       // Remove the empty column, which would wrongly suggest that no call has a value.
-      const cells = this.#columns.get(keyOf([field]))?.cells;
-      if (cells?.every((cell) => cell === undefined)) this.#columns.delete(keyOf([field]));
+      const cells = this.#columns.get(fieldKey([field]))?.cells;
+      if (cells?.every((cell) => cell === undefined)) this.#columns.delete(fieldKey([field]));
     }
     for (const [at, result] of results.entries()) {
-      const outputs = wanted(result).filter(({ field }) => !arrays.has(field));
+      const outputs = columnOutputs(result).filter(({ field }) => !arrayFields.has(field));
       if (outputs.length > 0) yield [at, outputs];
     }
   }
 
   async addOutputs(at: number, payload: string, result: WrittenResult, outputs: readonly Output[]) {
-    const values = await readSingles(storedFile(payload, result), outputs).catch(() => {});
+    const values = await readScalars(storedFile(payload, result), outputs).catch(() => {});
     if (values === undefined) return void this.#lost.add(at);
     for (const { field, dataset } of outputs) {
       const value = values.get(dataset);
       const cell = typeof value === "string" ? this.#cacheText(value, value.length) : value;
       // A complex number has no cell. The container stores it only as a dataset.
       if (cell === undefined || cell === unstorable) continue;
-      const column = this.#columnOf([field]);
+      const column = this.#getOrAddColumn([field]);
       if (column !== undefined) column.cells[at] = cell;
     }
   }
 
-  #columnOf(path: readonly string[]): FieldColumn | undefined {
-    const key = keyOf(path);
+  #getOrAddColumn(path: readonly string[]): FieldColumn | undefined {
+    const key = fieldKey(path);
     const isNew = !this.#columns.has(key) && this.#columns.size < resultLimits.fields;
     if (isNew) this.#columns.set(key, { path, cells: [] });
     return this.#columns.get(key);
   }
 
-  #cellOf(file: ObjectFile, stored: StoredFields, index: number) {
+  #toCell(file: ObjectFile, stored: StoredFields, index: number) {
     const value = stored.fields[index]?.value;
     if (value === undefined || value === null) return undefined;
-    const scalar = scalarOf(value);
+    const scalar = toScalar(value);
     if (scalar !== undefined && typeof scalar !== "string") return scalar;
     if (scalar !== undefined && isStorableText(scalar))
       return this.#cacheText(scalar, scalar.length);
-    const array = scalar === undefined ? arrayIn(value) : undefined;
+    const array = scalar === undefined ? tryAsArray(value) : undefined;
     if (array !== undefined && hasStorableTexts(array)) {
-      return this.#arrayCell(inFixedWidth(array), { file, stored, index });
+      return this.#arrayCell(toFixedWidth(array), { file, stored, index });
     }
     if (!isSmallJson(value, resultLimits.jsonBytes)) return unstorable;
     const json = JSON.stringify(value);
@@ -298,7 +300,7 @@ class FieldCollector {
     if (bytes <= this.#arrayBytesLeft && !hasUnread(stored.fields[index]?.value, stored)) {
       this.#arrayBytesLeft -= bytes;
       // A view would keep the whole file in memory.
-      return { elements: elementsOf({ ...array, data: copyOf(data) }) };
+      return { elements: toElementSource({ ...array, data: copyArrayData(data) }) };
     }
     return {
       elements: this.#rereadSource({ ...file, content: undefined }, index, { shape, dtype }),
@@ -306,27 +308,37 @@ class FieldCollector {
   }
 
   /** Returns a source that re-reads an array which is neither kept in memory nor stored in HDF5's byte layout. */
-  #rereadSource(file: ObjectFile, index: number, kind: Omit<ElementSource, "read">): ElementSource {
+  #rereadSource(
+    file: ObjectFile,
+    index: number,
+    arrayType: Omit<ElementSource, "read">,
+  ): ElementSource {
     const read = (at: number, into: Uint8Array) => {
-      if (this.#reread?.of !== kind) {
-        const array = arrayIn(readFields(file, { readsAll: true }).fields[index]?.value);
-        this.#reread = { of: kind, elements: elementsOf(inFixedWidth(array as NDArray)) };
+      if (this.#lastReread?.of !== arrayType) {
+        const array = tryAsArray(readFields(file, { readsAll: true }).fields[index]?.value);
+        this.#lastReread = {
+          of: arrayType,
+          elements: toElementSource(toFixedWidth(array as NDArray)),
+        };
       }
-      this.#reread.elements.read(at, into);
+      this.#lastReread.elements.read(at, into);
     };
-    return { ...kind, read };
+    return { ...arrayType, read };
   }
 }
 
 /** @throws Error if the file is gone or damaged */
-async function readSingles(file: StoredFile, outputs: readonly Output[]) {
+async function readScalars(file: StoredFile, outputs: readonly Output[]) {
   const names = outputs.map(({ dataset }) => dataset);
-  const found = await inspectStored(file, names);
+  const summary = await inspectStored(file, names);
   const values = new Map<string, Scalar | undefined>();
-  for (const one of found?.datasets.filter(({ name }) => names.includes(name)) ?? []) {
-    values.set(one.name, onlyElement((await readDataset(file.path, one)) as NDArray));
+  for (const datasetInfo of summary?.datasets.filter(({ name }) => names.includes(name)) ?? []) {
+    values.set(
+      datasetInfo.name,
+      onlyElement((await readDataset(file.path, datasetInfo)) as NDArray),
+    );
   }
-  return found && values;
+  return summary && values;
 }
 
 interface FieldSource {

@@ -14,7 +14,7 @@ export interface Field {
 export type Scalar = number | bigint | boolean | string;
 
 /** Returns a unique key for a field, whatever characters its names contain. */
-export const keyOf = (path: readonly string[]): string => JSON.stringify(path);
+export const fieldKey = (path: readonly string[]): string => JSON.stringify(path);
 
 /**
  * Flattens nested plain objects into fields. Any other value is a single field, as is an object that is
@@ -22,14 +22,15 @@ export const keyOf = (path: readonly string[]): string => JSON.stringify(path);
  *
  * @param path - the path of `value` itself
  */
-export function fieldsOf(value: unknown, path: readonly string[] = []): Field[] {
+export function flattenFields(value: unknown, path: readonly string[] = []): Field[] {
   const fields: Field[] = [];
-  const add = (one: unknown, at: readonly string[], ancestors: readonly unknown[]): void => {
-    const isOpen = ancestors.length < resultLimits.fieldDepth && !ancestors.includes(one);
-    const entries = isOpen && isRecord(one) ? Object.entries(one) : [];
+  const add = (item: unknown, itemPath: readonly string[], ancestors: readonly unknown[]): void => {
+    const canDescend = ancestors.length < resultLimits.fieldDepth && !ancestors.includes(item);
+    const entries = canDescend && isRecord(item) ? Object.entries(item) : [];
     if (entries.length === 0 || entries.length > resultLimits.fields) {
-      fields.push({ path: at, value: one });
-    } else for (const [name, inner] of entries) add(inner, [...at, name], [...ancestors, one]);
+      fields.push({ path: itemPath, value: item });
+    } else
+      for (const [name, child] of entries) add(child, [...itemPath, name], [...ancestors, item]);
   };
   add(value, path, []);
   return fields;
@@ -51,7 +52,7 @@ export function isArrayView(value: unknown): value is Pick<NDArray, "data" | "sh
 }
 
 /** @returns undefined unless the value is a single number, text, boolean or date */
-export function scalarOf(value: unknown): Scalar | undefined {
+export function toScalar(value: unknown): Scalar | undefined {
   if (value instanceof Date) return value.toJSON() ?? undefined;
   if (temporalType(value) !== undefined) return String(value);
   const isScalar = ["number", "bigint", "boolean", "string"].includes(typeof value);
@@ -78,15 +79,17 @@ export function fieldNames(
   paths: readonly Field["path"][],
   nameOf: (path: Field["path"]) => string = (path) => path.join("."),
 ): string[] {
-  const isOwn = (path: Field["path"]) => path.length === 1 && nameOf(path) === path[0];
-  const usedNames = new Set(paths.filter(isOwn).map(nameOf));
-  return paths.map((path) => (isOwn(path) ? nameOf(path) : reserveName(nameOf(path), usedNames)));
+  const keepsName = (path: Field["path"]) => path.length === 1 && nameOf(path) === path[0];
+  const usedNames = new Set(paths.filter(keepsName).map(nameOf));
+  return paths.map((path) =>
+    keepsName(path) ? nameOf(path) : reserveName(nameOf(path), usedNames),
+  );
 }
 
-/** Reserves and returns an unused name: `wanted`, with `_2`, `_3`, … appended if necessary. */
-export function reserveName(wanted: string, usedNames: Set<string>): string {
-  let name = wanted;
-  for (let n = 2; usedNames.has(name); n++) name = `${wanted}_${n}`;
+/** Reserves and returns an unused name: `preferredName`, with `_2`, `_3`, … appended if necessary. */
+export function reserveName(preferredName: string, usedNames: Set<string>): string {
+  let name = preferredName;
+  for (let n = 2; usedNames.has(name); n++) name = `${preferredName}_${n}`;
   usedNames.add(name);
   return name;
 }

@@ -45,7 +45,7 @@ export class ContainerResults {
     this.#completed = completed?.data;
     this.#holdsArrays =
       this.isWhole || (!attributes.has("results_are_in") && !refersToFiles(summary));
-    this.#stamp = stampOf(storedRun.paths.container);
+    this.#stamp = fileIdentity(storedRun.paths.container);
   }
 
   /** Opens the container. Returns undefined unless it is from this run and revision, since positions could differ. */
@@ -56,8 +56,8 @@ export class ContainerResults {
     const revision = summary.attributes.get("inputs_revision") ?? 0n;
     if (revision !== BigInt(run.revision ?? 0)) return undefined;
     const mask = summary.datasets.find(({ name }) => name === "completed");
-    const isWhole = summary.attributes.get(completeAttribute) === 1n;
-    const completed = mask && !isWhole ? await readDataset(paths.container, mask) : undefined;
+    const isComplete = summary.attributes.get(completeAttribute) === 1n;
+    const completed = mask && !isComplete ? await readDataset(paths.container, mask) : undefined;
     return new ContainerResults(storedRun, summary, completed);
   }
 
@@ -100,18 +100,18 @@ export class ContainerResults {
     const { container } = this.#storedRun.paths;
     const { stacked } = await this.readers();
     const arrays = new Map<string, NDArray>();
-    const first = names.includes("result_0") && stacked?.read([at]);
-    if (first) arrays.set("result_0", first.get(at) as NDArray);
-    for (const one of arrays.size < names.length ? await this.#datasetsAt(at) : []) {
-      if (!names.includes(one.name)) continue;
-      arrays.set(one.name, (await readDataset(container, one)) as NDArray);
+    const stackedArrays = names.includes("result_0") && stacked?.read([at]);
+    if (stackedArrays) arrays.set("result_0", stackedArrays.get(at) as NDArray);
+    for (const datasetInfo of arrays.size < names.length ? await this.#datasetsAt(at) : []) {
+      if (!names.includes(datasetInfo.name)) continue;
+      arrays.set(datasetInfo.name, (await readDataset(container, datasetInfo)) as NDArray);
     }
-    if (stampOf(container) === this.#stamp) return arrays;
+    if (fileIdentity(container) === this.#stamp) return arrays;
     throw new Error(`${container} has been replaced meanwhile`);
   }
 }
 
-function stampOf(path: string): string {
+function fileIdentity(path: string): string {
   const { ino, mtimeMs } = statNow(path) ?? {};
   return `${ino} ${mtimeMs}`;
 }

@@ -12,10 +12,11 @@ import {
 import { isPlainObject, orElse } from "@acme/runtime/values";
 import { decodeValue } from "@acme/serialize";
 import { type FileStart, locateFrames, readPart, tupleFrame } from "../files/frame-files.js";
-import { separateOutputs, type WrittenResult } from "../files/result-files.js";
-import { checkedStart, type StoredFile, storedFile } from "../files/stored-files.js";
+import type { WrittenResult } from "../files/result-files.js";
+import { separateOutputs } from "../files/result-names.js";
+import { readCheckedStart, type StoredFile, storedFile } from "../files/stored-files.js";
 import { resultLimits } from "../limits.js";
-import { type Field, fieldsOf, isArrayView, onlyElement } from "./fields.js";
+import { type Field, flattenFields, isArrayView, onlyElement } from "./fields.js";
 
 /** A file with a value that HDF5 does not hold. */
 export interface ObjectFile extends StoredFile {
@@ -30,14 +31,14 @@ export interface ObjectFile extends StoredFile {
  */
 export function objectFiles(
   payload: string,
-  written: WrittenResult,
+  result: WrittenResult,
   content?: Buffer,
 ): ObjectFile[] {
-  const { file, apart } = written;
+  const { file, apart } = result;
   if (!file.endsWith(".h5"))
-    return [{ output: undefined, content, ...storedFile(payload, written) }];
+    return [{ output: undefined, content, ...storedFile(payload, result) }];
   const outputs = Object.entries(separateOutputs(apart));
-  return outputs.map(([output, name]) => ({ ...storedFile(payload, written, name), output }));
+  return outputs.map(([output, name]) => ({ ...storedFile(payload, result, name), output }));
 }
 
 /** The fields in one file. */
@@ -57,15 +58,15 @@ export function readFields(
   { readsAll = false }: { readonly readsAll?: boolean } = {},
 ): StoredFields {
   const { name, output } = file;
-  const start = checkedStart(file);
+  const start = readCheckedStart(file);
   const unread = new Map<ArrayBufferLike, number>();
   const pickle = name.endsWith(".pickle") && readPart(start, { at: 0, length: start.size });
-  const value = pickle ? pickledValue(pickle) : decodeOutline(start, readsAll ? undefined : unread);
-  const fields = fieldsOf(value, output === undefined ? [] : [output])
+  const value = pickle ? pickledValue(pickle) : decodeLazily(start, readsAll ? undefined : unread);
+  const fields = flattenFields(value, output === undefined ? [] : [output])
     .filter((field) => field.path.length > 0 || !isNullish(field.value))
     .map((field) => ({
       path: field.path.length > 0 ? field.path : ["result_0"],
-      value: withoutDimensions(field.value),
+      value: unwrapZeroDimArray(field.value),
     }));
   return { fields, notes: pickle ? readPickledNotes(pickle) : [], unread };
 }
@@ -88,15 +89,15 @@ function withFields(value: unknown, fields: unknown): unknown {
 }
 
 /** @param unread - if given, frames beyond the first block of the file are recorded here instead of read */
-function decodeOutline(start: FileStart, unread: Map<ArrayBufferLike, number> | undefined) {
+function decodeLazily(start: FileStart, unread: Map<ArrayBufferLike, number> | undefined) {
   const frames = locateFrames(start).map((frame, k) => {
-    const isNear = frame.at + frame.length <= start.bytes.length;
+    const isInFirstBlock = frame.at + frame.length <= start.bytes.length;
     if (frame.length === tupleFrame.length) return readPart(start, frame);
-    if (k === 0 || isNear || unread === undefined) return readPart(start, frame);
+    if (k === 0 || isInFirstBlock || unread === undefined) return readPart(start, frame);
     // This placeholder is never written to, so it uses no physical memory.
-    const standIn = new Uint8Array(frame.length);
-    unread.set(standIn.buffer, start.origin + frame.at);
-    return standIn;
+    const placeholder = new Uint8Array(frame.length);
+    unread.set(placeholder.buffer, start.origin + frame.at);
+    return placeholder;
   });
   const value = decodeValue(frames, { skipsCode: true, copyBuffers: false });
   const isTuple = Array.isArray(value) && Buffer.compare(frames.at(-1)!, tupleFrame) === 0;
@@ -107,23 +108,23 @@ function decodeOutline(start: FileStart, unread: Map<ArrayBufferLike, number> | 
 const isNullish = (value: unknown): boolean => value === undefined || value === null;
 
 /** Converts a zero-dimensional NumPy array to a scalar. */
-function withoutDimensions(value: unknown): unknown {
+function unwrapZeroDimArray(value: unknown): unknown {
   if (!isArrayView(value) || value.shape.length > 0) return value;
-  const array = arrayIn(value);
+  const array = tryAsArray(value);
   return (array && onlyElement(array)) ?? value;
 }
 
 /** Converts a value to an array. Returns undefined unless it has a regular shape and a single type. */
-export function arrayIn(value: unknown): NDArray | undefined {
+export function tryAsArray(value: unknown): NDArray | undefined {
   return orElse(() => asArray(value), undefined);
 }
 
 /** Whether an array, or one of its rows, has elements that were not read. */
 export function hasUnread(value: unknown, { unread }: StoredFields): boolean {
-  const visit = (one: unknown): boolean => {
-    if (ArrayBuffer.isView(one)) return unread.has(one.buffer);
-    if (Array.isArray(one)) return typeof one[0] === "object" && one.some(visit);
-    return isArrayView(one) && visit(one.data);
+  const visit = (item: unknown): boolean => {
+    if (ArrayBuffer.isView(item)) return unread.has(item.buffer);
+    if (Array.isArray(item)) return typeof item[0] === "object" && item.some(visit);
+    return isArrayView(item) && visit(item.data);
   };
   return unread.size > 0 && visit(value);
 }

@@ -30,15 +30,17 @@ export class StackedReader {
   readonly #elementBytes: number;
   /** The shape of one result, including padding. */
   readonly #slot: readonly number[];
-  readonly #growsAt: number;
+  readonly #raggedAxis: number;
 
   /** @returns undefined unless the container has such an array */
   static async open({ rules: { layout }, paths }: StoredRun): Promise<StackedReader | undefined> {
     const path = paths.container;
-    const found = layout && (await inspectFile(path, ["result_0", "result_0_lengths"]));
-    const [whole, ragged] = found?.datasets ?? [];
-    const lengths = ragged && (await readDataset(path, ragged));
-    return layout && whole ? new StackedReader({ path, whole, layout, lengths }) : undefined;
+    const summary = layout && (await inspectFile(path, ["result_0", "result_0_lengths"]));
+    const [dataset, lengthsDataset] = summary?.datasets ?? [];
+    const lengths = lengthsDataset && (await readDataset(path, lengthsDataset));
+    return layout && dataset
+      ? new StackedReader({ path, whole: dataset, layout, lengths })
+      : undefined;
   }
 
   private constructor(stack: StoredStack) {
@@ -47,14 +49,14 @@ export class StackedReader {
     this.#dtype = (whole.dtype ?? whole.textType) as Dtype;
     this.#elementBytes = missingElement(this.#dtype).length;
     this.#slot = whole.shape.toSpliced(layout.stackAt, 1);
-    this.#growsAt = layout.slot.indexOf(Number.POSITIVE_INFINITY);
+    this.#raggedAxis = layout.slot.indexOf(Number.POSITIVE_INFINITY);
     this.callsAtOnce = storageLimits.stackBytes / (sizeOf(this.#slot) * this.#elementBytes);
   }
 
   /** Returns the shape of one call's result, without padding. */
   shapeAt(position: number): readonly number[] {
     const length = this.#stack.lengths?.data[position];
-    return length === undefined ? this.#slot : this.#slot.with(this.#growsAt, Number(length));
+    return length === undefined ? this.#slot : this.#slot.with(this.#raggedAxis, Number(length));
   }
 
   /** @param positions - in ascending order */
@@ -66,18 +68,18 @@ export class StackedReader {
     // In the stacked array, a result is split into contiguous pieces of this size. There is one piece for
     // each index of the dimensions that precede the call dimension.
     const pieceBytes = sizeOf(shape.slice(stackAt + 1)) * this.#elementBytes;
-    const rows = sizeOf(shape.slice(0, stackAt));
+    const rowCount = sizeOf(shape.slice(0, stackAt));
     const strideBytes = (shape[stackAt] as number) * pieceBytes;
     const spanBytes = (last - first + 1) * pieceBytes;
-    const results = positions.map(() => Buffer.alloc(rows * pieceBytes));
+    const results = positions.map(() => Buffer.alloc(rowCount * pieceBytes));
     // Read several rows at once, because a piece is a single element if calls are the last dimension.
-    const together = Math.max(
+    const rowsPerRead = Math.max(
       1,
-      Math.min(rows, Math.floor(storageLimits.blockBytes / (strideBytes || 1))),
+      Math.min(rowCount, Math.floor(storageLimits.blockBytes / (strideBytes || 1))),
     );
-    const block = Buffer.allocUnsafe((together - 1) * strideBytes + spanBytes);
-    for (let from = 0; from < rows; from += together) {
-      const count = Math.min(together, rows - from);
+    const block = Buffer.allocUnsafe((rowsPerRead - 1) * strideBytes + spanBytes);
+    for (let from = 0; from < rowCount; from += rowsPerRead) {
+      const count = Math.min(rowsPerRead, rowCount - from);
       const start = (contiguous?.at ?? 0) + from * strideBytes + first * pieceBytes;
       readInto(path, start, block.subarray(0, (count - 1) * strideBytes + spanBytes));
       for (const [k, at] of positions.entries()) {
@@ -92,12 +94,13 @@ export class StackedReader {
 
   #cropPadding(padded: Buffer, position: number): NDArray {
     const shape = this.shapeAt(position);
-    if (this.#growsAt < 0) return arrayOfBytes(padded, this.#dtype, shape);
-    const [room = 0, used = 0] = [this.#slot, shape].map(
-      (sizes) => sizeOf(sizes.slice(this.#growsAt)) * this.#elementBytes,
+    if (this.#raggedAxis < 0) return arrayOfBytes(padded, this.#dtype, shape);
+    const [paddedBytes = 0, usedBytes = 0] = [this.#slot, shape].map(
+      (sizes) => sizeOf(sizes.slice(this.#raggedAxis)) * this.#elementBytes,
     );
-    const lines = sizeOf(shape.slice(0, this.#growsAt));
-    for (let i = 0; i < lines; i++) padded.copyWithin(i * used, i * room, i * room + used);
-    return arrayOfBytes(padded.subarray(0, lines * used), this.#dtype, shape);
+    const lineCount = sizeOf(shape.slice(0, this.#raggedAxis));
+    for (let i = 0; i < lineCount; i++)
+      padded.copyWithin(i * usedBytes, i * paddedBytes, i * paddedBytes + usedBytes);
+    return arrayOfBytes(padded.subarray(0, lineCount * usedBytes), this.#dtype, shape);
   }
 }

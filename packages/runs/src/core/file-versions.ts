@@ -31,15 +31,17 @@ export const hasSameSizeAndTime = (a: FileStamp, b: FileStamp | undefined): bool
   a.bytes === b?.bytes && a.mtimeMs === b.mtimeMs;
 
 /** Whether a file has certainly not been written, replaced or moved since `before`. */
-export const isUntouched = (before: FileStamp, now: FileStamp | undefined): boolean =>
-  hasSameSizeAndTime(before, now) &&
-  (before.ctimeMs === undefined || before.ctimeMs === now?.ctimeMs) &&
-  (before.ino === undefined || now?.ino === undefined || before.ino === now.ino);
+export const isUntouched = (before: FileStamp, current: FileStamp | undefined): boolean =>
+  hasSameSizeAndTime(before, current) &&
+  (before.ctimeMs === undefined || before.ctimeMs === current?.ctimeMs) &&
+  (before.ino === undefined || current?.ino === undefined || before.ino === current.ino);
 
 /** Compares hashes if both are known. Without them, a file that was only touched counts as changed. */
-export function hasSameContent(before: FileVersion, now: FileVersion): boolean {
-  if (before.names && now.names) return before.names.join("\0") === now.names.join("\0");
-  return before.sha256 && now.sha256 ? before.sha256 === now.sha256 : isUntouched(before, now);
+export function hasSameContent(before: FileVersion, current: FileVersion): boolean {
+  if (before.names && current.names) return before.names.join("\0") === current.names.join("\0");
+  return before.sha256 && current.sha256
+    ? before.sha256 === current.sha256
+    : isUntouched(before, current);
 }
 
 export type FileEntries = readonly (readonly [path: string, versions: readonly FileVersion[]])[];
@@ -72,9 +74,10 @@ export class FileTable {
 
   /** Returns the last version that the user has accepted for a revision's results, if the file has changed since. */
   acceptedAfter(path: string, revision: number): FileVersion | undefined {
-    const later = this.#versions.get(path)?.filter(({ from = -1 }) => from > revision) ?? [];
-    const end = later.findIndex(({ isHarmless }) => !isHarmless);
-    return later[(end < 0 ? later.length : end) - 1];
+    const laterVersions =
+      this.#versions.get(path)?.filter(({ from = -1 }) => from > revision) ?? [];
+    const end = laterVersions.findIndex(({ isHarmless }) => !isHarmless);
+    return laterVersions[(end < 0 ? laterVersions.length : end) - 1];
   }
 
   latest(path: string): FileVersion | undefined {
@@ -83,19 +86,21 @@ export class FileTable {
 
   /** Records a version as current from revision `from` onwards. */
   accept(path: string, version: FileVersion, from: number): void {
-    const others = (this.#versions.get(path) ?? []).filter((one) => one.from !== from);
-    this.#versions.set(path, [...others, { ...version, from }]);
+    const otherVersions = (this.#versions.get(path) ?? []).filter((one) => one.from !== from);
+    this.#versions.set(path, [...otherVersions, { ...version, from }]);
     this.isChanged = true;
   }
 
   /** Adds the hash to a stamp, if a known version has the same stamp. */
   withHash(path: string, stamp: FileStamp): FileStamp {
     if (stamp.sha256 !== undefined) return stamp;
-    const known = this.#versions.get(path)?.find((one) => one.sha256 && isUntouched(one, stamp));
-    if (known === undefined) return stamp;
-    this.#inUse.add(known);
-    if (known.ctimeMs !== undefined) return known;
-    const hashed = { ...stamp, sha256: known.sha256 };
+    const hashedVersion = this.#versions
+      .get(path)
+      ?.find((one) => one.sha256 && isUntouched(one, stamp));
+    if (hashedVersion === undefined) return stamp;
+    this.#inUse.add(hashedVersion);
+    if (hashedVersion.ctimeMs !== undefined) return hashedVersion;
+    const hashed = { ...stamp, sha256: hashedVersion.sha256 };
     this.learn(path, hashed);
     return hashed;
   }
@@ -107,17 +112,20 @@ export class FileTable {
 
   /** Records the hash of a version. */
   learn(path: string, stamp: FileStamp): void {
-    const before = this.#versions.get(path) ?? [];
-    const versions = before.map((one) => (isUntouched(one, stamp) ? { ...one, ...stamp } : one));
-    if (!before.some((one) => isUntouched(one, stamp))) versions.push(stamp);
-    for (const one of versions) if (isUntouched(one, stamp)) this.#inUse.add(one);
+    const oldVersions = this.#versions.get(path) ?? [];
+    const versions = oldVersions.map((one) =>
+      isUntouched(one, stamp) ? { ...one, ...stamp } : one,
+    );
+    if (!oldVersions.some((one) => isUntouched(one, stamp))) versions.push(stamp);
+    for (const candidate of versions) if (isUntouched(candidate, stamp)) this.#inUse.add(candidate);
     this.#versions.set(path, versions);
     this.isChanged = true;
   }
 
   /** Returns the entries to store: accepted versions, and hashes that are still in use. */
   entries(): FileEntries {
-    const isKept = (one: FileVersion) => one.from !== undefined || this.#inUse.has(one);
+    const isKept = (candidate: FileVersion) =>
+      candidate.from !== undefined || this.#inUse.has(candidate);
     return [...this.#versions]
       .map(([path, versions]) => [path, versions.filter(isKept)] as const)
       .filter(([, versions]) => versions.length > 0);

@@ -35,10 +35,10 @@ export class Fingerprints {
   readonly deletedInputs = new Set<string>();
   readonly outputs: RunOutputs;
   readonly #files: FileStates;
-  readonly #ofGroups = new Map<FileGroup, Map<number, readonly GroupChange[]>>();
-  readonly #ofProcesses = new Map<readonly FileRead[], readonly number[]>();
+  readonly #changesByGroup = new Map<FileGroup, Map<number, readonly GroupChange[]>>();
+  readonly #changesByProcess = new Map<readonly FileRead[], readonly number[]>();
   readonly #changesViaCaches = new Map<string, readonly string[]>();
-  readonly #ofModules = new Map<number, string | undefined>();
+  readonly #changedModuleCache = new Map<number, string | undefined>();
 
   constructor(files: FileStates, results: readonly Fingerprint[]) {
     this.#files = files;
@@ -63,14 +63,18 @@ export class Fingerprints {
   }
 
   /** Returns a data file that has changed since this result was computed, preferring a strict change. */
-  fileChange(print: Fingerprint): FileChange | undefined {
-    const ofKinds = (...kinds: FileGroup["kind"][]) => {
-      return { ...print, groups: print.groups.filter(({ kind }) => kinds.includes(kind)) };
+  fileChange(fingerprint: Fingerprint): FileChange | undefined {
+    const withGroupKinds = (...kinds: FileGroup["kind"][]) => {
+      return {
+        ...fingerprint,
+        groups: fingerprint.groups.filter(({ kind }) => kinds.includes(kind)),
+      };
     };
-    const data = ofKinds("named", "folder", "needed");
+    const data = withGroupKinds("named", "folder", "needed");
     const change = this.#namedChange(data) ?? this.#readChange(data, false);
     if (change !== undefined) return change;
-    const { path } = this.#readChange(data, true) ?? this.#namedChange(ofKinds("mentioned")) ?? {};
+    const { path } =
+      this.#readChange(data, true) ?? this.#namedChange(withGroupKinds("mentioned")) ?? {};
     return path === undefined ? undefined : { path, isStrict: false, onlyWarns: true };
   }
 
@@ -78,25 +82,25 @@ export class Fingerprints {
   #readChange({ id, revision, groups }: Fingerprint, isNative: boolean): FileChange | undefined {
     const observed = this.#files.observations.of(id, revision);
     if (observed === undefined) return undefined;
-    const isNamed = (path: string) => groupNaming(path, groups) !== undefined;
-    const own = observed.reads.find(
+    const isNamed = (path: string) => findNamingGroup(path, groups) !== undefined;
+    const changedRead = observed.reads.find(
       (read) => isNativeRead(read) === isNative && this.#hasChanged(read, observed, isNamed),
     );
     const path =
-      own?.[0] ??
+      changedRead?.[0] ??
       this.#persistentFileChange(observed, isNative) ??
       this.#changeViaCache(observed, isNative);
     return path === undefined ? undefined : { path, isStrict: false };
   }
 
   /** Like `fileChange`, for files that count as code, such as a command's configuration. */
-  codeChange(print: Fingerprint): FileChange | undefined {
-    const groups = print.groups.filter(({ kind }) => kind === "code");
-    return this.#namedChange({ ...print, groups });
+  codeChange(fingerprint: Fingerprint): FileChange | undefined {
+    const groups = fingerprint.groups.filter(({ kind }) => kind === "code");
+    return this.#namedChange({ ...fingerprint, groups });
   }
 
-  #namedChange(print: Fingerprint): FileChange | undefined {
-    const { id, revision, groups } = print;
+  #namedChange(fingerprint: Fingerprint): FileChange | undefined {
+    const { id, revision, groups } = fingerprint;
     if (groups.length === 0) return undefined;
     const { observations, table } = this.#files;
     const { named = [], reads = [] } = observations.of(id, revision) ?? {};
@@ -104,36 +108,36 @@ export class Fingerprints {
     const isLate = ([path, version, readKind]: FileRead) =>
       readKind === "native" &&
       !wasAbsent(version) &&
-      groupNaming(path, groups)?.kind === "code" &&
+      findNamingGroup(path, groups)?.kind === "code" &&
       !hasSameSizeAndTime(version, table.at(path, revision));
     // Each `chmod +x` of another call gives a program's file a new ctime, and no such version has a hash.
     const isPlanned = ([path, version]: FileRead) =>
       observations.opened.has(path) && differsOnlyInMode(version, table.at(path, revision));
     const isAccepted = ([path]: FileRead) => table.acceptedAfter(path, revision) !== undefined;
-    const atStart = new Map(
+    const versionsAtStart = new Map(
       [...reads.filter(isLate), ...named]
         .filter((read) => !isPlanned(read) && !isAccepted(read))
         .map(([path, version]) => [path, version]),
     );
-    const isOthers = this.#belongsToOtherCalls(print);
-    let first: FileChange | undefined;
+    const isForOtherCalls = this.#belongsToOtherCalls(fingerprint);
+    let firstChange: FileChange | undefined;
     for (const group of groups) {
       for (const change of this.#changesIn(group, revision)) {
-        if (!change.isOfListing && isOthers(change.path, group)) continue;
-        const read = atStart.get(change.path);
+        if (!change.isOfListing && isForOtherCalls(change.path, group)) continue;
+        const read = versionsAtStart.get(change.path);
         // Ignore a change that happened before the call started.
         if (read !== undefined && !this.#differs(change.path, read)) continue;
         if (change.isStrict) return change;
-        first ??= change;
+        firstChange ??= change;
         // One changed file is enough for a folder. There may be thousands, and none can block a resume.
         if (group.kind === "folder") break;
       }
     }
-    if (first !== undefined) return first;
+    if (firstChange !== undefined) return firstChange;
     // The call may have read an edit that was undone later.
-    for (const [path, read] of atStart) {
-      const group = groupNaming(path, groups);
-      if (!group || !this.counts(path, group) || isOthers(path, group)) continue;
+    for (const [path, read] of versionsAtStart) {
+      const group = findNamingGroup(path, groups);
+      if (!group || !this.counts(path, group) || isForOtherCalls(path, group)) continue;
       if (this.#differs(path, read)) return { path, isStrict: false };
     }
     return undefined;
@@ -143,28 +147,33 @@ export class Fingerprints {
    * Returns a test for whether a file that all calls name is the input of other calls only. A file that no
    * call has opened still counts for all, because a script may test its size or its age.
    */
-  #belongsToOtherCalls(print: Fingerprint): (path: string, group: FileGroup) => boolean {
+  #belongsToOtherCalls(fingerprint: Fingerprint): (path: string, group: FileGroup) => boolean {
     const { observations, isFullyObserved } = this.#files;
-    let own: ReadonlySet<string> | undefined;
+    let readPaths: ReadonlySet<string> | undefined;
     return (path, { isCommon }) => {
-      if (!isCommon || !observations.opened.has(path) || !isFullyObserved?.(print)) return false;
-      own ??= new Set(observations.of(print.id, print.revision)?.reads.map(([one]) => one));
-      return !own.has(path);
+      if (!isCommon || !observations.opened.has(path) || !isFullyObserved?.(fingerprint))
+        return false;
+      readPaths ??= new Set(
+        observations.of(fingerprint.id, fingerprint.revision)?.reads.map(([one]) => one),
+      );
+      return !readPaths.has(path);
     };
   }
 
   #changesIn(group: FileGroup, revision: number): readonly GroupChange[] {
     const find = () => {
-      const changes = group.files.flatMap((path) => this.#changeOf(path, group, revision) ?? []);
-      const ofListing = this.#listingChange(group, revision);
-      return ofListing === undefined ? changes : [...changes, { ...ofListing, isOfListing: true }];
+      const changes = group.files.flatMap((path) => this.#findChange(path, group, revision) ?? []);
+      const listingChange = this.#listingChange(group, revision);
+      return listingChange === undefined
+        ? changes
+        : [...changes, { ...listingChange, isOfListing: true }];
     };
     if (group.listing === undefined && group.files.length === 1) return find();
-    const byRevision = getOrInsert(this.#ofGroups, group, () => new Map());
+    const byRevision = getOrInsert(this.#changesByGroup, group, () => new Map());
     return getOrInsert(byRevision, revision, find);
   }
 
-  #changeOf(path: string, group: FileGroup, revision: number): FileChange | undefined {
+  #findChange(path: string, group: FileGroup, revision: number): FileChange | undefined {
     const { table, present, activeUntilMs } = this.#files;
     const before = table.acceptedAfter(path, revision) ?? table.at(path, revision);
     if (before === undefined || !this.counts(path, group) || !this.#differs(path, before)) {
@@ -188,13 +197,15 @@ export class Fingerprints {
     if (before === undefined || !this.#differs(listing, before)) return undefined;
     if (kind === "needed") return { path: listing, isStrict: true };
     const folder = listing.slice(0, -1);
-    const then = new Set(before.names);
-    const now = new Set(this.#files.present.get(listing)?.names);
-    const counts = (name: string) => this.counts(folder + name, group);
+    const oldNames = new Set(before.names);
+    const newNames = new Set(this.#files.present.get(listing)?.names);
+    const isInput = (name: string) => this.counts(folder + name, group);
     // A folder that was created for outputs is not an input, whatever else is put there later.
-    if (![...then].some(counts) && group.files.some((one) => this.outputs.has(one)))
+    if (![...oldNames].some(isInput) && group.files.some((one) => this.outputs.has(one)))
       return undefined;
-    const name = [...then, ...now].find((one) => then.has(one) !== now.has(one) && counts(one));
+    const name = [...oldNames, ...newNames].find(
+      (one) => oldNames.has(one) !== newNames.has(one) && isInput(one),
+    );
     const path = name && folder + name;
     return path === undefined ? undefined : { path, isStrict: false };
   }
@@ -242,18 +253,18 @@ export class Fingerprints {
   #persistentFileChange(
     call: ObservedCall,
     isNative: boolean,
-    own: readonly FileRead[] = call.reads,
+    callReads: readonly FileRead[] = call.reads,
   ): string | undefined {
-    for (const [ofProcess, count] of call.lasting) {
-      const changed = getOrInsert(this.#ofProcesses, ofProcess, () =>
-        ofProcess.flatMap((read, at) => (this.#hasChanged(read, call) ? at : [])),
+    for (const [processReads, count] of call.lasting) {
+      const changed = getOrInsert(this.#changesByProcess, processReads, () =>
+        processReads.flatMap((read, at) => (this.#hasChanged(read, call) ? at : [])),
       );
       for (const at of changed) {
         if (at >= count) break;
-        const read = ofProcess[at] as FileRead;
+        const read = processReads[at] as FileRead;
         const [path] = read;
         if (isNativeRead(read) !== isNative) continue;
-        if (!own.some(([one]) => one === path) && !call.outputs.includes(path)) return path;
+        if (!callReads.some(([one]) => one === path) && !call.outputs.includes(path)) return path;
       }
     }
     return undefined;
@@ -269,11 +280,11 @@ export class Fingerprints {
       const [path] = read;
       if (!observations.wrote.has(path) || isIgnored(path)) continue;
       if (isNativeRead(read) && !isNative) continue;
-      const ofWriter = (writer: ObservedCall) =>
+      const changeForWriter = (writer: ObservedCall) =>
         this.#persistentFileChange(writer, false, []) ??
         (isNative && this.#persistentFileChange(writer, true, []));
       const changed = getOrInsert(this.#changesViaCaches, `${isNative} ${path}`, () =>
-        this.outputs.writersOf(path).flatMap((writer) => ofWriter(writer) || []),
+        this.outputs.writersOf(path).flatMap((writer) => changeForWriter(writer) || []),
       );
       if (changed.length > 0) return changed[0];
     }
@@ -282,17 +293,19 @@ export class Fingerprints {
 
   /** Returns a module that has changed since a revision, including modules first imported in later revisions. */
   changedModule(revision: number): string | undefined {
-    if (this.#ofModules.has(revision)) return this.#ofModules.get(revision);
+    if (this.#changedModuleCache.has(revision)) return this.#changedModuleCache.get(revision);
     const { observations, present } = this.#files;
-    const since = [...observations.modules].filter(([one]) => one >= revision);
+    const laterRevisions = [...observations.modules].filter(([one]) => one >= revision);
     // Sort newest first, so that the earliest revision's entry for a module is the one left in the map.
-    const modules = new Map(since.sort(([a], [b]) => b - a).flatMap(([, ofOne]) => [...ofOne]));
+    const modules = new Map(
+      laterRevisions.sort(([a], [b]) => b - a).flatMap(([, ofOne]) => [...ofOne]),
+    );
     const changed = [...modules].find(([path, hashes]) => {
       const now = present.get(path);
       if (now === undefined) this.deletedInputs.add(path);
       return now !== undefined && [...hashes].some((sha256) => sha256 !== now.sha256);
     });
-    this.#ofModules.set(revision, changed?.[0]);
+    this.#changedModuleCache.set(revision, changed?.[0]);
     return changed?.[0];
   }
 }
@@ -302,5 +315,5 @@ const differsOnlyInMode = (before: FileStamp, now: FileStamp | undefined): boole
 
 const isNativeRead = ([, , readKind]: FileRead): boolean => readKind !== undefined;
 
-const groupNaming = (path: string, groups: readonly FileGroup[]): FileGroup | undefined =>
+const findNamingGroup = (path: string, groups: readonly FileGroup[]): FileGroup | undefined =>
   groups.find(({ kind, files }) => kind !== "folder" && files.includes(path));

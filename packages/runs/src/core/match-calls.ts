@@ -35,7 +35,7 @@ export function otherTaskId(calls: CallList, position: number): { readonly taskI
 }
 
 /** The calls of the stored run, before the update. */
-export interface EarlierCalls extends CallList {
+export interface StoredCalls extends CallList {
   readonly keys: readonly string[];
   /** Alternative keys for the same calls, with paths adjusted because the project has moved. */
   readonly movedKeys?: readonly string[] | undefined;
@@ -59,39 +59,39 @@ export interface MatchedCalls extends CallList {
  * @param formerKeys - the keys that an earlier version of acme gave the same calls
  */
 export function matchCalls(
-  before: EarlierCalls,
+  stored: StoredCalls,
   keys: readonly string[],
   formerKeys: readonly string[] = [],
 ): MatchedCalls {
-  const { revision, movedKeys = [] } = before;
-  const present = before.keys.map((key, at) => ({ id: taskIdAt(before, at), key, revision }));
-  const moved = movedKeys.map((key, at) => ({ id: taskIdAt(before, at), key }));
-  const earlier = [...present, ...before.removed];
+  const { revision, movedKeys = [] } = stored;
+  const storedCalls = stored.keys.map((key, at) => ({ id: taskIdAt(stored, at), key, revision }));
+  const movedCalls = movedKeys.map((key, at) => ({ id: taskIdAt(stored, at), key }));
+  const knownCalls = [...storedCalls, ...stored.removed];
   // For each key, a stack of its call numbers, with the first occurrence on top.
-  const waiting = new Map<string, number[]>();
-  for (const { id, key } of [...present, ...moved, ...before.removed].reverse()) {
-    addTo(waiting, key, id);
+  const idsByKey = new Map<string, number[]>();
+  for (const { id, key } of [...storedCalls, ...movedCalls, ...stored.removed].reverse()) {
+    addTo(idsByKey, key, id);
   }
   const matched = new Set<number>();
   const added = new Set<number>();
-  const take = (key: string | undefined) => {
-    const stack = (key !== undefined && waiting.get(key)) || [];
+  const takeId = (key: string | undefined) => {
+    const stack = (key !== undefined && idsByKey.get(key)) || [];
     while (matched.has(stack.at(-1) as number)) stack.pop();
     return stack.pop();
   };
   const ids = keys.map((key, at) => {
-    const id = take(key) ?? take(formerKeys[at]) ?? earlier.length + added.size;
-    (id < earlier.length ? matched : added).add(id);
+    const id = takeId(key) ?? takeId(formerKeys[at]) ?? knownCalls.length + added.size;
+    (id < knownCalls.length ? matched : added).add(id);
     return id;
   });
-  const restored = before.removed.filter(({ id }) => matched.has(id));
-  const firstChanged = ids.findIndex((id, at) => id !== present[at]?.id);
+  const restored = stored.removed.filter(({ id }) => matched.has(id));
+  const firstChanged = ids.findIndex((id, at) => id !== storedCalls[at]?.id);
   return {
     ids,
-    removed: earlier.filter(({ id }) => !matched.has(id)),
+    removed: knownCalls.filter(({ id }) => !matched.has(id)),
     added,
     returned: new Map(restored.map(({ id, revision: last }) => [id, last])),
-    dropped: present.filter(({ id }) => !matched.has(id)).map(({ id }) => id),
+    dropped: storedCalls.filter(({ id }) => !matched.has(id)).map(({ id }) => id),
     firstChanged: firstChanged < 0 ? undefined : firstChanged,
   };
 }

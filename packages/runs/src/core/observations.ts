@@ -16,7 +16,7 @@ export interface ObservedCall {
   readonly named: FileRead[];
   readonly reads: FileRead[];
   /** The files that the call's process may have cached, and how many of them were loaded when the call ended. */
-  readonly lasting: (readonly [ofProcess: readonly FileRead[], count: number])[];
+  readonly lasting: (readonly [processReads: readonly FileRead[], count: number])[];
   /** The files that the call wrote or may have written. */
   readonly outputs: string[];
   /**
@@ -38,18 +38,18 @@ interface Changes {
  * Starts a call's record for a new revision. A program that wrote files before and now writes none has skipped
  * its work, as in `[ -e out ] && exit`. Its files are then as old as the inputs that it read before.
  */
-function nextRevision(before: ObservedCall | undefined, line: FilesLine): ObservedCall {
+function nextRevision(previous: ObservedCall | undefined, line: FilesLine): ObservedCall {
   const { revision, reads = [], wrote = [], fileCount } = line;
-  const hasSkipped = fileCount === 0 && before !== undefined && before.files?.length !== 0;
+  const hasSkipped = fileCount === 0 && previous !== undefined && previous.files?.length !== 0;
   const files = fileCount === undefined ? undefined : wrote.slice(0, fileCount);
-  const reread = new Set(reads.map(([path]) => path));
+  const rereadPaths = new Set(reads.map(([path]) => path));
   return {
     revision,
     named: [],
-    reads: hasSkipped ? before.reads.filter(([path]) => !reread.has(path)) : [],
+    reads: hasSkipped ? previous.reads.filter(([path]) => !rereadPaths.has(path)) : [],
     lasting: [],
     outputs: [],
-    files: hasSkipped ? before.files : files,
+    files: hasSkipped ? previous.files : files,
   };
 }
 
@@ -72,20 +72,23 @@ export class Observations {
   readonly gaps = new Map<number, Set<ObservationGap>>();
   readonly #firstWriters = new Map<string, number>();
   /** By revision: the attempts that have recorded their start, less those that have recorded their files. */
-  readonly #unfinished = new Map<number, number>();
+  readonly #unfinishedAttempts = new Map<number, number>();
   readonly #lastWriters = new Map<string, Pick<FilesLine, "i" | "revision">>();
-  readonly #persistent = new Map<string, FileRead[]>();
+  readonly #lastingReads = new Map<string, FileRead[]>();
   /** The number of attempts that may have written files, by call number and revision. */
-  readonly #starts = new Map<number, Map<number, number>>();
+  readonly #startCounts = new Map<number, Map<number, number>>();
 
   add(line: ObservedLine): void {
-    const change = line.state === "started" ? 1 : line.i < 0 ? 0 : -1;
-    this.#unfinished.set(line.revision, (this.#unfinished.get(line.revision) ?? 0) + change);
+    const delta = line.state === "started" ? 1 : line.i < 0 ? 0 : -1;
+    this.#unfinishedAttempts.set(
+      line.revision,
+      (this.#unfinishedAttempts.get(line.revision) ?? 0) + delta,
+    );
     if ("cwd" in line) {
       this.#addFiles(line);
       return;
     }
-    const starts = getOrInsert(this.#starts, line.i, () => new Map<number, number>());
+    const starts = getOrInsert(this.#startCounts, line.i, () => new Map<number, number>());
     starts.set(
       line.revision,
       (starts.get(line.revision) ?? 0) + (line.state === "started" ? 1 : -1),
@@ -103,11 +106,12 @@ export class Observations {
     for (const path of appeared) this.appeared.add(path);
     for (const path of changed) this.#addChange(path, line);
     this.#addCode(line);
-    const ofProcess = process === undefined ? [] : getOrInsert(this.#persistent, process, () => []);
-    for (const read of line.lasting ?? []) ofProcess.push(read);
-    const before = this.calls.get(i);
-    if (line.state === "failed" || i === anyCall || revision < (before?.revision ?? 0)) return;
-    const call = before?.revision === revision ? before : nextRevision(before, line);
+    const processReads =
+      process === undefined ? [] : getOrInsert(this.#lastingReads, process, () => []);
+    for (const read of line.lasting ?? []) processReads.push(read);
+    const previous = this.calls.get(i);
+    if (line.state === "failed" || i === anyCall || revision < (previous?.revision ?? 0)) return;
+    const call = previous?.revision === revision ? previous : nextRevision(previous, line);
     for (const read of line.named ?? []) call.named.push(read);
     for (const read of line.reads ?? []) call.reads.push(read);
     for (const path of [...wrote, ...appeared, ...changed]) {
@@ -116,7 +120,7 @@ export class Observations {
       if (writer?.revision === revision && writer.i !== i) this.commonOutputs.add(path);
       this.#lastWriters.set(path, { i, revision });
     }
-    if (ofProcess.length > 0) call.lasting.push([ofProcess, ofProcess.length]);
+    if (processReads.length > 0) call.lasting.push([processReads, processReads.length]);
     this.calls.set(i, call);
   }
 
@@ -131,8 +135,8 @@ export class Observations {
   #addCode({ revision, modules = [], environment }: FilesLine): void {
     if (environment !== undefined) addTo(this.environments, revision, environment);
     for (const [path, sha256] of modules) {
-      const ofRevision = getOrInsert(this.modules, revision, () => new Map());
-      getOrInsert(ofRevision, path, () => new Set()).add(sha256);
+      const revisionModules = getOrInsert(this.modules, revision, () => new Map());
+      getOrInsert(revisionModules, path, () => new Set()).add(sha256);
     }
   }
 
@@ -145,7 +149,7 @@ export class Observations {
   /** Whether the call was started again in a later revision, and so may have overwritten its output files. */
   hasRestarted(id: number, revision: number): boolean {
     if ((this.calls.get(id)?.revision ?? 0) > revision) return true;
-    return [...(this.#starts.get(id) ?? [])].some(
+    return [...(this.#startCounts.get(id) ?? [])].some(
       ([later, count]) => later > revision && count > 0,
     );
   }
@@ -155,13 +159,13 @@ export class Observations {
    * records its start and its end.
    */
   hasLostAttempts(revision: number): boolean {
-    return (this.#unfinished.get(revision) ?? 0) > 0;
+    return (this.#unfinishedAttempts.get(revision) ?? 0) > 0;
   }
 
   /** Each version of a file that was opened for some call. */
   *reads(): Generator<FileRead> {
     for (const { reads } of this.calls.values()) yield* reads;
-    for (const reads of this.#persistent.values()) yield* reads;
+    for (const reads of this.#lastingReads.values()) yield* reads;
   }
 
   /**

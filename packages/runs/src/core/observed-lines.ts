@@ -22,7 +22,7 @@ export interface PythonEnvironment {
   readonly packages: Readonly<Record<string, string>>;
 }
 
-interface OfCall {
+interface CallRef {
   /** The number of the call. */
   readonly i: number;
   /** The revision under which the call ran. */
@@ -33,12 +33,12 @@ interface OfCall {
  * `started` means that the call may now overwrite its earlier output files. `untouched` cancels that: it
  * wrote nothing.
  */
-export interface StartLine extends OfCall {
+export interface StartLine extends CallRef {
   readonly state: "started" | "untouched";
 }
 
 /** The files of one attempt of a call; all paths are absolute. */
-export interface FilesLine extends OfCall {
+export interface FilesLine extends CallRef {
   readonly state: "succeeded" | "failed";
   readonly cwd: string;
   /** Files named by the call that may have changed between planning and its start. */

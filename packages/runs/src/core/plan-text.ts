@@ -3,7 +3,7 @@
 
 import { type Frontend, isInShell, spellingFor } from "@acme/runtime/text";
 import { storageLimits } from "../limits.js";
-import type { CallsByReason, CallsName, Plan } from "./plan-types.js";
+import type { CallNamer, CallsByReason, Plan } from "./plan-types.js";
 
 /** Summarizes a plan, as in `200 kept, 40 new, 1 outdated (data/sub-07.nii changed)`. */
 export function planText({ kept, added, unfinished, removed, outdated }: Plan): string {
@@ -16,33 +16,33 @@ export function planText({ kept, added, unfinished, removed, outdated }: Plan): 
   ].join(", ");
 }
 
-export const numberedCalls: CallsName = (ids) =>
+export const numberedCalls: CallNamer = (ids) =>
   `call${ids.length > 1 ? "s" : ""} ${firstOf(ids, ", ")}`;
 
 /** Formats each reason with its calls, as in `data/sub-07.nii changed: call 7`. */
-export const reasonTexts = (outdated: CallsByReason, named = numberedCalls): string[] =>
-  [...outdated].map(([reason, ids]) => `${reason}: ${named(ids)}`);
+export const reasonTexts = (outdated: CallsByReason, nameCalls = numberedCalls): string[] =>
+  [...outdated].map(([reason, ids]) => `${reason}: ${nameCalls(ids)}`);
 
 export function firstOf(
-  all: readonly (string | number)[],
+  items: readonly (string | number)[],
   separator: string,
-  most: number = storageLimits.failuresTold,
+  maxItems: number = storageLimits.failuresTold,
 ): string {
-  const shown = all.slice(0, most).join(separator);
-  const more = all.length - most;
-  return more > 0 ? `${shown} and ${more} more` : shown;
+  const shown = items.slice(0, maxItems).join(separator);
+  const omittedCount = items.length - maxItems;
+  return omittedCount > 0 ? `${shown} and ${omittedCount} more` : shown;
 }
 
 /**
  * Describes the user's options after a resume was refused.
  *
- * @param isCode - whether only the code differs
+ * @param onlyCodeDiffers - whether only the code differs
  */
-export function updateText(reader: Frontend, isCode: boolean): string {
+export function updateText(frontend: Frontend, onlyCodeDiffers: boolean): string {
   const [update, plan, accept, location] =
-    isInShell(reader) || reader === "python"
+    isInShell(frontend) || frontend === "python"
       ? ["--update", "--dry-run", "--accept-new-code", "--output-dir"].map((flag) =>
-          spellingFor(reader)(flag),
+          spellingFor(frontend)(flag),
         )
       : [
           "`resume: { update: true }`",
@@ -50,9 +50,11 @@ export function updateText(reader: Frontend, isCode: boolean): string {
           "`resume: { acceptNewCode: true }`",
           "outputDir",
         ];
-  const updating = `${update} to compute what differs (${plan} shows what), `;
-  const keeping = isCode ? `${accept} to keep them and compute the rest with this version, ` : "";
+  const updateHint = `${update} to compute what differs (${plan} shows what), `;
+  const keepHint = onlyCodeDiffers
+    ? `${accept} to keep them and compute the rest with this version, `
+    : "";
   // In Python, suggest updating first, because a notebook cell is usually rerun after an edit.
-  const ways = reader === "python" ? updating + keeping : keeping + updating;
-  return `Give ${ways}or another ${location} to start from scratch.`;
+  const hints = frontend === "python" ? updateHint + keepHint : keepHint + updateHint;
+  return `Give ${hints}or another ${location} to start from scratch.`;
 }

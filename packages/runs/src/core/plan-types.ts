@@ -61,11 +61,11 @@ export interface DesiredState {
   /** Formats an option as the user would write it. */
   readonly spell: (option: "needs" | "update" | "ignore") => string;
   /** By default, calls are named by their numbers. */
-  readonly named?: CallsName | undefined;
+  readonly named?: CallNamer | undefined;
 }
 
 /** Names the calls with these numbers in a message, as in `calls 3, 7`. */
-export type CallsName = (ids: readonly number[]) => string;
+export type CallNamer = (ids: readonly number[]) => string;
 
 /** Call numbers, grouped by a human-readable reason. */
 export type CallsByReason = Map<string, number[]>;

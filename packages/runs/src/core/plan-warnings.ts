@@ -19,29 +19,33 @@ export function planWarnings(
   { keptDespiteChange, deletedInputs, guessedOutputs, environments }: PlanCaveats,
 ): string[] {
   const warnings: string[] = [];
-  const listed = (paths: Iterable<string>) => firstOf([...paths].map(shown), ", ");
+  const formatPaths = (paths: Iterable<string>) => firstOf([...paths].map(shown), ", ");
   if (keptDespiteChange.size > 0) {
-    const what = firstOf(reasonTexts(keptDespiteChange, named), "; ");
-    warnings.push(`some results are outdated (${what}): ${spell("update")} computes them again`);
+    const reasons = firstOf(reasonTexts(keptDespiteChange, named), "; ");
+    warnings.push(`some results are outdated (${reasons}): ${spell("update")} computes them again`);
   }
   if (guessedOutputs.length > 0) {
     warnings.push(
-      `${listed(guessedOutputs)} changed while calls ran, so it counts as output and is not watched. ` +
+      `${formatPaths(guessedOutputs)} changed while calls ran, so it counts as output and is not watched. ` +
         `If it is input, results may be stale: give ${spell("update")} and declare it with ` +
         `${spell("needs")}. If it is output, ${spell("ignore")} ends this warning`,
     );
   }
-  const mixed = mixedVersions(environments);
-  if (mixed.length > 0) {
-    warnings.push(`results were computed with different versions of ${firstOf(mixed, "; ")}`);
+  const mixedPackages = mixedVersions(environments);
+  if (mixedPackages.length > 0) {
+    warnings.push(
+      `results were computed with different versions of ${firstOf(mixedPackages, "; ")}`,
+    );
   }
   const prefixes = new Set(environments.flatMap(({ prefix }) => prefix ?? []));
   if (prefixes.size > 1) {
-    warnings.push(`results were computed by different Python interpreters, in ${listed(prefixes)}`);
+    warnings.push(
+      `results were computed by different Python interpreters, in ${formatPaths(prefixes)}`,
+    );
   }
   if (deletedInputs.size > 0) {
     warnings.push(
-      `input files deleted since their results were computed: ${listed(deletedInputs)}`,
+      `input files deleted since their results were computed: ${formatPaths(deletedInputs)}`,
     );
   }
   return warnings;
@@ -51,8 +55,8 @@ export function planWarnings(
 function mixedVersions(environments: readonly PythonEnvironment[]): string[] {
   const versions = new Map<string, Set<string>>();
   for (const { version, packages } of environments) {
-    for (const [name, one] of Object.entries({ Python: version, ...packages })) {
-      getOrInsert(versions, name, () => new Set()).add(one);
+    for (const [name, packageVersion] of Object.entries({ Python: version, ...packages })) {
+      getOrInsert(versions, name, () => new Set()).add(packageVersion);
     }
   }
   return [...versions].flatMap(([name, all]) =>

@@ -10,7 +10,7 @@
 // - Without `update`, an edit does not invalidate a result. It blocks the resume or causes a warning.
 //
 // Example: at revision 0, a run has results for subjects `a`, `b` and `c`, with the numbers 0 to 2. The
-// user corrects `data/b.txt`, inserts `d` at position 0, and updates the run. `matchCalls` gives `d` the
+// user corrects `data/b.txt`, inserts `d` at position 0, and updates the run. `unchangedCalls` gives `d` the
 // number 3. The plan keeps 0 and 2, lists 3 and 1 as pending, and is accepted as revision 1. The old result
 // of call 1 is now invalid, but stays on disk until the new one replaces it.
 
@@ -53,8 +53,8 @@ class Planner {
   readonly #accepted: { readonly revision: number; readonly pending: ReadonlySet<number> };
   readonly #forced: Map<number, number>;
   /** The fingerprint of each result, by position. Undefined for a call without a result. */
-  readonly #prints: (Fingerprint | undefined)[] = [];
-  readonly #files: Fingerprints;
+  readonly #fingerprints: (Fingerprint | undefined)[] = [];
+  readonly #fileComparer: Fingerprints;
   readonly #outdated: CallsByReason = new Map();
   readonly #blocking: CallsByReason = new Map();
   readonly #blockingCode = new Set<string>();
@@ -63,7 +63,7 @@ class Planner {
   readonly #keptRevisions = new Set<number>();
   /** All file groups, and whether a pending call uses each. */
   readonly #groups = new Map<FileGroup, boolean>();
-  #unfinished = 0;
+  #unfinishedCount = 0;
   /** True if this plan changes the validity of any result. */
   #changesResults = false;
 
@@ -77,12 +77,12 @@ class Planner {
       const result = current.results.get(id);
       // For a removed call, older releases of acme recorded only the last revision that included it.
       const revision = Math.min(result?.revision ?? 0, desired.calls.returned.get(id) ?? Infinity);
-      this.#prints.push(
+      this.#fingerprints.push(
         result && { id, revision, endedMs: result.endedMs, groups: desired.groupsAt(at) },
       );
     }
-    const prints = this.#prints.filter((print) => print !== undefined);
-    this.#files = new Fingerprints(current.files, prints);
+    const fingerprints = this.#fingerprints.filter((fingerprint) => fingerprint !== undefined);
+    this.#fileComparer = new Fingerprints(current.files, fingerprints);
   }
 
   plan(): Plan {
@@ -90,7 +90,7 @@ class Planner {
     for (let at = 0; at < count; at++) {
       const isKept = this.#keepsResult(at);
       if (!isKept) this.#pending.push(taskIdAt(calls, at));
-      for (const group of this.#prints[at]?.groups ?? this.#desired.groupsAt(at)) {
+      for (const group of this.#fingerprints[at]?.groups ?? this.#desired.groupsAt(at)) {
         this.#groups.set(group, !isKept || this.#groups.get(group) === true);
       }
     }
@@ -99,13 +99,14 @@ class Planner {
     const hasCalls = this.#pending.length > 0 || count === 0;
     // Changed code needs a new revision, or new results would be attributed to both versions of an edited
     // module.
-    const hasOtherCode =
-      hasCalls && (code.change ?? this.#files.changedModule(this.#current.revision)) !== undefined;
+    const hasNewCode =
+      hasCalls &&
+      (code.change ?? this.#fileComparer.changedModule(this.#current.revision)) !== undefined;
     const { results } = this.#current;
     return {
       kept: count - this.#pending.length,
       added: calls.added.size,
-      unfinished: this.#unfinished,
+      unfinished: this.#unfinishedCount,
       removed: calls.dropped.length,
       outdated: this.#outdated,
       blocking: this.#blocking,
@@ -113,7 +114,7 @@ class Planner {
       keptRevisions: this.#keptRevisions,
       warnings: planWarnings(this.#desired, {
         keptDespiteChange: this.#keptDespiteChange,
-        deletedInputs: this.#files.deletedInputs,
+        deletedInputs: this.#fileComparer.deletedInputs,
         guessedOutputs: this.#guessedOutputs(),
         environments: [...this.#keptRevisions].flatMap(
           (revision) => this.#current.files.observations.environments.get(revision) ?? [],
@@ -123,7 +124,7 @@ class Planner {
       forced: [...this.#forced].filter(([id, from]) => (results.get(id)?.revision ?? -1) < from),
       newVersions,
       harmless,
-      isRevised: this.#changesResults || hasOtherFiles || hasOtherCode,
+      isRevised: this.#changesResults || hasOtherFiles || hasNewCode,
     };
   }
 
@@ -131,28 +132,32 @@ class Planner {
   #keepsResult(at: number): boolean {
     const { calls, redo } = this.#desired;
     const id = taskIdAt(calls, at);
-    const print = this.#prints[at];
+    const fingerprint = this.#fingerprints[at];
     const result = this.#current.results.get(id);
-    const hasCounted = result !== undefined && countsUnder(this.#accepted, id, result.revision);
-    if (!print || !result || this.#current.files.observations.hasRestarted(id, result.revision)) {
-      if (!calls.added.has(id)) this.#unfinished += 1;
+    const wasValid = result !== undefined && countsUnder(this.#accepted, id, result.revision);
+    if (
+      !fingerprint ||
+      !result ||
+      this.#current.files.observations.hasRestarted(id, result.revision)
+    ) {
+      if (!calls.added.has(id)) this.#unfinishedCount += 1;
       // Force the call even without a result, because a worker presumed lost may still deliver an old one.
       if (redo.has(id)) this.#force(id);
-      if (hasCounted) this.#changesResults = true;
+      if (wasValid) this.#changesResults = true;
       return false;
     }
-    const causes = this.#causes(at, print, result);
-    const cause = causes.find((one) => !hasCounted || this.#actsOn(one));
-    const becomesInvalid = hasCounted && cause !== undefined;
-    const becomesValid = !hasCounted && cause === undefined;
+    const causes = this.#causes(at, fingerprint, result);
+    const cause = causes.find((one) => !wasValid || this.#invalidates(one));
+    const becomesInvalid = wasValid && cause !== undefined;
+    const becomesValid = !wasValid && cause === undefined;
     if (becomesInvalid || becomesValid) this.#changesResults = true;
     if (cause === undefined) {
       this.#keptRevisions.add(result.revision);
-      for (const one of causes) this.#recordKept(id, one);
+      for (const keptCause of causes) this.#recordKept(id, keptCause);
       return true;
     }
-    const isBack = calls.returned.has(id);
-    if (redo.has(id) || (isBack && causes.some(({ of }) => of === "forced"))) this.#force(id);
+    const isReadded = calls.returned.has(id);
+    if (redo.has(id) || (isReadded && causes.some(({ of }) => of === "forced"))) this.#force(id);
     addTo(this.#outdated, cause.reason, id);
     return false;
   }
@@ -162,7 +167,7 @@ class Planner {
     this.#changesResults = true;
   }
 
-  #actsOn({ of, onlyWarns }: Staleness): boolean {
+  #invalidates({ of, onlyWarns }: Staleness): boolean {
     const { update, acceptsNewCode, isRepeat } = this.#desired;
     if (isRepeat && onlyWarns) return false;
     return of === "forced" || (update && !(of === "code" && acceptsNewCode));
@@ -177,43 +182,47 @@ class Planner {
   }
 
   /** Lists the reasons why a result is outdated. The plan reports the first reason that it acts on. */
-  #causes(at: number, print: Fingerprint, result: ResultInfo): Staleness[] {
+  #causes(at: number, fingerprint: Fingerprint, result: ResultInfo): Staleness[] {
     const { redo, missingProducts, calls, shown } = this.#desired;
-    const { id, revision } = print;
+    const { id, revision } = fingerprint;
     const causes: Staleness[] = [];
     const force = (reason: string) => causes.push({ of: "forced", effectIfKept: "warns", reason });
-    const file = this.#files.hasSameFiles(print) ? undefined : this.#files.fileChange(print);
+    const file = this.#fileComparer.hasSameFiles(fingerprint)
+      ? undefined
+      : this.#fileComparer.fileChange(fingerprint);
     // If the journal overstates the result's revision, later plans could not detect this change, so force
     // the call.
     if (file && revision < result.revision) force(`${shown(file.path)} changed`);
-    else if (file) causes.push(this.#changeOf("file", file));
+    else if (file) causes.push(this.#toStaleness("file", file));
     const missing = missingProducts.get(at);
     if (missing !== undefined) causes.push({ of: "file", effectIfKept: "blocks", reason: missing });
     const overwritten = calls.returned.has(id) && this.#overwrittenOutput(at, id, result);
     if (overwritten) force(`${shown(overwritten)} was overwritten`);
-    causes.push(...this.#codeCauses(print, result));
+    causes.push(...this.#codeCauses(fingerprint, result));
     if (redo.has(id) || result.revision < (this.#forced.get(id) ?? 0)) force("asked for");
     return causes;
   }
 
-  #codeCauses(print: Fingerprint, { codeHash }: ResultInfo): Staleness[] {
+  #codeCauses(fingerprint: Fingerprint, { codeHash }: ResultInfo): Staleness[] {
     const { version, change, doubt } = this.#desired.code;
-    const file = this.#files.codeChange(print);
-    const ofFile = file === undefined ? [] : [this.#changeOf("code", file)];
+    const file = this.#fileComparer.codeChange(fingerprint);
+    const fileCauses = file === undefined ? [] : [this.#toStaleness("code", file)];
     if (codeHash !== version) {
       const reason = change ?? doubt ?? "made by an earlier version of the code";
       return [
         { of: "code", effectIfKept: doubt === undefined ? "silent" : "warns", reason },
-        ...ofFile,
+        ...fileCauses,
       ];
     }
-    const path = this.#files.changedModule(print.revision);
-    return path ? [...ofFile, this.#changeOf("code", { path, isStrict: false })] : ofFile;
+    const path = this.#fileComparer.changedModule(fingerprint.revision);
+    return path
+      ? [...fileCauses, this.#toStaleness("code", { path, isStrict: false })]
+      : fileCauses;
   }
 
-  #changeOf(of: Staleness["of"], { path, isStrict, onlyWarns }: FileChange): Staleness {
+  #toStaleness(causeKind: Staleness["of"], { path, isStrict, onlyWarns }: FileChange): Staleness {
     return {
-      of,
+      of: causeKind,
       onlyWarns,
       effectIfKept: isStrict || (this.#desired.isStrict && !onlyWarns) ? "blocks" : "warns",
       reason: `${this.#desired.shown(path)} changed`,
@@ -244,7 +253,7 @@ class Planner {
         const latest = files.table.latest(path);
         const now = files.present.get(path);
         if (now === undefined || (latest !== undefined && hasSameContent(latest, now))) continue;
-        if (path !== listing && !this.#files.counts(path, group)) continue;
+        if (path !== listing && !this.#fileComparer.counts(path, group)) continue;
         // Do not start tracking a file that appeared after the calls naming it were planned. Those calls
         // probably wrote it.
         const isFirst =
@@ -265,17 +274,18 @@ class Planner {
   #guessedOutputs(): string[] {
     const { observations, isIgnored } = this.#current.files;
     if (observations.changed.size === 0) return [];
-    const filesOf = (isNeeded: boolean) =>
+    const groupFiles = (isNeeded: boolean) =>
       [...this.#groups.keys()].flatMap(({ kind, files }) =>
         (kind === "needed") === isNeeded ? files : [],
       );
     // Files that calls were seen to open need no warning either, because the version that they read is known.
-    const settled = new Set([
-      ...filesOf(true),
+    const knownFiles = new Set([
+      ...groupFiles(true),
       ...Array.from(observations.reads(), ([path]) => path),
     ]);
-    return [...new Set(filesOf(false))].filter(
-      (path) => this.#files.outputs.isGuessed(path) && !settled.has(path) && !isIgnored(path),
+    return [...new Set(groupFiles(false))].filter(
+      (path) =>
+        this.#fileComparer.outputs.isGuessed(path) && !knownFiles.has(path) && !isIgnored(path),
     );
   }
 }

@@ -7,7 +7,7 @@ import type { Observations, ObservedCall } from "./observations.js";
 import { anyCall, anyEditor } from "./observed-lines.js";
 
 /** Statistics for the nth file or folder argument across the calls of one revision. */
-interface Argument {
+interface ArgumentStats {
   calls: number;
   /** The number of calls whose file was changed or created. */
   touched: number;
@@ -17,8 +17,8 @@ export class RunOutputs {
   readonly #observations: Observations;
   readonly #results: readonly Fingerprint[];
   /** How many results depend on each file that has changed while calls ran. */
-  readonly #uses = new Map<string, number>();
-  readonly #argumentsOf = new Map<string, Argument[]>();
+  readonly #useCounts = new Map<string, number>();
+  readonly #argumentsByPath = new Map<string, ArgumentStats[]>();
   #writers: Map<string, ObservedCall[]> | undefined;
   #lastEnds: Map<number, number> | undefined;
 
@@ -31,25 +31,28 @@ export class RunOutputs {
   #countUses(): void {
     const { changed, appeared, wrote } = this.#observations;
     const isTouched = (path: string) => changed.has(path) || appeared.has(path) || wrote.has(path);
-    const ofGroups = new Map<FileGroup, { isTouched: boolean; changed: readonly string[] }>();
-    const all = new Map<string, Argument>();
+    const statsByGroup = new Map<FileGroup, { isTouched: boolean; changed: readonly string[] }>();
+    const statsByArgument = new Map<string, ArgumentStats>();
     for (const { id, revision, groups } of this.#results) {
-      const used = new Set(this.#observations.of(id, revision)?.reads.map(([path]) => path));
+      const usedPaths = new Set(this.#observations.of(id, revision)?.reads.map(([path]) => path));
       for (const [at, group] of groups.entries()) {
-        const found = getOrInsert(ofGroups, group, () => ({
+        const groupStats = getOrInsert(statsByGroup, group, () => ({
           isTouched: group.files.some(isTouched),
           changed: group.files.filter((path) => changed.has(path)),
         }));
-        const argument = getOrInsert(all, `${revision} ${at}`, () => ({ calls: 0, touched: 0 }));
+        const argument = getOrInsert(statsByArgument, `${revision} ${at}`, () => ({
+          calls: 0,
+          touched: 0,
+        }));
         argument.calls += 1;
-        argument.touched += Number(found.isTouched);
-        for (const path of found.changed) {
-          used.add(path);
-          if (changed.get(path)?.calls.has(id)) addTo(this.#argumentsOf, path, argument);
+        argument.touched += Number(groupStats.isTouched);
+        for (const path of groupStats.changed) {
+          usedPaths.add(path);
+          if (changed.get(path)?.calls.has(id)) addTo(this.#argumentsByPath, path, argument);
         }
       }
-      for (const path of used) {
-        if (changed.has(path)) this.#uses.set(path, (this.#uses.get(path) ?? 0) + 1);
+      for (const path of usedPaths) {
+        if (changed.has(path)) this.#useCounts.set(path, (this.#useCounts.get(path) ?? 0) + 1);
       }
     }
   }
@@ -87,9 +90,9 @@ export class RunOutputs {
     if (changes === undefined) return false;
     if (changes.isRepeated || changes.calls.has(anyCall)) return true;
     if (changes.calls.has(anyEditor) && changes.calls.size === 1) return false;
-    const isOutput = ({ calls, touched }: Argument) => 2 * touched > calls;
-    const isSeenByMost = 2 * changes.calls.size > (this.#uses.get(path) ?? 0);
-    return isSeenByMost && (this.#argumentsOf.get(path)?.some(isOutput) ?? true);
+    const isOutput = ({ calls, touched }: ArgumentStats) => 2 * touched > calls;
+    const isSeenByMost = 2 * changes.calls.size > (this.#useCounts.get(path) ?? 0);
+    return isSeenByMost && (this.#argumentsByPath.get(path)?.some(isOutput) ?? true);
   }
 
   /** The calls that have written a file and still have their results. */
@@ -109,8 +112,11 @@ export class RunOutputs {
   lastEndOf(revision: number): number {
     if (this.#lastEnds === undefined) {
       this.#lastEnds = new Map();
-      for (const { revision: one, endedMs } of this.#results) {
-        this.#lastEnds.set(one, Math.max(endedMs, this.#lastEnds.get(one) ?? 0));
+      for (const { revision: resultRevision, endedMs } of this.#results) {
+        this.#lastEnds.set(
+          resultRevision,
+          Math.max(endedMs, this.#lastEnds.get(resultRevision) ?? 0),
+        );
       }
     }
     return this.#lastEnds.get(revision) ?? 0;

@@ -23,8 +23,8 @@ export const stampFrom = (
 
 /** Returns the stamp of a regular file, or undefined for any other path. */
 export function stampOf(path: string): FileStamp | undefined {
-  const found = statOf(path);
-  return found?.isFile() ? stampFrom(path, found) : undefined;
+  const fileStats = statOf(path);
+  return fileStats?.isFile() ? stampFrom(path, fileStats) : undefined;
 }
 
 /** Whether a name is one under which tools keep their own state, such as `.git`. */
@@ -38,20 +38,20 @@ const isToolState = (name: string): boolean =>
  */
 export function filesInFolder(folder: string): string[] | undefined {
   const names: string[] = [];
-  const waiting = [""];
-  let room: number = rerunLimits.folderEntries;
-  for (const inner of waiting) {
+  const folderQueue = [""];
+  let remainingEntries: number = rerunLimits.folderEntries;
+  for (const subfolder of folderQueue) {
     // Skip unreadable folders, which the calls cannot list either.
-    const entries = orElse(() => entriesIn(join(folder, inner)), []);
+    const entries = orElse(() => entriesIn(join(folder, subfolder)), []);
     if (entries.some(({ name }) => name === ".acme")) {
-      if (inner === "") return undefined;
+      if (subfolder === "") return undefined;
       continue;
     }
-    room -= entries.length;
-    if (room < 0) return undefined;
+    remainingEntries -= entries.length;
+    if (remainingEntries < 0) return undefined;
     for (const entry of entries.filter(({ name }) => !isToolState(name))) {
-      const name = inner + entry.name;
-      if (entry.isDirectory()) waiting.push(`${name}/`);
+      const name = subfolder + entry.name;
+      if (entry.isDirectory()) folderQueue.push(`${name}/`);
       // Follow links to files, of which data sets often consist, but not links to folders, which may form a
       // cycle.
       else if (entry.isFile() || stampOf(join(folder, name)) !== undefined) names.push(name);

@@ -8,11 +8,11 @@ import { totalBytes } from "@acme/runtime/values";
 import { storageLimits } from "../limits.js";
 
 /** msgpack's type bytes for lists and binaries, by the width of their length field. */
-const listMarks = new Map([
+const listTypeBytes = new Map([
   [2, 0xdc],
   [4, 0xdd],
 ]);
-const binaryMarks = new Map([
+const binaryTypeBytes = new Map([
   [1, 0xc4],
   [2, 0xc5],
   [4, 0xc6],
@@ -22,7 +22,7 @@ const shortListMark = 0x90;
 
 /** @throws RangeError if the length is too large for msgpack */
 function header(marks: ReadonlyMap<number, number>, length: number): Buffer {
-  if (marks === listMarks && length < 16) return Buffer.of(shortListMark + length);
+  if (marks === listTypeBytes && length < 16) return Buffer.of(shortListMark + length);
   const [width, mark] = [...marks].find(([bytes]) => length < 256 ** bytes) ?? [];
   if (width === undefined) throw new RangeError(`it has an array of ${length} bytes, above 4 GiB`);
   const bytes = Buffer.alloc(1 + width, mark);
@@ -32,8 +32,8 @@ function header(marks: ReadonlyMap<number, number>, length: number): Buffer {
 
 /** Returns the content of a frame file as a list of buffers. */
 export function frameParts(frames: readonly Uint8Array[]): Uint8Array[] {
-  const framed = frames.flatMap((frame) => [header(binaryMarks, frame.length), frame]);
-  const parts = [header(listMarks, frames.length), ...framed];
+  const framed = frames.flatMap((frame) => [header(binaryTypeBytes, frame.length), frame]);
+  const parts = [header(listTypeBytes, frames.length), ...framed];
   return totalBytes(parts) <= storageLimits.smallBytes ? [Buffer.concat(parts)] : parts;
 }
 
@@ -80,8 +80,8 @@ export function readStart(path: string, part?: FilePart): FileStart {
   try {
     const { at: origin = 0, length: size = statOpened(fd, path).size } = part ?? {};
     const bytes = Buffer.allocUnsafe(Math.min(size, storageLimits.smallBytes));
-    const read = readSync(fd, bytes, 0, bytes.length, origin);
-    return { path, size, origin, bytes: bytes.subarray(0, read) };
+    const bytesRead = readSync(fd, bytes, 0, bytes.length, origin);
+    return { path, size, origin, bytes: bytes.subarray(0, bytesRead) };
   } finally {
     closeSync(fd);
   }
@@ -110,19 +110,19 @@ export function readPart(
  */
 export function locateFrames(file: FileStart): FilePart[] {
   let at = 0;
-  const take = (length: number) => {
+  const readUint = (length: number) => {
     at += length;
     return readPart(file, { at: at - length, length }).reduce((sum, byte) => sum * 256 + byte, 0);
   };
-  const takeLength = (marks: ReadonlyMap<number, number>) => {
-    const mark = take(1);
-    if (marks === listMarks && (mark & 0xf0) === shortListMark) return mark - shortListMark;
-    for (const [width, known] of marks) if (mark === known) return take(width);
+  const readLength = (marks: ReadonlyMap<number, number>) => {
+    const mark = readUint(1);
+    if (marks === listTypeBytes && (mark & 0xf0) === shortListMark) return mark - shortListMark;
+    for (const [width, typeByte] of marks) if (mark === typeByte) return readUint(width);
     throw new Error("it is not a msgpack list of binaries");
   };
   const frames: FilePart[] = [];
-  for (let left = takeLength(listMarks); left > 0; left--) {
-    const length = takeLength(binaryMarks);
+  for (let remainingFrames = readLength(listTypeBytes); remainingFrames > 0; remainingFrames--) {
+    const length = readLength(binaryTypeBytes);
     frames.push({ at, length });
     at += length;
   }

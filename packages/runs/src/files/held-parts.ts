@@ -10,7 +10,7 @@ export interface ArrayHolder extends PartHolder {
 
 export class HeldParts {
   readonly holder: ArrayHolder;
-  readonly #placedBytes = new Map<ArrayBufferLike, number>();
+  readonly #writtenBytes = new Map<ArrayBufferLike, number>();
 
   constructor(holder: ArrayHolder) {
     this.holder = holder;
@@ -19,17 +19,18 @@ export class HeldParts {
   /**
    * Records the buffers that a file consists of.
    *
-   * @param isLast - whether this is the result's main file, which marks the call as done
+   * @param isMainFile - whether this is the result's main file, which marks the call as done
    * @throws Error if a held array is in none of the files, which may then contain a copy of its empty
    *   placeholder
    */
-  recordParts(parts: readonly Uint8Array[], isLast: boolean): void {
-    const placed = this.#placedBytes;
-    for (const { buffer, length } of parts) placed.set(buffer, (placed.get(buffer) ?? 0) + length);
+  recordParts(parts: readonly Uint8Array[], isMainFile: boolean): void {
+    const bytesByBuffer = this.#writtenBytes;
+    for (const { buffer, length } of parts)
+      bytesByBuffer.set(buffer, (bytesByBuffer.get(buffer) ?? 0) + length);
     // The same array may be written several times, as different outputs.
-    const isWhole = (buffer: ArrayBufferLike) =>
-      placed.has(buffer) && (placed.get(buffer) as number) % buffer.byteLength === 0;
-    if (isLast && !this.holder.buffers.every(isWhole)) {
+    const isFullyWritten = (buffer: ArrayBufferLike) =>
+      bytesByBuffer.has(buffer) && (bytesByBuffer.get(buffer) as number) % buffer.byteLength === 0;
+    if (isMainFile && !this.holder.buffers.every(isFullyWritten)) {
       throw new Error("an array of the result is missing from its files; please report this");
     }
   }

@@ -4,7 +4,7 @@ import { randomUUID } from "node:crypto";
 import { closeSync, fdatasyncSync, openSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { writeError } from "@acme/hdf5";
-import { makeSubfolder, unlessGone } from "@acme/runtime/files";
+import { ignoreIfGone, makeSubfolder } from "@acme/runtime/files";
 import type { ObservedLine } from "../core/observed-lines.js";
 
 /** This thread's file name. The prefix sorts it after the files with merged, earlier observations. */
@@ -41,7 +41,7 @@ function openThreadFile(folder: string): number {
   try {
     return openSync(path, "a");
   } catch (error) {
-    unlessGone(error);
+    ignoreIfGone(error);
   }
   makeSubfolder(folder);
   return openSync(path, "a");

@@ -20,7 +20,7 @@ import {
   writeError,
 } from "@acme/hdf5";
 import { isAcmeError } from "@acme/protocol";
-import { isGone, removeFile, systemCodeOf } from "@acme/runtime/files";
+import { isGone, removeFile, systemErrorCode } from "@acme/runtime/files";
 import { runningTask } from "@acme/runtime/task";
 import { totalBytes } from "@acme/runtime/values";
 import { encodeValue } from "@acme/serialize";
@@ -28,18 +28,19 @@ import { ResultValueError } from "../errors.js";
 import { storageLimits } from "../limits.js";
 import { frameParts, locateFrames, readPart, readStart, tupleFrame } from "./frame-files.js";
 import { type ArrayHolder, HeldParts } from "./held-parts.js";
+import { isFileName, outputFile, payloadFile, separateOutputs } from "./result-names.js";
 import {
+  getPythonTypes,
   isListOfRows,
   PickledResult,
   type PythonTypes,
-  passesOnUnread,
+  passesThroughUnread,
   pythonTupleNames,
-  pythonTypesOf,
   type StorageRules,
   type StoredOutputs,
   storedOutputs,
 } from "./result-values.js";
-import { inFixedWidth, offsetInStack, type SmallArray, smallArrays } from "./stacked-arrays.js";
+import { offsetInStack, type SmallArray, smallArrays, toFixedWidth } from "./stacked-arrays.js";
 
 /** How and where the results of a run are stored. */
 export interface StorePlace extends StorageRules {
@@ -115,7 +116,7 @@ export class ResultFiles {
   readonly #location: StorePlace;
   readonly #batch: FileBatch;
   #unpublished: UnpublishedFile[] = [];
-  #sinceMs = 0;
+  #batchStartMs = 0;
   #hasWritten = false;
   /** The held arrays of the result that is being stored. */
   #held: HeldParts | undefined;
@@ -144,10 +145,10 @@ export class ResultFiles {
       const file = payloadFile(name, index, extension);
       // Every task checks this and the file rarely exists, so a synchronous check is cheapest.
       if (!existsSync(join(payload, file))) continue;
-      const found = await describeResult(payload, file, origin.runId);
-      if (found === undefined) continue;
+      const result = await describeResult(payload, file, origin.runId);
+      if (result === undefined) continue;
       this.#batch.keepName(join(payload, file));
-      return found;
+      return result;
     }
     return undefined;
   }
@@ -164,10 +165,10 @@ export class ResultFiles {
 
   async #putHeld(index: number, value: unknown, holder: ArrayHolder): Promise<void> {
     const { layout, dtype, kind } = this.#location;
-    const isUnread =
+    const passesThrough =
       kind === "serialized" ||
-      passesOnUnread(value, { index, layout, dtype }, (data) => holder.holds(data));
-    if (isUnread) this.#held = new HeldParts(holder);
+      passesThroughUnread(value, { index, layout, dtype }, (data) => holder.holds(data));
+    if (passesThrough) this.#held = new HeldParts(holder);
     else await holder.fetch();
     try {
       await this.#put(index, value);
@@ -184,27 +185,27 @@ export class ResultFiles {
   #put(index: number, value: unknown): Promise<void> {
     const { layout, dtype, kind, name } = this.#location;
     this.#hasWritten = true;
-    if (this.#batch.size === 0) this.#sinceMs = performance.now();
+    if (this.#batch.size === 0) this.#batchStartMs = performance.now();
     if (value instanceof PickledResult) {
       return this.#addObject(payloadFile(name, index, "pickle"), [value.bytes]);
     }
-    const found =
+    const splitValue =
       kind === "serialized"
         ? undefined
         : storedOutputs(value, { index, layout, dtype, texts: true });
-    if (found === undefined) {
+    if (splitValue === undefined) {
       const file = payloadFile(name, index, "msgpack");
       return serializeValue(index, value).then((parts) => this.#addObject(file, parts));
     }
     const isRows = layout === null && isListOfRows(value);
     const names = pythonTupleNames(value) ?? [];
-    const types = pythonTypesOf(value);
+    const types = getPythonTypes(value);
     const putArrays = (apart: string[]) =>
-      this.#putArrays(index, found, { isRows, apart, names, types });
+      this.#putArrays(index, splitValue, { isRows, apart, names, types });
     // Publish additional files before the main file, which refers to them and marks the call as done.
-    return found.others.size === 0
+    return splitValue.others.size === 0
       ? putArrays([])
-      : this.#putSeparate(index, found).then(putArrays);
+      : this.#putSeparate(index, splitValue).then(putArrays);
   }
 
   /** @returns the names of the files */
@@ -224,12 +225,12 @@ export class ResultFiles {
 
   #putArrays(
     index: number,
-    { arrays: given }: StoredOutputs,
+    { arrays: rawArrays }: StoredOutputs,
     { isRows, apart, names, types }: OutputInfo & { readonly isRows: boolean },
   ): Promise<void> {
     const { name } = this.#location;
     const file = payloadFile(name, index);
-    const outputs = given.map((array) => array && inFixedWidth(array));
+    const outputs = rawArrays.map((array) => array && toFixedWidth(array));
     const arrays = outputs.filter((array) => array !== undefined);
     const small = smallArrays(arrays);
     const contents = {
@@ -268,7 +269,7 @@ export class ResultFiles {
     const { size, bytes, sizeMax = filesTogether } = this.#batch;
     if (size === 0) return false;
     if (size >= sizeMax || bytes >= bytesTogether) return true;
-    return performance.now() - this.#sinceMs >= togetherMs;
+    return performance.now() - this.#batchStartMs >= togetherMs;
   }
 
   discard(): Promise<void> {
@@ -277,22 +278,22 @@ export class ResultFiles {
   }
 
   async flush(): Promise<PromiseSettledResult<WrittenResult>[]> {
-    const waiting = this.#unpublished;
+    const pendingFiles = this.#unpublished;
     this.#unpublished = [];
     runningTask()?.dropped?.(this.#batch.bytes - this.#heldBytes);
     this.#heldBytes = 0;
     const outcomes = await this.#batch.publish();
-    const failed = new Map<string, unknown>();
+    const errors = new Map<string, unknown>();
     const written: PromiseSettledResult<WrittenResult>[] = [];
     for (const [at, outcome] of outcomes.entries()) {
-      const { name: file, partOf, contents } = waiting[at] as UnpublishedFile;
+      const { name: file, partOf, contents } = pendingFiles[at] as UnpublishedFile;
       if (partOf !== undefined) {
-        if (outcome.status === "rejected") failed.set(partOf, outcome.reason);
+        if (outcome.status === "rejected") errors.set(partOf, outcome.reason);
       } else if (outcome.status === "rejected") written.push(outcome);
-      else if (outcome.value.published && !failed.has(file)) {
+      else if (outcome.value.published && !errors.has(file)) {
         const { bytes, crc32 } = outcome.value;
         written.push({ status: "fulfilled", value: { file, bytes, crc32, ...contents } });
-      } else written.push(...(await Promise.allSettled([this.#useExisting(file, failed)])));
+      } else written.push(...(await Promise.allSettled([this.#useExisting(file, errors)])));
     }
     return written;
   }
@@ -300,16 +301,16 @@ export class ResultFiles {
   /**
    * Returns the result that another attempt published first. Deletes the file and throws if it is unusable.
    *
-   * @param failed - the errors from writing additional files, by main file
+   * @param errors - the errors from writing additional files, by main file
    */
-  async #useExisting(file: string, failed: ReadonlyMap<string, unknown>): Promise<WrittenResult> {
+  async #useExisting(file: string, errors: ReadonlyMap<string, unknown>): Promise<WrittenResult> {
     const { payload, origin } = this.#location;
-    const found = failed.has(file) ? undefined : await describeResult(payload, file, origin.runId);
-    if (found !== undefined) return found;
+    const result = errors.has(file) ? undefined : await describeResult(payload, file, origin.runId);
+    if (result !== undefined) return result;
     const path = join(payload, file);
     await removeFile(path);
     throw (
-      failed.get(file) ??
+      errors.get(file) ??
       writeError(path, 0, new Error("a damaged or unrelated file already had that name"))
     );
   }
@@ -352,10 +353,11 @@ function resultParts(
 ): readonly Uint8Array[] {
   const { origin, layout } = location;
   const arrays = outputs as readonly NDArray[];
-  const isAlike = info.apart.length === 0 && arrays.every(({ data }) => ArrayBuffer.isView(data));
-  if (!isAlike) return encodeFile(resultTree(location, index, outputs, info));
-  const forms = arrays.map(({ dtype, shape }) => `${dtype}[${shape}]`);
-  const kind = [...forms, ...info.names, info.types?.recipe].join();
+  const canUsePattern =
+    info.apart.length === 0 && arrays.every(({ data }) => ArrayBuffer.isView(data));
+  if (!canUsePattern) return encodeFile(resultTree(location, index, outputs, info));
+  const arrayTypes = arrays.map(({ dtype, shape }) => `${dtype}[${shape}]`);
+  const kind = [...arrayTypes, ...info.names, info.types?.recipe].join();
   let pattern = patterns.get(origin);
   if (pattern?.kind !== kind) {
     pattern = { kind, stencil: new Stencil(resultTree(location, index, arrays, info)) };
@@ -378,8 +380,13 @@ function resultTree(
     const copiedTo = k === 0 ? offsetInStack(layout, index, array) : 0;
     members.set(`result_${k}`, dataset(array, { copiedTo }));
   }
-  const ofCall = { task_id: BigInt(index), host: hostname(), run_id: runId, code_hash: codeHash };
-  return file({ members, attributes: { ...ofCall, ...outputAttributes(info) } });
+  const identity = {
+    task_id: BigInt(index),
+    host: hostname(),
+    run_id: runId,
+    code_hash: codeHash,
+  };
+  return file({ members, attributes: { ...identity, ...outputAttributes(info) } });
 }
 
 /** Describes a result file. Undefined if it is missing, truncated, not written by acme, or from another run. */
@@ -390,20 +397,21 @@ export async function describeResult(
 ): Promise<WrittenResult | undefined> {
   const path = join(payload, file);
   if (!file.endsWith(".h5")) return describeSerialized(path, file);
-  const found = await inspectFile(path);
-  if (found === undefined || (found.attributes.get("run_id") ?? runId) !== runId) return undefined;
-  const codeHash = found.attributes.get("code_hash");
-  const names = found.attributes.get(namesAttribute);
-  const types = found.attributes.get(typesAttribute);
+  const summary = await inspectFile(path);
+  if (summary === undefined || (summary.attributes.get("run_id") ?? runId) !== runId)
+    return undefined;
+  const codeHash = summary.attributes.get("code_hash");
+  const names = summary.attributes.get(namesAttribute);
+  const types = summary.attributes.get(typesAttribute);
   return {
     file,
-    bytes: found.bytes,
+    bytes: summary.bytes,
     crc32: await checksum(path),
     ...shapesAndDtype(
-      found.datasets.map(({ shape, dtype, textType }) => ({ shape, dtype: dtype ?? textType })),
+      summary.datasets.map(({ shape, dtype, textType }) => ({ shape, dtype: dtype ?? textType })),
     ),
     ...(typeof codeHash === "string" ? { codeHash } : {}),
-    ...separateFilesIn(found),
+    ...separateFilesIn(summary),
     ...(typeof names === "string" ? { names: JSON.parse(names) } : {}),
     ...(typeof types === "string" ? { types: JSON.parse(types) } : {}),
   };
@@ -411,9 +419,9 @@ export async function describeResult(
 
 /** Reads the names of a result's additional files from its attributes. */
 function separateFilesIn({ attributes }: FileSummary): Pick<WrittenResult, "apart"> {
-  const named = [...attributes].filter(([name]) => /^result_\d+$/.test(name));
+  const outputEntries = [...attributes].filter(([name]) => /^result_\d+$/.test(name));
   // The file is untrusted, so reject paths, which could lead out of the folder.
-  const apart = named.map(([, file]) => file).filter(isFileName);
+  const apart = outputEntries.map(([, file]) => file).filter(isFileName);
   return apart.length === 0 ? {} : { apart };
 }
 
@@ -436,7 +444,7 @@ async function describeSerialized(path: string, file: string): Promise<WrittenRe
     else if (readPart(start, { at: start.size - 1, length: 1 })[0] !== pickleStop) return undefined;
     return { file, bytes: start.size, crc32: await checksum(path) };
   } catch (error) {
-    if (systemCodeOf(error) === undefined || isGone(error)) return undefined;
+    if (systemErrorCode(error) === undefined || isGone(error)) return undefined;
     throw error;
   }
 }
@@ -449,21 +457,6 @@ export async function checksum(path: string): Promise<number> {
   }
   return sum;
 }
-
-/** Returns the name of a call's result file, such as `f_3.h5`. */
-export const payloadFile = (name: string, index: number, extension = "h5"): string =>
-  `${name}_${index}.${extension}`;
-
-/** Returns the file name for an output that HDF5 cannot hold, such as `f_3.result_1.msgpack`. */
-const outputFile = (name: string, index: number, output: number): string =>
-  `${name}_${index}.result_${output}.msgpack`;
-
-/** Maps output names to their separate files, as in `{ result_1: "f_3.result_1.msgpack" }`. */
-export const separateOutputs = (
-  files: readonly string[] = [],
-  folder = "",
-): Readonly<Record<string, string>> =>
-  Object.fromEntries(files.map((file) => [file.split(".").at(-2) as string, folder + file]));
 
 /**
  * Serializes a value as a msgpack list of the binary frames from `encodeValue`. The first frame is itself
@@ -492,7 +485,3 @@ interface FileSum {
   readonly bytes: number;
   readonly crc32: number;
 }
-
-/** Whether a value is a bare file name, without any directory part. */
-export const isFileName = (name: unknown): name is string =>
-  typeof name === "string" && /^[^/\\\0]+$/.test(name) && name !== "." && name !== "..";

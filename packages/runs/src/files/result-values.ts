@@ -12,7 +12,7 @@ import {
   textWidth,
 } from "@acme/hdf5";
 import { ArgumentError } from "@acme/protocol";
-import { type Wording, worded } from "@acme/runtime/text";
+import { renderWording, type Wording } from "@acme/runtime/text";
 import { isPlainObject, orElse } from "@acme/runtime/values";
 import { ResultShapeError, ResultValueError } from "../errors.js";
 
@@ -68,7 +68,7 @@ const pythonTypes = Symbol.for("acme.pythonTypes");
 export const markPythonTypes = <T extends object>(outputs: T, types: PythonTypes): T =>
   Object.defineProperty(outputs, pythonTypes, { value: types });
 
-export const pythonTypesOf = (value: unknown): PythonTypes | undefined =>
+export const getPythonTypes = (value: unknown): PythonTypes | undefined =>
   Array.isArray(value) ? Reflect.get(value, pythonTypes) : undefined;
 
 /** The values of the `output` option for which acme writes result files. */
@@ -102,21 +102,21 @@ export interface ResultLayout {
  *   integers
  */
 export function resultLayout(shape: ResultShape, dtype: string | null): ResultLayout {
-  const wrong = (reason: string) =>
+  const invalid = (reason: string) =>
     new ArgumentError((spell) => `${spell("resultShape")} ${shapeText(shape)}: ${reason}`);
   if (!Array.isArray(shape))
     throw new ArgumentError((spell) => `${spell("resultShape")} is not a list of dimensions`);
   const stackAt = shape.indexOf(null);
   const slot = shape.filter((size) => size !== null);
   if (slot.length !== shape.length - 1) {
-    throw wrong("exactly one dimension must be null, the one along which results are stacked");
+    throw invalid("exactly one dimension must be null, the one along which results are stacked");
   }
   if (slot.filter((size) => size === Number.POSITIVE_INFINITY).length > 1) {
-    throw wrong("only one dimension may be Infinity");
+    throw invalid("only one dimension may be Infinity");
   }
   const isSize = (size: unknown) =>
     size === Number.POSITIVE_INFINITY || (Number.isSafeInteger(size) && (size as number) >= 0);
-  if (!slot.every(isSize)) throw wrong("dimensions must be non-negative integers");
+  if (!slot.every(isSize)) throw invalid("dimensions must be non-negative integers");
   return { slot, stackAt, dtype };
 }
 
@@ -125,16 +125,19 @@ const reservedNames = /^(?:completed|inputs|result_\d+(?:_lengths)?|comp_\d+)$/;
 
 /** @throws ArgumentError unless each dimension has a valid, unique name */
 export function checkDims(names: readonly string[], shape: ResultShape | undefined): void {
-  const wrong = (reason: Wording) =>
+  const invalid = (reason: Wording) =>
     new ArgumentError(
-      (spell) => `${spell("resultDims")} ${JSON.stringify(names)}: ${worded(reason, spell)}`,
+      (spell) => `${spell("resultDims")} ${JSON.stringify(names)}: ${renderWording(reason, spell)}`,
     );
   if (!Array.isArray(names) || names.length !== shape?.length) {
-    throw wrong((spell) => `give a name for each dimension of ${spell("resultShape")}`);
+    throw invalid((spell) => `give a name for each dimension of ${spell("resultShape")}`);
   }
-  if (new Set(names).size < names.length) throw wrong("dimension names must be unique");
-  const odd = names.find((name) => !/^[^\0./][^\0/]*$/.test(name) || reservedNames.test(name));
-  if (odd !== undefined) throw wrong(`${JSON.stringify(odd)} is not a valid dimension name`);
+  if (new Set(names).size < names.length) throw invalid("dimension names must be unique");
+  const invalidName = names.find(
+    (name) => !/^[^\0./][^\0/]*$/.test(name) || reservedNames.test(name),
+  );
+  if (invalidName !== undefined)
+    throw invalid(`${JSON.stringify(invalidName)} is not a valid dimension name`);
 }
 
 /** @throws ArgumentError unless the name is a numeric NumPy type */
@@ -159,7 +162,7 @@ export function fitsSlot({ slot }: ResultLayout, shape: readonly number[]): bool
 }
 
 /** Returns the shape for a flat result of `count` elements, or undefined if that count does not fit the layout. */
-function filledSlot({ slot }: ResultLayout, count: number): readonly number[] | undefined {
+function shapeForFlatCount({ slot }: ResultLayout, count: number): readonly number[] | undefined {
   const fixed = slot.filter((size) => size !== Number.POSITIVE_INFINITY);
   const product = fixed.reduce((all, size) => all * size, 1);
   if (fixed.length === slot.length) return product === count ? slot : undefined;
@@ -173,17 +176,17 @@ const numberChars = 24;
 
 /** Returns a type that can hold values of all the given types. */
 export function commonDtype(dtypes: Iterable<string | undefined>): string {
-  const all = [...new Set(dtypes)].filter((dtype) => dtype !== undefined);
-  const [only = "float64"] = all;
-  if (all.length <= 1) return only;
-  if (all.some((dtype) => textWidth(dtype) !== undefined)) {
+  const distinctDtypes = [...new Set(dtypes)].filter((dtype) => dtype !== undefined);
+  const [firstDtype = "float64"] = distinctDtypes;
+  if (distinctDtypes.length <= 1) return firstDtype;
+  if (distinctDtypes.some((dtype) => textWidth(dtype) !== undefined)) {
     // If texts and numbers are mixed, the numbers are converted to text.
-    const widths = all.map((dtype) => textWidth(dtype) ?? numberChars);
-    return `${all.some((dtype) => dtype.startsWith("S")) ? "S" : "A"}${Math.max(...widths)}`;
+    const widths = distinctDtypes.map((dtype) => textWidth(dtype) ?? numberChars);
+    return `${distinctDtypes.some((dtype) => dtype.startsWith("S")) ? "S" : "A"}${Math.max(...widths)}`;
   }
-  if (all.some((dtype) => dtype.startsWith("complex"))) return "complex128";
-  const isWhole = all.every((dtype) => /^u?int|^bool/.test(dtype));
-  return isWhole && !all.includes("uint64") ? "int64" : "float64";
+  if (distinctDtypes.some((dtype) => dtype.startsWith("complex"))) return "complex128";
+  const areAllIntegers = distinctDtypes.every((dtype) => /^u?int|^bool/.test(dtype));
+  return areAllIntegers && !distinctDtypes.includes("uint64") ? "int64" : "float64";
 }
 
 /** Formats a shape for messages, as in `[28, 28]`. */
@@ -209,8 +212,8 @@ export interface ValueRules {
  * @throws ResultShapeError, ResultValueError
  */
 export function resultArrays(value: unknown, rules: ValueRules): NDArray[] | undefined {
-  const found = storedOutputs(value, rules);
-  return found?.others.size === 0 ? (found.arrays as NDArray[]) : undefined;
+  const splitValue = storedOutputs(value, rules);
+  return splitValue?.others.size === 0 ? (splitValue.arrays as NDArray[]) : undefined;
 }
 
 /** A call's outputs, divided into arrays and other values. */
@@ -230,16 +233,17 @@ export interface StoredOutputs {
  */
 export function storedOutputs(value: unknown, rules: ValueRules): StoredOutputs | undefined {
   const { index, layout } = rules;
-  const outputs = outputsOf(value, layout);
+  const outputs = splitOutputs(value, layout);
   const arrays = outputs.map((output) => plainArray(output, index));
   const others = new Map<number, unknown>();
   for (let k = 0; k < arrays.length; k++) if (arrays[k] === undefined) others.set(k, outputs[k]);
-  if (others.size > 0 && !areSeveral(value, outputs, arrays)) return undefined;
+  if (others.size > 0 && !splitsIntoOutputs(value, outputs, arrays)) return undefined;
   if (layout !== null && others.has(0)) return undefined;
-  const first = layout === null ? arrays[0] : inSlot(arrays[0], layout, index);
+  const first = layout === null ? arrays[0] : fitToSlot(arrays[0], layout, index);
   if (first === undefined) return { arrays, others };
-  const isOwn = layout === null || isTyped(outputs[0]) || (rules.texts && first.dtype === "str");
-  const dtype = rules.dtype ?? (isOwn ? first.dtype : "float64");
+  const keepsDtype =
+    layout === null || isTyped(outputs[0]) || (rules.texts && first.dtype === "str");
+  const dtype = rules.dtype ?? (keepsDtype ? first.dtype : "float64");
   return { arrays: [convertDtype(first, dtype, index), ...arrays.slice(1)], others };
 }
 
@@ -247,25 +251,27 @@ export function storedOutputs(value: unknown, rules: ValueRules): StoredOutputs 
  * Whether {@link storedOutputs} passes certain arrays through without reading their elements. Returns false
  * when in doubt.
  *
- * @param isMeant - selects the arrays in question
+ * @param isTarget - selects the arrays in question
  */
-export function passesOnUnread(
+export function passesThroughUnread(
   value: unknown,
   { layout, dtype }: ValueRules,
-  isMeant: (data: ArrayBufferView) => boolean,
+  isTarget: (data: ArrayBufferView) => boolean,
 ): boolean {
-  return outputsOf(value, layout).every((output, k) => {
+  return splitOutputs(value, layout).every((output, k) => {
     // The rows of a nested list are copied into one array, which reads them.
     if (Array.isArray(output)) return typeof firstLeaf(output) !== "object";
     if (typeof output !== "object" || output === null) return true;
-    const isBare = ArrayBuffer.isView(output);
+    const isTypedArray = ArrayBuffer.isView(output);
     // Any other object is serialized, which does not read its large arrays.
-    if (!isBare && !("data" in output && "shape" in output)) return true;
-    const { data, ...layoutFields } = (isBare ? { data: output } : output) as { data: unknown };
+    if (!isTypedArray && !("data" in output && "shape" in output)) return true;
+    const { data, ...layoutFields } = (isTypedArray ? { data: output } : output) as {
+      data: unknown;
+    };
     // A user's dict may look like an array but contain more arrays in its fields.
-    if (!ArrayBuffer.isView(data) || !Object.values(layoutFields).flat().every(isPlain))
+    if (!ArrayBuffer.isView(data) || !Object.values(layoutFields).flat().every(isScalar))
       return false;
-    if (!isMeant(data)) return true;
+    if (!isTarget(data)) return true;
     if ("strides" in layoutFields || "stride" in layoutFields) return false;
     const array = orElse(() => asArray(output), undefined);
     if ((array?.data as TypedArray | undefined)?.byteLength !== data.byteLength) return false;
@@ -296,7 +302,7 @@ export function isListOfRows(value: unknown): boolean {
  * Whether a list that HDF5 cannot fully hold is split into outputs. It is if HDF5 can hold at least one
  * entry, and the list is a tuple or contains an object or typed array.
  */
-function areSeveral(
+function splitsIntoOutputs(
   value: unknown,
   outputs: readonly unknown[],
   arrays: readonly (NDArray | undefined)[],
@@ -308,31 +314,31 @@ function areSeveral(
 }
 
 /** Splits a return value into one entry per dataset. */
-function outputsOf(value: unknown, layout: ResultLayout | null): readonly unknown[] {
+function splitOutputs(value: unknown, layout: ResultLayout | null): readonly unknown[] {
   if (isTuple(value)) return value;
-  if (!Array.isArray(value)) return layout === null && isPlain(value) ? [[value]] : [value];
-  if (layout === null) return value.every(isPlain) ? [value] : value;
+  if (!Array.isArray(value)) return layout === null && isScalar(value) ? [[value]] : [value];
+  if (layout === null) return value.every(isScalar) ? [value] : value;
   // As in ACME, each entry of a list is a separate output. The exception is a list that fits the expected
   // result shape as a whole while its first entry does not.
   const rank = layout.slot.length;
-  const whole = shapeOf(value);
-  const first = shapeOf(value[0]);
-  const isFlat = ([count, ...more]: readonly number[]) =>
-    count !== undefined && more.length === 0 && filledSlot(layout, count) !== undefined;
-  if (first.length !== rank && whole.length === rank) {
-    return isFlat(first) && !fitsSlot(layout, whole) ? value : [value];
+  const listShape = inferShape(value);
+  const entryShape = inferShape(value[0]);
+  const isFlat = ([count, ...otherDims]: readonly number[]) =>
+    count !== undefined && otherDims.length === 0 && shapeForFlatCount(layout, count) !== undefined;
+  if (entryShape.length !== rank && listShape.length === rank) {
+    return isFlat(entryShape) && !fitsSlot(layout, listShape) ? value : [value];
   }
-  return rank > 1 && isFlat(whole) && value.every(isPlain) ? [value] : value;
+  return rank > 1 && isFlat(listShape) && value.every(isScalar) ? [value] : value;
 }
 
-function isPlain(value: unknown): boolean {
+function isScalar(value: unknown): boolean {
   const type = typeof value;
   return type === "number" || type === "string" || type === "boolean" || type === "bigint";
 }
 
 /** Infers a shape from the first element at each level. */
-function shapeOf(value: unknown): readonly number[] {
-  if (Array.isArray(value)) return [value.length, ...shapeOf(value[0])];
+function inferShape(value: unknown): readonly number[] {
+  if (Array.isArray(value)) return [value.length, ...inferShape(value[0])];
   if (typeof value !== "object" || value === null) return [];
   if (ArrayBuffer.isView(value)) return [(value as Float64Array).length];
   return "shape" in value && Array.isArray(value.shape) ? value.shape : [];
@@ -368,10 +374,11 @@ function plainArray(output: unknown, index: number): NDArray | undefined {
 export const hasStorableTexts = ({ data }: NDArray): boolean =>
   !Array.isArray(data) || data.every((text) => typeof text !== "string" || isStorableText(text));
 
-function inSlot(first: NDArray | undefined, layout: ResultLayout, index: number): NDArray {
+function fitToSlot(first: NDArray | undefined, layout: ResultLayout, index: number): NDArray {
   if (first !== undefined && fitsSlot(layout, first.shape)) return first;
-  const [count, ...more] = first?.shape ?? [];
-  const shape = count === undefined || more.length > 0 ? undefined : filledSlot(layout, count);
+  const [count, ...otherDims] = first?.shape ?? [];
+  const shape =
+    count === undefined || otherDims.length > 0 ? undefined : shapeForFlatCount(layout, count);
   if (first !== undefined && shape !== undefined) return { ...first, shape };
   const got = first === undefined ? "of an empty list" : shapeText(first.shape);
   throw new ResultShapeError(index, shapeText(layout.slot), got);

@@ -15,7 +15,7 @@ export interface RunIdentity {
  *
  * @throws errors of the file system
  */
-export function runAt({ run, runId }: RunIdentity): "same" | "other" | "none" {
+export function checkRunIdentity({ run, runId }: RunIdentity): "same" | "other" | "none" {
   const text = readTextNow(run);
   if (text === undefined) return "none";
   return (JSON.parse(text) as { runId?: unknown }).runId === runId ? "same" : "other";
@@ -23,8 +23,8 @@ export function runAt({ run, runId }: RunIdentity): "same" | "other" | "none" {
 
 /** @throws RunFolderLostError; errors of the file system */
 export function assertSameRun(identity: RunIdentity): void {
-  const found = runAt(identity);
-  if (found === "same") return;
-  const reason = `it was deleted or moved${found === "other" ? ", and holds another run now" : ""}`;
+  const status = checkRunIdentity(identity);
+  if (status === "same") return;
+  const reason = `it was deleted or moved${status === "other" ? ", and holds another run now" : ""}`;
   throw new RunFolderLostError(dirname(identity.run), reason);
 }

@@ -1,7 +1,7 @@
 // Where each result goes in one array over all calls: along any dimension, padded, in pieces.
 import { expect, test } from "vitest";
 import { resultArrays, resultLayout } from "./result-values.js";
-import { elementsOf, stackedElements, stackValues } from "./stacked-arrays.js";
+import { stackedElements, stackValues, toElementSource } from "./stacked-arrays.js";
 
 const matrix = (x: number, rows = 2, columns = 3) => [
   {
@@ -95,7 +95,7 @@ test("results of different types are converted to a common type", () => {
 test.each([8, 24, 44, 1000])("padding is right wherever blocks of %i bytes end", (bytes) => {
   const layout = resultLayout([null, 2, Infinity], "float64");
   const results = [matrix(1, 2, 1), undefined, matrix(2, 2, 3), matrix(3, 2, 0), matrix(4, 2, 2)];
-  const sources = results.map((outputs) => outputs && elementsOf(outputs[0]!));
+  const sources = results.map((outputs) => outputs && toElementSource(outputs[0]!));
   const blocks = stackedElements(layout, sources).blocks(new Uint8Array(bytes));
   const all = Buffer.concat(Array.from(blocks, (block) => Buffer.from(block as Uint8Array)));
   expect([...new Float64Array(new Uint8Array(all).buffer)]).toEqual([
@@ -110,7 +110,7 @@ test.each([8, 24, 44, 1000])("padding is right wherever blocks of %i bytes end",
 test("large results in files are yielded as file ranges, unless they are padded", () => {
   const length = 2 ** 18;
   const inMemory = (count: number) =>
-    elementsOf({ data: new Uint8Array(count).fill(7), shape: [count], dtype: "uint8" });
+    toElementSource({ data: new Uint8Array(count).fill(7), shape: [count], dtype: "uint8" });
   const inFile = (count: number) => ({ ...inMemory(count), file: { path: "f.h5", at: 40 } });
   const layout = { slot: [Number.POSITIVE_INFINITY], stackAt: 0, dtype: null };
   const { blocks } = stackedElements(layout, [

@@ -38,7 +38,7 @@ export function stackValues(
   values: readonly (readonly NDArray[] | null | undefined)[],
 ): StackedResults {
   const arrays = values.map((outputs) => outputs?.[0]);
-  const sources = arrays.map((array) => array && elementsOf(array));
+  const sources = arrays.map((array) => array && toElementSource(array));
   const stream = stackedElements(layout, sources);
   const bytes = new Uint8Array(stream.length);
   let at = 0;
@@ -53,7 +53,7 @@ export function stackValues(
   );
   const others = values.map((outputs) => outputs?.slice(1) ?? []);
   return {
-    data: elementsIn(bytes.buffer, stream.dtype),
+    data: asTypedArray(bytes.buffer, stream.dtype),
     shape: stackedShape(layout, sources),
     dtype: parseDtype(stream.dtype),
     ...(lengths === undefined ? {} : { lengths }),
@@ -77,7 +77,7 @@ export type ElementSources = readonly (ElementSource | undefined)[];
 
 /** Returns the shape of the stacked array. */
 export function stackedShape(layout: ResultLayout, sources: ElementSources): number[] {
-  return presentSlot(layout, sources).toSpliced(layout.stackAt, 0, sources.length);
+  return resolveSlot(layout, sources).toSpliced(layout.stackAt, 0, sources.length);
 }
 
 /** Returns each result's length along the variable dimension, or undefined if there is no such dimension. */
@@ -100,30 +100,32 @@ export interface StackedElements {
 
 /** Streams the stacked array in blocks of limited size. */
 export function stackedElements(layout: ResultLayout, sources: ElementSources): StackedElements {
-  const slot = presentSlot(layout, sources);
+  const slot = resolveSlot(layout, sources);
   const dtype = layout.dtype ?? commonDtype(sources.map((source) => source?.dtype));
   const fill = missingElement(dtype);
   const outer = sizeOf(slot.slice(0, layout.stackAt));
   const rowBytes = sizeOf(slot.slice(layout.stackAt)) * fill.length;
   const length = outer * sources.length * rowBytes;
   const growsAt = layout.slot.indexOf(Number.POSITIVE_INFINITY);
-  const plan: Plan = { slot, growsAt, outer, rowBytes, fill };
-  const alike = sources.map((source) => source && inType(source, dtype));
+  const plan: StackPlan = { slot, growsAt, outer, rowBytes, fill };
+  const convertedSources = sources.map((source) => source && withDtype(source, dtype));
   const blocks = (buffer: Uint8Array) => {
     if (length === 0) return [];
-    return outer === 1 ? sequentialBlocks(alike, plan, buffer) : interleavedBlocks(alike, plan);
+    return outer === 1
+      ? sequentialBlocks(convertedSources, plan, buffer)
+      : interleavedBlocks(convertedSources, plan);
   };
   return { dtype, length, blocks };
 }
 
 /** Wraps a source to convert its type on each read. Results rarely differ in type, so nothing is cached. */
-function inType(source: ElementSource, dtype: string): ElementSource {
+function withDtype(source: ElementSource, dtype: string): ElementSource {
   if (source.dtype === dtype) return source;
   const from = missingElement(source.dtype).length;
   const to = missingElement(dtype).length;
-  const converted = (bytes: Uint8Array): Uint8Array => {
-    if (textWidth(source.dtype) !== undefined) return inWiderFields(bytes, from, to);
-    if (textWidth(dtype) !== undefined) return writtenOut(bytes, source.dtype, to);
+  const convertBytes = (bytes: Uint8Array): Uint8Array => {
+    if (textWidth(source.dtype) !== undefined) return widenFields(bytes, from, to);
+    if (textWidth(dtype) !== undefined) return numbersToText(bytes, source.dtype, to);
     const array = arrayOfBytes(bytes, parseDtype(source.dtype), [bytes.length / from]);
     const data = convert(array, dtype, { lossy: true }).data as TypedArray;
     return new Uint8Array(data.buffer, data.byteOffset, data.byteLength);
@@ -131,31 +133,31 @@ function inType(source: ElementSource, dtype: string): ElementSource {
   const read = (at: number, into: Uint8Array) => {
     const bytes = new Uint8Array((into.length / to) * from);
     source.read((at / to) * from, bytes);
-    into.set(converted(bytes));
+    into.set(convertBytes(bytes));
   };
   return { shape: source.shape, dtype, read };
 }
 
-function writtenOut(bytes: Uint8Array, dtype: string, width: number): Uint8Array {
+function numbersToText(bytes: Uint8Array, dtype: string, width: number): Uint8Array {
   const out = Buffer.alloc((bytes.length / missingElement(dtype).length) * width);
-  const numbers = elementsIn(bytes.slice().buffer, dtype) as ArrayLike<number | bigint>;
+  const numbers = asTypedArray(bytes.slice().buffer, dtype) as ArrayLike<number | bigint>;
   for (let i = 0; i * width < out.length; i++) out.write(String(numbers[i]), i * width, width);
   return out;
 }
 
-function inWiderFields(bytes: Uint8Array, from: number, to: number): Uint8Array {
+function widenFields(bytes: Uint8Array, from: number, to: number): Uint8Array {
   const out = new Uint8Array((bytes.length / from) * to);
-  for (let at = 0, put = 0; at < bytes.length; at += from, put += to) {
-    out.set(bytes.subarray(at, at + from), put);
+  for (let at = 0, writeOffset = 0; at < bytes.length; at += from, writeOffset += to) {
+    out.set(bytes.subarray(at, at + from), writeOffset);
   }
   return out;
 }
 
 /** Views bytes as the typed array for a dtype. */
-const elementsIn = (bytes: ArrayBufferLike, dtype: string): TypedArray =>
+const asTypedArray = (bytes: ArrayBufferLike, dtype: string): TypedArray =>
   arrayOfBytes(new Uint8Array(bytes), parseDtype(dtype), []).data as TypedArray;
 
-interface Plan {
+interface StackPlan {
   /** Shape of a padded result. */
   readonly slot: readonly number[];
   readonly growsAt: number;
@@ -167,32 +169,32 @@ interface Plan {
 }
 
 /** Yields blocks when calls are the first dimension. Small results share a block, and large ones span several. */
-function* sequentialBlocks(sources: ElementSources, plan: Plan, buffer: Uint8Array) {
+function* sequentialBlocks(sources: ElementSources, plan: StackPlan, buffer: Uint8Array) {
   const { rowBytes, fill } = plan;
-  const whole = buffer.length - (buffer.length % fill.length);
-  const block = whole === 0 ? new Uint8Array(fill.length) : buffer.subarray(0, whole);
-  let used = 0;
+  const alignedBytes = buffer.length - (buffer.length % fill.length);
+  const block = alignedBytes === 0 ? new Uint8Array(fill.length) : buffer.subarray(0, alignedBytes);
+  let usedBytes = 0;
   for (const source of sources) {
     if (source?.file && rowBytes >= SHARED_MIN_BYTES && !needsPadding(source, plan)) {
-      yield block.subarray(0, used);
-      used = 0;
+      yield block.subarray(0, usedBytes);
+      usedBytes = 0;
       yield { ...source.file, length: rowBytes };
       continue;
     }
     const read = paddedReader(source, plan);
     for (let at = 0; at < rowBytes; ) {
-      const into = block.subarray(used, used + rowBytes - at);
+      const into = block.subarray(usedBytes, usedBytes + rowBytes - at);
       read(at, into);
       at += into.length;
-      used = (used + into.length) % block.length;
-      if (used === 0) yield block;
+      usedBytes = (usedBytes + into.length) % block.length;
+      if (usedBytes === 0) yield block;
     }
   }
-  yield block.subarray(0, used);
+  yield block.subarray(0, usedBytes);
 }
 
 /** Yields blocks when other dimensions precede the call dimension. Each block has some rows of every result. */
-function* interleavedBlocks(sources: ElementSources, plan: Plan) {
+function* interleavedBlocks(sources: ElementSources, plan: StackPlan) {
   const { outer, rowBytes } = plan;
   const count = sources.length;
   const rows = Math.min(
@@ -203,7 +205,7 @@ function* interleavedBlocks(sources: ElementSources, plan: Plan) {
   const out = new Uint8Array(rows * count * rowBytes);
   // Copy in a loop: if calls are the last dimension, a row is one element, for which `set` is too slow.
   const Unit = rowBytes % 4 === 0 ? Uint32Array : Uint8Array;
-  const given = new Unit(block.buffer);
+  const blockUnits = new Unit(block.buffer);
   const target = new Unit(out.buffer);
   const width = rowBytes / Unit.BYTES_PER_ELEMENT;
   for (let from = 0; from < outer; from += rows) {
@@ -212,14 +214,14 @@ function* interleavedBlocks(sources: ElementSources, plan: Plan) {
       paddedReader(sources[i], plan)(from * rowBytes, block.subarray(0, rowCount * rowBytes));
       for (let row = 0, at = 0; row < rowCount; row++) {
         const start = (row * count + i) * width;
-        for (let k = 0; k < width; k++) target[start + k] = given[at++] as number;
+        for (let k = 0; k < width; k++) target[start + k] = blockUnits[at++] as number;
       }
     }
     yield out.subarray(0, rowCount * count * rowBytes);
   }
 }
 
-const needsPadding = ({ shape }: ElementSource, { slot, growsAt }: Plan): boolean =>
+const needsPadding = ({ shape }: ElementSource, { slot, growsAt }: StackPlan): boolean =>
   growsAt >= 0 && shape[growsAt] !== slot[growsAt];
 
 /**
@@ -232,7 +234,7 @@ export function offsetInStack(layout: ResultLayout | null, index: number, array:
 }
 
 /** Reads one result as if it had the shape of the longest; a missing one is all padding. */
-function paddedReader(source: ElementSource | undefined, plan: Plan): ElementSource["read"] {
+function paddedReader(source: ElementSource | undefined, plan: StackPlan): ElementSource["read"] {
   const { slot, growsAt, fill } = plan;
   const pad = (into: Uint8Array) =>
     Buffer.from(into.buffer, into.byteOffset, into.length).fill(fill);
@@ -240,25 +242,26 @@ function paddedReader(source: ElementSource | undefined, plan: Plan): ElementSou
   if (!needsPadding(source, plan)) return source.read;
   // The unpadded and padded size of one line. A line is a contiguous block made of the variable dimension
   // and all later dimensions.
-  const [used = 0, room = 0] = [source.shape, slot].map(
+  const [usedBytes = 0, paddedLineBytes = 0] = [source.shape, slot].map(
     (shape) => sizeOf(shape.slice(growsAt)) * fill.length,
   );
-  const unpadded = (at: number) => Math.floor(at / room) * used + Math.min(at % room, used);
+  const toUnpaddedOffset = (at: number) =>
+    Math.floor(at / paddedLineBytes) * usedBytes + Math.min(at % paddedLineBytes, usedBytes);
   return (at, into) => {
     pad(into);
-    const given = new Uint8Array(unpadded(at + into.length) - unpadded(at));
-    source.read(unpadded(at), given);
-    for (let from = 0, put = 0; put < into.length; ) {
-      const column = (at + put) % room;
-      const piece = given.subarray(from, from + Math.max(0, used - column));
-      into.set(piece, put);
+    const sourceBytes = new Uint8Array(toUnpaddedOffset(at + into.length) - toUnpaddedOffset(at));
+    source.read(toUnpaddedOffset(at), sourceBytes);
+    for (let from = 0, writeOffset = 0; writeOffset < into.length; ) {
+      const column = (at + writeOffset) % paddedLineBytes;
+      const piece = sourceBytes.subarray(from, from + Math.max(0, usedBytes - column));
+      into.set(piece, writeOffset);
       from += piece.length;
-      put += room - column;
+      writeOffset += paddedLineBytes - column;
     }
   };
 }
 
-function presentSlot({ slot }: ResultLayout, sources: ElementSources): number[] {
+function resolveSlot({ slot }: ResultLayout, sources: ElementSources): number[] {
   const growsAt = slot.indexOf(Number.POSITIVE_INFINITY);
   let longest = 0;
   for (const source of sources) longest = Math.max(longest, source?.shape[growsAt] ?? 0);
@@ -278,7 +281,7 @@ export const elementsInFile = (
 });
 
 /** Returns a source for an array in memory. Strings must have a fixed-width dtype. */
-export function elementsOf({ data, shape, dtype }: NDArray): ElementSource {
+export function toElementSource({ data, shape, dtype }: NDArray): ElementSource {
   const bytes = ArrayBuffer.isView(data)
     ? new Uint8Array(data.buffer, data.byteOffset, data.byteLength)
     : fixedBytes(data as readonly string[], textWidth(dtype) as number);
@@ -309,21 +312,28 @@ function plainEntries(data: NDArray["data"]): Iterable<number | string> {
 }
 
 /** Restores an array that `smallArrays` has converted. */
-export function arrayOfSmall({ dtype, values }: SmallArray, shape: readonly number[]): NDArray {
-  const known = parseDtype(dtype);
+export function restoreSmallArray(
+  { dtype, values }: SmallArray,
+  shape: readonly number[],
+): NDArray {
+  const parsedDtype = parseDtype(dtype);
   if (textWidth(dtype) !== undefined)
-    return { data: values as readonly string[], shape, dtype: known };
+    return { data: values as readonly string[], shape, dtype: parsedDtype };
   const numbers = values as readonly number[];
-  if (dtype === "float64") return { data: Float64Array.from(numbers), shape, dtype: known };
+  if (dtype === "float64") return { data: Float64Array.from(numbers), shape, dtype: parsedDtype };
   if (dtype === "int64" || dtype === "uint64") {
-    return { data: elementsIn(Uint32Array.from(numbers).buffer, dtype), shape, dtype: known };
+    return {
+      data: asTypedArray(Uint32Array.from(numbers).buffer, dtype),
+      shape,
+      dtype: parsedDtype,
+    };
   }
-  const Kind = elementsIn(new ArrayBuffer(0), dtype).constructor as Float64ArrayConstructor;
-  return { data: Kind.from(numbers) as TypedArray, shape, dtype: known };
+  const ArrayClass = asTypedArray(new ArrayBuffer(0), dtype).constructor as Float64ArrayConstructor;
+  return { data: ArrayClass.from(numbers) as TypedArray, shape, dtype: parsedDtype };
 }
 
 /** Gives a string array a fixed-width dtype, unless that wastes too much space. Returns other arrays unchanged. */
-export function inFixedWidth(array: NDArray): NDArray {
+export function toFixedWidth(array: NDArray): NDArray {
   if (array.dtype !== "str") return array;
   const texts = array.data as readonly string[];
   let width = 1;
@@ -353,5 +363,5 @@ function fixedBytes(texts: readonly string[], width: number): Uint8Array {
  * Copies array data. A result that waits in a report needs this, because later calls may reuse its memory,
  * such as a work array or WebAssembly memory. A Buffer's `slice` would not copy.
  */
-export const copyOf = <T extends NDArray["data"]>(data: T): T =>
+export const copyArrayData = <T extends NDArray["data"]>(data: T): T =>
   (Buffer.isBuffer(data) ? Buffer.from(data) : data.slice()) as T;

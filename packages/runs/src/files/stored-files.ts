@@ -32,7 +32,7 @@ export function storedFile(folder: string, result: WrittenResult, name = result.
 }
 
 /** @throws Error if the file's size, or a small file's checksum, has changed since it was written */
-export function checkedStart({ name, path, part, written, content }: StoredFile): FileStart {
+export function readCheckedStart({ name, path, part, written, content }: StoredFile): FileStart {
   const start = content
     ? { path, size: content.length, origin: part?.at ?? 0, bytes: content }
     : readStart(path, part);
@@ -47,13 +47,13 @@ export function checkedStart({ name, path, part, written, content }: StoredFile)
  * Summarizes a stored HDF5 file. Its datasets can then be read from `file.path`.
  *
  * @returns undefined if it is not a complete HDF5 file
- * @throws as {@link checkedStart} does
+ * @throws as {@link readCheckedStart} does
  */
 export function inspectStored(
   file: StoredFile,
   names?: readonly string[],
 ): Promise<FileSummary | undefined> {
-  const { path, bytes, size, origin } = checkedStart(file);
+  const { path, bytes, size, origin } = readCheckedStart(file);
   const content = bytes.length === size ? bytes : undefined;
   return inspectFile({ path, at: origin, size, content }, names);
 }

@@ -1,7 +1,7 @@
 // Formats a call's arguments, of any type and size, as short text for messages and files.
 import { inspect } from "node:util";
 import { shortenMiddle } from "@acme/runtime/text";
-import { floatText, isPlainObject, isWholeFloat, temporalType } from "@acme/runtime/values";
+import { formatFloat, isPlainObject, isWholeFloat, temporalType } from "@acme/runtime/values";
 import { storageLimits } from "../limits.js";
 
 /** Formats arguments for a message. Shortens them in the middle, because paths usually differ at their ends. */
@@ -13,17 +13,22 @@ export function argumentsText(args: readonly unknown[]): string {
 /** Formats arguments for a file. Paths are kept whole, and only large data is shortened. */
 export function wholeArgumentsText(args: readonly unknown[]): string {
   const { argumentsBytes } = storageLimits;
-  const all = { depth: null, maxArrayLength: null, breakLength: Infinity, compact: true };
-  const textOf = (value: unknown) =>
+  const inspectOptions = {
+    depth: null,
+    maxArrayLength: null,
+    breakLength: Infinity,
+    compact: true,
+  };
+  const formatValue = (value: unknown) =>
     isSmallJson(value, argumentsBytes)
-      ? inspect(withFloatsShown(value), all)
+      ? inspect(withFloatsShown(value), inspectOptions)
       : valueText(value, 1, argumentsBytes);
-  return args.map(textOf).join(", ");
+  return args.map(formatValue).join(", ");
 }
 
 /** Copies small, plain data so that `inspect` shows `1.0` instead of `[Number: 1]`. */
 function withFloatsShown(value: unknown): unknown {
-  if (isWholeFloat(value)) return { [inspect.custom]: () => floatText(value) };
+  if (isWholeFloat(value)) return { [inspect.custom]: () => formatFloat(value) };
   if (Array.isArray(value)) return value.map(withFloatsShown);
   if (!isPlainObject(value)) return value;
   const fields = Object.entries(value).map(([name, field]) => [name, withFloatsShown(field)]);
@@ -53,18 +58,18 @@ function valueText(value: unknown, depth: number, chars: number): string {
   try {
     if (typeof value === "string")
       return inspect(shortenMiddle(value, chars), { breakLength: Infinity });
-    if (isWholeFloat(value)) return floatText(value);
+    if (isWholeFloat(value)) return formatFloat(value);
     // `inspect` shows only the class of such a value.
     if (temporalType(value) !== undefined) return String(value);
     if (depth >= 0 && Array.isArray(value)) return listText(value, depth, chars);
     if (depth >= 0 && isPlainObject(value)) return fieldsText(value, depth, chars);
-    const isInner = Array.isArray(value) || isPlainObject(value);
-    const rest = {
+    const isNested = Array.isArray(value) || isPlainObject(value);
+    const inspectOptions = {
       maxArrayLength: storageLimits.argumentEntries,
       maxStringLength: chars,
       breakLength: Infinity,
     };
-    return inspect(value, { depth: isInner ? -1 : 0, ...rest });
+    return inspect(value, { depth: isNested ? -1 : 0, ...inspectOptions });
   } catch {
     // Getters and custom inspect methods are user code, and may throw.
     return `[${typeof value}]`;
@@ -74,8 +79,8 @@ function valueText(value: unknown, depth: number, chars: number): string {
 function listText(list: readonly unknown[], depth: number, chars: number): string {
   const shown = list.slice(0, storageLimits.argumentEntries);
   const texts = shown.map((value) => valueText(value, depth - 1, chars));
-  const more = list.length - shown.length;
-  if (more > 0) texts.push(`... ${more} more item${more > 1 ? "s" : ""}`);
+  const omittedCount = list.length - shown.length;
+  if (omittedCount > 0) texts.push(`... ${omittedCount} more item${omittedCount > 1 ? "s" : ""}`);
   return texts.length === 0 ? "[]" : `[ ${texts.join(", ")} ]`;
 }
 
@@ -90,8 +95,8 @@ function fieldsText(
       texts.push("...");
       break;
     }
-    const title = /^[A-Za-z_$][\w$]*$/.test(name) ? name : inspect(name);
-    texts.push(`${title}: ${valueText(fields[name], depth - 1, chars)}`);
+    const key = /^[A-Za-z_$][\w$]*$/.test(name) ? name : inspect(name);
+    texts.push(`${key}: ${valueText(fields[name], depth - 1, chars)}`);
   }
   return texts.length === 0 ? "{}" : `{ ${texts.join(", ")} }`;
 }
@@ -107,15 +112,16 @@ function bytesLeft(value: unknown, bytes: number): number {
   if (typeof value === "number") return Number.isFinite(value) ? bytes - 8 : 0;
   if (isWholeFloat(value)) return bytesLeft(value.valueOf(), bytes);
   if (typeof value === "string") return bytes - value.length - 2;
-  let left = bytes - 2;
+  let remainingBytes = bytes - 2;
   if (Array.isArray(value)) {
-    for (let i = 0; i < value.length && left > 0; i++) left = bytesLeft(value[i], left);
-    return left;
+    for (let i = 0; i < value.length && remainingBytes > 0; i++)
+      remainingBytes = bytesLeft(value[i], remainingBytes);
+    return remainingBytes;
   }
   if (!isPlainObject(value)) return 0;
   for (const name in value) {
-    left = bytesLeft(value[name], left - name.length - 2);
-    if (left <= 0) break;
+    remainingBytes = bytesLeft(value[name], remainingBytes - name.length - 2);
+    if (remainingBytes <= 0) break;
   }
-  return left;
+  return remainingBytes;
 }

@@ -24,17 +24,17 @@ export interface CallLayout {
 }
 
 /** Returns the arguments, or argument sources, that are shown to users. */
-export const shownArguments = <T>({ isLabelled }: CallLayout, all: readonly T[]): readonly T[] =>
-  isLabelled ? all.slice(0, -1) : all;
+export const shownArguments = <T>({ isLabelled }: CallLayout, items: readonly T[]): readonly T[] =>
+  isLabelled ? items.slice(0, -1) : items;
 
 /** The arguments of one call. */
 export function assembleArguments(layout: CallLayout, values: readonly unknown[]): unknown[] {
-  const shared = (at: number) => values[layout.ownCount + at];
+  const sharedValueAt = (at: number) => values[layout.ownCount + at];
   return layout.arguments.map((source) => {
     if (source.from === "own") return values[source.at];
-    if (source.from === "shared") return shared(source.at);
+    if (source.from === "shared") return sharedValueAt(source.at);
     const perCall = source.own.map(([field, at]) => [field, values[at]]);
-    return { ...(shared(source.at) as object), ...Object.fromEntries(perCall) };
+    return { ...(sharedValueAt(source.at) as object), ...Object.fromEntries(perCall) };
   });
 }
 
@@ -58,7 +58,7 @@ export function passedCount({ layout, shared }: CallInputs): number {
   return references.own.length + Object.keys(shared[references.at] as object).length;
 }
 
-export const areLazy = ({ columns }: CallInputs): boolean =>
+export const hasLazyInputs = ({ columns }: CallInputs): boolean =>
   columns.some(({ values }) => values === undefined);
 
 /** The whole argument list of the call at a position. */

@@ -15,12 +15,12 @@ import {
   textWidth,
 } from "@acme/hdf5";
 import { shortenEnd } from "@acme/runtime/text";
-import { floatText, isPlainObject, isWholeFloat } from "@acme/runtime/values";
-import { inFixedWidth } from "../files/stacked-arrays.js";
+import { formatFloat, isPlainObject, isWholeFloat } from "@acme/runtime/values";
+import { toFixedWidth } from "../files/stacked-arrays.js";
 import { storageLimits } from "../limits.js";
 import { argumentsText, isSmallJson } from "./arguments-text.js";
 import type { ArgumentSource, CallInputs } from "./call-layout.js";
-import { areLazy, rawNumber, shownArguments } from "./call-layout.js";
+import { hasLazyInputs, rawNumber, shownArguments } from "./call-layout.js";
 import { jsonText } from "./json-text.js";
 
 /** One argument of all calls. */
@@ -43,16 +43,16 @@ interface Json {
 
 type Entry = number | bigint | string | Json | undefined;
 
-function entryOf(value: unknown): Entry {
+function toEntry(value: unknown): Entry {
   if (typeof value === "number" || typeof value === "bigint") return value;
-  if (isWholeFloat(value)) return { json: floatText(value), float: value.valueOf() };
-  if (typeof value === "string" && isStorableText(value)) return cut(value);
-  return { json: rawNumber(value) ?? jsonOf(value) };
+  if (isWholeFloat(value)) return { json: formatFloat(value), float: value.valueOf() };
+  if (typeof value === "string" && isStorableText(value)) return truncate(value);
+  return { json: rawNumber(value) ?? toShortJson(value) };
 }
 
-const cut = (text: string): string => shortenEnd(text, storageLimits.inputChars);
+const truncate = (text: string): string => shortenEnd(text, storageLimits.inputChars);
 
-function jsonOf(value: unknown): string {
+function toShortJson(value: unknown): string {
   const isTyped = ArrayBuffer.isView(value) && !(value instanceof DataView);
   const isShort = isTyped && (value as Uint8Array).length <= storageLimits.argumentEntries;
   const plain = isShort ? Array.from(value as Uint8Array, Number) : value;
@@ -63,42 +63,47 @@ function jsonOf(value: unknown): string {
 
 /** Returns the columns of all arguments, or undefined for lazy inputs. */
 export function argumentColumns(inputs: CallInputs): readonly ArgumentColumn[] | undefined {
-  if (areLazy(inputs)) return undefined;
+  if (hasLazyInputs(inputs)) return undefined;
   const names = argumentNames(inputs);
   const columns = shownArguments(inputs.layout, inputs.layout.arguments).flatMap((source, k) => {
     const name = names[k] as string;
     if (source.from === "shared") {
-      return column(name, [entryOf(inputs.shared[source.at])], { isShared: true });
+      return buildColumn(name, [toEntry(inputs.shared[source.at])], { isShared: true });
     }
     const values = source.from === "own" ? inputs.columns[source.at]?.values : undefined;
     if (ArrayBuffer.isView(values)) return { name, array: asArray(values), isJson: false };
-    const given = Array.from({ length: inputs.count }, (_, i) =>
-      values === undefined ? fieldsOf(source, inputs, i) : values[i],
+    const callValues = Array.from({ length: inputs.count }, (_, i) =>
+      values === undefined ? assembleFields(source, inputs, i) : values[i],
     );
-    const fields = isUnnamed(name) ? commonFields(given) : undefined;
-    if (fields === undefined) return boundedColumn(name, given);
+    const fields = isUnnamed(name) ? commonFields(callValues) : undefined;
+    if (fields === undefined) return boundedColumn(name, callValues);
     return fields.map((field) => {
-      const values = given.map((one) => (one as Record<string, unknown>)[field]);
+      const values = callValues.map((one) => (one as Record<string, unknown>)[field]);
       return boundedColumn(field.replaceAll("/", "_"), values);
     });
   });
-  const isClear = new Set(columns.map(({ name }) => name)).size === columns.length;
-  const named = isClear ? columns : columns.map((one, at) => ({ ...one, name: `input_${at + 1}` }));
-  return inputs.layout.isLabelled ? named.map((one) => ({ ...one, isLabel: true })) : named;
+  const hasUniqueNames = new Set(columns.map(({ name }) => name)).size === columns.length;
+  const uniqueColumns = hasUniqueNames
+    ? columns
+    : columns.map((one, at) => ({ ...one, name: `input_${at + 1}` }));
+  return inputs.layout.isLabelled
+    ? uniqueColumns.map((one) => ({ ...one, isLabel: true }))
+    : uniqueColumns;
 }
 
 /** Builds a column, or a short placeholder if its strings are too large in total. */
 function boundedColumn(name: string, values: readonly unknown[]): ArgumentColumn {
-  let room: number = storageLimits.inputsBytes;
+  let remainingBytes: number = storageLimits.inputsBytes;
   const entries: Entry[] = [];
   for (const value of values) {
-    const entry = entryOf(value);
-    if (typeof entry === "string") room -= entry.length;
-    else if (typeof entry === "object" && entry.float === undefined) room -= entry.json.length;
-    if (room < 0) return column(name, ["too large to show"], { isShared: true });
+    const entry = toEntry(value);
+    if (typeof entry === "string") remainingBytes -= entry.length;
+    else if (typeof entry === "object" && entry.float === undefined)
+      remainingBytes -= entry.json.length;
+    if (remainingBytes < 0) return buildColumn(name, ["too large to show"], { isShared: true });
     entries.push(entry);
   }
-  return column(name, entries);
+  return buildColumn(name, entries);
 }
 
 /** An unnamed argument is destructured by the function, so its fields provide the column names. */
@@ -107,38 +112,46 @@ const isUnnamed = (name: string): boolean => /^argument_\d+$/.test(name);
 function commonFields(values: readonly unknown[]): readonly string[] | undefined {
   const [first] = values;
   const fields = isPlainObject(first) ? Object.keys(first) : [];
-  const isAlike = (value: unknown) =>
+  const hasSameFields = (value: unknown) =>
     isPlainObject(value) && Object.keys(value).join("\0") === fields.join("\0");
-  const isFew = fields.length > 0 && fields.length <= storageLimits.argumentFields;
-  const areNames = fields.every((field) => /^[^.\0][^\0]*$/.test(field));
-  return isFew && areNames && values.every(isAlike) ? fields : undefined;
+  const hasFewFields = fields.length > 0 && fields.length <= storageLimits.argumentFields;
+  const areValidNames = fields.every((field) => /^[^.\0][^\0]*$/.test(field));
+  return hasFewFields && areValidNames && values.every(hasSameFields) ? fields : undefined;
 }
 
-function fieldsOf(source: ArgumentSource, { columns, shared }: CallInputs, i: number): object {
+function assembleFields(
+  source: ArgumentSource,
+  { columns, shared }: CallInputs,
+  i: number,
+): object {
   const perCall = source.from === "fields" ? source.own : [];
   const fields = perCall.map(([field, at]) => [field, columns[at]?.values?.[i]]);
   return { ...(shared[source.at] as object), ...Object.fromEntries(fields) };
 }
 
-function column(
+function buildColumn(
   name: string,
   entries: readonly Entry[],
   { isShared = false }: { readonly isShared?: boolean } = {},
 ): ArgumentColumn {
   const shape = isShared ? [] : [entries.length];
-  const known = entries.filter((entry) => entry !== undefined);
-  const are = (type: string) => known.every((entry) => typeof entry === type);
+  const definedEntries = entries.filter((entry) => entry !== undefined);
+  const allHaveType = (type: string) => definedEntries.every((entry) => typeof entry === type);
   const numberOf = (entry: Entry) => (typeof entry === "object" ? entry.float : entry);
-  if (known.every((entry) => typeof numberOf(entry) === "number")) {
+  if (definedEntries.every((entry) => typeof numberOf(entry) === "number")) {
     const data = Float64Array.from(entries, (entry) => Number(numberOf(entry)));
     return { name, array: { data, shape, dtype: "float64" }, isJson: false };
   }
-  const is64 = (entry: unknown) => BigInt.asIntN(64, entry as bigint) === entry;
-  if (are("bigint") && known.length === entries.length && known.every(is64)) {
+  const fitsInt64 = (entry: unknown) => BigInt.asIntN(64, entry as bigint) === entry;
+  if (
+    allHaveType("bigint") &&
+    definedEntries.length === entries.length &&
+    definedEntries.every(fitsInt64)
+  ) {
     const data = BigInt64Array.from(entries as bigint[]);
     return { name, array: { data, shape, dtype: "int64" }, isJson: false };
   }
-  const isJson = !are("string");
+  const isJson = !allHaveType("string");
   const data = entries.map((entry) => {
     if (entry === undefined) return "";
     if (typeof entry === "object") return entry.json;
@@ -152,13 +165,15 @@ export function argumentNames({
   layout,
   description,
 }: Pick<CallInputs, "layout" | "description">): string[] {
-  const notes = description.split(" · ").map((note) => (/^[^.:]+/.exec(note)?.[0] ?? "").trim());
+  const describedNames = description
+    .split(" · ")
+    .map((note) => (/^[^.:]+/.exec(note)?.[0] ?? "").trim());
   // The description lists the fields of one argument consecutively.
-  const names = notes.filter((name, at) => name !== notes[at - 1]);
+  const names = describedNames.filter((name, at) => name !== describedNames[at - 1]);
   const { length } = shownArguments(layout, layout.arguments);
-  const isClear = names.length === length && new Set(names).size === length;
+  const hasUniqueNames = names.length === length && new Set(names).size === length;
   return Array.from({ length }, (_, k) => {
-    return isClear ? (names[k] as string).replaceAll(/[\s/]/g, "_") : `argument_${k + 1}`;
+    return hasUniqueNames ? (names[k] as string).replaceAll(/[\s/]/g, "_") : `argument_${k + 1}`;
   });
 }
 
@@ -184,14 +199,14 @@ export class TakenArguments {
 
   /** Whether a call's arguments differ from the recorded ones. False if none are recorded. */
   differs(index: number, args: readonly unknown[]): boolean {
-    const isOther = (entries: Entry[], k: number) =>
-      !isDeepStrictEqual(entries[index], entryOf(args[k]));
-    return this.has(index) && this.taken.entries.some(isOther);
+    const isDifferent = (entries: Entry[], k: number) =>
+      !isDeepStrictEqual(entries[index], toEntry(args[k]));
+    return this.has(index) && this.taken.entries.some(isDifferent);
   }
 
   add(index: number, args: readonly unknown[]): void {
     if (index >= storageLimits.inputsTaken) return;
-    for (const [k, entries] of this.taken.entries.entries()) entries[index] = entryOf(args[k]);
+    for (const [k, entries] of this.taken.entries.entries()) entries[index] = toEntry(args[k]);
   }
 }
 
@@ -202,8 +217,8 @@ export function takenColumns(
 ): readonly ArgumentColumn[] | undefined {
   if (count > storageLimits.inputsTaken) return undefined;
   return names.map((name, k) => {
-    const all = Array.from({ length: count }, (_, i) => entries[k]?.[i]);
-    return column(name, all);
+    const columnEntries = Array.from({ length: count }, (_, i) => entries[k]?.[i]);
+    return buildColumn(name, columnEntries);
   });
 }
 
@@ -238,7 +253,7 @@ export function inputsGroup(
   const members = new Map<string, Member>();
   const leftOut: string[] = [];
   for (const { name, array } of columns) {
-    const member = entries(array, count, [dimension]);
+    const member = buildInputDataset(array, count, [dimension]);
     if (member === undefined) leftOut.push(name);
     else members.set(name, member);
   }
@@ -246,11 +261,15 @@ export function inputsGroup(
   return group({ members, attributes });
 }
 
-function entries(given: NDArray, count: number, dimensions: readonly string[]): Member | undefined {
-  const isShared = given.shape.length === 0;
-  if (isShared && ArrayBuffer.isView(given.data))
-    return repeatedDataset(given, [count], { dimensions });
-  const array = inFixedWidth(given);
+function buildInputDataset(
+  columnArray: NDArray,
+  count: number,
+  dimensions: readonly string[],
+): Member | undefined {
+  const isShared = columnArray.shape.length === 0;
+  if (isShared && ArrayBuffer.isView(columnArray.data))
+    return repeatedDataset(columnArray, [count], { dimensions });
+  const array = toFixedWidth(columnArray);
   const width = textWidth(array.dtype) ?? Buffer.byteLength(String(array.data[0]));
   if (width * count > storageLimits.inputsBytes) return isShared ? dataset(array) : undefined;
   if (!isShared) return dataset(array, { dimensions });
@@ -266,8 +285,12 @@ export function inputAttributes(columns: readonly ArgumentColumn[], index: numbe
   return Object.fromEntries(
     columns.map(({ name, array }) => {
       const data = entryAt(array, index);
-      const one = { data: typeof data === "string" ? [data] : data, shape: [], dtype: array.dtype };
-      return [reservedNames.test(name) ? `input_${name}` : name, one as NDArray];
+      const attribute = {
+        data: typeof data === "string" ? [data] : data,
+        shape: [],
+        dtype: array.dtype,
+      };
+      return [reservedNames.test(name) ? `input_${name}` : name, attribute as NDArray];
     }),
   );
 }

@@ -1,6 +1,6 @@
 // Formats JSON without losing bigints, whole floats or infinities, for the table and the container's
 // inputs.
-import { floatText, isPlainObject, isWholeFloat } from "@acme/runtime/values";
+import { formatFloat, isPlainObject, isWholeFloat } from "@acme/runtime/values";
 
 /**
  * Formats plain data as JSON, keeping Python's whole floats as floats. NaN becomes null, and infinity
@@ -8,7 +8,7 @@ import { floatText, isPlainObject, isWholeFloat } from "@acme/runtime/values";
  */
 export function jsonText(value: unknown): string {
   if (typeof value === "bigint") return String(value);
-  if (isWholeFloat(value)) return floatText(value);
+  if (isWholeFloat(value)) return formatFloat(value);
   if (value === Number.POSITIVE_INFINITY) return "1e999";
   if (value === Number.NEGATIVE_INFINITY) return "-1e999";
   if (Array.isArray(value)) return `[${value.map(jsonText).join(",")}]`;

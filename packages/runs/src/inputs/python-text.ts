@@ -2,7 +2,7 @@
 // has labels (readable stand-ins), which do not distinguish tuples from lists and describe other objects.
 import { inspect } from "node:util";
 import { shortenMiddle } from "@acme/runtime/text";
-import { floatText, isPlainObject, isWholeFloat } from "@acme/runtime/values";
+import { formatFloat, isPlainObject, isWholeFloat } from "@acme/runtime/values";
 import { storageLimits } from "../limits.js";
 import { argumentsText, isSmallJson } from "./arguments-text.js";
 import { rawNumber } from "./call-layout.js";
@@ -16,7 +16,7 @@ export function pythonText(label: unknown): string {
     if (label.includes("'")) return JSON.stringify(label);
     return inspect(label, { breakLength: Infinity, maxStringLength: null });
   }
-  if (isWholeFloat(label)) return floatText(label);
+  if (isWholeFloat(label)) return formatFloat(label);
   if (typeof label === "number" && !Number.isFinite(label)) {
     return `float('${String(label).replace("Infinity", "inf").toLowerCase()}')`;
   }
@@ -37,14 +37,14 @@ export function pythonValueText(
   if (value === null || typeof value !== "object" || isWholeFloat(value)) return pythonText(value);
   const digits = rawNumber(value);
   if (digits !== undefined) return digits;
-  const isWhole = isSmallJson(value, argumentsBytes);
-  const inner = (one: unknown) => pythonValueText(one, isWhole ? depth : depth - 1);
-  const joined = <T>(all: readonly T[], most: number, textOf: (one: T) => string) => {
-    const shown = isWhole ? all : all.slice(0, depth > 0 ? most : 0);
-    return [...shown.map(textOf), ...(shown.length < all.length ? ["..."] : [])].join(", ");
+  const showsAll = isSmallJson(value, argumentsBytes);
+  const formatChild = (one: unknown) => pythonValueText(one, showsAll ? depth : depth - 1);
+  const joinItems = <T>(items: readonly T[], maxItems: number, format: (one: T) => string) => {
+    const shown = showsAll ? items : items.slice(0, depth > 0 ? maxItems : 0);
+    return [...shown.map(format), ...(shown.length < items.length ? ["..."] : [])].join(", ");
   };
-  if (Array.isArray(value)) return `[${joined(value, argumentEntries, inner)}]`;
+  if (Array.isArray(value)) return `[${joinItems(value, argumentEntries, formatChild)}]`;
   if (!isPlainObject(value)) return `<${argumentsText([value])}>`;
-  const fieldText = (name: string) => `${pythonText(name)}: ${inner(value[name])}`;
-  return `{${joined(Object.keys(value), argumentFields, fieldText)}}`;
+  const fieldText = (name: string) => `${pythonText(name)}: ${formatChild(value[name])}`;
+  return `{${joinItems(Object.keys(value), argumentFields, fieldText)}}`;
 }

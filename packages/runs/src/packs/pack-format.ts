@@ -3,10 +3,18 @@
 import { crc32 } from "node:zlib";
 import type { WrittenResult } from "../files/result-files.js";
 
-export const recordMark: Buffer = Buffer.from("ACMP");
+export const recordMagic: Buffer = Buffer.from("ACMP");
 
 /** Where the fields of a header begin; all are unsigned and little-endian. */
-const field = { headCrc: 4, id: 8, revision: 12, time: 16, bytes: 22, crc: 28, notes: 32 } as const;
+const fieldOffsets = {
+  headCrc: 4,
+  id: 8,
+  revision: 12,
+  time: 16,
+  bytes: 22,
+  crc: 28,
+  notes: 32,
+} as const;
 
 export const headerBytes = 36;
 
@@ -45,27 +53,27 @@ export interface ResultNotes
  * records nested inside a result whose value is itself a pack.
  */
 const headCrc = (head: Buffer, runId: string, start: number): number =>
-  crc32(head.subarray(field.id), crc32(`${runId} ${start}`));
+  crc32(head.subarray(fieldOffsets.id), crc32(`${runId} ${start}`));
 
 /** Header and notes of a record that begins at `start`. */
 export function encodeHead(head: RecordHead, notes: string, runId: string, start: number): Buffer {
   const bytes = Buffer.allocUnsafe(headerBytes + Buffer.byteLength(notes));
-  recordMark.copy(bytes);
-  bytes.writeUInt32LE(head.id, field.id);
-  bytes.writeUInt32LE(head.revision, field.revision);
-  bytes.writeUIntLE(head.timeMs, field.time, wideBytes);
-  bytes.writeUIntLE(head.bytes, field.bytes, wideBytes);
-  bytes.writeUInt32LE(head.crc32, field.crc);
-  bytes.writeUInt32LE(bytes.length - headerBytes, field.notes);
+  recordMagic.copy(bytes);
+  bytes.writeUInt32LE(head.id, fieldOffsets.id);
+  bytes.writeUInt32LE(head.revision, fieldOffsets.revision);
+  bytes.writeUIntLE(head.timeMs, fieldOffsets.time, wideBytes);
+  bytes.writeUIntLE(head.bytes, fieldOffsets.bytes, wideBytes);
+  bytes.writeUInt32LE(head.crc32, fieldOffsets.crc);
+  bytes.writeUInt32LE(bytes.length - headerBytes, fieldOffsets.notes);
   bytes.write(notes, headerBytes);
-  bytes.writeUInt32LE(headCrc(bytes, runId, start), field.headCrc);
+  bytes.writeUInt32LE(headCrc(bytes, runId, start), fieldOffsets.headCrc);
   return bytes;
 }
 
 /** Returns the length of header and notes from an unverified header, or undefined if the bytes are not a header. */
 export function headLength(header: Buffer): number | undefined {
-  const isMarked = header.length === headerBytes && header.indexOf(recordMark) === 0;
-  return isMarked ? headerBytes + header.readUInt32LE(field.notes) : undefined;
+  const hasMagic = header.length === headerBytes && header.indexOf(recordMagic) === 0;
+  return hasMagic ? headerBytes + header.readUInt32LE(fieldOffsets.notes) : undefined;
 }
 
 /** Decodes a record's header and notes. Returns undefined if they are damaged. */
@@ -74,25 +82,26 @@ export function decodeHead(
   location: { readonly runId: string; readonly pack: string },
   start: number,
 ): PackRecord | undefined {
-  if (head.readUInt32LE(field.headCrc) !== headCrc(head, location.runId, start)) return undefined;
+  if (head.readUInt32LE(fieldOffsets.headCrc) !== headCrc(head, location.runId, start))
+    return undefined;
   return {
     pack: location.pack,
     at: start + head.length,
     notesBytes: head.length - headerBytes,
-    id: head.readUInt32LE(field.id),
-    revision: head.readUInt32LE(field.revision),
-    timeMs: head.readUIntLE(field.time, wideBytes),
-    bytes: head.readUIntLE(field.bytes, wideBytes),
-    crc32: head.readUInt32LE(field.crc),
+    id: head.readUInt32LE(fieldOffsets.id),
+    revision: head.readUInt32LE(fieldOffsets.revision),
+    timeMs: head.readUIntLE(fieldOffsets.time, wideBytes),
+    bytes: head.readUIntLE(fieldOffsets.bytes, wideBytes),
+    crc32: head.readUInt32LE(fieldOffsets.crc),
   };
 }
 
 /**
  * Returns a pack's file name, such as `f.3fa85f6457174562.pack`.
  *
- * @param mark - 16 hexadecimal digits that are unique to the writer
+ * @param writerId - 16 hexadecimal digits that are unique to the writer
  */
-export const packFile = (name: string, mark: string): string => `${name}.${mark}.pack`;
+export const packFile = (name: string, writerId: string): string => `${name}.${writerId}.pack`;
 
 /** @param name - the function's name as used in file names */
 export const isPackOf = (name: string, file: string): boolean =>

@@ -8,7 +8,13 @@ import { crc32 } from "node:zlib";
 import { readInto } from "@acme/hdf5";
 import { isGone, statOpened } from "@acme/runtime/files";
 import { packLimits, storageLimits } from "../limits.js";
-import { decodeHead, headerBytes, headLength, type PackRecord, recordMark } from "./pack-format.js";
+import {
+  decodeHead,
+  headerBytes,
+  headLength,
+  type PackRecord,
+  recordMagic,
+} from "./pack-format.js";
 import type { PackFolder } from "./pack-writer.js";
 
 /** An open pack with a one-block read cache. */
@@ -35,22 +41,24 @@ class PackBytes {
   }
 
   /** Returns the next offset at which a record might start, after a damaged one. */
-  nextCandidate(after: number): number {
-    const block = this.read(after + 1, packLimits.scanBytes);
-    const found = block.indexOf(recordMark);
-    return after + 1 + (found >= 0 ? found : packLimits.scanBytes - recordMark.length);
+  nextCandidate(damagedOffset: number): number {
+    const block = this.read(damagedOffset + 1, packLimits.scanBytes);
+    const magicIndex = block.indexOf(recordMagic);
+    return (
+      damagedOffset + 1 + (magicIndex >= 0 ? magicIndex : packLimits.scanBytes - recordMagic.length)
+    );
   }
 }
 
 /**
- * Calls `take` for each complete record, in the order of writing.
+ * Calls `onRecord` for each complete record, in the order of writing.
  *
  * @returns the pack's modification time, or undefined if it no longer exists
  */
 export async function scanPack(
   { folder, runId }: PackFolder,
   pack: string,
-  take: (record: PackRecord) => void,
+  onRecord: (record: PackRecord) => void,
 ): Promise<number | undefined> {
   let fd: number;
   try {
@@ -68,7 +76,7 @@ export async function scanPack(
         ? decodeHead(file.read(start, length), { runId, pack }, start)
         : undefined;
       start = record === undefined ? file.nextCandidate(start) : record.at + record.bytes;
-      if (record !== undefined && start <= file.size) take(record);
+      if (record !== undefined && start <= file.size) onRecord(record);
       // Reading is synchronous, so yield regularly to let heartbeats go out.
       if (count % packLimits.recordsPerTurn === 0) await nextTurn();
     }
@@ -79,17 +87,20 @@ export async function scanPack(
 }
 
 /** @throws errors of the file system */
-export function notesOf(folder: string, { pack, at, notesBytes }: PackRecord): string {
+export function readNotes(folder: string, { pack, at, notesBytes }: PackRecord): string {
   const notes = Buffer.allocUnsafe(notesBytes);
   readInto(join(folder, pack), at - notesBytes, notes);
   return notes.toString();
 }
 
 /** Yields a record's data in pieces. Each piece is valid only until the next is requested. */
-export function* dataOf(folder: string, { pack, at, bytes }: PackRecord): Generator<Uint8Array> {
+export function* readRecordData(
+  folder: string,
+  { pack, at, bytes }: PackRecord,
+): Generator<Uint8Array> {
   const buffer = Buffer.allocUnsafe(Math.min(bytes, storageLimits.blockBytes));
-  for (let done = 0; done < bytes; done += buffer.length) {
-    yield readInto(join(folder, pack), at + done, buffer.subarray(0, bytes - done));
+  for (let readBytes = 0; readBytes < bytes; readBytes += buffer.length) {
+    yield readInto(join(folder, pack), at + readBytes, buffer.subarray(0, bytes - readBytes));
   }
 }
 
@@ -100,7 +111,7 @@ export function* dataOf(folder: string, { pack, at, bytes }: PackRecord): Genera
  */
 export async function isIntact(folder: string, record: PackRecord): Promise<boolean> {
   let sum = 0;
-  for (const piece of dataOf(folder, record)) {
+  for (const piece of readRecordData(folder, record)) {
     sum = crc32(piece, sum);
     if (piece.length > storageLimits.smallBytes) await nextTurn();
   }

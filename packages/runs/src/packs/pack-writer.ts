@@ -37,13 +37,13 @@ interface OpenPack {
 }
 
 /** A shared buffer that combines small pieces into one write. It must never be in use across an `await`. */
-let block: Buffer | undefined;
+let sharedWriteBuffer: Buffer | undefined;
 
 export class PackWriter {
   readonly #location: PackFolder;
   #pack: OpenPack | undefined;
   #fd: number | undefined;
-  #closing: NodeJS.Timeout | undefined;
+  #closeTimer: NodeJS.Timeout | undefined;
 
   constructor(location: PackFolder) {
     this.#location = location;
@@ -73,14 +73,14 @@ export class PackWriter {
     records: readonly NewRecord[],
     { syncs }: { readonly syncs: boolean },
   ): Promise<PackLocation[]> {
-    const places = this.append(records);
+    const locations = this.append(records);
     const pack = this.#pack as OpenPack;
     try {
       if (syncs) fdatasyncSync(this.#fd as number);
       this.#closeFile();
       if (syncs && !pack.isNameSynced) await syncFolder(this.#location.folder);
       pack.isNameSynced ||= syncs;
-      return places;
+      return locations;
     } catch (error) {
       throw this.#abandon(error, records);
     }
@@ -98,7 +98,7 @@ export class PackWriter {
   #closeFile(): void {
     const fd = this.#fd;
     this.#fd = undefined;
-    clearTimeout(this.#closing);
+    clearTimeout(this.#closeTimer);
     if (fd !== undefined) closeSync(fd);
   }
 
@@ -106,7 +106,7 @@ export class PackWriter {
     if (this.#fd !== undefined) return this.#fd;
     this.#fd = this.#reopen() ?? this.#create();
     // Close on a timer, because a call's own timers may still print after its task has ended.
-    this.#closing = setTimeout(() => this.close(), packLimits.openMs).unref();
+    this.#closeTimer = setTimeout(() => this.close(), packLimits.openMs).unref();
     return this.#fd;
   }
 
@@ -129,34 +129,34 @@ export class PackWriter {
   }
 
   #write(fd: number, pack: OpenPack, records: readonly NewRecord[]): PackLocation[] {
-    block ??= Buffer.allocUnsafe(storageLimits.blockBytes);
-    const waiting = block;
-    let used = 0;
+    sharedWriteBuffer ??= Buffer.allocUnsafe(storageLimits.blockBytes);
+    const buffer = sharedWriteBuffer;
+    let usedBytes = 0;
     const write = (bytes: Uint8Array) => {
-      for (let done = 0; done < bytes.length; ) {
-        const length = Math.min(bytes.length - done, packLimits.writeBytes);
-        const written = writeSync(fd, bytes, done, length, pack.size);
-        done += written;
+      for (let offset = 0; offset < bytes.length; ) {
+        const length = Math.min(bytes.length - offset, packLimits.writeBytes);
+        const written = writeSync(fd, bytes, offset, length, pack.size);
+        offset += written;
         pack.size += written;
       }
     };
     const add = (bytes: Uint8Array) => {
-      if (used + bytes.length > waiting.length) {
-        write(waiting.subarray(0, used));
-        used = 0;
+      if (usedBytes + bytes.length > buffer.length) {
+        write(buffer.subarray(0, usedBytes));
+        usedBytes = 0;
       }
-      if (bytes.length >= waiting.length) return write(bytes);
-      waiting.set(bytes, used);
-      used += bytes.length;
+      if (bytes.length >= buffer.length) return write(bytes);
+      buffer.set(bytes, usedBytes);
+      usedBytes += bytes.length;
     };
-    const places = records.map((record) => {
-      add(encodeHead(record, record.notes, this.#location.runId, pack.size + used));
-      const at = pack.size + used;
+    const locations = records.map((record) => {
+      add(encodeHead(record, record.notes, this.#location.runId, pack.size + usedBytes));
+      const at = pack.size + usedBytes;
       for (const piece of record.data) add(piece);
       return { pack: pack.file, at };
     });
-    write(waiting.subarray(0, used));
-    return places;
+    write(buffer.subarray(0, usedBytes));
+    return locations;
   }
 
   /** Stops using the pack, which may now end with a partial record. Returns the error to throw. */

@@ -5,7 +5,7 @@ import { crc32 } from "node:zlib";
 import { addTo } from "@acme/runtime/values";
 import type { StorePlace } from "../files/result-files.js";
 import type { PackRecord } from "./pack-format.js";
-import { dataOf, scanPack } from "./pack-reader.js";
+import { readRecordData, scanPack } from "./pack-reader.js";
 import { type NewRecord, type PackFolder, threadWriter } from "./pack-writer.js";
 
 /** The destination for the logs of one revision's calls. */
@@ -14,7 +14,7 @@ export interface LogPacks extends PackFolder {
 }
 
 /** Returns the log destination in `folder`, or undefined unless the run is packed. */
-export function logPacksOf(location: StorePlace, folder: string): LogPacks | undefined {
+export function getLogPacks(location: StorePlace, folder: string): LogPacks | undefined {
   const { kind, name, origin, revision = 0 } = location;
   return kind === "packed" ? { folder, name, runId: origin.runId, revision } : undefined;
 }
@@ -48,7 +48,7 @@ export const restartHeading = "--- started again ---\n";
 export const attemptHeading = (attempt: number): string => `--- attempt ${attempt} ---\n`;
 
 /** Marks a record that supersedes all earlier ones of its call, in case a crash during `tidy` leaves them behind. */
-const wholeLogNotes = JSON.stringify({ whole: true });
+const mergedLogNotes = JSON.stringify({ whole: true });
 
 function isAttemptHeading(data: Buffer): boolean {
   const text = data.toString();
@@ -65,22 +65,22 @@ export class PackedLogs {
 
   static async read(location: PackFolder, packs: readonly string[]): Promise<PackedLogs> {
     const logs = new PackedLogs(location.folder);
-    const take = (record: PackRecord) => addTo(logs.#byCall, record.id, record);
-    for (const pack of packs) await scanPack(location, pack, take);
+    const addRecord = (record: PackRecord) => addTo(logs.#byCall, record.id, record);
+    for (const pack of packs) await scanPack(location, pack, addRecord);
     return logs;
   }
 
-  #piecesOf(id: number): PackRecord[] {
-    const all = this.#byCall.get(id) ?? [];
-    all.sort((a, b) => a.revision - b.revision || a.timeMs - b.timeMs);
-    const whole = all.findLastIndex(({ notesBytes }) => notesBytes > 0);
-    return all.slice(Math.max(0, whole));
+  #currentRecords(id: number): PackRecord[] {
+    const callRecords = this.#byCall.get(id) ?? [];
+    callRecords.sort((a, b) => a.revision - b.revision || a.timeMs - b.timeMs);
+    const lastMergedIndex = callRecords.findLastIndex(({ notesBytes }) => notesBytes > 0);
+    return callRecords.slice(Math.max(0, lastMergedIndex));
   }
 
   #join(records: readonly PackRecord[]): Buffer {
     const pieces = records.flatMap((record, at) => {
       const data = Buffer.concat(
-        Array.from(dataOf(this.#folder, record), (one) => Buffer.from(one)),
+        Array.from(readRecordData(this.#folder, record), (one) => Buffer.from(one)),
       );
       if (crc32(data) !== record.crc32) return Buffer.from("[this part of the log is damaged]\n");
       // Detect restarts while reading, since writers cannot see earlier output. Each attempt writes to one
@@ -92,16 +92,16 @@ export class PackedLogs {
   }
 
   /** Returns a call's output from all its attempts. */
-  textOf(id: number): string {
-    return this.#join(this.#piecesOf(id)).toString();
+  readText(id: number): string {
+    return this.#join(this.#currentRecords(id)).toString();
   }
 
   /** Merges a call's output since a revision into one record. Returns undefined if there is none. */
   mergeLogs(id: number, sinceRevision: number): NewRecord | undefined {
-    const pieces = this.#piecesOf(id).filter(({ revision }) => revision >= sinceRevision);
+    const pieces = this.#currentRecords(id).filter(({ revision }) => revision >= sinceRevision);
     const last = pieces.at(-1);
     if (last === undefined) return undefined;
     const record = logRecord(id, last.revision, this.#join(pieces));
-    return { ...record, timeMs: last.timeMs + 1, notes: wholeLogNotes };
+    return { ...record, timeMs: last.timeMs + 1, notes: mergedLogNotes };
   }
 }

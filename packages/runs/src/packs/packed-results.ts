@@ -16,8 +16,8 @@ import { type NewRecord, type PackLocation, threadWriter } from "./pack-writer.j
 
 type Pieces = readonly Uint8Array[];
 
-export const checksumOf = (pieces: Pieces, before = 0): number =>
-  pieces.reduce((sum, piece) => crc32(piece, sum), before);
+export const checksumPieces = (pieces: Pieces, initialCrc = 0): number =>
+  pieces.reduce((sum, piece) => crc32(piece, sum), initialCrc);
 
 /**
  * Builds the record for one result.
@@ -31,8 +31,8 @@ export function resultRecord(
   codeHash = written.codeHash,
 ): NewRecord & Pick<ResultNotes, "apartBytes"> {
   const { file, bytes, crc32, shapes, dtype, apart, names, types } = written;
-  const others = files.slice(1);
-  const apartBytes = others.length === 0 ? undefined : others.map(totalBytes);
+  const extraFiles = files.slice(1);
+  const apartBytes = extraFiles.length === 0 ? undefined : extraFiles.map(totalBytes);
   const data = files.flat();
   const notes = { file, bytes, crc32, shapes, dtype, apart, names, types, codeHash, apartBytes };
   return {
@@ -40,7 +40,7 @@ export function resultRecord(
     revision,
     timeMs: Date.now(),
     bytes: totalBytes(data),
-    crc32: others.reduce((sum, pieces) => checksumOf(pieces, sum), crc32),
+    crc32: extraFiles.reduce((sum, pieces) => checksumPieces(pieces, sum), crc32),
     notes: JSON.stringify(notes satisfies Record<keyof ResultNotes, unknown>),
     data,
     apartBytes,
@@ -54,17 +54,17 @@ class FilesInMemory implements FileBatch {
   bytes = 0;
   /** The content of the files in the last published batch, by name. */
   published = new Map<string, Pieces>();
-  #waiting: (readonly [path: string, Pieces])[] = [];
+  #pendingFiles: (readonly [path: string, Pieces])[] = [];
 
   get size(): number {
-    return this.#waiting.length;
+    return this.#pendingFiles.length;
   }
 
   async addBytes(path: string, pieces: Pieces): Promise<void> {
     const bytes = totalBytes(pieces);
     // Copy small results, since the next call may reuse their memory. A large result is published before
     // that call.
-    this.#waiting.push([
+    this.#pendingFiles.push([
       path,
       bytes < storageLimits.bytesTogether ? [Buffer.concat(pieces)] : pieces,
     ]);
@@ -72,17 +72,17 @@ class FilesInMemory implements FileBatch {
   }
 
   async publish(): Promise<PromiseSettledResult<PublishedFile>[]> {
-    const waiting = this.#waiting;
+    const pendingFiles = this.#pendingFiles;
     void this.discard();
-    this.published = new Map(waiting.map(([path, pieces]) => [basename(path), pieces]));
-    return waiting.map(([path, pieces]) => ({
+    this.published = new Map(pendingFiles.map(([path, pieces]) => [basename(path), pieces]));
+    return pendingFiles.map(([path, pieces]) => ({
       status: "fulfilled",
-      value: { path, bytes: totalBytes(pieces), crc32: checksumOf(pieces), published: true },
+      value: { path, bytes: totalBytes(pieces), crc32: checksumPieces(pieces), published: true },
     }));
   }
 
   async discard(): Promise<void> {
-    this.#waiting = [];
+    this.#pendingFiles = [];
     this.bytes = 0;
   }
 
@@ -97,13 +97,13 @@ class FilesInMemory implements FileBatch {
  */
 export class PackedResults {
   readonly #location: StorePlace;
-  readonly #memory = new FilesInMemory();
+  readonly #memoryBatch = new FilesInMemory();
   readonly #files: ResultFiles;
   #ids: number[] = [];
 
   constructor(location: StorePlace) {
     this.#location = location;
-    this.#files = new ResultFiles(location, this.#memory);
+    this.#files = new ResultFiles(location, this.#memoryBatch);
   }
 
   /** @throws ResultShapeError, ResultValueError, Hdf5Error */
@@ -127,7 +127,7 @@ export class PackedResults {
     this.#ids = [];
     const encoded = (await this.#files.flush()) as PromiseFulfilledResult<WrittenResult>[];
     if (encoded.length === 0) return [];
-    const { published } = this.#memory;
+    const { published } = this.#memoryBatch;
     const records = encoded.map(({ value }, k) => {
       const files = [value.file, ...(value.apart ?? [])].map(
         (file) => published.get(file) as Pieces,
@@ -137,10 +137,10 @@ export class PackedResults {
     published.clear();
     try {
       const writer = threadWriter({ folder, name, runId: origin.runId });
-      const places = await writer.publish(records, { syncs: origin.fsync });
+      const locations = await writer.publish(records, { syncs: origin.fsync });
       return encoded.map(({ value }, k) => {
         const apartBytes = records[k]?.apartBytes;
-        const packed = { ...(places[k] as PackLocation), ...(apartBytes && { apartBytes }) };
+        const packed = { ...(locations[k] as PackLocation), ...(apartBytes && { apartBytes }) };
         return { status: "fulfilled", value: { packed, ...value } };
       });
     } catch (reason) {

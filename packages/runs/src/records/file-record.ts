@@ -11,8 +11,8 @@ import {
 } from "../core/file-versions.js";
 import { NoRunError } from "../errors.js";
 import { publishRecord } from "../files/frame-files.js";
-import { isFileName } from "../files/result-files.js";
-import { fileEntriesOf } from "./migration.js";
+import { isFileName } from "../files/result-names.js";
+import { readFileEntries } from "./migration.js";
 import { moveBetween } from "./project-move.js";
 import type { StoredRun } from "./run-file.js";
 
@@ -53,31 +53,34 @@ export class FileRecord {
   /** Undefined if the calls did not watch their files, as on Dask workers or in older releases. */
   watched: WatchedFiles | undefined;
   readonly #cwd: string;
-  #stored: string;
+  #savedMetadata: string;
   #saving: Promise<void> = Promise.resolve();
 
   private constructor(stored: StoredRecord | undefined, cwd: string, revision: number) {
     const move = moveBetween(stored?.cwd, cwd);
     // Keep both paths, because the inputs of a copied project may name either its own files or the
     // original's.
-    const both = <T>(entries: readonly (readonly [string, T])[] = []) => [
+    const withMovedPaths = <T>(entries: readonly (readonly [string, T])[] = []) => [
       ...entries,
       ...(move ? entries.map(([path, one]) => [move(path), one] as const) : []),
     ];
     // This file is written before `run.json`, so it may contain versions from a plan that was never
     // accepted.
-    const entries = fileEntriesOf(stored ?? {});
+    const entries = readFileEntries(stored ?? {});
     const isAccepted = ({ from = 0 }: FileVersion) => from <= revision;
-    const accepted = entries.map(
+    const acceptedEntries = entries.map(
       ([path, versions]) => [path, versions.filter(isAccepted)] as const,
     );
-    this.table = new FileTable(both(accepted));
+    this.table = new FileTable(withMovedPaths(acceptedEntries));
     this.table.isChanged = entries.some(([, versions]) => !versions.every(isAccepted));
-    this.products = new Map(both(stored?.products));
+    this.products = new Map(withMovedPaths(stored?.products));
     this.isFirst = stored === undefined;
-    this.watched = stored?.watched && { ...stored.watched, sources: both(stored.watched.sources) };
+    this.watched = stored?.watched && {
+      ...stored.watched,
+      sources: withMovedPaths(stored.watched.sources),
+    };
     this.#cwd = cwd;
-    this.#stored = stored?.cwd === cwd ? this.#metadataJson() : "";
+    this.#savedMetadata = stored?.cwd === cwd ? this.#metadataJson() : "";
   }
 
   /** @throws NoRunError if the file is damaged */
@@ -106,10 +109,10 @@ export class FileRecord {
   /** Writes the record if it has changed. */
   save(path: string): Promise<void> {
     const write = async () => {
-      const rest = this.#metadataJson();
-      if (!this.table.isChanged && rest === this.#stored) return;
+      const metadata = this.#metadataJson();
+      if (!this.table.isChanged && metadata === this.#savedMetadata) return;
       this.table.isChanged = false;
-      this.#stored = "";
+      this.#savedMetadata = "";
       const { table, products, watched } = this;
       const record = {
         cwd: this.#cwd,
@@ -118,7 +121,7 @@ export class FileRecord {
         watched,
       };
       await publishRecord(path, [Buffer.from(JSON.stringify(record))], { replace: true });
-      this.#stored = rest;
+      this.#savedMetadata = metadata;
     };
     this.#saving = this.#saving.then(write, write);
     return this.#saving;

@@ -3,13 +3,13 @@
 import { existsSync } from "node:fs";
 import { dirname } from "node:path";
 import { ArgumentError, expectKind } from "@acme/protocol";
-import { entriesIn, systemCodeOf } from "@acme/runtime/files";
+import { entriesIn, systemErrorCode } from "@acme/runtime/files";
 import type { Frontend } from "@acme/runtime/text";
 import { NoRunError } from "../errors.js";
 import { statOf } from "../files/file-stamp.js";
 import { knownRun, readRunFile } from "./run-description.js";
 import type { StoredRun } from "./run-file.js";
-import { givenFolder, guestIn, mainRecords, runPaths } from "./run-paths.js";
+import { givenFolder, guestFunctionName, mainRecords, runPaths } from "./run-paths.js";
 
 /** A run, given as its folder or as the map that computed it. */
 export type RunTarget =
@@ -38,16 +38,16 @@ export interface WhichRun {
 export async function findRun(dir: string, { name }: WhichRun = {}): Promise<StoredRun> {
   const folder = givenFolder(dir);
   const runs: StoredRun[] = [];
-  for (const guest of functionsIn(folder)) {
+  for (const guest of listFunctions(folder)) {
     const location = guest === undefined ? { name: "" } : { name: guest, isGuest: true };
     const run = await readRunFile(runPaths(folder, location).run);
     if (run !== undefined) runs.push(await knownRun(run, folder, guest !== undefined));
   }
   const names = runs.map(({ run }) => run.name).join(", ");
-  const isWanted = ({ run }: StoredRun) => run.name === name || run.function === name;
-  const wanted = name === undefined ? runs : runs.filter(isWanted);
-  const [found] = wanted;
-  if (found === undefined) {
+  const matchesName = ({ run }: StoredRun) => run.name === name || run.function === name;
+  const matches = name === undefined ? runs : runs.filter(matchesName);
+  const [match] = matches;
+  if (match === undefined) {
     if (!statOf(folder)?.isDirectory()) {
       const isFile = existsSync(folder);
       throw new NoRunError(
@@ -63,35 +63,38 @@ export async function findRun(dir: string, { name }: WhichRun = {}): Promise<Sto
       `holds no run${availableText}: give the folder that has .acme in it`,
     );
   }
-  if (wanted.length === 1) return found;
+  if (matches.length === 1) return match;
   // Show both spellings, because the caller may be either a program or the command line.
-  const ways = `${nameText(found.run.name)} or ${nameText(found.run.name, "shell")}`;
-  const inPython = `name=${JSON.stringify(found.run.name)}`;
+  const spellings = `${nameText(match.run.name)} or ${nameText(match.run.name, "shell")}`;
+  const pythonSpelling = `name=${JSON.stringify(match.run.name)}`;
   throw new NoRunError(
     folder,
-    (spell) => `holds runs of ${names}: say which, as in ${spell(ways, ways, inPython)}`,
+    (spell) =>
+      `holds runs of ${names}: say which, as in ${spell(spellings, spellings, pythonSpelling)}`,
   );
 }
 
 /** Whether the folder holds several runs, so that a name is needed to select one. */
-export const holdsSeveral = (folder: string): boolean => functionsIn(folder).length > 1;
+export const holdsSeveral = (folder: string): boolean => listFunctions(folder).length > 1;
 
 /** Lists the functions with records in the folder. An undefined entry stands for the folder's first function. */
-function functionsIn(folder: string): (string | undefined)[] {
+function listFunctions(folder: string): (string | undefined)[] {
   try {
     const entries = entriesIn(mainRecords(folder));
-    const guests = entries.map((entry) => (entry.isDirectory() ? guestIn(entry.name) : undefined));
+    const guests = entries.map((entry) =>
+      entry.isDirectory() ? guestFunctionName(entry.name) : undefined,
+    );
     return [undefined, ...guests.filter((name) => name !== undefined)];
   } catch (error) {
-    if (systemCodeOf(error) === "ENOTDIR") return [];
+    if (systemErrorCode(error) === "ENOTDIR") return [];
     throw error;
   }
 }
 
 /** Formats the option that selects a run by name. */
-export function nameText(name: string, reader?: Frontend): string {
-  if (reader === "python") return `name=${JSON.stringify(name)}`;
-  return reader === "shell" ? `--name ${name}` : `{ name: ${JSON.stringify(name)} }`;
+export function nameText(name: string, frontend?: Frontend): string {
+  if (frontend === "python") return `name=${JSON.stringify(name)}`;
+  return frontend === "shell" ? `--name ${name}` : `{ name: ${JSON.stringify(name)} }`;
 }
 
 /**

@@ -26,11 +26,11 @@ import { dirname } from "node:path";
 import { existsNow } from "@acme/runtime/files";
 import { RunFolderLostError } from "../errors.js";
 import type { WrittenResult } from "../files/result-files.js";
-import { isFileName } from "../files/result-files.js";
+import { isFileName } from "../files/result-names.js";
 import { recordLimits } from "../limits.js";
 import type { OutdatedEntry } from "./migration.js";
 import type { Ownership } from "./run-owner.js";
-import { isCount } from "./run-trust.js";
+import { isNonNegativeInteger } from "./run-trust.js";
 import type { CallUsage } from "./usage-columns.js";
 
 /** Where and how a call ran, as far as that is known. */
@@ -72,7 +72,7 @@ export interface FailedEntry extends CallMetadata {
 }
 
 /** Records that a call was killed and is retried in a larger job. */
-export interface LargerEntry {
+export interface LargerRetryEntry {
   readonly state: "larger";
   readonly t: number;
   readonly i: number;
@@ -85,7 +85,7 @@ export type JournalEntry =
   | { readonly state: "began"; readonly t: number; readonly session: number; readonly code: string }
   | DoneEntry
   | FailedEntry
-  | LargerEntry
+  | LargerRetryEntry
   | OutdatedEntry
   | { readonly state: "ended"; readonly t: number; readonly outcome: string };
 
@@ -94,7 +94,7 @@ type JournalOwner = Pick<Ownership, "check" | "hasDisplaced">;
 /** Buffers entries briefly and writes them in batches, so that callers do not wait for I/O. */
 export class Journal {
   /** Totals for the entries that this session has added. */
-  readonly #added = { computed: 0, failed: 0, ms: 0, hosts: new Set(), jobs: new Set() };
+  readonly #totals = { computed: 0, failed: 0, ms: 0, hosts: new Set(), jobs: new Set() };
   readonly #path: string;
   readonly #handle: FileHandle;
   readonly #owner: JournalOwner | undefined;
@@ -119,11 +119,11 @@ export class Journal {
    *   owner's open file handle cannot reach
    */
   static async open(path: string, owner?: JournalOwner): Promise<Journal> {
-    const isCopied = owner?.hasDisplaced === true && existsNow(path);
-    const writePath = isCopied ? `${path}.own` : path;
-    if (isCopied) await copyFile(path, writePath);
+    const needsCopy = owner?.hasDisplaced === true && existsNow(path);
+    const writePath = needsCopy ? `${path}.own` : path;
+    if (needsCopy) await copyFile(path, writePath);
     const handle = await open(writePath, "a");
-    if (isCopied) {
+    if (needsCopy) {
       await handle.sync();
       await rename(writePath, path);
     }
@@ -148,33 +148,33 @@ export class Journal {
 
   /** Buffers an entry. If writing it fails, it is retried with the next batch. */
   add(entry: JournalEntry): void {
-    this.#count(entry);
+    this.#addToTotals(entry);
     this.#pendingLines.push(JSON.stringify(entry));
     this.#timer ??= setTimeout(() => this.#tryToFlush(), recordLimits.manifestBatchMs);
   }
 
   /** Writes an entry before it returns. @throws errors of the file system */
   addNow(entry: JournalEntry): void {
-    this.#count(entry);
+    this.#addToTotals(entry);
     this.#pendingLines.push(JSON.stringify(entry));
     this.#flush();
   }
 
-  #count(entry: JournalEntry): void {
-    const added = this.#added;
+  #addToTotals(entry: JournalEntry): void {
+    const totals = this.#totals;
     if (entry.state !== "failed" && (entry.state !== "done" || entry.adopted)) return;
-    if (entry.host !== undefined) added.hosts.add(entry.host);
-    if (entry.job !== undefined) added.jobs.add(entry.job);
-    if (entry.state === "failed") added.failed += 1;
+    if (entry.host !== undefined) totals.hosts.add(entry.host);
+    if (entry.job !== undefined) totals.jobs.add(entry.job);
+    if (entry.state === "failed") totals.failed += 1;
     else {
-      added.computed += 1;
-      added.ms += entry.ms ?? 0;
+      totals.computed += 1;
+      totals.ms += entry.ms ?? 0;
     }
   }
 
   /** The outcomes of this session's calls, and where they ran. */
   get summary() {
-    const { computed, failed, ms, hosts, jobs } = this.#added;
+    const { computed, failed, ms, hosts, jobs } = this.#totals;
     const hostNames = [...hosts].sort();
     const jobIds = [...jobs].sort();
     return { computed, failed, computeSeconds: ms / 1_000, hosts: hostNames, jobIds };
@@ -233,7 +233,7 @@ export function entryIn(line: string): JournalEntry | undefined {
 function isEntry(value: unknown): value is JournalEntry {
   if (typeof value !== "object" || value === null || !("state" in value)) return false;
   if (value.state === "began" || value.state === "ended") return true;
-  if (!("i" in value) || !isCount(value.i)) return false;
+  if (!("i" in value) || !isNonNegativeInteger(value.i)) return false;
   if (value.state === "failed" || value.state === "outdated" || value.state === "larger")
     return true;
   if (value.state !== "done" || !("file" in value) || !("bytes" in value)) return false;

@@ -47,19 +47,19 @@ export interface OutdatedEntry {
 }
 
 /** `files.json` of schemas 1 and 2: one version of each file, and the revision in which it last changed. */
-type OlderFiles = readonly (readonly [string, FileStamp & { readonly since?: number }])[];
+type LegacyFiles = readonly (readonly [string, FileStamp & { readonly since?: number }])[];
 
 /** Stands for a version that was not recorded, and never matches a real file. */
-const lostVersion: FileVersion = { bytes: -1, mtimeMs: 0, sha256: "unknown", from: 0 };
+const unknownVersion: FileVersion = { bytes: -1, mtimeMs: 0, sha256: "unknown", from: 0 };
 
-export function fileEntriesOf(stored: {
+export function readFileEntries(stored: {
   readonly versions?: FileEntries;
-  readonly files?: OlderFiles;
+  readonly files?: LegacyFiles;
 }): FileEntries {
   if (stored.versions !== undefined) return stored.versions;
   return (stored.files ?? []).map(([path, { bytes, mtimeMs, sha256, since = 0 }]) => {
     const version = { bytes, mtimeMs, sha256, from: since };
-    return [path, since === 0 ? [version] : [lostVersion, version]];
+    return [path, since === 0 ? [version] : [unknownVersion, version]];
   });
 }
 
@@ -75,8 +75,8 @@ export async function originalLocation({
 
 /** The first release stacked results as float64 by default. Runs that it started keep that type. */
 export function rulesAsBegun(rules: StorageRules, { resultDtype }: RunFile): StorageRules {
-  const isOlder = rules.layout !== null && rules.dtype === null && resultDtype === "float64";
-  return isOlder ? { ...rules, dtype: "float64" } : rules;
+  const hasLegacyDtype = rules.layout !== null && rules.dtype === null && resultDtype === "float64";
+  return hasLegacyDtype ? { ...rules, dtype: "float64" } : rules;
 }
 
 /** Whether a container lacks the fields of object results, which earlier releases did not store in it. */

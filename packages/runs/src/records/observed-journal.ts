@@ -11,7 +11,7 @@ import { rerunLimits } from "../limits.js";
 import type { Move } from "./project-move.js";
 import type { Ownership } from "./run-owner.js";
 import type { RunPaths } from "./run-paths.js";
-import { isCount } from "./run-trust.js";
+import { isNonNegativeInteger } from "./run-trust.js";
 
 /** The names sort so that each process's lines are read in call order. */
 const mergedFileName = "0-all.ndjson";
@@ -26,26 +26,26 @@ export async function readObservations(
   moveFrom: (cwd: string) => Move | undefined,
 ): Promise<Observations> {
   const observations = new Observations();
-  let count = 0;
+  let lineCount = 0;
   for (const name of (await namesIn(observed)).sort()) {
-    for (const text of textOf(join(observed, name)).split("\n")) {
+    for (const text of readTextOrEmpty(join(observed, name)).split("\n")) {
       try {
         if (text !== "") observations.add(relocateLine(parseLine(text), moveFrom));
       } catch {
         // Skip a partial line from a crash. Its result was never published.
       }
-      if (++count % rerunLimits.linesPerTurn === 0) await nextTurn();
+      if (++lineCount % rerunLimits.linesPerTurn === 0) await nextTurn();
     }
   }
   return observations;
 }
 
 /** Empty if the file has just been merged. */
-const textOf = (path: string): string => readTextNow(path) ?? "";
+const readTextOrEmpty = (path: string): string => readTextNow(path) ?? "";
 
 function parseLine(text: string): ObservedLine {
   const line = JSON.parse(text) as ObservedLine;
-  if (Number.isSafeInteger(line.i) && isCount(line.revision)) return line;
+  if (Number.isSafeInteger(line.i) && isNonNegativeInteger(line.revision)) return line;
   throw new SyntaxError("the line has no valid call number or revision");
 }
 
@@ -56,18 +56,19 @@ function relocateLine(
   if (!("cwd" in line)) return line;
   const move = moveFrom(line.cwd);
   if (move === undefined) return line;
-  const pairs = <T extends readonly unknown[]>(all: readonly (readonly [string, ...T])[] = []) =>
-    all.map(([path, ...rest]) => [move(path), ...rest] as const);
-  const paths = (all: readonly string[] = []) => all.map(move);
+  const movePairs = <T extends readonly unknown[]>(
+    all: readonly (readonly [string, ...T])[] = [],
+  ) => all.map(([path, ...rest]) => [move(path), ...rest] as const);
+  const movePaths = (all: readonly string[] = []) => all.map(move);
   return {
     ...line,
-    named: pairs(line.named),
-    reads: pairs(line.reads),
-    lasting: pairs(line.lasting),
-    modules: pairs(line.modules),
-    wrote: paths(line.wrote),
-    appeared: paths(line.appeared),
-    changed: paths(line.changed),
+    named: movePairs(line.named),
+    reads: movePairs(line.reads),
+    lasting: movePairs(line.lasting),
+    modules: movePairs(line.modules),
+    wrote: movePaths(line.wrote),
+    appeared: movePaths(line.appeared),
+    changed: movePaths(line.changed),
   };
 }
 
@@ -84,21 +85,21 @@ export async function mergeObservations(
   const names = (await namesIn(observed)).filter((name) => name !== mergedFileName).sort();
   if (names.length + ownerLines.length === 0) return;
   makeSubfolder(observed);
-  const taken: string[] = [];
-  const all = await open(join(observed, mergedFileName), "a");
+  const mergedPaths: string[] = [];
+  const mergedFile = await open(join(observed, mergedFileName), "a");
   try {
     for (const name of names) {
       // Rename first, so that a running worker starts a new file instead of appending to one that is about
       // to be deleted.
       const path = join(observed, `${mergingPrefix}${name}`);
       await rename(join(observed, name), path);
-      await all.appendFile(`\n${textOf(path)}`);
-      taken.push(path);
+      await mergedFile.appendFile(`\n${readTextOrEmpty(path)}`);
+      mergedPaths.push(path);
     }
-    await all.appendFile(ownerLines.map((line) => `\n${JSON.stringify(line)}\n`).join(""));
-    await all.sync();
+    await mergedFile.appendFile(ownerLines.map((line) => `\n${JSON.stringify(line)}\n`).join(""));
+    await mergedFile.sync();
   } finally {
-    await all.close();
+    await mergedFile.close();
   }
-  for (const path of taken) await owner.delete(path);
+  for (const path of mergedPaths) await owner.delete(path);
 }

@@ -27,7 +27,7 @@ const tokenName = /^owner-(\d+)\.json$/;
 export const isTokenName = (name: string): boolean => tokenName.test(name);
 
 /** @throws ENOENT if the folder is gone, which an empty list would hide */
-export async function numbersIn(folder: string): Promise<number[]> {
+export async function listTokenNumbers(folder: string): Promise<number[]> {
   const names = await readdir(folder);
   const numbers = names.flatMap((name) => {
     const digits = tokenName.exec(name)?.[1];
@@ -52,8 +52,8 @@ export interface Heartbeat {
  *
  * @throws errors of the file system
  */
-export async function heartbeatOf(folder: string): Promise<Heartbeat> {
-  const owner = (await numbersIn(folder)).at(-1) ?? 0;
+export async function readHeartbeat(folder: string): Promise<Heartbeat> {
+  const owner = (await listTokenNumbers(folder)).at(-1) ?? 0;
   if (owner === 0) return { owner, beat: null };
   try {
     await using handle = await open(tokenPath(folder, owner), "r");

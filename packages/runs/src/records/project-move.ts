@@ -20,35 +20,35 @@ export const placeOf = (cwd: string, folder: string): RunLocation => ({
 });
 
 /** The working directory of a run that is resumed from its folder, which may have moved. */
-export function workingFolder(before: RunLocation | undefined, folder: string): string {
-  if (before === undefined) return process.cwd();
-  const exists = existsSync(before.cwd);
-  const now = placeOf(before.cwd, folder);
-  if (now.folder === before.folder) return exists ? before.cwd : process.cwd();
-  const movedCwd = resolve(now.folder, relative(before.folder, before.cwd));
-  if (!existsSync(movedCwd)) return exists ? before.cwd : process.cwd();
-  return !exists || isCopy(movedCwd, before.cwd, now.folder) ? movedCwd : before.cwd;
+export function workingFolder(previous: RunLocation | undefined, folder: string): string {
+  if (previous === undefined) return process.cwd();
+  const exists = existsSync(previous.cwd);
+  const current = placeOf(previous.cwd, folder);
+  if (current.folder === previous.folder) return exists ? previous.cwd : process.cwd();
+  const movedCwd = resolve(current.folder, relative(previous.folder, previous.cwd));
+  if (!existsSync(movedCwd)) return exists ? previous.cwd : process.cwd();
+  return !exists || isCopy(movedCwd, previous.cwd, current.folder) ? movedCwd : previous.cwd;
 }
 
 /**
  * Whether a run is being resumed in the same project, possibly moved. False if only the working directory
  * differs.
  */
-export function isSameProject(before: RunLocation | undefined, now: RunLocation): boolean {
-  if (before === undefined || before.cwd === now.cwd) return true;
+export function isSameProject(previous: RunLocation | undefined, current: RunLocation): boolean {
+  if (previous === undefined || previous.cwd === current.cwd) return true;
   return (
-    before.folder !== now.folder ||
-    !existsSync(before.cwd) ||
-    isCopy(now.cwd, before.cwd, now.folder)
+    previous.folder !== current.folder ||
+    !existsSync(previous.cwd) ||
+    isCopy(current.cwd, previous.cwd, current.folder)
   );
 }
 
 /** Whether `candidate` is a copy of the project, rather than a folder to which only the results were moved. */
 function isCopy(candidate: string, original: string, folder: string): boolean {
-  const [top] = relative(candidate, folder).split(sep);
-  const names = namesInSync(candidate).filter((name) => name !== top);
-  const common = names.filter((name) => existsSync(resolve(original, name)));
-  return common.length > 0 && 2 * common.length >= names.length;
+  const [topFolder] = relative(candidate, folder).split(sep);
+  const names = namesInSync(candidate).filter((name) => name !== topFolder);
+  const commonNames = names.filter((name) => existsSync(resolve(original, name)));
+  return commonNames.length > 0 && 2 * commonNames.length >= names.length;
 }
 
 /** Translates an absolute path or file URL to its new location. Returns other strings unchanged. */
@@ -70,9 +70,10 @@ export function moveBetween(from: string | undefined, to: string): Move | undefi
   const movePath = (path: string): string => {
     if (path !== oldTop && !path.startsWith(oldTop + sep)) return path;
     const moved = newTop + path.slice(oldTop.length);
-    const isOwn = (path + sep).startsWith(from + sep) && !path.includes("/node_modules/");
-    const isFound = () => existsSync(moved) || (!existsSync(path) && existsSync(dirname(moved)));
-    return isOwn || isFound() ? moved : path;
+    const isInsideCwd = (path + sep).startsWith(from + sep) && !path.includes("/node_modules/");
+    const existsAtNewPath = () =>
+      existsSync(moved) || (!existsSync(path) && existsSync(dirname(moved)));
+    return isInsideCwd || existsAtNewPath() ? moved : path;
   };
   const oldUrl = `${pathToFileURL(oldTop).href}/`;
   return (text) =>

@@ -6,7 +6,7 @@ import { createRequire } from "node:module";
 import { hostname, userInfo } from "node:os";
 import { dirname, join } from "node:path";
 import type { Attributes } from "@acme/hdf5";
-import { entryAt, readTextNow } from "@acme/runtime/files";
+import { readTextNow, tryLstat } from "@acme/runtime/files";
 import { decodeValue } from "@acme/serialize";
 import { publishRecord, readFrames } from "../files/frame-files.js";
 import { recordLimits } from "../limits.js";
@@ -64,7 +64,7 @@ function userName(): string {
 }
 
 /** Returns the state of the checkout that contains the folder, or undefined if git reports none. */
-export async function gitStateOf(folder: string): Promise<GitState | undefined> {
+export async function readGitState(folder: string): Promise<GitState | undefined> {
   if (process.env.GIT_DIR === undefined && !isInCheckout(folder)) return undefined;
   const args = ["status", "--porcelain=v2", "--branch", "--untracked-files=no"];
   const options = { cwd: folder, timeout: recordLimits.gitMs };
@@ -77,7 +77,7 @@ export async function gitStateOf(folder: string): Promise<GitState | undefined> 
 
 /** Much cheaper than starting git to find out. */
 const isInCheckout = (folder: string): boolean =>
-  entryAt(join(folder, ".git")) !== undefined ||
+  tryLstat(join(folder, ".git")) !== undefined ||
   (dirname(folder) !== folder && isInCheckout(dirname(folder)));
 
 /** Returns the container attribute that names the commit. */
@@ -130,12 +130,29 @@ export async function writeProvenance(
   after?: Promise<unknown>,
 ): Promise<void> {
   const { runId, name, count, created, resultShape, resultDtype, fsync, code, inputs } = run;
-  const { function: title, output = "files", seed = 0 } = run;
+  const { function: functionName, output = "files", seed = 0 } = run;
   const storage = { output, resultShape, resultDtype, fsync };
-  const what = { runId, function: title, name, count, created, seed, code, inputs, storage };
-  const now = { ...session, ...start, scheduler: where?.scheduler, cluster: where?.origin };
-  const others = (await sessionsIn(paths.provenance)).filter((one) => one.session !== now.session);
-  const text = `${JSON.stringify({ ...what, sessions: [...others, now] }, null, 2)}\n`;
+  const runInfo = {
+    runId,
+    function: functionName,
+    name,
+    count,
+    created,
+    seed,
+    code,
+    inputs,
+    storage,
+  };
+  const currentSession = {
+    ...session,
+    ...start,
+    scheduler: where?.scheduler,
+    cluster: where?.origin,
+  };
+  const otherSessions = (await sessionsIn(paths.provenance)).filter(
+    (one) => one.session !== currentSession.session,
+  );
+  const text = `${JSON.stringify({ ...runInfo, sessions: [...otherSessions, currentSession] }, null, 2)}\n`;
   await publishRecord(paths.provenance, [Buffer.from(text)], { replace: true, after });
 }
 
@@ -144,8 +161,8 @@ export async function earlierAttributes(path: string): Promise<Attributes> {
   try {
     const stored = await decodeValue(readFrames(path), { onlyData: true });
     // Earlier releases stored the commit here too.
-    const { git_commit: _, ...kept } = stored as Attributes;
-    return kept;
+    const { git_commit: _, ...attributes } = stored as Attributes;
+    return attributes;
   } catch {
     // A run can be resumed without them.
     return {};

@@ -2,17 +2,17 @@
 // numbers.
 
 import type { PublishOptions } from "@acme/hdf5";
-import { readTextNow, systemCodeOf } from "@acme/runtime/files";
+import { readTextNow, systemErrorCode } from "@acme/runtime/files";
 import { decodeValue } from "@acme/serialize";
 import type { CallList } from "../core/match-calls.js";
 import { NoRunError } from "../errors.js";
 import { publishRecord, readFrames } from "../files/frame-files.js";
-import { isFileName } from "../files/result-files.js";
+import { isFileName } from "../files/result-names.js";
 import type { ResultLayout, StorageRules } from "../files/result-values.js";
 import { isReadableSchema, originalLocation } from "./migration.js";
 import type { RunFile, StoredRun } from "./run-file.js";
-import { fileNameOf, markedFileNameOf, plainFileNameOf, runPaths } from "./run-paths.js";
-import { isCount } from "./run-trust.js";
+import { fileNameOf, runPaths, toHashedFileName, toPlainFileName } from "./run-paths.js";
+import { isNonNegativeInteger } from "./run-trust.js";
 
 /**
  * Loads a run's call list and builds its description.
@@ -32,7 +32,7 @@ export async function knownRun(run: RunFile, folder: string, isGuest: boolean): 
       throw new NoRunError(paths.calls, `cannot be read: ${(error as Error).message}`, error);
   }
   // Validate the numbers, because they become parts of file names.
-  if (![...(calls.ids ?? []), ...calls.removed.map(({ id }) => id)].every(isCount)) {
+  if (![...(calls.ids ?? []), ...calls.removed.map(({ id }) => id)].every(isNonNegativeInteger)) {
     throw new NoRunError(paths.calls, "is damaged: the number of a call is not valid");
   }
   return describedRun({ ...run, place: location }, folder, isGuest, calls);
@@ -47,7 +47,7 @@ export function describedRun(
 ): StoredRun {
   const { name, output: kind, revision } = run;
   const paths = runPaths(folder, { name, kind, isGuest, revision });
-  return { run, rules: rulesOf(run), paths, calls };
+  return { run, rules: parseStorageRules(run), paths, calls };
 }
 
 /** Reads and validates `run.json`. Returns undefined if it does not exist. */
@@ -56,7 +56,7 @@ export async function readRunFile(path: string): Promise<RunFile | undefined> {
   try {
     text = readTextNow(path);
   } catch (error) {
-    if (systemCodeOf(error) !== "ENOTDIR") throw error;
+    if (systemErrorCode(error) !== "ENOTDIR") throw error;
   }
   if (text === undefined) return undefined;
   let run: RunFile;
@@ -78,7 +78,7 @@ export async function readRunFile(path: string): Promise<RunFile | undefined> {
   const hasCode =
     Array.isArray(run.code) &&
     run.code.every((one) => one && isHash(one.sha256) && isHash(one.stored));
-  if (!isCount(run.revision ?? 0) || !hasCode) {
+  if (!isNonNegativeInteger(run.revision ?? 0) || !hasCode) {
     throw new NoRunError(path, "is damaged: its revision or the hash of its code is not valid");
   }
   if (fileNameOf({ name: String(run.name) }) === run.name) return run;
@@ -96,20 +96,20 @@ export async function recordedName(
   fn: { readonly name: string },
   runFolder: string,
 ): Promise<string> {
-  const usual = fileNameOf(fn);
-  const former = plainFileNameOf(fn);
-  const title = fn.name || "anonymous";
+  const defaultName = fileNameOf(fn);
+  const legacyName = toPlainFileName(fn);
+  const functionName = fn.name || "anonymous";
   // Ignore errors here. They are reported when the run is opened.
   const read = (name: string, isGuest: boolean) =>
     readRunFile(runPaths(runFolder, { name, isGuest }).run).catch(() => undefined);
-  const main = await read(usual, false);
-  for (const name of new Set([usual, former])) {
+  const main = await read(defaultName, false);
+  for (const name of new Set([defaultName, legacyName])) {
     const guest = await read(name, true);
-    const found = [main, guest].find((run) => run?.name === name);
-    if (found?.function === title) return name;
-    if (found !== undefined && name === usual) return markedFileNameOf(fn);
+    const existingRun = [main, guest].find((run) => run?.name === name);
+    if (existingRun?.function === functionName) return name;
+    if (existingRun !== undefined && name === defaultName) return toHashedFileName(fn);
   }
-  return usual;
+  return defaultName;
 }
 
 /**
@@ -136,7 +136,7 @@ export function storedRules({ layout, dtype, kind = "files" }: StorageRules) {
   return { resultShape, resultDtype: dtype, output: kind } as const;
 }
 
-function rulesOf(run: RunFile): StorageRules {
+function parseStorageRules(run: RunFile): StorageRules {
   const { resultShape, resultDtype: dtype, output: kind } = run;
   if (resultShape === null) return { layout: null, dtype, kind };
   const slot = resultShape.slot.map((size) => (size === "inf" ? Number.POSITIVE_INFINITY : size));

@@ -13,7 +13,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, it } from "vitest";
 import { Journal } from "./journal.js";
-import { heartbeatOf } from "./owner-files.js";
+import { readHeartbeat } from "./owner-files.js";
 import { OwnerToken } from "./run-owner.js";
 
 let folder: string;
@@ -46,9 +46,9 @@ it("is taken from a job only if that job has ended, or has been silent", async (
   await expect(claim("1_1", "1_2")).rejects.toMatchObject({ code: "RUN_IN_USE" });
   const second = await claim("1_1", "1_0");
   expect([first.check(), second.check(), second.hasDisplaced]).toEqual(["taken", "held", false]);
-  expect(await heartbeatOf(folder)).toMatchObject({ job: "1_1" });
+  expect(await readHeartbeat(folder)).toMatchObject({ job: "1_1" });
   await second.release();
-  expect(await heartbeatOf(folder)).toEqual({ owner: 2, beat: null });
+  expect(await readHeartbeat(folder)).toEqual({ owner: 2, beat: null });
 });
 
 it("is never taken from a live local process outside a batch job", async () => {

@@ -26,7 +26,6 @@ import { processExists, processStat } from "@acme/runtime";
 import {
   cleanUpIfEmpty,
   cleanUpSync,
-  entryAt,
   existsNow,
   isGone,
   isOutOfSpace,
@@ -34,12 +33,13 @@ import {
   readFileClock,
   removeFile,
   statNow,
+  tryLstat,
 } from "@acme/runtime/files";
 import { orElse } from "@acme/runtime/values";
 import { RunFolderLostError, RunInUseError } from "../errors.js";
 import { publishRecord } from "../files/frame-files.js";
 import { recordLimits } from "../limits.js";
-import { numbersIn, type Token, tokenPath } from "./owner-files.js";
+import { listTokenNumbers, type Token, tokenPath } from "./owner-files.js";
 import { isLink } from "./run-trust.js";
 
 /** The batch job that claims a run. */
@@ -75,21 +75,22 @@ export class OwnerToken {
    */
   static async claim(folder: string, { job, endedJob }: ClaimingJob = {}): Promise<OwnerToken> {
     const started = new Date().toISOString();
-    const birth = birthOf(process.pid);
+    const birth = readProcessIdentity(process.pid);
     const location = { host: hostname(), pid: process.pid, pidNamespace: ownPidNamespace() };
     const token = { id: randomUUID(), ...location, started, birth, released: false, job };
     for (let tries = 1; tries <= recordLimits.claims; tries++) {
-      const numbers = await numbersIn(folder);
+      const numbers = await listTokenNumbers(folder);
       const newest = numbers.at(-1) ?? 0;
-      const before = newest > 0 ? await assertOwnerGone(folder, newest, { endedJob }) : "ended";
-      const claimed = new OwnerToken(folder, newest + 1, token);
-      claimed.hasDisplaced = before === "silent";
-      if (!(await claimed.#publish())) continue;
+      const previousOwnerState =
+        newest > 0 ? await assertOwnerGone(folder, newest, { endedJob }) : "ended";
+      const ownerToken = new OwnerToken(folder, newest + 1, token);
+      ownerToken.hasDisplaced = previousOwnerState === "silent";
+      if (!(await ownerToken.#publish())) continue;
       // Start the heartbeat now, because opening a large run may take longer than the heartbeat timeout.
-      const beat = () => claimed.refresh().catch(() => {});
-      const everyMs = job === undefined ? recordLimits.heartbeatMs : recordLimits.jobHeartbeatMs;
-      claimed.#heartbeat = setInterval(beat, everyMs).unref();
-      return claimed;
+      const beat = () => ownerToken.refresh().catch(() => {});
+      const intervalMs = job === undefined ? recordLimits.heartbeatMs : recordLimits.jobHeartbeatMs;
+      ownerToken.#heartbeat = setInterval(beat, intervalMs).unref();
+      return ownerToken;
     }
     throw new RunFolderLostError(
       folder,
@@ -101,14 +102,16 @@ export class OwnerToken {
   async #publish(): Promise<boolean> {
     const path = tokenPath(this.#folder, this.#number);
     try {
-      const { published } = await publishRecord(path, [this.#bytes(false)], { syncsFile: false });
+      const { published } = await publishRecord(path, [this.#encodeToken(false)], {
+        syncsFile: false,
+      });
       if (!published) return false;
     } catch (error) {
       // The winner's cleanup has deleted our temporary file.
       if (error instanceof Hdf5Error && isGone(error.cause)) return false;
       throw error;
     }
-    const numbers = await numbersIn(this.#folder);
+    const numbers = await listTokenNumbers(this.#folder);
     // Our number may have been free only because a later owner deleted its token. That owner wins.
     if (numbers.at(-1) !== this.#number) {
       await removeFile(path);
@@ -130,7 +133,7 @@ export class OwnerToken {
   check(): "held" | "taken" | "gone" {
     try {
       // NFS answers `stat` from its cache, but asks the server on `open`.
-      return this.#isOwn(readFileSync(tokenPath(this.#folder, this.#number), "utf8"))
+      return this.#isOwnToken(readFileSync(tokenPath(this.#folder, this.#number), "utf8"))
         ? "held"
         : "gone";
     } catch (error) {
@@ -157,7 +160,7 @@ export class OwnerToken {
    * @throws RunFolderLostError
    */
   async delete(path: string): Promise<boolean> {
-    if (orElse(() => entryAt(path)?.isDirectory(), false)) {
+    if (orElse(() => tryLstat(path)?.isDirectory(), false)) {
       for (const name of await namesIn(path).catch(() => [])) await this.delete(join(path, name));
       this.refuseUnlessHeld();
       await cleanUpIfEmpty(path);
@@ -175,7 +178,7 @@ export class OwnerToken {
     await this.delete(tokenPath(this.#folder, this.#number));
   }
 
-  #isOwn(text: string): boolean {
+  #isOwnToken(text: string): boolean {
     return text.includes(`"id":"${this.#token.id}"`);
   }
 
@@ -208,24 +211,26 @@ export class OwnerToken {
     try {
       const file = openSync(tokenPath(this.#folder, this.#number), "r+");
       try {
-        if (!this.#isOwn(readFileSync(file, "utf8"))) {
+        if (!this.#isOwnToken(readFileSync(file, "utf8"))) {
           const reason = "it was deleted or moved, and holds another run now";
           throw new RunFolderLostError(this.#folder, reason);
         }
-        const bytes = this.#bytes(released);
+        const bytes = this.#encodeToken(released);
         writeSync(file, bytes, 0, bytes.length, 0);
       } finally {
         closeSync(file);
       }
     } catch (error) {
       if (!isGone(error)) throw error;
-      const exists = (await numbersIn(this.#folder).catch(() => [])).length > 0;
-      const reason = exists ? "another process has taken the run over" : "it was deleted or moved";
+      const hasTokens = (await listTokenNumbers(this.#folder).catch(() => [])).length > 0;
+      const reason = hasTokens
+        ? "another process has taken the run over"
+        : "it was deleted or moved";
       throw new RunFolderLostError(this.#folder, reason, error);
     }
   }
 
-  #bytes(released: boolean): Buffer {
+  #encodeToken(released: boolean): Buffer {
     const text = JSON.stringify({ ...this.#token, released });
     return Buffer.from(`${text}${released ? " " : ""}\n`);
   }
@@ -243,7 +248,7 @@ export const isOwned = async (folder: string, options?: OwnerCheckOptions): Prom
 
 /** @throws RunInUseError if the run with this records folder has a live owner */
 export async function assertUnowned(folder: string, options?: OwnerCheckOptions): Promise<void> {
-  const newest = (await numbersIn(folder)).at(-1);
+  const newest = (await listTokenNumbers(folder)).at(-1);
   if (newest !== undefined) await assertOwnerGone(folder, newest, options);
 }
 
@@ -270,15 +275,15 @@ export async function releaseDead(
   folder: string,
   { host, pid }: Partial<Pick<Token, "host" | "pid">>,
 ): Promise<void> {
-  const path = tokenPath(folder, (await numbersIn(folder)).at(-1) ?? 0);
+  const path = tokenPath(folder, (await listTokenNumbers(folder)).at(-1) ?? 0);
   const token = await readFile(path, "utf8")
     .then(JSON.parse)
     .catch(() => undefined);
   if (token === undefined || token.host !== host || token.pid !== pid) return;
   if (isLocal(token) && isAliveLocally(token)) return;
   // Replace the file instead of writing in place, because it may be a link.
-  const released = Buffer.from(JSON.stringify({ ...token, released: true }));
-  await publishBytes(path, [released], { replace: true });
+  const releasedBytes = Buffer.from(JSON.stringify({ ...token, released: true }));
+  await publishBytes(path, [releasedBytes], { replace: true });
 }
 
 /**
@@ -303,10 +308,11 @@ async function assertOwnerGone(
   }
   if (token.released || (token.job !== undefined && token.job === options?.endedJob))
     return "ended";
-  const isHere = isLocal(token);
-  if (isHere && !isAliveLocally(token)) return "ended";
-  const lives = (isHere && token.job === undefined) || hasRecentHeartbeat(folder, path, options);
-  if (lives) throw new RunInUseError(folder, token);
+  const isOnThisHost = isLocal(token);
+  if (isOnThisHost && !isAliveLocally(token)) return "ended";
+  const isAlive =
+    (isOnThisHost && token.job === undefined) || hasRecentHeartbeat(folder, path, options);
+  if (isAlive) throw new RunInUseError(folder, token);
   return "silent";
 }
 
@@ -320,8 +326,8 @@ const isLocal = ({ host, pidNamespace }: Token): boolean =>
 
 function isAliveLocally({ pid, birth }: Token): boolean {
   if (!processExists(pid)) return false;
-  const now = birthOf(pid);
-  return now === "" || birth === "" || now === birth;
+  const currentBirth = readProcessIdentity(pid);
+  return currentBirth === "" || birth === "" || currentBirth === birth;
 }
 
 /** Whether the heartbeat is recent. Uses the file system's clock, because the hosts' clocks may differ from it. */
@@ -344,7 +350,7 @@ function hasRecentHeartbeat(
 }
 
 /** Returns the machine's boot id and a process's start time, or an empty string if they are unavailable. */
-function birthOf(pid: number): string {
+function readProcessIdentity(pid: number): string {
   const boot = orElse(() => readFileSync("/proc/sys/kernel/random/boot_id", "utf8"), undefined);
   const stat = processStat(pid);
   return boot === undefined || stat === undefined ? "" : `${boot.trim()} ${stat.startTicks}`;

@@ -6,7 +6,7 @@ import { access, constants, mkdir } from "node:fs/promises";
 import { basename, join, resolve } from "node:path";
 import { formatStamp, homeFolder } from "@acme/config";
 import { makeFolder } from "@acme/credentials/process-space";
-import { cleanUpIfEmpty, systemCodeOf } from "@acme/runtime/files";
+import { cleanUpIfEmpty, systemErrorCode } from "@acme/runtime/files";
 import { OutputFolderError } from "../errors.js";
 import type { FileOutputKind } from "../files/result-values.js";
 import { recordLimits, storageLimits } from "../limits.js";
@@ -69,14 +69,14 @@ export interface RunPathOptions {
 
 export function runPaths(folder: string, location: RunPathOptions): RunPaths {
   const { name, kind, isGuest, revision = 0 } = location;
-  const ofRevision = (title: string) =>
-    join(records, `${title}${revision ? `-${revision}` : ""}.msgpack`);
+  const revisionPath = (baseName: string) =>
+    join(records, `${baseName}${revision ? `-${revision}` : ""}.msgpack`);
   const main = mainRecords(folder);
   const records = isGuest ? join(main, guestFolder(name)) : main;
   const payloadName = kind === "serialized" ? "." : `${name}_payload`;
   const payload = join(folder, payloadName);
-  const shown = (title: string, type = "json") =>
-    join(folder, `${title}${isGuest ? `_${name}` : ""}.${type}`);
+  const visiblePath = (baseName: string, type = "json") =>
+    join(folder, `${baseName}${isGuest ? `_${name}` : ""}.${type}`);
   return {
     name,
     folder,
@@ -85,8 +85,8 @@ export function runPaths(folder: string, location: RunPathOptions): RunPaths {
     payloadName,
     records,
     run: join(records, "run.json"),
-    inputs: ofRevision("inputs"),
-    calls: ofRevision("calls"),
+    inputs: revisionPath("inputs"),
+    calls: revisionPath("calls"),
     files: join(records, "files.json"),
     observed: join(records, ".observed"),
     sources: join(records, ".sources"),
@@ -101,9 +101,9 @@ export function runPaths(folder: string, location: RunPathOptions): RunPaths {
     journal: join(records, "manifest.ndjson"),
     errors: join(records, "errors"),
     logs: join(main, "logs"),
-    provenance: shown("provenance"),
-    failures: shown("failures"),
-    report: shown("report", "html"),
+    provenance: visiblePath("provenance"),
+    failures: visiblePath("failures"),
+    report: visiblePath("report", "html"),
   };
 }
 
@@ -114,7 +114,7 @@ export const stagingFolder = (
 ): string => join(paths.payload, `.${paths.name}.next-${revision}`);
 
 /** Returns the revision in a staging folder's name, or undefined for any other name. */
-export function stagedRevisionIn(file: string, name: string): number | undefined {
+export function parseStagedRevision(file: string, name: string): number | undefined {
   const prefix = `.${name}.next-`;
   const digits = file.startsWith(prefix) ? file.slice(prefix.length) : "";
   return /^(?:0|[1-9]\d*)$/.test(digits) ? Number(digits) : undefined;
@@ -130,7 +130,7 @@ const reservedFolders = ["errors", "logs"];
 const guestFolder = (name: string): string => (reservedFolders.includes(name) ? `${name}~` : name);
 
 /** Returns the function that a subfolder of `.acme` belongs to, if any. */
-export const guestIn = (folder: string): string | undefined =>
+export const guestFunctionName = (folder: string): string | undefined =>
   reservedFolders.includes(folder) || folder.startsWith(".") ? undefined : folder.replace("~", "");
 
 /** Returns the path of a stored function, which is named after the first 16 digits of its hash. */
@@ -142,9 +142,9 @@ export async function forEachFile<T>(
   files: Iterable<T>,
   visit: (file: T) => Promise<void>,
 ): Promise<void> {
-  const waiting = [...files];
+  const queue = [...files];
   const visitRemaining = async () => {
-    for (let next = waiting.pop(); next !== undefined; next = waiting.pop()) await visit(next);
+    for (let next = queue.pop(); next !== undefined; next = queue.pop()) await visit(next);
   };
   await Promise.all(Array.from({ length: recordLimits.filesAtOnce }, visitRemaining));
 }
@@ -154,23 +154,26 @@ export async function forEachFile<T>(
  * cut off, a hash of the full name is appended to keep different names distinct.
  */
 export function fileNameOf(fn: { readonly name: string }): string {
-  const name = plainFileNameOf(fn);
+  const name = toPlainFileName(fn);
   // Spaces need no hash, because they are common, as in the names that `bind` creates.
-  const isItself = name === fn.name.replaceAll(" ", "_") || fn.name === "";
-  return isItself ? name : markedFileNameOf(fn);
+  const isUnchanged = name === fn.name.replaceAll(" ", "_") || fn.name === "";
+  return isUnchanged ? name : toHashedFileName(fn);
 }
 
 /** The file name without a hash, as older releases used it. `größe` and `grüße` get the same name. */
-export function plainFileNameOf(fn: { readonly name: string }): string {
+export function toPlainFileName(fn: { readonly name: string }): string {
   const name = fn.name.replaceAll(/[^A-Za-z0-9_.-]/g, "_").slice(0, storageLimits.nameChars);
   // A leading dot would hide the files, a leading dash looks like an option.
   return name.replace(/^[.-]/, "_") || "anonymous";
 }
 
 /** The file name with a hash of the function's full name appended. */
-export function markedFileNameOf(fn: { readonly name: string }): string {
-  const mark = createHash("sha256").update(fn.name).digest("hex").slice(0, storageLimits.markChars);
-  return `${plainFileNameOf(fn).slice(0, storageLimits.nameChars - mark.length - 1)}-${mark}`;
+export function toHashedFileName(fn: { readonly name: string }): string {
+  const hashSuffix = createHash("sha256")
+    .update(fn.name)
+    .digest("hex")
+    .slice(0, storageLimits.markChars);
+  return `${toPlainFileName(fn).slice(0, storageLimits.nameChars - hashSuffix.length - 1)}-${hashSuffix}`;
 }
 
 /**
@@ -215,7 +218,7 @@ async function createTimestampedFolder(): Promise<string> {
       await mkdir(path);
       return path;
     } catch (error) {
-      if (systemCodeOf(error) !== "EEXIST" || tries === storageLimits.namesTried) throw error;
+      if (systemErrorCode(error) !== "EEXIST" || tries === storageLimits.namesTried) throw error;
     }
   }
 }

@@ -2,18 +2,18 @@
 // run folder is untrusted, because another user may have written it.
 
 import { join } from "node:path";
-import { entriesIn, entryAt, statCached } from "@acme/runtime/files";
+import { entriesIn, statCached, tryLstat } from "@acme/runtime/files";
 import { RunFolderLinkError } from "../errors.js";
 import { mainRecords, type RunPaths } from "./run-paths.js";
 
 /** Whether a value can be the number of a call or of a revision, which become parts of paths. */
-export const isCount = (value: unknown): boolean =>
+export const isNonNegativeInteger = (value: unknown): boolean =>
   Number.isSafeInteger(value) && (value as number) >= 0;
 
-export const isLink = (path: string): boolean => entryAt(path)?.isSymbolicLink() === true;
+export const isLink = (path: string): boolean => tryLstat(path)?.isSymbolicLink() === true;
 
 /** The paths of the links in a folder whose names start with `prefix`. */
-function linksIn(folder: string, prefix = ""): string[] {
+function listLinks(folder: string, prefix = ""): string[] {
   if (!statCached(folder)?.isDirectory()) return [];
   return entriesIn(folder)
     .filter((entry) => entry.isSymbolicLink() && entry.name.startsWith(prefix))
@@ -24,17 +24,17 @@ function linksIn(folder: string, prefix = ""): string[] {
  * Returns a symbolic link through which acme would write or delete, if any. Results and the container may
  * be links, because they are only replaced or removed, which does not affect the link's target.
  */
-function linkInRun(paths: RunPaths): string | undefined {
+function findUnsafeLink(paths: RunPaths): string | undefined {
   const { folder, records, payload, failures, logs, name } = paths;
   const main = mainRecords(folder);
   // The folder itself is the user's choice, and may be a link.
-  const places = [main, records, payload, failures].filter((path) => path !== folder);
-  const inRecords = [...new Set([main, records, logs, paths.observed, paths.sources])].flatMap(
-    (one) => linksIn(one),
+  const checkedPaths = [main, records, payload, failures].filter((path) => path !== folder);
+  const recordLinks = [...new Set([main, records, logs, paths.observed, paths.sources])].flatMap(
+    (one) => listLinks(one),
   );
-  const log = linksIn(folder, `ACME_${name}_`);
-  const staging = linksIn(payload, `.${name}.next-`);
-  return places.find(isLink) ?? [...inRecords, ...log, ...staging][0];
+  const logLinks = listLinks(folder, `ACME_${name}_`);
+  const stagingLinks = listLinks(payload, `.${name}.next-`);
+  return checkedPaths.find(isLink) ?? [...recordLinks, ...logLinks, ...stagingLinks][0];
 }
 
 /**
@@ -43,6 +43,6 @@ function linkInRun(paths: RunPaths): string | undefined {
  * @throws RunFolderLinkError
  */
 export function refuseLinks(paths: RunPaths): void {
-  const link = linkInRun(paths);
+  const link = findUnsafeLink(paths);
   if (link !== undefined) throw new RunFolderLinkError(link);
 }

@@ -12,7 +12,7 @@ import {
 } from "@acme/serialize";
 import { NoRunError } from "../errors.js";
 import { readFrames, writeFrames } from "../files/frame-files.js";
-import { areLazy, type CallInputs } from "../inputs/call-layout.js";
+import { type CallInputs, hasLazyInputs } from "../inputs/call-layout.js";
 import {
   type ArgumentColumn,
   argumentColumns,
@@ -43,7 +43,7 @@ export interface EncodedInputs extends Pick<EncodedValue, "frames"> {
 export async function encodeInputs(
   inputs: CallInputs & { readonly snapshot?: Snapshot | undefined },
 ): Promise<EncodedInputs> {
-  const columns = areLazy(inputs)
+  const columns = hasLazyInputs(inputs)
     ? undefined
     : inputs.columns.map(({ values = [] }) => Array.from(values));
   const { count, layout, description, shared, snapshot } = inputs;
@@ -81,24 +81,24 @@ export async function readInputs(
   const reason = isTooLarge
     ? "were too large to be kept"
     : "came from an iterator and were not stored";
-  const cause: Wording = (spell) =>
+  const notStoredMessage: Wording = (spell) =>
     `its inputs ${reason}: make the map again, with the same ${spell("outputDir")}`;
-  if (!run.inputs.stored) throw new NoRunError(paths.run, cause);
+  if (!run.inputs.stored) throw new NoRunError(paths.run, notStoredMessage);
   let document: InputsDocument;
   const futures: string[] = [];
   const resolveRef = (key: string) => futures.push(key);
   try {
     const frames = readFrames(paths.inputs);
     if (hashFrames(frames) !== run.inputs.sha256) throw new Error("the checksum is wrong");
-    const moved = relocate(frames, from, move);
-    const current = reload ? withCurrentModules(moved) : moved;
-    document = (await decodeValue(current, { skipsCode, resolveRef })) as InputsDocument;
+    const relocatedFrames = relocate(frames, from, move);
+    const currentFrames = reload ? withCurrentModules(relocatedFrames) : relocatedFrames;
+    document = (await decodeValue(currentFrames, { skipsCode, resolveRef })) as InputsDocument;
   } catch (error) {
     throw new NoRunError(paths.inputs, `cannot be read: ${(error as Error).message}`, error);
   }
   if (futures.length > 0) {
-    const lost = "its inputs contain a future, whose value was not stored";
-    throw new NoRunError(paths.folder, `${lost}: run the map's own program again`);
+    const problem = "its inputs contain a future, whose value was not stored";
+    throw new NoRunError(paths.folder, `${problem}: run the map's own program again`);
   }
   const { columns, ...rest } = document;
   return { ...rest, columns: columns.map((values) => ({ values })) };
@@ -114,7 +114,7 @@ export async function readTaken({ taken }: RunPaths): Promise<TakenEntries | und
 }
 
 /** Whether the inputs are not stored, or are too large to load just for display. */
-const areLarge = ({ inputs }: RunFile): boolean =>
+const hasLargeInputs = ({ inputs }: RunFile): boolean =>
   !inputs.stored || inputs.bytes > storageLimits.inputsBytes;
 
 interface ColumnsRecord {
@@ -128,7 +128,7 @@ export async function recordColumns(
   { run, paths }: StoredRun,
   columns: readonly ArgumentColumn[],
 ): Promise<void> {
-  if (!areLarge(run)) return;
+  if (!hasLargeInputs(run)) return;
   const record: ColumnsRecord = { sha256: run.inputs.sha256, columns };
   await writeFrames(paths.inputColumns, (await encodeValue(record)).frames, { replace: true });
 }
@@ -139,10 +139,11 @@ export async function givenArguments(
   count: number,
 ): Promise<readonly ArgumentColumn[] | undefined> {
   const { run } = storedRun;
-  const taken = await readTaken(storedRun.paths);
-  if (taken !== undefined) return takenColumns(taken, count);
+  const recorded = await readTaken(storedRun.paths);
+  if (recorded !== undefined) return takenColumns(recorded, count);
   try {
-    if (!areLarge(run)) return argumentColumns(await readInputs(storedRun, { skipsCode: true }));
+    if (!hasLargeInputs(run))
+      return argumentColumns(await readInputs(storedRun, { skipsCode: true }));
     const record = await decodeValue(readFrames(storedRun.paths.inputColumns), { onlyData: true });
     const { sha256, columns } = record as ColumnsRecord;
     return sha256 === run.inputs.sha256 ? columns : undefined;

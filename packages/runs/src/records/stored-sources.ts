@@ -43,9 +43,9 @@ export async function pruneSources(
   paths: RunPaths,
   sources: readonly Source[],
 ): Promise<void> {
-  const kept = new Set(sources.map(({ sha256 }) => sha256));
+  const keptHashes = new Set(sources.map(({ sha256 }) => sha256));
   for (const name of await namesIn(paths.sources)) {
-    if (!kept.has(name)) await owner.delete(join(paths.sources, name));
+    if (!keptHashes.has(name)) await owner.delete(join(paths.sources, name));
   }
 }
 

@@ -1,14 +1,14 @@
 // Tracks whether any calls were killed for exceeding memory or time limits. Killed calls leave no
 // measurements, so the other calls' figures understate what the run needs.
-import type { LargerEntry } from "../records/journal.js";
+import type { LargerRetryEntry } from "../records/journal.js";
 
 // Match error messages, because they are the only evidence that the journals of all releases contain.
-const forMemory = [
+const memoryKillPatterns = [
   /^(?:CallKilledError|ExecutorDiedError|KilledWorker|PythonCrashError): .*memory/s,
   /^CommandFailedError: .*(?:killed by SIGKILL|exit code 137,)/s,
   /^(?:\w+: )?\w*MemoryError\b/,
 ];
-const forTime = /^C(?:all|ommand)TimeoutError: |^CallKilledError: .*time limit/;
+const timeKillPattern = /^C(?:all|ommand)TimeoutError: |^CallKilledError: .*time limit/;
 
 export class CallKills {
   /** A call was killed for memory or time, even if it has succeeded since. */
@@ -20,13 +20,13 @@ export class CallKills {
 
   /** @param error - the error's name and message */
   failed(id: number, error: string): void {
-    const isTime = forTime.test(error);
-    const isMemory = !isTime && forMemory.some((words) => words.test(error));
-    if (isMemory) this.lackMemory.add(id);
-    if (isMemory || isTime) this.any = true;
+    const isTimeKill = timeKillPattern.test(error);
+    const isMemoryKill = !isTimeKill && memoryKillPatterns.some((words) => words.test(error));
+    if (isMemoryKill) this.lackMemory.add(id);
+    if (isMemoryKill || isTimeKill) this.any = true;
   }
 
-  grown(id: number, { memoryBytes = 0 }: LargerEntry["size"] = {}): void {
+  grown(id: number, { memoryBytes = 0 }: LargerRetryEntry["size"] = {}): void {
     this.any = true;
     this.grownBytes = Math.max(this.grownBytes, memoryBytes);
     if (memoryBytes > 0) this.lackMemory.add(id);

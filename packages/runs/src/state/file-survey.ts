@@ -20,7 +20,7 @@ export class FileSurvey {
   readonly present = new Map<string, FileVersion | undefined>();
   readonly #table: FileTable;
   /** Files that the user has named or declared. Other files are not hashed if they are large. */
-  readonly #named = new Set<string>();
+  readonly #namedPaths = new Set<string>();
   #hashBytesLeft: number = rerunLimits.hashedHereBytes;
 
   constructor(table: FileTable) {
@@ -29,18 +29,18 @@ export class FileSurvey {
 
   /** Records the state of a path that the user has given. Returns whether it is, or used to be, a file. */
   lookAtNamed(path: string, stamp?: FileStamp): boolean {
-    const now = this.present.get(path) ?? stamp ?? stampOf(path);
-    if (now === undefined && this.#table.latest(path) === undefined) return false;
-    this.#named.add(path);
-    this.present.set(path, now && this.#table.withHash(path, now));
+    const version = this.present.get(path) ?? stamp ?? stampOf(path);
+    if (version === undefined && this.#table.latest(path) === undefined) return false;
+    this.#namedPaths.add(path);
+    this.present.set(path, version && this.#table.withHash(path, version));
     return true;
   }
 
   /** Records the state of a file that a call has opened or that is in a watched folder. */
   lookAt(path: string): void {
     if (this.present.has(path)) return;
-    const now = stampOf(path);
-    this.present.set(path, now && this.#table.withHash(path, now));
+    const version = stampOf(path);
+    this.present.set(path, version && this.#table.withHash(path, version));
   }
 
   /** Hashes a file, such as a script, immediately. Returns undefined if it is unreadable or too large. */
@@ -51,10 +51,10 @@ export class FileSurvey {
 
   /** Hashes the files whose stamps have changed but not their size. Call it before a plan is made. */
   async hashDoubtful(hashOnWorkers: HashFiles | undefined): Promise<void> {
-    const isDoubtful = (path: string) =>
+    const isAmbiguous = (path: string) =>
       this.#table.mayHaveContentOf(path, this.present.get(path) as FileStamp);
-    const large = await this.#hashSmall(this.#unhashed().filter(isDoubtful));
-    if (hashOnWorkers !== undefined) await this.#hashLarge(large, hashOnWorkers);
+    const largePaths = await this.#hashSmall(this.#unhashedPaths().filter(isAmbiguous));
+    if (hashOnWorkers !== undefined) await this.#hashLarge(largePaths, hashOnWorkers);
   }
 
   /**
@@ -63,50 +63,54 @@ export class FileSurvey {
    *
    * @returns the files that are left for {@link hashOnWorkers}
    */
-  hashRest(counts: (path: string) => boolean): Promise<string[]> {
-    return this.#hashSmall(this.#unhashed().filter(counts));
+  hashRest(isDependency: (path: string) => boolean): Promise<string[]> {
+    return this.#hashSmall(this.#unhashedPaths().filter(isDependency));
   }
 
   hashOnWorkers(paths: readonly string[], hashOnWorkers: HashFiles): Promise<void> {
     return this.#hashLarge(paths, hashOnWorkers);
   }
 
-  #unhashed(): string[] {
-    return [...this.present].flatMap(([path, now]) => {
-      if (now === undefined || now.sha256 !== undefined || now.names !== undefined) return [];
-      return this.#named.has(path) || now.bytes <= rerunLimits.hashedObservedBytes ? path : [];
+  #unhashedPaths(): string[] {
+    return [...this.present].flatMap(([path, version]) => {
+      if (version === undefined || version.sha256 !== undefined || version.names !== undefined)
+        return [];
+      return this.#namedPaths.has(path) || version.bytes <= rerunLimits.hashedObservedBytes
+        ? path
+        : [];
     });
   }
 
   /** Hashes files locally. Returns the named files that are too large for that. */
   async #hashSmall(paths: readonly string[]): Promise<string[]> {
-    const large: string[] = [];
+    const largePaths: string[] = [];
     for (const [at, path] of paths.entries()) {
       // Reading is synchronous, so yield regularly to let Ctrl-C through.
       if (at % rerunLimits.filesPerTurn === 0) await nextTurn();
-      if (!this.#hashLocally(path) && this.#named.has(path)) large.push(path);
+      if (!this.#hashLocally(path) && this.#namedPaths.has(path)) largePaths.push(path);
     }
-    return large;
+    return largePaths;
   }
 
   async #hashLarge(paths: readonly string[], hashOnWorkers: HashFiles): Promise<void> {
     const stamps = paths.length === 0 ? [] : await hashOnWorkers(paths);
     for (const [at, path] of paths.entries()) {
-      const now = this.present.get(path);
-      const current = stamps[at];
-      if (now && current && isUntouched(current, now)) this.#recordHash(path, current.sha256);
+      const version = this.present.get(path);
+      const workerStamp = stamps[at];
+      if (version && workerStamp && isUntouched(workerStamp, version))
+        this.#recordHash(path, workerStamp.sha256);
     }
   }
 
   /** Hashes one file locally. Returns false if it is too large. */
   #hashLocally(path: string): boolean {
-    const now = this.present.get(path);
-    if (now === undefined || now.sha256 !== undefined) return true;
-    if (now.bytes > Math.min(rerunLimits.hashedFileBytes, this.#hashBytesLeft)) return false;
-    this.#hashBytesLeft -= now.bytes;
+    const version = this.present.get(path);
+    if (version === undefined || version.sha256 !== undefined) return true;
+    if (version.bytes > Math.min(rerunLimits.hashedFileBytes, this.#hashBytesLeft)) return false;
+    this.#hashBytesLeft -= version.bytes;
     try {
       const sha256 = hash("sha256", readFileSync(path));
-      if (isUntouched(now, stampOf(path))) this.#recordHash(path, sha256);
+      if (isUntouched(version, stampOf(path))) this.#recordHash(path, sha256);
     } catch {
       // A program may be executable but not readable. It is then compared by its stamp alone.
     }

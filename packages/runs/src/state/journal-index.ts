@@ -10,7 +10,7 @@ import {
   entryIn,
   type FailedEntry,
   type JournalEntry,
-  type LargerEntry,
+  type LargerRetryEntry,
 } from "../records/journal.js";
 import { CallKills } from "./call-kills.js";
 
@@ -28,15 +28,15 @@ export interface CallEntries {
 }
 
 /** Stores the latest entry of one kind for each call. */
-class LastLines<Entry> {
+class LatestEntries<Entry> {
   readonly #entries: Map<number, Entry> | undefined;
   /** Each line's file offset plus one. 0 means that the call has no such line. */
   readonly #starts: Float64Array | undefined;
 
-  /** @param numbers - the upper bound on call numbers, to keep only offsets; undefined to keep the entries */
-  constructor(numbers: number | undefined) {
-    this.#entries = numbers === undefined ? new Map() : undefined;
-    this.#starts = numbers === undefined ? undefined : new Float64Array(numbers);
+  /** @param idLimit - the upper bound on call numbers, to keep only offsets; undefined to keep the entries */
+  constructor(idLimit: number | undefined) {
+    this.#entries = idLimit === undefined ? new Map() : undefined;
+    this.#starts = idLimit === undefined ? undefined : new Float64Array(idLimit);
   }
 
   set(id: number, entry: Entry, start: number): void {
@@ -69,30 +69,33 @@ export class JournalIndex {
   lastCallMs = 0;
   lastEndMs = 0;
   /** The latest failure or kill of each unfinished call, with its session. Filled only if entries are kept. */
-  readonly setbacks = new Map<number, (FailedEntry | LargerEntry) & { readonly session: number }>();
+  readonly setbacks = new Map<
+    number,
+    (FailedEntry | LargerRetryEntry) & { readonly session: number }
+  >();
   readonly kills = new CallKills();
   readonly #path: string;
-  readonly #numbers: number;
+  readonly #idLimit: number;
   readonly #keepsEntries: boolean;
-  readonly #done: LastLines<DoneEntry>;
-  readonly #failed: LastLines<FailedEntry>;
-  readonly #void = new Set<number>();
+  readonly #done: LatestEntries<DoneEntry>;
+  readonly #failed: LatestEntries<FailedEntry>;
+  readonly #outdatedIds = new Set<number>();
 
-  private constructor(path: string, numbers: number, keepsEntries: boolean) {
+  private constructor(path: string, idLimit: number, keepsEntries: boolean) {
     this.#path = path;
-    this.#numbers = numbers;
+    this.#idLimit = idLimit;
     this.#keepsEntries = keepsEntries;
-    this.#done = new LastLines(keepsEntries ? undefined : numbers);
-    this.#failed = new LastLines(keepsEntries ? undefined : numbers);
+    this.#done = new LatestEntries(keepsEntries ? undefined : idLimit);
+    this.#failed = new LatestEntries(keepsEntries ? undefined : idLimit);
   }
 
   /**
    * Reads a journal, skipping invalid lines. A missing journal counts as empty.
    *
-   * @param numbers - the exclusive upper bound on call numbers
+   * @param idLimit - the exclusive upper bound on call numbers
    */
-  static async read(path: string, numbers: number, keepsEntries: boolean): Promise<JournalIndex> {
-    const index = new JournalIndex(path, numbers, keepsEntries);
+  static async read(path: string, idLimit: number, keepsEntries: boolean): Promise<JournalIndex> {
+    const index = new JournalIndex(path, idLimit, keepsEntries);
     if (!existsNow(path)) return index;
     const fd = openSync(path, "r");
     try {
@@ -118,7 +121,7 @@ export class JournalIndex {
     } else if (entry.state === "ended") {
       if (this.isOpen && entry.outcome !== "detached") this.lastEndMs = entry.t;
       this.isOpen = false;
-    } else if (entry.i < this.#numbers) this.#addCall(entry, start);
+    } else if (entry.i < this.#idLimit) this.#addCall(entry, start);
   }
 
   #addCall(entry: Extract<JournalEntry, { i: number }>, start: number): void {
@@ -126,14 +129,14 @@ export class JournalIndex {
     this.end = Math.max(this.end, i + 1);
     if (entry.state === "outdated") {
       this.#done.delete(i);
-      this.#void.add(i);
+      this.#outdatedIds.add(i);
       return;
     }
     this.lastCallMs = Math.max(this.lastCallMs, entry.t);
     if (entry.state === "done") {
       this.#done.set(i, entry, start);
       this.#failed.delete(i);
-      this.#void.delete(i);
+      this.#outdatedIds.delete(i);
       this.setbacks.delete(i);
       this.kills.done(i);
       return;
@@ -155,7 +158,7 @@ export class JournalIndex {
       return ids.map((id) => ({
         done: this.#done.get(id, readAt),
         failed: this.#failed.get(id, readAt),
-        isVoid: this.#void.has(id),
+        isVoid: this.#outdatedIds.has(id),
       }));
     } finally {
       if (fd !== undefined) closeSync(fd);
@@ -166,9 +169,9 @@ export class JournalIndex {
 /** Reads one or more complete lines from an offset. Returns an empty buffer if no complete line is left. */
 function readLines(fd: number, start: number, bytes: number): Buffer {
   const buffer = Buffer.allocUnsafe(bytes);
-  const read = buffer.subarray(0, readSync(fd, buffer, 0, bytes, start));
-  const end = read.lastIndexOf(newline) + 1;
-  return end === 0 && read.length === bytes
+  const chunk = buffer.subarray(0, readSync(fd, buffer, 0, bytes, start));
+  const end = chunk.lastIndexOf(newline) + 1;
+  return end === 0 && chunk.length === bytes
     ? readLines(fd, start, 2 * bytes)
-    : read.subarray(0, end);
+    : chunk.subarray(0, end);
 }

@@ -4,9 +4,10 @@
 import { join } from "node:path";
 import { statNow } from "@acme/runtime/files";
 import { addTo } from "@acme/runtime/values";
-import { isFileName, type WrittenResult } from "../files/result-files.js";
+import type { WrittenResult } from "../files/result-files.js";
+import { isFileName } from "../files/result-names.js";
 import type { PackRecord, ResultNotes } from "../packs/pack-format.js";
-import { notesOf, scanPack } from "../packs/pack-reader.js";
+import { readNotes, scanPack } from "../packs/pack-reader.js";
 import type { DoneEntry } from "../records/journal.js";
 import type { StoredRun } from "../records/run-file.js";
 
@@ -21,21 +22,21 @@ export class PackListing {
     this.#folder = folder;
   }
 
-  /** @param numbers - the exclusive upper bound on call numbers */
+  /** @param idLimit - the exclusive upper bound on call numbers */
   static async read(
     { run, paths }: StoredRun,
     packs: readonly string[],
-    numbers: number,
+    idLimit: number,
   ): Promise<PackListing> {
     const listing = new PackListing(paths.payload);
     const location = { folder: paths.payload, name: paths.name, runId: run.runId };
-    const take = (record: PackRecord) => {
-      if (record.id >= numbers || record.revision > (run.revision ?? 0)) return;
+    const addRecord = (record: PackRecord) => {
+      if (record.id >= idLimit || record.revision > (run.revision ?? 0)) return;
       addTo(listing.#byCall, record.id, record);
       listing.end = Math.max(listing.end, record.id + 1);
     };
     for (const pack of packs)
-      listing.#modifiedMs.set(pack, (await scanPack(location, pack, take)) ?? 0);
+      listing.#modifiedMs.set(pack, (await scanPack(location, pack, addRecord)) ?? 0);
     return listing;
   }
 
@@ -55,7 +56,7 @@ export class PackListing {
    * @throws errors of the file system
    */
   resultIn(record: PackRecord): WrittenResult | undefined {
-    const { apartBytes, ...written } = JSON.parse(notesOf(this.#folder, record)) as ResultNotes;
+    const { apartBytes, ...written } = JSON.parse(readNotes(this.#folder, record)) as ResultNotes;
     // The pack is untrusted, and these names are copied into the journal.
     if (![written.file, ...(written.apart ?? [])].every(isFileName)) return undefined;
     const { pack, at } = record;
@@ -67,8 +68,10 @@ export class PackListing {
     const { pack, at, revision } = record;
     if (revision !== entry.revision) return undefined;
     // The header's size and checksum cover all files of a result, so read the notes if there are several.
-    const found = entry.apart ? this.resultIn(record) : { ...record, packed: { pack, at } };
-    return found?.bytes === entry.bytes && found.crc32 === entry.crc32 ? found.packed : undefined;
+    const candidate = entry.apart ? this.resultIn(record) : { ...record, packed: { pack, at } };
+    return candidate?.bytes === entry.bytes && candidate.crc32 === entry.crc32
+      ? candidate.packed
+      : undefined;
   }
 }
 

@@ -9,19 +9,14 @@
 import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { crc32 } from "node:zlib";
-import { statCached, statNow, unlessGone } from "@acme/runtime/files";
+import { ignoreIfGone, statCached, statNow } from "@acme/runtime/files";
 import { ContainerResults } from "../container/held-results.js";
 import { taskIdAt } from "../core/match-calls.js";
 import { countsUnder } from "../core/plan.js";
 import type { ResultInfo } from "../core/plan-types.js";
 import { readStart } from "../files/frame-files.js";
-import {
-  checksum,
-  describeResult,
-  isFileName,
-  payloadFile,
-  type WrittenResult,
-} from "../files/result-files.js";
+import { checksum, describeResult, type WrittenResult } from "../files/result-files.js";
+import { isFileName, payloadFile } from "../files/result-names.js";
 import { resultLimits, storageLimits } from "../limits.js";
 import type { PackRecord } from "../packs/pack-format.js";
 import { isIntact } from "../packs/pack-reader.js";
@@ -126,16 +121,16 @@ export class RunState {
     { streams = false }: { readonly streams?: boolean } = {},
   ): Promise<RunState> {
     const { run, paths, calls } = storedRun;
-    const numbers = (run.count ?? storageLimits.callsOnDisk) + calls.removed.length;
-    const payload = await ResultListing.read(paths.payload, paths.name, numbers);
+    const idLimit = (run.count ?? storageLimits.callsOnDisk) + calls.removed.length;
+    const payload = await ResultListing.read(paths.payload, paths.name, idLimit);
     const staging: [number, ResultListing][] = [];
     for (const revision of payload.stagedRevisions.sort((a, b) => b - a)) {
       if (revision > (run.revision ?? 0)) continue;
       const folder = stagingFolder(paths, revision);
-      staging.push([revision, await ResultListing.read(folder, paths.name, numbers)]);
+      staging.push([revision, await ResultListing.read(folder, paths.name, idLimit)]);
     }
-    const journal = await JournalIndex.read(paths.journal, numbers, !streams);
-    const packs = await PackListing.read(storedRun, payload.packs, numbers);
+    const journal = await JournalIndex.read(paths.journal, idLimit, !streams);
+    const packs = await PackListing.read(storedRun, payload.packs, idLimit);
     return new RunState(storedRun, { journal, payload, packs, staging });
   }
 
@@ -165,61 +160,61 @@ export class RunState {
   /** Returns the state of the calls at the given positions. */
   callsAt(positions: readonly number[], checks: FileChecks = {}): Promise<CallState[]> {
     const ids = positions.map((at) => taskIdAt(this.storedRun.calls, at));
-    return this.#callsOf(ids, positions, checks);
+    return this.#loadCalls(ids, positions, checks);
   }
 
   /** Returns the state of all calls, by position. */
   async calls(checks: FileChecks = {}): Promise<CallState[]> {
-    const all: CallState[] = [];
+    const states: CallState[] = [];
     for (let from = 0; from < this.count; from += resultLimits.callsAtOnce) {
       const length = Math.min(resultLimits.callsAtOnce, this.count - from);
       const positions = Array.from({ length }, (_, k) => from + k);
-      all.push(...(await this.callsAt(positions, checks)));
+      states.push(...(await this.callsAt(positions, checks)));
       // File checks are synchronous, so yield regularly to let heartbeats go out.
       await nextTurn();
     }
-    return all;
+    return states;
   }
 
   /** The calls that are no longer among the inputs. */
   removedCalls(checks: FileChecks = {}): Promise<CallState[]> {
     const ids = this.storedRun.calls.removed.map(({ id }) => id);
-    return this.#callsOf(ids, [], checks);
+    return this.#loadCalls(ids, [], checks);
   }
 
-  async #callsOf(ids: readonly number[], positions: readonly number[], checks: FileChecks) {
+  async #loadCalls(ids: readonly number[], positions: readonly number[], checks: FileChecks) {
     const entries = this.journal.entriesOf(ids);
-    const found = ids.map((id, k) => this.#usualResult(id, entries[k] as CallEntries, checks));
-    const others = [...found.keys()].filter((k) => found[k] === undefined);
-    await forEachFile(others, async (k) => {
+    const lookups = ids.map((id, k) => this.#findResultFast(id, entries[k] as CallEntries, checks));
+    const unresolved = [...lookups.keys()].filter((k) => lookups[k] === undefined);
+    await forEachFile(unresolved, async (k) => {
       const call = { id: ids[k] as number, at: positions[k], ...(entries[k] as CallEntries) };
-      found[k] = await this.#find(call, checks);
+      lookups[k] = await this.#find(call, checks);
     });
     return ids.map((id, k): CallState => {
-      const { result: newest, broken } = found[k] as ResultLookup;
+      const { result: newest, broken } = lookups[k] as ResultLookup;
       const { done: entry, failed } = entries[k] as CallEntries;
-      const counts = newest !== undefined && countsUnder(this.#accepted, id, newest.revision);
-      const [result, failure] = counts ? [newest, undefined] : [undefined, failed];
+      const isValid = newest !== undefined && countsUnder(this.#accepted, id, newest.revision);
+      const [result, failure] = isValid ? [newest, undefined] : [undefined, failed];
       return { id, at: positions[k], newest, result, failure, entry, broken };
     });
   }
 
   /** A synchronous fast path for the usual case, in which the result file matches its journal entry. */
-  #usualResult(id: number, { done }: CallEntries, checks: FileChecks): ResultLookup | undefined {
-    if (this.#isPacked) return done && this.#usualRecord(done, checks);
+  #findResultFast(id: number, { done }: CallEntries, checks: FileChecks): ResultLookup | undefined {
+    if (this.#isPacked) return done && this.#findRecordFast(done, checks);
     if (done === undefined || this.payload.fileOf(id, done.file) !== done.file) return undefined;
     if (this.staging.some(([, listing]) => listing.fileOf(id) !== undefined)) return undefined;
     // A stale cached size is harmless, because `#find` then checks the file properly.
     const stats = statCached(join(this.payload.folder, done.file));
     if (stats?.size !== done.bytes || this.#needsChecksum(stats.mtimeMs, checks)) return undefined;
-    return { result: this.#resultOf(done, "payload", this.payload.folder) };
+    return { result: this.#toStoredResult(done, "payload", this.payload.folder) };
   }
 
   get #isPacked(): boolean {
     return this.storedRun.run.output === "packed";
   }
 
-  #usualRecord(done: DoneEntry, checks: FileChecks): ResultLookup | undefined {
+  #findRecordFast(done: DoneEntry, checks: FileChecks): ResultLookup | undefined {
     const [record] = this.packs.recordsOf(done.i);
     if (record === undefined || done.apart !== undefined) return undefined;
     if (this.#needsChecksum(this.packs.modifiedMs(record), checks)) return undefined;
@@ -232,16 +227,17 @@ export class RunState {
   }
 
   async #find(call: Call, checks: FileChecks): Promise<ResultLookup> {
-    const inFile = this.#isPacked
-      ? ((await this.#inPacks(call, checks).catch(unlessGone)) ?? {})
-      : await this.#inPayload(call, checks);
-    const inPlace = inFile.result ?? (await this.#inContainer(call));
+    const fileLookup = this.#isPacked
+      ? ((await this.#findInPacks(call, checks).catch(ignoreIfGone)) ?? {})
+      : await this.#findInPayload(call, checks);
+    const placedResult = fileLookup.result ?? (await this.#findInContainer(call));
     // A staged result of the same revision comes from a second attempt, and the first result wins.
-    const result = (await this.#findStaged(call, inPlace?.revision ?? -1, checks)) ?? inPlace;
-    return { ...inFile, ...(result && { result }) };
+    const result =
+      (await this.#findStaged(call, placedResult?.revision ?? -1, checks)) ?? placedResult;
+    return { ...fileLookup, ...(result && { result }) };
   }
 
-  async #inPayload(call: Call, checks: FileChecks): Promise<ResultLookup> {
+  async #findInPayload(call: Call, checks: FileChecks): Promise<ResultLookup> {
     const { id, done, isVoid } = call;
     const { folder } = this.payload;
     const file = isVoid ? undefined : this.payload.fileOf(id, done?.file);
@@ -250,14 +246,19 @@ export class RunState {
     const path = join(folder, file);
     const journalEntry = done?.file === file ? done : undefined;
     if (journalEntry?.bytes === stats.size) {
-      const isQuick = checks.blocking && stats.size <= storageLimits.smallBytes;
-      const read = () => (isQuick ? crc32(readStart(path).bytes) : checksum(path));
+      const readsSync = checks.blocking && stats.size <= storageLimits.smallBytes;
+      const read = () => (readsSync ? crc32(readStart(path).bytes) : checksum(path));
       const sum = this.#needsChecksum(stats.mtimeMs, checks) ? await read() : journalEntry.crc32;
       if (sum === journalEntry.crc32)
-        return { result: this.#resultOf(journalEntry, "payload", folder) };
+        return { result: this.#toStoredResult(journalEntry, "payload", folder) };
       return { broken: { path, problem: "checksum", bytes: journalEntry.bytes } };
     }
-    const result = await this.#unknown(folder, file, await this.#revisionOfUnknown(call), checks);
+    const result = await this.#describeUnjournaled(
+      folder,
+      file,
+      await this.#inferRevision(call),
+      checks,
+    );
     if (result !== undefined) return { result };
     return {
       broken: { path, problem: journalEntry ? "size" : "structure", bytes: journalEntry?.bytes },
@@ -268,19 +269,21 @@ export class RunState {
    * Finds a call's result in the packs, which also contain superseded records. Accepts only the record that
    * the journal describes, or one from a later revision whose worker outlived the run's owner.
    */
-  async #inPacks({ id, done }: Call, checks: FileChecks): Promise<ResultLookup> {
+  async #findInPacks({ id, done }: Call, checks: FileChecks): Promise<ResultLookup> {
     const { folder } = this.payload;
     let broken: BrokenFile | undefined;
     for (const record of this.packs.recordsOf(id)) {
       if (done === undefined || record.revision > this.#revisionOf(done)) {
-        const result = (await isIntact(folder, record)) ? this.#unknownIn(record) : undefined;
+        const result = (await isIntact(folder, record))
+          ? this.#describePackRecord(record)
+          : undefined;
         if (result !== undefined) return { result };
         continue;
       }
       const result = this.#matchingResult(record, done);
       if (result === undefined) continue;
-      const isChecked = this.#needsChecksum(this.packs.modifiedMs(record), checks);
-      if (!isChecked || (await isIntact(folder, record))) return { result };
+      const needsChecksum = this.#needsChecksum(this.packs.modifiedMs(record), checks);
+      if (!needsChecksum || (await isIntact(folder, record))) return { result };
       const path = join(folder, record.pack);
       broken = { path, problem: "checksum", bytes: done.bytes, packed: done.file };
     }
@@ -291,14 +294,14 @@ export class RunState {
   #matchingResult(record: PackRecord, done: DoneEntry): StoredResult | undefined {
     const packed = this.packs.placeOf(done, record);
     if (packed === undefined) return undefined;
-    const result = this.#resultOf(done, "payload", this.payload.folder);
+    const result = this.#toStoredResult(done, "payload", this.payload.folder);
     return { ...result, written: { ...result.written, packed } };
   }
 
-  #unknownIn(record: PackRecord): StoredResult | undefined {
+  #describePackRecord(record: PackRecord): StoredResult | undefined {
     const written = this.packs.resultIn(record);
     const { revision, timeMs: endedMs } = record;
-    const codeHash = written?.codeHash ?? this.#codeOf(revision);
+    const codeHash = written?.codeHash ?? this.#codeHashAt(revision);
     const { folder } = this.payload;
     return (
       written && {
@@ -318,7 +321,7 @@ export class RunState {
    * do workers write directly to the payload folder. But if the call is pending and the current container
    * shows it as done, the result is from the current revision.
    */
-  async #revisionOfUnknown({ id, at }: Call): Promise<number> {
+  async #inferRevision({ id, at }: Call): Promise<number> {
     const isPending = at !== undefined && this.#accepted.pending.has(id);
     return isPending && (await this.held())?.shows(at) ? this.#accepted.revision : 0;
   }
@@ -337,15 +340,15 @@ export class RunState {
       const matchesJournal =
         journalEntry && (await checksumOrNone(join(listing.folder, file))) === journalEntry.crc32;
       if (journalEntry && matchesJournal)
-        return this.#resultOf(journalEntry, "staging", listing.folder);
-      const result = await this.#unknown(listing.folder, file, revision, checks);
+        return this.#toStoredResult(journalEntry, "staging", listing.folder);
+      const result = await this.#describeUnjournaled(listing.folder, file, revision, checks);
       if (result !== undefined) return { ...result, place: "staging" };
     }
     return undefined;
   }
 
   /** Describes a file that has no journal entry, because its worker outlived the run's owner. */
-  async #unknown(
+  async #describeUnjournaled(
     folder: string,
     file: string,
     revision: number,
@@ -354,17 +357,19 @@ export class RunState {
     // Without fsync, a file may have its headers but not its data. Only a checksum in the journal would
     // reveal that.
     if (!this.storedRun.run.fsync && !trustsUnsynced) return undefined;
-    const found = await describeResult(folder, file, this.storedRun.run.runId).catch(unlessGone);
+    const description = await describeResult(folder, file, this.storedRun.run.runId).catch(
+      ignoreIfGone,
+    );
     const stats = statNow(join(folder, file));
     // The names of additional files come from the untrusted file itself, and are later moved and deleted.
-    if (!found || !stats || !(found.apart ?? []).every(isFileName)) return undefined;
-    const { codeHash = this.#codeOf(revision) } = found;
-    const written = { ...found, codeHash };
+    if (!description || !stats || !(description.apart ?? []).every(isFileName)) return undefined;
+    const { codeHash = this.#codeHashAt(revision) } = description;
+    const written = { ...description, codeHash };
     const endedMs = Math.ceil(stats.mtimeMs);
     return { written, revision, codeHash, endedMs, place: "payload", folder, entry: undefined };
   }
 
-  async #inContainer(call: Call): Promise<StoredResult | undefined> {
+  async #findInContainer(call: Call): Promise<StoredResult | undefined> {
     const { id, at, done, isVoid } = call;
     // The container has only an object's fields, so it cannot replace the object's file.
     if (at === undefined || isVoid || (done && done.shapes === undefined)) return undefined;
@@ -373,12 +378,12 @@ export class RunState {
     const containerResults = await this.held();
     if (!containerResults?.holds(at)) return undefined;
     const { folder } = this.payload;
-    if (done !== undefined) return this.#resultOf(done, "container", folder);
+    if (done !== undefined) return this.#toStoredResult(done, "container", folder);
     const shapes = await containerResults.shapesAt(at);
     if (shapes.length === 0) return undefined;
-    const revision = await this.#revisionOfUnknown(call);
+    const revision = await this.#inferRevision(call);
     const apart = this.payload.partsOf(id);
-    const codeHash = this.#codeOf(revision);
+    const codeHash = this.#codeHashAt(revision);
     const file = payloadFile(this.storedRun.paths.name, id);
     const written = { file, bytes: 0, crc32: 0, shapes, codeHash, ...(apart[0] && { apart }) };
     const endedMs = this.lastWriteMs;
@@ -390,15 +395,15 @@ export class RunState {
   }
 
   /** Returns the code hash of a revision, for results that do not record their own. */
-  #codeOf(revision: number): string {
+  #codeHashAt(revision: number): string {
     const { code } = this.storedRun.run;
     return (code.findLast((one) => (one.revision ?? 0) <= revision) ?? code[0])?.sha256 ?? "";
   }
 
-  #resultOf(entry: DoneEntry, location: StoredResult["place"], folder: string): StoredResult {
+  #toStoredResult(entry: DoneEntry, location: StoredResult["place"], folder: string): StoredResult {
     const { file, bytes, crc32, shapes, dtype, apart, names, types, t: endedMs } = entry;
     const revision = this.#revisionOf(entry);
-    const codeHash = entry.code || this.#codeOf(revision);
+    const codeHash = entry.code || this.#codeHashAt(revision);
     const written: WrittenResult = {
       file,
       bytes,
@@ -417,7 +422,7 @@ export class RunState {
 type Call = CallEntries & Pick<CallState, "id" | "at">;
 
 /** Tolerates a missing file, because the owner of a live run may move it at any time. */
-const checksumOrNone = (path: string) => checksum(path).catch(unlessGone);
+const checksumOrNone = (path: string) => checksum(path).catch(ignoreIfGone);
 
 /** Returns the minimum number of calls that these results imply. */
 export function callsIn(results: ReadonlyMap<number, unknown>): number {

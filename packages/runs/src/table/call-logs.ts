@@ -8,7 +8,7 @@ import { PackedLogs } from "../packs/packed-logs.js";
 import type { StoredRun } from "../records/run-file.js";
 
 /** The logs of a packed run, and the packs that they are in. */
-export async function packedLogsOf({ run, paths }: StoredRun) {
+export async function readPackedLogs({ run, paths }: StoredRun) {
   const location = { folder: paths.logs, name: paths.name, runId: run.runId };
   const packs = (await namesIn(paths.logs)).filter((file) => isPackOf(paths.name, file));
   return { place: location, packs, logs: await PackedLogs.read(location, packs) };
@@ -25,21 +25,21 @@ export function logReader(
   { lastBytes = Number.POSITIVE_INFINITY }: { readonly lastBytes?: number } = {},
 ): (id: number) => Promise<string> {
   const { logs: folder, name } = storedRun.paths;
-  let packed: ReturnType<typeof packedLogsOf> | undefined;
+  let packedLogs: ReturnType<typeof readPackedLogs> | undefined;
   return async (id) => {
     if (storedRun.rules.kind === "packed") {
-      packed ??= packedLogsOf(storedRun);
-      const text = (await packed).logs.textOf(id);
+      packedLogs ??= readPackedLogs(storedRun);
+      const text = (await packedLogs).logs.readText(id);
       return text.length > lastBytes ? `…${text.slice(-lastBytes)}` : text;
     }
-    return endOfFile(join(folder, `${name}_${id}.log`), lastBytes).catch((error: unknown) => {
+    return readFileTail(join(folder, `${name}_${id}.log`), lastBytes).catch((error: unknown) => {
       if (isGone(error)) return "";
       throw error;
     });
   };
 }
 
-async function endOfFile(path: string, bytes: number): Promise<string> {
+async function readFileTail(path: string, bytes: number): Promise<string> {
   // Do not follow links. In another user's run, one could leak the reader's own files into a report.
   const file = await open(path, constants.O_RDONLY | constants.O_NOFOLLOW);
   try {

@@ -3,7 +3,7 @@
 
 import { shortenEnd } from "@acme/runtime/text";
 import { isWholeFloat } from "@acme/runtime/values";
-import { fieldsOf, scalarOf } from "../container/fields.js";
+import { flattenFields, toScalar } from "../container/fields.js";
 import { argumentsText, isSmallJson } from "../inputs/arguments-text.js";
 import {
   argumentsAt,
@@ -33,38 +33,40 @@ export async function readInputFields(
   count: number,
 ): Promise<InputFields | undefined> {
   const inputs = await readInputs(storedRun, { skipsCode: true }).catch(() => undefined);
-  if (inputs !== undefined) return fieldsOfInputs(inputs);
+  if (inputs !== undefined) return createInputFields(inputs);
   const columns = (await givenArguments(storedRun, count))?.map((column) => {
     return { name: column.name, values: plainEntries(column, count) };
   });
-  return columns && ((at) => columns.flatMap(({ name, values }) => fieldsOf(values[at], [name])));
+  return (
+    columns && ((at) => columns.flatMap(({ name, values }) => flattenFields(values[at], [name])))
+  );
 }
 
-function fieldsOfInputs(inputs: CallInputs): InputFields {
+function createInputFields(inputs: CallInputs): InputFields {
   const { layout } = inputs;
   const names = argumentNames(inputs);
   // Shared values are repeated in every row, so long strings are shortened.
-  const shared = shownArguments(layout, layout.arguments).map((source, k) => {
+  const sharedFields = shownArguments(layout, layout.arguments).map((source, k) => {
     if (source.from !== "shared") return undefined;
-    return fieldsOf(inputs.shared[source.at], [names[k] as string]).map(({ path, value }) => {
-      const cell = cellOf(layout.isLabelled ? fullLabel(value) : value);
+    return flattenFields(inputs.shared[source.at], [names[k] as string]).map(({ path, value }) => {
+      const cell = toCell(layout.isLabelled ? fullLabel(value) : value);
       const isText = typeof cell === "string";
       return { path, value: isText ? shortenEnd(cell, storageLimits.inputChars) : cell };
     });
   });
-  const passed = passedCount(inputs);
-  const ownFields = (value: unknown, k: number): TableField[] => {
-    const fields = fieldsOf(value, [names[k] as string]);
+  const passedArgCount = passedCount(inputs);
+  const perCallFields = (value: unknown, k: number): TableField[] => {
+    const fields = flattenFields(value, [names[k] as string]);
     if (!layout.isLabelled) return fields;
     return fields.map(({ path, value }) => ({
       path,
       value: fullLabel(value),
-      isExtra: k >= passed,
+      isExtra: k >= passedArgCount,
     }));
   };
   const fieldsAt = (at: number) =>
     shownArguments(layout, argumentsAt(inputs, at)).flatMap(
-      (value, k) => shared[k] ?? ownFields(value, k),
+      (value, k) => sharedFields[k] ?? perCallFields(value, k),
     );
   const isShared = ([name, field]: readonly string[]) => {
     const source = layout.arguments[names.indexOf(name as string)];
@@ -75,7 +77,7 @@ function fieldsOfInputs(inputs: CallInputs): InputFields {
 }
 
 /**
- * Formats a list label in full. {@link cellOf} shortens long lists and those with NaN, so distinct ones
+ * Formats a list label in full. {@link toCell} shortens long lists and those with NaN, so distinct ones
  * could look equal.
  */
 const fullLabel = (label: unknown): unknown =>
@@ -85,10 +87,10 @@ const fullLabel = (label: unknown): unknown =>
  * Converts a value to a table cell. Scalars and short plain data are kept, and anything else is described
  * as text.
  */
-export function cellOf(value: unknown): unknown {
+export function toCell(value: unknown): unknown {
   if (value === undefined || value === null) return null;
   if (isWholeFloat(value)) return value;
-  const scalar = scalarOf(value);
+  const scalar = toScalar(value);
   if (scalar !== undefined) return scalar;
   const isShort = ArrayBuffer.isView(value) && value.byteLength <= resultLimits.cellBytes;
   const plain = isShort && "length" in value ? Array.from(value as Uint8Array) : value;

@@ -2,9 +2,9 @@
 // code.
 import { convert, type NDArray } from "@acme/hdf5";
 import { orElse, sizeOf } from "@acme/runtime/values";
-import { arrayIn, objectFiles, readFields } from "../container/object-files.js";
+import { objectFiles, readFields, tryAsArray } from "../container/object-files.js";
 import type { CallState, RunState, StoredResult } from "../state/run-state.js";
-import { arrayShapes, arraysOf } from "./stored-calls.js";
+import { arrayShapes, readCallArrays } from "./stored-calls.js";
 
 export interface NumericArray {
   readonly name: string;
@@ -24,15 +24,15 @@ export async function numericArrays(state: RunState, call: CallState): Promise<N
   );
   // The numbers of a Python tuple are columns already.
   const hasOutputs = outputs.length > 0 && written.types?.columns === undefined;
-  const found: [string, NDArray | undefined][] = hasOutputs
-    ? [...(await arraysOf(state, call, outputs))]
+  const namedArrays: [string, NDArray | undefined][] = hasOutputs
+    ? [...(await readCallArrays(state, call, outputs))]
     : [];
   for (const file of objectFiles(folder, written)) {
     for (const { path, value } of readFields(file, { readsAll: true }).fields) {
-      if (typeof value === "object") found.push([path.join("."), arrayIn(value)]);
+      if (typeof value === "object") namedArrays.push([path.join("."), tryAsArray(value)]);
     }
   }
-  return found.flatMap(([name, array]) => {
+  return namedArrays.flatMap(([name, array]) => {
     const size = array === undefined ? 0 : sizeOf(array.shape);
     // Skip complex arrays, whose data has two entries per element.
     if (array === undefined || size < 2 || array.data.length !== size) return [];

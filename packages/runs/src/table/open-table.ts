@@ -18,25 +18,27 @@ export async function openTable(state: RunState, calls?: readonly CallState[]): 
   const { storedRun } = state;
   const inputs = await readInputFields(storedRun, state.count);
   const table = await TableRows.survey(state, inputs ?? (() => []), calls);
-  const runWarnings = [...warningsOf(storedRun.run), ...(inputs ? [] : [withoutInputs])];
+  const runWarnings = [...warningsOf(storedRun.run), ...(inputs ? [] : [noInputsWarning])];
   const warnings = [
     ...runWarnings,
-    ...(table.hasTooMany ? [tooManyFields] : []),
-    ...(table.unshown.length > 0 ? [unshownText(table.unshown)] : []),
-    ...(table.partlyShown.length > 0 ? [unshownText(table.partlyShown, " for some calls")] : []),
+    ...(table.hasTooMany ? [tooManyFieldsWarning] : []),
+    ...(table.unshown.length > 0 ? [omittedColumnsText(table.unshown)] : []),
+    ...(table.partlyShown.length > 0
+      ? [omittedColumnsText(table.partlyShown, " for some calls")]
+      : []),
   ];
   return { state, table, warnings, runWarnings };
 }
 
-function unshownText(names: readonly string[], location = ""): string {
-  const more = names.length > resultLimits.columnsTold ? ", …" : "";
-  const listed = names.slice(0, resultLimits.columnsTold).join(", ") + more;
+function omittedColumnsText(names: readonly string[], qualifier = ""): string {
+  const ellipsis = names.length > resultLimits.columnsTold ? ", …" : "";
+  const nameList = names.slice(0, resultLimits.columnsTold).join(", ") + ellipsis;
   const reason = "it shows only single numbers, texts and times; the results are complete";
-  return `the table leaves out ${listed}${location}: ${reason}`;
+  return `the table leaves out ${nameList}${qualifier}: ${reason}`;
 }
 
-const withoutInputs =
+const noInputsWarning =
   "the table has no inputs: those of a generator are recorded when the run ends, and very large ones " +
   "when this version starts the map";
 
-const tooManyFields = `the table has only the first ${resultLimits.fields} fields of inputs or results`;
+const tooManyFieldsWarning = `the table has only the first ${resultLimits.fields} fields of inputs or results`;

@@ -21,12 +21,17 @@ export async function prefetch(
 ): Promise<Map<StoredResult, Buffer>> {
   const contents = new Map<StoredResult, Buffer>();
   await forEachFile(results.filter(isSmallFile), async (result) => {
-    const content = await contentOf(result).catch(() => undefined);
+    const content = await readContent(result).catch(() => undefined);
     if (content?.length === result.written.bytes) contents.set(result, content);
   });
-  const packed = results.filter(({ place, written }) => place !== "container" && written.packed);
-  for (const together of groupBy(packed, ({ written }) => written.packed?.pack).values()) {
-    for (const [result, content] of orElse(() => readBatch(together), []))
+  const packedResults = results.filter(
+    ({ place, written }) => place !== "container" && written.packed,
+  );
+  for (const packResults of groupBy(
+    packedResults,
+    ({ written }) => written.packed?.pack,
+  ).values()) {
+    for (const [result, content] of orElse(() => readBatch(packResults), []))
       contents.set(result, content);
   }
   return contents;
@@ -54,7 +59,7 @@ const isSmallFile = ({ place, written }: StoredResult): boolean =>
   written.packed === undefined &&
   written.bytes <= storageLimits.smallBytes;
 
-async function contentOf({ folder, written }: StoredResult): Promise<Buffer> {
+async function readContent({ folder, written }: StoredResult): Promise<Buffer> {
   // Only the read is asynchronous. `readFile` makes four trips to the thread pool, which cost what they save.
   const file = openSync(join(folder, written.file), "r");
   try {

@@ -24,29 +24,30 @@ interface StackedOutput {
   readonly units: string | null;
 }
 
-export async function pythonLayoutOf(opened: OpenTable): Promise<PythonLayout> {
-  const { table, runWarnings } = opened;
+export async function buildPythonLayout(openedTable: OpenTable): Promise<PythonLayout> {
+  const { table, runWarnings } = openedTable;
   return {
     inputs: table.inputSources.map((one) => ({ ...one, isShared: table.isShared(one.path) })),
     results: table.resultSources,
-    stacked: await stackedOutputOf(opened),
+    stacked: await describeStackedOutput(openedTable),
     warnings: runWarnings,
   };
 }
 
-async function stackedOutputOf({ state, table }: OpenTable): Promise<StackedOutput | null> {
+async function describeStackedOutput({ state, table }: OpenTable): Promise<StackedOutput | null> {
   const { rules, paths } = state.storedRun;
   if (rules.layout === null) return null;
   const { slot, stackAt } = rules.layout;
   const attributes = await decodeValue(readFrames(paths.attributes), { onlyData: true });
-  const given = attributes as { result_dims?: readonly string[]; result_units?: string };
-  const dims = given.result_dims ?? Array.from({ length: slot.length + 1 }, (_, k) => `dim_${k}`);
+  const resultAttributes = attributes as { result_dims?: readonly string[]; result_units?: string };
+  const dims =
+    resultAttributes.result_dims ?? Array.from({ length: slot.length + 1 }, (_, k) => `dim_${k}`);
   const longest = Math.ceil(table.largestFirstOutput / (sizeOf(slot.filter(Number.isFinite)) || 1));
   const varyingAxis = slot.indexOf(Number.POSITIVE_INFINITY);
   return {
     shape: slot.map((size, k) => (k === varyingAxis ? longest : size)),
     varyingAxis: varyingAxis < 0 ? null : varyingAxis,
     dims: dims.filter((_, k) => k !== stackAt),
-    units: given.result_units ?? null,
+    units: resultAttributes.result_units ?? null,
   };
 }

@@ -6,7 +6,7 @@ import { storedFile } from "../files/stored-files.js";
 import type { StoredRun } from "../records/run-file.js";
 import { RunState, type StoredResult } from "../state/run-state.js";
 import { type RunResults, readResults } from "./read-results.js";
-import { arrayShapes, arraysOf, finishedCall } from "./stored-calls.js";
+import { arrayShapes, finishedCall, readCallArrays } from "./stored-calls.js";
 
 /** One result, ready to be pickled for Python. */
 export interface ResultForPython {
@@ -48,10 +48,10 @@ export class PythonValues {
       if (types === undefined)
         return this.#pickleConverted(call.id, (shapes?.length ?? 1) + apart.length);
       const names = [...arrayShapes(written).keys()];
-      const arrays = await arraysOf(this.#state, call, names);
+      const arrays = await readCallArrays(this.#state, call, names);
       const datasets = names.map((name) => arrays.get(name));
       // Convert fixed-width text, for which Python has no type, to ordinary strings.
-      return pickleOf(
+      return toPickle(
         datasets.map((one) => (Array.isArray(one?.data) ? { ...one, dtype: "str" } : one)),
       );
     };
@@ -60,13 +60,13 @@ export class PythonValues {
   }
 
   /** Pickles the value that `readResults` returns, for results of programs, JavaScript and Python files. */
-  async #pickleConverted(id: number, outputs: number): Promise<Uint8Array> {
+  async #pickleConverted(id: number, outputCount: number): Promise<Uint8Array> {
     const { folder, name } = this.#state.storedRun.paths;
     this.#results ??= readResults(folder, { name });
     const value = await (await this.#results).value(id);
-    return pickleOf(outputs > 1 ? new PyTuple(value as never[]) : value);
+    return toPickle(outputCount > 1 ? new PyTuple(value as never[]) : value);
   }
 }
 
-const pickleOf = (value: unknown): Uint8Array =>
+const toPickle = (value: unknown): Uint8Array =>
   writePickle(value as never, { convert: pythonNode }).bytes;

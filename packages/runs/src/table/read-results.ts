@@ -11,7 +11,7 @@ import { findRun, folderOf, type RunTarget, type WhichRun } from "../records/fin
 import { RunState, type StoredResult } from "../state/run-state.js";
 import { logReader } from "./call-logs.js";
 import { openTable } from "./open-table.js";
-import { type PythonLayout, pythonLayoutOf } from "./python-layout.js";
+import { buildPythonLayout, type PythonLayout } from "./python-layout.js";
 import { readObject } from "./read-serialized.js";
 import {
   headerLine,
@@ -22,7 +22,7 @@ import {
 } from "./results-table.js";
 import type { MapFields, ResultRow, TypedMap } from "./row-types.js";
 import { type RowSelection, selectRows } from "./select-rows.js";
-import { arrayShapes, arraysOf, finishedCall } from "./stored-calls.js";
+import { arrayShapes, finishedCall, readCallArrays } from "./stored-calls.js";
 import type { TableRows } from "./table-rows.js";
 
 /** A snapshot of a run's results from {@link readResults}. Iterating streams one row per call, in input order. */
@@ -108,11 +108,11 @@ export async function readResults<Fields extends object>(
 ): Promise<RunResults<Fields>> {
   checkOptions(["name"], which);
   const storedRun = await findRun(folderOf(target), which);
-  const opened = await openTable(await RunState.load(storedRun, { streams: true }));
-  const { state, table, warnings } = opened;
+  const openedTable = await openTable(await RunState.load(storedRun, { streams: true }));
+  const { state, table, warnings } = openedTable;
   const { columns } = table;
   const readLog = logReader(storedRun);
-  async function* eachRow(selection: RowSelection = {}): AsyncGenerator<Fields & ResultRow> {
+  async function* iterateRows(selection: RowSelection = {}): AsyncGenerator<Fields & ResultRow> {
     for await (const batch of selectRows(table, selection)) {
       for (const cells of batch) {
         const fields = columns.map((name, k) => [name, withPlainNumbers(cells[k])]);
@@ -126,28 +126,28 @@ export async function readResults<Fields extends object>(
     inputColumns: table.inputColumns,
     resultColumns: table.resultColumns,
     warnings,
-    [Symbol.asyncIterator]: eachRow,
+    [Symbol.asyncIterator]: iterateRows,
     async rows(selection) {
       const rows: (Fields & ResultRow)[] = [];
-      for await (const row of eachRow(selection)) rows.push(row);
+      for await (const row of iterateRows(selection)) rows.push(row);
       return rows;
     },
-    text: (format = "csv", selection = {}) => textOf(table, format, selection),
+    text: (format = "csv", selection = {}) => streamText(table, format, selection),
     async *pythonLines() {
       for await (const batch of table.read({ isExact: true })) {
         yield batch.map((cells) => pythonRowLine(columns, cells)).join("");
       }
     },
-    pythonLayout: () => pythonLayoutOf(opened),
+    pythonLayout: () => buildPythonLayout(openedTable),
     value: async <T>(call: number) => (await readValue(state, table, call)) as T,
     async log(call) {
-      positionOf(state, call);
+      requirePosition(state, call);
       return readLog(call);
     },
   };
 }
 
-async function* textOf(
+async function* streamText(
   table: TableRows,
   format: TableFormat,
   selection: RowSelection,
@@ -164,14 +164,14 @@ async function* textOf(
 }
 
 async function readValue(state: RunState, table: TableRows, id: number): Promise<unknown> {
-  const call = await finishedCall(state, positionOf(state, id));
+  const call = await finishedCall(state, requirePosition(state, id));
   const { written, folder } = call.result as StoredResult;
   const names = [...arrayShapes(written).keys()];
   const outputs = new Map<string, unknown>();
   try {
     // As in ACME, a result that is one scalar is stored as an array of length one.
     const isWrapped = state.storedRun.rules.layout === null && names.length === 1;
-    for (const [name, array] of names.length > 0 ? await arraysOf(state, call, names) : []) {
+    for (const [name, array] of names.length > 0 ? await readCallArrays(state, call, names) : []) {
       outputs.set(name, plainValue(array, isWrapped && table.isSingle(name)));
     }
   } catch (error) {
@@ -180,12 +180,12 @@ async function readValue(state: RunState, table: TableRows, id: number): Promise
   for (const file of objectFiles(folder, written)) {
     outputs.set(file.output ?? "result_0", await readObject(file));
   }
-  const all = Array.from(outputs.keys(), (_, k) => outputs.get(`result_${k}`));
-  return all.length === 1 ? all[0] : all;
+  const values = Array.from(outputs.keys(), (_, k) => outputs.get(`result_${k}`));
+  return values.length === 1 ? values[0] : values;
 }
 
 /** @throws NoResultError if no call has that number */
-function positionOf({ storedRun, count }: RunState, id: number): number {
+function requirePosition({ storedRun, count }: RunState, id: number): number {
   const { ids } = storedRun.calls;
   // Most calls keep their position in an update, and searching for each would take quadratic time.
   const at = ids === undefined || ids[id] === id ? id : ids.indexOf(id);

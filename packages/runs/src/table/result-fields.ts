@@ -2,7 +2,7 @@
 // scalars that Python has converted for the table, such as a `Decimal`.
 import { PythonObject } from "@acme/python";
 import { asFloat } from "@acme/runtime/values";
-import { type Field, keyOf, scalarOf } from "../container/fields.js";
+import { type Field, fieldKey, toScalar } from "../container/fields.js";
 import type { StoredFields } from "../container/object-files.js";
 
 export interface TableField extends Field {
@@ -15,20 +15,24 @@ export interface TableField extends Field {
 }
 
 export function resultFields({ fields, notes }: StoredFields): readonly TableField[] {
-  const marked = fields.map((field) => {
+  const markedFields = fields.map((field) => {
     const { value } = field;
     const hidesValues =
       notes.length === 0 && value instanceof Map && [...value.values()].some(isScalar);
     return hidesValues ? { ...field, isUnshown: true } : field;
   });
-  if (notes.length === 0) return marked;
-  const byKey = new Map<string, TableField>(marked.map((field) => [keyOf(field.path), field]));
+  if (notes.length === 0) return markedFields;
+  const byKey = new Map<string, TableField>(
+    markedFields.map((field) => [fieldKey(field.path), field]),
+  );
   for (const [path, kind, value] of notes) {
-    const key = keyOf(path);
-    const read = byKey.get(key);
+    const key = fieldKey(path);
+    const storedField = byKey.get(key);
     const isFloat = kind === "float";
-    if (read !== undefined && isScalar(read.value)) byKey.set(key, { ...read, isFloat });
-    else if (kind === "unshown") byKey.set(key, { path, value: read?.value, isUnshown: true });
+    if (storedField !== undefined && isScalar(storedField.value))
+      byKey.set(key, { ...storedField, isFloat });
+    else if (kind === "unshown")
+      byKey.set(key, { path, value: storedField?.value, isUnshown: true });
     else byKey.set(key, { path, value, isFloat, isExtra: true });
   }
   return [...byKey.values()];
@@ -38,7 +42,7 @@ export function resultFields({ fields, notes }: StoredFields): readonly TableFie
 export const hasNoCell = ({ value, isUnshown }: TableField): boolean =>
   isUnshown === true || value instanceof PythonObject;
 
-const isScalar = (value: unknown): boolean => scalarOf(value) !== undefined;
+const isScalar = (value: unknown): boolean => toScalar(value) !== undefined;
 
 /** Returns the value in a form that distinguishes `2.0` from `2`. */
 export const exactValue = ({ value, isFloat }: TableField): unknown =>
@@ -47,8 +51,8 @@ export const exactValue = ({ value, isFloat }: TableField): unknown =>
 /** Restores a member of a tuple that was stored in one array with numbers of other types. */
 export function memberField(path: Field["path"], stored: unknown, type: string): TableField {
   // The members of a complex array are pairs.
-  const real = ArrayBuffer.isView(stored) ? (stored as Float64Array)[0] : stored;
-  if (type === "bool") return { path, value: Boolean(real) };
+  const realPart = ArrayBuffer.isView(stored) ? (stored as Float64Array)[0] : stored;
+  if (type === "bool") return { path, value: Boolean(realPart) };
   if (/^-?\d+$/.test(type)) return { path, value: BigInt(type) };
-  return { path, value: type === "complex" ? stored : real, isFloat: type === "float" };
+  return { path, value: type === "complex" ? stored : realPart, isFloat: type === "float" };
 }

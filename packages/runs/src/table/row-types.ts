@@ -34,8 +34,8 @@ export interface TypedMap<Args, Result> {
 export type MapFields<Args, Result> = RowFields<InputColumns<Args>, ResultColumns<Awaited<Result>>>;
 
 type RowFields<Inputs extends Column, Results extends Column> = Record<string, unknown> &
-  Named<Inputs, Results["name"], "input_"> &
-  ByStatus<Named<Results, Inputs["name"], "result_">>;
+  PrefixCollisions<Inputs, Results["name"], "input_"> &
+  ByStatus<PrefixCollisions<Results, Inputs["name"], "result_">>;
 
 type ByStatus<Results> =
   | ({ readonly status: "done"; readonly error: null } & Results)
@@ -50,7 +50,7 @@ interface Column<Name extends string = string, Cell = unknown> {
 }
 
 /** Adds a prefix to names that collide with another column. */
-type Named<Columns extends Column, Taken, Prefix extends string> = {
+type PrefixCollisions<Columns extends Column, Taken, Prefix extends string> = {
   readonly [One in Columns as One["name"] extends Taken | keyof ResultRow
     ? `${Prefix}${One["name"]}`
     : One["name"]]: One["cell"];

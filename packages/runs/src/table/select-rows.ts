@@ -1,6 +1,6 @@
 // Applies `sort` and `head` to the rows of a run's table.
 import { ArgumentError, checkOptions } from "@acme/protocol";
-import { compareKeys, type SortKey, sortKeyOf } from "@acme/runtime/values";
+import { compareKeys, type SortKey, toSortKey } from "@acme/runtime/values";
 import { firstOf } from "../core/plan-text.js";
 import { resultLimits } from "../limits.js";
 import type { TableRows } from "./table-rows.js";
@@ -16,7 +16,7 @@ export interface RowSelection {
   readonly head?: number | undefined;
 }
 
-interface Keyed {
+interface KeyedRow {
   readonly cells: unknown[];
   readonly key: SortKey;
   readonly isDone: boolean;
@@ -38,18 +38,18 @@ export function selectRows(table: TableRows, selection: RowSelection): AsyncIter
   const descends = !columns.includes(sort) && String(sort).startsWith("-");
   const name = descends ? sort.slice(1) : sort;
   if (columns.includes(name)) return sortedRows(table, { name, descends }, head);
-  const known = firstOf(columns, ", ", resultLimits.columnsTold);
+  const columnList = firstOf(columns, ", ", resultLimits.columnsTold);
   throw new ArgumentError(
-    `there is no column "${name}" to sort by; the table has ${known} (arrays are not columns)`,
+    `there is no column "${name}" to sort by; the table has ${columnList} (arrays are not columns)`,
   );
 }
 
 async function* firstRows(table: TableRows, head: number): AsyncGenerator<unknown[][]> {
-  let left = head;
+  let remainingRows = head;
   for await (const batch of table.read()) {
-    yield batch.slice(0, left);
-    left -= batch.length;
-    if (left <= 0) return;
+    yield batch.slice(0, remainingRows);
+    remainingRows -= batch.length;
+    if (remainingRows <= 0) return;
   }
 }
 
@@ -59,17 +59,17 @@ async function* sortedRows(
   head: number,
 ): AsyncGenerator<unknown[][]> {
   const [column, status] = [table.columns.indexOf(name), table.columns.indexOf("status")];
-  const compare = (a: Keyed, b: Keyed) =>
+  const compare = (a: KeyedRow, b: KeyedRow) =>
     Number(b.isDone) - Number(a.isDone) || compareKeys(a.key, b.key, descends);
-  let kept: Keyed[] = [];
+  let keptRows: KeyedRow[] = [];
   for await (const batch of table.read()) {
     for (const cells of batch) {
-      kept.push({ cells, key: sortKeyOf(cells[column]), isDone: cells[status] === "done" });
+      keptRows.push({ cells, key: toSortKey(cells[column]), isDone: cells[status] === "done" });
     }
     // Trim as we go, so that memory use depends on `head` and not on the size of the table.
-    if (kept.length > 2 * head) kept = kept.sort(compare).slice(0, head);
+    if (keptRows.length > 2 * head) keptRows = keptRows.sort(compare).slice(0, head);
   }
-  const rows = kept.sort(compare).slice(0, head);
+  const rows = keptRows.sort(compare).slice(0, head);
   for (let from = 0; from < rows.length; from += resultLimits.callsAtOnce) {
     yield rows.slice(from, from + resultLimits.callsAtOnce).map(({ cells }) => cells);
   }

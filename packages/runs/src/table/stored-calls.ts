@@ -3,7 +3,8 @@
 import { type NDArray, readDataset } from "@acme/hdf5";
 import { callName } from "@acme/runtime/text";
 import { NoResultError } from "../errors.js";
-import { separateOutputs, type WrittenResult } from "../files/result-files.js";
+import type { WrittenResult } from "../files/result-files.js";
+import { separateOutputs } from "../files/result-names.js";
 import { inspectStored, storedFile } from "../files/stored-files.js";
 import type { CallState, RunState, StoredResult } from "../state/run-state.js";
 
@@ -30,9 +31,12 @@ export async function finishedCall(
 /** Returns the shapes of a result's array outputs, by name. */
 export function arrayShapes({ shapes = [], apart }: WrittenResult): Map<string, readonly number[]> {
   if (shapes.length === 0) return new Map();
-  const others = separateOutputs(apart);
-  const all = Array.from({ length: shapes.length + (apart?.length ?? 0) }, (_, k) => `result_${k}`);
-  const names = all.filter((name) => !Object.hasOwn(others, name));
+  const separateFiles = separateOutputs(apart);
+  const outputNames = Array.from(
+    { length: shapes.length + (apart?.length ?? 0) },
+    (_, k) => `result_${k}`,
+  );
+  const names = outputNames.filter((name) => !Object.hasOwn(separateFiles, name));
   return new Map(names.map((name, k) => [name, shapes[k] as readonly number[]]));
 }
 
@@ -42,7 +46,7 @@ export function arrayShapes({ shapes = [], apart }: WrittenResult): Map<string, 
  * @param content - the bytes of its file, if they have been read already
  * @throws Error if its file is missing or damaged, or the container has been replaced
  */
-export async function arraysOf(
+export async function readCallArrays(
   state: RunState,
   { id, at, result }: CallState,
   names: readonly string[],
@@ -52,12 +56,12 @@ export async function arraysOf(
   const containerResults = stored.place === "container" ? await state.held() : undefined;
   const arrays = await (containerResults
     ? containerResults.arraysAt(at as number, names)
-    : arraysInFile(stored, names, content));
+    : readArraysFromFile(stored, names, content));
   if (arrays.size === names.length) return arrays;
   throw new Error(`the result of call ${id} is damaged`);
 }
 
-async function arraysInFile(
+async function readArraysFromFile(
   { folder, written }: StoredResult,
   names: readonly string[],
   content?: Buffer,
@@ -66,8 +70,9 @@ async function arraysInFile(
   const { path } = file;
   const summary = await inspectStored(file, names);
   const arrays = new Map<string, NDArray>();
-  for (const one of summary?.datasets ?? []) {
-    if (names.includes(one.name)) arrays.set(one.name, (await readDataset(path, one)) as NDArray);
+  for (const datasetInfo of summary?.datasets ?? []) {
+    if (names.includes(datasetInfo.name))
+      arrays.set(datasetInfo.name, (await readDataset(path, datasetInfo)) as NDArray);
   }
   return arrays;
 }

@@ -5,14 +5,14 @@ import { setImmediate as nextTurn } from "node:timers/promises";
 import type { NDArray } from "@acme/hdf5";
 import { isGone } from "@acme/runtime/files";
 import { getOrInsert, sizeOf } from "@acme/runtime/values";
-import { type Field, fieldNames, keyOf, onlyElement, scalarOf } from "../container/fields.js";
+import { type Field, fieldKey, fieldNames, onlyElement, toScalar } from "../container/fields.js";
 import { objectFiles, readFields } from "../container/object-files.js";
 import { NoResultError } from "../errors.js";
 import type { WrittenResult } from "../files/result-files.js";
 import { resultLimits } from "../limits.js";
 import type { CallState, RunState, StoredResult } from "../state/run-state.js";
 import { namesWithExtras } from "./column-names.js";
-import { cellOf, type InputFields } from "./input-columns.js";
+import { type InputFields, toCell } from "./input-columns.js";
 import { prefetch } from "./prefetch.js";
 import {
   exactValue,
@@ -22,7 +22,7 @@ import {
   type TableField,
 } from "./result-fields.js";
 import { callColumn, statusColumns } from "./results-table.js";
-import { arrayShapes, arraysOf } from "./stored-calls.js";
+import { arrayShapes, readCallArrays } from "./stored-calls.js";
 
 /** The kinds of values that one field has had in any call. */
 interface FieldKinds {
@@ -42,17 +42,17 @@ interface FieldKinds {
 }
 
 /** Collects the fields of all calls, by key. */
-class Survey {
+class FieldSurvey {
   readonly seen = new Map<string, FieldKinds>();
   hasTooMany = false;
 
   record(path: readonly string[], ...fields: Exclude<keyof FieldKinds, "path">[]): void {
-    const key = keyOf(path);
+    const key = fieldKey(path);
     if (!this.seen.has(key) && this.seen.size >= resultLimits.fields) {
       this.hasTooMany = true;
       return;
     }
-    const unseen = () => ({
+    const newKinds = () => ({
       path,
       scalar: false,
       other: false,
@@ -62,12 +62,12 @@ class Survey {
       unshown: false,
       blank: false,
     });
-    const seen = getOrInsert(this.seen, key, unseen);
-    for (const field of fields) seen[field] = true;
+    const kinds = getOrInsert(this.seen, key, newKinds);
+    for (const field of fields) kinds[field] = true;
   }
 }
 
-const seconds = (ms: number | undefined): number | null =>
+const toSeconds = (ms: number | undefined): number | null =>
   ms === undefined ? null : Math.round(ms * 1e3) / 1e6;
 
 type CachedField = TableField | { readonly path: Field["path"]; readonly isOmitted: true };
@@ -75,7 +75,7 @@ type CachedField = TableField | { readonly path: Field["path"]; readonly isOmitt
 const isSmall = (value: unknown): boolean =>
   typeof value === "string"
     ? value.length <= resultLimits.keptChars
-    : value === null || scalarOf(value) !== undefined;
+    : value === null || toScalar(value) !== undefined;
 
 const isObject = ({ written }: StoredResult): boolean => written.shapes === undefined;
 
@@ -131,8 +131,8 @@ export class TableRows {
     calls?: readonly CallState[],
   ): Promise<TableRows> {
     const table = new TableRows(state, inputsAt, calls);
-    const inputs = new Survey();
-    const results = new Survey();
+    const inputs = new FieldSurvey();
+    const results = new FieldSurvey();
     for await (const batch of table.#batches()) {
       const contents = await prefetch(
         batch.flatMap(({ result }) => (result && isObject(result) ? result : [])),
@@ -144,41 +144,51 @@ export class TableRows {
           table.#surveyResult(at as number, result, results, contents.get(result));
       }
     }
-    const given = [...inputs.seen.values()].map(({ path }) => path);
+    const inputPaths = [...inputs.seen.values()].map(({ path }) => path);
     // Name all fields, even those without a column, so that names match the container's datasets.
     const fields = [...results.seen.values()];
     const names = fieldNames(fields.map(({ path }) => path));
-    const named = fields.map((field, k) => ({ ...field, name: names[k] as string }));
-    const made = named.filter(({ scalar, other, array }) => !array && (scalar || !other));
-    table.unshown = named
+    const namedFields = fields.map((field, k) => ({ ...field, name: names[k] as string }));
+    const resultColumnFields = namedFields.filter(
+      ({ scalar, other, array }) => !array && (scalar || !other),
+    );
+    table.unshown = namedFields
       .filter(({ unshown, scalar, array }) => unshown || (table.isFromPython && scalar && array))
-      .filter((field) => !made.includes(field))
+      .filter((field) => !resultColumnFields.includes(field))
       .map(({ name }) => name);
-    table.partlyShown = made.filter(({ blank }) => blank).map(({ name }) => name);
-    table.#inputs = new Map(given.map((path, k) => [keyOf(path), 1 + k]));
-    table.#results = new Map(made.map(({ path }, k) => [keyOf(path), 1 + given.length + k]));
-    const resultNames = made.map(({ name }) => name);
-    const isExtra = [...inputs.seen.values(), ...made].map(
+    table.partlyShown = resultColumnFields.filter(({ blank }) => blank).map(({ name }) => name);
+    table.#inputs = new Map(inputPaths.map((path, k) => [fieldKey(path), 1 + k]));
+    table.#results = new Map(
+      resultColumnFields.map(({ path }, k) => [fieldKey(path), 1 + inputPaths.length + k]),
+    );
+    const resultNames = resultColumnFields.map(({ name }) => name);
+    const isExtra = [...inputs.seen.values(), ...resultColumnFields].map(
       ({ extra, regular }) => extra && !regular,
     );
-    table.columns = [callColumn, ...namesWithExtras(given, resultNames, isExtra), ...statusColumns];
+    table.columns = [
+      callColumn,
+      ...namesWithExtras(inputPaths, resultNames, isExtra),
+      ...statusColumns,
+    ];
     table.extraInputs = table.inputColumns.filter((_, k) => isExtra[k]);
-    const sources = [...given, ...made.map(({ path }) => path)].map((path, k) => {
-      return { name: table.columns[1 + k] as string, path, isExtra: isExtra[k] === true };
-    });
-    table.inputSources = sources.slice(0, given.length);
-    table.resultSources = sources.slice(given.length);
+    const sources = [...inputPaths, ...resultColumnFields.map(({ path }) => path)].map(
+      (path, k) => {
+        return { name: table.columns[1 + k] as string, path, isExtra: isExtra[k] === true };
+      },
+    );
+    table.inputSources = sources.slice(0, inputPaths.length);
+    table.resultSources = sources.slice(inputPaths.length);
     table.hasTooMany = inputs.hasTooMany || results.hasTooMany;
     return table;
   }
 
-  #surveyResult(at: number, result: StoredResult, survey: Survey, content?: Buffer): void {
+  #surveyResult(at: number, result: StoredResult, survey: FieldSurvey, content?: Buffer): void {
     const shapes = arrayShapes(result.written);
     const size = sizeOf(shapes.get("result_0") ?? [0]);
     this.largestFirstOutput = Math.max(this.largestFirstOutput, size);
     for (const [name, output, element] of outputColumns(result.written)) {
-      const isSingle = element !== undefined || sizeOf(shapes.get(output) ?? []) === 1;
-      survey.record([name], isSingle ? "scalar" : "array", "regular");
+      const isScalar = element !== undefined || sizeOf(shapes.get(output) ?? []) === 1;
+      survey.record([name], isScalar ? "scalar" : "array", "regular");
     }
     try {
       const fields = this.#objectFields(result, content);
@@ -189,7 +199,7 @@ export class TableRows {
         if (isExtra) survey.record(path, "extra");
         if (isUnshown) survey.record(path, "other", "unshown");
         else if (value === undefined || value === null) survey.record(path);
-        else if (scalarOf(value) === undefined) survey.record(path, "other");
+        else if (toScalar(value) === undefined) survey.record(path, "other");
         else survey.record(path, "scalar", isExtra ? "extra" : "regular");
       }
     } catch {
@@ -209,7 +219,8 @@ export class TableRows {
   /** Returns a call's cached fields, or undefined if its file has to be read again. */
   #cachedFieldsAt(at: number): TableField[] | undefined {
     const cached = this.#cached.get(at);
-    const isNeeded = (one: CachedField) => "isOmitted" in one && this.#results.has(keyOf(one.path));
+    const isNeeded = (one: CachedField) =>
+      "isOmitted" in one && this.#results.has(fieldKey(one.path));
     return cached?.some(isNeeded) ? undefined : cached?.filter((one) => "value" in one);
   }
 
@@ -236,7 +247,7 @@ export class TableRows {
 
   /** Whether an output has one element in every call. */
   isSingle(output: string): boolean {
-    return this.#results.has(keyOf([output]));
+    return this.#results.has(fieldKey([output]));
   }
 
   async *#batches(): AsyncGenerator<CallState[]> {
@@ -262,7 +273,7 @@ export class TableRows {
       const rows: unknown[][] = [];
       const contents = await prefetch(batch.flatMap((call) => this.#resultToRead(call) ?? []));
       for (const call of batch) {
-        rows.push(await this.#rowOf(call, isExact, call.result && contents.get(call.result)));
+        rows.push(await this.#buildRow(call, isExact, call.result && contents.get(call.result)));
       }
       yield rows;
     }
@@ -273,58 +284,62 @@ export class TableRows {
     return this.#results.size > 0 && !this.#cached.has(at as number) ? result : undefined;
   }
 
-  async #rowOf(call: CallState, isExact: boolean, content?: Buffer): Promise<unknown[]> {
+  async #buildRow(call: CallState, isExact: boolean, content?: Buffer): Promise<unknown[]> {
     const { at, id, failure, result, broken } = call;
     const cells = new Array<unknown>(this.columns.length - statusColumns.length).fill(
       isExact ? undefined : null,
     );
-    const put = (fields: readonly TableField[], places: ColumnIndexes) => {
+    const fillCells = (fields: readonly TableField[], columnIndexes: ColumnIndexes) => {
       for (const field of fields) {
-        const index = places.get(keyOf(field.path));
-        if (index !== undefined) cells[index] = cellOf(isExact ? exactValue(field) : field.value);
+        const index = columnIndexes.get(fieldKey(field.path));
+        if (index !== undefined) cells[index] = toCell(isExact ? exactValue(field) : field.value);
       }
     };
     cells[0] = id;
-    put(this.#inputsAt(at as number), this.#inputs);
-    const ended = (status: string, error: string | null = null) => {
+    fillCells(this.#inputsAt(at as number), this.#inputs);
+    const finishRow = (status: string, error: string | null = null) => {
       const { ms, host, cpuMs, peakBytes } =
         (status === "missing" ? undefined : (result?.entry ?? failure)) ?? {};
       return [
         ...cells,
         status,
         error,
-        seconds(ms),
+        toSeconds(ms),
         host || null,
-        seconds(cpuMs),
+        toSeconds(cpuMs),
         peakBytes ?? null,
       ];
     };
     if (result === undefined) {
-      if (failure !== undefined) return ended("failed", failure.error);
-      return ended(
+      if (failure !== undefined) return finishRow("failed", failure.error);
+      return finishRow(
         "missing",
         broken ? "its file cannot be read: it is truncated or damaged" : null,
       );
     }
     try {
-      const ofArrays = await this.#arrayFields(call, result.written, content);
-      const ofObjects = this.#cachedFieldsAt(at as number) ?? this.#objectFields(result, content);
-      const fields = [...ofArrays, ...ofObjects];
-      const shown = fields.filter((field) => !hasNoCell(field));
+      const arrayFields = await this.#arrayFields(call, result.written, content);
+      const objectFields =
+        this.#cachedFieldsAt(at as number) ?? this.#objectFields(result, content);
+      const fields = [...arrayFields, ...objectFields];
+      const visibleFields = fields.filter((field) => !hasNoCell(field));
       // A call that has returned None has no fields.
-      put(fields.length > 0 ? shown : [{ path: ["result_0"], value: null }], this.#results);
-      return ended("done");
+      fillCells(
+        fields.length > 0 ? visibleFields : [{ path: ["result_0"], value: null }],
+        this.#results,
+      );
+      return finishRow("done");
     } catch (error) {
       // If the file is damaged, the container may still have a good copy.
-      const [checked] = await this.#state.callsAt([at as number], { checksSinceMs: -1 });
-      if (checked?.result?.place === "container" && result.place !== "container") {
-        return this.#rowOf(checked, isExact);
+      const [verifiedCall] = await this.#state.callsAt([at as number], { checksSinceMs: -1 });
+      if (verifiedCall?.result?.place === "container" && result.place !== "container") {
+        return this.#buildRow(verifiedCall, isExact);
       }
       const { path } = error as NodeJS.ErrnoException;
       const { packed, file } = result.written;
       const isDeleted = isGone(error) && path?.endsWith(packed?.pack ?? file);
       if (!isDeleted && !(result.place === "container" && !isGone(error))) {
-        return ended("missing", `its file cannot be read: ${(error as Error).message}`);
+        return finishRow("missing", `its file cannot be read: ${(error as Error).message}`);
       }
       throw new NoResultError(id, "the folder has changed while it was read: try again", error);
     }
@@ -338,16 +353,16 @@ export class TableRows {
     const columns = outputColumns(result).filter(([name]) => this.isSingle(name));
     if (columns.length === 0) return [];
     const outputs = new Set(columns.map(([, output]) => output));
-    const arrays = await arraysOf(this.#state, call, [...outputs], content);
+    const arrays = await readCallArrays(this.#state, call, [...outputs], content);
     return columns.map(([name, output, element]) => {
-      const whole = arrays.get(output) as NDArray;
+      const outputArray = arrays.get(output) as NDArray;
       if (element === undefined) {
-        const isFloat = result.types !== undefined && whole.dtype.startsWith("float");
-        return { path: [name], value: onlyElement(whole) ?? whole.data, isFloat };
+        const isFloat = result.types !== undefined && outputArray.dtype.startsWith("float");
+        return { path: [name], value: onlyElement(outputArray) ?? outputArray.data, isFloat };
       }
-      const width = whole.dtype.startsWith("complex") ? 2 : 1;
-      const data = whole.data.slice(element * width, (element + 1) * width);
-      const value = onlyElement({ ...whole, data }) ?? data;
+      const width = outputArray.dtype.startsWith("complex") ? 2 : 1;
+      const data = outputArray.data.slice(element * width, (element + 1) * width);
+      const value = onlyElement({ ...outputArray, data }) ?? data;
       const type = result.types?.members?.[element];
       return type === undefined ? { path: [name], value } : memberField([name], value, type);
     });
@@ -361,9 +376,9 @@ function outputColumns(
   const columns = result.types?.columns;
   if (columns !== undefined) return columns.map((name, element) => [name, "result_0", element]);
   const outputs = [...arrayShapes(result).keys()];
-  const named = outputs.flatMap((output, k): [string, string][] => {
+  const namedColumns = outputs.flatMap((output, k): [string, string][] => {
     const name = result.names?.[k];
     return name === undefined ? [] : [[name, output]];
   });
-  return [...named, ...outputs.map((output): [string, string] => [output, output])];
+  return [...namedColumns, ...outputs.map((output): [string, string] => [output, output])];
 }

@@ -34,27 +34,25 @@ export async function acceptPlan(owner: Ownership, records: PlanRecords): Promis
   // `run.json` is written concurrently but published last, and its folder sync covers the other files too.
   const guard = owner.refuseUnlessHeld;
   const options = { replace: true, syncsFolder: false, guard };
-  const writing = [
+  const writes = [
     writeFrames(codePath(paths, code.hash), code.frames, options),
     storeSources(paths, sources),
     files.save(paths.files),
   ];
   if ((isNew || isRevised) && run.inputs.stored) {
-    writing.push(writeFrames(paths.inputs, inputs.frames, options));
+    writes.push(writeFrames(paths.inputs, inputs.frames, options));
   }
   if (isRevised || (isNew && calls.keys !== undefined)) {
-    writing.push(
-      encodeValue(calls).then(({ frames }) => writeFrames(paths.calls, frames, options)),
-    );
+    writes.push(encodeValue(calls).then(({ frames }) => writeFrames(paths.calls, frames, options)));
   }
-  const written = Promise.all(writing);
-  const isSame = isDeepStrictEqual(JSON.parse(JSON.stringify(run)), before.run);
-  if (isSame) await written;
-  else if (!(await writeRunFile(paths.run, run, { replace: !isNew, after: written, guard }))) {
+  const allWritten = Promise.all(writes);
+  const isUnchanged = isDeepStrictEqual(JSON.parse(JSON.stringify(run)), before.run);
+  if (isUnchanged) await allWritten;
+  else if (!(await writeRunFile(paths.run, run, { replace: !isNew, after: allWritten, guard }))) {
     throw new OutputExistsError(paths.run);
   }
-  for (const old of isRevised ? [before.paths.inputs, before.paths.calls] : []) {
-    await owner.delete(old);
+  for (const oldPath of isRevised ? [before.paths.inputs, before.paths.calls] : []) {
+    await owner.delete(oldPath);
   }
   await pruneSources(owner, paths, sources);
 }

@@ -5,12 +5,12 @@ import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { cleanUpIfEmpty, namesIn } from "@acme/runtime/files";
 import { resultLimits } from "../limits.js";
-import { dataOf, notesOf } from "../packs/pack-reader.js";
+import { readNotes, readRecordData } from "../packs/pack-reader.js";
 import { type NewRecord, type PackFolder, PackWriter } from "../packs/pack-writer.js";
 import type { StoredRun } from "../records/run-file.js";
 import type { Ownership } from "../records/run-owner.js";
 import { type CallState, RunState } from "../state/run-state.js";
-import { packedLogsOf } from "../table/call-logs.js";
+import { readPackedLogs } from "../table/call-logs.js";
 
 /**
  * @param options - set `withRemoved` to also delete the results of calls that are no longer among the
@@ -29,10 +29,10 @@ export async function dropCopied(
   const checks = { checksSinceMs: -1 };
   const removed = withRemoved ? [] : await state.removedCalls(checks);
   const calls = [...(await state.calls(checks)), ...removed];
-  const { place, packs, logs } = await packedLogsOf(storedRun);
-  const results = { ...place, folder: storedRun.paths.payload };
-  await writePack(results, calls, (call) => neededRecord(state, call));
-  for (const pack of state.payload.packs) await owner.delete(join(results.folder, pack));
+  const { place, packs, logs } = await readPackedLogs(storedRun);
+  const resultPacks = { ...place, folder: storedRun.paths.payload };
+  await writePack(resultPacks, calls, (call) => neededRecord(state, call));
+  for (const pack of state.payload.packs) await owner.delete(join(resultPacks.folder, pack));
   await writePack(place, calls, ({ id, newest }) => logs.mergeLogs(id, newest?.revision ?? 0));
   for (const pack of packs) await owner.delete(join(place.folder, pack));
   return state.payload.packs.length + packs.length;
@@ -41,19 +41,19 @@ export async function dropCopied(
 /** Deletes the per-call HDF5 files. Files in other formats are kept. */
 async function removeCopied(
   owner: Ownership,
-  { paths: { payload, name: title }, calls }: StoredRun,
+  { paths: { payload, name: functionName }, calls }: StoredRun,
   withRemoved: boolean,
 ): Promise<number> {
-  const removed = new Set(calls.removed.map(({ id }) => `${title}_${id}`));
-  const copied = (await namesIn(payload)).filter((name) => {
-    const isRemoved = removed.has(name.replace(/(?:\.result_\d+)?\.\w+$/, ""));
+  const removedNames = new Set(calls.removed.map(({ id }) => `${functionName}_${id}`));
+  const copiedFiles = (await namesIn(payload)).filter((name) => {
+    const isRemoved = removedNames.has(name.replace(/(?:\.result_\d+)?\.\w+$/, ""));
     return isRemoved ? withRemoved : name.endsWith(".h5");
   });
-  let deleted = 0;
-  for (const name of copied) deleted += Number(await owner.delete(join(payload, name)));
+  let deletedCount = 0;
+  for (const name of copiedFiles) deletedCount += Number(await owner.delete(join(payload, name)));
   owner.refuseUnlessHeld();
   await cleanUpIfEmpty(payload);
-  return deleted;
+  return deletedCount;
 }
 
 /** The record of a result that the container does not have in full. */
@@ -64,7 +64,9 @@ function neededRecord(state: RunState, { id, at, newest }: CallState): NewRecord
   const record = state.packs
     .recordsOf(id)
     .find((one) => one.pack === packed.pack && one.at === packed.at);
-  return record && { ...record, notes: notesOf(folder, record), data: dataOf(folder, record) };
+  return (
+    record && { ...record, notes: readNotes(folder, record), data: readRecordData(folder, record) }
+  );
 }
 
 /** Writes the pack that replaces the old ones. Until those are deleted, records exist twice. */

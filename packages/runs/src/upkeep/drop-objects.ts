@@ -11,8 +11,8 @@ export async function dropObjects(
   { objects }: RunPaths,
   needed: readonly string[],
 ): Promise<number> {
-  const kept = new Set(needed);
-  const unused = (await namesIn(objects)).filter((name) => !kept.has(name));
-  for (const name of unused) await owner.delete(join(objects, name));
-  return unused.length;
+  const neededNames = new Set(needed);
+  const unusedNames = (await namesIn(objects)).filter((name) => !neededNames.has(name));
+  for (const name of unusedNames) await owner.delete(join(objects, name));
+  return unusedNames.length;
 }

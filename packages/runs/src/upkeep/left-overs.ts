@@ -10,16 +10,16 @@ import type { RunPaths } from "../records/run-paths.js";
 /**
  * Removes the temporary files that a crash has left.
  *
- * @param of - if given, only the temporary files for these paths are removed, since the folder may be
+ * @param targetPaths - if given, only the temporary files for these paths are removed, since the folder may be
  *   shared
  * @throws RunFolderLostError
  */
 export async function removeTemporaries(
   owner: Ownership,
   folder: string,
-  of?: readonly string[],
+  targetPaths?: readonly string[],
 ): Promise<void> {
-  const prefixes = of?.map((path) => `.${basename(path)}.`);
+  const prefixes = targetPaths?.map((path) => `.${basename(path)}.`);
   for (const name of await namesIn(folder)) {
     if (!isTemporaryName(name)) continue;
     if (prefixes === undefined || prefixes.some((start) => name.startsWith(start))) {

@@ -5,10 +5,10 @@
 import { basename } from "node:path";
 import { type Attributes, Hdf5Error, inspectFile } from "@acme/hdf5";
 import { ArgumentError } from "@acme/protocol";
-import { isOutOfSpace, namesIn, statCached, statNow, systemCodeOf } from "@acme/runtime/files";
-import { counted } from "@acme/runtime/text";
+import { isOutOfSpace, namesIn, statCached, statNow, systemErrorCode } from "@acme/runtime/files";
+import { pluralize } from "@acme/runtime/text";
 import { decodeValue } from "@acme/serialize";
-import { endContainer, fieldsIn, holdResults, isCopied } from "../container/container.js";
+import { copyResults, endContainer, fieldsIn, isCopied } from "../container/container.js";
 import type { ContainerContent } from "../container/container-results.js";
 import { firstOf } from "../core/plan-text.js";
 import { RunFolderLinkError, RunFolderLostError, RunInUseError } from "../errors.js";
@@ -44,7 +44,7 @@ type Claim = (paths: RunPaths) => Promise<Ownership>;
  *
  * @throws RunFolderLinkError, RunFolderLostError; what `claim` throws
  */
-export async function asOwner<T>(
+export async function withOwnership<T>(
   storedRun: StoredRun,
   claim: Claim,
   work: (state: RunState, owner: Ownership) => Promise<T>,
@@ -71,12 +71,14 @@ export async function securedContent(
   const { run, rules, paths } = storedRun;
   const journal = await Journal.open(paths.journal, owner);
   const options = { owner, restores: true, removes: "nothing" } as const;
-  const secured = await secureResults(state, calls, journal, options).finally(() =>
+  const securedResults = await secureResults(state, calls, journal, options).finally(() =>
     journal.close(),
   );
   const usages = new UsageColumns();
   for (const { id, result } of calls) if (result) usages.set(id, result.entry);
-  const kept = (await decodeValue(readFrames(paths.attributes), { onlyData: true })) as Attributes;
+  const storedAttributes = (await decodeValue(readFrames(paths.attributes), {
+    onlyData: true,
+  })) as Attributes;
   const git = gitAttributes((await sessionsIn(paths.provenance)).at(-1)?.git);
   return {
     paths,
@@ -85,9 +87,14 @@ export async function securedContent(
     count,
     calls: storedRun.calls,
     outdated: idsWithOutdatedFiles(state, calls),
-    attributes: { ...kept, ...git, ...revisionAttributes(run), n_inputs: BigInt(count) },
+    attributes: {
+      ...storedAttributes,
+      ...git,
+      ...revisionAttributes(run),
+      n_inputs: BigInt(count),
+    },
     inputs: await givenArguments(storedRun, count),
-    results: calls.map(({ id, result }) => result && secured.get(id)?.written),
+    results: calls.map(({ id, result }) => result && securedResults.get(id)?.written),
     usages,
     isLinked: await wantsLinks(paths),
     guard: owner.refuseUnlessHeld,
@@ -105,7 +112,7 @@ const idsWithOutdatedFiles = ({ payload }: RunState, calls: readonly CallState[]
 export async function refreshContainer(storedRun: StoredRun, claim: Claim): Promise<boolean> {
   if (!isOwnedByUser(storedRun) || !(await isContainerStale(storedRun))) return false;
   try {
-    return await asOwner(storedRun, claim, async (state, owner) => {
+    return await withOwnership(storedRun, claim, async (state, owner) => {
       let calls = await state.calls({ checksSinceMs: Number.POSITIVE_INFINITY });
       const results = calls.flatMap(({ result }) => result?.written ?? []);
       if (isCopied(state.storedRun.run, results, await wantsLinks(storedRun.paths))) {
@@ -118,7 +125,7 @@ export async function refreshContainer(storedRun: StoredRun, claim: Claim): Prom
   } catch (error) {
     if (error instanceof RunInUseError || error instanceof RunFolderLinkError) return false;
     if (error instanceof RunFolderLostError) return false;
-    if (isReadOnly(error) || systemCodeOf(error) === "disk-full" || isOutOfSpace(error))
+    if (isReadOnly(error) || systemErrorCode(error) === "disk-full" || isOutOfSpace(error))
       return false;
     throw error;
   }
@@ -137,16 +144,16 @@ async function isContainerStale(storedRun: StoredRun): Promise<boolean> {
     // full.
     const packs = (await namesIn(paths.payload)).filter((file) => isPackOf(paths.name, file));
     const appendedMs = lastAppendMs(paths.payload, packs);
-    const writtenMs = changedMs(paths.container);
+    const writtenMs = modifiedMs(paths.container);
     // Equal timestamps in whole seconds do not show which write came first.
-    const isUnknown = appendedMs === writtenMs && writtenMs % 1_000 === 0;
-    return packs.length > 0 && (appendedMs > writtenMs || isUnknown);
+    const isOrderUnknown = appendedMs === writtenMs && writtenMs % 1_000 === 0;
+    return packs.length > 0 && (appendedMs > writtenMs || isOrderUnknown);
   }
   const { journal, staging } = await RunState.load(storedRun, { streams: true });
   if (!journal.isOpen) return false;
   if (staging.some(([, { end }]) => end > 0)) return true;
   // Timestamps may be as coarse as a second, so a newer result can have the same time as the container.
-  return changedMs(paths.payload) >= changedMs(paths.container);
+  return modifiedMs(paths.payload) >= modifiedMs(paths.container);
 }
 
 /** Whether the run belongs to the current user. Reading another user's run must not modify it. */
@@ -156,10 +163,10 @@ function isOwnedByUser({ paths }: StoredRun): boolean {
 }
 
 /** Returns the modification time. For a folder, that is when a file was last added, renamed or removed. */
-const changedMs = (path: string): number => statNow(path)?.mtimeMs ?? 0;
+const modifiedMs = (path: string): number => statNow(path)?.mtimeMs ?? 0;
 
 function isReadOnly(error: unknown): boolean {
-  const code = error instanceof Hdf5Error ? error.fields.systemCode : systemCodeOf(error);
+  const code = error instanceof Hdf5Error ? error.fields.systemCode : systemErrorCode(error);
   return code === "EACCES" || code === "EROFS" || code === "EPERM";
 }
 
@@ -170,10 +177,10 @@ export async function consolidateRun(storedRun: StoredRun, claim: Claim): Promis
     throw new ArgumentError(`${paths.folder} has no container: its results are serialized`);
   }
   if (isInContainer(run) && !(await needsFields(storedRun))) return;
-  await asOwner(storedRun, claim, async (state, owner) => {
+  await withOwnership(storedRun, claim, async (state, owner) => {
     if ((await state.held())?.isWhole) await addFields(state, owner);
     else if (!isInContainer(state.storedRun.run))
-      await holdResults(await securedContent(state, await verifiedCalls(state), owner));
+      await copyResults(await securedContent(state, await verifiedCalls(state), owner));
   });
 }
 
@@ -189,9 +196,11 @@ async function verifiedCalls(state: RunState): Promise<CallState[]> {
   if (damaged.length > 0) {
     throw new ArgumentError(`some results cannot be read (${damagedText(damaged)}): ${advice}`);
   }
-  const lost = await onlyInContainer(state, calls);
-  if (lost.length === 0) return calls;
-  throw new ArgumentError(`the files of ${counted(lost.length, "result")} are gone: ${advice}`);
+  const lostIds = await onlyInContainer(state, calls);
+  if (lostIds.length === 0) return calls;
+  throw new ArgumentError(
+    `the files of ${pluralize(lostIds.length, "result")} are gone: ${advice}`,
+  );
 }
 
 /** The names of the files whose content has changed since they were written. */
@@ -213,7 +222,7 @@ async function addFields(state: RunState, owner: Ownership): Promise<void> {
   const calls = await state.calls({ checksSinceMs: -1 });
   // Keep the container if it has the only good copy of a result.
   if (calls.some(({ result }) => result === undefined || result.place === "container")) return;
-  await holdResults(await securedContent(state, calls, owner));
+  await copyResults(await securedContent(state, calls, owner));
 }
 
 /**
@@ -237,16 +246,16 @@ export async function tidyRun(state: RunState, owner: Ownership): Promise<number
 async function copyIntoContainer(state: RunState, owner: Ownership): Promise<void> {
   const { run, paths } = state.storedRun;
   const calls = await verifiedCalls(state);
-  const missing = calls.filter(({ result }) => result === undefined).length;
-  if (missing > 0) {
+  const missingCount = calls.filter(({ result }) => result === undefined).length;
+  if (missingCount > 0) {
     throw new ArgumentError(
-      `${missing} of ${counted(calls.length, "call")} ${missing === 1 ? "has" : "have"} no result yet: ` +
+      `${missingCount} of ${pluralize(calls.length, "call")} ${missingCount === 1 ? "has" : "have"} no result yet: ` +
         "tidy needs all, so correct or remove the calls that fail, and resume the run",
     );
   }
   // An earlier session may already have deleted result files, so the container cannot be rebuilt.
   if (isInContainer(run)) throw new ArgumentError(`${paths.container} is damaged`);
-  if (await holdResults(await securedContent(state, calls, owner))) return;
+  if (await copyResults(await securedContent(state, calls, owner))) return;
   throw new ArgumentError(
     `some results of ${paths.payload} cannot be read: verify() names them, and resuming the ` +
       "run computes them again",

@@ -34,22 +34,26 @@ export async function secureResults(
 ): Promise<Map<number, StoredResult>> {
   const { paths } = state.storedRun;
   const results = new Map<number, StoredResult>();
-  const inContainer = restores ? calls.filter(({ newest }) => newest?.place === "container") : [];
+  const containerCalls = restores
+    ? calls.filter(({ newest }) => newest?.place === "container")
+    : [];
   owner.refuseUnlessHeld();
-  if (inContainer.length > 0) makeSubfolder(paths.payload);
-  const restored = inContainer.length === 0 ? undefined : await unpackContainer(state, inContainer);
+  if (containerCalls.length > 0) makeSubfolder(paths.payload);
+  const restoredResults =
+    containerCalls.length === 0 ? undefined : await unpackContainer(state, containerCalls);
   let isChanged = false;
-  for (const { id, newest, entry: older } of calls) {
+  for (const { id, newest, entry: oldEntry } of calls) {
     if (newest === undefined) continue;
-    const written = restored?.get(id) ?? newest.written;
-    const staysInside = newest.place === "container" && !restored?.has(id);
-    if (staysInside || (newest.place === "payload" && newest.entry !== undefined)) {
+    const written = restoredResults?.get(id) ?? newest.written;
+    const staysInContainer = newest.place === "container" && !restoredResults?.has(id);
+    if (staysInContainer || (newest.place === "payload" && newest.entry !== undefined)) {
       results.set(id, newest);
       continue;
     }
-    const entry = entryOf(id, { ...newest, written });
+    const entry = toDoneEntry(id, { ...newest, written });
     if (newest.place !== "staging") journal.add(entry);
-    else promote(paths, journal, { folder: newest.folder, entry, olderParts: older?.apart ?? [] });
+    else
+      promote(paths, journal, { folder: newest.folder, entry, olderParts: oldEntry?.apart ?? [] });
     results.set(id, { ...newest, written, entry, place: "payload", folder: paths.payload });
     isChanged = true;
   }
@@ -59,7 +63,7 @@ export async function secureResults(
   return results;
 }
 
-function entryOf(
+function toDoneEntry(
   i: number,
   { written, entry, revision, codeHash, endedMs }: StoredResult,
 ): DoneEntry {
@@ -113,8 +117,8 @@ export async function removeStaging(owner: Ownership, { staging }: RunState): Pr
  */
 export async function onlyInContainer(state: RunState, calls: readonly CallState[]) {
   const { run, paths } = state.storedRun;
-  const lost = calls.filter(({ at, newest, entry }) => at !== undefined && !newest && entry);
-  const summary = lost.length === 0 ? undefined : await inspectFile(paths.container, []);
+  const lostCalls = calls.filter(({ at, newest, entry }) => at !== undefined && !newest && entry);
+  const summary = lostCalls.length === 0 ? undefined : await inspectFile(paths.container, []);
   if (summary?.attributes.get("run_id") !== run.runId) return [];
   const containerResults = await state.held();
   const hasFields = fieldsIn(summary) !== undefined;
@@ -122,9 +126,9 @@ export async function onlyInContainer(state: RunState, calls: readonly CallState
   const pending = new Set(state.storedRun.calls.pending);
   // An earlier plan's container cannot hold the result of a call that was still pending when the current
   // plan was accepted.
-  const isInside = ({ id, at, entry }: CallState) =>
+  const isStoredInContainer = ({ id, at, entry }: CallState) =>
     entry?.shapes
       ? hasArrays && !pending.has(id)
       : hasFields && (containerResults?.shows(at as number) ?? true);
-  return lost.filter(isInside).map(({ id }) => id);
+  return lostCalls.filter(isStoredInContainer).map(({ id }) => id);
 }

@@ -5,10 +5,10 @@
 import { renameSync } from "node:fs";
 import { join } from "node:path";
 import { existsNow, removeFileSync } from "@acme/runtime/files";
-import { payloadFile } from "../files/result-files.js";
+import { payloadFile } from "../files/result-names.js";
 import type { DoneEntry, Journal } from "../records/journal.js";
 import type { RunPaths } from "../records/run-paths.js";
-import { resultForms } from "../state/result-listing.js";
+import { resultFormats } from "../state/result-listing.js";
 
 /** A result in a staging folder, and what it replaces. */
 interface Promotion {
@@ -26,9 +26,9 @@ export function promote({ payload, name }: RunPaths, journal: Journal, promotion
   const { folder, entry, olderParts } = promotion;
   const { i, file, apart = [] } = entry;
   journal.refuseUnlessHeld();
-  const forms = resultForms.map((form) => payloadFile(name, i, form));
-  for (const older of [...forms, ...olderParts.filter((part) => !apart.includes(part))]) {
-    removeFileSync(join(payload, older));
+  const mainFiles = resultFormats.map((form) => payloadFile(name, i, form));
+  for (const oldFile of [...mainFiles, ...olderParts.filter((part) => !apart.includes(part))]) {
+    removeFileSync(join(payload, oldFile));
   }
   journal.addNow(entry);
   // Move the main file last, since it refers to the others. They may already have been moved before a

@@ -17,7 +17,7 @@ import { totalBytes } from "@acme/runtime/values";
 import type { ContainerResults } from "../container/held-results.js";
 import { outputAttributes, type WrittenResult } from "../files/result-files.js";
 import { type PackLocation, PackWriter } from "../packs/pack-writer.js";
-import { checksumOf, resultRecord } from "../packs/packed-results.js";
+import { checksumPieces, resultRecord } from "../packs/packed-results.js";
 import { forEachFile } from "../records/run-paths.js";
 import type { CallState, RunState, StoredResult } from "../state/run-state.js";
 
@@ -35,16 +35,19 @@ export async function unpackContainer(
   ).readers();
   const byPosition = new Map(calls.map((call) => [call.at as number, call]));
   const groups = await inspectGroups?.([...byPosition.keys()].map((at) => `comp_${at}`));
-  const written = new Map<number, WrittenResult>();
+  const restored = new Map<number, WrittenResult>();
   const location = { folder: paths.payload, name: paths.name, runId: run.runId };
   const pack = run.output === "packed" ? new PackWriter(location) : undefined;
-  for (const part of partsOf([...byPosition.keys()], stacked?.callsAtOnce ?? calls.length)) {
-    const firsts = stacked?.read(part);
+  for (const batch of batchPositions(
+    [...byPosition.keys()],
+    stacked?.callsAtOnce ?? calls.length,
+  )) {
+    const firstOutputs = stacked?.read(batch);
     const restore = async (at: number) => {
       const { id, newest } = byPosition.get(at) as CallState;
       const { written: result, codeHash, entry } = newest as StoredResult;
       const members = new Map<string, Member>();
-      if (firsts) members.set("result_0", dataset(firsts.get(at) as NDArray));
+      if (firstOutputs) members.set("result_0", dataset(firstOutputs.get(at) as NDArray));
       for (const summary of groups?.get(`comp_${at}`) ?? []) {
         // Pack records cannot be streamed, because the header contains the checksum of the data.
         const copy = pack
@@ -58,16 +61,16 @@ export async function unpackContainer(
         members,
         attributes: { ...callAttributes, ...outputAttributes(result) },
       });
-      if (pack) return void written.set(id, appendResult(pack, id, newest as StoredResult, tree));
+      if (pack) return void restored.set(id, appendResult(pack, id, newest as StoredResult, tree));
       const path = join(paths.payload, result.file);
       const { bytes, crc32 } = await publishFile(path, tree, { replace: true, syncsFolder: false });
-      written.set(id, { ...result, bytes, crc32 });
+      restored.set(id, { ...result, bytes, crc32 });
     };
-    if (pack === undefined) await forEachFile(part, restore);
-    else for (const at of part) await restore(at);
+    if (pack === undefined) await forEachFile(batch, restore);
+    else for (const at of batch) await restore(at);
   }
   await pack?.publish([], { syncs: true });
-  return written;
+  return restored;
 }
 
 function appendResult(
@@ -77,18 +80,18 @@ function appendResult(
   tree: GroupNode,
 ): WrittenResult {
   const pieces = encodeFile(tree);
-  const result = { ...written, bytes: totalBytes(pieces), crc32: checksumOf(pieces) };
+  const result = { ...written, bytes: totalBytes(pieces), crc32: checksumPieces(pieces) };
   const [packed] = pack.append([resultRecord({ id, revision }, result, [pieces])]);
   return { ...result, packed: packed as PackLocation };
 }
 
 /** Groups positions that are close enough to be read together. */
-function partsOf(positions: readonly number[], span: number): number[][] {
-  const parts: number[][] = [];
+function batchPositions(positions: readonly number[], span: number): number[][] {
+  const batches: number[][] = [];
   for (const at of positions) {
-    const last = parts.at(-1);
-    if (last !== undefined && at - (last[0] as number) < span) last.push(at);
-    else parts.push([at]);
+    const lastBatch = batches.at(-1);
+    if (lastBatch !== undefined && at - (lastBatch[0] as number) < span) lastBatch.push(at);
+    else batches.push([at]);
   }
-  return parts;
+  return batches;
 }

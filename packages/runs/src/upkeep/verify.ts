@@ -3,7 +3,7 @@
 import { join } from "node:path";
 import { isCompleteFile } from "@acme/hdf5";
 import { statOf } from "../files/file-stamp.js";
-import { payloadFile } from "../files/result-files.js";
+import { payloadFile } from "../files/result-names.js";
 import { findRun, folderOf, type RunTarget, type WhichRun } from "../records/find-run.js";
 import { isInContainer } from "../records/run-description.js";
 import { type BrokenFile, RunState } from "../state/run-state.js";
@@ -52,54 +52,54 @@ export async function verify(target: RunTarget, which: WhichRun = {}): Promise<V
   const state = await RunState.load(storedRun);
   const calls = await state.calls({ checksSinceMs: -1 });
   const { temporaries, others } = state.payload;
-  const temporary = "a temporary file left by a process that died";
+  const temporaryFileText = "a temporary file left by a process that died";
   const problems: VerifyProblem[] = temporaries.map((file) =>
-    problem("left-over", join(payload, file), temporary),
+    makeProblem("left-over", join(payload, file), temporaryFileText),
   );
   for (const file of output === "serialized" ? [] : others) {
     problems.push(
-      problem("left-over", join(payload, file), "this file is not a result of the run"),
+      makeProblem("left-over", join(payload, file), "this file is not a result of the run"),
     );
   }
   for (const [index, { id, result, broken }] of calls.entries()) {
     const isLost = result?.place === "container" && !isInContainer(run);
     const path = output === "packed" ? payload : join(payload, payloadFile(name, id));
-    if (broken !== undefined) problems.push({ index, ...problemOf(broken) });
+    if (broken !== undefined) problems.push({ index, ...brokenFileProblem(broken) });
     else if (!result)
       problems.push({
         index,
-        ...problem(
+        ...makeProblem(
           "missing",
           path,
           output === "packed" ? `call ${id} has no result` : "there is no result",
         ),
       });
-    else if (isLost) problems.push({ index, ...problem("missing", path, restorable) });
+    else if (isLost) problems.push({ index, ...makeProblem("missing", path, restorableText) });
   }
   if (output !== "serialized" && !(await isCompleteFile(container))) {
     problems.push(
-      problem("structure", container, "the container is missing or truncated: resume the run"),
+      makeProblem("structure", container, "the container is missing or truncated: resume the run"),
     );
   }
   problems.sort((a, b) => (a.index ?? -1) - (b.index ?? -1));
-  const inFiles = calls.filter(
+  const checkedCalls = calls.filter(
     ({ result, broken }) => broken || (result && result.place !== "container"),
   );
   const present = calls.filter(({ result, broken }) => result || broken).length;
-  return { ok: problems.length === 0, checked: inFiles.length, present, problems };
+  return { ok: problems.length === 0, checked: checkedCalls.length, present, problems };
 }
 
-const restorable = "only the container has this result: resuming the run writes the file again";
+const restorableText = "only the container has this result: resuming the run writes the file again";
 
-const problem = (kind: VerifyProblem["problem"], path: string, reason: string) => ({
+const makeProblem = (kind: VerifyProblem["problem"], path: string, reason: string) => ({
   path,
   problem: kind,
   text: `${path}: ${reason}`,
 });
 
-function problemOf({ path, problem: kind, bytes, packed }: BrokenFile): VerifyProblem {
+function brokenFileProblem({ path, problem: kind, bytes, packed }: BrokenFile): VerifyProblem {
   if (packed)
-    return problem(
+    return makeProblem(
       kind,
       path,
       `its record ${packed} is damaged: keep the pack, and resume the run`,
@@ -109,5 +109,5 @@ function problemOf({ path, problem: kind, bytes, packed }: BrokenFile): VerifyPr
     checksum: "its content has changed since it was written",
     structure: "it is truncated or damaged",
   };
-  return problem(kind, path, `${reason[kind]}: delete it, and resume the run`);
+  return makeProblem(kind, path, `${reason[kind]}: delete it, and resume the run`);
 }

@@ -27,11 +27,11 @@ const maxListedRanges = 5;
 export function indicesName(indices: readonly number[]): string {
   const ranges: [first: number, last: number][] = [];
   for (const index of indices.toSorted((a, b) => a - b)) {
-    const last = ranges.at(-1);
-    if (last?.[1] === index - 1) last[1] = index;
+    const lastRange = ranges.at(-1);
+    if (lastRange?.[1] === index - 1) lastRange[1] = index;
     else ranges.push([index, index]);
   }
-  const shown = ranges.slice(0, maxListedRanges).map(([a, b]) => (a === b ? a : `${a}-${b}`));
-  const more = ranges.slice(maxListedRanges).reduce((sum, [a, b]) => sum + b - a + 1, 0);
-  return `${indices.length === 1 ? "index" : "indices"} ${shown.join()}${more > 0 ? ` and ${more} more` : ""}`;
+  const texts = ranges.slice(0, maxListedRanges).map(([a, b]) => (a === b ? a : `${a}-${b}`));
+  const omitted = ranges.slice(maxListedRanges).reduce((sum, [a, b]) => sum + b - a + 1, 0);
+  return `${indices.length === 1 ? "index" : "indices"} ${texts.join()}${omitted > 0 ? ` and ${omitted} more` : ""}`;
 }

@@ -1,16 +1,16 @@
 // Formats table cells for display and for spreadsheets.
 
-const formula = /^'*(?:[\t\r\n]|\s*[-+=@＝＋－＠])/;
-const number = /^[-+]?(?:\d+\.?\d*|\.\d+)(?:e[-+]?\d+)?$/i;
+const formulaPattern = /^'*(?:[\t\r\n]|\s*[-+=@＝＋－＠])/;
+const numberPattern = /^[-+]?(?:\d+\.?\d*|\.\d+)(?:e[-+]?\d+)?$/i;
 
-export const isNumberText = (text: string): boolean => number.test(text);
+export const isNumberText = (text: string): boolean => numberPattern.test(text);
 
 /**
  * Prefixes an apostrophe to text that a spreadsheet would run as a formula. Text that already looks escaped
  * gets another apostrophe, so that the escaping is reversible.
  */
-export const withoutFormula = (text: string): string =>
-  formula.test(text) && !isNumberText(text) ? `'${text}` : text;
+export const escapeFormula = (text: string): string =>
+  formulaPattern.test(text) && !isNumberText(text) ? `'${text}` : text;
 
 /** Formats integers exactly, and other numbers with six significant digits. */
 export function roundedText(value: number): string {

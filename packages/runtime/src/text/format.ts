@@ -11,8 +11,8 @@ export function shortenMiddle(text: string, chars: number): string {
 }
 
 /** Formats a count with its noun: `1 call`, `2 calls`. */
-export const counted = (count: number, what: string): string =>
-  `${count} ${what}${count === 1 ? "" : "s"}`;
+export const pluralize = (count: number, noun: string): string =>
+  `${count} ${noun}${count === 1 ? "" : "s"}`;
 
 /** Quotes text as a single POSIX shell word. */
 export const shellQuote = (text: string): string =>
@@ -54,9 +54,9 @@ export function formatClock(wholeSeconds: number): string {
 export const formatWalltime = (seconds: number): string =>
   formatClock(Math.round(seconds)).replace(/^\d\d:\d\d$/, "0:$&");
 
-/** The inside of a progress bar, which is full only when `share` is 1. */
-export const barText = (share: number, width: number, empty = " "): string =>
-  "#".repeat(Math.floor(width * share)).padEnd(width, empty);
+/** The inside of a progress bar, which is full only when `fraction` is 1. */
+export const barText = (fraction: number, width: number, empty = " "): string =>
+  "#".repeat(Math.floor(width * fraction)).padEnd(width, empty);
 
 /** Formats a size in MB or GB, the decimal units in which users request memory. */
 export const sizeText = (bytes: number): string =>

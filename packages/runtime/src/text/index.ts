@@ -1,13 +1,13 @@
 // Text helpers without I/O, which the pure state machines (`core/` folders) and the dashboard may also
 // import.
 export { callName, indicesName } from "./call-name.js";
-export { inputText, isNumberText, roundedText, withoutFormula } from "./cells.js";
+export { escapeFormula, inputText, isNumberText, roundedText } from "./cells.js";
 export {
   barText,
-  counted,
   formatBytes,
   formatClock,
   formatWalltime,
+  pluralize,
   shellQuote,
   shortenEnd,
   shortenMiddle,
@@ -27,8 +27,8 @@ export { threadVariables } from "./thread-variables.js";
 export {
   type Frontend,
   isInShell,
+  renderWording,
   type Spelling,
   spellingFor,
   type Wording,
-  worded,
 } from "./wording.js";

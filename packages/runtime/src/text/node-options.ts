@@ -1,9 +1,9 @@
 // Detects tsx in Node's options. Threads and processes that run user code must load tsx if the program did.
 // All others start a third of a second faster without it.
 
-const preload = /^--(?:import|require)(?:=|$)|^-r$/;
+const preloadPattern = /^--(?:import|require)(?:=|$)|^-r$/;
 /** Matches `tsx`, `tsx/esm`, and the files that the `tsx` command preloads. */
-const ofTsx = /^tsx(?:\/(?:esm|cjs))?$|[\\/]tsx[\\/]dist[\\/](?:preflight\.cjs|loader\.mjs)$/;
+const tsxPattern = /^tsx(?:\/(?:esm|cjs))?$|[\\/]tsx[\\/]dist[\\/](?:preflight\.cjs|loader\.mjs)$/;
 
 /**
  * Reports whether Node options load tsx. A thread can omit tsx only if it is `"alone"`: another preload may
@@ -20,9 +20,9 @@ export function tsxIn(options: readonly string[]): "absent" | "alone" | "among-o
   let hasOthers = false;
   for (let i = 0; i < options.length; i++) {
     const option = options[i] as string;
-    const [name] = preload.exec(option) ?? [];
+    const [name] = preloadPattern.exec(option) ?? [];
     const module = name && (name.endsWith("=") ? option.slice(name.length) : options[++i]);
-    if (ofTsx.test(module ?? "")) hasTsx = true;
+    if (tsxPattern.test(module ?? "")) hasTsx = true;
     else hasOthers = true;
   }
   if (!hasTsx) return "absent";

@@ -19,18 +19,18 @@ export interface UnknownOption {
  */
 export function unknownOption(
   options: object,
-  known: readonly string[],
+  knownNames: readonly string[],
 ): UnknownOption | undefined {
   const names = typeof options === "object" && options !== null ? Object.keys(options) : [];
-  const name = names.find((each) => !known.includes(each));
+  const name = names.find((each) => !knownNames.includes(each));
   if (!isPlain(options) && (names.length === 0 || name !== undefined)) {
-    const reason = `they are ${kindOf(options)}, not an object of options; there are ${known.join(", ")}`;
+    const reason = `they are ${describeValue(options)}, not an object of options; there are ${knownNames.join(", ")}`;
     return { name: "options", why: reason };
   }
   if (name === undefined) return undefined;
-  const suggestion = nearest(name, known);
+  const suggestion = nearestName(name, knownNames);
   const guess = suggestion === undefined ? "" : `, perhaps ${suggestion}`;
-  return { name, why: `there is no such option${guess}; there are ${known.join(", ")}` };
+  return { name, why: `there is no such option${guess}; there are ${knownNames.join(", ")}` };
 }
 
 /** Whether a value is a plain object, possibly from another realm. */
@@ -40,32 +40,34 @@ function isPlain(value: unknown): boolean {
   return prototype === null || Object.getPrototypeOf(prototype) === null;
 }
 
-function kindOf(value: unknown): string {
+function describeValue(value: unknown): string {
   if (typeof value !== "object" || value === null) return `${typeof value} ${String(value)}`;
   const { constructor: kind } = value as { constructor?: { name?: string } };
   return `an object of ${kind?.name || "a class"}`;
 }
 
 /** Returns the closest known name, if at most a third of the letters differ. */
-function nearest(name: string, known: readonly string[]): string | undefined {
-  const wanted = normalizeName(name);
-  const found = known
-    .map((each) => ({ each, distance: distanceOf(wanted, normalizeName(each)) }))
+function nearestName(name: string, knownNames: readonly string[]): string | undefined {
+  const normalized = normalizeName(name);
+  const closest = knownNames
+    .map((each) => ({ each, distance: editDistance(normalized, normalizeName(each)) }))
     .sort((a, b) => a.distance - b.distance)[0];
-  return found !== undefined && found.distance <= wanted.length / 3 ? found.each : undefined;
+  return closest !== undefined && closest.distance <= normalized.length / 3
+    ? closest.each
+    : undefined;
 }
 
 /** Normalises a name, so that `mem_per_worker` equals `memPerWorker`. */
 const normalizeName = (name: string): string => name.replaceAll(/[_-]/g, "").toLowerCase();
 
 /** Returns the Levenshtein distance between two words. */
-function distanceOf(a: string, b: string): number {
+function editDistance(a: string, b: string): number {
   let row = Array.from({ length: b.length + 1 }, (_, index) => index);
   for (const [i, letter] of [...a].entries()) {
     const next = [i + 1];
     for (let j = 0; j < b.length; j++) {
-      const changed = (row[j] as number) + (letter === b[j] ? 0 : 1);
-      next.push(Math.min(changed, (row[j + 1] as number) + 1, (next[j] as number) + 1));
+      const substitutionCost = (row[j] as number) + (letter === b[j] ? 0 : 1);
+      next.push(Math.min(substitutionCost, (row[j + 1] as number) + 1, (next[j] as number) + 1));
     }
     row = next;
   }

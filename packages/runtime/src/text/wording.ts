@@ -46,7 +46,7 @@ for (const [name, { flag, python }] of Object.entries(mapOptions)) {
   if (python !== undefined) keywords[longFlag(flag)] ??= python;
 }
 
-function inPython(flag: string): string {
+function toPythonSpelling(flag: string): string {
   if (Object.hasOwn(keywords, flag)) return keywords[flag] as string;
   const [, name, value] = /^--([a-z-]+)(?: (\S+))?$/.exec(flag) ?? [];
   if (name !== undefined) {
@@ -68,11 +68,11 @@ const sbatchFlags: Readonly<Record<string, string>> = {
 export const spellingFor =
   (frontend: Frontend): Spelling =>
   (option, flag = flags[option] ?? option, python = undefined) => {
-    if (frontend === "python") return python ?? inPython(flag);
+    if (frontend === "python") return python ?? toPythonSpelling(flag);
     if (frontend === "sbatch")
       return flag.replaceAll(/--[a-z-]+/g, (one) => sbatchFlags[one] ?? one);
     return frontend === "shell" ? flag : option;
   };
 
-export const worded = (wording: Wording, spell: Spelling): string =>
+export const renderWording = (wording: Wording, spell: Spelling): string =>
   typeof wording === "function" ? wording(spell) : wording;

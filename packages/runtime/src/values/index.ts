@@ -1,7 +1,7 @@
 // Helpers for lists, objects and arrays. They do no I/O, so the pure state machines (`core/` folders) and
 // the dashboard may also import them.
 export { copyInCOrder, isContiguous, sizeOf, stridesOf, swapBytes } from "./array-layout.js";
-export { compareKeys, numberIn, type SortKey, sortKeyOf } from "./cell-order.js";
+export { compareKeys, numberIn, type SortKey, toSortKey } from "./cell-order.js";
 export {
   addTo,
   definedOnly,
@@ -23,10 +23,10 @@ export {
   scriptJobVariable,
   scriptThreadsVariable,
 } from "./script-job.js";
-export { timeLimitWarning } from "./signals.js";
+export { timeLimitSignal } from "./signals.js";
 export {
   asFloat,
-  floatText,
+  formatFloat,
   isWholeFloat,
   type WholeFloat,
   withPlainNumbers,

@@ -20,8 +20,8 @@ export function getOrInsert<K, V>(
   key: K,
   make: () => NoInfer<V>,
 ): V {
-  const known = map.get(key);
-  if (known !== undefined) return known;
+  const existing = map.get(key);
+  if (existing !== undefined) return existing;
   const created = make();
   map.set(key, created);
   return created;

@@ -4,4 +4,4 @@
  * The signal that SLURM is asked to send shortly before a job's time limit. No batch system cancels jobs with it,
  * and a process that has no handler for it, such as the shell of a prologue, ignores it.
  */
-export const timeLimitWarning = "SIGURG";
+export const timeLimitSignal = "SIGURG";

@@ -22,12 +22,12 @@ export function withPlainNumbers(value: unknown): unknown {
 }
 
 /** Python prints floats of at least this size with an exponent. */
-const exponentFrom = 1e16;
+const exponentThreshold = 1e16;
 
 /** Formats a float as Python does: `1.0`, `-0.0`, `1e+16`. */
-export function floatText(float: WholeFloat): string {
+export function formatFloat(float: WholeFloat): string {
   const value = float.valueOf();
   if (!Number.isInteger(value)) return String(value);
-  if (Math.abs(value) >= exponentFrom) return value.toExponential();
+  if (Math.abs(value) >= exponentThreshold) return value.toExponential();
   return Object.is(value, -0) ? "-0.0" : `${value}.0`;
 }

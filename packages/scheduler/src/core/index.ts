@@ -21,12 +21,12 @@ export type {
 export { newState, type SchedulerState } from "./features/table.js";
 export { coreLimits, type PythonSettings, type SchedulerOptions } from "./limits.js";
 export {
+  allowedDelayMs,
   type Call,
   type CallAnswer,
   type CallFailure,
   clearOutbox,
   type LogEntry,
-  mayWaitMs,
   newOutbox,
   Outbox,
   type OutMessage,

@@ -52,7 +52,7 @@ export function send(out: Outbox, link: Link, message: OutMessage): void {
 }
 
 /** Returns how long a step's messages to one peer may be delayed for batching, or 0 to send now. */
-export function mayWaitMs(messages: readonly OutMessage[]): number {
+export function allowedDelayMs(messages: readonly OutMessage[]): number {
   let ms: number = coreLimits.graphReceivedDelayMs;
   for (const { op } of messages) {
     if (op === "free-keys") ms = coreLimits.freeKeysDelayMs;

@@ -12,14 +12,14 @@ import {
 import type { Failures } from "@acme/protocol/dashboard";
 import { addTo } from "@acme/runtime/values";
 import { itemsOf } from "./engine/collections.js";
-import { codeOf, type Task, type TaskStateName, type WorkerState } from "./engine/model.js";
+import { stateCode, type Task, type TaskStateName, type WorkerState } from "./engine/model.js";
 import { Slab } from "./engine/run-specs.js";
-import { latestMs, type Notice, storyOf } from "./engine/state.js";
+import { lastTransitionMs, type Notice, storyEntries } from "./engine/state.js";
 import { isRunning, resolveWorkers } from "./engine/valid-workers.js";
-import { addressesOf } from "./features/observe/explain.js";
-import { isUsersTask } from "./features/observe/outcomes.js";
-import { runsIn, type StreamQuery } from "./features/observe/run-records.js";
-import { keysIn } from "./features/observe/status.js";
+import { holderAddresses } from "./features/observe/explain.js";
+import { isUserTask } from "./features/observe/outcomes.js";
+import { queryRuns, type StreamQuery } from "./features/observe/run-records.js";
+import { lazyKeyList } from "./features/observe/status.js";
 import type { SchedulerState } from "./features/table.js";
 import { coreLimits } from "./limits.js";
 
@@ -29,22 +29,22 @@ export const locksAreHeld = ({ extensions: { leased, semaphores } }: SchedulerSt
   [...semaphores.values()].some(({ maxLeases, leases }) => maxLeases === null && leases.size > 0);
 
 /** Returns the addresses of the workers that hold a key, if any. */
-export function holdersOf(state: SchedulerState, key: TaskKey): string[] {
+export function keyHolders(state: SchedulerState, key: TaskKey): string[] {
   const task = state.tasks.get(key);
-  return task === undefined ? [] : addressesOf(task);
+  return task === undefined ? [] : holderAddresses(task);
 }
 
 /** Returns a value's size in bytes, or 0 if unknown. */
-export const bytesOf = (state: SchedulerState, key: TaskKey): number =>
+export const valueBytes = (state: SchedulerState, key: TaskKey): number =>
   Math.max(state.tasks.get(key)?.nbytes ?? 0, 0);
 
 /** Returns {key: [address]}. */
 export function whoHas(state: SchedulerState, keys?: readonly WireKey[]): LongValue {
   if (keys !== undefined) {
     const byKey = new Map(keys.map((key) => [taskKey(key), key]));
-    return LongValue.map(byKey, ([key, wire]) => [wire, holdersOf(state, key)]);
+    return LongValue.map(byKey, ([key, wire]) => [wire, keyHolders(state, key)]);
   }
-  return LongValue.map(state.tasks.values(), (task) => [wireKey(task.key), addressesOf(task)]);
+  return LongValue.map(state.tasks.values(), (task) => [wireKey(task.key), holderAddresses(task)]);
 }
 
 /** Returns {address: [key]} for stored results. */
@@ -52,7 +52,7 @@ export function hasWhat(
   state: SchedulerState,
   workers?: readonly string[],
 ): Map<string, LongValue> {
-  return perWorker(state, workers, ({ hasWhat }) => keysIn(hasWhat));
+  return perWorker(state, workers, ({ hasWhat }) => lazyKeyList(hasWhat));
 }
 
 /** Returns {address: [key]} for assigned tasks. */
@@ -60,7 +60,7 @@ export function processing(
   state: SchedulerState,
   workers?: readonly string[],
 ): Map<string, LongValue> {
-  return perWorker(state, workers, ({ processing }) => keysIn(processing));
+  return perWorker(state, workers, ({ processing }) => lazyKeyList(processing));
 }
 
 /** Returns {address: threads}. */
@@ -74,12 +74,12 @@ export function ncoresRunning(
   workers?: readonly string[],
   lang?: string,
 ): Map<string, number> {
-  const found = ncores(state, workers);
+  const threadCounts = ncores(state, workers);
   for (const worker of state.workers.values()) {
-    const fits = lang === undefined || worker.lang === lang;
-    if (!isRunning(worker) || !fits) found.delete(worker.address);
+    const matchesLang = lang === undefined || worker.lang === lang;
+    if (!isRunning(worker) || !matchesLang) threadCounts.delete(worker.address);
   }
-  return found;
+  return threadCounts;
 }
 
 export { resolveWorkers } from "./engine/valid-workers.js";
@@ -87,16 +87,16 @@ export { sharedPackages as pythonPackages } from "./engine/versions.js";
 
 function perWorker<T>(
   state: SchedulerState,
-  wanted: readonly string[] | undefined,
+  workerNames: readonly string[] | undefined,
   read: (worker: WorkerState) => T,
 ): Map<string, T> {
-  const found = new Map<string, T>();
-  for (const worker of wanted === undefined
+  const byAddress = new Map<string, T>();
+  for (const worker of workerNames === undefined
     ? state.workers.values()
-    : resolveWorkers(state, wanted)) {
-    found.set(worker.address, read(worker));
+    : resolveWorkers(state, workerNames)) {
+    byAddress.set(worker.address, read(worker));
   }
-  return found;
+  return byAddress;
 }
 
 /** Returns the sizes of results as {key: bytes}, or as {prefix: bytes} with `summary`. */
@@ -106,19 +106,19 @@ export function nbytes(
   summary = false,
 ): Map<string, number> | LongValue {
   const requested = keys && new Set(keys.map((key) => state.tasks.get(taskKey(key))));
-  const found = measured(requested ?? state.tasks.values());
+  const sizedTasks = withKnownSize(requested ?? state.tasks.values());
   // A task may be released while the reply is being encoded, so clamp its size to 0.
   if (!summary)
-    return LongValue.map(found, (task) => [wireKey(task.key), Math.max(0, task.nbytes)]);
+    return LongValue.map(sizedTasks, (task) => [wireKey(task.key), Math.max(0, task.nbytes)]);
   const sums = new Map<string, number>();
-  for (const task of found) {
+  for (const task of sizedTasks) {
     const { name } = task.group.prefix;
     sums.set(name, (sums.get(name) ?? 0) + task.nbytes);
   }
   return sums;
 }
 
-function* measured(tasks: Iterable<Task | undefined>): Generator<Task> {
+function* withKnownSize(tasks: Iterable<Task | undefined>): Generator<Task> {
   for (const task of tasks) if (task !== undefined && task.nbytes >= 0) yield task;
 }
 
@@ -132,8 +132,8 @@ export function taskStatus(
 
 /** dask's story rows: [key, from, to, {}, stimulus, seconds] */
 export function getStory(state: SchedulerState, keysOrStimuli: readonly WireKey[]): unknown[] {
-  const wanted = new Set(keysOrStimuli.map((key) => taskKey(key) as string));
-  return storyOf(state.story, wanted).map((entry) => [
+  const filter = new Set(keysOrStimuli.map((key) => taskKey(key) as string));
+  return storyEntries(state.story, filter).map((entry) => [
     wireKey(entry.key),
     entry.from,
     entry.to,
@@ -165,29 +165,29 @@ export function notices(
 
 /** Returns the recorded runs that match a query. */
 export function taskStream(state: SchedulerState, query: StreamQuery): LongValue {
-  return runsIn(state.taskStream, query);
+  return queryRuns(state.taskStream, query);
 }
 
 const prefixStates = ["memory", "erred", "released", "processing", "waiting"] as const;
 
 /** Returns {prefix: {state: count}} for the prefixes that have tasks. */
 export function taskPrefixStates(state: SchedulerState): Map<string, Record<string, number>> {
-  const found = new Map<string, Record<string, number>>();
+  const byPrefix = new Map<string, Record<string, number>>();
   for (const { name, states } of state.prefixes.values()) {
-    const counts = prefixStates.map((one) => [one, states[codeOf(one)] as number] as const);
-    if (counts.some(([, count]) => count > 0)) found.set(name, Object.fromEntries(counts));
+    const counts = prefixStates.map((one) => [one, states[stateCode(one)] as number] as const);
+    if (counts.some(([, count]) => count > 0)) byPrefix.set(name, Object.fromEntries(counts));
   }
-  return found;
+  return byPrefix;
 }
 
 /** Tasks that failed, latest first. */
 export function failures(state: SchedulerState, withCalls = false): Failures {
   const { count, latest } = state.failures;
-  const userTasks = latest.filter(({ key }) => isUsersTask(key)).slice(-coreLimits.maxFailures);
+  const userTasks = latest.filter(({ key }) => isUserTask(key)).slice(-coreLimits.maxFailures);
   const tasks = { count, failures: userTasks.reverse(), callCount: state.outcomes.failedCalls };
   if (!withCalls) return tasks;
-  const calls = Array.from(state.activities.maps, ([map, known]) => {
-    return { map, failures: [...known.failures.values()] };
+  const calls = Array.from(state.activities.maps, ([map, trackedMap]) => {
+    return { map, failures: [...trackedMap.failures.values()] };
   });
   return { ...tasks, calls };
 }
@@ -201,11 +201,14 @@ export function hasWork({ counters, backlog, pythonRequests }: SchedulerState): 
 /** Returns when the scheduler became idle, in seconds since the epoch, or null if it is busy. */
 export function idleSince(state: SchedulerState): number | null {
   if (hasWork(state)) return null;
-  return (latestMs(state.story) ?? state.settings.startedMs) / 1000;
+  return (lastTransitionMs(state.story) ?? state.settings.startedMs) / 1000;
 }
 
 /** Returns {address: keys} for the running tasks among these keys and their dependencies. */
-export function runningOf(state: SchedulerState, keys: readonly WireKey[]): Map<string, WireKey[]> {
+export function runningByWorker(
+  state: SchedulerState,
+  keys: readonly WireKey[],
+): Map<string, WireKey[]> {
   const seen = new Set<Task>();
   const running = new Map<string, WireKey[]>();
   const stack = keys.flatMap((key) => state.tasks.get(taskKey(key)) ?? []);
@@ -237,10 +240,10 @@ export function errorCause(state: SchedulerState, keys: readonly WireKey[]): Wir
 
 export { isHoldingClients } from "./engine/recovery.js";
 export { getMetadata } from "./features/coordination/metadata.js";
-export { keyNamed, taskDetails, workerDetails } from "./features/observe/details.js";
+export { parseDisplayedKey, taskDetails, workerDetails } from "./features/observe/details.js";
 export { dump, explain } from "./features/observe/explain.js";
 export { graphView } from "./features/observe/graph-view.js";
-export { historyOf } from "./features/observe/history.js";
+export { clusterHistory } from "./features/observe/history.js";
 export { longestCalls, runningTasks } from "./features/observe/running.js";
 export {
   allWorkers,
@@ -257,13 +260,13 @@ export {
   keyOfBar,
   type TimelineQuery,
   type TimelineView,
-  timelineOf,
   timelineSince,
+  timelineView,
 } from "./features/observe/timeline-view.js";
 export {
   adaptiveTarget,
   type CloseOptions,
-  pickledKey,
+  pickledKeyError,
   type TargetOptions,
   workersToClose,
 } from "./features/workers/adaptive.js";

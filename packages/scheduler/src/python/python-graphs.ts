@@ -25,11 +25,11 @@ import type { PlanShuffle } from "../core/index.js";
 import type {
   MaterializeOrder,
   PythonSide,
-  PythonSideParts,
+  PythonSideServices,
   WorkerTimes,
 } from "../shell/python-side.js";
 import { materializeLimits } from "./limits.js";
-import { bytesOfRun, SchedulerFunctions } from "./scheduler-functions.js";
+import { readRunResult, SchedulerFunctions } from "./scheduler-functions.js";
 
 type Outcome = UnfoldedGraph | UnfoldFailure;
 type SendRequest = (request: MaterializeRequest) => Promise<Uint8Array>;
@@ -38,13 +38,13 @@ type Message = Parameters<PythonSide["quick"]>[0];
 const defaultPython = "python3";
 
 export class PythonGraphs implements PythonSide {
-  readonly #parts: PythonSideParts;
+  readonly #parts: PythonSideServices;
   readonly #helper: PythonHelper;
   #importedNames = new ImportedNames();
   /** When the oldest Python worker and the newest one connected, as of the previous graph. */
-  #workersBefore: WorkerTimes | null = null;
+  #lastWorkerTimes: WorkerTimes | null = null;
   /** For each graph sent to Python to be checked, the functions and classes that its pickle imports. */
-  readonly #unknown = new WeakMap<object, ReadonlySet<string>>();
+  readonly #unverifiedNames = new WeakMap<object, ReadonlySet<string>>();
   readonly #files = new UploadedFiles();
   readonly functions: SchedulerFunctions;
   readonly settings: PythonSide["settings"];
@@ -56,18 +56,18 @@ export class PythonGraphs implements PythonSide {
    * @param python - the helper's executable, which is then preferred to workers. If undefined, `python3` is
    *   used when no worker is connected. If null, there is no helper.
    */
-  constructor(parts: PythonSideParts, python: string | null | undefined) {
+  constructor(parts: PythonSideServices, python: string | null | undefined) {
     this.#parts = parts;
     const helper = python === null ? null : (python ?? defaultPython);
     this.settings = { helper, isHelperFirst: python != null };
     this.functions = new SchedulerFunctions(parts, python, () => this.#files.paths);
     const importFrom = () => this.#files.importFrom;
     this.#helper = new PythonHelper(python ?? defaultPython, importFrom);
-    const keep = (file: UploadedFile) => {
+    const storeUpload = (file: UploadedFile) => {
       this.#files.keep(file);
-      this.#forgetCode();
+      this.#resetImports();
     };
-    for (const file of parts.uploads.follow(keep)) keep(file);
+    for (const file of parts.uploads.follow(storeUpload)) storeUpload(file);
   }
 
   /**
@@ -75,13 +75,13 @@ export class PythonGraphs implements PythonSide {
    * functions and classes that it uses. Returns null otherwise.
    */
   quick(message: Message): UnfoldedGraph | null {
-    this.#noticeNewWorkers();
-    const { expr_ser: folded } = message;
-    if (folded instanceof Serialized) message.expr_ser = thinGraph(folded);
-    const quick = quickUnfold(message);
-    if (quick === null) return null;
-    if (this.#importedNames.hasAll(quick.names)) return quick.graph;
-    this.#unknown.set(message, quick.names);
+    this.#resetIfWorkersReplaced();
+    const { expr_ser: expression } = message;
+    if (expression instanceof Serialized) message.expr_ser = thinGraph(expression);
+    const quickResult = quickUnfold(message);
+    if (quickResult === null) return null;
+    if (this.#importedNames.hasAll(quickResult.names)) return quickResult.graph;
+    this.#unverifiedNames.set(message, quickResult.names);
     return null;
   }
 
@@ -89,8 +89,8 @@ export class PythonGraphs implements PythonSide {
     { messages, at, isWhole }: MaterializeOrder,
     signal: AbortSignal,
   ): Promise<Outcome[]> {
-    this.#noticeNewWorkers();
-    const known = this.#importedNames;
+    this.#resetIfWorkersReplaced();
+    const importedNames = this.#importedNames;
     const ask: SendRequest = (request) =>
       at === null
         ? this.#requestFromHelper(request, signal)
@@ -100,12 +100,12 @@ export class PythonGraphs implements PythonSide {
     for (const message of messages) {
       const answer = answers.shift();
       if (answer === undefined) break;
-      const outcome = await readOn(message, answer, ask);
+      const outcome = await readAllReplies(message, answer, ask);
       if ("lacks" in outcome) break;
       // Such a graph is sent again as the first of its batch, so that another process can try it.
       if ("error" in outcome && outcome.lacksCode && outcomes.length > 0) break;
-      const names = this.#unknown.get(message);
-      if (names !== undefined && "keys" in outcome) known.addAll(names);
+      const names = this.#unverifiedNames.get(message);
+      if (names !== undefined && "keys" in outcome) importedNames.addAll(names);
       outcomes.push(outcome);
     }
     return outcomes;
@@ -115,7 +115,7 @@ export class PythonGraphs implements PythonSide {
   async layOut(plan: PlanShuffle, at: string, signal: AbortSignal) {
     const request = { ...layoutFields(plan) };
     const options = { timeoutMs: materializeLimits.layoutMs, signal };
-    return readLayout(bytesOfRun(await this.#parts.pool.call(at, request, options)));
+    return readLayout(readRunResult(await this.#parts.pool.call(at, request, options)));
   }
 
   async helperDask(): Promise<string> {
@@ -129,13 +129,14 @@ export class PythonGraphs implements PythonSide {
   }
 
   /** Once all workers have been replaced, as by `client.restart()`, none has the modules of before. */
-  #noticeNewWorkers(): void {
-    const [before, now] = [this.#workersBefore, this.#parts.workerTimes()];
-    this.#workersBefore = now;
-    if (before !== null && (now === null || now.oldestMs > before.newestMs)) this.#forgetCode();
+  #resetIfWorkersReplaced(): void {
+    const [previous, current] = [this.#lastWorkerTimes, this.#parts.workerTimes()];
+    this.#lastWorkerTimes = current;
+    if (previous !== null && (current === null || current.oldestMs > previous.newestMs))
+      this.#resetImports();
   }
 
-  #forgetCode(): void {
+  #resetImports(): void {
     this.#helper.renew();
     this.#importedNames = new ImportedNames();
   }
@@ -154,11 +155,11 @@ export class PythonGraphs implements PythonSide {
   ): Promise<Uint8Array> {
     const request = { ...unfoldRequest(pythonRequest) };
     const timeoutMs = materializeLimits.answerMs;
-    return bytesOfRun(await this.#parts.pool.call(worker, request, { timeoutMs, signal }));
+    return readRunResult(await this.#parts.pool.call(worker, request, { timeoutMs, signal }));
   }
 }
 
-async function readOn(message: Message, firstAnswer: Uint8Array, ask: SendRequest) {
+async function readAllReplies(message: Message, firstAnswer: Uint8Array, ask: SendRequest) {
   const reader = new UnfoldedReader(message.expr_ser?.frames);
   let parsed = reader.take(firstAnswer);
   while ("token" in parsed) parsed = reader.take(await ask(parsed));
@@ -187,7 +188,7 @@ export class ImportedNames {
 // graphs. Workers receive them through a plugin. The folder is removed when the scheduler closes.
 
 /** Python can import from these archives as it does from a folder. */
-const archives = new Set([".egg", ".zip", ".pyz"]);
+const archiveExtensions = new Set([".egg", ".zip", ".pyz"]);
 
 class UploadedFiles {
   readonly #archives = new Set<string>();
@@ -200,7 +201,7 @@ class UploadedFiles {
     writeFileSync(file, data);
     // Python would reuse the bytecode of an upload of the same size within the same second.
     cleanUpSync(join(this.#folder, "__pycache__"));
-    const isArchive = archives.has(extname(filename));
+    const isArchive = archiveExtensions.has(extname(filename));
     if (isArchive) this.#archives.add(file);
     if (load && (isArchive || extname(filename) === ".py")) this.#modules.add(file);
   }

@@ -13,7 +13,7 @@ import {
   pyCall,
   writePickle,
 } from "@acme/python";
-import type { PythonFunctions, PythonSideParts } from "../shell/python-side.js";
+import type { PythonFunctions, PythonSideServices } from "../shell/python-side.js";
 import { materializeLimits } from "./limits.js";
 
 /** Thrown when the scheduler was started with Python disabled. */
@@ -35,13 +35,13 @@ interface Candidate {
   readonly expected?: FunctionPython;
 }
 
-const fallback = "python3";
+const fallbackPython = "python3";
 const versionProbe =
   "lambda: '\\n'.join([__import__('sys').executable, __import__('dask').__version__, " +
   "'%d.%d' % __import__('sys').version_info[:2]]).encode()";
 
 export class SchedulerFunctions implements PythonFunctions {
-  readonly #parts: PythonSideParts;
+  readonly #parts: PythonSideServices;
   readonly #python: string | null | undefined;
   readonly #files: () => readonly string[];
   #process: Promise<FunctionProcess> | undefined;
@@ -53,7 +53,7 @@ export class SchedulerFunctions implements PythonFunctions {
    * @param files - returns the files that clients have uploaded for import
    */
   constructor(
-    parts: PythonSideParts,
+    parts: PythonSideServices,
     python: string | null | undefined,
     files: () => readonly string[],
   ) {
@@ -75,7 +75,7 @@ export class SchedulerFunctions implements PythonFunctions {
     this.#isClosed = true;
     // Do not wait for a process that is still starting. It exits when its stdin closes.
     void this.#process?.then(
-      (running) => running.stop(),
+      (functionProcess) => functionProcess.stop(),
       () => {},
     );
   }
@@ -83,22 +83,25 @@ export class SchedulerFunctions implements PythonFunctions {
   #ensureRunning(): Promise<FunctionProcess> {
     if (this.#isClosed) throw new PythonError("PYTHON_UNAVAILABLE", "the scheduler has ended");
     if (this.#process === undefined) {
-      const forget = () => {
+      const clearProcess = () => {
         this.#process = undefined;
       };
       this.#process = this.#start();
-      this.#process.then((running) => running.ended.then(forget), forget);
+      this.#process.then(
+        (functionProcess) => functionProcess.ended.then(clearProcess),
+        clearProcess,
+      );
     }
     return this.#process;
   }
 
   async #start(): Promise<FunctionProcess> {
     const problems: string[] = [];
-    const found = await this.#startOne(await this.#candidates(), problems);
-    if (found !== undefined) return found;
+    const started = await this.#startFirstUsable(await this.#candidates(), problems);
+    if (started !== undefined) return started;
     if (this.#python === undefined && (await this.#waitForWorker())) {
-      const later = await this.#startOne(await this.#candidates(), problems);
-      if (later !== undefined) return later;
+      const startedLater = await this.#startFirstUsable(await this.#candidates(), problems);
+      if (startedLater !== undefined) return startedLater;
     }
     const reason = problems.join("; ");
     throw new PythonError(
@@ -119,22 +122,23 @@ export class SchedulerFunctions implements PythonFunctions {
     return pythonWorkers().length > 0;
   }
 
-  async #startOne(
+  async #startFirstUsable(
     candidates: readonly Candidate[],
     problems: string[],
   ): Promise<FunctionProcess | undefined> {
     for (const candidate of candidates) {
-      const running = new FunctionProcess({
+      const functionProcess = new FunctionProcess({
         ...this.#parts.about(),
         executable: candidate.executable,
         onHandlers: (ops) => ops.forEach(this.#onHandler),
       });
       try {
-        const found = await running.ready;
-        const { expected = found } = candidate;
-        if (found.dask === expected.dask && found.python === expected.python) return running;
+        const actual = await functionProcess.ready;
+        const { expected = actual } = candidate;
+        if (actual.dask === expected.dask && actual.python === expected.python)
+          return functionProcess;
         problems.push(`${candidate.executable} differs from the worker's Python version`);
-        running.stop();
+        functionProcess.stop();
       } catch (error) {
         if (!isAcmeError(error)) throw error;
         problems.push(error.message);
@@ -146,24 +150,27 @@ export class SchedulerFunctions implements PythonFunctions {
   async #candidates(): Promise<readonly Candidate[]> {
     if (this.#python != null) return [{ executable: this.#python }];
     const { host } = new URL(this.#parts.about().address.replace(/^\w+:/, "http:"));
-    const isNear = (address: string) => Number(address.includes(`//${host.split(":")[0]}:`));
-    const workers = [...this.#parts.pythonWorkers()].sort((a, b) => isNear(b) - isNear(a));
+    const sameHostScore = (address: string) => Number(address.includes(`//${host.split(":")[0]}:`));
+    const workers = [...this.#parts.pythonWorkers()].sort(
+      (a, b) => sameHostScore(b) - sameHostScore(a),
+    );
     const probes = workers
       .slice(0, materializeLimits.probedWorkers)
-      .map((one) => this.#pythonOf(one));
-    const found = new Map<string, Candidate>();
-    for (const one of await Promise.all(probes)) if (one !== null) found.set(one.executable, one);
-    return [...found.values(), { executable: fallback }];
+      .map((one) => this.#probeWorkerPython(one));
+    const byExecutable = new Map<string, Candidate>();
+    for (const one of await Promise.all(probes))
+      if (one !== null) byExecutable.set(one.executable, one);
+    return [...byExecutable.values(), { executable: fallbackPython }];
   }
 
   /** The interpreter of a worker, if there is one at the same path here. */
-  async #pythonOf(worker: string): Promise<Candidate | null> {
+  async #probeWorkerPython(worker: string): Promise<Candidate | null> {
     const call = writePickle(pyCall("builtins", "eval", versionProbe)).bytes;
     const request = { op: "run", function: call, wait: true };
     try {
       const timeoutMs = materializeLimits.probeTimeoutMs;
       const reply = await this.#parts.pool.call(worker, request, { timeoutMs });
-      const output = new TextDecoder().decode(bytesOfRun(reply)).split("\n");
+      const output = new TextDecoder().decode(readRunResult(reply)).split("\n");
       const [executable = "", dask = "", python = ""] = output;
       if (!isAbsolute(executable)) return null;
       accessSync(executable, constants.X_OK);
@@ -180,7 +187,7 @@ export class SchedulerFunctions implements PythonFunctions {
  *
  * @throws PythonError if the reply is an error, or does not contain bytes
  */
-export function bytesOfRun(reply: WireValue): Uint8Array {
+export function readRunResult(reply: WireValue): Uint8Array {
   const result = reply instanceof Map ? reply.get("result") : undefined;
   const bytes = result instanceof Serialized ? decodeBytes(result) : undefined;
   if (bytes !== undefined) return bytes;

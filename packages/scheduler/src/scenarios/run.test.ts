@@ -4,7 +4,7 @@
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { describe, expect, it } from "vitest";
 import { stateNames } from "../core/engine/model.js";
-import { edge } from "../core/engine/task-states.js";
+import { transitionIndex } from "../core/engine/task-states.js";
 import { transitionTable } from "../core/index.js";
 import { play } from "./run.js";
 
@@ -28,7 +28,7 @@ describe("scenarios", () => {
     const missing: string[] = [];
     for (const from of stateNames) {
       for (const to of transitionTable[from]) {
-        if (edges[edge(from, to)] === 0) missing.push(`${from} -> ${to}`);
+        if (edges[transitionIndex(from, to)] === 0) missing.push(`${from} -> ${to}`);
       }
     }
     expect(missing).toEqual([]);

@@ -22,10 +22,10 @@ export function daskPages(state: SchedulerState): [path: string, page: Page][] {
   const routes = Object.entries(plots).map(([name, path]) => {
     return { path: `/individual-${name}`, page: embeddedPage(path) };
   });
-  const names = Object.fromEntries(routes.map(({ path }) => [titleOf(path), path]));
+  const names = Object.fromEntries(routes.map(({ path }) => [pathToTitle(path), path]));
   return [
-    ["/individual-plots.json", json(() => names)],
-    ["/json/counts.json", json(() => countsOf(state))],
+    ["/individual-plots.json", jsonPage(() => names)],
+    ["/json/counts.json", jsonPage(() => daskCounts(state))],
     [
       "/info/main/workers.html",
       { contentType: "text/html; charset=utf-8", body: () => workersTable(state) },
@@ -35,13 +35,13 @@ export function daskPages(state: SchedulerState): [path: string, page: Page][] {
 }
 
 /** `/individual-task-stream` is `Individual Task Stream`. */
-const titleOf = (path: string): string =>
+const pathToTitle = (path: string): string =>
   path
     .slice(1)
     .replaceAll("-", " ")
     .replaceAll(/\b\w/g, (letter) => letter.toUpperCase());
 
-const json = (make: () => object): Page => ({
+const jsonPage = (make: () => object): Page => ({
   contentType: "application/json",
   body: () => JSON.stringify(make()),
 });
@@ -58,14 +58,14 @@ function embeddedPage(path: string): Page {
     body(query) {
       const token = query.get("token");
       if (token === null) return page;
-      const given = `?token=${encodeURIComponent(token)}`;
-      return page.replaceAll(/"(dashboard\.\w+)"/g, (_, file) => `"${file}${given}"`);
+      const tokenQuery = `?token=${encodeURIComponent(token)}`;
+      return page.replaceAll(/"(dashboard\.\w+)"/g, (_, file) => `"${file}${tokenQuery}"`);
     },
   };
 }
 
 /** Omits the counts for which Dask iterates over all tasks. */
-function countsOf(state: SchedulerState): object {
+function daskCounts(state: SchedulerState): object {
   const { clients, threads, tasks, memory } = view.status(state);
   const workers = [...state.workers.values()];
   const {

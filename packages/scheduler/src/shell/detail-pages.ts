@@ -11,9 +11,9 @@ import type {
 } from "@acme/protocol/dashboard";
 import { type SchedulerState, view } from "../core/index.js";
 import { shellLimits } from "./limits.js";
-import { inSteps } from "./long-replies.js";
+import { runInSlices } from "./long-replies.js";
 import { mergeProfiles, profileNode } from "./profile-tree.js";
-import { recordingOf } from "./report.js";
+import { buildRecording } from "./report.js";
 import type { ShellContext } from "./shell-context.js";
 
 export interface Page {
@@ -33,31 +33,31 @@ export class QueryError extends AcmeError {
 }
 
 /** Parses query parameters as non-negative numbers, omitting those that are absent. */
-export function numbersIn<Name extends string>(
+export function parseNumberParams<Name extends string>(
   query: URLSearchParams,
   ...names: readonly Name[]
 ): { [N in Name]?: number } {
-  const found: { [N in Name]?: number } = {};
+  const values: { [N in Name]?: number } = {};
   for (const name of names) {
     const text = query.get(name) ?? "";
     if (text === "") continue;
     if (!/^\d{1,16}(\.\d+)?$/.test(text)) {
-      const given = JSON.stringify(text.slice(0, 100));
-      throw new QueryError(`${name} must be a number of at least 0, and is ${given}`);
+      const quotedText = JSON.stringify(text.slice(0, 100));
+      throw new QueryError(`${name} must be a number of at least 0, and is ${quotedText}`);
     }
-    found[name] = Number(text);
+    values[name] = Number(text);
   }
-  return found;
+  return values;
 }
 
 export function taskPage(state: SchedulerState, query: URLSearchParams): TaskDetails {
   const text = query.get("key");
-  const key = text === null ? barKey(state, query) : view.keyNamed(state, text);
+  const key = text === null ? barKey(state, query) : view.parseDisplayedKey(state, text);
   return view.taskDetails(state, key);
 }
 
 function barKey(state: SchedulerState, query: URLSearchParams) {
-  const { epoch, part, bar, growing, running } = numbersIn(
+  const { epoch, part, bar, growing, running } = parseNumberParams(
     query,
     ...(["epoch", "part", "bar", "growing", "running"] as const),
   );
@@ -76,19 +76,23 @@ export function workerPage(shell: Shell, query: URLSearchParams): Promise<Worker
   const address = query.get("address") ?? "";
   const worker = shell.state.workers.get(workerAddress(address));
   if (worker === undefined) throw new QueryError(`there is no worker ${address.slice(0, 200)}`);
-  return detailsOf(shell, worker);
+  return fetchWorkerDetails(shell, worker);
 }
 
-async function detailsOf(shell: Shell, worker: Worker): Promise<WorkerDetails> {
+async function fetchWorkerDetails(shell: Shell, worker: Worker): Promise<WorkerDetails> {
   const [details, log] = await Promise.all([
-    inSteps(view.workerDetails(shell.state, worker)),
-    logOf(shell, worker.address, worker.acme > 0),
+    runInSlices(view.workerDetails(shell.state, worker)),
+    fetchWorkerLog(shell, worker.address, worker.acme > 0),
   ]);
   return { ...details, log };
 }
 
 /** Fetches a worker's log, or returns null if the worker does not respond. */
-async function logOf({ pool }: Shell, address: string, isAcme: boolean): Promise<Notice[] | null> {
+async function fetchWorkerLog(
+  { pool }: Shell,
+  address: string,
+  isAcme: boolean,
+): Promise<Notice[] | null> {
   const { pageLogLines: n, pageAnswerMs: timeoutMs } = shellLimits;
   try {
     const request = { op: "get_logs", n };
@@ -97,7 +101,7 @@ async function logOf({ pool }: Shell, address: string, isAcme: boolean): Promise
       ? lines
           .slice(-n)
           .reverse()
-          .flatMap((one) => line(one, isAcme))
+          .flatMap((one) => parseLogLine(one, isAcme))
       : [];
   } catch {
     return null;
@@ -105,7 +109,7 @@ async function logOf({ pool }: Shell, address: string, isAcme: boolean): Promise
 }
 
 /** Parses Dask's [level, "time - logger - LEVEL - text"]. Python workers log in local time. */
-function line(value: WireValue, isUtc: boolean): Notice[] {
+function parseLogLine(value: WireValue, isUtc: boolean): Notice[] {
   if (!Array.isArray(value) || typeof value[1] !== "string") return [];
   const parts = /^(\d{4}-\d\d-\d\d) (\d\d:\d\d:\d\d),(\d{3}) - (?:\S+ - [A-Z]+ - )?/.exec(value[1]);
   const time = parts === null ? null : `${parts[1]}T${parts[2]}.${parts[3]}${isUtc ? "Z" : ""}`;
@@ -115,10 +119,11 @@ function line(value: WireValue, isUtc: boolean): Notice[] {
   ];
 }
 
-export const graphPage = ({ state }: Shell): Promise<GraphView> => inSteps(view.graphView(state));
+export const graphPage = ({ state }: Shell): Promise<GraphView> =>
+  runInSlices(view.graphView(state));
 
 export const profilePage = (shell: Shell, query: URLSearchParams): Promise<Profile> =>
-  profileOf(shell, { worker: query.get("worker"), key: query.get("function") });
+  fetchProfile(shell, { worker: query.get("worker"), key: query.get("function") });
 
 interface ProfileQuery {
   /** Restricts the profile to the worker with this address. */
@@ -130,13 +135,13 @@ interface ProfileQuery {
 }
 
 /** Merges the profiles of a sample of workers. */
-export async function profileOf(shell: Shell, query: ProfileQuery): Promise<Profile> {
-  const { worker: only = null, key = null, start = null } = query;
+export async function fetchProfile(shell: Shell, query: ProfileQuery): Promise<Profile> {
+  const { worker: onlyWorker = null, key = null, start = null } = query;
   const { state, pool } = shell;
   const { profileWorkers, pageAnswerMs: timeoutMs } = shellLimits;
-  const all = only === null ? [...state.workers.keys()] : [workerAddress(only)];
-  const every = Math.ceil(all.length / profileWorkers);
-  const sampled = all.filter((_, i) => i % every === 0);
+  const addresses = onlyWorker === null ? [...state.workers.keys()] : [workerAddress(onlyWorker)];
+  const stride = Math.ceil(addresses.length / profileWorkers);
+  const sampled = addresses.filter((_, i) => i % stride === 0);
   const request = { op: "profile", key, start, stop: null };
   const answers = await Promise.all(
     // Skip workers that do not respond or do not profile.
@@ -148,7 +153,7 @@ export async function profileOf(shell: Shell, query: ProfileQuery): Promise<Prof
 }
 
 /** Collects the data for a performance report, including logs and profiles from workers. */
-export async function recordNow(
+export async function collectReportData(
   shell: ShellContext,
   header: Pick<Recording, "title" | "startMs" | "code">,
 ): Promise<Recording> {
@@ -156,8 +161,8 @@ export async function recordNow(
   const { busyMs, longestStepMs } = counters;
   const sample = [...state.workers.values()].slice(0, shellLimits.reportWorkers);
   const [workers, profile] = await Promise.all([
-    Promise.all(sample.map((worker) => detailsOf(shell, worker))),
-    profileOf(shell, { start: header.startMs / 1000 }),
+    Promise.all(sample.map((worker) => fetchWorkerDetails(shell, worker))),
+    fetchProfile(shell, { start: header.startMs / 1000 }),
   ]);
-  return recordingOf(state, { ...header, loop: { busyMs, longestStepMs }, workers, profile });
+  return buildRecording(state, { ...header, loop: { busyMs, longestStepMs }, workers, profile });
 }

@@ -6,8 +6,8 @@ import { promisify } from "node:util";
 import { gzip } from "node:zlib";
 import { encodeMessage, LongValue } from "@acme/protocol";
 import { view } from "../core/index.js";
-import { broadcast, pythonWorkers, workersThatAnswer } from "./forward.js";
-import { inTurns, type Pause, pause } from "./long-replies.js";
+import { broadcast, pythonWorkers, selectRecipients } from "./forward.js";
+import { encodeInSlices, type Pause, pause } from "./long-replies.js";
 import { messageOf, NeedsPythonError, PythonNamedError } from "./python-replies.js";
 import { type Request, type ShellContext, schedulerVersions } from "./shell-context.js";
 
@@ -24,13 +24,13 @@ export async function writeDump(
     throw new PythonNamedError("ValueError", message);
   }
   const suffix = format === "yaml" ? ".yaml" : ".msgpack.gz";
-  const path = pathOf(url.endsWith(suffix) ? url : url + suffix);
+  const path = urlToPath(url.endsWith(suffix) ? url : url + suffix);
   await writeFile(path, await encode(await clusterState(shell, exclude, signal), signal));
   return null;
 }
 
 /** Python allows relative file URLs, such as `file://name`. */
-function pathOf(url: string): string {
+function urlToPath(url: string): string {
   const [, scheme, rest] = /^(\w+):\/\/(.*)$/s.exec(url) ?? [];
   if (scheme === undefined || rest === undefined) return url;
   if (scheme === "file") return rest.startsWith("/") ? fileURLToPath(url) : rest;
@@ -46,7 +46,10 @@ type Encoder = (
 ) => Promise<Uint8Array> | AsyncIterable<string>;
 
 const encoders = new Map<string, Encoder>([
-  ["msgpack", async (state, signal) => compress(encodeMessage(await inTurns(state, signal))[0]!)],
+  [
+    "msgpack",
+    async (state, signal) => compress(encodeMessage(await encodeInSlices(state, signal))[0]!),
+  ],
   ["yaml", (state) => dumpLines(state(), pause)],
 ]);
 
@@ -54,15 +57,15 @@ const encoders = new Map<string, Encoder>([
 // generated in chunks, because there may be a million lines.
 
 /** The nesting levels that are split into lines. Deeper values stay on one line. */
-const levels = 3;
-const charactersAtOnce = 64 * 1024;
+const splitLevels = 3;
+const chunkLength = 64 * 1024;
 
 /** @param pause - called between lines, see {@link Pause} */
 export async function* dumpLines(dump: object, pause: Pause): AsyncGenerator<string> {
   let text = "";
-  for (const piece of pieces(dump, 0)) {
+  for (const piece of jsonFragments(dump, 0)) {
     text += piece;
-    if (text.length < charactersAtOnce) continue;
+    if (text.length < chunkLength) continue;
     yield text;
     text = "";
     await pause();
@@ -70,31 +73,31 @@ export async function* dumpLines(dump: object, pause: Pause): AsyncGenerator<str
   yield `${text}\n`;
 }
 
-function* pieces(value: unknown, depth: number): Iterable<string> {
-  const entries = depth < levels ? entriesOf(value) : undefined;
+function* jsonFragments(value: unknown, depth: number): Iterable<string> {
+  const entries = depth < splitLevels ? containerEntries(value) : undefined;
   if (entries === undefined) {
     yield JSON.stringify(value, jsonReplacer);
     return;
   }
   const isList = Array.isArray(value) || (value instanceof LongValue && value.type === "list");
   yield isList ? "[" : "{";
-  let before = `\n${" ".repeat(depth + 1)}`;
+  let separator = `\n${" ".repeat(depth + 1)}`;
   for (const [name, item] of entries) {
-    yield isList ? before : `${before}${JSON.stringify(String(name))}: `;
-    yield* pieces(item, depth + 1);
-    if (!before.startsWith(",")) before = `,${before}`;
+    yield isList ? separator : `${separator}${JSON.stringify(String(name))}: `;
+    yield* jsonFragments(item, depth + 1);
+    if (!separator.startsWith(",")) separator = `,${separator}`;
   }
   yield isList ? "]" : "}";
 }
 
-function entriesOf(value: unknown): Iterable<readonly unknown[]> | undefined {
-  if (value instanceof LongValue) return chunksOf(value);
+function containerEntries(value: unknown): Iterable<readonly unknown[]> | undefined {
+  if (value instanceof LongValue) return longValueEntries(value);
   if (value instanceof Map || Array.isArray(value)) return value.entries();
   const isPlain = value !== null && Object.getPrototypeOf(value) === Object.prototype;
   return isPlain ? Object.entries(value as object) : undefined;
 }
 
-function* chunksOf(value: LongValue): Iterable<readonly unknown[]> {
+function* longValueEntries(value: LongValue): Iterable<readonly unknown[]> {
   for (let next = value.next(); next !== undefined; next = value.next()) {
     yield value.type === "list" ? [null, ...next] : next;
   }
@@ -102,7 +105,7 @@ function* chunksOf(value: LongValue): Iterable<readonly unknown[]> {
 
 function jsonReplacer(_: string, value: unknown): unknown {
   if (value instanceof LongValue) {
-    const entries = [...chunksOf(value)];
+    const entries = [...longValueEntries(value)];
     return value.type === "list" ? entries.map(([, item]) => item) : asObject(entries);
   }
   if (value instanceof Map) return asObject(value);
@@ -122,12 +125,12 @@ export async function clusterState(
   signal: AbortSignal,
 ): Promise<() => object> {
   const { pool } = shell;
-  const python = new Map(pythonWorkers(shell).map((address) => [address, address]));
-  const state = { op: "dump_state", exclude: [...exclude] };
-  const versions = { op: "versions" };
+  const pythonRecipients = new Map(pythonWorkers(shell).map((address) => [address, address]));
+  const stateRequest = { op: "dump_state", exclude: [...exclude] };
+  const versionsRequest = { op: "versions" };
   const [workers, workerVersions] = await Promise.all([
-    broadcast(state, python, { pool, signal, onError: messageOf }),
-    broadcast(versions, workersThatAnswer(shell, "versions", {}), {
+    broadcast(stateRequest, pythonRecipients, { pool, signal, onError: messageOf }),
+    broadcast(versionsRequest, selectRecipients(shell, "versions", {}), {
       pool,
       signal,
       onError: "ignore",

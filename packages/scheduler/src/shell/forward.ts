@@ -11,7 +11,7 @@ import {
 } from "@acme/protocol";
 import { view } from "../core/index.js";
 import { shellLimits } from "./limits.js";
-import { messageOf, pythonName } from "./python-replies.js";
+import { messageOf, pythonExceptionName } from "./python-replies.js";
 import type { ShellContext } from "./shell-context.js";
 
 interface WorkerSelection {
@@ -22,41 +22,44 @@ interface WorkerSelection {
   nanny?: boolean | undefined;
 }
 
-const ourOps: ReadonlySet<string> = new Set(workerRequest.ops);
+const acmeWorkerOps: ReadonlySet<string> = new Set(workerRequest.ops);
 
 /** Maps each worker to the address to call, or to null if the named worker does not exist. */
 type Recipients = ReadonlyMap<string, string | null>;
 
-export function workersThatAnswer(
+export function selectRecipients(
   { state }: Pick<ShellContext, "state">,
   op: string,
   { workers, hosts, nanny = false }: WorkerSelection,
 ): Recipients {
   const recipients = new Map<string, string | null>();
-  const requested = new Set<string>();
+  const seenAddresses = new Set<string>();
   const add = (name: string, worker: { address: string; nanny: string | null }): void => {
     const address = nanny ? worker.nanny : worker.address;
-    if (address === null || requested.has(address)) return;
-    requested.add(address);
+    if (address === null || seenAddresses.has(address)) return;
+    seenAddresses.add(address);
     recipients.set(name, address);
   };
   for (const name of workers ?? []) {
-    const found = view.resolveWorkers(state, [name]);
-    if (found.length === 0) recipients.set(name, null);
+    const matches = view.resolveWorkers(state, [name]);
+    if (matches.length === 0) recipients.set(name, null);
     // Keep the caller's spelling of the address, because it looks up the reply by that.
-    for (const one of found) add(one.address.endsWith(`://${name}`) ? name : one.address, one);
+    for (const target of matches)
+      add(target.address.endsWith(`://${name}`) ? name : target.address, target);
   }
-  const others =
+  const unnamedWorkers =
     workers === undefined && hosts === undefined
-      ? [...state.workers.values()].filter(({ acme }) => acme === 0 || ourOps.has(op))
+      ? [...state.workers.values()].filter(({ acme }) => acme === 0 || acmeWorkerOps.has(op))
       : view.resolveWorkers(state, hosts ?? []);
-  for (const one of others) add(one.address, one);
+  for (const target of unnamedWorkers) add(target.address, target);
   return recipients;
 }
 
 /** Addresses of the workers that run Python. */
 export function pythonWorkers({ state }: Pick<ShellContext, "state">): string[] {
-  return [...state.workers.values()].flatMap((one) => (one.acme === 0 ? [one.address] : []));
+  return [...state.workers.values()].flatMap((target) =>
+    target.acme === 0 ? [target.address] : [],
+  );
 }
 
 /** Thrown when a forwarded request fails. */
@@ -73,7 +76,7 @@ class ForwardError extends AcmeError {
       cause,
     });
     this.address = address;
-    this.raises = text === undefined ? pythonName(cause) : "Exception";
+    this.raises = text === undefined ? pythonExceptionName(cause) : "Exception";
   }
 }
 

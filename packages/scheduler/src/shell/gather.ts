@@ -52,14 +52,14 @@ interface Batch {
   bytes: number;
 }
 
-type Answer = "answered" | "busy" | "failed";
+type FetchOutcome = "answered" | "busy" | "failed";
 
 class GatherOperation {
   readonly #options: GatherOptions;
   readonly #limits: GatherLimits;
   readonly #values: GatherResult["values"] = new Map();
   /** The holders that turned out to lack each key. Busy holders are not included. */
-  readonly #without = new Map<TaskKey, Set<WorkerAddress>>();
+  readonly #lackingHolders = new Map<TaskKey, Set<WorkerAddress>>();
 
   constructor(options: GatherOptions) {
     this.#options = options;
@@ -70,42 +70,43 @@ class GatherOperation {
     const missing: TaskKey[] = [];
     let busy = new Set<WorkerAddress>();
     let busySinceMs = performance.now();
-    let wanted = [...new Set(keys)];
-    while (wanted.length > 0 && !this.#options.signal?.aborted) {
-      const { batches, holderless } = this.#plan(wanted, busy);
+    let pendingKeys = [...new Set(keys)];
+    while (pendingKeys.length > 0 && !this.#options.signal?.aborted) {
+      const { batches, holderless } = this.#plan(pendingKeys, busy);
       for (const key of holderless) missing.push(key);
-      const round = new Set<WorkerAddress>();
-      let answered = false;
+      const busyPeers = new Set<WorkerAddress>();
+      let hasProgress = false;
       const byPeer = [...groupBy(batches, ({ peer }) => peer).values()];
-      await inBounds(byPeer, this.#limits.gatherPeers, async (ofPeer) => {
-        for (const batch of ofPeer) {
+      await forEachConcurrently(byPeer, this.#limits.gatherPeers, async (peerBatches) => {
+        for (const batch of peerBatches) {
           const answer = await this.#fetchBatch(batch);
-          if (answer !== "busy") answered = true;
+          if (answer !== "busy") hasProgress = true;
           else {
-            round.add(batch.peer);
+            busyPeers.add(batch.peer);
             return;
           }
         }
       });
-      wanted = batches.flatMap((batch) => batch.keys).filter((key) => !this.#values.has(key));
-      if (answered || round.size === 0) busySinceMs = performance.now();
+      pendingKeys = batches.flatMap((batch) => batch.keys).filter((key) => !this.#values.has(key));
+      if (hasProgress || busyPeers.size === 0) busySinceMs = performance.now();
       else if (performance.now() - busySinceMs > this.#limits.gatherBusyMaxMs) {
-        return { values: this.#values, missing: [...missing, ...wanted] };
+        return { values: this.#values, missing: [...missing, ...pendingKeys] };
       } else await this.#pause();
-      busy = round;
+      busy = busyPeers;
     }
     return { values: this.#values, missing };
   }
 
   /** Assigns each key to a holder, preferring those that were not busy and have the fewest keys. */
-  #plan(wanted: readonly TaskKey[], busy: ReadonlySet<WorkerAddress>) {
-    const open = new Map<WorkerAddress, Batch>();
+  #plan(pendingKeys: readonly TaskKey[], busy: ReadonlySet<WorkerAddress>) {
+    const currentBatches = new Map<WorkerAddress, Batch>();
     const batches: Batch[] = [];
     const holderless: TaskKey[] = [];
     const load = (peer: WorkerAddress) =>
-      (open.get(peer)?.keys.length ?? 0) + (busy.has(peer) ? Number.MAX_SAFE_INTEGER / 2 : 0);
-    for (const key of wanted) {
-      const peer = this.#holdersLeft(key).reduce<WorkerAddress | undefined>(
+      (currentBatches.get(peer)?.keys.length ?? 0) +
+      (busy.has(peer) ? Number.MAX_SAFE_INTEGER / 2 : 0);
+    for (const key of pendingKeys) {
+      const peer = this.#remainingHolders(key).reduce<WorkerAddress | undefined>(
         (best, one) => (best === undefined || load(one) < load(best) ? one : best),
         undefined,
       );
@@ -113,11 +114,11 @@ class GatherOperation {
         holderless.push(key);
         continue;
       }
-      let batch = open.get(peer);
+      let batch = currentBatches.get(peer);
       const bytes = this.#options.nbytes(key);
       if (batch === undefined || this.#isFull(batch, bytes)) {
         batch = { peer, keys: [], bytes: 0 };
-        open.set(peer, batch);
+        currentBatches.set(peer, batch);
         batches.push(batch);
       }
       batch.keys.push(key);
@@ -132,25 +133,26 @@ class GatherOperation {
     return batch.bytes + moreBytes > gatherBytesPerMessage;
   }
 
-  #holdersLeft(key: TaskKey): readonly WorkerAddress[] {
-    const without = this.#without.get(key);
+  #remainingHolders(key: TaskKey): readonly WorkerAddress[] {
+    const lacking = this.#lackingHolders.get(key);
     const holders = this.#options.holders(key);
-    return without === undefined ? holders : holders.filter((one) => !without.has(one));
+    return lacking === undefined ? holders : holders.filter((one) => !lacking.has(one));
   }
 
-  async #fetchBatch(batch: Batch): Promise<Answer> {
+  async #fetchBatch(batch: Batch): Promise<FetchOutcome> {
     const answer = await this.#getData(batch);
     if (answer === "busy" || this.#options.signal?.aborted) return answer;
-    const absent = batch.keys.filter((key) => !this.#values.has(key));
-    for (const key of absent) getOrInsert(this.#without, key, () => new Set()).add(batch.peer);
-    if (absent.length > 0) this.#options.onMissing(batch.peer, absent);
+    const missingKeys = batch.keys.filter((key) => !this.#values.has(key));
+    for (const key of missingKeys)
+      getOrInsert(this.#lackingHolders, key, () => new Set()).add(batch.peer);
+    if (missingKeys.length > 0) this.#options.onMissing(batch.peer, missingKeys);
     return answer;
   }
 
-  async #getData({ peer, keys }: Batch): Promise<Answer> {
+  async #getData({ peer, keys }: Batch): Promise<FetchOutcome> {
     const { pool, signal, serializers } = this.#options;
-    const requested = { op: "get_data", keys: keys.map(wireKey), who: null };
-    const request = serializers === undefined ? requested : { ...requested, serializers };
+    const baseRequest = { op: "get_data", keys: keys.map(wireKey), who: null };
+    const request = serializers === undefined ? baseRequest : { ...baseRequest, serializers };
     try {
       const stallMs = this.#limits.transferStallMs;
       const reply = await pool.call(peer, request, { stallMs, acknowledge: true, signal });
@@ -176,14 +178,14 @@ class GatherOperation {
   }
 }
 
-async function inBounds<T>(
+async function forEachConcurrently<T>(
   items: readonly T[],
-  atOnce: number,
-  act: (item: T) => Promise<void>,
+  concurrency: number,
+  action: (item: T) => Promise<void>,
 ): Promise<void> {
   const queue = items.values();
-  const runners = Array.from({ length: Math.min(items.length, atOnce) }, async () => {
-    for (const item of queue) await act(item);
+  const runners = Array.from({ length: Math.min(items.length, concurrency) }, async () => {
+    for (const item of queue) await action(item);
   });
   await Promise.all(runners);
 }

@@ -17,7 +17,7 @@ const tokenHint =
   "it prints the link with the token.\nPrograms send the token as `Authorization: Bearer TOKEN`.\n";
 
 export class HttpAccess {
-  readonly #token: Buffer;
+  readonly #tokenDigest: Buffer;
   readonly #cookieName: string;
   /**
    * The cookie does not reveal the token, because browsers send cookies to every port of a host. It is also
@@ -26,51 +26,52 @@ export class HttpAccess {
    */
   readonly #cookie: string;
   readonly #cookieDigest: Buffer;
-  readonly #names: ReadonlySet<string>;
+  readonly #hostNames: ReadonlySet<string>;
 
   /** @param names - the host names under which browsers may reach this machine */
   constructor(token: string, names: readonly string[]) {
     assert(token.length >= 16, "a token of at least 16 characters");
-    this.#token = digest(token);
+    this.#tokenDigest = digest(token);
     this.#cookie = createHmac("sha256", token).update(randomBytes(32)).digest("base64url");
     this.#cookieDigest = digest(this.#cookie);
     // Derive the name from the token. Clusters tunneled to the same host then keep separate cookies, while
     // this cluster's next scheduler overwrites the old one.
     const name = createHmac("sha256", token).update("acme status cookie").digest("hex");
     this.#cookieName = `acme-${name.slice(0, 8)}`;
-    this.#names = new Set(["localhost", ...names].map((name) => name.toLowerCase()));
+    this.#hostNames = new Set(["localhost", ...names].map((name) => name.toLowerCase()));
   }
 
   /**
    * Checks that a `Host` header names this machine, which prevents DNS rebinding. IP addresses are always
    * accepted, because they cannot be rebound.
    */
-  isHost(header: string | undefined): boolean {
+  isAllowedHost(header: string | undefined): boolean {
     const name = /^(\[[^\]]*\]|[^:]*)(?::\d*)?$/.exec(header ?? "")?.[1]?.replace(/^\[|\]$/g, "");
-    return name !== undefined && (isIP(name) !== 0 || this.#names.has(name.toLowerCase()));
+    return name !== undefined && (isIP(name) !== 0 || this.#hostNames.has(name.toLowerCase()));
   }
 
   authorize(headers: IncomingHttpHeaders, query: URLSearchParams): AccessDecision {
     const bearer = /^bearer +(\S+) *$/i.exec(headers.authorization ?? "")?.[1];
     if (bearer !== undefined) return this.#isToken(bearer) ? { type: "allowed" } : wrongToken;
-    const given = query.get("token");
-    if (given !== null) return this.#isToken(given) ? this.#enter(query) : wrongToken;
-    const cookie = cookieNamed(this.#cookieName, headers.cookie ?? "");
+    const queryToken = query.get("token");
+    if (queryToken !== null)
+      return this.#isToken(queryToken) ? this.#exchangeForCookie(query) : wrongToken;
+    const cookie = readCookie(this.#cookieName, headers.cookie ?? "");
     if (cookie !== undefined && isEqualToken(digest(cookie), this.#cookieDigest)) {
       return { type: "allowed" };
     }
     return { type: "refused", text: `This page needs the cluster's token.\n${tokenHint}` };
   }
 
-  #enter(query: URLSearchParams): AccessDecision {
-    const rest = new URLSearchParams(query);
-    rest.delete("token");
+  #exchangeForCookie(query: URLSearchParams): AccessDecision {
+    const otherParams = new URLSearchParams(query);
+    otherParams.delete("token");
     const cookie = `${this.#cookieName}=${this.#cookie}; Path=/; HttpOnly; SameSite=Strict`;
-    return { type: "entered", cookie, search: rest.size === 0 ? "" : `?${rest}` };
+    return { type: "entered", cookie, search: otherParams.size === 0 ? "" : `?${otherParams}` };
   }
 
   #isToken(text: string): boolean {
-    return isEqualToken(digest(text), this.#token);
+    return isEqualToken(digest(text), this.#tokenDigest);
   }
 }
 
@@ -83,9 +84,9 @@ const wrongToken: AccessDecision = {
 const digest = (text: string): Buffer => createHash("sha256").update(text).digest();
 const isEqualToken = (a: Buffer, b: Buffer): boolean => timingSafeEqual(a, b);
 
-function cookieNamed(name: string, header: string): string | undefined {
-  for (const one of header.split(";")) {
-    const [key, value] = one.trim().split("=", 2);
+function readCookie(name: string, header: string): string | undefined {
+  for (const pair of header.split(";")) {
+    const [key, value] = pair.trim().split("=", 2);
     if (key === name) return value;
   }
   return undefined;

@@ -4,27 +4,27 @@ import type { Server, ServerResponse } from "node:http";
 import type { Socket } from "node:net";
 
 /** Limits a server to `max` connections. Connections with an active request are never closed. */
-export function boundConnections(server: Server, max: number): void {
+export function limitConnections(server: Server, max: number): void {
   // Idle connections, oldest first.
-  const waiting = new Set<Socket>();
-  let open = 0;
+  const idleSockets = new Set<Socket>();
+  let openCount = 0;
 
   server.on("connection", (socket: Socket) => {
-    open++;
-    waiting.add(socket);
+    openCount++;
+    idleSockets.add(socket);
     socket.once("close", () => {
-      open--;
-      waiting.delete(socket);
+      openCount--;
+      idleSockets.delete(socket);
     });
-    if (open <= max) return;
-    const [oldest] = waiting;
-    waiting.delete(oldest as Socket);
+    if (openCount <= max) return;
+    const [oldest] = idleSockets;
+    idleSockets.delete(oldest as Socket);
     (oldest as Socket).destroy();
   });
   server.on("request", ({ socket }: { socket: Socket }, response: ServerResponse) => {
-    waiting.delete(socket);
+    idleSockets.delete(socket);
     response.once("close", () => {
-      if (!socket.destroyed) waiting.add(socket);
+      if (!socket.destroyed) idleSockets.add(socket);
     });
   });
 }

@@ -60,16 +60,16 @@ export async function listenForHttp(options: HttpListenerOptions): Promise<HttpS
 }
 
 function listenAt(location: HttpAddress, options: HttpListenerOptions): Promise<HttpServer> {
-  const door = createServer({ allowHalfOpen: true, noDelay: true, pauseOnConnect: true });
-  let answering: Promise<HttpHandler> | undefined;
+  const listener = createServer({ allowHalfOpen: true, noDelay: true, pauseOnConnect: true });
+  let handlerPromise: Promise<HttpHandler> | undefined;
   const takeOver = async () => {
     const handler = await options.loadHandler(location.host);
-    await handler.listen(door);
+    await handler.listen(listener);
     return handler;
   };
-  door.on("connection", (socket) => {
-    answering ??= takeOver();
-    answering.then(
+  listener.on("connection", (socket) => {
+    handlerPromise ??= takeOver();
+    handlerPromise.then(
       (handler) => handler.accept(socket),
       (error) => {
         socket.destroy();
@@ -78,14 +78,14 @@ function listenAt(location: HttpAddress, options: HttpListenerOptions): Promise<
     );
   });
   const close = async (isFinal?: boolean) => {
-    const handler = await answering?.catch(() => undefined);
+    const handler = await handlerPromise?.catch(() => undefined);
     if (handler !== undefined) await handler.close(isFinal);
-    else await new Promise((resolve) => door.close(resolve));
+    else await new Promise((resolve) => listener.close(resolve));
   };
   return new Promise((resolve, reject) => {
-    door.on("error", (cause) => reject(new HttpListenError(options.address, cause)));
-    door.listen({ ...location, exclusive: true }, () => {
-      const { address: host, port } = door.address() as AddressInfo;
+    listener.on("error", (cause) => reject(new HttpListenError(options.address, cause)));
+    listener.listen({ ...location, exclusive: true }, () => {
+      const { address: host, port } = listener.address() as AddressInfo;
       resolve({ host, port, close });
     });
   });

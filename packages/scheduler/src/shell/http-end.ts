@@ -26,15 +26,15 @@ export class EndRequests {
   }
 
   /** Answers all held requests. Resolves once the data is flushed, or after a timeout for slow readers. */
-  async answer(make: () => object): Promise<void> {
+  async answer(makeBody: () => object): Promise<void> {
     if (this.#waiting.size === 0) return;
-    const body = JSON.stringify(make());
-    const sent = [...this.#waiting].map(
+    const body = JSON.stringify(makeBody());
+    const flushes = [...this.#waiting].map(
       (response) => new Promise((resolve) => response.once("close", resolve).end(body)),
     );
     await new Promise((resolve) => {
       const timer = setTimeout(resolve, shellLimits.endAnswerMs);
-      void Promise.all(sent)
+      void Promise.all(flushes)
         .then(resolve)
         .finally(() => clearTimeout(timer));
     });

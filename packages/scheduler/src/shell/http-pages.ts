@@ -5,42 +5,50 @@ import { type SchedulerState, view } from "../core/index.js";
 import { daskPages } from "./dask-pages.js";
 import {
   graphPage,
-  numbersIn,
   type Page,
+  parseNumberParams,
   profilePage,
   taskPage,
   workerPage,
 } from "./detail-pages.js";
 import { shellLimits } from "./limits.js";
-import { dashboardFile, writtenTimeline } from "./report.js";
+import { dashboardFile, encodeTimeline } from "./report.js";
 import type { ShellContext } from "./shell-context.js";
 
 export function httpPages(shell: ShellContext): ReadonlyMap<string, Page> {
   const { state } = shell;
-  const style = file("dashboard.css", "text/css");
-  const script = file("dashboard.js", "text/javascript");
+  const style = staticPage("dashboard.css", "text/css");
+  const script = staticPage("dashboard.js", "text/javascript");
   return new Map<string, Page>([
-    ["/status", file("index.html", "text/html")],
+    ["/status", staticPage("index.html", "text/html")],
     ["/dashboard.css", style],
     ["/dashboard.js", script],
     // Former paths, kept for compatibility.
     ["/status.css", style],
     ["/status.js", script],
-    ["/status.json", json(() => statusOf(shell))],
-    ["/workers.json", json(() => view.allWorkers(state))],
+    ["/status.json", cachedJsonPage(() => currentStatus(shell))],
+    ["/workers.json", cachedJsonPage(() => view.allWorkers(state))],
     [
       "/timeline.json",
-      json((query) =>
-        writtenTimeline(view.timelineOf(state, numbersIn(query, "epoch", "part", "most"))),
+      cachedJsonPage((query) =>
+        encodeTimeline(view.timelineView(state, parseNumberParams(query, "epoch", "part", "most"))),
       ),
     ],
-    ["/history.json", json((query) => view.historyOf(state, numbersIn(query, "after").after))],
-    ["/failures.json", json((query) => view.failures(state, query.get("calls") === "all"))],
-    ["/events.json", json(() => [...view.notices(state)].reverse())],
-    ["/task.json", json((query) => taskPage(state, query))],
-    ["/worker.json", json((query) => workerPage(shell, query))],
-    ["/graph.json", json(() => graphPage(shell))],
-    ["/profile.json", json((query) => profilePage(shell, query))],
+    [
+      "/history.json",
+      cachedJsonPage((query) =>
+        view.clusterHistory(state, parseNumberParams(query, "after").after),
+      ),
+    ],
+    [
+      "/failures.json",
+      cachedJsonPage((query) => view.failures(state, query.get("calls") === "all")),
+    ],
+    ["/events.json", cachedJsonPage(() => [...view.notices(state)].reverse())],
+    ["/task.json", cachedJsonPage((query) => taskPage(state, query))],
+    ["/worker.json", cachedJsonPage((query) => workerPage(shell, query))],
+    ["/graph.json", cachedJsonPage(() => graphPage(shell))],
+    ["/profile.json", cachedJsonPage((query) => profilePage(shell, query))],
     ...daskPages(state),
     [
       "/metrics",
@@ -52,25 +60,25 @@ export function httpPages(shell: ShellContext): ReadonlyMap<string, Page> {
   ]);
 }
 
-function statusOf({ state, counters: { busyMs, longestStepMs } }: ShellContext): Status {
+function currentStatus({ state, counters: { busyMs, longestStepMs } }: ShellContext): Status {
   return { ...view.status(state), atMs: nowMs(), loop: { busyMs, longestStepMs } };
 }
 
 /** Returns the final data, which an open dashboard keeps showing after the scheduler has exited. */
-export function finalStateOf(shell: ShellContext): Ending {
+export function buildFinalState(shell: ShellContext): Ending {
   const { state } = shell;
-  const most = shellLimits.endTimelineParts;
-  const timeline = view.timelineOf(state, { most });
+  const maxParts = shellLimits.endTimelineParts;
+  const timeline = view.timelineView(state, { most: maxParts });
   return {
-    status: statusOf(shell),
+    status: currentStatus(shell),
     failures: view.failures(state, true),
-    history: view.historyOf(state, undefined),
+    history: view.clusterHistory(state, undefined),
     events: [...view.notices(state)].reverse(),
-    timeline: timeline.parts.length < most ? writtenTimeline(timeline) : null,
+    timeline: timeline.parts.length < maxParts ? encodeTimeline(timeline) : null,
   };
 }
 
-function file(name: string, type: string): Page {
+function staticPage(name: string, type: string): Page {
   const body = Buffer.from(dashboardFile(name));
   return { contentType: `${type}; charset=utf-8`, body: () => body };
 }
@@ -78,24 +86,24 @@ function file(name: string, type: string): Page {
 const nowMs = (): number => performance.timeOrigin + performance.now();
 
 /** Creates a JSON page whose responses are briefly cached per query, and shared by all readers. */
-function json(make: (query: URLSearchParams) => object | Promise<object>): Page {
-  const answers = new Map<string, Promise<Buffer>>();
-  const answer = async (query: URLSearchParams) => Buffer.from(JSON.stringify(await make(query)));
+function cachedJsonPage(make: (query: URLSearchParams) => object | Promise<object>): Page {
+  const cache = new Map<string, Promise<Buffer>>();
+  const render = async (query: URLSearchParams) => Buffer.from(JSON.stringify(await make(query)));
   return {
     contentType: "application/json",
     body(query) {
       const queryText = String(query);
-      const known = answers.get(queryText);
-      if (known !== undefined) return known;
-      const begunMs = performance.now();
-      const content = answer(query);
-      answers.set(queryText, content);
-      const forget = () => {
+      const cached = cache.get(queryText);
+      if (cached !== undefined) return cached;
+      const startedMs = performance.now();
+      const content = render(query);
+      cache.set(queryText, content);
+      const scheduleEviction = () => {
         const { statusAgeMs, statusAgeMaxMs, answerShare } = shellLimits;
-        const ageMs = Math.max(statusAgeMs, (performance.now() - begunMs) / answerShare);
-        setTimeout(() => answers.delete(queryText), Math.min(ageMs, statusAgeMaxMs)).unref();
+        const ageMs = Math.max(statusAgeMs, (performance.now() - startedMs) / answerShare);
+        setTimeout(() => cache.delete(queryText), Math.min(ageMs, statusAgeMaxMs)).unref();
       };
-      content.then(forget, forget);
+      content.then(scheduleEviction, scheduleEviction);
       return content;
     },
   };
@@ -118,7 +126,7 @@ function metricsText({ state, counters }: ShellContext): string {
     tasks(count, label("state", name));
   }
   metric("acme_scheduler_threads", "gauge", "Slots of all workers")(state.totalThreads);
-  const { memoryBytes, cpus } = usageOfWorkers(state);
+  const { memoryBytes, cpus } = totalWorkerUsage(state);
   const withChildren = "of all workers, with their child processes";
   metric("acme_workers_memory_bytes", "gauge", `Real memory ${withChildren}`)(memoryBytes);
   metric("acme_workers_busy_cpus", "gauge", `Processors in use ${withChildren}`)(cpus);
@@ -156,7 +164,7 @@ function label(name: string, value: string): string {
   return `{${name}="${escaped}"}`;
 }
 
-function usageOfWorkers(state: SchedulerState) {
+function totalWorkerUsage(state: SchedulerState) {
   const { workers } = view.allWorkers(state);
   return {
     memoryBytes: workers.reduce((sum, one) => sum + (one.memoryBytes ?? 0), 0),

@@ -6,7 +6,7 @@ import { promisify } from "node:util";
 import { gzip } from "node:zlib";
 import { type Page, QueryError } from "./detail-pages.js";
 import { HttpAccess } from "./http-access.js";
-import { boundConnections } from "./http-connections.js";
+import { limitConnections } from "./http-connections.js";
 import type { HttpHandler } from "./http-door.js";
 import { EndRequests } from "./http-end.js";
 import { shellLimits } from "./limits.js";
@@ -22,11 +22,11 @@ export interface HttpOptions {
 }
 
 /** An HTTP server that has yet to listen. */
-export function answerHttp({ host, token, pages, ending }: HttpOptions): HttpHandler {
+export function createHttpHandler({ host, token, pages, ending }: HttpOptions): HttpHandler {
   const access = new HttpAccess(token, [hostname(), host]);
   const endRequests = new EndRequests();
   const server = boundedServer((request, response) => {
-    respond(request, new Answer(response), { access, pages, endRequests });
+    respond(request, new Responder(response), { access, pages, endRequests });
   });
   return {
     listen: (location) =>
@@ -55,7 +55,7 @@ function boundedServer(onRequest: (q: IncomingMessage, r: ServerResponse) => voi
     onRequest,
   );
   server.maxHeadersCount = shellLimits.httpHeaders;
-  boundConnections(server, shellLimits.httpConnections);
+  limitConnections(server, shellLimits.httpConnections);
   // Also time out clients that send a request but never read the response.
   server.setTimeout(httpTimeoutMs, (socket) => socket.destroy());
   return server;
@@ -67,46 +67,46 @@ interface Site {
   endRequests: EndRequests;
 }
 
-function respond(request: IncomingMessage, answer: Answer, site: Site): void {
+function respond(request: IncomingMessage, responder: Responder, site: Site): void {
   const { access, pages, endRequests } = site;
-  const { path, search } = targetOf(request.url ?? "/");
-  if (!access.isHost(request.headers.host)) {
-    answer.text(421, "Unknown host name: use its IP address or localhost.\n");
+  const { path, search } = parseRequestUrl(request.url ?? "/");
+  if (!access.isAllowedHost(request.headers.host)) {
+    responder.text(421, "Unknown host name: use its IP address or localhost.\n");
   } else if (request.method !== "GET" && request.method !== "HEAD") {
     // Close the connection, because the request body is not read.
-    answer.text(405, "only GET and HEAD\n", { allow: "GET, HEAD", connection: "close" });
-  } else if (path === "/health") answer.text(200, "ok\n");
+    responder.text(405, "only GET and HEAD\n", { allow: "GET, HEAD", connection: "close" });
+  } else if (path === "/health") responder.text(200, "ok\n");
   else {
     const query = new URLSearchParams(search);
-    const verdict = access.authorize(request.headers, query);
-    if (verdict.type === "refused") {
-      answer.text(401, verdict.text, { "www-authenticate": "Bearer" });
-    } else if (verdict.type === "entered" && isBrowser(request) && !pages.get(path)?.isFramed) {
-      const location = `${pages.has(path) ? path : "/status"}${verdict.search}`;
-      answer.text(303, "", { location, "set-cookie": verdict.cookie });
-    } else if (path === "/end.json") answer.postpone(endRequests);
+    const decision = access.authorize(request.headers, query);
+    if (decision.type === "refused") {
+      responder.text(401, decision.text, { "www-authenticate": "Bearer" });
+    } else if (decision.type === "entered" && isBrowser(request) && !pages.get(path)?.isFramed) {
+      const location = `${pages.has(path) ? path : "/status"}${decision.search}`;
+      responder.text(303, "", { location, "set-cookie": decision.cookie });
+    } else if (path === "/end.json") responder.holdUntilShutdown(endRequests);
     else {
       const page = pages.get(path);
       if (page === undefined) {
-        answer.text(404, `no such page: try ${[...pages.keys()].join(", ")}\n`);
-      } else void show(page, query, request, answer);
+        responder.text(404, `no such page: try ${[...pages.keys()].join(", ")}\n`);
+      } else void servePage(page, query, request, responder);
     }
   }
 }
 
 /** Splits a URL. Dask tools append paths to the whole link, as in `/status?token=…/json/counts.json`. */
-function targetOf(url: string): { path: string; search: string } {
+function parseRequestUrl(url: string): { path: string; search: string } {
   const [location = "", query = ""] = url.split("?", 2);
   const appended = /^(.*\btoken=[\w-]+)(\/[^&]+)$/.exec(query);
   if (appended !== null) return { path: appended[2] as string, search: appended[1] as string };
   return { path: location === "/" ? "/status" : location, search: query };
 }
 
-async function show(
+async function servePage(
   page: Page,
   query: URLSearchParams,
   request: IncomingMessage,
-  answer: Answer,
+  responder: Responder,
 ): Promise<void> {
   try {
     const content = await page.body(query);
@@ -116,11 +116,11 @@ async function show(
     const acceptsGzip = /\bgzip\b/.test(String(request.headers["accept-encoding"]));
     if (acceptsGzip && bytes.length > shellLimits.gzipBytes) {
       const encoded = { ...headers, "content-encoding": "gzip" };
-      answer.send(200, await gzipped(bytes), encoded, security);
-    } else answer.send(200, bytes, headers, security);
+      responder.send(200, await gzipped(bytes), encoded, security);
+    } else responder.send(200, bytes, headers, security);
   } catch (error) {
     const status = error instanceof QueryError ? 400 : 500;
-    answer.text(status, `${error instanceof Error ? error.message : String(error)}\n`);
+    responder.text(status, `${error instanceof Error ? error.message : String(error)}\n`);
   }
 }
 
@@ -131,9 +131,9 @@ const gzippedBodies = new WeakMap<Buffer, Promise<Buffer>>();
  * large response many times, and helps users who connect through a tunnel.
  */
 function gzipped(body: Buffer): Promise<Buffer> {
-  const known = gzippedBodies.get(body) ?? promisify(gzip)(body, { level: 1 });
-  gzippedBodies.set(body, known);
-  return known;
+  const compressed = gzippedBodies.get(body) ?? promisify(gzip)(body, { level: 1 });
+  gzippedBodies.set(body, compressed);
+  return compressed;
 }
 
 /** Only browsers are redirected with a cookie, because other programs often do not store cookies. */
@@ -158,7 +158,7 @@ const framedHeaders = Object.fromEntries(
 );
 
 /** Writes one response, with the security headers that prevent cross-site use. */
-class Answer {
+class Responder {
   readonly #response: ServerResponse;
 
   constructor(response: ServerResponse) {
@@ -169,7 +169,7 @@ class Answer {
     this.send(status, text, { "content-type": "text/plain; charset=utf-8", ...headers });
   }
 
-  postpone(requests: EndRequests): void {
+  holdUntilShutdown(requests: EndRequests): void {
     const headers = { "content-type": "application/json" };
     if (requests.isFull) this.text(503, "too many pages wait for the end of the scheduler\n");
     else if (this.#response.req.method === "HEAD") this.send(200, "", headers);

@@ -14,14 +14,14 @@ interface IdleWatchOptions {
 /** Calls `onIdle` after the idle timeout. Returns a function that stops watching. */
 export function watchIdleness(options: IdleWatchOptions): () => void {
   const { idleTimeoutMs, activity, hasWork, onIdle } = options;
-  let seen = activity();
+  let lastActivity = activity();
   /** The time of the first check that found no activity. The exact start of idleness is unknown. */
   let sinceMs: number | null = null;
   const checkIdle = () => {
     const nowMs = performance.now();
-    const quiet = activity() === seen && !hasWork();
-    seen = activity();
-    sinceMs = quiet ? (sinceMs ?? nowMs) : null;
+    const isIdle = activity() === lastActivity && !hasWork();
+    lastActivity = activity();
+    sinceMs = isIdle ? (sinceMs ?? nowMs) : null;
     if (sinceMs === null || nowMs - sinceMs < idleTimeoutMs) return;
     clearInterval(timer);
     onIdle();

@@ -21,9 +21,9 @@ import {
 } from "@acme/protocol";
 import { orElse } from "@acme/runtime/values";
 import type { Link, SchedulerEvent, UpdateGraph } from "../core/events.js";
-import { mayWaitMs, type OutMessage } from "../core/outbox.js";
+import { allowedDelayMs, type OutMessage } from "../core/outbox.js";
 import { shellLimits } from "./limits.js";
-import { forPython } from "./python-replies.js";
+import { withPickledException } from "./python-replies.js";
 
 interface LinksOptions {
   post: (event: SchedulerEvent) => void;
@@ -31,7 +31,7 @@ interface LinksOptions {
   /** Called for each incoming graph before it is posted to the core. */
   onGraph: (message: UpdateGraph) => void;
   /** Pickles a scheduler error for a Python client, or returns undefined if that is not possible. */
-  exceptionOf: (fields: PayloadHeader) => Uint8Array | undefined;
+  pickleException: (fields: PayloadHeader) => Uint8Array | undefined;
   /** Called when a worker's last link has closed, so that calls to it can be abandoned. */
   onPeerGone: (address: string) => void;
 }
@@ -53,11 +53,11 @@ interface OpenLink {
 }
 
 export class Links {
-  readonly #open = new Map<Link, OpenLink>();
+  readonly #openLinks = new Map<Link, OpenLink>();
   /** The latest link of each worker. */
-  readonly #linkOf = new Map<string, Link>();
+  readonly #linkByWorker = new Map<string, Link>();
   readonly #options: LinksOptions;
-  #last = 0;
+  #lastLink = 0;
 
   constructor(options: LinksOptions) {
     this.#options = options;
@@ -65,8 +65,8 @@ export class Links {
 
   /** Returns a unique link number for a connection that is about to register. */
   next(): Link {
-    this.#last += 1;
-    return this.#last;
+    this.#lastLink += 1;
+    return this.#lastLink;
   }
 
   /** Turns the connection into the stream of this link. */
@@ -77,47 +77,47 @@ export class Links {
       onLog: this.#options.onLog,
     });
     if (peer.kind === "worker") {
-      this.#linkOf.set(peer.address, link);
+      this.#linkByWorker.set(peer.address, link);
       // Allow a large send queue, since the arguments for all of a worker's slots are sent at once. This
       // costs no extra memory, because the queue only references buffers that the tasks already hold.
       connection.allowQueued(peer.memoryBytes);
     }
-    this.#open.set(link, { peer, stream, backlogged: false });
+    this.#openLinks.set(link, { peer, stream, backlogged: false });
   }
 
   /** Sends the messages of one step, to workers first and then to clients. */
   sendAll(links: ReadonlyMap<Link, readonly OutMessage[]>): void {
     for (const kind of ["worker", "client"]) {
       for (const [link, messages] of links) {
-        if (this.#open.get(link)?.peer.kind === kind) this.#send(link, messages);
+        if (this.#openLinks.get(link)?.peer.kind === kind) this.#send(link, messages);
       }
     }
   }
 
   // Sends messages in order, or drops them if the link has closed.
   #send(link: Link, messages: readonly OutMessage[]): void {
-    const open = this.#open.get(link);
-    if (open === undefined) return;
-    if (open.peer.kind === "client" && open.peer.isPython) {
-      const { exceptionOf } = this.#options;
-      const readable = (one: OutMessage) =>
-        one.op === "task-erred" ? forPython(one, exceptionOf) : one;
-      open.stream.send(messages.map(readable));
+    const openLink = this.#openLinks.get(link);
+    if (openLink === undefined) return;
+    if (openLink.peer.kind === "client" && openLink.peer.isPython) {
+      const { pickleException } = this.#options;
+      const toPythonMessage = (one: OutMessage) =>
+        one.op === "task-erred" ? withPickledException(one, pickleException) : one;
+      openLink.stream.send(messages.map(toPythonMessage));
     } else {
-      const ms = mayWaitMs(messages);
-      const columns = open.peer.kind === "worker" ? computeTasks : keysInMemory;
-      const written = open.peer.readsColumns ? columns.fold(messages) : messages;
-      if (ms > 0) open.stream.pushLate(written, ms);
-      else open.stream.send(written);
+      const delayMs = allowedDelayMs(messages);
+      const columns = openLink.peer.kind === "worker" ? computeTasks : keysInMemory;
+      const outgoing = openLink.peer.readsColumns ? columns.fold(messages) : messages;
+      if (delayMs > 0) openLink.stream.pushLate(outgoing, delayMs);
+      else openLink.stream.send(outgoing);
     }
-    if (!open.backlogged && open.stream.writableLength > shellLimits.backlogBytes) {
-      void this.#reportBacklog(link, open);
+    if (!openLink.backlogged && openLink.stream.writableLength > shellLimits.backlogBytes) {
+      void this.#reportBacklog(link, openLink);
     }
   }
 
   /** Closes a link at the core's request, after its pending messages are sent. */
   close(link: Link, reason: string): void {
-    void this.#open.get(link)?.stream.connection.close({ reason });
+    void this.#openLinks.get(link)?.stream.connection.close({ reason });
   }
 
   /**
@@ -126,7 +126,7 @@ export class Links {
    * futures nor reconnect.
    */
   disconnectAll(reason: string, mayReturn: boolean): void {
-    for (const { peer, stream } of this.#open.values()) {
+    for (const { peer, stream } of this.#openLinks.values()) {
       if (peer.kind === "client" && (peer.isPython || mayReturn)) continue;
       if (peer.kind === "client") stream.push({ op: "stream-closed", reason });
       else stream.push({ op: "close", reason: `${schedulerCloseReason}: ${reason}` });
@@ -135,13 +135,13 @@ export class Links {
   }
 
   #onClosed(link: Link, peer: Peer, reason: string): void {
-    if (!this.#open.delete(link)) return;
+    if (!this.#openLinks.delete(link)) return;
     if (peer.kind === "client") this.#options.post({ type: "client-gone", link, reason });
     else {
       this.#options.post({ type: "worker-gone", link, reason });
       // A reconnecting worker may open its new link before the old one closes.
-      if (this.#linkOf.get(peer.address) !== link) return;
-      this.#linkOf.delete(peer.address);
+      if (this.#linkByWorker.get(peer.address) !== link) return;
+      this.#linkByWorker.delete(peer.address);
       this.#options.onPeerGone(peer.address);
     }
   }
@@ -160,7 +160,7 @@ export class Links {
       }
     } catch (error) {
       if (!isAcmeError(error)) throw error;
-      const connection = this.#open.get(link)?.stream.connection;
+      const connection = this.#openLinks.get(link)?.stream.connection;
       const peerAddress = connection?.peerAddress ?? "";
       const message = `closed the ${kind} stream with ${peerAddress}: ${error.message}`;
       this.#options.onLog({ level: "warn", event: "bad-message", message, peerAddress, error });
@@ -192,9 +192,9 @@ export class Links {
       return reader.read(map);
     } catch (error) {
       const op = map instanceof Map ? String(map.get("op")) : "";
-      const isOfUser = op === "log-event" || (reader as unknown) === clientToScheduler;
-      if (!isAcmeError(error) || !isOfUser || !reader.ops.includes(op)) throw error;
-      const peerAddress = this.#open.get(link)?.stream.connection.peerAddress ?? "";
+      const isUserInput = op === "log-event" || (reader as unknown) === clientToScheduler;
+      if (!isAcmeError(error) || !isUserInput || !reader.ops.includes(op)) throw error;
+      const peerAddress = this.#openLinks.get(link)?.stream.connection.peerAddress ?? "";
       const message = `refused ${op} from ${peerAddress}: ${error.message}`;
       this.#options.onLog({ level: "warn", event: "bad-message", message, peerAddress, error });
       return op === "update-graph" ? (refusedGraph(map, error.message) as M) : null;
@@ -202,17 +202,17 @@ export class Links {
   }
 
   #logUnknown(link: Link, op: string): void {
-    const peerAddress = this.#open.get(link)?.stream.connection.peerAddress ?? "";
+    const peerAddress = this.#openLinks.get(link)?.stream.connection.peerAddress ?? "";
     const message = `ignored unknown op ${JSON.stringify(op.slice(0, 100))} from ${peerAddress}`;
     this.#options.onLog({ level: "warn", event: "unknown-op", message, peerAddress });
   }
 
-  async #reportBacklog(link: Link, open: OpenLink): Promise<void> {
-    open.backlogged = true;
-    this.#options.post({ type: "link-backlog", link, bytes: open.stream.writableLength });
-    await open.stream.drained();
-    open.backlogged = false;
-    if (this.#open.has(link)) this.#options.post({ type: "link-backlog", link, bytes: 0 });
+  async #reportBacklog(link: Link, openLink: OpenLink): Promise<void> {
+    openLink.backlogged = true;
+    this.#options.post({ type: "link-backlog", link, bytes: openLink.stream.writableLength });
+    await openLink.stream.drained();
+    openLink.backlogged = false;
+    if (this.#openLinks.has(link)) this.#options.post({ type: "link-backlog", link, bytes: 0 });
   }
 }
 

@@ -3,7 +3,7 @@
 import { LongValue } from "@acme/protocol";
 import { describe, expect, it } from "vitest";
 import { shellLimits } from "./limits.js";
-import { inTurns } from "./long-replies.js";
+import { encodeInSlices } from "./long-replies.js";
 
 const { signal } = new AbortController();
 const { longRepliesAtOnce } = shellLimits;
@@ -31,7 +31,7 @@ describe("long replies", () => {
           done += 1;
         });
       };
-      return inTurns(make, signal);
+      return encodeInSlices(make, signal);
     });
     expect(made).toHaveLength(longRepliesAtOnce);
     await Promise.all(replies);
@@ -44,11 +44,11 @@ describe("long replies", () => {
       throw new Error("no such worker");
     };
     const first = Array.from({ length: longRepliesAtOnce }, () =>
-      inTurns(() => slowReply(), gone.signal),
+      encodeInSlices(() => slowReply(), gone.signal),
     );
-    const waiting = inTurns(() => expect.unreachable(), gone.signal);
-    const failing = inTurns(fail, signal);
-    const last = Array.from({ length: 4 }, () => inTurns(() => slowReply(), signal));
+    const waiting = encodeInSlices(() => expect.unreachable(), gone.signal);
+    const failing = encodeInSlices(fail, signal);
+    const last = Array.from({ length: 4 }, () => encodeInSlices(() => slowReply(), signal));
     gone.abort(new Error("the client is gone"));
     for (const reply of [...first, waiting]) await expect(reply).rejects.toThrow(/client is gone/);
     await expect(failing).rejects.toThrow(/no such worker/);

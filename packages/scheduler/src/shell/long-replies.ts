@@ -5,8 +5,8 @@ import type { RpcReply } from "@acme/comm";
 import { packAhead } from "@acme/protocol";
 import { shellLimits } from "./limits.js";
 
-let endsAtMs = 0;
-let turn: Promise<void> | undefined;
+let budgetEndMs = 0;
+let nextTurnPromise: Promise<void> | undefined;
 
 /** Called between slices. Returns undefined to continue, or a promise to await first. */
 export type Pause = () => Promise<void> | undefined;
@@ -14,17 +14,17 @@ export type Pause = () => Promise<void> | undefined;
 /** Returns a promise for the next turn once the time budget shared by all long replies is used up. */
 export function pause(): Promise<void> | undefined {
   const nowMs = performance.now();
-  if (turn !== undefined) return nowMs < endsAtMs ? undefined : turn;
-  endsAtMs = nowMs + shellLimits.longRepliesPerTurnMs;
-  turn = nextTurn().then(() => {
-    turn = undefined;
+  if (nextTurnPromise !== undefined) return nowMs < budgetEndMs ? undefined : nextTurnPromise;
+  budgetEndMs = nowMs + shellLimits.longRepliesPerTurnMs;
+  nextTurnPromise = nextTurn().then(() => {
+    nextTurnPromise = undefined;
   });
   return undefined;
 }
 
 /** Replies waiting to start. Concurrency is limited, because each may use a lot of memory. */
-const line: (() => void)[] = [];
-let atWork = 0;
+const waitQueue: (() => void)[] = [];
+let activeCount = 0;
 
 /**
  * Builds a reply and encodes it in slices, so that sending it afterwards is quick.
@@ -32,12 +32,12 @@ let atWork = 0;
  * @param make - builds the reply, once the concurrency limit allows
  * @param signal - aborted when the caller has disconnected
  */
-export async function inTurns<Reply extends RpcReply>(
+export async function encodeInSlices<Reply extends RpcReply>(
   make: () => Reply,
   signal: AbortSignal,
 ): Promise<Reply> {
-  if (atWork < shellLimits.longRepliesAtOnce) atWork += 1;
-  else await new Promise<void>((resolve) => line.push(resolve));
+  if (activeCount < shellLimits.longRepliesAtOnce) activeCount += 1;
+  else await new Promise<void>((resolve) => waitQueue.push(resolve));
   try {
     signal.throwIfAborted();
     const reply = make();
@@ -49,14 +49,14 @@ export async function inTurns<Reply extends RpcReply>(
     }
     return reply;
   } finally {
-    const next = line.shift();
-    if (next === undefined) atWork -= 1;
+    const next = waitQueue.shift();
+    if (next === undefined) activeCount -= 1;
     else next();
   }
 }
 
 /** Runs a generator to completion, pausing at a yield when the turn's time budget is used up. */
-export async function inSteps<T>(work: Generator<undefined, T>): Promise<T> {
+export async function runInSlices<T>(work: Generator<undefined, T>): Promise<T> {
   for (let next = work.next(); ; next = work.next()) {
     if (next.done === true) return next.value;
     const wait = pause();

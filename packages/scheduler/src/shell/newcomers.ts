@@ -9,12 +9,12 @@ import { shellLimits } from "./limits.js";
 // limited, and the oldest files are evicted first.
 export class Uploads {
   readonly #files = new Map<string, UploadedFile>();
-  readonly #onFile: Set<(file: UploadedFile) => void> = new Set();
+  readonly #listeners: Set<(file: UploadedFile) => void> = new Set();
   #bytes = 0;
 
-  /** Returns the existing files, oldest first, and calls `onFile` for each later upload. */
+  /** Returns the existing files, oldest first, and calls `listeners` for each later upload. */
   follow(onFile: (file: UploadedFile) => void): readonly UploadedFile[] {
-    this.#onFile.add(onFile);
+    this.#listeners.add(onFile);
     return [...this.#files.values()];
   }
 
@@ -29,7 +29,7 @@ export class Uploads {
       if (this.#bytes <= shellLimits.uploadBytes || oldest === name) break;
       this.drop(oldest);
     }
-    for (const onFile of this.#onFile) onFile(copy);
+    for (const onFile of this.#listeners) onFile(copy);
   }
 
   /** Removes a file, and returns whether it existed. */
@@ -61,7 +61,7 @@ export class StartingNannies {
   }
 
   /** Waits until no nanny is starting, or the signal has been aborted. */
-  async allStarted(signal: AbortSignal): Promise<void> {
+  async waitForAll(signal: AbortSignal): Promise<void> {
     while (this.#starting.size > 0 && !signal.aborted) await Promise.all(this.#starting);
   }
 }

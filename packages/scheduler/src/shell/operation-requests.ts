@@ -6,33 +6,34 @@ import type { RpcContext, RpcReply } from "@acme/comm";
 import { taskKey, type WireValue } from "@acme/protocol";
 import { addTo } from "@acme/runtime/values";
 import { type CoreRequest, view } from "../core/index.js";
-import { recordNow } from "./detail-pages.js";
+import { collectReportData } from "./detail-pages.js";
 import { clusterState, writeDump } from "./dump-file.js";
-import { broadcast, forward, pythonWorkers, workersThatAnswer } from "./forward.js";
+import { broadcast, forward, pythonWorkers, selectRecipients } from "./forward.js";
 import { shellLimits } from "./limits.js";
-import { inTurns } from "./long-replies.js";
+import { encodeInSlices } from "./long-replies.js";
 import { addPlugin, addSchedulerPlugin, dropPlugin, dropSchedulerPlugin } from "./plugins.js";
-import { mergeProfiles, noProfile } from "./profile-tree.js";
+import { emptyProfile, mergeProfiles } from "./profile-tree.js";
 import { NeedsPythonError, PythonNamedError } from "./python-replies.js";
-import { reportInSteps } from "./report.js";
+import { renderReport } from "./report.js";
 import {
+  askCore,
   durationMs,
   type Handler,
   type Op,
-  park,
   type Request,
   type ShellContext,
 } from "./shell-context.js";
 
 export function operationHandlers(shell: ShellContext) {
   const { state } = shell;
-  const core = (request: CoreRequest, context: RpcContext) => park(shell, request, context);
+  const passToCore = (request: CoreRequest, context: RpcContext) =>
+    askCore(shell, request, context);
   return {
-    replicate: core,
-    rebalance: core,
-    amm_handler: core,
-    log_event: core,
-    get_task_stream_index: core,
+    replicate: passToCore,
+    rebalance: passToCore,
+    amm_handler: passToCore,
+    log_event: passToCore,
+    get_task_stream_index: passToCore,
     register_worker_plugin: (r, c) => addPlugin(shell, r, c),
     unregister_worker_plugin: (r, c) => dropPlugin(shell, r, c),
     register_nanny_plugin: (r, c) => addPlugin(shell, r, c),
@@ -52,7 +53,7 @@ export function operationHandlers(shell: ShellContext) {
     logs: (r) => logLines(view.notices(state, r.n)),
     worker_logs: (r, c) => workerLogs(shell, r, c),
     events: ({ topic }, c) =>
-      inTurns(
+      encodeInSlices(
         () => (topic === undefined ? view.allEvents(state) : view.events(state, topic)),
         c.signal,
       ),
@@ -60,14 +61,14 @@ export function operationHandlers(shell: ShellContext) {
     get_task_prefix_states: () => view.taskPrefixStates(state),
     subscribe_worker_status: (_, c) => shell.workerWatch.subscribe(c.connection),
     get_cluster_state: async (r, { signal }) =>
-      inTurns(await clusterState(shell, r.exclude ?? [], signal), signal),
+      encodeInSlices(await clusterState(shell, r.exclude ?? [], signal), signal),
     benchmark_hardware: (_, c) => benchmarkHardware(shell, c.signal),
-    memory_sampler_start: core,
-    memory_sampler_stop: core,
+    memory_sampler_start: passToCore,
+    memory_sampler_stop: passToCore,
     check_idle: () => view.idleSince(state),
     echo: (r) => (r.data ?? null) as RpcReply,
     dump_state: (r, c) =>
-      inTurns(() => view.dump(state, shell.addressInfo(), r.exclude ?? []), c.signal),
+      encodeInSlices(() => view.dump(state, shell.addressInfo(), r.exclude ?? []), c.signal),
   } satisfies { [O in Op]?: Handler<O> };
 }
 
@@ -109,15 +110,15 @@ async function callStack(
   { signal }: RpcContext,
 ): Promise<RpcReply> {
   const { pool } = shell;
-  const requested =
+  const keysByWorker =
     keys === undefined
       ? new Map(pythonWorkers(shell).map((address) => [address, null] as const))
-      : view.runningOf(shell.state, keys);
+      : view.runningByWorker(shell.state, keys);
   const answers = await Promise.all(
-    [...requested].map(async ([address, ofWorker]) => {
-      const request = { op: "call_stack", keys: ofWorker };
-      const one = new Map([[address, address]]);
-      return [...(await broadcast(request, one, { pool, signal, onError: "ignore" }))];
+    [...keysByWorker].map(async ([address, workerKeys]) => {
+      const request = { op: "call_stack", keys: workerKeys };
+      const recipient = new Map([[address, address]]);
+      return [...(await broadcast(request, recipient, { pool, signal, onError: "ignore" }))];
     }),
   );
   return new Map(answers.flat().filter(([, stack]) => stack instanceof Map && stack.size > 0));
@@ -129,11 +130,11 @@ async function profile(
   { signal }: RpcContext,
 ): Promise<RpcReply> {
   // The scheduler is not a Python process, so it has no Dask profile.
-  if (request.scheduler === true) return noProfile();
+  if (request.scheduler === true) return emptyProfile();
   const { start = null, stop = null, key = null, server = false, workers } = request;
   const profiles = await broadcast(
     { op: "profile", start, stop, key, server },
-    workersThatAnswer(shell, "profile", { workers }),
+    selectRecipients(shell, "profile", { workers }),
     { pool: shell.pool, signal, onError: "ignore" },
   );
   return request.merge_workers === false ? profiles : mergeProfiles([...profiles.values()]);
@@ -146,7 +147,9 @@ async function performanceReport(
 ): Promise<RpcReply> {
   const sinceMs = shell.recordings.end(recording) ?? start * 1000;
   const startMs = Math.max(sinceMs, shell.state.settings.startedMs);
-  return reportInSteps(await recordNow(shell, { title: "Performance report", startMs, code }));
+  return renderReport(
+    await collectReportData(shell, { title: "Performance report", startMs, code }),
+  );
 }
 
 function workerLogs(
@@ -155,7 +158,7 @@ function workerLogs(
   { signal }: RpcContext,
 ): Promise<RpcReply> {
   const request = { op: "get_logs", n: n ?? null };
-  const recipients = workersThatAnswer(shell, request.op, { workers, nanny });
+  const recipients = selectRecipients(shell, request.op, { workers, nanny });
   return broadcast(request, recipients, { pool: shell.pool, signal, onError: "raise" });
 }
 
@@ -165,12 +168,12 @@ async function taskStream(
   { start, stop, count, start_index: startIndex }: Request<"get_task_stream">,
   context: RpcContext,
 ): Promise<RpcReply> {
-  await park(shell, { op: "get_task_stream_index" }, context);
+  await askCore(shell, { op: "get_task_stream_index" }, context);
   const { nowMs } = shell.state;
-  const moment = (at: number | string | undefined) =>
+  const toEpochSeconds = (at: number | string | undefined) =>
     typeof at === "string" ? (nowMs - (durationMs(at) ?? 0)) / 1000 : at;
-  const query = { startS: moment(start), stopS: moment(stop), count, startIndex };
-  return inTurns(() => view.taskStream(shell.state, query), context.signal);
+  const query = { startS: toEpochSeconds(start), stopS: toEpochSeconds(stop), count, startIndex };
+  return encodeInSlices(() => view.taskStream(shell.state, query), context.signal);
 }
 
 // Averages the workers' disk, memory and network benchmarks, like Dask's benchmark_hardware. Only Python
@@ -178,11 +181,11 @@ async function taskStream(
 async function benchmarkHardware(shell: ShellContext, signal: AbortSignal): Promise<RpcReply> {
   const { pool } = shell;
   const addresses = pythonWorkers(shell);
-  const all = new Map(addresses.map((address) => [address, address]));
+  const allRecipients = new Map(addresses.map((address) => [address, address]));
   const options = { pool, signal, onError: "raise" } as const;
-  const disk = await broadcast({ op: "benchmark_disk" }, all, options);
-  const memory = await broadcast({ op: "benchmark_memory" }, all, options);
-  const pairs = pairsOf(addresses);
+  const disk = await broadcast({ op: "benchmark_disk" }, allRecipients, options);
+  const memory = await broadcast({ op: "benchmark_memory" }, allRecipients, options);
+  const pairs = randomPairs(addresses);
   const network = await Promise.all(
     pairs.map(([one, other]) =>
       forward({ op: "benchmark_network", address: other }, one, { pool, signal }),
@@ -196,23 +199,23 @@ async function benchmarkHardware(shell: ShellContext, signal: AbortSignal): Prom
 }
 
 /** Pairs workers at random, because neighbors in the list are often on the same machine. */
-function pairsOf(addresses: readonly string[]): [string, string][] {
-  const left = [...addresses];
+function randomPairs(addresses: readonly string[]): [string, string][] {
+  const unpaired = [...addresses];
   const pairs: [string, string][] = [];
-  while (left.length >= 2) {
-    const [one] = left.splice(Math.floor(Math.random() * left.length), 1);
-    const [other] = left.splice(Math.floor(Math.random() * left.length), 1);
-    pairs.push([one as string, other as string]);
+  while (unpaired.length >= 2) {
+    const [first] = unpaired.splice(Math.floor(Math.random() * unpaired.length), 1);
+    const [second] = unpaired.splice(Math.floor(Math.random() * unpaired.length), 1);
+    pairs.push([first as string, second as string]);
   }
   return pairs;
 }
 
 /** Averages several {size: value} maps into {size: mean}. */
-function averages(measured: readonly WireValue[]): Map<string, number> {
+function averages(results: readonly WireValue[]): Map<string, number> {
   const values = new Map<string, number[]>();
-  for (const one of measured) {
-    if (!(one instanceof Map)) continue;
-    for (const [size, value] of one as Map<unknown, unknown>) {
+  for (const measurement of results) {
+    if (!(measurement instanceof Map)) continue;
+    for (const [size, value] of measurement as Map<unknown, unknown>) {
       addTo(values, String(size), Number(value));
     }
   }

@@ -3,9 +3,9 @@
 // files or install packages.
 
 import type { RpcContext, RpcReply } from "@acme/comm";
-import { broadcast, workersThatAnswer } from "./forward.js";
+import { broadcast, selectRecipients } from "./forward.js";
 import { NeedsPythonError, PythonNamedError } from "./python-replies.js";
-import { park, type Request, type ShellContext } from "./shell-context.js";
+import { askCore, type Request, type ShellContext } from "./shell-context.js";
 
 type RegisterRequest = Request<"register_worker_plugin" | "register_nanny_plugin">;
 type UnregisterRequest = Request<"unregister_worker_plugin" | "unregister_nanny_plugin">;
@@ -16,14 +16,14 @@ export async function addPlugin(
   request: RegisterRequest,
   context: RpcContext,
 ): Promise<RpcReply> {
-  const change = await park(shell, request, context);
+  const change = await askCore(shell, request, context);
   if (change !== "added") return new Map();
   const { name, plugin } = request;
   if (request.op === "register_worker_plugin") {
     return sendToWorkers(shell, { op: "plugin-add", plugin, name }, context);
   }
   // Nannies that are still starting got the old plugin list, so wait until they can receive this one.
-  await shell.nannies.allStarted(context.signal);
+  await shell.nannies.waitForAll(context.signal);
   return sendToWorkers(shell, { op: "plugin_add", plugin, name }, context, true);
 }
 
@@ -32,7 +32,7 @@ export async function dropPlugin(
   request: UnregisterRequest,
   context: RpcContext,
 ): Promise<RpcReply> {
-  await park(shell, request, context);
+  await askCore(shell, request, context);
   const { name } = request;
   return request.op === "unregister_worker_plugin"
     ? sendToWorkers(shell, { op: "plugin-remove", name }, context)
@@ -45,7 +45,7 @@ function sendToWorkers(
   { signal }: RpcContext,
   nanny = false,
 ): Promise<RpcReply> {
-  const recipients = workersThatAnswer(shell, message.op, { nanny });
+  const recipients = selectRecipients(shell, message.op, { nanny });
   return broadcast(message, recipients, { pool: shell.pool, signal, onError: "raise" });
 }
 
@@ -65,19 +65,19 @@ export async function addSchedulerPlugin(
     uploads.add(name, file);
     return null;
   }
-  const spread = pickles?.spreadPlugin(plugin) ?? null;
-  if (spread === null) {
+  const converted = pickles?.spreadPlugin(plugin) ?? null;
+  if (converted === null) {
     throw new NeedsPythonError(
       `the scheduler plugin ${name}`,
       "do the work in a WorkerPlugin or a NannyPlugin, or follow events with client.subscribe_topic",
     );
   }
-  const moved = { ...request, plugin: spread.plugin };
-  const adding: RegisterRequest =
-    spread.to === "workers"
-      ? { ...moved, op: "register_worker_plugin" }
-      : { ...moved, op: "register_nanny_plugin" };
-  return firstFailure(await addPlugin(shell, adding, context));
+  const baseRequest = { ...request, plugin: converted.plugin };
+  const registerRequest: RegisterRequest =
+    converted.to === "workers"
+      ? { ...baseRequest, op: "register_worker_plugin" }
+      : { ...baseRequest, op: "register_nanny_plugin" };
+  return firstFailure(await addPlugin(shell, registerRequest, context));
 }
 
 /** Returns the first error among the workers' replies, in a form that Dask's client raises, or null. */
@@ -97,12 +97,12 @@ export async function dropSchedulerPlugin(
 ): Promise<RpcReply> {
   if (shell.uploads.drop(name)) return null;
   const { workerPlugins, nannyPlugins } = shell.state;
-  const isOfWorkers = workerPlugins.has(name);
-  if (isOfWorkers || nannyPlugins.has(name)) {
-    const dropping: UnregisterRequest = isOfWorkers
+  const isWorkerPlugin = workerPlugins.has(name);
+  if (isWorkerPlugin || nannyPlugins.has(name)) {
+    const unregisterRequest: UnregisterRequest = isWorkerPlugin
       ? { op: "unregister_worker_plugin", name }
       : { op: "unregister_nanny_plugin", name };
-    await dropPlugin(shell, dropping, context);
+    await dropPlugin(shell, unregisterRequest, context);
     return null;
   }
   const message = `Could not find plugin '${name}' among the current scheduler plugins`;

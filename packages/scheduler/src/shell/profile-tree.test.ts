@@ -1,7 +1,7 @@
 // Samples of several workers become one tree: counts add up, calls of one name are one.
 import type { WireValue } from "@acme/protocol";
 import { expect, it } from "vitest";
-import { mergeProfiles, noProfile } from "./profile-tree.js";
+import { emptyProfile, mergeProfiles } from "./profile-tree.js";
 
 const tree = (identifier: string, count: number, ...children: [string, WireValue][]): WireValue =>
   new Map<string, unknown>([
@@ -23,5 +23,5 @@ it("merges the profiles of several workers into one tree", () => {
 });
 
 it("returns an empty tree if there are no profiles", () => {
-  expect(mergeProfiles([])).toEqual(noProfile());
+  expect(mergeProfiles([])).toEqual(emptyProfile());
 });

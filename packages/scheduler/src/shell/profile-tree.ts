@@ -8,7 +8,7 @@ import { shellLimits } from "./limits.js";
 
 type Tree = Map<unknown, unknown>;
 
-export const noProfile = (): Tree =>
+export const emptyProfile = (): Tree =>
   new Map<unknown, unknown>([
     ["count", 0],
     ["children", new Map()],
@@ -27,7 +27,7 @@ export const noProfile = (): Tree =>
 /** Merges profiles into one tree, ignoring invalid values. */
 export function mergeProfiles(profiles: readonly WireValue[]): Tree {
   const trees = profiles.filter((one) => one instanceof Map) as Tree[];
-  return trees.length === 0 ? noProfile() : mergeTrees(trees, 0);
+  return trees.length === 0 ? emptyProfile() : mergeTrees(trees, 0);
 }
 
 function mergeTrees(trees: readonly Tree[], depth: number): Tree {
@@ -36,17 +36,19 @@ function mergeTrees(trees: readonly Tree[], depth: number): Tree {
   const children = new Map<unknown, Tree[]>();
   for (const tree of trees) {
     count += Number(tree.get("count")) || 0;
-    const below = tree.get("children");
-    if (!(below instanceof Map) || depth >= shellLimits.profileDepth) continue;
-    for (const [name, child] of below) {
+    const subtrees = tree.get("children");
+    if (!(subtrees instanceof Map) || depth >= shellLimits.profileDepth) continue;
+    for (const [name, child] of subtrees) {
       if (!(child instanceof Map)) continue;
       addTo(children, name, child);
     }
   }
-  const below = new Map([...children].map(([name, same]) => [name, mergeTrees(same, depth + 1)]));
+  const mergedChildren = new Map(
+    [...children].map(([name, same]) => [name, mergeTrees(same, depth + 1)]),
+  );
   return new Map<unknown, unknown>([
     ["description", first.get("description")],
-    ["children", below],
+    ["children", mergedChildren],
     ["count", count],
     ["identifier", first.get("identifier")],
   ]);
@@ -54,19 +56,21 @@ function mergeTrees(trees: readonly Tree[], depth: number): Tree {
 
 /** Converts a tree for the dashboard, omitting negligible calls and sorting the largest first. */
 export function profileNode(tree: Tree): ProfileNode {
-  return nodeOf(tree, Number(tree.get("count")) * shellLimits.profileShare);
+  return toProfileNode(tree, Number(tree.get("count")) * shellLimits.profileShare);
 }
 
-function nodeOf(tree: Tree, least: number): ProfileNode {
+function toProfileNode(tree: Tree, minCount: number): ProfileNode {
   const description = tree.get("description");
   const field = (name: string) => (description instanceof Map ? description.get(name) : undefined);
-  const below = tree.get("children") as Map<unknown, Tree>;
-  const children = [...below.values()].filter((child) => Number(child.get("count")) >= least);
+  const subtrees = tree.get("children") as Map<unknown, Tree>;
+  const children = [...subtrees.values()].filter((child) => Number(child.get("count")) >= minCount);
   return {
     name: String(field("name") ?? ""),
     file: String(field("filename") ?? ""),
     line: Number(field("line_number")) || 0,
     value: Number(tree.get("count")),
-    children: children.map((child) => nodeOf(child, least)).sort((a, b) => b.value - a.value),
+    children: children
+      .map((child) => toProfileNode(child, minCount))
+      .sort((a, b) => b.value - a.value),
   };
 }

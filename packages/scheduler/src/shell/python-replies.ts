@@ -18,8 +18,10 @@ export class NeedsPythonError extends AcmeError {
   readonly code = "NEEDS_PYTHON";
   readonly raises = "NotImplementedError";
 
-  constructor(what: string, instead: string) {
-    super(`${what} needs Python inside the scheduler, and this scheduler runs none: ${instead}`);
+  constructor(feature: string, alternative: string) {
+    super(
+      `${feature} needs Python inside the scheduler, and this scheduler runs none: ${alternative}`,
+    );
   }
 }
 
@@ -40,10 +42,11 @@ export function errorEncoder(
 ): (error: unknown, peer: Connection) => Serialized | Pickled {
   return (error, peer) => {
     if (peer.isAcmePeer || pickles === undefined) {
-      return encodePlainError(error, { raises: pythonName(error) });
+      return encodePlainError(error, { raises: pythonExceptionName(error) });
     }
     return (
-      forwardedException(error) ?? pickles.exceptionPayload(pythonName(error), messageOf(error))
+      forwardedException(error) ??
+      pickles.exceptionPayload(pythonExceptionName(error), messageOf(error))
     );
   };
 }
@@ -54,15 +57,15 @@ function forwardedException(error: unknown): Serialized | Pickled | undefined {
   if (!isAcmeError(cause, "RPC_FAILED")) return undefined;
   const { exception } = cause as { exception?: unknown };
   if (exception instanceof Pickled) return exception;
-  const isOfPython =
+  const isPickled =
     exception instanceof Serialized && exception.header.get("serializer") === "pickle";
-  return isOfPython ? exception : undefined;
+  return isPickled ? exception : undefined;
 }
 
 export const messageOf = (error: unknown): string =>
   error instanceof Error ? error.message : String(error);
 
-const byCode = new Map<string, PythonException>([
+const exceptionByCode = new Map<string, PythonException>([
   ["CONNECT_FAILED", "OSError"],
   ["CONNECTION_CLOSED", "OSError"],
   ["HANDSHAKE_FAILED", "OSError"],
@@ -73,22 +76,22 @@ const byCode = new Map<string, PythonException>([
   ["UNKNOWN_OP", "NotImplementedError"],
 ]);
 
-export function pythonName(error: unknown): PythonException {
+export function pythonExceptionName(error: unknown): PythonException {
   if (typeof error !== "object" || error === null) return "RuntimeError";
   const { raises } = error as { raises?: PythonException };
   if (raises !== undefined) return raises;
-  return (isAcmeError(error) ? byCode.get(error.code) : undefined) ?? "RuntimeError";
+  return (isAcmeError(error) ? exceptionByCode.get(error.code) : undefined) ?? "RuntimeError";
 }
 
 /** Converts a reply's `exception` to a pickle. Other replies are returned unchanged. */
-export function forPython<Reply extends RpcReply>(
+export function withPickledException<Reply extends RpcReply>(
   reply: Reply,
-  exceptionOf: (fields: PayloadHeader) => Uint8Array | undefined,
+  pickleException: (fields: PayloadHeader) => Uint8Array | undefined,
 ): Reply {
   if (typeof reply !== "object" || reply === null || !("exception" in reply)) return reply;
   const { exception } = reply;
   if (!(exception instanceof Serialized)) return reply;
   const fields = plainErrorFields(exception);
-  const pickle = fields === undefined ? undefined : exceptionOf(fields);
+  const pickle = fields === undefined ? undefined : pickleException(fields);
   return pickle === undefined ? reply : { ...reply, exception: pickle };
 }

@@ -7,7 +7,7 @@ import type { PythonSide } from "./python-side.js";
 export class PythonRequests {
   readonly #python: PythonSide | undefined;
   readonly #post: (event: SchedulerEvent) => void;
-  readonly #open = new Map<number, AbortController>();
+  readonly #controllers = new Map<number, AbortController>();
 
   constructor(python: PythonSide | undefined, post: (event: SchedulerEvent) => void) {
     this.#python = python;
@@ -17,17 +17,17 @@ export class PythonRequests {
   async execute(order: PythonRequestOrder): Promise<void> {
     const controller = new AbortController();
     const { pythonRequestId } = order;
-    this.#open.set(pythonRequestId, controller);
-    const event = await this.#answer(order, controller.signal);
+    this.#controllers.set(pythonRequestId, controller);
+    const event = await this.#run(order, controller.signal);
     if (controller.signal.aborted) return;
-    this.#open.delete(pythonRequestId);
+    this.#controllers.delete(pythonRequestId);
     this.#post(event);
   }
 
   /** Cancels a question whose answer is no longer needed. */
   abandon(pythonRequestId: number): void {
-    this.#open.get(pythonRequestId)?.abort();
-    this.#open.delete(pythonRequestId);
+    this.#controllers.get(pythonRequestId)?.abort();
+    this.#controllers.delete(pythonRequestId);
   }
 
   async queryHelperVersion(): Promise<void> {
@@ -41,14 +41,14 @@ export class PythonRequests {
   }
 
   close(): void {
-    for (const pythonRequestId of [...this.#open.keys()]) this.abandon(pythonRequestId);
+    for (const pythonRequestId of [...this.#controllers.keys()]) this.abandon(pythonRequestId);
   }
 
-  async #answer(order: PythonRequestOrder, signal: AbortSignal): Promise<SchedulerEvent> {
+  async #run(order: PythonRequestOrder, signal: AbortSignal): Promise<SchedulerEvent> {
     const { pythonRequestId, at, task, withBuffers } = order;
     const python = this.#python;
     if (python === undefined)
-      return failed(pythonRequestId, "this scheduler was started without Python");
+      return failureEvent(pythonRequestId, "this scheduler was started without Python");
     try {
       if (task.type === "unfold") {
         const messages = [task.message, ...task.batched];
@@ -63,12 +63,12 @@ export class PythonRequests {
       return { type: "shuffle-planned", pythonRequestId, layout };
     } catch (error) {
       if (!isAcmeError(error) && !signal.aborted) throw error;
-      return failed(pythonRequestId, String((error as Error).message));
+      return failureEvent(pythonRequestId, String((error as Error).message));
     }
   }
 }
 
-const failed = (pythonRequestId: number, message: string): SchedulerEvent => ({
+const failureEvent = (pythonRequestId: number, message: string): SchedulerEvent => ({
   type: "question-failed",
   pythonRequestId,
   message,

@@ -38,7 +38,7 @@ export interface WorkerTimes {
 }
 
 /** The services that the scheduler provides to its Python side. */
-export interface PythonSideParts {
+export interface PythonSideServices {
   readonly pool: RpcPool;
   /** Uploaded files, which materializing a graph may need to import. */
   readonly uploads: Uploads;
@@ -96,4 +96,4 @@ export interface PythonSide {
   close(): Promise<void>;
 }
 
-export type MakePythonSide = (parts: PythonSideParts) => PythonSide;
+export type MakePythonSide = (parts: PythonSideServices) => PythonSide;

@@ -8,12 +8,12 @@ export class Recordings {
   readonly #requestSamples: () => Promise<unknown>;
   /** The start of each recording, in milliseconds since the epoch. */
   readonly #startMs = new Map<number, number>();
-  #last = 0;
+  #lastId = 0;
   #timer: NodeJS.Timeout | undefined;
 
-  /** @param ask - makes the workers profile for a while */
-  constructor(ask: () => Promise<unknown>) {
-    this.#requestSamples = ask;
+  /** @param requestSamples - makes the workers profile for a while */
+  constructor(requestSamples: () => Promise<unknown>) {
+    this.#requestSamples = requestSamples;
   }
 
   /** Starts a recording, and returns its id once profiling is on. It ends if the connection closes. */
@@ -22,23 +22,23 @@ export class Recordings {
       const reason = `${shellLimits.recordings} performance reports are being recorded already`;
       throw new PythonNamedError("RuntimeError", reason);
     }
-    this.#last += 1;
-    const recording = this.#last;
-    this.#startMs.set(recording, Date.now());
+    this.#lastId += 1;
+    const recordingId = this.#lastId;
+    this.#startMs.set(recordingId, Date.now());
     this.#timer ??= setInterval(
       () => void this.#requestSamples(),
       shellLimits.profileRenewMs,
     ).unref();
-    if (signal.aborted) this.end(recording);
-    else signal.addEventListener("abort", () => this.end(recording), { once: true });
+    if (signal.aborted) this.end(recordingId);
+    else signal.addEventListener("abort", () => this.end(recordingId), { once: true });
     await this.#requestSamples();
-    return recording;
+    return recordingId;
   }
 
   /** Ends a recording. Returns its start time on this machine's clock, or undefined if it is not active. */
-  end(recording: number): number | undefined {
-    const startMs = this.#startMs.get(recording);
-    this.#startMs.delete(recording);
+  end(recordingId: number): number | undefined {
+    const startMs = this.#startMs.get(recordingId);
+    this.#startMs.delete(recordingId);
     if (this.#startMs.size === 0) {
       clearInterval(this.#timer);
       this.#timer = undefined;

@@ -2,7 +2,7 @@
 import { createHash } from "node:crypto";
 import { expect, it, onTestFinished, vi } from "vitest";
 import { play } from "../scenarios/run.js";
-import { recordingOf, reportInSteps } from "./report.js";
+import { buildRecording, renderReport } from "./report.js";
 
 const odd = "</script><script>alert(1)</script><!-- <b>$& $1 \u2028";
 
@@ -13,7 +13,7 @@ const pageAbout = (commands: readonly string[], startMs = 0) => pageOf(after(com
 
 async function pageOf(state: ReturnType<typeof after>, startMs = 0) {
   const root = { name: odd, file: "", line: 0, value: 0, children: [] };
-  const recording = await recordingOf(state, {
+  const recording = await buildRecording(state, {
     title: odd,
     startMs,
     code: odd,
@@ -21,7 +21,7 @@ async function pageOf(state: ReturnType<typeof after>, startMs = 0) {
     workers: [],
     profile: { samples: 0, workers: 0, workerCount: 1, root },
   });
-  return { recording, page: await reportInSteps(recording) };
+  return { recording, page: await renderReport(recording) };
 }
 
 it("embeds the recording as data that cannot close its script element", async () => {

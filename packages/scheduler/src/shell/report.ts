@@ -5,7 +5,7 @@ import { createRequire } from "node:module";
 import { dirname, join } from "node:path";
 import {
   type Failure,
-  filledPage,
+  fillPageTemplate,
   type Profile,
   pageJson,
   type Recording,
@@ -17,7 +17,7 @@ import {
 } from "@acme/protocol/dashboard";
 import { type SchedulerState, view } from "../core/index.js";
 import { shellLimits } from "./limits.js";
-import { inSteps } from "./long-replies.js";
+import { runInSlices } from "./long-replies.js";
 
 /** The parts of a report's data that do not come from the scheduler's state. */
 export interface RecordingParts extends Pick<Recording, "title" | "startMs" | "code"> {
@@ -27,15 +27,17 @@ export interface RecordingParts extends Pick<Recording, "title" | "startMs" | "c
 }
 
 /** Collects the data from `startMs` until now, over several turns of the event loop. */
-export async function recordingOf(
+export async function buildRecording(
   state: SchedulerState,
   { loop, ...parts }: RecordingParts,
 ): Promise<Recording> {
-  const timeline = writtenTimeline(await inSteps(view.timelineSince(state, parts.startMs)));
-  const graph = await inSteps(view.graphView(state));
-  const { failures, count, ...ofMaps } = view.failures(state, true);
-  const later = failures.filter(({ atMs }) => atMs >= parts.startMs);
-  const tasks = await inSteps(detailsOf(state, later.slice(0, shellLimits.reportTasks)));
+  const timeline = encodeTimeline(await runInSlices(view.timelineSince(state, parts.startMs)));
+  const graph = await runInSlices(view.graphView(state));
+  const { failures, count, ...mapFailures } = view.failures(state, true);
+  const recentFailures = failures.filter(({ atMs }) => atMs >= parts.startMs);
+  const tasks = await runInSlices(
+    collectTaskDetails(state, recentFailures.slice(0, shellLimits.reportTasks)),
+  );
   const stopMs = performance.timeOrigin + performance.now();
   return {
     ...parts,
@@ -43,11 +45,11 @@ export async function recordingOf(
     status: { ...view.status(state), atMs: stopMs, loop },
     allWorkers: view.allWorkers(state),
     timeline,
-    history: view.historyOf(state, parts.startMs),
+    history: view.clusterHistory(state, parts.startMs),
     failures: {
-      count: later.length === failures.length ? count : later.length,
-      failures: later,
-      ...ofMaps,
+      count: recentFailures.length === failures.length ? count : recentFailures.length,
+      failures: recentFailures,
+      ...mapFailures,
     },
     tasks,
     graph,
@@ -59,28 +61,33 @@ export async function recordingOf(
 }
 
 /** Yields after each task, because its details require a scan of the whole transition log. */
-function* detailsOf(
+function* collectTaskDetails(
   state: SchedulerState,
   failures: readonly Failure[],
 ): Generator<undefined, TaskDetails[]> {
-  const found: TaskDetails[] = [];
+  const details: TaskDetails[] = [];
   for (const { key } of failures) {
-    found.push(view.taskDetails(state, view.keyNamed(state, key)));
+    details.push(view.taskDetails(state, view.parseDisplayedKey(state, key)));
     yield;
   }
-  return found;
+  return details;
 }
 
 /** Encodes a timeline's parts as base64. */
-export function writtenTimeline(timeline: view.TimelineView): Timeline {
+export function encodeTimeline(timeline: view.TimelineView): Timeline {
   const { parts, growing, running, ...rest } = timeline;
-  const written = (one: typeof parts): TimelinePart[] =>
-    one.map(({ index, length, memory }) => ({
+  const encodeParts = (partList: typeof parts): TimelinePart[] =>
+    partList.map(({ index, length, memory }) => ({
       index,
       length,
       bars: Buffer.from(memory).toString("base64"),
     }));
-  return { ...rest, parts: written(parts), growing: written(growing), running: written(running) };
+  return {
+    ...rest,
+    parts: encodeParts(parts),
+    growing: encodeParts(growing),
+    running: encodeParts(running),
+  };
 }
 
 const require = createRequire(import.meta.url);
@@ -90,16 +97,16 @@ export const dashboardFile = (name: string): string =>
   readFileSync(join(dirname(require.resolve("@acme/dashboard/page/index.html")), name), "utf8");
 
 /** Renders a recording as HTML over several turns, because it can be megabytes long. */
-export async function reportInSteps(recording: Recording): Promise<string> {
-  return filledPage(
+export async function renderReport(recording: Recording): Promise<string> {
+  return fillPageTemplate(
     dashboardFile("recording.html"),
     recording.title,
-    await inSteps(dataIn(recording)),
+    await runInSlices(serializeRecording(recording)),
   );
 }
 
 /** Builds the JSON by concatenation, which is cheap because V8 only copies the string when it is sent. */
-function* dataIn({ timeline, ...others }: Recording): Generator<undefined, string> {
+function* serializeRecording({ timeline, ...others }: Recording): Generator<undefined, string> {
   const { parts, ...frame } = timeline;
   let data = `{"timeline":${pageJson(frame).slice(0, -1)},"parts":[`;
   for (const [i, part] of parts.entries()) {

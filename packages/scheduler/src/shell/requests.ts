@@ -18,19 +18,24 @@ import {
   wireKey,
 } from "@acme/protocol";
 import { type CoreRequest, view } from "../core/index.js";
-import { broadcast, type ForwardOptions, forward, workersThatAnswer } from "./forward.js";
+import { broadcast, type ForwardOptions, forward, selectRecipients } from "./forward.js";
 import { gather } from "./gather.js";
 import { shellLimits } from "./limits.js";
 import type { Peer } from "./links.js";
-import { inTurns } from "./long-replies.js";
+import { encodeInSlices } from "./long-replies.js";
 import { operationHandlers } from "./operation-requests.js";
-import { forPython, messageOf, PythonNamedError, pythonName } from "./python-replies.js";
 import {
+  messageOf,
+  PythonNamedError,
+  pythonExceptionName,
+  withPickledException,
+} from "./python-replies.js";
+import {
+  askCore,
   cancelOnDisconnect,
   durationMs,
   type Handler,
   type Op,
-  park,
   type Request,
   type ShellContext,
   schedulerVersions,
@@ -39,9 +44,12 @@ import {
 /** All ops that this scheduler answers. */
 export function requestHandlers(shell: ShellContext): Map<string, RpcHandler> {
   const { state } = shell;
-  const core = (request: CoreRequest, context: RpcContext) => park(shell, request, context);
-  const shuffle = (request: CoreRequest, context: RpcContext) =>
-    core(request, context).then((reply) => forPython(reply, shell.exceptionOf));
+  const passToCore = (request: CoreRequest, context: RpcContext) =>
+    askCore(shell, request, context);
+  const handleShuffle = (request: CoreRequest, context: RpcContext) =>
+    passToCore(request, context).then((reply) =>
+      withPickledException(reply, shell.pickleException),
+    );
   const table: { [O in Op]: Handler<O> } = {
     ...operationHandlers(shell),
     identity: (r, c) => {
@@ -55,9 +63,9 @@ export function requestHandlers(shell: ShellContext): Map<string, RpcHandler> {
     gather: (r, c) => gatherReply(shell, r, c),
     scatter: (r, c) => scatter(shell, r, c),
     who_has: (r, c) => answerKeyQuery(r.keys, () => view.whoHas(state, r.keys), c),
-    has_what: (r, c) => inTurns(() => view.hasWhat(state, r.workers), c.signal),
+    has_what: (r, c) => encodeInSlices(() => view.hasWhat(state, r.workers), c.signal),
     nbytes: (r, c) => answerKeyQuery(r.keys, () => view.nbytes(state, r.keys, r.summary), c),
-    processing: (r, c) => inTurns(() => view.processing(state, r.workers), c.signal),
+    processing: (r, c) => encodeInSlices(() => view.processing(state, r.workers), c.signal),
     ncores: (r) => view.ncores(state, r.workers),
     ncores_running: (r) => view.ncoresRunning(state, r.workers, r.lang),
     get_task_status: (r) => view.taskStatus(state, r.keys),
@@ -72,7 +80,7 @@ export function requestHandlers(shell: ShellContext): Map<string, RpcHandler> {
     broadcast: (r, c) => broadcastTo(shell, r, c),
     proxy: (r, { signal }) => {
       const { pool } = shell;
-      return forward(r.msg, knownAddress(shell, r.worker), { pool, signal });
+      return forward(r.msg, resolveProxyTarget(shell, r.worker), { pool, signal });
     },
     versions: (_, c) => {
       if (c.connection.isAcmePeer) return schedulerVersions(null);
@@ -80,33 +88,35 @@ export function requestHandlers(shell: ShellContext): Map<string, RpcHandler> {
       return { host, packages };
     },
     terminate: ({ successor }) => terminate(shell, successor === true),
-    heartbeat_worker: core,
-    retire_workers: core,
-    restart: core,
-    restart_workers: core,
-    retry: core,
-    unregister: core,
-    update_data: core,
-    place_data: core,
-    add_keys: core,
-    expect_workers: core,
-    running_jobs: core,
-    set_resources: core,
-    set_restrictions: core,
-    set_metadata: core,
-    shuffle_get: shuffle,
-    shuffle_get_or_create: shuffle,
-    shuffle_restrict_task: shuffle,
-    shuffle_barrier: core,
-    ...extensions(core),
+    heartbeat_worker: passToCore,
+    retire_workers: passToCore,
+    restart: passToCore,
+    restart_workers: passToCore,
+    retry: passToCore,
+    unregister: passToCore,
+    update_data: passToCore,
+    place_data: passToCore,
+    add_keys: passToCore,
+    expect_workers: passToCore,
+    running_jobs: passToCore,
+    set_resources: passToCore,
+    set_restrictions: passToCore,
+    set_metadata: passToCore,
+    shuffle_get: handleShuffle,
+    shuffle_get_or_create: handleShuffle,
+    shuffle_restrict_task: handleShuffle,
+    shuffle_barrier: passToCore,
+    ...extensionHandlers(passToCore),
     stop_task_metadata: async (r, c) => {
-      const reply = await core(r, c);
-      return inTurns(() => reply, c.signal);
+      const reply = await passToCore(r, c);
+      return encodeInSlices(() => reply, c.signal);
     },
   };
   return withPythonHandlers(
     shell,
-    new Map(Object.entries(table).map(([op, handle]) => [op, typed(handle as Handler<Op>)])),
+    new Map(
+      Object.entries(table).map(([op, handle]) => [op, withParsedRequest(handle as Handler<Op>)]),
+    ),
   );
 }
 
@@ -129,8 +139,8 @@ function withPythonHandlers(
 }
 
 /** Routes all extension requests to the core, because they may change state or block. */
-function extensions<H>(core: H): { [O in ExtensionRequest["op"]]: H } {
-  return Object.fromEntries(extensionOps.map((op) => [op, core])) as {
+function extensionHandlers<H>(passToCore: H): { [O in ExtensionRequest["op"]]: H } {
+  return Object.fromEntries(extensionOps.map((op) => [op, passToCore])) as {
     [O in ExtensionRequest["op"]]: H;
   };
 }
@@ -142,7 +152,7 @@ function answerKeyQuery(
   { signal }: RpcContext,
 ): RpcReply | Promise<RpcReply> {
   const isShort = keys !== undefined && keys.length < shellLimits.longReplyLength;
-  return isShort ? make() : inTurns(make, signal);
+  return isShort ? make() : encodeInSlices(make, signal);
 }
 
 /** Reports port 0 to Dask clients if there is no dashboard, because their repr fails without one. */
@@ -152,7 +162,7 @@ function addressInfoFor(shell: ShellContext, { connection }: RpcContext): view.S
   return { ...location, services: { ...location.services, dashboard: 0 } };
 }
 
-function typed(handle: Handler<Op>): RpcHandler {
+function withParsedRequest(handle: Handler<Op>): RpcHandler {
   return (fields: WireMap, context) => {
     const request = schedulerRequest.read(fields);
     if (request.op === null) throw new WireFormatError(`unknown op ${request.name}`);
@@ -173,8 +183,8 @@ async function gatherReply(
   const { values, missing } = await gather(keys, {
     ...(isAcmePeer ? {} : { serializers: request.serializers ?? daskSerializers }),
     pool: shell.pool,
-    holders: (key) => view.holdersOf(shell.state, key) as never,
-    nbytes: (key) => view.bytesOf(shell.state, key),
+    holders: (key) => view.keyHolders(shell.state, key) as never,
+    nbytes: (key) => view.valueBytes(shell.state, key),
     onMissing: (address, missingKeys) =>
       shell.post({ type: "missing-data", address, keys: missingKeys }),
     signal: context.signal,
@@ -241,7 +251,7 @@ async function adaptiveTarget(
 
 function workersToClose(shell: ShellContext, request: Request<"workers_to_close">): RpcReply {
   const { memory_ratio: memoryRatio, n, target, minimum, key, attribute = "address" } = request;
-  if (key instanceof Uint8Array) throw new PythonNamedError("TypeError", view.pickledKey);
+  if (key instanceof Uint8Array) throw new PythonNamedError("TypeError", view.pickledKeyError);
   const options = { memoryRatio, n, target, minimum, key, lang: request.lang, jobs: request.jobs };
   const closing = view.workersToClose(shell.state, options);
   return closing.map((worker) => worker[attribute]);
@@ -257,15 +267,15 @@ function broadcastTo(
   let onError: ForwardOptions["onError"] = messageOf;
   if (on_error === "raise" || on_error === "ignore") onError = on_error;
   else if (on_error === "return_pickle" && pickles !== undefined) {
-    onError = (error) => pickles.exception(pythonName(error), messageOf(error));
+    onError = (error) => pickles.exception(pythonExceptionName(error), messageOf(error));
   }
-  const recipients = workersThatAnswer(shell, op, { workers, hosts, nanny });
+  const recipients = selectRecipients(shell, op, { workers, hosts, nanny });
   const timeoutMs = timeout === undefined ? undefined : timeout * 1000;
   return broadcast(msg, recipients, { pool, signal, onError, timeoutMs });
 }
 
 /** Resolves only registered workers and nannies, so that `proxy` cannot reach arbitrary hosts. */
-function knownAddress(shell: ShellContext, name: string): string {
+function resolveProxyTarget(shell: ShellContext, name: string): string {
   const { workers } = shell.state;
   const [worker] = view.resolveWorkers(shell.state, [name]);
   if (worker !== undefined) return worker.address;

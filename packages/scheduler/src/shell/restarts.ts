@@ -14,19 +14,22 @@ export const restartLimits = Object.freeze({
 
 /** Tracks the recent restarts of one scheduler. */
 export class Restarts {
-  #atMs: number[] = [];
+  #restartTimesMs: number[] = [];
 
   /** Records a crash. Returns the delay before restarting, or null if there were too many crashes. */
   next(nowMs: number): number | null {
     const { restarts, withinMs, apartMs } = restartLimits;
-    this.#atMs = this.#atMs.filter((atMs) => nowMs - atMs < withinMs);
-    if (this.#atMs.length >= restarts) return null;
-    const atMs = Math.max(nowMs, (this.#atMs.at(-1) ?? Number.NEGATIVE_INFINITY) + apartMs);
-    this.#atMs.push(atMs);
+    this.#restartTimesMs = this.#restartTimesMs.filter((atMs) => nowMs - atMs < withinMs);
+    if (this.#restartTimesMs.length >= restarts) return null;
+    const atMs = Math.max(
+      nowMs,
+      (this.#restartTimesMs.at(-1) ?? Number.NEGATIVE_INFINITY) + apartMs,
+    );
+    this.#restartTimesMs.push(atMs);
     return atMs - nowMs;
   }
 }
 
-export const tooOften = `it died ${restartLimits.restarts + 1} times within ${
+export const tooManyRestartsText = `it died ${restartLimits.restarts + 1} times within ${
   restartLimits.withinMs / 60_000
 } minutes, so it is not started again`;

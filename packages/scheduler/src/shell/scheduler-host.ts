@@ -8,7 +8,7 @@ import { AcmeError } from "@acme/protocol";
 import { deferred, type LogRecord, machineMemoryBytes } from "@acme/runtime";
 import { tsxIn } from "@acme/runtime/text";
 import { withSettings } from "../configured-settings.js";
-import { Restarts, tooOften } from "./restarts.js";
+import { Restarts, tooManyRestartsText } from "./restarts.js";
 import type { SchedulerEnd, SchedulerServer, SchedulerServerOptions } from "./scheduler-server.js";
 import type {
   FromSchedulerThread,
@@ -55,23 +55,23 @@ entry.pathname = entry.pathname.replace(/\/src\/shell\/([^/]+)$/, "/dist/bundle/
  * ```
  */
 export async function hostScheduler(
-  { restarts = true, ...given }: HostedSchedulerOptions = {},
+  { restarts = true, ...explicitOptions }: HostedSchedulerOptions = {},
   onLog?: (record: LogRecord) => void,
 ): Promise<HostedScheduler> {
-  const useless: string[] = [];
-  const options = withSettings(given, (text) => useless.push(text));
+  const configWarnings: string[] = [];
+  const options = withSettings(explicitOptions, (text) => configWarnings.push(text));
   const start = (restart?: SchedulerServerOptions) => {
     const core = restart === undefined ? options.core : { ...options.core, succeeds: true };
     return startThread({ ...options, ...restart, core }, onLog);
   };
-  const first = await start();
-  if (useless.length > 0) {
+  const firstThread = await start();
+  if (configWarnings.length > 0) {
     const { makeLogger } = await import("./log.js");
     const logger = makeLogger(options.logLevel ?? "info", onLog);
-    for (const text of useless) logger.warn(text);
+    for (const text of configWarnings) logger.warn(text);
   }
-  const life = new RestartingScheduler(first, restarts ? start : null);
-  const { id, address, addresses, httpPort, httpHost, httpToken, place } = first.listening;
+  const supervisor = new RestartingScheduler(firstThread, restarts ? start : null);
+  const { id, address, addresses, httpPort, httpHost, httpToken, place } = firstThread.listening;
   return {
     // Keep the token out of the output if this object is logged.
     [Symbol.for("nodejs.util.inspect.custom")]: () => `Scheduler <${addresses.join(", ")}>`,
@@ -82,10 +82,10 @@ export async function hostScheduler(
     httpHost,
     httpToken,
     place,
-    ended: life.ended,
+    ended: supervisor.ended,
     close: (reason = "the scheduler was closed", { mayReturn = false } = {}) =>
-      life.close({ type: "close", reason, mayReturn }),
-    unref: () => life.unref(),
+      supervisor.close({ type: "close", reason, mayReturn }),
+    unref: () => supervisor.unref(),
   };
 }
 
@@ -112,11 +112,11 @@ function startThread(
   return new Promise((resolve, reject) => {
     const { promise: ended, resolve: end } = deferred<SchedulerEnd>();
     let hasEnded = false;
-    const finish = (what: SchedulerEnd) => {
+    const finish = (outcome: SchedulerEnd) => {
       if (hasEnded) return;
       hasEnded = true;
       // Terminate the thread, so that its open handles cannot keep the process alive.
-      void thread.terminate().then(() => end(what));
+      void thread.terminate().then(() => end(outcome));
     };
     const fail = (cause: unknown) => {
       const reason = cause instanceof Error ? cause.message : String(cause);
@@ -130,12 +130,12 @@ function startThread(
       else if (message.type === "start-failed") fail(message.error);
       else if (message.type === "listening") resolve({ thread, listening: message, ended });
       // Ignore other messages, because `node --watch` and preloaded modules also use this port.
-      else if (message.type === "ended") finish(endOf(message));
+      else if (message.type === "ended") finish(toSchedulerEnd(message));
     });
   });
 }
 
-function endOf({
+function toSchedulerEnd({
   reason,
   failed,
   locksAreHeld,
@@ -149,53 +149,53 @@ class RestartingScheduler {
   readonly #restart: Restart | null;
   readonly #restarts = new Restarts();
   /** The current thread, or null during a restart. */
-  #now: RunningThread | null;
-  #closing: ToSchedulerThread | undefined;
+  #current: RunningThread | null;
+  #closeMessage: ToSchedulerThread | undefined;
   #keepsAlive = true;
 
-  constructor(first: RunningThread, restart: Restart | null) {
-    this.#now = first;
+  constructor(firstThread: RunningThread, restart: Restart | null) {
+    this.#current = firstThread;
     this.#restart = restart;
-    this.ended = this.#live(first);
+    this.ended = this.#supervise(firstThread);
   }
 
   async close(message: ToSchedulerThread): Promise<void> {
-    this.#closing ??= message;
-    this.#now?.thread.ref();
-    this.#now?.thread.postMessage(this.#closing);
+    this.#closeMessage ??= message;
+    this.#current?.thread.ref();
+    this.#current?.thread.postMessage(this.#closeMessage);
     await this.ended;
   }
 
   unref(): void {
     this.#keepsAlive = false;
-    this.#now?.thread.unref();
+    this.#current?.thread.unref();
   }
 
-  async #live({ ended, listening }: RunningThread): Promise<SchedulerEnd> {
+  async #supervise({ ended, listening }: RunningThread): Promise<SchedulerEnd> {
     const { place, httpToken } = listening;
     let end = await ended;
-    while (end.error !== undefined && this.#restart !== null && this.#closing === undefined) {
-      this.#now = null;
+    while (end.error !== undefined && this.#restart !== null && this.#closeMessage === undefined) {
+      this.#current = null;
       const waitMs = this.#restarts.next(performance.now());
-      if (waitMs === null) return { ...end, reason: `${end.reason}; ${tooOften}` };
+      if (waitMs === null) return { ...end, reason: `${end.reason}; ${tooManyRestartsText}` };
       process.emitWarning(
         `The scheduler at ${listening.address} crashed and is being restarted: ${end.reason}`,
         "AcmeWarning",
       );
       await sleep(waitMs, undefined, { ref: this.#keepsAlive });
-      end = await this.#next(this.#restart({ ...place, httpToken }));
+      end = await this.#runRestarted(this.#restart({ ...place, httpToken }));
     }
     return end;
   }
 
   /** Waits for a restarted thread to end or to fail at startup, and returns the outcome. */
-  async #next(starting: Promise<RunningThread>): Promise<SchedulerEnd> {
+  async #runRestarted(starting: Promise<RunningThread>): Promise<SchedulerEnd> {
     try {
       const next = await starting;
-      this.#now = next;
+      this.#current = next;
       if (!this.#keepsAlive) next.thread.unref();
       // Forward a close request that arrived during the restart.
-      if (this.#closing !== undefined) next.thread.postMessage(this.#closing);
+      if (this.#closeMessage !== undefined) next.thread.postMessage(this.#closeMessage);
       return await next.ended;
     } catch (error) {
       return { reason: (error as Error).message, error };
@@ -204,7 +204,7 @@ class RestartingScheduler {
 }
 
 const heapShare = 0.5;
-const heapMbMin = 512;
+const minHeapMb = 512;
 
 /**
  * Returns the heap limit of a scheduler's thread, in MiB. It is a share of the available memory, because
@@ -213,5 +213,5 @@ const heapMbMin = 512;
  * @param bytes - the memory of the machine or batch job
  */
 export function schedulerHeapMb(bytes: number = machineMemoryBytes()): number {
-  return Math.max(heapMbMin, Math.floor((bytes * heapShare) / 2 ** 20));
+  return Math.max(minHeapMb, Math.floor((bytes * heapShare) / 2 ** 20));
 }

@@ -30,7 +30,7 @@ import {
   validate,
   view,
 } from "../core/index.js";
-import { profileOf } from "./detail-pages.js";
+import { fetchProfile } from "./detail-pages.js";
 import { pythonWorkers } from "./forward.js";
 import { ScatterBuffer } from "./gather.js";
 import { type HttpServer, listenForHttp } from "./http-door.js";
@@ -79,7 +79,7 @@ export interface SchedulerServerOptions {
 }
 
 /** Injected dependencies. Unlike the options, they are not plain data and cannot be sent to a thread. */
-interface SchedulerParts {
+interface SchedulerDependencies {
   /** Materializes the graphs of Python clients. Without it, those graphs are rejected. */
   readonly pythonSide?: MakePythonSide | undefined;
   /** Reads and writes the few pickles that the scheduler itself must understand. */
@@ -138,7 +138,7 @@ export interface SchedulerServer {
  */
 export async function startScheduler(
   options: SchedulerServerOptions = {},
-  parts: SchedulerParts = {},
+  parts: SchedulerDependencies = {},
 ): Promise<SchedulerServer> {
   const server = new RunningScheduler(options, parts);
   try {
@@ -166,7 +166,7 @@ class RunningScheduler implements SchedulerServer {
   readonly #links: Links;
   readonly #pool: RpcPool;
   readonly #replies = new ParkedReplies();
-  readonly #scattered: ScatterBuffer;
+  readonly #scatterBuffer: ScatterBuffer;
   readonly #python: PythonSide | undefined;
   readonly #listeners: Listener[] = [];
   readonly #connections = new Set<Connection>();
@@ -187,12 +187,15 @@ class RunningScheduler implements SchedulerServer {
   readonly #workerWatch: WorkerWatch;
   readonly #uploads = new Uploads();
   #http: HttpServer | undefined;
-  #measuredMs = 0;
+  #lastMeasuredMs = 0;
   #closing: Promise<void> | undefined;
-  #unwatch: () => void = () => {};
+  #stopIdleWatch: () => void = () => {};
   readonly #pythonRequests: PythonRequests;
 
-  constructor(options: SchedulerServerOptions, { pythonSide, pickles, onLog }: SchedulerParts) {
+  constructor(
+    options: SchedulerServerOptions,
+    { pythonSide, pickles, onLog }: SchedulerDependencies,
+  ) {
     this.#options = options;
     this.#pickles = pickles;
     this.httpToken = options.httpToken ?? randomBytes(32).toString("base64url");
@@ -214,7 +217,7 @@ class RunningScheduler implements SchedulerServer {
     this.#workerWatch = new WorkerWatch(this.#state, () => this.#addressInfo());
     this.#loop = new TurnLoop({
       step: (events, nowMs) => this.#step(events, nowMs),
-      act: (out) => this.#send(out),
+      act: (out) => this.#applyOutbox(out),
       onCrash: (error) => this.#crash(error),
     });
     const post = (event: SchedulerEvent) => this.#loop.post(event);
@@ -225,10 +228,10 @@ class RunningScheduler implements SchedulerServer {
         const unfolded = message.graph === undefined ? this.#python?.quick(message) : null;
         if (unfolded != null) message.unfolded = unfolded;
       },
-      exceptionOf: (fields) => this.#python?.exception(fields),
+      pickleException: (fields) => this.#python?.exception(fields),
       onPeerGone: (address) => this.#pool.forget(address),
     });
-    this.#scattered = new ScatterBuffer(this.#pool, post);
+    this.#scatterBuffer = new ScatterBuffer(this.#pool, post);
     this.#pythonRequests = new PythonRequests(this.#python, post);
     this.#feeds = new Feeds(post);
   }
@@ -255,9 +258,11 @@ class RunningScheduler implements SchedulerServer {
   }
 
   get place(): SchedulerEndpoints {
-    const given = this.#listeners.map(({ address }) => address.replace(/^.*:/, ":"));
+    const portSuffixes = this.#listeners.map(({ address }) => address.replace(/^.*:/, ":"));
     const { listen: requested = [anyLocalPort] } = this.#options;
-    const listen = requested.map((address, at) => address.replace(/:\d+\/?$/, given[at] as string));
+    const listen = requested.map((address, at) =>
+      address.replace(/:\d+\/?$/, portSuffixes[at] as string),
+    );
     const httpAddress = this.#http ? `${urlHost(this.#http.host)}:${this.#http.port}` : null;
     return { listen, httpAddress, movesIfTaken: false };
   }
@@ -295,7 +300,7 @@ class RunningScheduler implements SchedulerServer {
       workerWatch: this.#workerWatch,
       feeds: this.#feeds,
       recordings: new Recordings(() => {
-        return profileOf({ state: this.#state, pool: this.#pool }, { start: Date.now() / 1000 });
+        return fetchProfile({ state: this.#state, pool: this.#pool }, { start: Date.now() / 1000 });
       }),
       uploads: this.#uploads,
       pickles: this.#pickles,
@@ -305,14 +310,14 @@ class RunningScheduler implements SchedulerServer {
       counters: this.#loop.counters,
       links: this.#links,
       replies: this.#replies,
-      scattered: this.#scattered,
+      scattered: this.#scatterBuffer,
       pool: this.#pool,
       post: (event) => this.#loop.post(event),
       addressInfo: () => this.#addressInfo(),
       stop: (reason, hasSuccessor) => {
         this.#closing ??= this.#shutDown({ reason }, hasSuccessor ? "everybody" : "nobody");
       },
-      exceptionOf: (fields) => this.#python?.exception(fields),
+      pickleException: (fields) => this.#python?.exception(fields),
     };
   }
 
@@ -327,12 +332,12 @@ class RunningScheduler implements SchedulerServer {
     this.#http = await listenForHttp({
       address,
       loadHandler: async (host) => {
-        const [{ answerHttp }, { finalStateOf, httpPages }] = await Promise.all([
+        const [{ createHttpHandler }, { buildFinalState, httpPages }] = await Promise.all([
           import("./http.js"),
           import("./http-pages.js"),
         ]);
-        const finalState = () => finalStateOf(shell);
-        return answerHttp({
+        const finalState = () => buildFinalState(shell);
+        return createHttpHandler({
           host,
           token: this.httpToken,
           pages: httpPages(shell),
@@ -352,18 +357,18 @@ class RunningScheduler implements SchedulerServer {
 
   /** Periodically adds an event with the core's busy time, which the core cannot measure itself. */
   #withBusyTime(events: readonly SchedulerEvent[], nowMs: number): readonly SchedulerEvent[] {
-    if (nowMs - this.#measuredMs < shellLimits.measureMs) return events;
-    this.#measuredMs = nowMs;
+    if (nowMs - this.#lastMeasuredMs < shellLimits.measureMs) return events;
+    this.#lastMeasuredMs = nowMs;
     return [{ type: "measured", busyMs: this.#loop.counters.busyMs }, ...events];
   }
 
   /** Carries out a step's output. Replies go first, because a peer's stream opens with its registration reply. */
-  #send(out: Outbox): void {
+  #applyOutbox(out: Outbox): void {
     for (const reply of out.replies) this.#replies.answer(reply);
     this.#links.sendAll(out.links);
-    this.#workerWatch.sendProgress();
+    this.#workerWatch.sendChanges();
     for (const { link, reason } of out.close) this.#links.close(link, reason);
-    for (const transfer of out.transfers) void this.#scattered.execute(transfer);
+    for (const transfer of out.transfers) void this.#scatterBuffer.execute(transfer);
     for (const call of out.calls) void this.#call(call);
     for (const probe of out.probes) void this.#probe(probe);
     for (const pythonRequestId of out.abandoned) this.#pythonRequests.abandon(pythonRequestId);
@@ -394,7 +399,7 @@ class RunningScheduler implements SchedulerServer {
   #watchIdleness(): void {
     const idleTimeoutMs = this.#options.idleTimeoutMs ?? 0;
     if (idleTimeoutMs === 0) return;
-    this.#unwatch = watchIdleness({
+    this.#stopIdleWatch = watchIdleness({
       idleTimeoutMs,
       activity: () => this.#state.counters.transitions,
       hasWork: () => view.hasWork(this.#state),
@@ -408,19 +413,23 @@ class RunningScheduler implements SchedulerServer {
     this.#closing ??= this.#shutDown({ reason, error }, "everybody");
   }
 
-  /** @param whoWaits - the peers that should wait for a new scheduler. The others are told to close. */
-  async #shutDown(end: SchedulerEnd, whoWaits: "nobody" | "clients" | "everybody"): Promise<void> {
-    this.#unwatch();
+  /** @param waitingPeers - the peers that should wait for a new scheduler. The others are told to close. */
+  async #shutDown(
+    end: SchedulerEnd,
+    waitingPeers: "nobody" | "clients" | "everybody",
+  ): Promise<void> {
+    this.#stopIdleWatch();
     this.#pythonRequests.close();
     this.#loop.stop();
-    const locksAreHeld = whoWaits !== "nobody" && view.locksAreHeld(this.#state);
+    const locksAreHeld = waitingPeers !== "nobody" && view.locksAreHeld(this.#state);
     this.#replies.rejectAll(end.reason);
     await Promise.all(this.#listeners.map((listener) => listener.close()));
-    if (whoWaits !== "everybody") this.#links.disconnectAll(end.reason, whoWaits === "clients");
+    if (waitingPeers !== "everybody")
+      this.#links.disconnectAll(end.reason, waitingPeers === "clients");
     const { reason } = end;
     await Promise.all([...this.#connections].map((connection) => connection.close({ reason })));
     await this.#pool.close();
-    await this.#http?.close(whoWaits === "nobody");
+    await this.#http?.close(waitingPeers === "nobody");
     await this.#python?.close();
     this.#logger.info({ reason }, "scheduler ended");
     this.#end.resolve({ ...end, locksAreHeld });

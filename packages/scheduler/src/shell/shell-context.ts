@@ -38,7 +38,7 @@ export interface ShellContext {
   /** Stops the scheduler. With `hasSuccessor`, its peers continue with another scheduler. */
   readonly stop: (reason: string, hasSuccessor: boolean) => void;
   /** Pickles a scheduler error for a Python peer, or returns undefined if that is not possible. */
-  readonly exceptionOf: (fields: PayloadHeader) => Uint8Array | undefined;
+  readonly pickleException: (fields: PayloadHeader) => Uint8Array | undefined;
 }
 
 const require = createRequire(import.meta.url);
@@ -75,7 +75,7 @@ export type Handler<O extends Op> = (
 ) => RpcReply | Promise<RpcReply>;
 
 /** Passes a request to the core, and waits until it replies or the caller disconnects. */
-export async function park(
+export async function askCore(
   shell: ShellContext,
   request: CoreRequest,
   context: RpcContext,
@@ -87,12 +87,12 @@ export async function park(
   if (withdrawableOps.has(request.op)) {
     void context
       .withdrawn()
-      .then((is) => is && shell.post({ type: "request-withdrawn", requestId }));
+      .then((isWithdrawn) => isWithdrawn && shell.post({ type: "request-withdrawn", requestId }));
   }
   return (await answer) as RpcReply;
 }
 
-/** Cancels a request if its caller disconnects. `onDone` is called on cancellation or on the reply. */
+/** Cancels a request if its caller disconnects. `onIdle` is called on cancellation or on the reply. */
 export function cancelOnDisconnect(
   shell: ShellContext,
   requestId: number,

@@ -10,21 +10,21 @@ type WatchRequest = Extract<SchedulerEvent, { type: "watched" }>["request"];
 
 /** The connections that receive progress reports. */
 export class Feeds {
-  readonly #open = new Map<number, Connection>();
+  readonly #connections = new Map<number, Connection>();
   readonly #post: (event: SchedulerEvent) => void;
-  #last = 0;
+  #lastWatchId = 0;
 
   constructor(post: (event: SchedulerEvent) => void) {
     this.#post = post;
   }
 
   begin(request: WatchRequest, connection: Connection): void {
-    this.#last += 1;
-    const watchId = this.#last;
-    this.#open.set(watchId, connection);
+    this.#lastWatchId += 1;
+    const watchId = this.#lastWatchId;
+    this.#connections.set(watchId, connection);
     this.#post({ type: "watched", watchId, request });
     void connection.closed.then(() => {
-      if (this.#open.delete(watchId)) this.#post({ type: "unwatched", watchId });
+      if (this.#connections.delete(watchId)) this.#post({ type: "unwatched", watchId });
     });
     // Read only to detect when the client disconnects. Any message from it is ignored.
     void connection.read().catch(() => {});
@@ -32,7 +32,7 @@ export class Feeds {
 
   sendProgress(reports: Outbox["progress"]): void {
     for (const { watchId, report } of reports) {
-      const connection = this.#open.get(watchId);
+      const connection = this.#connections.get(watchId);
       if (connection?.isOpen) connection.send(report);
     }
   }
@@ -45,12 +45,12 @@ export class WorkerWatch {
   readonly #addressInfo: () => view.SchedulerAddress;
   readonly #watchers = new Set<Connection>();
   /** The workers as last reported to the watchers. */
-  #reportedWorkers: ReturnType<WorkerWatch["present"]> = new Map();
+  #reportedWorkers: ReturnType<WorkerWatch["currentWorkers"]> = new Map();
   #version = -1;
 
-  constructor(state: SchedulerState, whereabouts: () => view.SchedulerAddress) {
+  constructor(state: SchedulerState, getAddress: () => view.SchedulerAddress) {
     this.#state = state;
-    this.#addressInfo = whereabouts;
+    this.#addressInfo = getAddress;
   }
 
   subscribe(connection: Connection): RpcReply {
@@ -58,43 +58,43 @@ export class WorkerWatch {
       throw new PythonNamedError("RuntimeError", "too many clients are watching the workers");
     }
     // Bring the existing watchers up to date first, so that all share the same baseline.
-    this.sendProgress();
-    if (this.#watchers.size === 0) this.#reportedWorkers = this.present();
+    this.sendChanges();
+    if (this.#watchers.size === 0) this.#reportedWorkers = this.currentWorkers();
     this.#version = this.#state.workersVersion;
     this.#watchers.add(connection);
     void connection.closed.then(() => this.#watchers.delete(connection));
     const identity = view.identity(this.#state, this.#addressInfo());
-    for (const worker of identity.workers.values()) forgetNumbers(worker);
+    for (const worker of identity.workers.values()) removeVolatileFields(worker);
     return identity;
   }
 
   /** Sends worker changes to the watchers after each step. Returns at once if there is nothing to send. */
-  sendProgress(): void {
+  sendChanges(): void {
     if (this.#watchers.size === 0 || this.#version === this.#state.workersVersion) return;
     this.#version = this.#state.workersVersion;
-    const present = this.present();
-    const news: WorkerChange[] = [];
+    const workersNow = this.currentWorkers();
+    const changes: WorkerChange[] = [];
     for (const [address, worker] of this.#reportedWorkers) {
-      if (present.get(address) !== worker) news.push(["remove", address]);
+      if (workersNow.get(address) !== worker) changes.push(["remove", address]);
     }
-    for (const [address, worker] of present) {
+    for (const [address, worker] of workersNow) {
       if (this.#reportedWorkers.get(address) === worker) continue;
       const identity = view.workerIdentity(worker);
-      forgetNumbers(identity);
-      news.push(["add", { workers: new Map([[address, identity]]) }]);
+      removeVolatileFields(identity);
+      changes.push(["add", { workers: new Map([[address, identity]]) }]);
     }
-    this.#reportedWorkers = present;
-    if (news.length === 0) return;
-    for (const connection of this.#watchers) if (connection.isOpen) connection.send(news);
+    this.#reportedWorkers = workersNow;
+    if (changes.length === 0) return;
+    for (const connection of this.#watchers) if (connection.isOpen) connection.send(changes);
   }
 
-  present() {
+  currentWorkers() {
     return new Map([...this.#state.workers].map(([address, worker]) => [String(address), worker]));
   }
 }
 
 /** Removes the fields that would be out of date immediately. */
-function forgetNumbers(identity: Map<string, unknown>): void {
+function removeVolatileFields(identity: Map<string, unknown>): void {
   identity.delete("metrics");
   identity.delete("last_seen");
 }

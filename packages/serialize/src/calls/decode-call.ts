@@ -2,7 +2,12 @@
 // row of items (the task's own values). The function is cached between tasks, but shared arguments are
 // decoded for each task, because tasks may modify their inputs.
 import { serializeLimits } from "../limits.js";
-import { cachedBytes, decodeValue, loadFunction, withFutures } from "../load/decode-value.js";
+import {
+  cachedBytes,
+  decodeValue,
+  functionsWithFutures,
+  loadFunction,
+} from "../load/decode-value.js";
 import type { LoadedFunction } from "../load/modules.js";
 import { areStoredModules, useStoredModules } from "../load/stored-modules.js";
 import { recordTsxSender } from "../load/typescript.js";
@@ -36,12 +41,12 @@ interface Layout {
   /** The classes that the sender registered. */
   readonly classes: SentClasses;
   /** A fast way to build the arguments, available if they are all items or primitive constants. */
-  readonly recipe: readonly Ingredient[] | undefined;
+  readonly recipe: readonly ArgumentSource[] | undefined;
   /** The loaded function, cached for as long as the frames are alive. Unset if it captures futures. */
   fn: LoadedFunction | undefined;
 }
 
-type Ingredient = { readonly item: number } | { readonly value: unknown };
+type ArgumentSource = { readonly item: number } | { readonly value: unknown };
 
 const layouts = new WeakMap<Uint8Array, Layout>();
 const functions = new LruMap<string, LoadedFunction>(
@@ -68,7 +73,7 @@ export function decodeCall(
   itemFrames: readonly Uint8Array[],
   options: DecodeOptions = {},
 ): MaybePromise<DecodedCall> {
-  const layout = layoutOf(templateFrames);
+  const layout = readLayout(templateFrames);
   // Decode the arguments first, so that an error in them leaves no unobserved promise for the function.
   const args = decodeArguments(layout, itemFrames, options);
   const fn = functions.get(layout.cacheKey) ?? layout.fn ?? loadAndCache(layout, options);
@@ -76,7 +81,7 @@ export function decodeCall(
   return Promise.all([fn, args]).then(([loaded, decoded]) => ({ fn: loaded, args: decoded }));
 }
 
-function layoutOf(frames: readonly Uint8Array[]): Layout {
+function readLayout(frames: readonly Uint8Array[]): Layout {
   const [header] = frames;
   if (header === undefined) throw badDocument("a call template has no frames");
   let layout = layouts.get(header);
@@ -93,15 +98,15 @@ function layoutOf(frames: readonly Uint8Array[]): Layout {
     // Checked once per template. A rejected template is not cached, so it is checked again next time.
     checkVersions(versions);
     if (Array.isArray(loaders) && loaders.includes("tsx")) recordTsxSender();
-    const split = 1 + parts[1];
-    const argumentFrames = frames.slice(split);
+    const argumentsStart = 1 + parts[1];
+    const argumentFrames = frames.slice(argumentsStart);
     layout = {
       hash: parts[0],
       cacheKey: classes.length === 0 ? parts[0] : `${parts[0]} ${hashFrames(classes.flat())}`,
-      functionFrames: frames.slice(1, split),
+      functionFrames: frames.slice(1, argumentsStart),
       argumentFrames,
       classes,
-      recipe: recipeOf(argumentFrames),
+      recipe: buildRecipe(argumentFrames),
       fn: undefined,
     };
     layouts.set(header, layout);
@@ -113,10 +118,10 @@ function layoutOf(frames: readonly Uint8Array[]): Layout {
  * Returns a recipe if the shared arguments contain no objects, as in most calls. It avoids decoding them
  * per task.
  */
-function recipeOf(frames: readonly Uint8Array[]): Ingredient[] | undefined {
+function buildRecipe(frames: readonly Uint8Array[]): ArgumentSource[] | undefined {
   const document = unpackDocument(frames[0]);
   if (document.plain || !Array.isArray(document.root)) return undefined;
-  const recipe: Ingredient[] = [];
+  const recipe: ArgumentSource[] = [];
   for (const node of document.root as readonly unknown[]) {
     if (typeof node !== "object" || node === null) recipe.push({ value: node });
     else if (Array.isArray(node) && node[0] === mark && node[1] === tag.item) {
@@ -129,10 +134,10 @@ function recipeOf(frames: readonly Uint8Array[]): Ingredient[] | undefined {
 async function loadAndCache(layout: Layout, options: DecodeOptions): Promise<LoadedFunction> {
   const { hash, cacheKey, functionFrames, classes } = layout;
   const fn = await loadFunction(functionFrames, { resolveRef: options.resolveRef, hash });
-  if (classes.length > 0) await openClasses(classes);
+  if (classes.length > 0) await registerSentClasses(classes);
   functions.set(cacheKey, fn);
   functions.setSize(cacheKey, cachedBytes(fn, functionFrames));
-  if (!withFutures.has(fn)) layout.fn = fn;
+  if (!functionsWithFutures.has(fn)) layout.fn = fn;
   return fn;
 }
 
@@ -147,21 +152,21 @@ function decodeArguments(
     if (recipe !== undefined) {
       return recipe.map((part) => ("item" in part ? items[part.item] : part.value));
     }
-    const shared = { ...options, items };
-    return decodeValue(layout.argumentFrames, shared) as MaybePromise<readonly unknown[]>;
+    const sharedOptions = { ...options, items };
+    return decodeValue(layout.argumentFrames, sharedOptions) as MaybePromise<readonly unknown[]>;
   });
 }
 
 /** Registers the sender's classes in this process. */
-async function openClasses(sent: SentClasses): Promise<void> {
-  for (const frames of sent) {
+async function registerSentClasses(sentClasses: SentClasses): Promise<void> {
+  for (const frames of sentClasses) {
     try {
-      const [kind, encode, decode] = (await decodeValue(frames)) as [
+      const [classConstructor, encode, decode] = (await decodeValue(frames)) as [
         new () => object,
         (instance: object) => unknown,
         (data: never) => object,
       ];
-      registerClass(kind, { encode, decode });
+      registerClass(classConstructor, { encode, decode });
     } catch (error) {
       // Skip a class whose module cannot be loaded, since no task here can instantiate it either.
       if (!(error instanceof FunctionShipError)) throw error;

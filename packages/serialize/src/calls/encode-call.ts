@@ -12,7 +12,7 @@ import { firstSeenHash, type NeededModules } from "../modules/versions.js";
 import { FunctionShipError, type FunctionWarning } from "../ship-error.js";
 import { registeredClasses, type SentClasses, type StoredEncoding } from "../values/classes.js";
 import { hashFrames, mark, packHeader, tag } from "../values/document.js";
-import { type EncodedValue, GraphEncoder, plainValue } from "../values/encode.js";
+import { type EncodedValue, encodePlain, GraphEncoder } from "../values/encode.js";
 import { isPlainPrimitive, PlainCheck } from "../values/plain.js";
 
 /** The function and arguments that all tasks of a map share. */
@@ -40,7 +40,7 @@ export interface EncodedTemplate {
  * Encodes the function and arguments that all tasks of a map share.
  *
  * @param template - the function and its arguments
- * @param options - `refOf` identifies remote values, such as futures
+ * @param options - `resolveRef` identifies remote values, such as futures
  * @throws FunctionShipError if a value cannot be serialized
  * @example
  * ```ts
@@ -54,26 +54,30 @@ export async function encodeTemplate(
   template: CallTemplate,
   options: EncodeOptions = {},
 ): Promise<EncodedTemplate> {
-  const items = placeholderKey(template.args);
+  const argsKey = placeholderKey(template.args);
   // Start both before any `await`, so that they see the current values.
-  const packing = packFunction(template.fn, options);
-  const registering = encodeClasses();
+  const functionPromise = packFunction(template.fn, options);
+  const classesPromise = encodeClasses();
   const { stored } = template;
-  if (items === undefined || stored !== undefined) {
-    const sharing = encodeShared(template.args, options);
-    return joinParts(...(await Promise.all([packing, sharing, registering])), stored);
+  if (argsKey === undefined || stored !== undefined) {
+    const sharedPromise = encodeShared(template.args, options);
+    return joinParts(
+      ...(await Promise.all([functionPromise, sharedPromise, classesPromise])),
+      stored,
+    );
   }
-  const [packed, classes] = await Promise.all([packing, registering]);
-  const ofPacked = ofItems.get(packed) ?? new Map<string, EncodedTemplate>();
-  const key = classes.length === 0 ? items : `${items}${hashFrames(classes.flat())}`;
+  const [packed, classes] = await Promise.all([functionPromise, classesPromise]);
+  const templatesByKey = templateCache.get(packed) ?? new Map<string, EncodedTemplate>();
+  const key = classes.length === 0 ? argsKey : `${argsKey}${hashFrames(classes.flat())}`;
   const encoded =
-    ofPacked.get(key) ?? joinParts(packed, await encodeShared(template.args, options), classes);
-  ofItems.set(packed, ofPacked.set(key, encoded));
+    templatesByKey.get(key) ??
+    joinParts(packed, await encodeShared(template.args, options), classes);
+  templateCache.set(packed, templatesByKey.set(key, encoded));
   return encoded;
 }
 
 /** Cached templates. Only a stateless function yields the same `PackedFunction` twice, so reuse is safe. */
-const ofItems = new WeakMap<PackedFunction, Map<string, EncodedTemplate>>();
+const templateCache = new WeakMap<PackedFunction, Map<string, EncodedTemplate>>();
 
 /** Returns a cache key if all arguments are item placeholders, and otherwise undefined. */
 function placeholderKey(args: readonly unknown[]): string | undefined {
@@ -94,8 +98,8 @@ interface SharedPart extends EncodedValue {
 async function encodeShared(args: readonly unknown[], options: EncodeOptions): Promise<SharedPart> {
   const encoder = new GraphEncoder(options);
   const root = writeArguments(encoder, args);
-  const writing = writeFunctions(encoder, options);
-  const { warnings } = isPromise(writing) ? await writing : writing;
+  const writeResult = writeFunctions(encoder, options);
+  const { warnings } = isPromise(writeResult) ? await writeResult : writeResult;
   const { sources } = modulesIn(encoder);
   return { ...encoder.finish(warnings, root), count: args.length, sources };
 }
@@ -159,7 +163,7 @@ function writeArguments(encoder: GraphEncoder, args: readonly unknown[]): unknow
   const node: unknown[] = new Array(args.length).fill(null);
   args.forEach((value, at) => {
     if (value instanceof Item) node[at] = [mark, tag.item, value.index];
-    else encoder.put(node as never, at, value, [{ phrase: `argument ${at}` }]);
+    else encoder.encodeInto(node as never, at, value, [{ phrase: `argument ${at}` }]);
   });
   return node;
 }
@@ -169,7 +173,7 @@ function writeArguments(encoder: GraphEncoder, args: readonly unknown[]): unknow
  * each.
  *
  * @param rows - for each task, the values of `item(0)`, `item(1)`, ...
- * @param options - `refOf` identifies remote values, such as futures
+ * @param options - `resolveRef` identifies remote values, such as futures
  * @throws FunctionShipError if a value cannot be serialized
  * @example
  * ```ts
@@ -189,8 +193,8 @@ export function encodeItems(
  * instance even if it received none.
  */
 async function encodeClasses(): Promise<SentClasses> {
-  const sent = await Promise.all(registeredClasses().map(encodeClass));
-  return sent.filter((frames) => frames !== null);
+  const encodedClasses = await Promise.all(registeredClasses().map(encodeClass));
+  return encodedClasses.filter((frames) => frames !== null);
 }
 
 async function encodeClass({ kind, encode, decode }: StoredEncoding) {
@@ -210,7 +214,7 @@ async function encodeClass({ kind, encode, decode }: StoredEncoding) {
  * asynchronously.
  *
  * @param values - data of any kind, class instances, functions and classes
- * @param options - `refOf` identifies remote values, such as futures
+ * @param options - `resolveRef` identifies remote values, such as futures
  * @throws FunctionShipError if a value cannot be serialized
  * @example
  * ```ts
@@ -228,7 +232,7 @@ export async function encodeValues(
   for (let index = 0; index < values.length; index++) {
     const value = values[index];
     if (check.accepts(value)) {
-      encoded[index] = plainValue(value);
+      encoded[index] = encodePlain(value);
       continue;
     }
     const encoder = new GraphEncoder(options);
@@ -239,12 +243,12 @@ export async function encodeValues(
   // A function or class that many rows share is examined once for all of them.
   const memo = new Map<object, MaybePromise<Description>>();
   // Start all values at once, because captured variables could change while waiting for another value.
-  const finishing = unfinished.map(async ({ index, encoder }) => {
-    const writing = writeFunctions(encoder, { snapshot: options.snapshot, memo });
-    const { warnings } = isPromise(writing) ? await writing : writing;
+  const completions = unfinished.map(async ({ index, encoder }) => {
+    const writeResult = writeFunctions(encoder, { snapshot: options.snapshot, memo });
+    const { warnings } = isPromise(writeResult) ? await writeResult : writeResult;
     encoded[index] = encoder.finish(warnings);
   });
-  if (finishing.length > 0) await Promise.all(finishing);
+  if (completions.length > 0) await Promise.all(completions);
   return encoded;
 }
 
@@ -258,7 +262,7 @@ export async function encodeValues(
  * ```
  */
 export function encodePrimitive(value: unknown): EncodedValue | undefined {
-  return isPlainPrimitive(value) ? plainValue(value) : undefined;
+  return isPlainPrimitive(value) ? encodePlain(value) : undefined;
 }
 
 /**

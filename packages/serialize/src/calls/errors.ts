@@ -9,7 +9,7 @@ import { decodeValue } from "../load/decode-value.js";
 import { FunctionShipError } from "../ship-error.js";
 import { bareError, defineField, withoutStack } from "../values/decode.js";
 import { asBadDocument } from "../values/document.js";
-import { type EncodedValue, GraphEncoder, plainValue } from "../values/encode.js";
+import { type EncodedValue, encodePlain, GraphEncoder } from "../values/encode.js";
 import { errorBaseName } from "../values/object-kinds.js";
 import { PlainCheck } from "../values/plain.js";
 
@@ -41,10 +41,10 @@ type ErrorPart = { readonly error: ErrorRecord } | { readonly value: unknown };
  */
 export function encodeError(error: unknown): EncodedValue {
   try {
-    return encodeNow(partOf(error, 0));
+    return encodeSync(toErrorPart(error, 0));
   } catch {
     // A getter or proxy threw, so send only the text.
-    return plainValue({ error: textRecord(error) });
+    return encodePlain({ error: textRecord(error) });
   }
 }
 
@@ -56,45 +56,46 @@ export function encodeError(error: unknown): EncodedValue {
  */
 export function decodeError(frames: readonly Uint8Array[]): Error {
   try {
-    return errorIn(decodeValue(frames));
+    return toError(decodeValue(frames));
   } catch (error) {
     throw asBadDocument(error);
   }
 }
 
-function errorIn(decoded: unknown): Error {
+function toError(decoded: unknown): Error {
   const part = decoded as ErrorPart;
-  if ("error" in part) return errorOf(part.error);
+  if ("error" in part) return rebuildError(part.error);
   const thrown = part.value;
-  const message = `a task threw a value that is not an Error: ${text(thrown)}`;
+  const message = `a task threw a value that is not an Error: ${inspectSafely(thrown)}`;
   return new RemoteError(message, { cause: thrown });
 }
 
-function encodeNow(part: ErrorPart): EncodedValue {
-  if (new PlainCheck().accepts(part)) return plainValue(part);
+function encodeSync(part: ErrorPart): EncodedValue {
+  if (new PlainCheck().accepts(part)) return encodePlain(part);
   const encoder = new GraphEncoder();
   encoder.encode(part);
   return encoder.finish();
 }
 
-function partOf(thrown: unknown, depth: number): ErrorPart {
-  if (!isErrorLike(thrown)) return { value: shippable(thrown) };
-  if (depth > serializeLimits.errorCauseDepth) return { value: text(thrown) };
+function toErrorPart(thrown: unknown, depth: number): ErrorPart {
+  if (!isErrorLike(thrown)) return { value: encodableOrText(thrown) };
+  if (depth > serializeLimits.errorCauseDepth) return { value: inspectSafely(thrown) };
   const properties: Record<string, unknown> = {};
   for (const key of Object.keys(thrown)) {
     if (key === "cause" || key === "errors" || key === "__proto__") continue;
-    properties[key] = shippable(read(thrown, key));
+    properties[key] = encodableOrText(readProperty(thrown, key));
   }
   for (const key of ["code", ...frontendMessageFields]) {
-    const value = read(thrown, key);
-    if (value !== undefined && !(key in properties)) properties[key] = shippable(value);
+    const value = readProperty(thrown, key);
+    if (value !== undefined && !(key in properties)) properties[key] = encodableOrText(value);
   }
   const record = { ...textRecord(thrown), properties };
-  const cause = "cause" in thrown ? { cause: partOf(read(thrown, "cause"), depth + 1) } : {};
-  const errors = read(thrown, "errors");
+  const cause =
+    "cause" in thrown ? { cause: toErrorPart(readProperty(thrown, "cause"), depth + 1) } : {};
+  const errors = readProperty(thrown, "errors");
   if (!Array.isArray(errors)) return { error: { ...record, ...cause } };
-  const kept = errors.slice(0, serializeLimits.aggregateErrors);
-  const parts = kept.map((one) => partOf(one, depth + 1));
+  const keptErrors = errors.slice(0, serializeLimits.aggregateErrors);
+  const parts = keptErrors.map((one) => toErrorPart(one, depth + 1));
   return { error: { ...record, ...cause, errors: parts } };
 }
 
@@ -103,33 +104,33 @@ function isErrorLike(thrown: unknown): thrown is Error {
     thrown instanceof Error ||
     (typeof thrown === "object" &&
       thrown !== null &&
-      typeof read(thrown, "message") === "string" &&
-      typeof read(thrown, "stack") === "string")
+      typeof readProperty(thrown, "message") === "string" &&
+      typeof readProperty(thrown, "stack") === "string")
   );
 }
 
-function read(holder: object, key: string): unknown {
+function readProperty(holder: object, key: string): unknown {
   // Treat a throwing getter as a missing property.
   return orElse(() => Reflect.get(holder, key), undefined);
 }
 
 function textRecord(thrown: unknown): ErrorRecord {
   const holder = typeof thrown === "object" && thrown !== null ? thrown : {};
-  const message = read(holder, "message");
-  const name = read(holder, "name");
-  const stack = read(holder, "stack");
+  const message = readProperty(holder, "message");
+  const name = readProperty(holder, "name");
+  const stack = readProperty(holder, "stack");
   return {
     // The traps of a proxy may throw.
     base: orElse(() => errorBaseName(holder), "Error"),
     name: typeof name === "string" ? name : "Error",
-    message: typeof message === "string" ? message : text(thrown),
+    message: typeof message === "string" ? message : inspectSafely(thrown),
     stack: typeof stack === "string" ? stack : "",
     properties: {},
   };
 }
 
 /** Returns the value if it can be encoded synchronously, and otherwise its text. */
-function shippable(value: unknown): unknown {
+function encodableOrText(value: unknown): unknown {
   if (new PlainCheck().accepts(value)) return value;
   const encoder = new GraphEncoder();
   try {
@@ -137,12 +138,12 @@ function shippable(value: unknown): unknown {
     if (encoder.pending.length === 0) return value;
   } catch (error) {
     // Only FunctionShipError is expected, but other errors also fall back to text.
-    if (!(error instanceof FunctionShipError)) return text(value);
+    if (!(error instanceof FunctionShipError)) return inspectSafely(value);
   }
-  return text(value);
+  return inspectSafely(value);
 }
 
-function text(value: unknown): string {
+function inspectSafely(value: unknown): string {
   // A proxy or a custom inspector may throw.
   return orElse(
     () => inspect(value, { depth: 1 }).slice(0, serializeLimits.errorTextLength),
@@ -150,23 +151,23 @@ function text(value: unknown): string {
   );
 }
 
-function errorOf(record: ErrorRecord): Error {
+function rebuildError(record: ErrorRecord): Error {
   const { base, name, message, stack } = record;
   const error = name === base ? bareError(base) : withoutStack(() => new RemoteError());
-  hide(error, "message", message);
-  if (error.name !== name) hide(error, "name", name);
-  hide(error, "stack", stack === "" ? `${name}: ${message}` : stack);
+  defineHidden(error, "message", message);
+  if (error.name !== name) defineHidden(error, "name", name);
+  defineHidden(error, "stack", stack === "" ? `${name}: ${message}` : stack);
   for (const [key, value] of Object.entries(record.properties)) {
     defineField(error, key, value, !frontendMessageFields.includes(key));
   }
-  if (record.cause !== undefined) hide(error, "cause", decodedPart(record.cause));
-  if (record.errors !== undefined) hide(error, "errors", record.errors.map(decodedPart));
+  if (record.cause !== undefined) defineHidden(error, "cause", decodePart(record.cause));
+  if (record.errors !== undefined) defineHidden(error, "errors", record.errors.map(decodePart));
   return error;
 }
 
-function decodedPart(part: ErrorPart): unknown {
-  return "error" in part ? errorOf(part.error) : part.value;
+function decodePart(part: ErrorPart): unknown {
+  return "error" in part ? rebuildError(part.error) : part.value;
 }
 
-const hide = (error: Error, key: string, value: unknown): void =>
+const defineHidden = (error: Error, key: string, value: unknown): void =>
   defineField(error, key, value, false);

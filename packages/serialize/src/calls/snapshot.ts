@@ -5,20 +5,20 @@ import { types } from "node:util";
 import { isReference, orElse } from "@acme/runtime/values";
 import { describeFunction } from "../functions/describe.js";
 import type { Description } from "../functions/description.js";
-import { packedBefore } from "../functions/pack-function.js";
-import { findingLarge } from "../functions/recreated-constants.js";
+import { getCachedPacking } from "../functions/pack-function.js";
+import { withLibraryDetection } from "../functions/recreated-constants.js";
 import { builtinReference, isObjectPrototype } from "../inspect/builtins.js";
 import { serializeLimits } from "../limits.js";
 import { isPromise, type MaybePromise } from "../maybe-promise.js";
 import { customEncoding } from "../values/classes.js";
 import { defineField } from "../values/decode.js";
-import { isBuiltinPrototype, unreadable, viewKind } from "../values/encode-objects.js";
+import { findOpaqueClass, isBuiltinPrototype, viewKind } from "../values/encode-objects.js";
 import {
+  getConstructorCall,
   liveKind,
   nativeBase,
   type OwnEntry,
   ownEntries,
-  settingsOf,
 } from "../values/object-kinds.js";
 import { hasNamedProperties } from "../values/plain.js";
 
@@ -53,17 +53,17 @@ export class Snapshot {
   #functions: object[] = [];
   #functionCount = 0;
   /** The encoded forms of instances whose class has a custom `encode`. */
-  readonly #forms = new WeakMap<object, unknown>();
+  readonly #customForms = new WeakMap<object, unknown>();
   readonly #ownMemory = new WeakSet<ArrayBufferLike>();
   readonly #copies = new Map<object, object>();
-  readonly #memory = new Map<ArrayBufferLike, BufferUsage>();
+  readonly #bufferUsage = new Map<ArrayBufferLike, BufferUsage>();
   /** Pending work to fill in copies. Using a list avoids stack overflows on deep values. */
   readonly #pendingFills: (() => void)[] = [];
   #isTaking = false;
 
-  /** @param stays - identifies immutable references to remote values, which are not copied */
-  constructor(stays: (value: object) => boolean = () => false) {
-    this.#isKeptByReference = stays;
+  /** @param isKeptByReference - identifies immutable references to remote values, which are not copied */
+  constructor(isKeptByReference: (value: object) => boolean = () => false) {
+    this.#isKeptByReference = isKeptByReference;
   }
 
   /** Returns a deep copy that preserves shared references within the value. */
@@ -72,7 +72,7 @@ export class Snapshot {
     if (copied !== undefined) return copied.copy as T;
     // Too many functions were reached, probably through a library instance. Retry without copying such
     // instances.
-    void findingLarge(async () => {
+    void withLibraryDetection(async () => {
       copied = this.#copyAll(value);
     });
     return (copied ?? { copy: value }).copy as T;
@@ -98,7 +98,7 @@ export class Snapshot {
       this.#isTaking = false;
       this.#pendingFills.length = 0;
       this.#copies.clear();
-      this.#memory.clear();
+      this.#bufferUsage.clear();
     }
   }
 
@@ -109,7 +109,7 @@ export class Snapshot {
 
   /** Returns the recorded result of an instance's custom `encode`. */
   formOf(value: object): unknown {
-    return this.#forms.get(value);
+    return this.#customForms.get(value);
   }
 
   /** Whether a buffer is a private copy made by this snapshot, and so will not change. */
@@ -118,26 +118,26 @@ export class Snapshot {
   }
 
   readonly #copy = (value: unknown): unknown => {
-    if (typeof value === "function") this.#hold(value);
+    if (typeof value === "function") this.#queueFunction(value);
     if (typeof value !== "object" || value === null) return value;
-    const known = this.#copies.get(value);
-    if (known !== undefined) return known;
-    const copy = this.#tryToBegin(value);
+    const existing = this.#copies.get(value);
+    if (existing !== undefined) return existing;
+    const copy = this.#tryStartCopy(value);
     this.#copies.set(value, copy);
     return copy;
   };
 
-  #tryToBegin(value: object): object {
+  #tryStartCopy(value: object): object {
     // Ignore a throwing accessor. It will throw again in the encoder, which can report its path.
-    return orElse(() => this.#begin(value), value);
+    return orElse(() => this.#startCopy(value), value);
   }
 
   /** Copies captured values, as part of the current `take` if one is in progress. */
   readonly #copyCaptured = (values: readonly unknown[]): readonly unknown[] =>
     this.#isTaking ? values.map(this.#copy) : this.take(values);
 
-  #hold(target: object): void {
-    if (this.#descriptions.has(target) || packedBefore(target) !== undefined) return;
+  #queueFunction(target: object): void {
+    if (this.#descriptions.has(target) || getCachedPacking(target) !== undefined) return;
     // Mark the function as seen first, because functions may capture each other.
     this.#descriptions.set(target, undefined);
     this.#functions.push(target);
@@ -147,22 +147,25 @@ export class Snapshot {
   #describe(target: object): void {
     try {
       const description = describeFunction(target, [], this.#copyCaptured);
-      const held = isPromise(description) ? description.catch(() => undefined) : description;
-      this.#descriptions.set(target, held);
+      const safeDescription = isPromise(description)
+        ? description.catch(() => undefined)
+        : description;
+      this.#descriptions.set(target, safeDescription);
     } catch {
       // The encoder will reject the function, with a message that includes its path.
     }
   }
 
-  #begin(value: object): object {
+  #startCopy(value: object): object {
     if (types.isProxy(value) || this.#isKeptByReference(value)) return value;
     const prototype: unknown = Object.getPrototypeOf(value);
-    if (prototype === Array.prototype && Array.isArray(value)) return this.#array(value);
-    if (prototype === Object.prototype) return this.#plainObject(value as Record<string, unknown>);
-    return this.#exotic(value, prototype as object | null);
+    if (prototype === Array.prototype && Array.isArray(value)) return this.#copyArray(value);
+    if (prototype === Object.prototype)
+      return this.#copyPlainObject(value as Record<string, unknown>);
+    return this.#copyExotic(value, prototype as object | null);
   }
 
-  #array(value: readonly unknown[]): object {
+  #copyArray(value: readonly unknown[]): object {
     const copy = value.slice();
     if (copy.some(isReference)) {
       this.#pendingFills.push(() => {
@@ -171,14 +174,14 @@ export class Snapshot {
         }
       });
     }
-    if (hasNamedProperties(value)) this.#define(copy, nativeBase(value)?.entries ?? []);
+    if (hasNamedProperties(value)) this.#defineEntries(copy, nativeBase(value)?.entries ?? []);
     return copy;
   }
 
-  #plainObject(value: Record<string, unknown>): object {
+  #copyPlainObject(value: Record<string, unknown>): object {
     const names = Object.keys(value);
     const isSpecial = Object.getOwnPropertySymbols(value).length > 0 || names.includes("__proto__");
-    if (isSpecial) return this.#define({}, ownEntries(value));
+    if (isSpecial) return this.#defineEntries({}, ownEntries(value));
     const copy: Record<string, unknown> = {};
     let isFlat = true;
     for (const name of names) {
@@ -195,34 +198,34 @@ export class Snapshot {
     return copy;
   }
 
-  #exotic(value: object, prototype: object | null): object {
+  #copyExotic(value: object, prototype: object | null): object {
     if (handleKey in value || builtinReference(value) !== undefined) return value;
     const custom = customEncoding(value);
     if (custom !== undefined) {
-      this.#hold(custom.decode);
-      this.#forms.set(value, this.#copy(custom.encode(value)));
+      this.#queueFunction(custom.decode);
+      this.#customForms.set(value, this.#copy(custom.encode(value)));
       return value;
     }
-    if (types.isArgumentsObject(value) || settingsOf(value) !== undefined) return value;
+    if (types.isArgumentsObject(value) || getConstructorCall(value) !== undefined) return value;
     if (liveKind(value) !== undefined) return value;
     const base = nativeBase(value);
     const isNative = base !== undefined && isBuiltinPrototype(prototype);
     const isPlain = prototype === null || isObjectPrototype(prototype);
     if (!isNative && !isPlain) {
-      if (unreadable(value) !== undefined) return value;
+      if (findOpaqueClass(value) !== undefined) return value;
       const kind: unknown = (prototype as { constructor?: unknown }).constructor;
-      if (typeof kind === "function") this.#hold(kind);
+      if (typeof kind === "function") this.#queueFunction(kind);
     }
-    if (base === undefined) return this.#define(Object.create(prototype), ownEntries(value));
-    const copy = this.#native(value);
+    if (base === undefined) return this.#defineEntries(Object.create(prototype), ownEntries(value));
+    const copy = this.#copyNative(value);
     if (copy === value) return value;
     if (Object.getPrototypeOf(copy) !== prototype) Object.setPrototypeOf(copy, prototype);
-    return this.#define(copy, base.entries);
+    return this.#defineEntries(copy, base.entries);
   }
 
   /** Copies a built-in object. Types that are effectively immutable are returned as they are. */
-  #native(value: object): object {
-    if (ArrayBuffer.isView(value)) return this.#view(value);
+  #copyNative(value: object): object {
+    if (ArrayBuffer.isView(value)) return this.#copyView(value);
     if (types.isAnyArrayBuffer(value)) return this.#copyBuffer(value);
     if (types.isDate(value)) return new Date(value.getTime());
     if (value instanceof URL) return new URL(value.href);
@@ -255,7 +258,7 @@ export class Snapshot {
     return value;
   }
 
-  #define(copy: object, entries: readonly OwnEntry[]): object {
+  #defineEntries(copy: object, entries: readonly OwnEntry[]): object {
     if (entries.length === 0) return copy;
     this.#pendingFills.push(() => {
       for (const { key, value, enumerable } of entries) {
@@ -269,37 +272,45 @@ export class Snapshot {
    * Copies a view into its own buffer, which can be freed when its call finishes. If views overlap heavily,
    * like sliding windows over a signal, they share one copy of the whole buffer instead.
    */
-  #view(view: ArrayBufferView): ArrayBufferView {
+  #copyView(view: ArrayBufferView): ArrayBufferView {
     const { buffer, byteOffset, byteLength } = view;
     if (buffer.byteLength === 0) return view;
-    const seen = this.#memory.get(buffer) ?? { copied: 0, whole: undefined };
-    this.#memory.set(buffer, seen);
-    seen.copied += byteLength;
-    const isAlone = byteLength < buffer.byteLength && seen.copied <= buffer.byteLength;
-    if (!isAlone || seen.whole !== undefined) {
-      return viewOf(view, this.#copyBuffer(buffer), byteOffset);
+    const usage = this.#bufferUsage.get(buffer) ?? { copied: 0, whole: undefined };
+    this.#bufferUsage.set(buffer, usage);
+    usage.copied += byteLength;
+    const getsOwnBuffer = byteLength < buffer.byteLength && usage.copied <= buffer.byteLength;
+    if (!getsOwnBuffer || usage.whole !== undefined) {
+      return createView(view, this.#copyBuffer(buffer), byteOffset);
     }
     const memory = buffer.slice(byteOffset, byteOffset + byteLength);
     this.#ownMemory.add(memory);
-    return viewOf(view, memory, 0);
+    return createView(view, memory, 0);
   }
 
   #copyBuffer(memory: ArrayBufferLike): ArrayBufferLike {
-    const seen = this.#memory.get(memory) ?? { copied: 0, whole: undefined };
-    this.#memory.set(memory, seen);
-    if (seen.whole === undefined) {
-      seen.whole = memory.slice(0);
-      this.#ownMemory.add(seen.whole);
+    const usage = this.#bufferUsage.get(memory) ?? { copied: 0, whole: undefined };
+    this.#bufferUsage.set(memory, usage);
+    if (usage.whole === undefined) {
+      usage.whole = memory.slice(0);
+      this.#ownMemory.add(usage.whole);
     }
-    return seen.whole;
+    return usage.whole;
   }
 }
 
-type ViewMaker = new (memory: ArrayBufferLike, start: number, length: number) => ArrayBufferView;
+type ViewConstructor = new (
+  memory: ArrayBufferLike,
+  start: number,
+  length: number,
+) => ArrayBufferView;
 
 /** A view of the same kind on other memory. */
-function viewOf(view: ArrayBufferView, memory: ArrayBufferLike, start: number): ArrayBufferView {
-  const Kind = Reflect.get(globalThis, viewKind(view)) as ViewMaker;
+function createView(
+  view: ArrayBufferView,
+  memory: ArrayBufferLike,
+  start: number,
+): ArrayBufferView {
+  const Kind = Reflect.get(globalThis, viewKind(view)) as ViewConstructor;
   const itemBytes = (view as { BYTES_PER_ELEMENT?: number }).BYTES_PER_ELEMENT ?? 1;
   return new Kind(memory, start, view.byteLength / itemBytes);
 }

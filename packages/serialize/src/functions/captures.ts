@@ -11,18 +11,18 @@ import {
 } from "../inspect/located-function.js";
 import {
   type AnyNode,
-  assignedBy,
+  assignmentTarget,
+  boundNames,
   childrenOf,
   type Declaration,
   findBinding,
   isFunction,
-  namesIn,
 } from "../inspect/syntax.js";
 import type { FunctionShipError } from "../ship-error.js";
 import { type ImportRecord, shippedNames } from "../values/document.js";
 import type { FreeVariables } from "./free-variables.js";
 import { importRecord } from "./imports.js";
-import { assertUnmodified, isTooLarge, recreatedFrom } from "./recreated-constants.js";
+import { assertUnmodified, isTooLarge, recreationInitializer } from "./recreated-constants.js";
 
 /** A captured variable and its current value. */
 export interface CapturedValue {
@@ -65,9 +65,9 @@ function resolveName(name: string, query: CaptureQuery): void {
   const { located, captures } = query;
   const binding = findBinding(located.around, name);
   // `exports` is captured: compilers read exported variables through it.
-  const ofModule = binding === undefined || isViteParameter(binding, located.around);
-  const provided = ofModule && moduleNames.has(name) && name !== "exports";
-  if (viteNames.has(name) || (provided && !located.script.isModule)) {
+  const isModuleScope = binding === undefined || isViteParameter(binding, located.around);
+  const isProvided = isModuleScope && moduleNames.has(name) && name !== "exports";
+  if (viteNames.has(name) || (isProvided && !located.script.isModule)) {
     captures.provided.push(name);
     return;
   }
@@ -76,8 +76,8 @@ function resolveName(name: string, query: CaptureQuery): void {
     captures.imports.push(record);
     return;
   }
-  const variables = holderOf(name, query);
-  if (variables === undefined) resolveUnheld(name, query);
+  const variables = findScopeVariables(name, query);
+  if (variables === undefined) resolveUnscoped(name, query);
   else captureValue(name, binding, variables, query);
 }
 
@@ -91,7 +91,10 @@ function isViteParameter({ kind, node }: Declaration, ancestors: readonly AnyNod
 }
 
 /** Returns the innermost scope that holds a name. The global object counts only in interactive programs. */
-function holderOf(name: string, { located }: CaptureQuery): Record<string, unknown> | undefined {
+function findScopeVariables(
+  name: string,
+  { located }: CaptureQuery,
+): Record<string, unknown> | undefined {
   const innermost = located.scopes.find(
     ({ kind, variables }) => !kind.startsWith("Global") && Object.hasOwn(variables, name),
   );
@@ -105,7 +108,7 @@ function isInteractive(url: string): boolean {
   return /^(REPL\d*|\[eval\d*\]|\[stdin\]|evalmachine)/.test(url);
 }
 
-function resolveUnheld(name: string, query: CaptureQuery): void {
+function resolveUnscoped(name: string, query: CaptureQuery): void {
   if (globalNames.has(name)) return;
   if (moduleNames.has(name) && !query.located.script.isModule) {
     query.captures.provided.push(name);
@@ -155,7 +158,7 @@ function captureValue(
   if (value === undefined && mustHaveValue(binding, isConstant)) {
     throw uninitializedError(name, query);
   }
-  const initialiser = isConstant ? recreatedFrom(value, binding) : undefined;
+  const initialiser = isConstant ? recreationInitializer(value, binding) : undefined;
   if (initialiser !== undefined) {
     if (isTooLarge(value)) assertUnmodified(name, initialiser, query);
     captures.recreated.push({ name, initialiser });
@@ -163,9 +166,9 @@ function captureValue(
   }
   const isModule =
     binding === undefined ? name === "exports" : name.startsWith("__vite_ssr_import_");
-  const used = isModule ? free.members.get(name) : undefined;
+  const usedMembers = isModule ? free.members.get(name) : undefined;
   const shared = sharedVariable(name, value, binding, { variables, located });
-  captures.values.push({ name, value: partOf(value, used), shared });
+  captures.values.push({ name, value: pickUsedExports(value, usedMembers), shared });
 }
 
 // Bundlers turn constants into `var`, so a variable that is never reassigned also counts as constant.
@@ -200,10 +203,10 @@ function uninitializedError(name: string, query: CaptureQuery): FunctionShipErro
 }
 
 /** Keeps only the exports that are used. Others may be large or hold live resources. */
-function partOf(value: unknown, members: ReadonlySet<string> | undefined): unknown {
+function pickUsedExports(value: unknown, members: ReadonlySet<string> | undefined): unknown {
   if (members === undefined || typeof value !== "object" || value === null) return value;
-  const used = [...members].filter((key) => Object.hasOwn(value, key));
-  return Object.fromEntries(used.map((key) => [key, Reflect.get(value, key)]));
+  const usedKeys = [...members].filter((key) => Object.hasOwn(value, key));
+  return Object.fromEntries(usedKeys.map((key) => [key, Reflect.get(value, key)]));
 }
 
 /** One function's use of a variable that it may share with other functions. */
@@ -220,7 +223,7 @@ interface SharedVariable {
   readonly scopes: readonly FunctionScope[];
 }
 
-const assignable: ReadonlySet<string> = new Set(["let", "var", "parameter", "catch"]);
+const assignableKinds: ReadonlySet<string> = new Set(["let", "var", "parameter", "catch"]);
 
 function sharedVariable(
   name: string,
@@ -235,7 +238,7 @@ function sharedVariable(
     return { script: "prompt", name, declared: 0, single: true, user, scopes: [] };
   }
   const [program] = around;
-  if (program === undefined || !assignable.has(binding.kind)) return undefined;
+  if (program === undefined || !assignableKinds.has(binding.kind)) return undefined;
   if (!assignedByFunctions(program).has(name)) return undefined;
   return {
     script: script.id,
@@ -261,9 +264,9 @@ const holders = new WeakMap<object, Map<string, Holder[]>>();
  */
 export function sharedHolder(document: object, variable: SharedVariable, value: unknown): object {
   const { script, declared, name, user } = variable;
-  const known = getOrInsert(holders, document, () => new Map<string, Holder[]>());
+  const holdersByKey = getOrInsert(holders, document, () => new Map<string, Holder[]>());
   const key = `${script} ${declared} ${name}`;
-  const candidates = getOrInsert(known, key, () => []);
+  const candidates = getOrInsert(holdersByKey, key, () => []);
   let holder = candidates.find((each) => isSameVariable(each, variable));
   if (holder === undefined) {
     holder = { variable, users: new Set(), held: { [shippedNames.held]: value } };
@@ -315,17 +318,26 @@ export const assignedAnywhere = (program: AnyNode): ReadonlySet<string> =>
 export const assignedByFunctions = (program: AnyNode): ReadonlySet<string> =>
   assignedIn(program).byFunctions;
 
-/** Collects the names assigned within `node`. `inside` lists its ancestors, starting at the innermost function. */
-function collectAssigned(node: AnyNode, inside: readonly AnyNode[], found: AssignedNames): void {
-  const begins = isFunction(node);
-  if (begins && isSetter(node)) return;
-  const inner = begins ? [node] : inside.length > 0 ? [...inside, node] : inside;
-  const target = assignedBy(node) ?? loopTarget(node);
-  for (const name of target === undefined ? [] : namesIn(target)) {
-    found.anywhere.add(name);
-    if (inner.length > 0 && findBinding(inner, name) === undefined) found.byFunctions.add(name);
+/** Collects the names assigned within `node`. `enclosing` lists its ancestors, starting at the innermost function. */
+function collectAssigned(
+  node: AnyNode,
+  enclosing: readonly AnyNode[],
+  assigned: AssignedNames,
+): void {
+  const startsFunction = isFunction(node);
+  if (startsFunction && isSetter(node)) return;
+  const innerAncestors = startsFunction
+    ? [node]
+    : enclosing.length > 0
+      ? [...enclosing, node]
+      : enclosing;
+  const target = assignmentTarget(node) ?? loopTarget(node);
+  for (const name of target === undefined ? [] : boundNames(target)) {
+    assigned.anywhere.add(name);
+    if (innerAncestors.length > 0 && findBinding(innerAncestors, name) === undefined)
+      assigned.byFunctions.add(name);
   }
-  for (const child of childrenOf(node)) collectAssigned(child, inner, found);
+  for (const child of childrenOf(node)) collectAssigned(child, innerAncestors, assigned);
 }
 
 function loopTarget(node: AnyNode): AnyNode | undefined {

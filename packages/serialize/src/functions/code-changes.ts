@@ -15,7 +15,7 @@ import {
 import { modulesIn } from "./write-functions.js";
 
 /** Blank values for the location fields of a source record. */
-const nowhere = { url: "", line: 0, column: 0, mapped: false, classId: null };
+const blankLocation = { url: "", line: 0, column: 0, mapped: false, classId: null };
 
 /**
  * Hashes a packed function, ignoring its position in the file. A function sent by reference is identified
@@ -29,7 +29,7 @@ const nowhere = { url: "", line: 0, column: 0, mapped: false, classId: null };
  * ```
  */
 export function codeHash(frames: readonly Uint8Array[]): string {
-  return hashOf(frames);
+  return hashWithoutLocations(frames);
 }
 
 /**
@@ -44,17 +44,19 @@ export function codeHash(frames: readonly Uint8Array[]): string {
  * ```
  */
 export function formerCodeHash(frames: readonly Uint8Array[]): string {
-  return hashOf(frames, tag.modules);
+  return hashWithoutLocations(frames, tag.modules);
 }
 
-/** @param leftOut - the tag of entries to ignore, which must be at the end of the table */
-function hashOf(frames: readonly Uint8Array[], leftOut?: number): string {
+/** @param ignoredTag - the tag of entries to ignore, which must be at the end of the table */
+function hashWithoutLocations(frames: readonly Uint8Array[], ignoredTag?: number): string {
   const document = unpackDocument(frames[0]);
   if (document.plain) return hashFrames(frames);
   const { root, segments } = document;
-  const functions = document.functions.filter((at) => (document.table[at] as Node)[1] !== leftOut);
-  const left = document.functions.length - functions.length;
-  const table = document.table.slice(0, document.table.length - left);
+  const functions = document.functions.filter(
+    (at) => (document.table[at] as Node)[1] !== ignoredTag,
+  );
+  const ignoredCount = document.functions.length - functions.length;
+  const table = document.table.slice(0, document.table.length - ignoredCount);
   for (const index of functions) table[index] = withoutLocation(table[index]);
   return hashFrames([packGraph({ root, table, functions, segments }), ...frames.slice(1)]);
 }
@@ -64,13 +66,13 @@ function withoutLocation(node: unknown): unknown {
   if (!Array.isArray(node)) return node;
   const record: unknown = node[2];
   if (typeof record !== "object" || record === null || !("text" in record)) return node;
-  return node.with(2, { ...record, ...nowhere });
+  return node.with(2, { ...record, ...blankLocation });
 }
 
 type Node = readonly unknown[];
 
 /** One of the two unpacked versions being compared. */
-interface Side extends GraphDocument {
+interface UnpackedVersion extends GraphDocument {
   readonly frames: readonly Uint8Array[];
 }
 
@@ -90,26 +92,27 @@ export function codeChanges(
   before: readonly Uint8Array[],
   now: readonly Uint8Array[],
 ): readonly string[] {
-  const old = { ...unpackDocument(before[0]), frames: before };
-  const young = { ...unpackDocument(now[0]), frames: now };
-  if (old.plain || young.plain) return [];
-  const files = [...editedFiles(old, young)].map((path) => `${path} was edited`);
-  const [was, is] = [taskOf(old), taskOf(young)];
-  if (was?.[1] !== tag.source || is?.[1] !== tag.source) return files;
-  const [{ text }, { text: newText }] = [was[2] as SourceRecord, is[2] as SourceRecord];
+  const oldVersion = { ...unpackDocument(before[0]), frames: before };
+  const newVersion = { ...unpackDocument(now[0]), frames: now };
+  if (oldVersion.plain || newVersion.plain) return [];
+  const files = [...editedFiles(oldVersion, newVersion)].map((path) => `${path} was edited`);
+  const [oldTask, newTask] = [findTaskNode(oldVersion), findTaskNode(newVersion)];
+  if (oldTask?.[1] !== tag.source || newTask?.[1] !== tag.source) return files;
+  const [{ text }, { text: newText }] = [oldTask[2] as SourceRecord, newTask[2] as SourceRecord];
   if (text !== newText) return ["its source was edited", ...files];
-  const values = new Map(capturedBy(was));
-  const isOther = ([name, node]: readonly [string, unknown]) =>
-    !values.has(name) || canonicalText(old, values.get(name)) !== canonicalText(young, node);
-  const others = capturedBy(is).filter(isOther);
+  const values = new Map(capturedEntries(oldTask));
+  const hasChanged = ([name, node]: readonly [string, unknown]) =>
+    !values.has(name) ||
+    canonicalText(oldVersion, values.get(name)) !== canonicalText(newVersion, node);
+  const changedCaptures = capturedEntries(newTask).filter(hasChanged);
   return [
-    ...others.map(([name]) => `the captured variable '${name}' has a different value`),
+    ...changedCaptures.map(([name]) => `the captured variable '${name}' has a different value`),
     ...files,
   ];
 }
 
 /** Returns the node of the task function, unwrapping bound functions. */
-function taskOf({ root, table }: Side): Node | undefined {
+function findTaskNode({ root, table }: UnpackedVersion): Node | undefined {
   let node = root;
   while (isNode(node) && (node[1] === tag.ref || node[1] === tag.bound)) {
     node = node[1] === tag.ref ? table[node[2] as number] : node[2];
@@ -119,15 +122,17 @@ function taskOf({ root, table }: Side): Node | undefined {
 
 const isNode = (node: unknown): node is Node => Array.isArray(node) && node[0] === mark;
 
-function capturedBy(node: Node): (readonly [string, unknown])[] {
+function capturedEntries(node: Node): (readonly [string, unknown])[] {
   const captured = node[3] as readonly unknown[];
   const names = captured.filter((_, at) => at % 2 === 0) as string[];
   return names.map((name, at) => [name, captured[2 * at + 1]]);
 }
 
-function editedFiles(old: Side, young: Side): Set<string> {
-  const known = new Map(filesOf(old));
-  const edited = filesOf(young).filter(([url, sha256]) => (known.get(url) ?? sha256) !== sha256);
+function editedFiles(oldVersion: UnpackedVersion, newVersion: UnpackedVersion): Set<string> {
+  const oldHashes = new Map(moduleFileHashes(oldVersion));
+  const edited = moduleFileHashes(newVersion).filter(
+    ([url, sha256]) => (oldHashes.get(url) ?? sha256) !== sha256,
+  );
   return new Set(edited.map(([url]) => fileURLToPath(url)));
 }
 
@@ -147,10 +152,12 @@ export function moduleFilesOf(frames: readonly Uint8Array[]): string[] {
   const { sources } = modulesIn({
     functionEntries: () => document.functions.map((at) => document.table[at]),
   });
-  return [...new Set([...filesOf(document), ...sources].flatMap(([url]) => filePath(url) ?? []))];
+  return [
+    ...new Set([...moduleFileHashes(document), ...sources].flatMap(([url]) => filePath(url) ?? [])),
+  ];
 }
 
-function filesOf({ functions, table }: GraphDocument): (readonly [string, string])[] {
+function moduleFileHashes({ functions, table }: GraphDocument): (readonly [string, string])[] {
   return functions.flatMap((index) => {
     const node = table[index] as Node;
     if (node[1] === tag.modules) return node[2] as [string, string][];
@@ -161,9 +168,9 @@ function filesOf({ functions, table }: GraphDocument): (readonly [string, string
 }
 
 /** Returns canonical text for a value and everything that it references, for comparison. */
-function canonicalText({ table, segments, frames }: Side, node: unknown): string {
-  const met = new Map<unknown, number>();
-  const bytesOf = (segment: unknown) => {
+function canonicalText({ table, segments, frames }: UnpackedVersion, node: unknown): string {
+  const refNumbers = new Map<unknown, number>();
+  const segmentBase64 = (segment: unknown) => {
     const bytes = segments[segment as number];
     return Buffer.from((typeof bytes === "number" ? frames[bytes] : bytes) ?? []).toString(
       "base64",
@@ -172,12 +179,13 @@ function canonicalText({ table, segments, frames }: Side, node: unknown): string
   return JSON.stringify(node, (_, value: unknown) => {
     if (typeof value === "bigint") return String(value);
     if (!isNode(value)) return value;
-    if (value[1] === tag.view) return ["view", value[2], bytesOf(value[3]), ...value.slice(4)];
-    if (value[1] === tag.arrayBuffer) return ["buffer", bytesOf(value[2]), ...value.slice(3)];
+    if (value[1] === tag.view)
+      return ["view", value[2], segmentBase64(value[3]), ...value.slice(4)];
+    if (value[1] === tag.arrayBuffer) return ["buffer", segmentBase64(value[2]), ...value.slice(3)];
     if (value[1] !== tag.ref) return withoutLocation(value);
-    const seen = met.get(value[2]);
-    if (seen !== undefined) return ["again", seen];
-    met.set(value[2], met.size);
+    const refNumber = refNumbers.get(value[2]);
+    if (refNumber !== undefined) return ["again", refNumber];
+    refNumbers.set(value[2], refNumbers.size);
     return ["shared", table[value[2] as number]];
   });
 }

@@ -9,14 +9,14 @@ import { locateFunction, type ReachedFunction } from "../inspect/located-functio
 import { isPromise, type MaybePromise, whenReady } from "../maybe-promise.js";
 import { firstSeenHash } from "../modules/versions.js";
 import { FunctionShipError } from "../ship-error.js";
-import { type Description, type Sendings, sendingsOf } from "./description.js";
+import { countSend, type Description, type DescriptionCacheEntry } from "./description.js";
 import {
+  getSendMode,
   importedName,
   isByValueModule,
   knownBinding,
   optionsVersion,
   perWorkerFactory,
-  taskChoice,
 } from "./function-options.js";
 import { moduleWarnings, sourceWarnings } from "./function-warnings.js";
 import { findReference, staticExport } from "./imports.js";
@@ -29,7 +29,7 @@ type CaptureMapper = (values: readonly unknown[]) => readonly unknown[];
 export function describeFunction(
   target: object,
   path: readonly string[],
-  keep: CaptureMapper = (values) => values,
+  mapValues: CaptureMapper = (values) => values,
 ): MaybePromise<Description> {
   if (types.isProxy(target)) {
     throw new FunctionShipError("PROXY", {
@@ -48,27 +48,28 @@ export function describeFunction(
   }
   const factory = perWorkerFactory(target);
   if (factory !== undefined) {
-    keep([factory]);
+    mapValues([factory]);
     return { kind: "perWorker", factory, key: null };
   }
   const binding = knownBinding(target);
-  if (binding !== undefined) return mapCaptures({ kind: "bound", self: null, ...binding }, keep);
+  if (binding !== undefined)
+    return mapCaptures({ kind: "bound", self: null, ...binding }, mapValues);
   const reference = builtinReference(target);
   if (reference !== undefined) return { kind: "builtin", reference };
-  const sendings = sendingsOf(target);
+  const cacheEntry = countSend(target);
   const describe = (): MaybePromise<Description> => {
-    const known = sendings.cachedDescription();
-    return known === undefined
-      ? examine(target, path, { keep, sendings })
-      : mapCaptures(known, keep);
+    const cached = cacheEntry.cachedDescription();
+    return cached === undefined
+      ? examine(target, path, { mapValues, sendings: cacheEntry })
+      : mapCaptures(cached, mapValues);
   };
-  return sendings.search()?.then(describe, describe) ?? describe();
+  return cacheEntry.pendingSearch()?.then(describe, describe) ?? describe();
 }
 
-/** Applies `keep` to the values in a description. */
-function mapCaptures(description: Description, keep: CaptureMapper): Description {
+/** Applies `mapValues` to the values in a description. */
+function mapCaptures(description: Description, mapValues: CaptureMapper): Description {
   if (description.kind === "bound") {
-    const [target, self, ...args] = keep([
+    const [target, self, ...args] = mapValues([
       description.target,
       description.self,
       ...description.args,
@@ -77,31 +78,31 @@ function mapCaptures(description: Description, keep: CaptureMapper): Description
   }
   if (description.kind !== "source") return description;
   const { captures } = description;
-  const kept = keep(captures.values.map(({ value }) => value));
-  const values = captures.values.map((held, at) => ({ ...held, value: kept[at] }));
+  const mappedValues = mapValues(captures.values.map(({ value }) => value));
+  const values = captures.values.map((held, at) => ({ ...held, value: mappedValues[at] }));
   return { ...description, captures: { ...captures, values } };
 }
 
 interface ExamineContext {
-  readonly keep: CaptureMapper;
-  readonly sendings: Sendings;
+  readonly mapValues: CaptureMapper;
+  readonly sendings: DescriptionCacheEntry;
 }
 
 /** Inspects the function through V8, which takes a few tenths of a millisecond. */
 function examine(
   target: object,
   path: readonly string[],
-  mode: ExamineContext,
+  context: ExamineContext,
 ): MaybePromise<Description> {
   const inspected = inspectFunction(target);
   if (inspected.bound !== undefined) {
     const description = { kind: "bound", ...inspected.bound } as const;
-    mode.sendings.record(description);
-    return mapCaptures(description, mode.keep);
+    context.sendings.record(description);
+    return mapCaptures(description, context.mapValues);
   }
   const located = locateFunction(target, inspected);
   if (located !== undefined && !located.url.startsWith("node:")) {
-    return describeScripted(target, { located, path }, mode);
+    return describeFromScript(target, { located, path }, context);
   }
   throw new FunctionShipError("NATIVE_CODE", {
     what: `function '${functionName(target)}' is native code, or node's own, and no global or node: module has it`,
@@ -111,28 +112,30 @@ function examine(
 }
 
 /** Describes a function whose source is in a script. */
-function describeScripted(
+function describeFromScript(
   target: object,
   reached: ReachedFunction,
-  { keep, sendings }: ExamineContext,
+  { mapValues, sendings }: ExamineContext,
 ): MaybePromise<Description> {
   const { located } = reached;
-  const choice = taskChoice(target);
-  const goesByValue = choice === "value" || (choice === undefined && isByValueModule(located.url));
-  const searched = goesByValue ? undefined : findReference(target, located);
+  const choice = getSendMode(target);
+  const isByValue = choice === "value" || (choice === undefined && isByValueModule(located.url));
+  const referenceSearch = isByValue ? undefined : findReference(target, located);
   // Capture the variables now, because they may change during the asynchronous module search.
-  const early = isPromise(searched) ? describeEarly(target, reached) : undefined;
-  const keptEarly = early && mapCaptures(early, keep);
+  const earlyDescription = isPromise(referenceSearch) ? describeEarly(target, reached) : undefined;
+  const mappedEarly = earlyDescription && mapCaptures(earlyDescription, mapValues);
   const version = optionsVersion();
-  const described = whenReady(searched, (record): Description => {
+  const described = whenReady(referenceSearch, (record): Description => {
     const description: Description =
       record === undefined
-        ? (early ?? describeSource(target, reached))
+        ? (earlyDescription ?? describeSource(target, reached))
         : { kind: "reference", record, warnings: moduleWarnings(located, true) };
     if (version === optionsVersion()) sendings.record(description);
-    return record === undefined ? (keptEarly ?? mapCaptures(description, keep)) : description;
+    return record === undefined
+      ? (mappedEarly ?? mapCaptures(description, mapValues))
+      : description;
   });
-  if (isPromise(described) && early === undefined) sendings.recordSearch(described);
+  if (isPromise(described) && earlyDescription === undefined) sendings.recordSearch(described);
   return described;
 }
 
@@ -146,7 +149,7 @@ function describeEarly(target: object, reached: ReachedFunction): Description | 
 
 function describeSource(target: object, { located, path }: ReachedFunction): Description {
   const { location } = located;
-  if (taskChoice(target) === "reference") {
+  if (getSendMode(target) === "reference") {
     throw new FunctionShipError("NOT_IMPORTABLE", {
       what: `the function at ${location} should be sent by reference, but no module exports it`,
       hint: "export it from a module other than the main one, or leave out { by: 'reference' }",

@@ -6,7 +6,13 @@ import { getOrInsert } from "@acme/runtime/values";
 import type { BuiltinReference } from "../inspect/builtins.js";
 import { functionName } from "../inspect/inspector.js";
 import type { LocatedFunction } from "../inspect/located-function.js";
-import { type AnyNode, childrenOf, findBinding, isFunction, namesIn } from "../inspect/syntax.js";
+import {
+  type AnyNode,
+  boundNames,
+  childrenOf,
+  findBinding,
+  isFunction,
+} from "../inspect/syntax.js";
 import { serializeLimits } from "../limits.js";
 import type { FunctionWarning } from "../ship-error.js";
 import type { ReferenceRecord, SourceRecord } from "../values/document.js";
@@ -32,21 +38,21 @@ export type Description =
       readonly warnings: readonly FunctionWarning[];
     };
 
-const sendings = new WeakMap<object, Sendings>();
+const cacheEntries = new WeakMap<object, DescriptionCacheEntry>();
 
 /** Counts a send of the function, and returns its cache entry. */
-export function sendingsOf(target: object): Sendings {
-  const known = sendings.get(target) ?? new Sendings(target);
-  if (known.count === 0) sendings.set(target, known);
-  known.count += 1;
-  return known;
+export function countSend(target: object): DescriptionCacheEntry {
+  const entry = cacheEntries.get(target) ?? new DescriptionCacheEntry(target);
+  if (entry.count === 0) cacheEntries.set(target, entry);
+  entry.count += 1;
+  return entry;
 }
 
 /**
  * The cache entry of a function. The function is still examined on the first few sends and periodically
  * afterwards, because its warnings depend on what the program has done since.
  */
-export class Sendings {
+export class DescriptionCacheEntry {
   count = 0;
   readonly #target: object;
   #cached: { description: Description; name: string; version: number; atMs: number } | undefined;
@@ -56,7 +62,7 @@ export class Sendings {
     this.#target = target;
   }
 
-  get #isOften(): boolean {
+  get #isSentOften(): boolean {
     return this.count > serializeLimits.fullExaminations;
   }
 
@@ -72,7 +78,7 @@ export class Sendings {
 
   /** Records the result of an examination. */
   record(examined: Description): void {
-    const description = this.#isOften ? cacheable(examined) : undefined;
+    const description = this.#isSentOften ? toCacheable(examined) : undefined;
     const name = functionName(this.#target);
     this.#cached = description && {
       description,
@@ -83,8 +89,8 @@ export class Sendings {
   }
 
   /** Returns the pending search of the module's exports, so that a synchronous loop does not start one per call. */
-  search(): Promise<unknown> | undefined {
-    return this.#isOften ? this.#search : undefined;
+  pendingSearch(): Promise<unknown> | undefined {
+    return this.#isSentOften ? this.#search : undefined;
   }
 
   /** Records a module search in progress. The function's captures are read only after it finishes. */
@@ -98,7 +104,7 @@ export class Sendings {
 }
 
 /** Returns a cacheable form of the description, or undefined if it could change. */
-function cacheable(description: Description): Description | undefined {
+function toCacheable(description: Description): Description | undefined {
   if (description.kind !== "source") return description;
   const { captures, located } = description;
   if (captures.recreated.length > 0) return undefined;
@@ -115,10 +121,10 @@ function isConstant({ name, value }: CapturedValue, located: LocatedFunction): b
   const { around, scopes, script } = located;
   const [program] = around;
   const kind = findBinding(around, name)?.kind;
-  const holder = scopes.find(({ variables }) => Object.hasOwn(variables, name));
+  const declaringScope = scopes.find(({ variables }) => Object.hasOwn(variables, name));
   // An undefined value may mean that the declaration has not run yet.
   if (value === undefined || program === undefined || kind === undefined) return false;
-  if (holder === undefined || !localScopePattern.test(holder.kind)) return false;
+  if (declaringScope === undefined || !localScopePattern.test(declaringScope.kind)) return false;
   if (kind === "const") return true;
   // Outside ES modules, `arguments[0] = 1` can assign a parameter.
   if (kind === "parameter" && !script.isModule) return false;
@@ -135,28 +141,28 @@ interface Declarations {
   readonly declared: Map<string, number>;
 }
 
-const cachedDescription = new WeakMap<AnyNode, Declarations>();
+const declarationsCache = new WeakMap<AnyNode, Declarations>();
 
 function declarationsIn(program: AnyNode): Declarations {
-  return getOrInsert(cachedDescription, program, () => {
-    const found = { callsEval: false, declared: new Map() };
-    collect(program, false, found);
-    return found;
+  return getOrInsert(declarationsCache, program, () => {
+    const declarations = { callsEval: false, declared: new Map() };
+    collectDeclarations(program, false, declarations);
+    return declarations;
   });
 }
 
-function collect(node: AnyNode, isInLoop: boolean, found: Declarations): void {
+function collectDeclarations(node: AnyNode, isInLoop: boolean, declarations: Declarations): void {
   const callee = node.type === "CallExpression" ? node.callee : undefined;
-  if (callee?.type === "Identifier" && callee.name === "eval") found.callsEval = true;
-  for (const name of redeclarable(node)) {
-    found.declared.set(name, (found.declared.get(name) ?? 0) + (isInLoop ? 2 : 1));
+  if (callee?.type === "Identifier" && callee.name === "eval") declarations.callsEval = true;
+  for (const name of redeclarableNames(node)) {
+    declarations.declared.set(name, (declarations.declared.get(name) ?? 0) + (isInLoop ? 2 : 1));
   }
-  const repeats = !isFunction(node) && (isInLoop || /^(For|While|DoWhile)/.test(node.type));
-  for (const child of childrenOf(node)) collect(child, repeats, found);
+  const isChildInLoop = !isFunction(node) && (isInLoop || /^(For|While|DoWhile)/.test(node.type));
+  for (const child of childrenOf(node)) collectDeclarations(child, isChildInLoop, declarations);
 }
 
-function redeclarable(node: AnyNode): readonly string[] {
+function redeclarableNames(node: AnyNode): readonly string[] {
   if (node.type === "FunctionDeclaration") return node.id ? [node.id.name] : [];
   if (node.type !== "VariableDeclaration" || node.kind !== "var") return [];
-  return node.declarations.flatMap(({ id }) => namesIn(id));
+  return node.declarations.flatMap(({ id }) => boundNames(id));
 }

@@ -35,8 +35,8 @@ interface DynamicImport extends Range {
 
 /** Analyses a function or class; `strict` tells whether the code around it is strict. */
 export function freeVariables(root: FunctionNode | ClassNode, strict: boolean): FreeVariables {
-  const found = new FreeVariables(root);
-  found.walk(root, {
+  const free = new FreeVariables(root);
+  free.walk(root, {
     scope: new Scope(undefined),
     ownThis: false,
     rootThis: false,
@@ -45,7 +45,7 @@ export function freeVariables(root: FunctionNode | ClassNode, strict: boolean): 
     eager: isClass(root),
     strict,
   });
-  return found;
+  return free;
 }
 
 /** One scope of the walk: which names are declared there. */
@@ -115,7 +115,7 @@ export class FreeVariables {
   readonly #wholeUses = new Set<string>();
   readonly #members = new Map<string, Set<string>>();
   readonly #shorthands = new Set<AnyNode>();
-  readonly #content = new ContentChanges();
+  readonly #contentChanges = new ContentChanges();
 
   constructor(root: AnyNode) {
     this.#root = root;
@@ -133,27 +133,27 @@ export class FreeVariables {
 
   /** Free names whose content is mutated but never read back, which excludes caches. */
   get changed(): ReadonlyMap<string, readonly ContentChange[]> {
-    return this.#content.lost(this.uses);
+    return this.#contentChanges.lostChanges(this.uses);
   }
 
   walk(node: AnyNode | null | undefined, context: Context): void {
     if (!node) return;
-    this.#content.see(node, context.scope);
-    if (isFunction(node)) this.#function(node, context);
-    else if (isClass(node)) this.#class(node, context);
-    else if (!this.#leaf(node, context) && !this.#statement(node, context)) {
+    this.#contentChanges.visit(node, context.scope);
+    if (isFunction(node)) this.#walkFunction(node, context);
+    else if (isClass(node)) this.#walkClass(node, context);
+    else if (!this.#walkLeaf(node, context) && !this.#walkStatement(node, context)) {
       for (const child of childrenOf(node)) this.walk(child, context);
     }
   }
 
-  #all(nodes: readonly (AnyNode | null | undefined)[], context: Context): void {
+  #walkAll(nodes: readonly (AnyNode | null | undefined)[], context: Context): void {
     for (const node of nodes) this.walk(node, context);
   }
 
-  #leaf(node: AnyNode, context: Context): boolean {
+  #walkLeaf(node: AnyNode, context: Context): boolean {
     switch (node.type) {
       case "Identifier":
-        this.#use(node, context);
+        this.#recordUse(node, context);
         return true;
       case "PrivateIdentifier":
         if (!context.scope.declaresPrivate(node.name)) this.privateNames.add(`#${node.name}`);
@@ -173,14 +173,14 @@ export class FreeVariables {
       case "ContinueStatement":
         return true;
       default:
-        return this.#expression(node, context);
+        return this.#walkExpression(node, context);
     }
   }
 
-  #expression(node: AnyNode, context: Context): boolean {
+  #walkExpression(node: AnyNode, context: Context): boolean {
     switch (node.type) {
       case "MemberExpression":
-        this.#member(node, context);
+        this.#walkMember(node, context);
         return true;
       case "Property":
         if (node.computed) this.walk(node.key, context);
@@ -193,70 +193,70 @@ export class FreeVariables {
         return true;
       case "UnaryExpression":
         if (node.operator === "typeof" && node.argument.type === "Identifier") {
-          this.#use(node.argument, context, "typeof");
+          this.#recordUse(node.argument, context, "typeof");
         } else this.walk(node.argument, context);
         return true;
       case "AssignmentExpression":
-        this.#target(node.left, context);
+        this.#walkTarget(node.left, context);
         this.walk(node.right, context);
         return true;
       case "UpdateExpression":
-        this.#target(node.argument, context);
+        this.#walkTarget(node.argument, context);
         return true;
       case "CallExpression":
-        this.#call(node, context);
+        this.#walkCall(node, context);
         return true;
       case "ImportExpression":
-        this.#dynamicImport(node.source);
-        this.#all([node.source, node.options], context);
+        this.#recordDynamicImport(node.source);
+        this.#walkAll([node.source, node.options], context);
         return true;
       default:
         return false;
     }
   }
 
-  #member(node: Member, context: Context): void {
+  #walkMember(node: Member, context: Context): void {
     const { object, property, computed } = node;
     if (object.type === "Identifier" && property.type === "Identifier" && !computed) {
       if (context.scope.declares(object.name)) return;
       getOrInsert(this.#members, object.name, () => new Set()).add(property.name);
-      this.#use(object, context, "member");
+      this.#recordUse(object, context, "member");
       return;
     }
     this.walk(object, context);
     if (computed || property.type === "PrivateIdentifier") this.walk(property, context);
   }
 
-  #call(node: Extract<AnyNode, { type: "CallExpression" }>, context: Context): void {
+  #walkCall(node: Extract<AnyNode, { type: "CallExpression" }>, context: Context): void {
     const { callee } = node;
     if (callee.type === "Identifier" && !context.scope.declares(callee.name)) {
       if (callee.name === "eval") this.usesEval = true;
-      if (callee.name === viteImport) this.#dynamicImport(node.arguments[0]);
+      if (callee.name === viteImport) this.#recordDynamicImport(node.arguments[0]);
     }
-    this.#all([callee, ...node.arguments], context);
+    this.#walkAll([callee, ...node.arguments], context);
   }
 
-  #dynamicImport(source: AnyNode | undefined): void {
+  #recordDynamicImport(source: AnyNode | undefined): void {
     if (source?.type !== "Literal" || typeof source.value !== "string") return;
     const { value: specifier, start, end } = source;
     this.dynamicImports.push({ specifier, start, end });
   }
 
-  #statement(node: AnyNode, context: Context): boolean {
+  #walkStatement(node: AnyNode, context: Context): boolean {
     switch (node.type) {
       case "BlockStatement":
-        this.#block(node.body, context);
+        this.#walkBlock(node.body, context);
         return true;
       case "ForStatement":
-        this.#loop(node.init, [node.test, node.update, node.body], context);
+        this.#walkLoop(node.init, [node.test, node.update, node.body], context);
         return true;
       case "ForInStatement":
       case "ForOfStatement":
         if (node.left.type === "VariableDeclaration") {
-          this.#loop(node.left, [node.right, node.body], context);
+          this.#walkLoop(node.left, [node.right, node.body], context);
         } else {
-          this.#target(node.left, context);
-          this.#all([node.right, node.body], context);
+          this.#walkTarget(node.left, context);
+          this.#walkAll([node.right, node.body], context);
         }
         return true;
       case "SwitchStatement": {
@@ -264,19 +264,19 @@ export class FreeVariables {
         const scope = new Scope(context.scope);
         for (const branch of node.cases) declareBlock(branch.consequent, scope.names);
         for (const { test, consequent } of node.cases) {
-          this.#all([test, ...consequent], { ...context, scope });
+          this.#walkAll([test, ...consequent], { ...context, scope });
         }
         return true;
       }
       case "CatchClause": {
         const scope = new Scope(context.scope);
         declarePattern(node.param ?? null, { kind: "catch", node }, scope.names);
-        this.#pattern(node.param, { ...context, scope });
+        this.#walkPattern(node.param, { ...context, scope });
         this.walk(node.body, { ...context, scope });
         return true;
       }
       case "VariableDeclarator":
-        this.#pattern(node.id, context);
+        this.#walkPattern(node.id, context);
         this.walk(node.init, context);
         return true;
       case "LabeledStatement":
@@ -291,32 +291,32 @@ export class FreeVariables {
     }
   }
 
-  #block(body: readonly AnyNode[], context: Context): void {
+  #walkBlock(body: readonly AnyNode[], context: Context): void {
     const scope = new Scope(context.scope);
     declareBlock(body, scope.names);
-    this.#all(body, { ...context, scope });
+    this.#walkAll(body, { ...context, scope });
   }
 
-  #loop(
+  #walkLoop(
     head: AnyNode | null | undefined,
     rest: readonly (AnyNode | null | undefined)[],
     context: Context,
   ): void {
     const scope = new Scope(context.scope);
     if (head) declareBlock([head], scope.names);
-    this.#all([head, ...rest], { ...context, scope });
+    this.#walkAll([head, ...rest], { ...context, scope });
   }
 
-  #function(node: FunctionNode, context: Context): void {
+  #walkFunction(node: FunctionNode, context: Context): void {
     const isRoot = node === this.#root;
     const arrow = node.type === "ArrowFunctionExpression";
     const body: readonly AnyNode[] = node.body.type === "BlockStatement" ? node.body.body : [];
-    const named = new Scope(context.scope);
+    const nameScope = new Scope(context.scope);
     if (!arrow && node.id && (isRoot || node.type === "FunctionExpression")) {
-      named.names.set(node.id.name, { kind: "function", node });
+      nameScope.names.set(node.id.name, { kind: "function", node });
     }
     const strict = context.strict || hasUseStrict(body);
-    const parameters = new Scope(named);
+    const parameters = new Scope(nameScope);
     for (const parameter of node.params) {
       declarePattern(parameter, { kind: "parameter", node: parameter }, parameters.names);
     }
@@ -327,7 +327,7 @@ export class FreeVariables {
       rootThis: arrow ? context.rootThis : isRoot,
       strict,
     };
-    for (const parameter of node.params) this.#pattern(parameter, inner);
+    for (const parameter of node.params) this.#walkPattern(parameter, inner);
     if (node.body.type !== "BlockStatement") {
       this.walk(node.body, inner);
       return;
@@ -335,10 +335,10 @@ export class FreeVariables {
     const scope = new Scope(parameters);
     declareHoisted(body, strict, scope.names);
     declareBlock(body, scope.names);
-    this.#all(body, { ...inner, scope });
+    this.#walkAll(body, { ...inner, scope });
   }
 
-  #class(node: ClassNode, context: Context): void {
+  #walkClass(node: ClassNode, context: Context): void {
     const scope = new Scope(context.scope);
     if (node.id) scope.names.set(node.id.name, { kind: "class", node });
     const outer = { ...context, scope, strict: true };
@@ -355,25 +355,25 @@ export class FreeVariables {
         const block = new Scope(scope);
         declareHoisted(member.body, true, block.names);
         declareBlock(member.body, block.names);
-        this.#all(member.body, { ...inner, scope: block });
+        this.#walkAll(member.body, { ...inner, scope: block });
         continue;
       }
       if (member.computed) this.walk(member.key, outer);
-      const atOnce = member.type === "PropertyDefinition" && member.static;
-      this.walk(member.value, { ...inner, eager: context.eager && atOnce });
+      const isStaticField = member.type === "PropertyDefinition" && member.static;
+      this.walk(member.value, { ...inner, eager: context.eager && isStaticField });
     }
   }
 
   /** Walks an assignment target, recording its names as used and assigned. */
-  #target(pattern: AnyNode, context: Context): void {
-    this.#pattern(pattern, context, (target) => {
+  #walkTarget(pattern: AnyNode, context: Context): void {
+    this.#walkPattern(pattern, context, (target) => {
       if (!context.scope.declares(target.name)) this.assignedNames.add(target.name);
-      this.#use(target, context);
+      this.#recordUse(target, context);
     });
   }
 
   /** Walks a pattern's defaults and computed keys. The names that it declares do not count as uses. */
-  #pattern(
+  #walkPattern(
     pattern: AnyNode | null | undefined,
     context: Context,
     onName: (name: Identifier) => void = () => {},
@@ -387,7 +387,7 @@ export class FreeVariables {
       case "ObjectPattern":
         for (const property of pattern.properties) {
           if (property.type === "RestElement") {
-            this.#pattern(property.argument, context, onName);
+            this.#walkPattern(property.argument, context, onName);
             continue;
           }
           if (property.computed) this.walk(property.key, context);
@@ -395,25 +395,29 @@ export class FreeVariables {
           if (property.shorthand) {
             this.#shorthands.add(value.type === "AssignmentPattern" ? value.left : value);
           }
-          this.#pattern(value, context, onName);
+          this.#walkPattern(value, context, onName);
         }
         return;
       case "ArrayPattern":
-        for (const element of pattern.elements) this.#pattern(element, context, onName);
+        for (const element of pattern.elements) this.#walkPattern(element, context, onName);
         return;
       case "AssignmentPattern":
-        this.#pattern(pattern.left, context, onName);
+        this.#walkPattern(pattern.left, context, onName);
         this.walk(pattern.right, context);
         return;
       case "RestElement":
-        this.#pattern(pattern.argument, context, onName);
+        this.#walkPattern(pattern.argument, context, onName);
         return;
       default:
         this.walk(pattern, context);
     }
   }
 
-  #use(node: Identifier, context: Context, mode: "whole" | "member" | "typeof" = "whole"): void {
+  #recordUse(
+    node: Identifier,
+    context: Context,
+    mode: "whole" | "member" | "typeof" = "whole",
+  ): void {
     const { name, start, end } = node;
     if (context.scope.declares(name)) return;
     if (name === "arguments") {

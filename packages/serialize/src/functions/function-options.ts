@@ -14,7 +14,7 @@ export type TaskOptions = {
 const sendModes = new WeakMap<object, TaskOptions["by"]>();
 const namedImports = new WeakMap<object, { readonly url: string; readonly name: string }>();
 const factories = new WeakMap<object, () => unknown>();
-const byValue: string[] = [];
+const byValuePrefixes: string[] = [];
 let version = 0;
 
 /** Returns a counter that changes with the serialization options, for invalidating caches. */
@@ -32,13 +32,13 @@ export function optionsVersion(): number {
  * ```
  */
 export function task<F extends (...args: never[]) => unknown>(fn: F, options: TaskOptions): F {
-  const right = 'task(f, { by: "value" })';
-  expectKind(["the function of task()", fn], "function", right);
+  const example = 'task(f, { by: "value" })';
+  expectKind(["the function of task()", fn], "function", example);
   if (options?.by !== "value" && options?.by !== "reference") {
     throw wrongArgument(
       "the option by of task()",
       options?.by,
-      `"value" or "reference", as in ${right}`,
+      `"value" or "reference", as in ${example}`,
     );
   }
   sendModes.set(fn, options.by);
@@ -47,7 +47,7 @@ export function task<F extends (...args: never[]) => unknown>(fn: F, options: Ta
 }
 
 /** Returns the mode that `task()` set for a function. */
-export function taskChoice(target: object): TaskOptions["by"] | undefined {
+export function getSendMode(target: object): TaskOptions["by"] | undefined {
   return sendModes.get(target);
 }
 
@@ -61,17 +61,19 @@ export function taskChoice(target: object): TaskOptions["by"] | undefined {
  * ```
  */
 export function registerByValue(module: URL | string): void {
-  const right = 'registerByValue(new URL("./drafts/", import.meta.url))';
-  expectKind(["the module of registerByValue()", module], "path", right);
+  const example = 'registerByValue(new URL("./drafts/", import.meta.url))';
+  expectKind(["the module of registerByValue()", module], "path", example);
   version++;
   const text = String(module);
-  byValue.push(text.startsWith("file:") ? text : pathToFileURL(text).href);
+  byValuePrefixes.push(text.startsWith("file:") ? text : pathToFileURL(text).href);
 }
 
 /** Whether a script is covered by `registerByValue`. */
 export function isByValueModule(url: string): boolean {
-  const full = scriptUrl(url);
-  return byValue.some((prefix) => full === prefix || full.startsWith(asFolder(prefix)));
+  const fullUrl = scriptUrl(url);
+  return byValuePrefixes.some(
+    (prefix) => fullUrl === prefix || fullUrl.startsWith(asFolder(prefix)),
+  );
 }
 
 function asFolder(prefix: string): string {
@@ -94,9 +96,9 @@ export function importFunction(
   url: URL | string,
   name: string,
 ): (...args: unknown[]) => Promise<unknown> {
-  const right = 'importFunction(new URL("./tasks.js", import.meta.url), "square")';
-  expectKind(["the module of importFunction()", url], "path", right);
-  expectKind(["the name of importFunction()", name], "text", right);
+  const example = 'importFunction(new URL("./tasks.js", import.meta.url), "square")';
+  expectKind(["the module of importFunction()", url], "path", example);
+  expectKind(["the name of importFunction()", name], "text", example);
   const target = scriptUrl(String(url));
   const remote = async (...args: unknown[]) => {
     const namespace = await importUrl(target);
@@ -159,10 +161,10 @@ export function perWorker<T>(factory: () => T): () => T {
     "function",
     "perWorker(() => openDatabase())",
   );
-  let made: { readonly value: T } | undefined;
+  let cached: { readonly value: T } | undefined;
   const get = () => {
-    made ??= { value: factory() };
-    return made.value;
+    cached ??= { value: factory() };
+    return cached.value;
   };
   factories.set(get, factory);
   return get;

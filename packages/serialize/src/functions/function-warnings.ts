@@ -8,7 +8,7 @@ import { type FunctionScope, inspectFunction, valueIn } from "../inspect/inspect
 import type { LocatedFunction } from "../inspect/located-function.js";
 import {
   type AnyNode,
-  assignedBy,
+  assignmentTarget,
   childrenOf,
   type Declaration,
   findBinding,
@@ -65,13 +65,15 @@ export function sourceWarnings(located: LocatedFunction, code: SourceCode): Func
 
 /** Names the mutated value's type for a message. Undefined unless it is a collection or plain object. */
 function changedKind(value: unknown, changes: readonly ContentChange[]): string | undefined {
-  const isReal = changes.some(({ path, method }) => {
-    const at = path.reduce((from, key) => Object(from)[key] as unknown, value);
+  const isMutation = changes.some(({ path, method }) => {
+    const target = path.reduce((from, key) => Object(from)[key] as unknown, value);
     // A computed key is known only at run time, so assume that the mutation is real.
     if (path.includes("")) return true;
-    return method === undefined ? isFilled(at) : isCollection(at) && method in (at as object);
+    return method === undefined
+      ? isContainer(target)
+      : isCollection(target) && method in (target as object);
   });
-  if (!isReal || !isFilled(value)) return undefined;
+  if (!isMutation || !isContainer(value)) return undefined;
   if (Array.isArray(value) || ArrayBuffer.isView(value)) return "array";
   return value instanceof Map ? "Map" : value instanceof Set ? "Set" : "object";
 }
@@ -79,14 +81,16 @@ function changedKind(value: unknown, changes: readonly ContentChange[]): string 
 const isCollection = (value: unknown): boolean =>
   Array.isArray(value) || ArrayBuffer.isView(value) || value instanceof Map || value instanceof Set;
 
-const isFilled = (value: unknown): boolean => isCollection(value) || isPlainObject(value);
+const isContainer = (value: unknown): boolean => isCollection(value) || isPlainObject(value);
 
 /** Lists the user-defined globals that a function reads, except any it assigns, as in `globalThis.cache ??= …`. */
 function missingGlobals({ free: { members }, record }: SourceCode): string[] {
-  const read = ["globalThis", "global"].flatMap((name) => [...(members.get(name) ?? [])]);
-  return read.filter((name) => {
-    const assigned = new RegExp(`\\.${name.replaceAll("$", "\\$")}\\s*(\\?\\?|\\|\\||&&)?=(?!=)`);
-    return isProgramGlobal(name) && !assigned.test(record.text);
+  const readNames = ["globalThis", "global"].flatMap((name) => [...(members.get(name) ?? [])]);
+  return readNames.filter((name) => {
+    const assignmentPattern = new RegExp(
+      `\\.${name.replaceAll("$", "\\$")}\\s*(\\?\\?|\\|\\||&&)?=(?!=)`,
+    );
+    return isProgramGlobal(name) && !assignmentPattern.test(record.text);
   });
 }
 
@@ -103,12 +107,12 @@ export function moduleWarnings(located: LocatedFunction, isImported: boolean): F
   const root = parseFunctionText(located.text)?.node;
   if (program?.type !== "Program" || root === undefined) return [];
   const search = new ChangeSearch();
-  search.reach({ program, url, scopes, isImported }, root);
+  search.visit({ program, url, scopes, isImported }, root);
   return search.changed().map((name) => {
     const what = `uses '${name}', which this program has changed since its module was loaded`;
-    const then =
+    const advice =
       "workers import the module afresh and see its initial value; pass it as an argument";
-    return createWarning("CHANGED_MODULE", located, `${what}: ${then}`);
+    return createWarning("CHANGED_MODULE", located, `${what}: ${advice}`);
   });
 }
 
@@ -129,7 +133,7 @@ interface ModuleView {
 }
 
 /** A module variable that the function uses. */
-interface Use {
+interface VariableUse {
   readonly program: Program;
   readonly name: string;
   readonly value: unknown;
@@ -137,43 +141,43 @@ interface Use {
   fields: ReadonlySet<string> | undefined;
 }
 
-type Reachable = Parameters<typeof freeVariables>[0];
+type FunctionOrClassNode = Parameters<typeof freeVariables>[0];
 
 class ChangeSearch {
-  readonly #uses = new Map<string, Use>();
+  readonly #uses = new Map<string, VariableUse>();
   readonly #written = new Set<string>();
-  readonly #reached = new Set<Reachable>();
+  readonly #visited = new Set<FunctionOrClassNode>();
 
-  reach(module: ModuleView, node: Reachable): void {
-    if (this.#reached.has(node)) return;
-    this.#reached.add(node);
+  visit(module: ModuleView, node: FunctionOrClassNode): void {
+    if (this.#visited.has(node)) return;
+    this.#visited.add(node);
     const { names, assignedNames, changed, members } = freeVariables(node, true);
     for (const name of names) {
       const binding = findBinding([module.program], name);
       if (binding === undefined) continue;
       const record = importRecord(name, binding, module.url);
-      const holder = module.scopes.find(({ variables }) => Object.hasOwn(variables, name));
-      const value = holder && valueIn(holder, name);
-      const home = record === undefined ? { ...module, name } : declaringModule(record);
-      if (home === undefined) continue;
-      const inner = functionOf(findBinding([home.program], home.name));
-      if (inner !== undefined) {
-        const isElsewhere = record !== undefined && typeof value === "function";
-        const scopes = isElsewhere ? inspectFunction(value).scopes : module.scopes;
-        this.reach({ ...home, scopes }, inner);
-      } else if (home.isImported) {
-        const key = `${home.url} ${home.name}`;
+      const declaringScope = module.scopes.find(({ variables }) => Object.hasOwn(variables, name));
+      const value = declaringScope && valueIn(declaringScope, name);
+      const origin = record === undefined ? { ...module, name } : declaringModule(record);
+      if (origin === undefined) continue;
+      const functionNode = boundFunctionNode(findBinding([origin.program], origin.name));
+      if (functionNode !== undefined) {
+        const isImportedFunction = record !== undefined && typeof value === "function";
+        const scopes = isImportedFunction ? inspectFunction(value).scopes : module.scopes;
+        this.visit({ ...origin, scopes }, functionNode);
+      } else if (origin.isImported) {
+        const key = `${origin.url} ${origin.name}`;
         if (assignedNames.has(name) || changed.has(name)) this.#written.add(key);
-        this.#use(key, { ...home, value, fields: members.get(name) });
+        this.#recordUse(key, { ...origin, value, fields: members.get(name) });
       }
     }
   }
 
-  #use(key: string, use: Use): void {
-    const known = this.#uses.get(key);
-    if (known === undefined) this.#uses.set(key, use);
-    else if (known.fields !== undefined) {
-      known.fields = use.fields && new Set([...known.fields, ...use.fields]);
+  #recordUse(key: string, use: VariableUse): void {
+    const existing = this.#uses.get(key);
+    if (existing === undefined) this.#uses.set(key, use);
+    else if (existing.fields !== undefined) {
+      existing.fields = use.fields && new Set([...existing.fields, ...use.fields]);
     }
   }
 
@@ -185,37 +189,37 @@ class ChangeSearch {
 }
 
 /** Returns the module that declares an imported name, if it is one of the user's files. */
-function declaringModule({ specifier, path: [name, ...below] }: ImportRecord) {
+function declaringModule({ specifier, path: [name, ...restOfPath] }: ImportRecord) {
   const path = filePath(specifier);
-  if (path === undefined || name === undefined || below.length > 0) return undefined;
+  if (path === undefined || name === undefined || restOfPath.length > 0) return undefined;
   if (isInstalled(specifier)) return undefined;
-  const program = programOf(path);
+  const program = parseModuleFile(path);
   return program && { program, name, url: specifier, isImported: true };
 }
 
-function programOf(path: string): Program | undefined {
+function parseModuleFile(path: string): Program | undefined {
   return orElse(
     () => parseScript({ id: path, isModule: true, source: readFileSync(path, "utf8") }),
     undefined,
   );
 }
 
-function functionOf(binding: Declaration | undefined) {
+function boundFunctionNode(binding: Declaration | undefined) {
   const node = binding?.node;
   const initializer = node?.type === "VariableDeclarator" ? node.init : node;
   return initializer && (isFunction(initializer) || isClass(initializer)) ? initializer : undefined;
 }
 
-function isChanged({ program, name, value, fields }: Use): boolean {
+function isChanged({ program, name, value, fields }: VariableUse): boolean {
   const node = findBinding([program], name)?.node;
   if (node?.type !== "VariableDeclarator" || node.id.type !== "Identifier") return false;
   if (isSetWhileLoading(program, name)) return false;
-  if (node.init) return differs(node.init, value, fields);
+  if (node.init) return differsFromLiteral(node.init, value, fields);
   return value !== undefined && assignedByFunctions(program).has(name);
 }
 
 /** Whether a value differs from its literal initialiser. False for any other kind of initialiser. */
-function differs(node: AnyNode, value: unknown, fields?: ReadonlySet<string>): boolean {
+function differsFromLiteral(node: AnyNode, value: unknown, fields?: ReadonlySet<string>): boolean {
   if (node.type === "Literal") return !("regex" in node) && node.value !== value;
   if (node.type !== "ObjectExpression" || typeof value !== "object" || value === null) return false;
   return node.properties.some((property) => {
@@ -224,15 +228,18 @@ function differs(node: AnyNode, value: unknown, fields?: ReadonlySet<string>): b
     const name =
       key.type === "Identifier" ? key.name : key.type === "Literal" ? `${key.value}` : "";
     if (fields?.has(name) === false) return false;
-    const now = Object.getOwnPropertyDescriptor(value, name);
-    return now === undefined || ("value" in now && differs(property.value, now.value));
+    const descriptor = Object.getOwnPropertyDescriptor(value, name);
+    return (
+      descriptor === undefined ||
+      ("value" in descriptor && differsFromLiteral(property.value, descriptor.value))
+    );
   });
 }
 
 /** True when the module itself changes the variable, or what it holds, while it is loaded. */
 function isSetWhileLoading(node: AnyNode, name: string): boolean {
   if (isFunction(node)) return false;
-  let target = assignedBy(node);
+  let target = assignmentTarget(node);
   while (target?.type === "MemberExpression") target = target.object;
   if (target?.type === "Identifier" && target.name === name) return true;
   return childrenOf(node).some((child) => isSetWhileLoading(child, name));

@@ -21,13 +21,13 @@ export function largestCapture(
 ): LargestCapture | undefined {
   const seen = new Set<unknown>();
   let largest: LargestCapture | undefined;
-  let mostBytes = bytes * serializeLimits.captureNamedShare;
+  let maxBytes = bytes * serializeLimits.captureNamedShare;
   for (const [at, { target, description }] of functions.entries()) {
     if (description.kind !== "source") continue;
     for (const { name, label, value } of description.captures.values) {
-      const ownBytes = estimatedBytes(value, seen);
-      if (ownBytes <= mostBytes) continue;
-      mostBytes = ownBytes;
+      const captureBytes = estimatedBytes(value, seen);
+      if (captureBytes <= maxBytes) continue;
+      maxBytes = captureBytes;
       const owner = at === 0 ? "" : ` of function '${functionName(target) || "anonymous"}'`;
       largest = { description, text: `'${label ?? name}'${owner}` };
     }
@@ -41,18 +41,18 @@ export function largestCapture(
  */
 function estimatedBytes(root: unknown, seen: Set<unknown>): number {
   let bytes = 0;
-  const open = [root];
-  while (open.length > 0) {
-    const value = open.pop();
+  const stack = [root];
+  while (stack.length > 0) {
+    const value = stack.pop();
     bytes += typeof value === "string" ? value.length : 8;
     if (typeof value !== "object" || value === null || seen.has(value)) continue;
     seen.add(value);
     if (ArrayBuffer.isView(value) || types.isAnyArrayBuffer(value)) bytes += value.byteLength;
     else if (Array.isArray(value) || types.isMap(value) || types.isSet(value)) {
-      for (const item of value) open.push(item);
+      for (const item of value) stack.push(item);
     } else {
       for (const key of Object.keys(value)) {
-        open.push(key, Object.getOwnPropertyDescriptor(value, key)?.value);
+        stack.push(key, Object.getOwnPropertyDescriptor(value, key)?.value);
       }
     }
   }

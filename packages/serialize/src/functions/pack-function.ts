@@ -9,10 +9,10 @@ import { isPromise, type MaybePromise, whenReady } from "../maybe-promise.js";
 import { FunctionShipError, type FunctionWarning } from "../ship-error.js";
 import { hashFrames } from "../values/document.js";
 import { GraphEncoder } from "../values/encode.js";
-import { optionsVersion, taskChoice } from "./function-options.js";
+import { getSendMode, optionsVersion } from "./function-options.js";
 import { createWarning } from "./function-warnings.js";
 import { largestCapture } from "./largest-capture.js";
-import { findingLarge } from "./recreated-constants.js";
+import { withLibraryDetection } from "./recreated-constants.js";
 import {
   type EncodeOptions,
   hasOwnState,
@@ -66,7 +66,7 @@ export async function packFunction(
   fn: (...args: never[]) => unknown,
   options: PackOptions = {},
 ): Promise<PackedFunction> {
-  return packedBefore(fn) ?? (await packParts(fn, options)).packed;
+  return getCachedPacking(fn) ?? (await packParts(fn, options)).packed;
 }
 
 /**
@@ -82,22 +82,28 @@ async function packParts(fn: unknown, options: PackOptions): Promise<PackedParts
     written = isPromise(writing) ? await writing : writing;
   } catch (error) {
     if (!isAcmeError(error, "CAPTURE_SIZE")) throw error;
-    written = await findingLarge(async () => writeTask(fn, options));
+    written = await withLibraryDetection(async () => writeTask(fn, options));
   }
   const { functions, warnings, frames, refs } = written;
-  const first = functions[0]?.description;
+  const taskDescription = functions[0]?.description;
   const kind: PackedKind =
-    first?.kind === "builtin" || first?.kind === "reference" ? first.kind : "value";
+    taskDescription?.kind === "builtin" || taskDescription?.kind === "reference"
+      ? taskDescription.kind
+      : "value";
   // Warn only about the task function. Methods that it calls receive `this` normally.
-  if (first?.kind === "source" && first.record.usesThis) {
+  if (taskDescription?.kind === "source" && taskDescription.record.usesThis) {
     warnings.push(
-      createWarning("USES_THIS", first.located, "uses 'this', which is undefined in a task"),
+      createWarning(
+        "USES_THIS",
+        taskDescription.located,
+        "uses 'this', which is undefined in a task",
+      ),
     );
   }
-  const large = sizeWarning(name, totalBytes(frames), functions);
-  if (large !== undefined) warnings.push(large);
+  const largeWarning = sizeWarning(name, totalBytes(frames), functions);
+  if (largeWarning !== undefined) warnings.push(largeWarning);
   const packed = { hash: hashFrames(frames), name, kind, frames, refs, warnings };
-  rememberPacked(fn, { packed, functions });
+  cachePacking(fn, { packed, functions });
   return { packed, functions };
 }
 
@@ -155,42 +161,42 @@ function sizeWarning(
 }
 
 /** A cached packing of a stateless function. */
-interface Earlier {
+interface CachedPacking {
   readonly packed: PackedFunction;
   readonly version: number;
 }
 
-const ofFunctions = new WeakMap<object, Earlier>();
+const cacheByFunction = new WeakMap<object, CachedPacking>();
 /** Packings by source location. Closures that capture nothing are equal if they share their code. */
-const ofCode = new LruMap<string, Earlier>(serializeLimits.packedCode);
+const cacheByCode = new LruMap<string, CachedPacking>(serializeLimits.packedCode);
 
 /** Returns the cached packing if it is still valid. The same object is returned each time. */
-export function packedBefore(fn: unknown): PackedFunction | undefined {
+export function getCachedPacking(fn: unknown): PackedFunction | undefined {
   if (typeof fn !== "function") return undefined;
-  const known = ofFunctions.get(fn) ?? earlierWithSameCode(fn);
-  if (known?.version !== optionsVersion()) return undefined;
-  return known.packed.kind === "value" && hasOwnState(fn) ? undefined : known.packed;
+  const cached = cacheByFunction.get(fn) ?? findCachedByCode(fn);
+  if (cached?.version !== optionsVersion()) return undefined;
+  return cached.packed.kind === "value" && hasOwnState(fn) ? undefined : cached.packed;
 }
 
 /** Caches the packing if the function is stateless. */
-function rememberPacked(fn: object, { packed, functions }: PackedParts): void {
-  const [only] = functions;
-  if (only === undefined || !isWithoutState(functions)) return;
-  const earlier = { packed, version: optionsVersion() };
-  ofFunctions.set(fn, earlier);
-  const code = only.description.kind === "source" ? codeOf(fn) : undefined;
-  if (code !== undefined) ofCode.set(code, earlier);
+function cachePacking(fn: object, { packed, functions }: PackedParts): void {
+  const [task] = functions;
+  if (task === undefined || !isWithoutState(functions)) return;
+  const cached = { packed, version: optionsVersion() };
+  cacheByFunction.set(fn, cached);
+  const codeKey = task.description.kind === "source" ? codeCacheKey(fn) : undefined;
+  if (codeKey !== undefined) cacheByCode.set(codeKey, cached);
 }
 
-function earlierWithSameCode(fn: object): Earlier | undefined {
-  if (ofCode.size === 0) return undefined;
-  const code = codeOf(fn);
-  return code === undefined ? undefined : ofCode.get(code);
+function findCachedByCode(fn: object): CachedPacking | undefined {
+  if (cacheByCode.size === 0) return undefined;
+  const codeKey = codeCacheKey(fn);
+  return codeKey === undefined ? undefined : cacheByCode.get(codeKey);
 }
 
-/** Returns the key for `ofCode`: the function's location and name. Undefined for a closure marked by `task()`. */
-function codeOf(fn: object): string | undefined {
-  if (taskChoice(fn) !== undefined) return undefined;
+/** Returns the key for `codePaths`: the function's location and name. Undefined for a closure marked by `task()`. */
+function codeCacheKey(fn: object): string | undefined {
+  if (getSendMode(fn) !== undefined) return undefined;
   const location = codeLocationKey(fn);
   return location === undefined ? undefined : `${location} ${functionName(fn)}`;
 }
@@ -232,26 +238,26 @@ export async function explainFunction(
   const { packed, functions } = await packParts(fn, options);
   const { name, kind, hash, frames, warnings } = packed;
   const bytes = totalBytes(frames);
-  return { name, kind, hash, bytes, parts: functions.map(partOf), warnings };
+  return { name, kind, hash, bytes, parts: functions.map(toFunctionPart), warnings };
 }
 
-function partOf({ target, description }: WrittenFunction): FunctionPart {
+function toFunctionPart({ target, description }: WrittenFunction): FunctionPart {
   const name = (target as { name?: string }).name ?? "";
-  const bare = { name, imports: [], captures: [] };
+  const defaults = { name, imports: [], captures: [] };
   switch (description.kind) {
     case "builtin": {
       const { reference } = description;
       const from = reference.kind === "module" ? [reference.module] : [];
-      return { ...bare, kind: "builtin", where: [...from, ...reference.path].join(".") };
+      return { ...defaults, kind: "builtin", where: [...from, ...reference.path].join(".") };
     }
     case "reference": {
       const { url, path } = description.record;
-      return { ...bare, kind: "reference", where: [url, ...path].join(" ") };
+      return { ...defaults, kind: "reference", where: [url, ...path].join(" ") };
     }
     case "bound":
-      return { ...bare, kind: "value", where: "bound function" };
+      return { ...defaults, kind: "value", where: "bound function" };
     case "perWorker":
-      return { ...bare, kind: "value", where: "per-worker value" };
+      return { ...defaults, kind: "value", where: "per-worker value" };
     case "source": {
       const { captures, located } = description;
       return {
@@ -262,7 +268,7 @@ function partOf({ target, description }: WrittenFunction): FunctionPart {
         captures: [
           ...captures.values.map((one) => ({
             name: one.label ?? one.name,
-            holds: kindOf(one.value),
+            holds: typeName(one.value),
           })),
           ...captures.recreated.map((one) => ({ name: one.name, holds: "made again" })),
         ],
@@ -271,7 +277,7 @@ function partOf({ target, description }: WrittenFunction): FunctionPart {
   }
 }
 
-function kindOf(value: unknown): string {
+function typeName(value: unknown): string {
   if (value === null || typeof value !== "object") return value === null ? "null" : typeof value;
   const name: unknown = (value as { constructor?: { name?: unknown } }).constructor?.name;
   return typeof name === "string" && name !== "" ? name : "object";

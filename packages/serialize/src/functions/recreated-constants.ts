@@ -11,21 +11,21 @@ import { serializeLimits } from "../limits.js";
 import { importedName, perWorkerFactory } from "./function-options.js";
 
 /** Values that were found to hold too many functions. */
-const tooLarge = new WeakSet<object>();
-let searches = 0;
+const oversizedValues = new WeakSet<object>();
+let activeSearchCount = 0;
 
 /** Runs `work` with detection of large libraries enabled. Used to retry after too many functions were captured. */
-export async function findingLarge<T>(work: () => Promise<T>): Promise<T> {
-  searches += 1;
+export async function withLibraryDetection<T>(work: () => Promise<T>): Promise<T> {
+  activeSearchCount += 1;
   try {
     return await work();
   } finally {
-    searches -= 1;
+    activeSearchCount -= 1;
   }
 }
 
 /** Returns a constant's initialiser if the constant must be recreated. */
-export function recreatedFrom(
+export function recreationInitializer(
   value: unknown,
   binding: Declaration | undefined,
 ): AnyNode | undefined {
@@ -45,26 +45,27 @@ function isCreatedByNode(value: unknown): boolean {
 
 /** Whether a value holds too many functions to copy. */
 export function isTooLarge(value: unknown): boolean {
-  if (!isHolder(value)) return false;
-  if (searches > 0 && !tooLarge.has(value) && hasTooManyObjects(value)) tooLarge.add(value);
-  return tooLarge.has(value);
+  if (!canHoldFunctions(value)) return false;
+  if (activeSearchCount > 0 && !oversizedValues.has(value) && hasTooManyFunctions(value))
+    oversizedValues.add(value);
+  return oversizedValues.has(value);
 }
 
-const isHolder = (value: unknown): value is object =>
+const canHoldFunctions = (value: unknown): value is object =>
   (typeof value === "object" && value !== null && !ArrayBuffer.isView(value)) ||
   typeof value === "function";
 
-function hasTooManyObjects(root: object): boolean {
+function hasTooManyFunctions(root: object): boolean {
   const seen = new Set<object>([root]);
-  let functions = 0;
+  let functionCount = 0;
   // The iteration also visits entries added during the loop.
   for (const holder of seen) {
-    if (typeof holder === "function") functions += 1;
-    if (functions > serializeLimits.capturedFunctions) return true;
+    if (typeof holder === "function") functionCount += 1;
+    if (functionCount > serializeLimits.capturedFunctions) return true;
     for (const key of Object.keys(holder)) {
       try {
         const value: unknown = Reflect.get(holder, key);
-        if (isHolder(value)) seen.add(value);
+        if (canHoldFunctions(value)) seen.add(value);
       } catch {
         // Ignore getters that throw.
       }
@@ -80,7 +81,7 @@ export function assertUnmodified(
   reached: ReachedFunction,
 ): void {
   const { around, script } = reached.located;
-  if (around[0] !== undefined && !isChanged(around[0], name)) return;
+  if (around[0] !== undefined && !mayBeMutated(around[0], name)) return;
   const sourceText = script.source.slice(start, end).replace(/\s+/g, " ");
   throw unsendableError(
     reached,
@@ -92,59 +93,59 @@ export function assertUnmodified(
   );
 }
 
-const changed = new WeakMap<AnyNode, Map<string, boolean>>();
+const mutationCache = new WeakMap<AnyNode, Map<string, boolean>>();
 
 /**
  * Whether the program may have mutated a constant: by a call whose result is unused, such as
  * `math.import(...)`, by an assignment, or by passing it to a function.
  */
-function isChanged(program: AnyNode, name: string): boolean {
-  const known = changed.get(program) ?? new Map<string, boolean>();
-  const answer = known.get(name) ?? changes(program, name, []);
-  changed.set(program, known.set(name, answer));
-  return answer;
+function mayBeMutated(program: AnyNode, name: string): boolean {
+  const resultsByName = mutationCache.get(program) ?? new Map<string, boolean>();
+  const result = resultsByName.get(name) ?? containsMutation(program, name, []);
+  mutationCache.set(program, resultsByName.set(name, result));
+  return result;
 }
 
-function changes(node: AnyNode, name: string, ancestors: readonly AnyNode[]): boolean {
-  if (node.type === "Identifier" && node.name === name) return changesAt(node, ancestors);
+function containsMutation(node: AnyNode, name: string, ancestors: readonly AnyNode[]): boolean {
+  if (node.type === "Identifier" && node.name === name) return isMutatingUse(node, ancestors);
   const inner = [...ancestors, node];
-  return childrenOf(node).some((child) => changes(child, name, inner));
+  return childrenOf(node).some((child) => containsMutation(child, name, inner));
 }
 
-function changesAt(identifier: AnyNode, ancestors: readonly AnyNode[]): boolean {
-  let at = identifier;
+function isMutatingUse(identifier: AnyNode, ancestors: readonly AnyNode[]): boolean {
+  let current = identifier;
   for (let index = ancestors.length - 1; index >= 0; index--) {
     const parent = ancestors[index] as AnyNode;
     switch (parent.type) {
       case "MemberExpression":
-        if (parent.object !== at) return at === identifier && parent.computed;
+        if (parent.object !== current) return current === identifier && parent.computed;
         break;
       case "CallExpression":
-        if (parent.callee !== at) return at === identifier;
+        if (parent.callee !== current) return current === identifier;
         break;
       case "ChainExpression":
       case "AwaitExpression":
         break;
       case "ExpressionStatement":
-        return at !== identifier;
+        return current !== identifier;
       case "VariableDeclarator":
-        return at === identifier && parent.init === at && parent.id.type === "Identifier";
+        return current === identifier && parent.init === current && parent.id.type === "Identifier";
       case "Property":
       case "PropertyDefinition":
       case "MethodDefinition":
-        return at === identifier && parent.value === at;
+        return current === identifier && parent.value === current;
       case "ExportSpecifier":
         return false;
       case "UnaryExpression":
         return parent.operator === "delete";
       case "AssignmentExpression":
-        return parent.left === at || at === identifier;
+        return parent.left === current || current === identifier;
       case "UpdateExpression":
         return true;
       default:
-        return at === identifier;
+        return current === identifier;
     }
-    at = parent;
+    current = parent;
   }
   return false;
 }

@@ -44,28 +44,28 @@ export function sourceCode(reached: ReachedFunction, name: string, fn?: object):
     throw unsendableError(reached, "SYNTAX", "its source cannot be parsed", "write it differently");
   }
   const { node } = parsed;
-  const isOfClass = isClass(node);
-  const strict = located.strict || isOfClass || parsed.place === "member";
+  const isClassNode = isClass(node);
+  const strict = located.strict || isClassNode || parsed.place === "member";
   const free = freeVariables(node, strict);
   rejectContextUse(reached, parsed, free);
   const self = free.outerThis.length === 0 ? undefined : capturedThis(reached, node, fn);
   const captures = resolveCaptures(reached, free);
   if (self !== undefined) captures.values.push(self);
-  const parent = heritage(node);
+  const parent = superClassRange(node);
   if (parent !== undefined) {
     captures.values.push({ name: shippedNames.parent, value: Object.getPrototypeOf(fn) });
   }
-  const within = [
-    ...originalLines(located, parsed),
+  const innerReplacements = [
+    ...linePaddings(located, parsed),
     ...free.importMeta.map((range) => replacement(range, shippedNames.meta)),
     ...free.outerThis.map((range) => replacement(range, self?.name ?? "this")),
     ...resolvedImports(located, free),
     ...sharedUses(captures, free),
   ];
-  const whole = parent === undefined ? [] : [replacement(parent, shippedNames.parent)];
+  const parentReplacements = parent === undefined ? [] : [replacement(parent, shippedNames.parent)];
   const text = applyReplacements(located.text, parsed.offset, [
-    ...outsideOf(parent, within),
-    ...whole,
+    ...dropReplacementsIn(parent, innerReplacements),
+    ...parentReplacements,
   ]);
   const original = originalPosition(located.script, located.place);
   const { line, column } = original ?? located.place;
@@ -77,7 +77,7 @@ export function sourceCode(reached: ReachedFunction, name: string, fn?: object):
     column,
     mapped: original !== undefined,
     strict,
-    isClass: isOfClass,
+    isClass: isClassNode,
     usesThis: free.usesOwnThis,
     usesMeta: text.includes(shippedNames.meta),
     imports: captures.imports,
@@ -94,35 +94,39 @@ function rejectContextUse(
   parsed: ParsedFunction,
   free: FreeVariables,
 ): void {
-  const no = (code: ShipErrorCode, what: string, hint: string) => {
+  const reject = (code: ShipErrorCode, what: string, hint: string) => {
     throw unsendableError(reached, code, what, hint);
   };
   if (parsed.place === "getter" || parsed.place === "setter") {
-    no("ACCESSOR", `it is a property ${parsed.place}`, "wrap it: (object) => object.property");
+    reject("ACCESSOR", `it is a property ${parsed.place}`, "wrap it: (object) => object.property");
   }
   const [privateName] = free.privateNames;
   if (privateName !== undefined || parsed.key?.node.type === "PrivateIdentifier") {
     const name = privateName ?? reached.located.text.split("(")[0];
-    no(
+    reject(
       "PRIVATE_SCOPE",
       `it uses the private name ${name} of the class around it, which exists only inside the class`,
       "export the class from a module and call a method of it in the function",
     );
   }
   if (free.usesEval) {
-    no("EVAL", "it calls eval(), so the variables it uses are unknown", "call new Function(...)");
+    reject(
+      "EVAL",
+      "it calls eval(), so the variables it uses are unknown",
+      "call new Function(...)",
+    );
   }
   if (free.usesSuper) {
-    no("SUPER", "it uses 'super'", "export its class from a module and wrap the call");
+    reject("SUPER", "it uses 'super'", "export its class from a module and wrap the call");
   }
-  const outer = free.usesOuterArguments
+  const outerKeyword = free.usesOuterArguments
     ? "arguments"
     : free.usesOuterNewTarget
       ? "new.target"
       : undefined;
-  if (outer !== undefined) {
-    const hint = `assign what it needs of '${outer}' to a const first, and use that`;
-    no("LEXICAL_THIS", `the arrow function uses '${outer}' of the code around it`, hint);
+  if (outerKeyword !== undefined) {
+    const hint = `assign what it needs of '${outerKeyword}' to a const first, and use that`;
+    reject("LEXICAL_THIS", `the arrow function uses '${outerKeyword}' of the code around it`, hint);
   }
 }
 
@@ -154,7 +158,7 @@ function unusedName(text: string): string {
 }
 
 /** Returns the range of a class's `extends` expression, unless it is `null`. */
-function heritage(node: AnyNode): Range | undefined {
+function superClassRange(node: AnyNode): Range | undefined {
   const superClass = isClass(node) ? node.superClass : undefined;
   const isNull = superClass?.type === "Literal" && superClass.value === null;
   return isNull ? undefined : (superClass ?? undefined);
@@ -171,8 +175,10 @@ function resolvedImports({ url }: LocatedFunction, free: FreeVariables): Replace
   return free.dynamicImports.flatMap((range) => {
     const { specifier } = range;
     const resolved = resolveSpecifier(specifier, url);
-    const usual = /^\.{1,2}\//.test(specifier) ? new URL(specifier, url).href : specifier;
-    return resolved === usual ? [] : [replacement(range, JSON.stringify(resolved))];
+    const defaultResolution = /^\.{1,2}\//.test(specifier)
+      ? new URL(specifier, url).href
+      : specifier;
+    return resolved === defaultResolution ? [] : [replacement(range, JSON.stringify(resolved))];
   });
 }
 
@@ -181,14 +187,14 @@ function sharedUses(captures: Captures, free: FreeVariables): Replacement[] {
   const names = captures.values.filter(({ shared }) => shared).map(({ name }) => name);
   return names.flatMap((name) =>
     (free.uses.get(name) ?? []).map((range) => {
-      const held = `${name}.${shippedNames.held}`;
-      return replacement(range, range.shorthand ? `${name}:${held}` : held);
+      const access = `${name}.${shippedNames.held}`;
+      return replacement(range, range.shorthand ? `${name}:${access}` : access);
     }),
   );
 }
 
 /** Drops the replacements inside a range that is itself replaced. */
-function outsideOf(
+function dropReplacementsIn(
   range: Range | undefined,
   replacements: readonly Replacement[],
 ): readonly Replacement[] {
@@ -205,8 +211,8 @@ function applyReplacements(
 ): string {
   let result = text;
   const ordered = [...replacements].sort((a, b) => b.start - a.start || b.end - a.end);
-  for (const { start, end, text: other } of ordered) {
-    const padded = other.padEnd(end - start);
+  for (const { start, end, text: newText } of ordered) {
+    const padded = newText.padEnd(end - start);
     result = `${result.slice(0, start - offset)}${padded}${result.slice(end - offset)}`;
   }
   return result;
@@ -243,47 +249,47 @@ const maxPadding = 200;
  * loaders such as tsx put a whole module on one line. Whitespace is inserted only where the grammar ignores
  * it.
  */
-function originalLines(located: LocatedFunction, parsed: ParsedFunction): Replacement[] {
+function linePaddings(located: LocatedFunction, parsed: ParsedFunction): Replacement[] {
   const { script, text, place } = located;
   const start = originalPosition(script, place);
   if (start === undefined) return [];
   const spaces: Replacement[] = [];
-  const currentPath = { ...place };
-  const at = { ...start };
-  let copied = 0;
+  const scriptPosition = { ...place };
+  const outputPosition = { ...start };
+  let consumedLength = 0;
   for (const [position, mayBreak] of whitespacePositions(parsed)) {
-    const passed = text.slice(copied, position);
-    advance(currentPath, passed);
-    advance(at, passed);
-    copied = position;
-    const wanted = originalPosition(script, currentPath);
-    const space = wanted === undefined ? "" : spaceTo(at, wanted, mayBreak);
+    const consumedText = text.slice(consumedLength, position);
+    advance(scriptPosition, consumedText);
+    advance(outputPosition, consumedText);
+    consumedLength = position;
+    const target = originalPosition(script, scriptPosition);
+    const space = target === undefined ? "" : whitespaceTo(outputPosition, target, mayBreak);
     if (space === "") continue;
     const offset = position + parsed.offset;
     spaces.push({ start: offset, end: offset, text: space });
-    advance(at, space);
+    advance(outputPosition, space);
   }
   return spaces;
 }
 
 /** Offsets into the function's text, and whether a line break is harmless there. */
 function whitespacePositions(parsed: ParsedFunction): (readonly [position: number, boolean])[] {
-  const found = new Map<number, boolean>();
+  const positions = new Map<number, boolean>();
   const visit = (node: AnyNode) => {
-    for (const { start } of breakable(node)) found.set(start - parsed.offset, true);
+    for (const { start } of breakableChildren(node)) positions.set(start - parsed.offset, true);
     for (const child of childrenOf(node)) {
       const position = child.start - parsed.offset;
       const call = child.type === "CallExpression" || child.type === "NewExpression";
-      if (call && !found.has(position)) found.set(position, false);
+      if (call && !positions.has(position)) positions.set(position, false);
       visit(child);
     }
   };
   visit(parsed.node);
-  return [...found].filter(([position]) => position > 0).sort(([a], [b]) => a - b);
+  return [...positions].filter(([position]) => position > 0).sort(([a], [b]) => a - b);
 }
 
 /** Children in front of which a line break cannot change the meaning. */
-function breakable(node: AnyNode): readonly AnyNode[] {
+function breakableChildren(node: AnyNode): readonly AnyNode[] {
   switch (node.type) {
     case "BlockStatement":
     case "StaticBlock":
@@ -304,20 +310,22 @@ function breakable(node: AnyNode): readonly AnyNode[] {
   }
 }
 
-function advance(at: { line: number; column: number }, passed: string): void {
-  const last = passed.lastIndexOf("\n");
-  if (last < 0) at.column += passed.length;
+function advance(outputPosition: { line: number; column: number }, consumedText: string): void {
+  const last = consumedText.lastIndexOf("\n");
+  if (last < 0) outputPosition.column += consumedText.length;
   else {
-    at.line += passed.split("\n").length - 1;
-    at.column = passed.length - last - 1;
+    outputPosition.line += consumedText.split("\n").length - 1;
+    outputPosition.column = consumedText.length - last - 1;
   }
 }
 
-function spaceTo(at: Position, wanted: Position, mayBreak: boolean): string {
-  if (wanted.line > at.line && mayBreak) {
-    const column = Math.min(wanted.column, maxPadding);
-    return "\n".repeat(wanted.line - at.line) + " ".repeat(column);
+function whitespaceTo(outputPosition: Position, target: Position, mayBreak: boolean): string {
+  if (target.line > outputPosition.line && mayBreak) {
+    const column = Math.min(target.column, maxPadding);
+    return "\n".repeat(target.line - outputPosition.line) + " ".repeat(column);
   }
-  const missing = wanted.column - at.column;
-  return wanted.line === at.line && missing > 0 && missing <= maxPadding ? " ".repeat(missing) : "";
+  const missing = target.column - outputPosition.column;
+  return target.line === outputPosition.line && missing > 0 && missing <= maxPadding
+    ? " ".repeat(missing)
+    : "";
 }

@@ -1,7 +1,7 @@
 // Edits stored packed values without loading their code, for projects that have moved and modules that have
 // been edited.
-import { localUrl, ourModuleDefining } from "../modules/installed-here.js";
-import { firstSeenHash, withoutOurVersion } from "../modules/versions.js";
+import { findAcmeModule, localUrl } from "../modules/installed-here.js";
+import { firstSeenHash, pinAcmeVersion } from "../modules/versions.js";
 import {
   mark,
   packGraph,
@@ -37,10 +37,10 @@ export function mapTexts(frames: Frames, replace: (text: string) => string): Fra
     return items;
   };
   const document = unpackDocument(frames[0]);
-  const first = document.plain
+  const documentFrame = document.plain
     ? packPlain(visit(document.value))
     : packGraph({ ...document, root: visit(document.root), table: document.table.map(visit) });
-  return [first, ...frames.slice(1)];
+  return [documentFrame, ...frames.slice(1)];
 }
 
 /**
@@ -58,8 +58,8 @@ export function withCurrentModules(frames: Frames): Frames {
   const nodeAt = (at: number) => document.table[at] as Node;
   // The list of modules is the last entry.
   const functions = document.functions.filter((at) => nodeAt(at)[1] !== tag.modules);
-  const left = document.functions.length - functions.length;
-  const table = document.table.slice(0, document.table.length - left);
+  const removedCount = document.functions.length - functions.length;
+  const table = document.table.slice(0, document.table.length - removedCount);
   for (const at of functions.filter((one) => nodeAt(one)[1] === tag.moduleRef)) {
     const record = nodeAt(at)[2] as ReferenceRecord;
     const url = localUrl(record.url);
@@ -97,9 +97,9 @@ export function relocate(stored: Frames, from: string, move?: (text: string) => 
   const table = [...document.table] as Node[];
   for (const at of document.functions) {
     const node = table[at] as Node;
-    if (node[1] === tag.modules) table[at] = node.with(3, (node[3] as []).map(withoutOurVersion));
+    if (node[1] === tag.modules) table[at] = node.with(3, (node[3] as []).map(pinAcmeVersion));
     const record = node[2] as ReferenceRecord;
-    const url = node[1] === tag.moduleRef && ourModuleDefining(record.url, record.path[0], from);
+    const url = node[1] === tag.moduleRef && findAcmeModule(record.url, record.path[0], from);
     if (url) table[at] = node.with(2, { ...record, url, sha256: firstSeenHash(url) ?? null });
   }
   return [packGraph({ ...document, table }), ...frames.slice(1)];
@@ -120,12 +120,12 @@ export function relocate(stored: Frames, from: string, move?: (text: string) => 
 export function boundArgument(frames: Frames, exported: string): Frames | undefined {
   const document = unpackDocument(frames[0]);
   if (document.plain) return undefined;
-  const entry = (node: unknown): Node => {
+  const resolveNode = (node: unknown): Node => {
     const list = Array.isArray(node) ? node : [];
     return list[1] === tag.ref ? (document.table[list[2] as number] as Node) : list;
   };
-  const [, kind, target, , ...bound] = entry(document.root);
-  const [, targetKind, record] = entry(target);
+  const [, kind, target, , ...bound] = resolveNode(document.root);
+  const [, targetKind, record] = resolveNode(target);
   if (kind !== tag.bound || targetKind !== tag.moduleRef || bound.length !== 1) return undefined;
   if ((record as ReferenceRecord).path.join() !== exported) return undefined;
   return [packGraph({ ...document, root: bound[0], functions: [] }), ...frames.slice(1)];

@@ -6,10 +6,10 @@ import { isObjectPrototype } from "../inspect/builtins.js";
 import { functionName } from "../inspect/inspector.js";
 import { isPromise, type MaybePromise, whenReady } from "../maybe-promise.js";
 import {
+  classifySpecifiers,
   importsOf,
   type ModuleNames,
   type NeededModules,
-  namedModules,
   neededModules,
   specifiersIn,
 } from "../modules/versions.js";
@@ -75,11 +75,11 @@ export function writeFunctions(
     }
     memo.set(target, description);
     written.functions.push({ target, description });
-    write(encoder, next, description);
+    writeEntry(encoder, next, description);
   };
   const describe = ({ target, path }: PendingFunction): MaybePromise<Description> => {
-    const known = memo.get(target);
-    if (known !== undefined) return known;
+    const cached = memo.get(target);
+    if (cached !== undefined) return cached;
     const described = whenReady(snapshot?.descriptionOf(target), (taken) => {
       return taken ?? describeFunction(target, describePath(path));
     });
@@ -88,27 +88,27 @@ export function writeFunctions(
     );
   };
   // Iterate instead of recursing, because a document may have thousands of functions.
-  const goOn = (): MaybePromise<WrittenFunctions> => {
+  const writePending = (): MaybePromise<WrittenFunctions> => {
     for (let next = encoder.pending.shift(); next !== undefined; next = encoder.pending.shift()) {
       const described = describe(next);
-      if (isPromise(described)) return waitAndGoOn(next, described);
+      if (isPromise(described)) return awaitAndContinue(next, described);
       add(next, described);
     }
     return written;
   };
-  const waitAndGoOn = async (next: PendingFunction, described: Promise<Description>) => {
+  const awaitAndContinue = async (next: PendingFunction, described: Promise<Description>) => {
     memo.set(next.target, described);
     add(next, await described);
-    return goOn();
+    return writePending();
   };
-  return goOn();
+  return writePending();
 }
 
 /** Whether the packed value is a single function with no captured values or properties. */
 export function isWithoutState(functions: readonly WrittenFunction[]): boolean {
-  const [only] = functions;
-  if (functions.length !== 1 || only === undefined) return false;
-  const { description, target } = only;
+  const [first] = functions;
+  if (functions.length !== 1 || first === undefined) return false;
+  const { description, target } = first;
   if (description.kind === "reference" || description.kind === "builtin") return true;
   if (description.kind !== "source" || hasOwnState(target)) return false;
   const { values, recreated } = description.captures;
@@ -118,8 +118,9 @@ export function isWithoutState(functions: readonly WrittenFunction[]): boolean {
 /** Whether a function or its prototype has enumerable properties, which could change between sends. */
 export function hasOwnState(fn: object): boolean {
   const prototype: unknown = Object.getOwnPropertyDescriptor(fn, "prototype")?.value;
-  const added = typeof prototype === "object" && prototype !== null ? Object.keys(prototype) : [];
-  return Object.keys(fn).length > 0 || added.length > 0;
+  const prototypeKeys =
+    typeof prototype === "object" && prototype !== null ? Object.keys(prototype) : [];
+  return Object.keys(fn).length > 0 || prototypeKeys.length > 0;
 }
 
 const identities = new WeakMap<object, string | null>();
@@ -137,58 +138,62 @@ interface IdentityOptions extends Pick<EncodeOptions, "snapshot"> {
 function withIdentity(
   target: object,
   description: Description,
-  walk: IdentityOptions,
+  options: IdentityOptions,
 ): MaybePromise<Description> {
   if (description.kind === "perWorker") {
-    const identity = identityOf(description.factory, { ...walk, isFactory: true });
+    const identity = contentIdentity(description.factory, { ...options, isFactory: true });
     return whenReady(identity, (key) => ({ ...description, key }));
   }
   if (description.kind !== "source" || !description.record.isClass) return description;
   const { record } = description;
-  const identified = (classId: string | null) => ({
+  const withClassId = (classId: string | null) => ({
     ...description,
     record: { ...record, classId },
   });
-  const received = receivedIdentity(target);
-  if (received !== undefined) return identified(received);
+  const receivedId = receivedIdentity(target);
+  if (receivedId !== undefined) return withClassId(receivedId);
   const location = `${record.url}:${record.line}:${record.column}`;
-  return whenReady(identityOf(target, walk), (version) =>
-    identified(version === null ? null : localIdentity(target, location, version)),
+  return whenReady(contentIdentity(target, options), (version) =>
+    withClassId(version === null ? null : localIdentity(target, location, version)),
   );
 }
 
-function identityOf(
+function contentIdentity(
   target: object,
   { snapshot, path, isFactory = false }: IdentityOptions,
 ): MaybePromise<string | null> {
-  const known = identities.get(target);
-  if (known !== undefined) return known;
+  const cached = identities.get(target);
+  if (cached !== undefined) return cached;
   const encoder = new GraphEncoder({ snapshot });
   const root = encoder.functionNode(target, path);
-  const keep = (identity: string | null) => {
+  const cacheIdentity = (identity: string | null) => {
     identities.set(target, identity);
     return identity;
   };
   // Ignore serialization errors here. The outer encoder will hit them too, and report the full path.
-  const unknown = (error: unknown) => {
+  const handleError = (error: unknown) => {
     // Rethrow CAPTURE_SIZE at once, because reaching that limit a second time would be slow.
     if (!(error instanceof FunctionShipError) || error.code === "CAPTURE_SIZE") throw error;
-    return keep(null);
+    return cacheIdentity(null);
   };
   try {
     const writing = writeFunctions(encoder, { snapshot, identify: false });
-    const identified = whenReady(writing, ({ functions }) => {
+    const result = whenReady(writing, ({ functions }) => {
       const identity = hashFrames(encoder.finish([], root).frames);
       // Do not cache a stateful class, whose captures and static fields may change.
-      return isFactory || isWithoutState(functions) ? keep(identity) : identity;
+      return isFactory || isWithoutState(functions) ? cacheIdentity(identity) : identity;
     });
-    return isPromise(identified) ? identified.catch(unknown) : identified;
+    return isPromise(result) ? result.catch(handleError) : result;
   } catch (error) {
-    return unknown(error);
+    return handleError(error);
   }
 }
 
-function write(encoder: GraphEncoder, pending: PendingFunction, description: Description): void {
+function writeEntry(
+  encoder: GraphEncoder,
+  pending: PendingFunction,
+  description: Description,
+): void {
   const { index, path } = pending;
   switch (description.kind) {
     case "builtin":
@@ -201,12 +206,12 @@ function write(encoder: GraphEncoder, pending: PendingFunction, description: Des
       const { target, self, args } = description;
       const node: unknown[] = [mark, tag.bound, null, null, ...args.map(() => null)];
       encoder.fill(index, node);
-      const put = (at: number, value: unknown, phrase: string) =>
-        encoder.put(node as never, at, value, [...path, { phrase }]);
-      put(2, target, "bound function");
-      put(3, self, "bound this");
+      const encodeAt = (at: number, value: unknown, phrase: string) =>
+        encoder.encodeInto(node as never, at, value, [...path, { phrase }]);
+      encodeAt(2, target, "bound function");
+      encodeAt(3, self, "bound this");
       args.forEach((value, at) => {
-        put(4 + at, value, `bound argument ${at}`);
+        encodeAt(4 + at, value, `bound argument ${at}`);
       });
       return;
     }
@@ -214,7 +219,7 @@ function write(encoder: GraphEncoder, pending: PendingFunction, description: Des
       const node: unknown[] = [mark, tag.perWorker, description.key, null];
       encoder.fill(index, node);
       const step = { phrase: "per-worker factory" };
-      encoder.put(node as never, 3, description.factory, [...path, step]);
+      encoder.encodeInto(node as never, 3, description.factory, [...path, step]);
       return;
     }
     case "source":
@@ -239,9 +244,11 @@ function writeSource(
   encoder.fill(index, node);
   writeCaptures(encoder, captured, description, currentPath);
   // For a class, send only the current static fields. Its methods are part of the source.
-  const own = ownEntries(target, (key) => intrinsicKeys.has(key));
-  const shipped = record.isClass ? own.filter(({ enumerable }) => enumerable) : own;
-  node[4] = writeBag(encoder, shipped, currentPath);
+  const properties = ownEntries(target, (key) => intrinsicKeys.has(key));
+  const sentProperties = record.isClass
+    ? properties.filter(({ enumerable }) => enumerable)
+    : properties;
+  node[4] = writeBag(encoder, sentProperties, currentPath);
   node[5] = writePrototype(encoder, target, record.isClass, currentPath);
 }
 
@@ -254,18 +261,23 @@ function writeCaptures(
   for (const { name, value, shared, label } of captures.values) {
     const at = captured.push(name, null) - 1;
     const phrase = label === undefined ? `captured variable '${name}'` : `its '${label}'`;
-    const held = shared === undefined ? value : sharedHolder(encoder, shared, value);
-    encoder.put(captured as never, at, held, [...currentPath, { phrase }]);
+    const sentValue = shared === undefined ? value : sharedHolder(encoder, shared, value);
+    encoder.encodeInto(captured as never, at, sentValue, [...currentPath, { phrase }]);
   }
   for (const { name, initialiser } of captures.recreated) {
     const path = [...currentPath, { phrase: `initialiser of '${name}'` }];
     const initializerText = located.script.source.slice(initialiser.start, initialiser.end);
-    const inside = { ...located, text: `() => (${initializerText}\n)` };
-    const code = sourceCode({ located: inside, path: describePath(path) }, "");
-    const inner: unknown[] = [];
-    const source = [mark, tag.source, code.record, inner, null, null];
+    const initializerFunction = { ...located, text: `() => (${initializerText}\n)` };
+    const code = sourceCode({ located: initializerFunction, path: describePath(path) }, "");
+    const innerCaptures: unknown[] = [];
+    const source = [mark, tag.source, code.record, innerCaptures, null, null];
     captured.push(name, encoder.addEntry([mark, tag.recreate, encoder.addEntry(source)]));
-    writeCaptures(encoder, inner, { captures: code.captures, located: inside }, path);
+    writeCaptures(
+      encoder,
+      innerCaptures,
+      { captures: code.captures, located: initializerFunction },
+      path,
+    );
   }
 }
 
@@ -286,25 +298,25 @@ function writePrototype(
 ): unknown {
   const prototype: unknown = Object.getOwnPropertyDescriptor(target, "prototype")?.value;
   if (typeof prototype !== "object" || prototype === null) return null;
-  const added = ownEntries(prototype, (key) => key === "constructor");
-  const entries = added.filter(({ enumerable }) => enumerable);
-  const parent = isClass ? undefined : parentOf(target, prototype);
+  const prototypeEntries = ownEntries(prototype, (key) => key === "constructor");
+  const entries = prototypeEntries.filter(({ enumerable }) => enumerable);
+  const parent = isClass ? undefined : findInheritance(target, prototype);
   if (entries.length === 0 && parent === undefined) return null;
   const node: unknown[] = [null, null];
   node[0] = writeBag(encoder, entries, currentPath);
   if (parent !== undefined) {
-    encoder.put(node as never, 1, parent, [...currentPath, { phrase: "its prototype" }]);
+    encoder.encodeInto(node as never, 1, parent, [...currentPath, { phrase: "its prototype" }]);
   }
   return node;
 }
 
-const ofGenerators: ReadonlySet<string> = new Set(["Generator", "AsyncGenerator"]);
+const generatorTags: ReadonlySet<string> = new Set(["Generator", "AsyncGenerator"]);
 
 /** Returns the parent of a constructor function, as set by hand, by util.inherits() or by a compiler. */
-function parentOf(target: object, prototype: object): Inheritance | undefined {
+function findInheritance(target: object, prototype: object): Inheritance | undefined {
   const parent = Object.getPrototypeOf(prototype) as object | null;
-  const ofGenerator = parent !== null && ofGenerators.has(Reflect.get(parent, Symbol.toStringTag));
-  if (isObjectPrototype(parent) || ofGenerator) return undefined;
+  const isGenerator = parent !== null && generatorTags.has(Reflect.get(parent, Symbol.toStringTag));
+  if (isObjectPrototype(parent) || isGenerator) return undefined;
   const base: unknown = parent && Object.getOwnPropertyDescriptor(parent, "constructor")?.value;
   // Refer to a parent prototype through its constructor if possible, because a copy would break
   // `instanceof`.
@@ -319,7 +331,7 @@ function writeBag(
 ): unknown {
   if (entries.length === 0) return null;
   const holder: Container = {};
-  encoder.walkBy(currentPath, () => {
+  encoder.walkWithPath(currentPath, () => {
     holder.bag = encodeBag(encoder, entries, 0);
   });
   return holder.bag;
@@ -334,21 +346,26 @@ export function writeModules(encoder: GraphEncoder): void {
 
 /** Returns the modules that a document's functions import, directly or indirectly. */
 export function modulesIn(encoder: Pick<GraphEncoder, "functionEntries">): NeededModules {
-  const named = encoder.functionEntries().map((node) => modulesOf(node as readonly unknown[]));
+  const moduleNames = encoder
+    .functionEntries()
+    .map((node) => modulesUsedBy(node as readonly unknown[]));
   return neededModules({
-    urls: [...new Set(named.flatMap(({ urls }) => urls))],
-    packages: [...new Set(named.flatMap(({ packages }) => packages))],
+    urls: [...new Set(moduleNames.flatMap(({ urls }) => urls))],
+    packages: [...new Set(moduleNames.flatMap(({ packages }) => packages))],
   });
 }
 
-function modulesOf(node: readonly unknown[]): ModuleNames {
+function modulesUsedBy(node: readonly unknown[]): ModuleNames {
   if (node[1] === tag.moduleRef) {
     const { url } = node[2] as ReferenceRecord;
     // List only the module's imports, because the record already has the hash of its own file.
-    const own = namedModules([url], url);
-    return own.packages.length > 0 ? own : importsOf(url);
+    const ownModules = classifySpecifiers([url], url);
+    return ownModules.packages.length > 0 ? ownModules : importsOf(url);
   }
   if (node[1] !== tag.source) return { urls: [], packages: [] };
   const { url, imports, text } = node[2] as SourceRecord;
-  return namedModules([...imports.map(({ specifier }) => specifier), ...specifiersIn(text)], url);
+  return classifySpecifiers(
+    [...imports.map(({ specifier }) => specifier), ...specifiersIn(text)],
+    url,
+  );
 }

@@ -23,7 +23,7 @@ const shallowTags: ReadonlyMap<string, string> = new Map([
   ["Navigator", "navigator"],
 ]);
 // These warn when read, or are other names of the global object.
-const unreadGlobals = new Set(["localStorage", "sessionStorage", "global", ...shallowGlobals]);
+const skippedGlobals = new Set(["localStorage", "sessionStorage", "global", ...shallowGlobals]);
 const globalDepth = 3;
 
 let table: Map<unknown, BuiltinReference> | undefined;
@@ -37,19 +37,19 @@ export function builtinReference(value: unknown): BuiltinReference | undefined {
   if (value === null || (typeof value !== "object" && typeof value !== "function")) {
     return undefined;
   }
-  table ??= globals(globalThis);
-  const known = table.get(value);
-  if (known !== undefined) return known;
+  table ??= indexGlobals(globalThis);
+  const reference = table.get(value);
+  if (reference !== undefined) return reference;
   if (indexLoadedModules(table) && table.has(value)) return table.get(value);
   return lazyGlobal(value) ?? realmReference(value);
 }
 
 function realmReference(value: object): BuiltinReference | undefined {
-  const realm = otherRealm(value);
+  const realm = foreignRealmGlobal(value);
   if (realm === undefined) return undefined;
-  const known = realmTables.get(realm) ?? globals(realm);
-  realmTables.set(realm, known);
-  return known.get(value);
+  const realmTable = realmTables.get(realm) ?? indexGlobals(realm);
+  realmTables.set(realm, realmTable);
+  return realmTable.get(value);
 }
 
 /** Resolves a reference to a global in the current realm. */
@@ -65,82 +65,87 @@ function lazyGlobal(value: object): BuiltinReference | undefined {
     typeof value === "function" ? value.name : Reflect.get(value, Symbol.toStringTag);
   if (typeof label !== "string") return undefined;
   const name = shallowTags.get(label) ?? label;
-  if (!globalNames.has(name) || unreadGlobals.has(name)) return undefined;
+  if (!globalNames.has(name) || skippedGlobals.has(name)) return undefined;
   return Reflect.get(globalThis, name) === value ? { kind: "global", path: [name] } : undefined;
 }
 
-function globals(realm: object): Map<unknown, BuiltinReference> {
-  const found = new Map<unknown, BuiltinReference>();
+function indexGlobals(realm: object): Map<unknown, BuiltinReference> {
+  const references = new Map<unknown, BuiltinReference>();
   for (const name of globalNames) {
-    if (unreadGlobals.has(name)) continue;
+    if (skippedGlobals.has(name)) continue;
     const property = Object.getOwnPropertyDescriptor(realm, name);
-    if (property !== undefined && "value" in property) addGlobal(found, property.value, [name]);
+    if (property !== undefined && "value" in property)
+      addGlobal(references, property.value, [name]);
   }
   for (const name of shallowGlobals) {
     const value: unknown = Reflect.get(realm, name);
-    if (value !== undefined) found.set(value, { kind: "global", path: [name] });
+    if (value !== undefined) references.set(value, { kind: "global", path: [name] });
   }
   // Send the environment by reference, because a copy would leak this machine's secrets.
-  const { process: itsProcess } = realm as Partial<typeof globalThis>;
-  found.set(itsProcess?.env, { kind: "global", path: ["process", "env"] });
-  return found;
+  const { process: realmProcess } = realm as Partial<typeof globalThis>;
+  references.set(realmProcess?.env, { kind: "global", path: ["process", "env"] });
+  return references;
 }
 
-function addGlobal(found: Map<unknown, BuiltinReference>, value: unknown, path: string[]): void {
-  if (!isReference(value) || found.has(value)) return;
-  found.set(value, { kind: "global", path });
+function addGlobal(
+  references: Map<unknown, BuiltinReference>,
+  value: unknown,
+  path: string[],
+): void {
+  if (!isReference(value) || references.has(value)) return;
+  references.set(value, { kind: "global", path });
   if (path.length > globalDepth) return;
   for (const key of Object.getOwnPropertyNames(value)) {
     const property = Object.getOwnPropertyDescriptor(value, key);
     if (property !== undefined && "value" in property) {
-      addGlobal(found, property.value, [...path, key]);
+      addGlobal(references, property.value, [...path, key]);
     }
   }
 }
 
 // Modules are indexed as the program loads them; loading more of them just to look would cost
 // tens of milliseconds and may print warnings.
-function indexLoadedModules(found: Map<unknown, BuiltinReference>): boolean {
+function indexLoadedModules(references: Map<unknown, BuiltinReference>): boolean {
   const internals = process as unknown as ProcessInternals;
   const list = internals.moduleLoadList ?? [];
   if (list.length === indexedUpTo) return false;
   indexedUpTo = list.length;
   const loaded = new Set(list);
-  let grew = false;
+  let hasGrown = false;
   for (const name of builtinModules) {
     if (name.startsWith("_") || indexedModules.has(name)) continue;
     if (loaded.size > 0 && !loaded.has(`NativeModule ${name}`)) continue;
     indexedModules.add(name);
-    grew = addModule(found, `node:${name}`, internals.getBuiltinModule(name)) || grew;
+    hasGrown = addModule(references, `node:${name}`, internals.getBuiltinModule(name)) || hasGrown;
   }
-  return grew;
+  return hasGrown;
 }
 
 function addModule(
-  found: Map<unknown, BuiltinReference>,
+  references: Map<unknown, BuiltinReference>,
   module: string,
   exported: unknown,
 ): boolean {
   if (!isReference(exported)) return false;
-  if (!found.has(exported)) found.set(exported, { kind: "module", module, path: [] });
-  addExports(found, exported, { kind: "module", module, path: [] });
+  if (!references.has(exported)) references.set(exported, { kind: "module", module, path: [] });
+  addExports(references, exported, { kind: "module", module, path: [] });
   return true;
 }
 
 // Also indexes one level below the exports, for objects such as util.types, path.win32 and fs.promises.
 function addExports(
-  found: Map<unknown, BuiltinReference>,
+  references: Map<unknown, BuiltinReference>,
   exported: object,
-  at: BuiltinReference & { kind: "module" },
+  parent: BuiltinReference & { kind: "module" },
 ): void {
   for (const key of Object.keys(exported)) {
     const property = Object.getOwnPropertyDescriptor(exported, key);
     const value: unknown = key === "promises" ? Reflect.get(exported, key) : property?.value;
-    if (!isReference(value) || found.has(value)) continue;
-    const reference = { ...at, path: [...at.path, key] };
-    found.set(value, reference);
+    if (!isReference(value) || references.has(value)) continue;
+    const reference = { ...parent, path: [...parent.path, key] };
+    references.set(value, reference);
     const isTable = typeof value === "object" && Object.getPrototypeOf(value) === Object.prototype;
-    if (isTable && at.path.length === 0) addExports(found, value, reference);
+    if (isTable && parent.path.length === 0) addExports(references, value, reference);
   }
 }
 
@@ -165,19 +170,19 @@ export function isObjectPrototype(prototype: unknown): boolean {
 }
 
 /** Returns the `globalThis` of a value's realm, or undefined for the current realm. */
-function otherRealm(value: object): object | undefined {
+function foreignRealmGlobal(value: object): object | undefined {
   let root: object = value;
   for (let at: object | null = value; at !== null; at = Object.getPrototypeOf(at)) root = at;
   if (root === Object.prototype || !isObjectPrototype(root)) return undefined;
-  if (!realmGlobals.has(root)) realmGlobals.set(root, globalOf(root));
+  if (!realmGlobals.has(root)) realmGlobals.set(root, findRealmGlobal(root));
   return realmGlobals.get(root);
 }
 
-function globalOf(objectPrototype: object): object | undefined {
+function findRealmGlobal(objectPrototype: object): object | undefined {
   try {
     const makeFunction = objectPrototype.constructor.constructor as FunctionConstructor;
-    const found = makeFunction("return globalThis")() as object;
-    return found === globalThis ? undefined : found;
+    const realmGlobal = makeFunction("return globalThis")() as object;
+    return realmGlobal === globalThis ? undefined : realmGlobal;
   } catch {
     // The realm may forbid generating code from strings.
     return undefined;
@@ -185,7 +190,7 @@ function globalOf(objectPrototype: object): object | undefined {
 }
 
 // These lists are deliberately fixed: any other global is assumed to come from the user's program.
-const language = `Infinity NaN undefined globalThis eval isFinite isNaN parseFloat parseInt decodeURI
+const languageGlobals = `Infinity NaN undefined globalThis eval isFinite isNaN parseFloat parseInt decodeURI
 decodeURIComponent encodeURI encodeURIComponent escape unescape AggregateError Array ArrayBuffer
 AsyncDisposableStack AsyncIterator BigInt BigInt64Array BigUint64Array Boolean DataView Date
 DisposableStack Error EvalError FinalizationRegistry Float16Array Float32Array Float64Array Function
@@ -194,7 +199,7 @@ RegExp Set SharedArrayBuffer String SuppressedError Symbol SyntaxError Temporal 
 Uint16Array Uint32Array Uint8Array Uint8ClampedArray WeakMap WeakRef WeakSet Atomics Intl JSON Math
 Reflect WebAssembly`;
 
-const node = `global process Buffer console queueMicrotask structuredClone atob btoa setTimeout
+const nodeGlobals = `global process Buffer console queueMicrotask structuredClone atob btoa setTimeout
 setInterval setImmediate clearTimeout clearInterval clearImmediate fetch crypto performance navigator
 localStorage sessionStorage Storage AbortController AbortSignal Blob BroadcastChannel ByteLengthQueuingStrategy
 CloseEvent CompressionStream CountQueuingStrategy Crypto CryptoKey CustomEvent DecompressionStream
@@ -208,7 +213,9 @@ URLPattern URLSearchParams WebSocket WritableStream WritableStreamDefaultControl
 WritableStreamDefaultWriter`;
 
 /** The standard globals, which exist in every process and so are never sent with a function. */
-export const globalNames: ReadonlySet<string> = new Set(`${language} ${node}`.split(/\s+/));
+export const globalNames: ReadonlySet<string> = new Set(
+  `${languageGlobals} ${nodeGlobals}`.split(/\s+/),
+);
 
 /** Names that the module wrapper of CommonJS provides, and that the worker provides again. */
 export const moduleNames: ReadonlySet<string> = new Set([

@@ -18,9 +18,9 @@ import {
   type AnyNode,
   enclosingNodes,
   isClass,
+  isStrictAt,
   parseFunctionText,
   parseScript,
-  strictAt,
 } from "./syntax.js";
 
 /** A zero-based position in a file. */
@@ -55,12 +55,12 @@ export function locateFunction(
   if (position === undefined || isNativeText(text)) return undefined;
   const script = loadedScript(position.scriptId, target);
   const firstLine = firstLineOf(script.source);
-  const offset = offsetOf(script.source, { ...position, line: position.line - firstLine });
+  const offset = positionToOffset(script.source, { ...position, line: position.line - firstLine });
   const start = textStart(script.source, text, offset);
-  const { line, column } = positionOf(script.source, start);
+  const { line, column } = offsetToPosition(script.source, start);
   const program = parseScript(script);
   const ancestors =
-    program === undefined ? [] : outside(enclosingNodes(program, offset), start, text);
+    program === undefined ? [] : keepEnclosing(enclosingNodes(program, offset), start, text);
   return {
     text,
     script,
@@ -70,7 +70,7 @@ export function locateFunction(
     location: locationText(script, position),
     scopes,
     around: ancestors,
-    strict: script.isModule || strictAt(ancestors),
+    strict: script.isModule || isStrictAt(ancestors),
   };
 }
 
@@ -81,14 +81,14 @@ function textStart(source: string, text: string, offset: number): number {
 }
 
 // Keeps only the enclosing nodes, dropping the function itself and its descendants.
-function outside(nodes: readonly AnyNode[], start: number, text: string): AnyNode[] {
+function keepEnclosing(nodes: readonly AnyNode[], start: number, text: string): AnyNode[] {
   const end = start + text.length;
   return nodes.filter((node) => !(node.start >= start && node.end <= end));
 }
 
-function offsetOf(source: string, { line, column }: Position): number {
+function positionToOffset(source: string, { line, column }: Position): number {
   let start = 0;
-  for (let seen = 0; seen < line; seen++) {
+  for (let lineIndex = 0; lineIndex < line; lineIndex++) {
     const next = source.indexOf("\n", start);
     if (next < 0) break;
     start = next + 1;
@@ -96,7 +96,7 @@ function offsetOf(source: string, { line, column }: Position): number {
   return start + column;
 }
 
-function positionOf(source: string, offset: number): Position {
+function offsetToPosition(source: string, offset: number): Position {
   let line = 0;
   let start = 0;
   for (;;) {
@@ -107,12 +107,12 @@ function positionOf(source: string, offset: number): Position {
   }
 }
 
-const maps = new WeakMap<LoadedScript, SourceMap | undefined>();
+const sourceMaps = new WeakMap<LoadedScript, SourceMap | undefined>();
 
 /** Maps a position to the original source, if the script has an inline source map. */
 export function originalPosition(script: LoadedScript, location: Position): Position | undefined {
-  if (!maps.has(script)) maps.set(script, inlineMap(script.sourceMapUrl));
-  const entry: unknown = maps.get(script)?.findEntry(location.line, location.column);
+  if (!sourceMaps.has(script)) sourceMaps.set(script, inlineMap(script.sourceMapUrl));
+  const entry: unknown = sourceMaps.get(script)?.findEntry(location.line, location.column);
   const { originalLine: line, originalColumn: column } = (entry ?? {}) as {
     originalLine?: number;
     originalColumn?: number;
@@ -121,10 +121,10 @@ export function originalPosition(script: LoadedScript, location: Position): Posi
 }
 
 function inlineMap(url: string): SourceMap | undefined {
-  const found = /^data:application\/json[^,]*;base64,(.*)$/s.exec(url);
-  if (found === null) return undefined;
+  const match = /^data:application\/json[^,]*;base64,(.*)$/s.exec(url);
+  if (match === null) return undefined;
   try {
-    const text = Buffer.from(found[1] as string, "base64").toString("utf8");
+    const text = Buffer.from(match[1] as string, "base64").toString("utf8");
     return new SourceMap(JSON.parse(text));
   } catch {
     // A broken source map only makes locations less accurate.
@@ -133,9 +133,9 @@ function inlineMap(url: string): SourceMap | undefined {
 }
 
 function locationText(script: LoadedScript, location: Position): string {
-  const shown = originalPosition(script, location) ?? location;
+  const displayPosition = originalPosition(script, location) ?? location;
   const file = filePath(scriptUrl(script.url)) ?? (script.url || "<eval>");
-  return `${file}:${shown.line + 1}:${shown.column + 1}`;
+  return `${file}:${displayPosition.line + 1}:${displayPosition.column + 1}`;
 }
 
 /** A function being serialized, with the path that led to it for error messages. */
@@ -174,17 +174,17 @@ interface ClassInfo {
 const classInfoCache = new WeakMap<object, ClassInfo>();
 
 /** Facts about a class or constructor function, kept per class. */
-export function classInfoOf(kind: object): ClassInfo {
-  return getOrInsert(classInfoCache, kind, () => {
-    const text = Function.prototype.toString.call(kind);
-    const builtin = isNativeText(text) || isNodeInternal(kind);
+export function classInfoOf(classObject: object): ClassInfo {
+  return getOrInsert(classInfoCache, classObject, () => {
+    const text = Function.prototype.toString.call(classObject);
+    const builtin = isNativeText(text) || isNodeInternal(classObject);
     return { builtin, privateMember: builtin ? undefined : privateMember(text) };
   });
 }
 
-function isNodeInternal(kind: object): boolean {
+function isNodeInternal(classObject: object): boolean {
   try {
-    return isPlatformCode(kind);
+    return isPlatformCode(classObject);
   } catch (error) {
     if (error instanceof FunctionShipError && error.code === "NO_INSPECTOR") return false;
     throw error;

@@ -35,7 +35,7 @@ function acorn(): typeof import("acorn") {
   return acornModule;
 }
 
-const lenient: Options = {
+const lenientOptions: Options = {
   ecmaVersion: "latest",
   allowSuperOutsideMethod: true,
   allowHashBang: true,
@@ -44,7 +44,7 @@ const lenient: Options = {
   checkPrivateFields: false,
 };
 
-const attempts = [
+const wrappers = [
   { before: "(", after: "\n)", place: "expression" },
   { before: "({", after: "\n})", place: "method" },
   { before: "(class extends Object{", after: "\n})", place: "member" },
@@ -52,19 +52,19 @@ const attempts = [
 
 /** Parses the output of `Function.prototype.toString`. Returns undefined if it cannot be parsed. */
 export function parseFunctionText(text: string): ParsedFunction | undefined {
-  for (const attempt of attempts) {
+  for (const wrapper of wrappers) {
     for (const sourceType of ["module", "script"] as const) {
-      const program = tryParse(`${attempt.before}${text}${attempt.after}`, sourceType);
-      const parsed = program && understand(program, attempt);
+      const program = tryParse(`${wrapper.before}${text}${wrapper.after}`, sourceType);
+      const parsed = program && extractFunction(program, wrapper);
       if (parsed !== undefined) return parsed;
     }
   }
   return undefined;
 }
 
-function understand(
+function extractFunction(
   program: Program,
-  { before, place }: (typeof attempts)[number],
+  { before, place }: (typeof wrappers)[number],
 ): ParsedFunction | undefined {
   const statement = program.body[0];
   if (program.body.length !== 1 || statement?.type !== "ExpressionStatement") return undefined;
@@ -74,14 +74,14 @@ function understand(
     if (!isFunction(expression) && !isClass(expression)) return undefined;
     return { node: expression, place, key: undefined, offset };
   }
-  const member = memberOf(expression);
+  const member = soleMethod(expression);
   if (member === undefined) return undefined;
   const key = { node: member.key as AnyNode, computed: member.computed };
-  const location = member.kind === "get" ? "getter" : member.kind === "set" ? "setter" : place;
-  return { node: member.value, place: location, key, offset };
+  const memberPlace = member.kind === "get" ? "getter" : member.kind === "set" ? "setter" : place;
+  return { node: member.value, place: memberPlace, key, offset };
 }
 
-function memberOf(
+function soleMethod(
   expression: AnyNode,
 ): { key: unknown; computed: boolean; kind: string; value: FunctionNode } | undefined {
   const list: readonly AnyNode[] =
@@ -90,12 +90,12 @@ function memberOf(
       : expression.type === "ClassExpression"
         ? expression.body.body
         : [];
-  const [only] = list;
-  if (list.length !== 1 || only === undefined) return undefined;
-  if (only.type !== "Property" && only.type !== "MethodDefinition") return undefined;
-  const value = only.value as AnyNode;
+  const [member] = list;
+  if (list.length !== 1 || member === undefined) return undefined;
+  if (member.type !== "Property" && member.type !== "MethodDefinition") return undefined;
+  const value = member.value as AnyNode;
   if (!isFunction(value)) return undefined;
-  return { key: only.key, computed: only.computed, kind: only.kind, value };
+  return { key: member.key, computed: member.computed, kind: member.kind, value };
 }
 
 const programs = new LruMap<string, Program | undefined>(serializeLimits.parsedScripts);
@@ -119,7 +119,7 @@ export function parseScript(script: ScriptText): Program | undefined {
 
 function tryParse(text: string, sourceType: "module" | "script"): Program | undefined {
   const { parse } = acorn();
-  return orElse(() => parse(text, { ...lenient, sourceType }), undefined);
+  return orElse(() => parse(text, { ...lenientOptions, sourceType }), undefined);
 }
 
 export function isFunction(node: AnyNode): node is FunctionNode {
@@ -154,9 +154,9 @@ function isNode(value: unknown): value is AnyNode {
 /** The nodes around a place in a script, outermost first. */
 export function enclosingNodes(program: Program, offset: number): AnyNode[] {
   const path: AnyNode[] = [program];
-  for (let at: AnyNode | undefined = program; at !== undefined; ) {
-    at = childrenOf(at).find((child) => child.start <= offset && offset < child.end);
-    if (at !== undefined) path.push(at);
+  for (let node: AnyNode | undefined = program; node !== undefined; ) {
+    node = childrenOf(node).find((child) => child.start <= offset && offset < child.end);
+    if (node !== undefined) path.push(node);
   }
   return path;
 }
@@ -165,14 +165,14 @@ export function enclosingNodes(program: Program, offset: number): AnyNode[] {
 export function findBinding(ancestors: readonly AnyNode[], name: string): Declaration | undefined {
   for (let index = ancestors.length - 1; index >= 0; index--) {
     const node = ancestors[index] as AnyNode;
-    const found = declarationsOf(node, strictAt(ancestors.slice(0, index + 1))).get(name);
-    if (found !== undefined) return found;
+    const declaration = declarationsOf(node, isStrictAt(ancestors.slice(0, index + 1))).get(name);
+    if (declaration !== undefined) return declaration;
   }
   return undefined;
 }
 
 /** Whether code inside these nodes is strict, because of a module, a class or a "use strict" directive. */
-export function strictAt(ancestors: readonly AnyNode[]): boolean {
+export function isStrictAt(ancestors: readonly AnyNode[]): boolean {
   return ancestors.some((node) => {
     if (isClass(node)) return true;
     if (node.type === "Program") return node.sourceType === "module" || hasUseStrict(node.body);
@@ -181,22 +181,22 @@ export function strictAt(ancestors: readonly AnyNode[]): boolean {
 }
 
 /** Returns the target of an assignment or update expression. */
-export function assignedBy(node: AnyNode): AnyNode | undefined {
+export function assignmentTarget(node: AnyNode): AnyNode | undefined {
   if (node.type === "AssignmentExpression") return node.left;
   return node.type === "UpdateExpression" ? node.argument : undefined;
 }
 
 /** Returns the names that a pattern binds. */
-export function namesIn(pattern: AnyNode): readonly string[] {
+export function boundNames(pattern: AnyNode): readonly string[] {
   const names: Declarations = new Map();
   declarePattern(pattern, { kind: "var", node: pattern }, names);
   return [...names.keys()];
 }
 
-const cache = new WeakMap<AnyNode, Declarations>();
+const declarationsCache = new WeakMap<AnyNode, Declarations>();
 
 function declarationsOf(node: AnyNode, strict: boolean): Declarations {
-  return getOrInsert(cache, node, () => {
+  return getOrInsert(declarationsCache, node, () => {
     const names = new Map<string, Declaration>();
     declare(node, strict, names);
     return names;
@@ -245,24 +245,24 @@ export interface Declaration {
 export type Declarations = Map<string, Declaration>;
 
 /** Names declared by the statements of a block: let, const, class, and functions. */
-export function declareBlock(body: readonly AnyNode[], into: Declarations): void {
-  for (const statement of body) declareLexical(unwrapExport(statement), into);
+export function declareBlock(body: readonly AnyNode[], declarations: Declarations): void {
+  for (const statement of body) declareLexical(unwrapExport(statement), declarations);
 }
 
-function declareLexical(statement: AnyNode, into: Declarations): void {
+function declareLexical(statement: AnyNode, declarations: Declarations): void {
   if (statement.type === "VariableDeclaration" && statement.kind !== "var") {
     const kind = statement.kind === "const" ? "const" : "let";
     for (const node of statement.declarations) {
-      declarePattern(node.id, { kind, node }, into);
+      declarePattern(node.id, { kind, node }, declarations);
     }
   } else if (isClass(statement) && statement.id) {
-    into.set(statement.id.name, { kind: "class", node: statement });
+    declarations.set(statement.id.name, { kind: "class", node: statement });
   } else if (isFunction(statement) && "id" in statement && statement.id) {
-    into.set(statement.id.name, { kind: "function", node: statement });
-  } else if (statement.type === "LabeledStatement") declareLexical(statement.body, into);
+    declarations.set(statement.id.name, { kind: "function", node: statement });
+  } else if (statement.type === "LabeledStatement") declareLexical(statement.body, declarations);
   else if (statement.type === "ImportDeclaration") {
     for (const node of statement.specifiers) {
-      into.set(node.local.name, { kind: "import", node, statement });
+      declarations.set(node.local.name, { kind: "import", node, statement });
     }
   }
 }
@@ -284,29 +284,29 @@ function unwrapExport(statement: AnyNode): AnyNode {
 export function declareHoisted(
   body: readonly AnyNode[],
   strict: boolean,
-  into: Declarations,
+  declarations: Declarations,
 ): void {
-  for (const statement of body) hoist(unwrapExport(statement), strict, into, false);
+  for (const statement of body) hoist(unwrapExport(statement), strict, declarations, false);
 }
 
-function hoist(node: AnyNode, strict: boolean, into: Declarations, nested: boolean): void {
+function hoist(node: AnyNode, strict: boolean, declarations: Declarations, nested: boolean): void {
   if (node.type === "VariableDeclaration") {
     if (node.kind === "var") {
       for (const declarator of node.declarations) {
-        declarePattern(declarator.id, { kind: "var", node: declarator }, into);
+        declarePattern(declarator.id, { kind: "var", node: declarator }, declarations);
       }
     }
     return;
   }
   if (isFunction(node)) {
-    const plain = node.type === "FunctionDeclaration" && !node.async && !node.generator;
-    if (nested && !strict && plain && node.id && !into.has(node.id.name)) {
-      into.set(node.id.name, { kind: "function", node });
+    const isPlainFunction = node.type === "FunctionDeclaration" && !node.async && !node.generator;
+    if (nested && !strict && isPlainFunction && node.id && !declarations.has(node.id.name)) {
+      declarations.set(node.id.name, { kind: "function", node });
     }
     return;
   }
   if (isClass(node) || isExpression(node)) return;
-  for (const child of childrenOf(node)) hoist(child, strict, into, true);
+  for (const child of childrenOf(node)) hoist(child, strict, declarations, true);
 }
 
 function isExpression(node: AnyNode): boolean {
@@ -317,26 +317,26 @@ function isExpression(node: AnyNode): boolean {
 export function declarePattern(
   pattern: AnyNode | null,
   declaration: Declaration,
-  into: Declarations,
+  declarations: Declarations,
 ): void {
   switch (pattern?.type) {
     case "Identifier":
-      into.set(pattern.name, declaration);
+      declarations.set(pattern.name, declaration);
       return;
     case "ObjectPattern":
       for (const property of pattern.properties) {
         const target = property.type === "RestElement" ? property.argument : property.value;
-        declarePattern(target, declaration, into);
+        declarePattern(target, declaration, declarations);
       }
       return;
     case "ArrayPattern":
-      for (const element of pattern.elements) declarePattern(element, declaration, into);
+      for (const element of pattern.elements) declarePattern(element, declaration, declarations);
       return;
     case "AssignmentPattern":
-      declarePattern(pattern.left, declaration, into);
+      declarePattern(pattern.left, declaration, declarations);
       return;
     case "RestElement":
-      declarePattern(pattern.argument, declaration, into);
+      declarePattern(pattern.argument, declaration, declarations);
       return;
     default:
   }

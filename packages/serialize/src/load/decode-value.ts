@@ -27,7 +27,7 @@ import {
 import { makeFunction } from "./make-function.js";
 import {
   importedModule,
-  isReady,
+  isReferenceLoaded,
   type LoadedFunction,
   loadModule,
   loadOnce,
@@ -35,10 +35,10 @@ import {
 } from "./modules.js";
 import {
   ensureTypeScript,
-  followSenders,
   hasTypeScript,
   isTypeScript,
   needsTsxForSenders,
+  registerTsxForSenders,
 } from "./typescript.js";
 
 /**
@@ -91,12 +91,12 @@ const functionCache = new LruMap<string, Promise<LoadedFunction>>(
 );
 
 /** Loaded functions that hold the values of futures. */
-export const withFutures = new WeakSet<LoadedFunction>();
+export const functionsWithFutures = new WeakSet<LoadedFunction>();
 
 /** Estimates the memory cost of caching a loaded function. */
 export function cachedBytes(fn: LoadedFunction, frames: readonly Uint8Array[]): number {
-  const ofFutures = withFutures.has(fn) ? serializeLimits.capturedFuturesBytes : 0;
-  return totalBytes(frames) + ofFutures;
+  const futureBytes = functionsWithFutures.has(fn) ? serializeLimits.capturedFuturesBytes : 0;
+  return totalBytes(frames) + futureBytes;
 }
 
 /**
@@ -128,14 +128,14 @@ async function load(
   { resolveRef }: LoadOptions,
 ): Promise<LoadedFunction> {
   let hasFutures = false;
-  const noting: typeof resolveRef = (key) => {
+  const trackingResolveRef: typeof resolveRef = (key) => {
     hasFutures = true;
     return resolveRef?.(key);
   };
-  const created = await decodeValue(frames, { resolveRef: resolveRef && noting });
-  if (typeof created === "function") {
-    if (hasFutures) withFutures.add(created as LoadedFunction);
-    return created as LoadedFunction;
+  const decoded = await decodeValue(frames, { resolveRef: resolveRef && trackingResolveRef });
+  if (typeof decoded === "function") {
+    if (hasFutures) functionsWithFutures.add(decoded as LoadedFunction);
+    return decoded as LoadedFunction;
   }
   throw new FunctionShipError("NOT_CALLABLE", {
     what: "the received task function is not a function",
@@ -150,22 +150,22 @@ function prepareFunctions(document: GraphDocument): MaybePromise<void> {
     const node = document.table[index] as readonly unknown[];
     if (node[1] === tag.moduleRef) {
       const record = node[2] as ReferenceRecord;
-      if (!isReady(record)) loads.push(() => loadReference(record));
+      if (!isReferenceLoaded(record)) loads.push(() => loadReference(record));
     } else if (node[1] === tag.modules) {
-      const sent = node[2];
-      if (!areVersions(sent)) throw badDocument("its list of modules is invalid");
+      const sentVersions = node[2];
+      if (!areVersions(sentVersions)) throw badDocument("its list of modules is invalid");
       // Check the versions before loading any module.
-      if (!matchesLocalFiles(sent)) loads.unshift(async () => checkVersions(sent));
+      if (!matchesLocalFiles(sentVersions)) loads.unshift(async () => checkVersions(sentVersions));
     } else if (node[1] === tag.source) {
       const { imports, url, importsLater, text } = node[2] as SourceRecord;
-      if (importsLater && needsTsxForSenders()) loads.push(() => followSenders(url));
+      if (importsLater && needsTsxForSenders()) loads.push(() => registerTsxForSenders(url));
       if (importsLater && mayImportTypeScript(url, text)) loads.push(() => ensureTypeScript(url));
       for (const record of imports) {
         if (importedModule(record, url) === undefined) loads.push(() => loadModule(record, url));
       }
     }
   }
-  return loads.length === 0 ? undefined : inOrder(loads);
+  return loads.length === 0 ? undefined : runSequentially(loads);
 }
 
 // A dynamic import() runs during the call, so a TypeScript loader must be registered beforehand.
@@ -174,6 +174,6 @@ function mayImportTypeScript(url: string, text: string): boolean {
 }
 
 // Loads sequentially, in the order in which import statements would be evaluated.
-async function inOrder(loads: readonly (() => Promise<void>)[]): Promise<void> {
+async function runSequentially(loads: readonly (() => Promise<void>)[]): Promise<void> {
   for (const load of loads) await load();
 }

@@ -8,8 +8,8 @@ import { LruMap } from "../lru-map.js";
 import { compileWithImports, importFrom, stripQuery } from "../modules/native-import.js";
 import { filePath, scriptUrl } from "../modules/specifiers.js";
 import { FunctionShipError } from "../ship-error.js";
-import { knownClass, rememberReceived } from "../values/classes.js";
-import { fillBag, follow, type GraphDecoder, openSpecial } from "../values/decode.js";
+import { cacheReceivedClass, knownClass } from "../values/classes.js";
+import { decodeSpecial, fillBag, type GraphDecoder, getByPath } from "../values/decode.js";
 import {
   badDocument,
   type Inheritance,
@@ -31,8 +31,11 @@ export function makeFunction(decoder: GraphDecoder, index: number, node: unknown
       return makeSource(decoder, index, node);
     case tag.bound: {
       const [, , target, self, ...args] = node;
-      const bind = decoder.decode(target) as Callable;
-      return bind.bind(decoder.decode(self), ...args.map((argument) => decoder.decode(argument)));
+      const targetFunction = decoder.decode(target) as Callable;
+      return targetFunction.bind(
+        decoder.decode(self),
+        ...args.map((argument) => decoder.decode(argument)),
+      );
     }
     case tag.perWorker:
       return perWorkerValue(decoder, node);
@@ -42,7 +45,7 @@ export function makeFunction(decoder: GraphDecoder, index: number, node: unknown
       return initialiser();
     }
     default:
-      return openSpecial(decoder, node).value;
+      return decodeSpecial(decoder, node).value;
   }
 }
 
@@ -50,7 +53,7 @@ export function makeFunction(decoder: GraphDecoder, index: number, node: unknown
 // `default`.
 function resolveExport(record: ReferenceRecord): unknown {
   const module = definingModule(record);
-  const value = follow(module, record.path) ?? follow(module, ["default", ...record.path]);
+  const value = getByPath(module, record.path) ?? getByPath(module, ["default", ...record.path]);
   if (typeof value === "function") return value;
   throw new FunctionShipError("MODULE_MISMATCH", {
     what: `the module ${record.url} has no function ${record.path.join(".") || "as its export"}`,
@@ -63,38 +66,39 @@ function makeSource(decoder: GraphDecoder, index: number, node: unknown[]): unkn
   const record = node[2] as SourceRecord;
   const captured = node[3] as unknown[];
   if (record.classId !== null) {
-    const known = knownClass(record.classId);
-    if (known !== undefined) return known;
+    const cachedClass = knownClass(record.classId);
+    if (cachedClass !== undefined) return cachedClass;
   }
   const names: string[] = [];
   for (let at = 0; at < captured.length; at += 2) names.push(captured[at] as string);
   const instance = compileSource(record, names);
   for (const item of record.imports) {
-    instance.set(item.local, follow(importedModule(item, record.url), item.path));
+    instance.set(item.local, getByPath(importedModule(item, record.url), item.path));
   }
-  const setAll = (wanted: (name: string) => boolean) => {
+  const setCaptures = (shouldSet: (name: string) => boolean) => {
     names.forEach((name, at) => {
-      if (wanted(name)) decoder.assign(captured[2 * at + 1], (value) => instance.set(name, value));
+      if (shouldSet(name))
+        decoder.assign(captured[2 * at + 1], (value) => instance.set(name, value));
     });
   };
   if (!record.isClass) {
     const created = withName(instance.make(), record.name);
     decoder.deferFill(() => {
-      setAll(() => true);
-      complete(decoder, created as object, node);
+      setCaptures(() => true);
+      restoreProperties(decoder, created as object, node);
     });
     return created;
   }
   const eager = new Set(record.eager);
   return decoder.evaluate(index, () => {
-    setAll((name) => eager.has(name));
+    setCaptures((name) => eager.has(name));
     decoder.drain();
     const created = withName(instance.make(), record.name);
     if (record.classId !== null)
-      rememberReceived(created as object, record.classId, totalBytes(decoder.frames));
+      cacheReceivedClass(created as object, record.classId, totalBytes(decoder.frames));
     decoder.deferFill(() => {
-      setAll((name) => !eager.has(name));
-      complete(decoder, created as object, node);
+      setCaptures((name) => !eager.has(name));
+      restoreProperties(decoder, created as object, node);
     });
     return created;
   });
@@ -108,14 +112,14 @@ function withName(created: unknown, name: string): unknown {
 }
 
 /** Restores a function's own properties and its prototype. */
-function complete(decoder: GraphDecoder, created: object, node: readonly unknown[]): void {
+function restoreProperties(decoder: GraphDecoder, created: object, node: readonly unknown[]): void {
   if (node[4] !== null) fillBag(decoder, created, node[4]);
   if (node[5] === null) return;
   const [bag, parent] = node[5] as readonly unknown[];
   const prototype = (created as { prototype: object }).prototype;
   if (parent !== null) {
-    const { base, statics, parent: other = null } = decoder.decode(parent) as Inheritance;
-    Object.setPrototypeOf(prototype, base === undefined ? other : base.prototype);
+    const { base, statics, parent: parentObject = null } = decoder.decode(parent) as Inheritance;
+    Object.setPrototypeOf(prototype, base === undefined ? parentObject : base.prototype);
     if (base !== undefined && statics) Object.setPrototypeOf(created, base);
   }
   if (bag !== null) fillBag(decoder, prototype, bag);
@@ -128,18 +132,18 @@ function perWorkerValue(decoder: GraphDecoder, node: unknown[]): Callable {
   const key = node[2] as string;
   if (typeof key !== "string") throw badDocument("a per-worker value has no key");
   return () => {
-    let held = perWorkerValues.get(key);
-    if (held === undefined) {
+    let entry = perWorkerValues.get(key);
+    if (entry === undefined) {
       if (perWorkerValues.size >= serializeLimits.perWorkerValues) {
         throw new Error(
           `more than ${serializeLimits.perWorkerValues} per-worker values: call perWorker() ` +
             "once, outside of loops",
         );
       }
-      held = { value: factory() };
-      perWorkerValues.set(key, held);
+      entry = { value: factory() };
+      perWorkerValues.set(key, entry);
     }
-    return held.value;
+    return entry.value;
   };
 }
 
@@ -172,29 +176,32 @@ function compileSource(record: SourceRecord, captured: readonly string[]): Sourc
   const { name, url, line, column, before, text, strict } = record;
   const key = JSON.stringify([name, url, line, column, strict, before, text, names]);
   const factory = getOrInsert(factories, key, () => compile(record, names));
-  return factory(...provisions(record));
+  return factory(...providedValues(record));
 }
 
 function compile(record: SourceRecord, names: readonly string[]): Factory {
-  const shadowed = parameters.filter((name) => !names.includes(name));
-  const declared = names.length === 0 ? "" : `let ${names.join(",")};`;
+  const freeParameters = parameters.filter((name) => !names.includes(name));
+  const declarations = names.length === 0 ? "" : `let ${names.join(",")};`;
   const cases = names
     .map((name) => `case ${JSON.stringify(name)}:${name}=acme$value;break;`)
     .join("");
-  const { setter: wanted } = shippedNames;
-  const setter = `set(${wanted},acme$value){switch(${wanted}){${cases}}}`;
+  const { setter: nameParameter } = shippedNames;
+  const setter = `set(${nameParameter},acme$value){switch(${nameParameter}){${cases}}}`;
   // The text begins on a line of its own, padded to its original column.
   const padding = " ".repeat(Math.min(record.column, serializeLimits.paddedColumns));
   // Define the function as a property with its name, so that V8's profiler and debugger show that name.
   const name = JSON.stringify(record.name);
   const strict = record.strict ? '"use strict";' : "";
-  const head = `${strict}${declared}return{${setter},make(){return{${name}:${record.before}`;
+  const head = `${strict}${declarations}return{${setter},make(){return{${name}:${record.before}`;
   const code = `${head}\n${padding}${record.text}\n${record.after}}[${name}]}};`;
   const filename = scriptName(record);
   try {
-    const inner = compileWithImports(code, shadowed, { filename, lineOffset: record.line - 1 });
-    const used = shadowed.map((name) => parameters.indexOf(name));
-    return (...provided) => inner(...used.map((at) => provided[at])) as SourceInstance;
+    const compiled = compileWithImports(code, freeParameters, {
+      filename,
+      lineOffset: record.line - 1,
+    });
+    const usedIndices = freeParameters.map((name) => parameters.indexOf(name));
+    return (...provided) => compiled(...usedIndices.map((at) => provided[at])) as SourceInstance;
   } catch (cause) {
     throw new FunctionShipError("SYNTAX", {
       what: `function '${record.name}' from ${filename} cannot be compiled here`,
@@ -208,12 +215,14 @@ function compile(record: SourceRecord, names: readonly string[]): Factory {
 // Positions that are already source-mapped must not be mapped again by this process's TypeScript loader.
 // Node looks up source maps by exact file name, so inserting `/./` prevents that.
 function scriptName({ url, mapped }: SourceRecord): string {
-  const full = scriptUrl(url);
-  if (!full.startsWith("file:")) return url || "acme-function";
-  return mapped ? stripQuery(full).replace(/\/(?=[^/]*$)/, "/./") : (filePath(full) as string);
+  const fullUrl = scriptUrl(url);
+  if (!fullUrl.startsWith("file:")) return url || "acme-function";
+  return mapped
+    ? stripQuery(fullUrl).replace(/\/(?=[^/]*$)/, "/./")
+    : (filePath(fullUrl) as string);
 }
 
-function provisions(record: SourceRecord): unknown[] {
+function providedValues(record: SourceRecord): unknown[] {
   const url = scriptUrl(record.url);
   if (record.provided.length === 0 && !record.usesMeta) return [];
   const filename = filePath(url);

@@ -5,7 +5,7 @@ import { hostname } from "node:os";
 import { isAbsolute } from "node:path";
 import { fileURLToPath } from "node:url";
 import { localUrl } from "../modules/installed-here.js";
-import { importFrom, importUrl, namespaceOf, stripQuery } from "../modules/native-import.js";
+import { importFrom, importUrl, stripQuery, toNamespace } from "../modules/native-import.js";
 import { filePath, resolveSpecifier } from "../modules/specifiers.js";
 import { isLoadable } from "../modules/stored-texts.js";
 import { checkVersion, firstSeenHash, recordVersions } from "../modules/versions.js";
@@ -13,11 +13,11 @@ import { FunctionShipError } from "../ship-error.js";
 import type { ImportRecord, Interop, ReferenceRecord } from "../values/document.js";
 import {
   ensureTypeScript,
-  followSenders,
   isTypeScript,
   needsTypeScript,
-  noTypeScript,
+  noTypeScriptError,
   registerTsx,
+  registerTsxForSenders,
 } from "./typescript.js";
 
 type Namespace = Readonly<Record<string, unknown>>;
@@ -28,7 +28,7 @@ const namespaces = new Map<string, unknown>();
 type ModuleUse = Omit<ImportRecord, "local" | "path">;
 
 /** Returns how to load the module of a function sent by reference. */
-const referredModule = ({ url, format }: ReferenceRecord): ModuleUse => ({
+const toModuleUse = ({ url, format }: ReferenceRecord): ModuleUse => ({
   kind: format === "cjs" ? "require" : "import",
   specifier: url,
   interop: "none",
@@ -45,10 +45,10 @@ export const importedModule = (record: ImportRecord, parentUrl: string): unknown
 
 /** The module of a reference, if this process has loaded it. */
 export const definingModule = (record: ReferenceRecord): unknown =>
-  namespaces.get(moduleKey(referredModule(record), record.url));
+  namespaces.get(moduleKey(toModuleUse(record), record.url));
 
 /** Whether a reference's module is loaded and matches the sender's version. */
-export function isReady(record: ReferenceRecord): boolean {
+export function isReferenceLoaded(record: ReferenceRecord): boolean {
   if (definingModule(record) === undefined) return false;
   return record.sha256 === null || firstSeenHash(localUrl(record.url)) === record.sha256;
 }
@@ -62,7 +62,7 @@ export async function loadReference(record: ReferenceRecord): Promise<void> {
   if (path !== undefined && sha256 !== null) {
     checkVersion(local, sha256, `function '${name}' cannot be loaded`);
   }
-  if (definingModule(record) === undefined) await loadModule(referredModule(record), url);
+  if (definingModule(record) === undefined) await loadModule(toModuleUse(record), url);
 }
 
 /** Loads a module that functions refer to. */
@@ -93,7 +93,7 @@ async function withTypeScript(
 ): Promise<Namespace> {
   recordVersions(specifier, parentUrl);
   try {
-    if (isProjectFile(specifier)) await followSenders(specifier);
+    if (isProjectFile(specifier)) await registerTsxForSenders(specifier);
     if (isTypeScript(specifier)) await ensureTypeScript(parentUrl);
     return (await load()) as Namespace;
   } catch (error) {
@@ -101,12 +101,12 @@ async function withTypeScript(
       if (await registerTsx(parentUrl)) {
         try {
           return (await load()) as Namespace;
-        } catch (second) {
-          throw moduleError(specifier, parentUrl, second);
+        } catch (retryError) {
+          throw moduleError(specifier, parentUrl, retryError);
         }
       }
       if (needsTypeScript(error) || error instanceof SyntaxError)
-        throw noTypeScript(specifier, error);
+        throw noTypeScriptError(specifier, error);
     }
     throw moduleError(specifier, parentUrl, error);
   }
@@ -168,10 +168,10 @@ function missingImportError(specifier: string, cause: Error): FunctionShipError 
 /** Reproduces a compiler's CommonJS interop helper. */
 function withInterop(module: unknown, interop: Interop): unknown {
   if (interop === "none") return module;
-  const marked = Boolean((module as Namespace | null | undefined)?.__esModule);
-  if (interop === "default") return marked ? module : { default: module };
-  if (marked && interop !== "esbuildNode") return module;
-  return namespaceOf(module);
+  const isEsModule = Boolean((module as Namespace | null | undefined)?.__esModule);
+  if (interop === "default") return isEsModule ? module : { default: module };
+  if (isEsModule && interop !== "esbuildNode") return module;
+  return toNamespace(module);
 }
 
 /**
@@ -220,17 +220,17 @@ export function loadExport(reference: ExportReference, baseUrl: string): Promise
 
 /** Caches the result of `load` under a name. Failures are not cached, because a missing file may appear later. */
 export function loadOnce<T>(
-  loaded: Pick<Map<string, Promise<T>>, "get" | "delete"> & {
+  cache: Pick<Map<string, Promise<T>>, "get" | "delete"> & {
     set(k: string, v: Promise<T>): unknown;
   },
   name: string,
   load: () => Promise<T>,
 ): Promise<T> {
-  const known = loaded.get(name);
-  if (known !== undefined) return known;
+  const cached = cache.get(name);
+  if (cached !== undefined) return cached;
   const loading = load();
-  loaded.set(name, loading);
-  loading.catch(() => loaded.delete(name));
+  cache.set(name, loading);
+  loading.catch(() => cache.delete(name));
   return loading;
 }
 
@@ -238,10 +238,10 @@ async function findExport(reference: ExportReference, baseUrl: string): Promise<
   const { module, export: name } = reference;
   const specifier = resolveSpecifier(module, baseUrl);
   const path = filePath(specifier) ?? (isAbsolute(specifier) ? specifier : undefined);
-  if (path !== undefined && !isLoadable(path)) throw noFile(module, path, baseUrl);
+  if (path !== undefined && !isLoadable(path)) throw missingFileError(module, path, baseUrl);
   const load = () => importFrom(baseUrl, specifier);
   const namespace = await withTypeScript(specifier, baseUrl, load);
-  const value = exportOf(namespace, name);
+  const value = getExport(namespace, name);
   if (typeof value === "function") return value as LoadedFunction;
   const names = Object.keys(namespace).filter((key) => typeof namespace[key] === "function");
   throw new FunctionShipError("NOT_CALLABLE", {
@@ -252,16 +252,18 @@ async function findExport(reference: ExportReference, baseUrl: string): Promise<
 }
 
 /** CommonJS modules may have all their exports in the default one. */
-function exportOf(namespace: Namespace, name: string): unknown {
+function getExport(namespace: Namespace, name: string): unknown {
   if (Object.hasOwn(namespace, name)) return namespace[name];
-  const all = namespace.default;
-  const holds = (typeof all === "object" && all !== null) || typeof all === "function";
-  return holds ? (all as Record<string, unknown>)[name] : undefined;
+  const defaultExport = namespace.default;
+  const hasProperties =
+    (typeof defaultExport === "object" && defaultExport !== null) ||
+    typeof defaultExport === "function";
+  return hasProperties ? (defaultExport as Record<string, unknown>)[name] : undefined;
 }
 
-function noFile(module: string, path: string, baseUrl: string): FunctionShipError {
-  const isWhole = isAbsolute(module) || module.startsWith("file:");
-  const from = isWhole ? "" : ` (looked for from ${fileURLToPath(new URL(".", baseUrl))})`;
+function missingFileError(module: string, path: string, baseUrl: string): FunctionShipError {
+  const isAbsolutePath = isAbsolute(module) || module.startsWith("file:");
+  const from = isAbsolutePath ? "" : ` (looked for from ${fileURLToPath(new URL(".", baseUrl))})`;
   return new FunctionShipError("MODULE_NOT_FOUND", {
     what: `the module ${path}${from} does not exist on host ${hostname()}`,
     hint: "give a path that is the same on all workers: an absolute one in a shared folder",

@@ -4,21 +4,25 @@ import { type MessagePort, receiveMessageOnPort } from "node:worker_threads";
 import { storedTexts } from "../modules/stored-texts.js";
 import { type Hook, loadStored, resolveStored } from "./stored-hooks.js";
 
-let texts: MessagePort;
+let sourcePort: MessagePort;
 
 export function initialize(port: MessagePort): void {
-  texts = port;
+  sourcePort = port;
 }
 
 /** Drains the port synchronously, because a listener might run only after the import that needs the source. */
-function receive(): void {
-  for (let sent = receiveMessageOnPort(texts); sent; sent = receiveMessageOnPort(texts)) {
-    storedTexts.set(...(sent.message as [string, Uint8Array]));
+function receiveSources(): void {
+  for (
+    let received = receiveMessageOnPort(sourcePort);
+    received;
+    received = receiveMessageOnPort(sourcePort)
+  ) {
+    storedTexts.set(...(received.message as [string, Uint8Array]));
   }
 }
 
 export const resolve: Hook = (specifier, context, next) => {
-  receive();
+  receiveSources();
   return resolveStored(specifier, context, next);
 };
 

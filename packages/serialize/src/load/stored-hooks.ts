@@ -18,18 +18,18 @@ export type Hook = (
 ) => unknown;
 
 /** Returns the URL of a stored module if its file no longer exists, in which case Node could not resolve it. */
-export function vanishedModule(specifier: string, parentUrl = ""): string | undefined {
+export function deletedModuleUrl(specifier: string, parentUrl = ""): string | undefined {
   const url = resolveSpecifier(specifier, parentUrl);
   const path = filePath(url);
   return path !== undefined && storedTexts.has(path) && !existsSync(path) ? url : undefined;
 }
 
 export const resolveStored: Hook = (specifier, context, next) => {
-  const url = vanishedModule(specifier, context.parentURL);
+  const url = deletedModuleUrl(specifier, context.parentURL);
   if (url === undefined) return next(specifier, context);
   // Without Node's TypeScript support, supply the format that tsx's resolver would have reported.
-  const isUnknown = /\.m?tsx?$/.test(url) && !Reflect.get(process.features, "typescript");
-  return { url, shortCircuit: true, ...(isUnknown && { format: "module" }) };
+  const needsFormat = /\.m?tsx?$/.test(url) && !Reflect.get(process.features, "typescript");
+  return { url, shortCircuit: true, ...(needsFormat && { format: "module" }) };
 };
 
 /**
@@ -41,11 +41,11 @@ export const loadStored: Hook = (url, context, next) => {
   const source = storedTexts.get(path);
   if (source === undefined) return next(url, context);
   const isUnedited = () => orElse(() => readFileSync(path).equals(source), false);
-  const stored = () => next(url, { ...context, source });
+  const loadFromCopy = () => next(url, { ...context, source });
   // Prefer an unedited file, because a CommonJS module whose source comes from a hook gets a limited
   // `require`.
-  if (!isUnedited()) return stored();
+  if (!isUnedited()) return loadFromCopy();
   const loaded = next(url, context);
-  const checked = (module: unknown) => (isUnedited() ? module : stored());
-  return isPromise(loaded) ? loaded.then(checked) : checked(loaded);
+  const recheck = (module: unknown) => (isUnedited() ? module : loadFromCopy());
+  return isPromise(loaded) ? loaded.then(recheck) : recheck(loaded);
 };

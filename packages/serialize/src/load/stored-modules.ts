@@ -10,7 +10,7 @@ import { orElse } from "@acme/runtime/values";
 import { filePath } from "../modules/specifiers.js";
 import { storedText, storedTexts } from "../modules/stored-texts.js";
 import { areVersions, expectVersion } from "../modules/versions.js";
-import { loadStored, resolveStored, vanishedModule } from "./stored-hooks.js";
+import { deletedModuleUrl, loadStored, resolveStored } from "./stored-hooks.js";
 
 /** Stored module sources, each in a file named by its SHA-256. */
 export interface StoredModules {
@@ -43,9 +43,9 @@ export function useStoredModules({ folder, modules }: StoredModules): void {
     expectVersion(path, sha256);
     sendToHooks ??= installHooks();
     // Node identifies a symlinked module by its real path.
-    for (const known of new Set([path, orElse(() => fs.realpathSync(path), path)])) {
-      if (!storedTexts.has(known)) sendToHooks(known, bytes);
-      storedTexts.set(known, bytes);
+    for (const modulePath of new Set([path, orElse(() => fs.realpathSync(path), path)])) {
+      if (!storedTexts.has(modulePath)) sendToHooks(modulePath, bytes);
+      storedTexts.set(modulePath, bytes);
     }
   }
 }
@@ -66,9 +66,9 @@ function installHooks(): NonNullable<typeof sendToHooks> {
     return () => {};
   }
   const manifest = createRequire(import.meta.url).resolve("@acme/serialize/package.json");
-  const program = pathToFileURL(join(dirname(manifest), "dist/bundle/stored-hooks-main.js"));
+  const hooksUrl = pathToFileURL(join(dirname(manifest), "dist/bundle/stored-hooks-main.js"));
   const { port1, port2 } = new MessageChannel();
-  Module.register(program, { data: port2, transferList: [port2] });
+  Module.register(hooksUrl, { data: port2, transferList: [port2] });
   port1.unref();
   return (path, bytes) => port1.postMessage([path, new Uint8Array(bytes)]);
 }
@@ -77,7 +77,7 @@ function installHooks(): NonNullable<typeof sendToHooks> {
 function patchRequire(): void {
   const { _resolveFilename: resolve } = loader;
   loader._resolveFilename = function (request, parent, ...rest) {
-    const url = vanishedModule(request, pathToFileURL(parent?.filename ?? "").href);
+    const url = deletedModuleUrl(request, pathToFileURL(parent?.filename ?? "").href);
     return filePath(url ?? "") ?? resolve.call(this, request, parent, ...rest);
   };
   const { load } = loader.prototype;

@@ -8,15 +8,15 @@ interface Registrar {
   register(): unknown;
 }
 
-let registered: Promise<boolean> | undefined;
-let available = false;
+let tsxRegistration: Promise<boolean> | undefined;
+let isTsxActive = false;
 let sendersUseTsx = false;
 
 const nodeOptions = process.env.NODE_OPTIONS?.split(/\s+/) ?? [];
 const wasStartedWithTsx = tsxIn([...process.execArgv, ...nodeOptions]) !== "absent";
 
 /** Whether this thread loads modules with tsx, in which case the workers that run its calls must too. */
-export const usesTsx = (): boolean => wasStartedWithTsx || available;
+export const usesTsx = (): boolean => wasStartedWithTsx || isTsxActive;
 
 /** Records that a call has arrived from a thread that uses tsx. */
 export function recordTsxSender(): void {
@@ -24,20 +24,20 @@ export function recordTsxSender(): void {
 }
 
 /** Whether a sender uses tsx, but this thread has yet to register it. */
-export const needsTsxForSenders = (): boolean => sendersUseTsx && !available;
+export const needsTsxForSenders = (): boolean => sendersUseTsx && !isTsxActive;
 
 /**
  * Registers tsx if senders use it. Trying without tsx first would not work, because Node caches failed
  * modules, such as a module that imports a type without `import type`.
  */
-export async function followSenders(userUrl: string): Promise<void> {
+export async function registerTsxForSenders(userUrl: string): Promise<void> {
   if (!needsTsxForSenders()) return;
-  if (wasStartedWithTsx && (await guessesExtensions())) available = true;
+  if (wasStartedWithTsx && (await probeForTsx())) isTsxActive = true;
   else await registerTsx(userUrl);
 }
 
 /** Detects tsx by importing without an extension. Before Node 22, the tsx option has no effect in threads. */
-const guessesExtensions = (): Promise<boolean> =>
+const probeForTsx = (): Promise<boolean> =>
   importUrl(import.meta.url.replace(/\.js$/, "")).then(
     () => true,
     () => false,
@@ -51,7 +51,7 @@ export function isTypeScript(url: string): boolean {
 /** True when this process can already import TypeScript of some kind. */
 export function hasTypeScript(): boolean {
   const features = process.features as { readonly typescript?: unknown };
-  return available || Boolean(features.typescript);
+  return isTsxActive || Boolean(features.typescript);
 }
 
 /** Registers tsx if TypeScript is not yet importable. If tsx is missing, the import will report that. */
@@ -64,20 +64,20 @@ export async function ensureTypeScript(userUrl: string): Promise<void> {
  * if tsx is not installed.
  */
 export function registerTsx(userUrl: string): Promise<boolean> {
-  registered ??= tryRegister(userUrl).then((found) => {
-    available = found;
+  tsxRegistration ??= tryRegister(userUrl).then((isRegistered) => {
+    isTsxActive = isRegistered;
     // Allow a retry, because tsx may be resolvable from another module.
-    if (!found) registered = undefined;
-    return found;
+    if (!isRegistered) tsxRegistration = undefined;
+    return isRegistered;
   });
-  return registered;
+  return tsxRegistration;
 }
 
 async function tryRegister(userUrl: string): Promise<boolean> {
-  for (const from of [userUrl, import.meta.url]) {
+  for (const baseUrl of [userUrl, import.meta.url]) {
     try {
-      const esm = (await importFrom(from, "tsx/esm/api")) as unknown as Registrar;
-      const cjs = (await importFrom(from, "tsx/cjs/api")) as unknown as Registrar;
+      const esm = (await importFrom(baseUrl, "tsx/esm/api")) as unknown as Registrar;
+      const cjs = (await importFrom(baseUrl, "tsx/cjs/api")) as unknown as Registrar;
       esm.register();
       cjs.register();
       return true;
@@ -97,7 +97,7 @@ export function needsTypeScript(error: unknown): boolean {
 }
 
 /** The error that names the remedy when TypeScript cannot be loaded. */
-export function noTypeScript(url: string, cause: unknown): FunctionShipError {
+export function noTypeScriptError(url: string, cause: unknown): FunctionShipError {
   const code = (cause as { code?: unknown } | undefined)?.code;
   const reason =
     code === "ERR_UNSUPPORTED_TYPESCRIPT_SYNTAX"

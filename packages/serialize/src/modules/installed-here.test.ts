@@ -3,8 +3,8 @@ import { mkdirSync, mkdtempSync, realpathSync, rmSync, writeFileSync } from "nod
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, it, onTestFinished } from "vitest";
-import { ourModuleDefining } from "./installed-here.js";
-import { withoutOurVersion } from "./versions.js";
+import { findAcmeModule } from "./installed-here.js";
+import { pinAcmeVersion } from "./versions.js";
 
 it("follows runCommand from the client into calls, without a change of the code's identity", () => {
   const root = realpathSync(mkdtempSync(join(tmpdir(), "installed-")));
@@ -18,8 +18,8 @@ it("follows runCommand from the client into calls, without a change of the code'
     join(ours, "calls/dist/bundle/part-B.js"),
     "function runCommand() {}\nexport {\n  runCommand\n};\n",
   );
-  expect(ourModuleDefining(`file://${ours}/client/dist/bundle/part-A.js`, "runCommand")).toBe(
+  expect(findAcmeModule(`file://${ours}/client/dist/bundle/part-A.js`, "runCommand")).toBe(
     `file://${ours}/calls/dist/bundle/part-B.js`,
   );
-  expect(withoutOurVersion("@acme/calls@0.4.0")).toBe("@acme/client@0.1.0");
+  expect(pinAcmeVersion("@acme/calls@0.4.0")).toBe("@acme/client@0.1.0");
 });

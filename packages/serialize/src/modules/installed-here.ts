@@ -13,8 +13,8 @@ const localUrls = new Map<string, string>();
 
 /** Returns the URL of the module's local copy. The URL is unchanged if its file exists or no copy is found. */
 export function localUrl(url: string): string {
-  const known = localUrls.get(url);
-  if (known !== undefined) return known;
+  const cached = localUrls.get(url);
+  if (cached !== undefined) return cached;
   const path = filePath(url);
   if (path === undefined || isLoadable(path)) return url;
   const candidate = candidatePaths(path).find((each) => existsSync(each));
@@ -30,21 +30,24 @@ export function localUrl(url: string): string {
  *
  * @param from - URL of the module from which our packages are resolved
  */
-export function ourModuleDefining(url: string, name = "", from = url): string | undefined {
+export function findAcmeModule(url: string, name = "", from = url): string | undefined {
   const packageName = /.*\/(@acme\/[^/]+)\/dist\/bundle\//.exec(url)?.[1];
-  const manifest = packageName && manifestOf(packageName, from);
+  const manifest = packageName && resolveManifest(packageName, from);
   if (!manifest) return undefined;
   const dependencies = Object.keys(require(manifest).dependencies ?? {})
     .filter((each) => each.startsWith("@acme/"))
-    .flatMap((each) => manifestOf(each, manifest) ?? []);
-  const defines = new RegExp(`^(async )?(function\\*?|var) ${name}\\b[^]*^  ${name},?$`, "m");
+    .flatMap((each) => resolveManifest(each, manifest) ?? []);
+  const definitionPattern = new RegExp(
+    `^(async )?(function\\*?|var) ${name}\\b[^]*^  ${name},?$`,
+    "m",
+  );
   const file = [manifest, ...dependencies]
     .flatMap(bundleFiles)
-    .find((path) => defines.test(readFileSync(path, "utf8")));
+    .find((path) => definitionPattern.test(readFileSync(path, "utf8")));
   return file && pathToFileURL(file).href;
 }
 
-function manifestOf(packageName: string, from: string): string | undefined {
+function resolveManifest(packageName: string, from: string): string | undefined {
   return orElse(() => createRequire(from).resolve(`${packageName}/package.json`), undefined);
 }
 
@@ -55,14 +58,14 @@ function bundleFiles(manifest: string): string[] {
 
 function candidatePaths(path: string): string[] {
   const folders = require.resolve.paths("any") ?? [];
-  const inFolder = /.*\/node_modules\/(.+)$/.exec(path)?.[1];
-  if (inFolder !== undefined) {
-    return folders.map((folder) => join(folder, inFolder));
+  const packagePath = /.*\/node_modules\/(.+)$/.exec(path)?.[1];
+  if (packagePath !== undefined) {
+    return folders.map((folder) => join(folder, packagePath));
   }
   // `acme spark pack` stores the program's files under their full paths, beside node_modules.
-  const brought = folders.map((folder) => join(dirname(folder), "program", path));
+  const archivePaths = folders.map((folder) => join(dirname(folder), "program", path));
   // The sender may run from a checkout of acme, whose packages are siblings outside node_modules.
-  const bundled = /\/([^/]+\/dist\/bundle\/[^/]+)$/.exec(path)?.[1];
-  if (bundled === undefined) return brought;
-  return [join(dirname(dirname(require.resolve("@acme/serialize/package.json"))), bundled)];
+  const bundlePath = /\/([^/]+\/dist\/bundle\/[^/]+)$/.exec(path)?.[1];
+  if (bundlePath === undefined) return archivePaths;
+  return [join(dirname(dirname(require.resolve("@acme/serialize/package.json"))), bundlePath)];
 }

@@ -44,15 +44,15 @@ export async function importFrom(
   const importer = getOrInsert(importers, filename, () => compile() as Importer);
   const namespace = await importer(specifier);
   const exported = namespace.default as { readonly __esModule?: unknown } | null | undefined;
-  const hasNames = Object.keys(namespace).some(
+  const hasNamedExports = Object.keys(namespace).some(
     (name) => !/^(?:default|module\.exports)$/.test(name),
   );
   // On older Node versions, import() finds no named exports in a CommonJS module compiled by tsx.
-  return exported?.__esModule === true && !hasNames ? namespaceOf(exported) : namespace;
+  return exported?.__esModule === true && !hasNamedExports ? toNamespace(exported) : namespace;
 }
 
 /** The namespace of a CommonJS module: its exports by name, and all of them as the default. */
-export function namespaceOf(exported: unknown): Record<string, unknown> {
+export function toNamespace(exported: unknown): Record<string, unknown> {
   const namespace = Object.create(null) as Record<string, unknown>;
   if (exported !== null && (typeof exported === "object" || typeof exported === "function")) {
     for (const key of Object.getOwnPropertyNames(exported)) {

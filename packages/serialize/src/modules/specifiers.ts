@@ -22,7 +22,7 @@ const rewrites: readonly (readonly [string, string])[] = [
 
 /** Converts a script name that is a path to a `file:` URL. Other names are unchanged. */
 export function scriptUrl(url: string): string {
-  const path = url.startsWith("/") ? url : compiledFrom(url);
+  const path = url.startsWith("/") ? url : tsxSourcePath(url);
   return path === undefined ? url : pathToFileURL(path).href;
 }
 
@@ -30,7 +30,7 @@ export function scriptUrl(url: string): string {
  * Returns the path of a CommonJS TypeScript module that tsx compiled for an `import`. Such a script's name
  * is a data URL that ends with the path.
  */
-export function compiledFrom(url: string): string | undefined {
+export function tsxSourcePath(url: string): string | undefined {
   const mark = "?filePath=";
   const at = url.startsWith("data:text/javascript,") ? url.lastIndexOf(mark) : -1;
   return at < 0 ? undefined : decodeURIComponent(url.slice(at + mark.length)).replace(/\?.*$/s, "");
@@ -47,29 +47,29 @@ export function resolveSpecifier(specifier: string, moduleUrl: string): string {
   if (specifier.startsWith("/@fs/")) return pathToFileURL(specifier.slice(4)).href;
   if (!/^\.{0,2}\//.test(specifier) || !moduleUrl.startsWith("file:")) return specifier;
   const url = new URL(specifier, moduleUrl);
-  const found = existingFile(fileURLToPath(url));
-  if (found !== undefined) {
-    const resolved = pathToFileURL(found);
+  const file = existingFile(fileURLToPath(url));
+  if (file !== undefined) {
+    const resolved = pathToFileURL(file);
     resolved.search = url.search;
     return resolved.href;
   }
-  return specifier.startsWith("/") ? fromProjectRoot(specifier, moduleUrl) : url.href;
+  return specifier.startsWith("/") ? resolveFromRoot(specifier, moduleUrl) : url.href;
 }
 
 // vite writes `/src/x.ts` relative to the project root, so try each ancestor folder.
-function fromProjectRoot(specifier: string, moduleUrl: string): string {
+function resolveFromRoot(specifier: string, moduleUrl: string): string {
   for (let folder = new URL(".", moduleUrl); ; folder = new URL("..", folder)) {
-    const found = existingFile(fileURLToPath(new URL(`.${specifier}`, folder)));
-    if (found !== undefined) return pathToFileURL(found).href;
+    const file = existingFile(fileURLToPath(new URL(`.${specifier}`, folder)));
+    if (file !== undefined) return pathToFileURL(file).href;
     if (folder.pathname === "/") return pathToFileURL(specifier).href;
   }
 }
 
 function existingFile(path: string): string | undefined {
   if (isFile(path)) return path;
-  for (const [extension, other] of rewrites) {
+  for (const [extension, replacement] of rewrites) {
     if (!path.endsWith(extension)) continue;
-    const candidate = `${path.slice(0, path.length - extension.length)}${other}`;
+    const candidate = `${path.slice(0, path.length - extension.length)}${replacement}`;
     if (isFile(candidate)) return candidate;
   }
   return undefined;

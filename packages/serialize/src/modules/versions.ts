@@ -83,30 +83,30 @@ export interface NeededModules {
 }
 
 const quotedPattern = "([\"'`])([^\"'`\\s$]+)\\1";
-const specifiers = new RegExp(
+const specifierPattern = new RegExp(
   `(?:\\bfrom\\s*|\\bimport\\s*\\(?\\s*|\\brequire\\s*\\(\\s*)${quotedPattern}`,
   "g",
 );
-const typeImports = new RegExp(
+const typeImportPattern = new RegExp(
   `\\b(?:import|export)\\s+type\\s+(?:\\{[^}]*\\}|\\*\\s*as\\s+[\\w$]+|[\\w$]+)\\s*from\\s*${quotedPattern}`,
   "g",
 );
 
 /** Finds the literal specifiers of imports and require calls. False matches in comments are harmless. */
 export function specifiersIn(text: string): string[] {
-  const found = text.replace(typeImports, "").matchAll(specifiers);
-  return [...new Set(Array.from(found, ([, , specifier]) => specifier as string))];
+  const matches = text.replace(typeImportPattern, "").matchAll(specifierPattern);
+  return [...new Set(Array.from(matches, ([, , specifier]) => specifier as string))];
 }
 
 /** Sorts specifiers into files and packages, dropping Node's built-in modules. */
-export function namedModules(names: readonly string[], parentUrl: string): ModuleNames {
+export function classifySpecifiers(names: readonly string[], parentUrl: string): ModuleNames {
   const urls: string[] = [];
   const packages: string[] = [];
   for (const name of names) {
     const url = resolveSpecifier(name, parentUrl).replace(/[?#].*$/, "");
     const isFile = url.startsWith("file:");
-    const found = isFile ? packageOf(url) : packageNamed(name, parentUrl);
-    if (found !== undefined) packages.push(found);
+    const packageId = isFile ? packageIdForFile(url) : packageIdForSpecifier(name, parentUrl);
+    if (packageId !== undefined) packages.push(packageId);
     else if (isFile) urls.push(url);
   }
   return { urls, packages };
@@ -116,7 +116,9 @@ const importsCache = new Map<string, ModuleNames>();
 
 /** Returns a file's imports, cached from the first read. */
 export function importsOf(url: string): ModuleNames {
-  return getOrInsert(importsCache, url, () => namedModules(specifiersIn(textOf(url)), url));
+  return getOrInsert(importsCache, url, () =>
+    classifySpecifiers(specifiersIn(readModuleText(url)), url),
+  );
 }
 
 const neededModulesCache = new LruMap<string, NeededModules>(serializeLimits.packedCode);
@@ -124,14 +126,14 @@ const neededModulesCache = new LruMap<string, NeededModules>(serializeLimits.pac
 /** Returns these modules and their transitive imports. */
 export function neededModules({ urls, packages }: ModuleNames): NeededModules {
   const key = [...urls, "", ...packages].join("\n");
-  const known = neededModulesCache.get(key);
-  if (known !== undefined) return known;
+  const cached = neededModulesCache.get(key);
+  if (cached !== undefined) return cached;
   const files = new Set(urls);
   const versions = new Set(packages);
   for (const url of files) {
-    const next = importsOf(url);
-    for (const other of next.urls) files.add(other);
-    for (const other of next.packages) versions.add(other);
+    const imports = importsOf(url);
+    for (const other of imports.urls) files.add(other);
+    for (const other of imports.packages) versions.add(other);
   }
   const sources = [...files].sort().flatMap((url) => {
     const sha256 = firstSeenHash(url);
@@ -142,7 +144,7 @@ export function neededModules({ urls, packages }: ModuleNames): NeededModules {
   return needed;
 }
 
-function textOf(url: string): string {
+function readModuleText(url: string): string {
   const path = filePath(url);
   if (path === undefined || !/\.[cm]?[jt]sx?$/.test(path)) return "";
   // A missing file is reported when it is imported.
@@ -152,39 +154,40 @@ function textOf(url: string): string {
 const packagePathPattern = /^(.*\/node_modules\/(?:@[^/]+\/)?[^/]+)\//;
 
 /** Name and version of the installed package that a file belongs to. */
-function packageOf(url: string): string | undefined {
+function packageIdForFile(url: string): string | undefined {
   const folder = packagePathPattern.exec(url)?.[1];
-  return folder === undefined ? undefined : versionIn(fileURLToPath(folder));
+  return folder === undefined ? undefined : packageIdInFolder(fileURLToPath(folder));
 }
 
-function packageNamed(specifier: string, parentUrl: string): string | undefined {
+function packageIdForSpecifier(specifier: string, parentUrl: string): string | undefined {
   const name = /^(?:@[\w.-]+\/)?[\w.-]+(?=\/|$)/.exec(specifier)?.[0];
   if (name === undefined || !parentUrl.startsWith("file:")) return undefined;
   for (let folder = dirname(fileURLToPath(parentUrl)); ; folder = dirname(folder)) {
-    const version = versionIn(join(folder, "node_modules", name));
+    const version = packageIdInFolder(join(folder, "node_modules", name));
     if (version !== undefined || folder === dirname(folder)) return version;
   }
 }
 
-const versions = new Map<string, string | undefined>();
+const packageIdCache = new Map<string, string | undefined>();
 
-function versionIn(folder: string): string | undefined {
-  if (!versions.has(folder)) versions.set(folder, readVersion(join(folder, "package.json")));
-  return versions.get(folder);
+function packageIdInFolder(folder: string): string | undefined {
+  if (!packageIdCache.has(folder))
+    packageIdCache.set(folder, readPackageId(join(folder, "package.json")));
+  return packageIdCache.get(folder);
 }
 
 /**
  * Pins acme's packages to their names and version in the earliest run folders, so that upgrading acme is not a
  * code change. There, `calls` and `tables` are part of the client.
  */
-export const withoutOurVersion = (id: string) =>
+export const pinAcmeVersion = (id: string) =>
   id.replace(/^@acme\/(?:calls|tables)@/, "@acme/client@").replace(/^(@acme\/.+)@.*/, "$1@0.1.0");
 
-function readVersion(path: string): string | undefined {
+function readPackageId(path: string): string | undefined {
   if (!existsSync(path)) return undefined;
   try {
     const { name, version } = JSON.parse(readFileSync(path, "utf8")) as Record<string, unknown>;
-    return withoutOurVersion(`${name}@${version}`);
+    return pinAcmeVersion(`${name}@${version}`);
   } catch {
     // Identify an unreadable package by its path.
     return pathToFileURL(path).href;
@@ -196,7 +199,7 @@ export type SentVersions = readonly (readonly [url: string, sha256: string])[];
 
 /** Records the hashes of a module and its imports just before it is imported, so that later edits are detected. */
 export function recordVersions(specifier: string, parentUrl: string): void {
-  neededModules(namedModules([specifier], parentUrl));
+  neededModules(classifySpecifiers([specifier], parentUrl));
 }
 
 /** Validates a list of versions received from another process. */
@@ -222,19 +225,19 @@ export function checkVersions(sent: SentVersions): void {
 }
 
 /** @throws FunctionShipError unless this process has the file that the sender has */
-export function checkVersion(url: string, sha256: string, what: string): void {
+export function checkVersion(url: string, sha256: string, messagePrefix: string): void {
   if (firstSeenHash(url) === sha256) return;
   const location = filePath(url) ?? url;
   if (currentHash(location) === sha256) {
     throw new FunctionShipError("MODULE_OUTDATED", {
-      what: `${what}: the file ${location} was edited after this process had loaded it`,
+      what: `${messagePrefix}: the file ${location} was edited after this process had loaded it`,
       hint: "start this process again, so that it loads the new one",
       location,
     });
   }
   throw new FunctionShipError("MODULE_MISMATCH", {
     what:
-      `${what}: the file ${location} on ${hostname()} is not the one ` +
+      `${messagePrefix}: the file ${location} on ${hostname()} is not the one ` +
       "the client has loaded (it was edited, or the folders differ)",
     hint: "restart the client if the file was edited; all hosts need the same files",
     location,

@@ -77,8 +77,8 @@ function groupOverlapping(ranges: Range[]): Group[] {
 // receiver. For example, a Float64Array needs an offset divisible by 8, but the group may start with a byte
 // view at offset 3.
 function align(group: Group): void {
-  const fits = ({ start, itemBytes }: Range) => (start - group.start) % itemBytes === 0;
-  if (!group.ranges.every(fits)) group.start -= group.start % alignment;
+  const isAligned = ({ start, itemBytes }: Range) => (start - group.start) % itemBytes === 0;
+  if (!group.ranges.every(isAligned)) group.start -= group.start % alignment;
 }
 
 interface Memory {
@@ -94,7 +94,7 @@ type ViewConstructor = new (buffer: ArrayBufferLike, offset: number, length: num
 export class SegmentReader {
   readonly #segments: readonly (Uint8Array | number)[];
   readonly #frames: readonly Uint8Array[];
-  readonly #copy: boolean;
+  readonly #shouldCopy: boolean;
   readonly #memories: (Memory | undefined)[];
 
   constructor(
@@ -104,13 +104,13 @@ export class SegmentReader {
   ) {
     this.#segments = segments;
     this.#frames = frames;
-    this.#copy = copy;
+    this.#shouldCopy = copy;
     this.#memories = new Array(segments.length);
   }
 
   /** The ArrayBuffer of this part of a segment. */
   arrayBuffer(segment: number, offset: number, length: number): ArrayBuffer {
-    const memory = this.#memory(segment, true);
+    const memory = this.#getMemory(segment, true);
     const buffer = memory.buffer as ArrayBuffer;
     if (offset === 0 && length === buffer.byteLength) return buffer;
     return buffer.slice(offset, offset + length);
@@ -119,23 +119,23 @@ export class SegmentReader {
   /** A view of the named kind, `length` items long (bytes for a DataView). */
   view(kind: string, segment: number, offset: number, length: number): unknown {
     if (kind === "Buffer") {
-      const { buffer, offset: start } = this.#memory(segment, false);
+      const { buffer, offset: start } = this.#getMemory(segment, false);
       return Buffer.from(buffer as ArrayBuffer, start + offset, length);
     }
-    const maker: unknown = Reflect.get(globalThis, kind);
-    if (typeof maker !== "function") {
+    const viewClass: unknown = Reflect.get(globalThis, kind);
+    if (typeof viewClass !== "function") {
       throw badDocument(`this version of node has no ${kind}`);
     }
-    const itemBytes: unknown = Reflect.get(maker, "BYTES_PER_ELEMENT");
-    let memory = this.#memory(segment, false);
-    const aligned = (memory.offset + offset) % (typeof itemBytes === "number" ? itemBytes : 1);
-    if (aligned !== 0) memory = this.#memory(segment, true);
-    return new (maker as ViewConstructor)(memory.buffer, memory.offset + offset, length);
+    const itemBytes: unknown = Reflect.get(viewClass, "BYTES_PER_ELEMENT");
+    let memory = this.#getMemory(segment, false);
+    const misalignment = (memory.offset + offset) % (typeof itemBytes === "number" ? itemBytes : 1);
+    if (misalignment !== 0) memory = this.#getMemory(segment, true);
+    return new (viewClass as ViewConstructor)(memory.buffer, memory.offset + offset, length);
   }
 
-  #memory(segment: number, mustOwn: boolean): Memory {
-    const known = this.#memories[segment];
-    if (known !== undefined && (known.owned || !mustOwn)) return known;
+  #getMemory(segment: number, mustOwn: boolean): Memory {
+    const cached = this.#memories[segment];
+    if (cached !== undefined && (cached.owned || !mustOwn)) return cached;
     const memory = this.#read(segment, mustOwn);
     this.#memories[segment] = memory;
     return memory;
@@ -145,7 +145,7 @@ export class SegmentReader {
     const source = this.#segments[segment];
     const bytes = typeof source === "number" ? this.#frames[source] : source;
     if (bytes === undefined) throw badDocument(`segment ${segment} has no frame`);
-    if (typeof source === "number" && !this.#copy) {
+    if (typeof source === "number" && !this.#shouldCopy) {
       const { buffer, byteOffset: offset, byteLength: length } = bytes;
       const owned = buffer instanceof ArrayBuffer && length === buffer.byteLength;
       if (owned || !mustOwn) return { buffer, offset, length, owned };

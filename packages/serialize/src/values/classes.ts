@@ -23,16 +23,16 @@ const registryKey = Symbol.for("acme.serialize.classes");
 
 /** Returns the encodings by prototype. The map is global, because a worker has its own copy of this package. */
 function registry(): Map<object, StoredEncoding> {
-  const shared = globalThis as { [registryKey]?: Map<object, StoredEncoding> };
-  shared[registryKey] ??= new Map();
-  return shared[registryKey];
+  const globals = globalThis as { [registryKey]?: Map<object, StoredEncoding> };
+  globals[registryKey] ??= new Map();
+  return globals[registryKey];
 }
 
 /**
  * Registers how instances of a class are serialized, which is needed if they have `#private` fields. Subclasses are not
  * covered.
  *
- * @param kind - the class
+ * @param classObject - the class
  * @param encoding - `encode` runs where the instance is, `decode` where it is wanted; both are
  *   shipped to workers like any function
  * @example
@@ -49,30 +49,38 @@ function registry(): Map<object, StoredEncoding> {
  * ```
  */
 export function registerClass<T extends object>(
-  kind: abstract new (...args: never[]) => T,
+  classObject: abstract new (...args: never[]) => T,
   encoding: ClassEncoding<T>,
 ): void {
-  validateRegistration(kind, encoding);
+  validateRegistration(classObject, encoding);
   const { encode, decode } = encoding;
-  registry().set(kind.prototype, { kind, encode: encode as StoredEncoding["encode"], decode });
+  registry().set(classObject.prototype, {
+    kind: classObject,
+    encode: encode as StoredEncoding["encode"],
+    decode,
+  });
 }
 
 /** @throws ArgumentError */
 function validateRegistration(
-  kind: unknown,
+  classObject: unknown,
   encoding: { encode?: unknown; decode?: unknown } | undefined,
 ): void {
-  const right =
+  const example =
     "registerClass(Mat, { encode: (mat) => mat.data(), decode: (data) => new Mat(data) })";
-  if (typeof kind !== "function" || typeof kind.prototype !== "object") {
-    throw wrongArgument("the first argument of registerClass()", kind, `a class, as in ${right}`);
+  if (typeof classObject !== "function" || typeof classObject.prototype !== "object") {
+    throw wrongArgument(
+      "the first argument of registerClass()",
+      classObject,
+      `a class, as in ${example}`,
+    );
   }
   for (const method of ["encode", "decode"] as const) {
     if (typeof encoding?.[method] === "function") continue;
     throw wrongArgument(
       `${method} of registerClass()`,
       encoding?.[method],
-      `a function, as in ${right}`,
+      `a function, as in ${example}`,
     );
   }
 }
@@ -123,7 +131,7 @@ export function knownClass(identity: string): object | undefined {
  * `version`, a hash of the class and its current state.
  */
 export function localIdentity(target: object, location: string, version: string): string {
-  const identity = `${originOf(target, location)} ${version}`;
+  const identity = `${getOrCreateOrigin(target, location)} ${version}`;
   if (localClasses.get(identity)?.deref() !== target)
     localClasses.set(identity, new WeakRef(target));
   return identity;
@@ -134,51 +142,59 @@ export function localIdentity(target: object, location: string, version: string)
  *
  * @param bytes - the size of the value that contained the class, all of which it may retain
  */
-export function rememberReceived(target: object, identity: string, bytes: number): void {
+export function cacheReceivedClass(target: object, identity: string, bytes: number): void {
   rebuiltClasses.set(identity, target);
   rebuiltClasses.setSize(identity, bytes);
   liveClasses.set(identity, new WeakRef(target));
   receivedIdentities.set(target, identity);
-  const origin = originIn(identity);
+  const origin = identityOrigin(identity);
   const first = firstVersions.get(origin);
   if (first === undefined) firstVersions.set(origin, new WeakRef(target));
-  else for (const version of [first.deref() ?? target, target]) recogniseVersions(version);
+  else for (const version of [first.deref() ?? target, target]) patchHasInstance(version);
 }
 
-const originIn = (identity: string): string => identity.slice(0, identity.lastIndexOf(" "));
+const identityOrigin = (identity: string): string => identity.slice(0, identity.lastIndexOf(" "));
 
 const origins = new WeakMap<object, string>();
-const classesAt = new Map<string, number>();
+const classCountByLocation = new Map<string, number>();
 
-function originOf(target: object, location: string): string {
+function getOrCreateOrigin(target: object, location: string): string {
   let origin = origins.get(target);
   if (origin === undefined) {
     // A class expression inside a function, such as a mixin, creates many classes at one location.
-    const count = classesAt.get(location) ?? 0;
-    classesAt.set(location, count + 1);
+    const count = classCountByLocation.get(location) ?? 0;
+    classCountByLocation.set(location, count + 1);
     origin = `${location}#${count}`;
     origins.set(target, origin);
   }
   return origin;
 }
 
-const ordinary = Function.prototype[Symbol.hasInstance];
+const defaultHasInstance = Function.prototype[Symbol.hasInstance];
 
 // Makes `instanceof` accept other versions of the class, such as those sent before a static counter
 // changed.
-function recogniseVersions(target: object): void {
-  if (Reflect.get(target, Symbol.hasInstance) !== ordinary) return;
-  Object.defineProperty(target, Symbol.hasInstance, { value: isOfAnyVersion, configurable: true });
+function patchHasInstance(target: object): void {
+  if (Reflect.get(target, Symbol.hasInstance) !== defaultHasInstance) return;
+  Object.defineProperty(target, Symbol.hasInstance, {
+    value: isInstanceOfAnyVersion,
+    configurable: true,
+  });
 }
 
-function isOfAnyVersion(this: object, value: unknown): boolean {
-  if (Reflect.apply(ordinary, this, [value])) return true;
+function isInstanceOfAnyVersion(this: object, value: unknown): boolean {
+  if (Reflect.apply(defaultHasInstance, this, [value])) return true;
   const identity = receivedIdentities.get(this);
   if (identity === undefined || typeof value !== "object") return false;
-  for (let at = value; at !== null; at = Object.getPrototypeOf(at) as object | null) {
-    const kind: unknown = Object.getOwnPropertyDescriptor(at, "constructor")?.value;
-    const other = typeof kind === "function" ? receivedIdentities.get(kind) : undefined;
-    if (other !== undefined && originIn(other) === originIn(identity)) return true;
+  for (
+    let current = value;
+    current !== null;
+    current = Object.getPrototypeOf(current) as object | null
+  ) {
+    const ctor: unknown = Object.getOwnPropertyDescriptor(current, "constructor")?.value;
+    const otherIdentity = typeof ctor === "function" ? receivedIdentities.get(ctor) : undefined;
+    if (otherIdentity !== undefined && identityOrigin(otherIdentity) === identityOrigin(identity))
+      return true;
   }
   return false;
 }

@@ -84,24 +84,24 @@ export class GraphDecoder {
   decode(node: DocumentNode): unknown {
     if (typeof node !== "object" || node === null) return node;
     if (Array.isArray(node) && node[0] === mark) {
-      if (node[1] === tag.ref) return this.#shared(node[2]);
-      const opened = openSpecial(this, node);
-      opened.fill?.();
-      return opened.value;
+      if (node[1] === tag.ref) return this.#decodeTableEntry(node[2]);
+      const partial = decodeSpecial(this, node);
+      partial.fill?.();
+      return partial.value;
     }
-    this.#complete(node as Container);
+    this.#decodeChildren(node as Container);
     return node;
   }
 
-  /** Decodes a node and passes the value to `put`. For a class still being evaluated, `put` is called afterwards. */
-  assign(node: DocumentNode, put: (value: unknown) => void): void {
-    const waiting = this.#waiting(node);
-    if (waiting === undefined) put(this.decode(node));
-    else waiting.push(put);
+  /** Decodes a node and passes the value to `assignItem`, later if its class is still being evaluated. */
+  assign(node: DocumentNode, setValue: (value: unknown) => void): void {
+    const waiters = this.#waitersFor(node);
+    if (waiters === undefined) setValue(this.decode(node));
+    else waiters.push(setValue);
   }
 
   /** The function or class a node refers to, if it has already been made. */
-  existing(node: DocumentNode): unknown {
+  getIfCreated(node: DocumentNode): unknown {
     if (!Array.isArray(node) || node[0] !== mark || node[1] !== tag.ref) return undefined;
     const value = this.#values[node[2]];
     return value === notDecoded ? undefined : value;
@@ -124,50 +124,50 @@ export class GraphDecoder {
     const made = make();
     this.#evaluating.delete(index);
     this.#values[index] = made;
-    for (const put of waiters) put(made);
+    for (const setValue of waiters) setValue(made);
     return made;
   }
 
-  #waiting(node: DocumentNode): ((created: unknown) => void)[] | undefined {
+  #waitersFor(node: DocumentNode): ((created: unknown) => void)[] | undefined {
     if (this.#evaluating.size === 0 || !Array.isArray(node)) return undefined;
     if (node[0] !== mark || node[1] !== tag.ref) return undefined;
     return this.#evaluating.get(node[2]);
   }
 
-  #shared(index: number): unknown {
-    const known = this.#values[index];
-    if (known !== notDecoded) {
-      if (index in this.#values) return known;
+  #decodeTableEntry(index: number): unknown {
+    const cached = this.#values[index];
+    if (cached !== notDecoded) {
+      if (index in this.#values) return cached;
       throw badDocument(`it has no table entry ${index}`);
     }
-    if (this.#evaluating.has(index)) throw cyclicClass();
+    if (this.#evaluating.has(index)) throw cyclicClassError();
     const node = this.#document.table[index];
-    if (this.#functions.has(index)) return this.#function(index, node as unknown[]);
+    if (this.#functions.has(index)) return this.#decodeFunction(index, node as unknown[]);
     if (typeof node !== "object" || node === null) return node;
     if (Array.isArray(node) && node[0] === mark) {
-      const opened = openSpecial(this, node);
-      this.#values[index] = opened.value;
-      if (opened.fill !== undefined) this.deferFill(opened.fill);
-      return opened.value;
+      const partial = decodeSpecial(this, node);
+      this.#values[index] = partial.value;
+      if (partial.fill !== undefined) this.deferFill(partial.fill);
+      return partial.value;
     }
     this.#values[index] = node;
-    this.deferFill(() => this.#complete(node as Container));
+    this.deferFill(() => this.#decodeChildren(node as Container));
     return node;
   }
 
-  #function(index: number, node: unknown[]): unknown {
+  #decodeFunction(index: number, node: unknown[]): unknown {
     const created = this.#makeFunction(this, index, node);
     this.#values[index] = created;
     return created;
   }
 
-  #complete(container: Container): void {
+  #decodeChildren(container: Container): void {
     if (Array.isArray(container)) {
-      for (let index = 0; index < container.length; index++) this.#child(container, index);
-    } else for (const key of Object.keys(container)) this.#child(container, key);
+      for (let index = 0; index < container.length; index++) this.#decodeChild(container, index);
+    } else for (const key of Object.keys(container)) this.#decodeChild(container, key);
   }
 
-  #child(container: Container, key: string | number): void {
+  #decodeChild(container: Container, key: string | number): void {
     const node = container[key];
     if (typeof node !== "object" || node === null) return;
     if (this.#evaluating.size === 0) container[key] = this.decode(node);
@@ -179,7 +179,7 @@ export class GraphDecoder {
   }
 }
 
-function cyclicClass(): FunctionShipError {
+function cyclicClassError(): FunctionShipError {
   return new FunctionShipError("CYCLIC_CLASS", {
     what: "a class needs itself, through captured data, before it is evaluated",
     hint: "export the class from a module, so that it is imported instead",
@@ -195,12 +195,12 @@ export const unexpectedCodeError = (): FunctionShipError =>
 type Node = readonly unknown[];
 
 /** Creates the value of any special node other than a table reference. */
-export function openSpecial(decoder: GraphDecoder, node: Node): PartialValue {
-  const scalar = openScalar(decoder, node);
-  return scalar ?? openContainer(decoder, node);
+export function decodeSpecial(decoder: GraphDecoder, node: Node): PartialValue {
+  const scalar = decodeScalar(decoder, node);
+  return scalar ?? decodeContainer(decoder, node);
 }
 
-function openScalar(decoder: GraphDecoder, node: Node): PartialValue | undefined {
+function decodeScalar(decoder: GraphDecoder, node: Node): PartialValue | undefined {
   const [, kind, first, second, third, fourth] = node;
   if (kind === tag.constructed || kind === tag.custom || kind === tag.remote) {
     if (decoder.options.skipsCode) return { value: new Skipped() };
@@ -237,11 +237,11 @@ function openScalar(decoder: GraphDecoder, node: Node): PartialValue | undefined
         value: decoder.segments.arrayBuffer(first as number, second as number, third as number),
       };
     default:
-      return openReference(decoder, node);
+      return decodeReference(decoder, node);
   }
 }
 
-function openReference(
+function decodeReference(
   decoder: GraphDecoder,
   [, kind, first, second]: Node,
 ): PartialValue | undefined {
@@ -255,37 +255,41 @@ function openReference(
     case tag.searchParams:
       return { value: new URLSearchParams(first as string) };
     case tag.global:
-      return { value: follow(globalThis, first as readonly string[]) };
+      return { value: getByPath(globalThis, first as readonly string[]) };
     case tag.builtin:
-      return { value: follow(builtinModule(first as string), second as readonly string[]) };
+      return { value: getByPath(builtinModule(first as string), second as readonly string[]) };
     case tag.item:
       return { value: decoder.options.items?.[first as number] };
     case tag.remote:
       return { value: resolveRemote(decoder, first as string) };
     case tag.constructed: {
-      const kind = decoder.decode(first) as new (...args: unknown[]) => object;
+      const ctor = decoder.decode(first) as new (...args: unknown[]) => object;
       const args = decoder.decode(second) as unknown[];
       decoder.drain();
-      return { value: new kind(...args) };
+      return { value: new ctor(...args) };
     }
     case tag.custom:
-      return openCustom(decoder, first, second);
+      return decodeCustom(decoder, first, second);
     default:
       return undefined;
   }
 }
 
 /** Follows property names from a starting object. */
-export function follow(start: unknown, path: readonly string[]): unknown {
-  let at = start;
+export function getByPath(start: unknown, path: readonly string[]): unknown {
+  let current = start;
   for (const key of path) {
-    if (at === null || at === undefined) return undefined;
-    at = (at as Record<string, unknown>)[key];
+    if (current === null || current === undefined) return undefined;
+    current = (current as Record<string, unknown>)[key];
   }
-  return at;
+  return current;
 }
 
-function openCustom(decoder: GraphDecoder, decode: DocumentNode, data: DocumentNode): PartialValue {
+function decodeCustom(
+  decoder: GraphDecoder,
+  decode: DocumentNode,
+  data: DocumentNode,
+): PartialValue {
   const make = decoder.decode(decode) as (data: unknown) => unknown;
   const decoded = decoder.decode(data);
   decoder.drain();
@@ -308,9 +312,9 @@ function parseBigInt(hexadecimal: string): bigint {
     : BigInt(`0x${hexadecimal}`);
 }
 
-function openContainer(decoder: GraphDecoder, node: Node): PartialValue {
+function decodeContainer(decoder: GraphDecoder, node: Node): PartialValue {
   const [, kind, first, second, third] = node;
-  const put = (list: unknown[], at: number, item: DocumentNode) =>
+  const assignItem = (list: unknown[], at: number, item: DocumentNode) =>
     decoder.assign(item, (value) => {
       list[at] = value;
     });
@@ -318,14 +322,15 @@ function openContainer(decoder: GraphDecoder, node: Node): PartialValue {
     case tag.array: {
       const value: unknown[] = new Array(node.length - 2).fill(null);
       const fill = () => {
-        for (let at = 2; at < node.length; at++) put(value, at - 2, node[at]);
+        for (let at = 2; at < node.length; at++) assignItem(value, at - 2, node[at]);
       };
       return { value, fill };
     }
     case tag.sparse: {
       const value: unknown[] = new Array(first as number);
       const fill = () => {
-        for (let at = 3; at < node.length; at += 2) put(value, node[at] as number, node[at + 1]);
+        for (let at = 3; at < node.length; at += 2)
+          assignItem(value, node[at] as number, node[at + 1]);
       };
       return { value, fill };
     }
@@ -350,13 +355,13 @@ function openContainer(decoder: GraphDecoder, node: Node): PartialValue {
       return { value, fill: () => fillBag(decoder, value, second) };
     }
     case tag.instance:
-      return openInstance(decoder, first, second);
+      return decodeInstance(decoder, first, second);
     case tag.error: {
       const value = bareError(first);
       return { value, fill: () => fillBag(decoder, value, second) };
     }
     case tag.extended: {
-      const base = openSpecial(decoder, first as Node);
+      const base = decodeSpecial(decoder, first as Node);
       return {
         value: base.value,
         fill: () => {
@@ -371,12 +376,12 @@ function openContainer(decoder: GraphDecoder, node: Node): PartialValue {
 }
 
 // If the class already exists, as it usually does, this avoids the slow `Object.setPrototypeOf`.
-function openInstance(
+function decodeInstance(
   decoder: GraphDecoder,
   prototype: DocumentNode,
   bag: DocumentNode,
 ): PartialValue {
-  const created = decoder.existing(prototype);
+  const created = decoder.getIfCreated(prototype);
   if (typeof created === "function") {
     const value = Object.create(created.prototype as object);
     return { value, fill: () => fillBag(decoder, value, bag) };

@@ -171,7 +171,7 @@ export interface Inheritance {
 
 // The encoder has already replaced everything but plain msgpack types, so msgpackr's costly reference
 // tracking is off. This codec omits the native addon, which costs 18 ms and 7 MB per thread.
-const settings: ConstructorParameters<typeof Packr>[0] = {
+const codecOptions: ConstructorParameters<typeof Packr>[0] = {
   useRecords: false,
   mapsAsObjects: true,
   variableMapSize: true,
@@ -181,7 +181,7 @@ const settings: ConstructorParameters<typeof Packr>[0] = {
     throw new Error("a function reached the msgpack coder past the walk that replaces functions");
   },
 };
-const valueCodec = new Packr(settings);
+const valueCodec = new Packr(codecOptions);
 
 /** A document of special nodes, unpacked but not yet decoded. */
 export interface GraphDocument {
@@ -222,14 +222,14 @@ export function unpackDocument(frame: Uint8Array | undefined): ValueDocument {
 
 const areLists = (...lists: unknown[]): boolean => lists.every((list) => Array.isArray(list));
 
-function unpack(frame: Uint8Array, what: string): unknown {
+function unpack(frame: Uint8Array, partName: string): unknown {
   const reader = readerFor(frame);
   try {
-    return reader.codec.unpack(privateBytes(frame));
+    return reader.codec.unpack(copyIfShared(frame));
   } catch (cause) {
     // Release the input and the partly decoded value.
     reader.clearSource();
-    throw badDocument(`${what} is not msgpack`, cause);
+    throw badDocument(`${partName} is not msgpack`, cause);
   }
 }
 
@@ -256,7 +256,7 @@ function readerFor(frame: Uint8Array): Reader {
 
 function loadNativeReader(): Reader {
   const msgpackr = createRequire(import.meta.url)("msgpackr") as typeof import("msgpackr");
-  return { codec: new msgpackr.Packr(settings), clearSource: msgpackr.clearSource };
+  return { codec: new msgpackr.Packr(codecOptions), clearSource: msgpackr.clearSource };
 }
 
 /** Packs the small header of a call template. */
@@ -283,7 +283,7 @@ export function asBadDocument(error: unknown): unknown {
 }
 
 // Text decoders refuse shared memory, and another thread may write to it while we read.
-function privateBytes(frame: Uint8Array): Uint8Array {
+function copyIfShared(frame: Uint8Array): Uint8Array {
   return frame.buffer instanceof SharedArrayBuffer ? Buffer.from(frame) : frame;
 }
 

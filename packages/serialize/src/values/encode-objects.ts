@@ -18,16 +18,16 @@ import { type Container, type DocumentNode, mark, tag } from "./document.js";
 import {
   type Advice,
   classAdvice,
+  describeHandle,
   errorBaseName,
   errorConstructors,
-  handle,
+  getConstructorCall,
   type LiveKind,
   liveKind,
   type NativeBase,
   nativeBase,
   type OwnEntry,
   ownEntries,
-  settingsOf,
 } from "./object-kinds.js";
 import { isOrdinaryKey } from "./plain.js";
 import { temporalData } from "./temporal.js";
@@ -38,7 +38,13 @@ export interface ValueWalk {
   /** Provides the results of custom `encode` functions that were recorded earlier. */
   readonly snapshot: { formOf(value: object): unknown } | undefined;
   /** Writes a child, keeping track of where it is for messages. */
-  child(parent: Container, key: string | number, step: Step, value: unknown, depth: number): void;
+  writeChild(
+    parent: Container,
+    key: string | number,
+    step: Step,
+    value: unknown,
+    depth: number,
+  ): void;
   /** A node for a function or class. */
   functionNode(target: object): DocumentNode;
   /** Warns that the current value is on shared memory, which is copied. */
@@ -68,7 +74,7 @@ export function encodeExotic(encoder: ValueWalk, visit: Visit): void {
     const node: unknown[] = [mark, tag.custom, encoder.functionNode(custom.decode), null];
     parent[key] = node;
     const data = encoder.snapshot?.formOf(value) ?? custom.encode(value);
-    encoder.child(node as never, 3, { phrase: "encoded form" }, data, visit.depth);
+    encoder.writeChild(node as never, 3, { phrase: "encoded form" }, data, visit.depth);
     return;
   }
   if (types.isArgumentsObject(value)) {
@@ -79,11 +85,11 @@ export function encodeExotic(encoder: ValueWalk, visit: Visit): void {
     encodeError(encoder, visit, value);
     return;
   }
-  const settings = settingsOf(value);
+  const settings = getConstructorCall(value);
   if (settings !== undefined) {
     const node: unknown[] = [mark, tag.constructed, encoder.functionNode(settings.kind), null];
     parent[key] = node;
-    encoder.child(node as never, 3, { phrase: "settings" }, settings.args, visit.depth);
+    encoder.writeChild(node as never, 3, { phrase: "settings" }, settings.args, visit.depth);
     return;
   }
   const live = liveKind(value);
@@ -128,10 +134,10 @@ function encodeNative(encoder: ValueWalk, visit: Visit, base: NativeBase): void 
 }
 
 export function isBuiltinPrototype(prototype: unknown): boolean {
-  const kind: unknown = (prototype as { constructor?: unknown } | null)?.constructor;
-  if (builtinReference(kind) !== undefined) return true;
+  const ctor: unknown = (prototype as { constructor?: unknown } | null)?.constructor;
+  if (builtinReference(ctor) !== undefined) return true;
   // Built-in classes of other realms also count.
-  return typeof kind === "function" && isNativeText(Function.prototype.toString.call(kind));
+  return typeof ctor === "function" && isNativeText(Function.prototype.toString.call(ctor));
 }
 
 function encodeContent(encoder: ValueWalk, visit: Visit): void {
@@ -163,9 +169,9 @@ function encodeMap(encoder: ValueWalk, visit: Visit, map: Map<unknown, unknown>)
   visit.parent[visit.key] = node;
   for (const [key, value] of map) {
     const at = node.push(null, null) - 2;
-    encoder.child(node as never, at, { phrase: "map key" }, key, visit.depth);
+    encoder.writeChild(node as never, at, { phrase: "map key" }, key, visit.depth);
     const step = typeof key === "string" ? key : { phrase: "map value" };
-    encoder.child(node as never, at + 1, step, value, visit.depth);
+    encoder.writeChild(node as never, at + 1, step, value, visit.depth);
   }
 }
 
@@ -174,7 +180,7 @@ function encodeSet(encoder: ValueWalk, visit: Visit, set: Set<unknown>): void {
   visit.parent[visit.key] = node;
   for (const value of set) {
     const at = node.push(null) - 1;
-    encoder.child(node as never, at, { phrase: "set member" }, value, visit.depth);
+    encoder.writeChild(node as never, at, { phrase: "set member" }, value, visit.depth);
   }
 }
 
@@ -185,7 +191,7 @@ function encodeSparse(encoder: ValueWalk, visit: Visit, array: readonly unknown[
     const index = Number(name);
     if (!Number.isInteger(index) || String(index) !== name) continue;
     const at = node.push(index, null) - 1;
-    encoder.child(node as never, at, index, array[index], visit.depth);
+    encoder.writeChild(node as never, at, index, array[index], visit.depth);
   }
 }
 
@@ -230,7 +236,7 @@ export function viewKind(view: ArrayBufferView): string {
 function encodeBoxed(encoder: ValueWalk, visit: Visit, boxed: object): void {
   const node: unknown[] = [mark, tag.boxed, null];
   visit.parent[visit.key] = node;
-  encoder.child(node as never, 2, { phrase: "boxed value" }, boxed.valueOf(), visit.depth);
+  encoder.writeChild(node as never, 2, { phrase: "boxed value" }, boxed.valueOf(), visit.depth);
 }
 
 function encodeError(encoder: ValueWalk, visit: Visit, error: Error): void {
@@ -263,28 +269,30 @@ function encodeInstance(encoder: ValueWalk, visit: Visit): void {
  */
 function writePrototype(encoder: ValueWalk, visit: Visit): void {
   const prototype = Object.getPrototypeOf(visit.value) as object;
-  const kind: unknown = Object.hasOwn(prototype, "constructor")
+  const ctor: unknown = Object.hasOwn(prototype, "constructor")
     ? (prototype as { constructor?: unknown }).constructor
     : undefined;
-  if (typeof kind !== "function" || kind.prototype !== prototype) {
+  if (typeof ctor !== "function" || ctor.prototype !== prototype) {
     rejectBuiltinAncestors(encoder, visit.value);
     const step = { phrase: "its prototype" };
-    encoder.child(visit.parent, visit.key, step, prototype, visit.depth);
+    encoder.writeChild(visit.parent, visit.key, step, prototype, visit.depth);
     return;
   }
-  if (classAdvice(visit.value) !== undefined) throw liveObjectError(encoder, handle(visit.value));
+  if (classAdvice(visit.value) !== undefined)
+    throw liveObjectError(encoder, describeHandle(visit.value));
   rejectUnreadable(encoder, visit.value);
-  visit.parent[visit.key] = encoder.functionNode(kind);
+  visit.parent[visit.key] = encoder.functionNode(ctor);
 }
 
 function rejectUnreadable(encoder: ValueWalk, value: object): void {
-  const found = unreadable(value);
-  if (found === undefined) return;
-  if (found.privateMember === undefined) throw liveObjectError(encoder, handle(value));
+  const opaqueClass = findOpaqueClass(value);
+  if (opaqueClass === undefined) return;
+  if (opaqueClass.privateMember === undefined)
+    throw liveObjectError(encoder, describeHandle(value));
   throw encoder.unsupportedError(
     "PRIVATE_STATE",
-    `value is an instance of ${found.kind.name || "an anonymous class"} with private state ` +
-      `(${found.privateMember}), which no code outside its class can read`,
+    `value is an instance of ${opaqueClass.kind.name || "an anonymous class"} with private state ` +
+      `(${opaqueClass.privateMember}), which no code outside its class can read`,
     {
       given: "pass the data it is made from, or define its serialization with registerClass()",
       returned:
@@ -295,12 +303,12 @@ function rejectUnreadable(encoder: ValueWalk, value: object): void {
 }
 
 /** Finds a class in the prototype chain whose state is inaccessible, because it is private or built in. */
-export function unreadable(
+export function findOpaqueClass(
   value: object,
 ): { readonly kind: { readonly name: string }; privateMember: string | undefined } | undefined {
-  for (const kind of constructorsOf(value)) {
+  for (const kind of constructorChain(value)) {
     const builtin = builtinReference(kind);
-    if (builtin !== undefined && isDataBase(builtin)) return undefined;
+    if (builtin !== undefined && isDataClass(builtin)) return undefined;
     const { builtin: isBuiltin, privateMember } = classInfoOf(kind);
     if (builtin !== undefined || isBuiltin) return { kind, privateMember: undefined };
     if (privateMember !== undefined) return { kind, privateMember };
@@ -309,10 +317,10 @@ export function unreadable(
 }
 
 function rejectBuiltinAncestors(encoder: ValueWalk, value: object): void {
-  for (const kind of constructorsOf(value)) {
-    const builtin = builtinReference(kind);
-    if (builtin !== undefined && !isDataBase(builtin))
-      throw liveObjectError(encoder, handle(value));
+  for (const ctor of constructorChain(value)) {
+    const builtin = builtinReference(ctor);
+    if (builtin !== undefined && !isDataClass(builtin))
+      throw liveObjectError(encoder, describeHandle(value));
   }
 }
 
@@ -321,7 +329,7 @@ function liveObjectError(encoder: ValueWalk, { what, hint }: LiveKind): Function
 }
 
 /** Built-in classes whose instances hold nothing but data. */
-const dataBases: ReadonlySet<unknown> = new Set([
+const dataClasses: ReadonlySet<unknown> = new Set([
   ...[Object, Array, Map, Set, Date, RegExp, Boolean, Number, String, Symbol, BigInt, URL, Buffer],
   ...[URLSearchParams, ArrayBuffer, DataView, Object.getPrototypeOf(Uint8Array), Int8Array],
   ...[Uint8Array, Uint8ClampedArray, Int16Array, Uint16Array, Int32Array, Uint32Array],
@@ -329,15 +337,15 @@ const dataBases: ReadonlySet<unknown> = new Set([
   ...Object.values(errorConstructors),
 ]);
 
-function isDataBase(kind: BuiltinReference): boolean {
-  return dataBases.has(resolveBuiltin(kind)) || kind.path[0] === "Temporal";
+function isDataClass(kind: BuiltinReference): boolean {
+  return dataClasses.has(resolveBuiltin(kind)) || kind.path[0] === "Temporal";
 }
 
-function* constructorsOf(value: object): Generator<{ readonly name: string }> {
-  let at: object | null = Object.getPrototypeOf(value);
-  for (; at !== null; at = Object.getPrototypeOf(at)) {
-    const own = Object.getOwnPropertyDescriptor(at, "constructor")?.value;
-    if (typeof own === "function") yield own;
+function* constructorChain(value: object): Generator<{ readonly name: string }> {
+  let prototype: object | null = Object.getPrototypeOf(value);
+  for (; prototype !== null; prototype = Object.getPrototypeOf(prototype)) {
+    const ctor = Object.getOwnPropertyDescriptor(prototype, "constructor")?.value;
+    if (typeof ctor === "function") yield ctor;
   }
 }
 
@@ -347,10 +355,10 @@ export function encodeBag(
   entries: readonly OwnEntry[],
   depth: number,
 ): DocumentNode {
-  if (entries.every(isOrdinary)) {
+  if (entries.every(isOrdinaryEntry)) {
     const bag: Container = {};
     for (const { key, value } of entries) {
-      encoder.child(bag, key as string, key as string, value, depth);
+      encoder.writeChild(bag, key as string, key as string, value, depth);
     }
     return bag;
   }
@@ -358,12 +366,12 @@ export function encodeBag(
   for (const { key, value, enumerable } of entries) {
     const at = bag.push(null, null, enumerable) - 3;
     const step = typeof key === "string" ? key : { phrase: `property ${String(key)}` };
-    encoder.child(bag as never, at, step, key, depth);
-    encoder.child(bag as never, at + 1, step, value, depth);
+    encoder.writeChild(bag as never, at, step, key, depth);
+    encoder.writeChild(bag as never, at + 1, step, value, depth);
   }
   return bag;
 }
 
-function isOrdinary({ key, enumerable }: OwnEntry): boolean {
+function isOrdinaryEntry({ key, enumerable }: OwnEntry): boolean {
   return enumerable && typeof key === "string" && isOrdinaryKey(key);
 }

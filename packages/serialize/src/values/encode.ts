@@ -16,7 +16,7 @@ import { BufferCollector } from "./buffers.js";
 import { type Container, type DocumentNode, mark, packGraph, packPlain, tag } from "./document.js";
 import { encodeExotic, type ValueWalk } from "./encode-objects.js";
 import type { Advice } from "./object-kinds.js";
-import { hasNamedProperties, isOrdinaryKey, isWellFormed, looksMarked } from "./plain.js";
+import { hasNamedProperties, isOrdinaryKey, isWellFormed, startsWithMark } from "./plain.js";
 
 /** A function met by the walk: its table entry is written later. */
 export interface PendingFunction {
@@ -53,7 +53,7 @@ export interface EncodedValue {
   readonly warnings: readonly FunctionWarning[];
 }
 
-const none: readonly never[] = [];
+const emptyList: readonly never[] = [];
 
 /** The number of path steps shown in a CAPTURE_SIZE error. */
 const maxPathSteps = 3;
@@ -73,7 +73,7 @@ export class GraphEncoder implements ValueWalk {
   readonly #deferred: Deferred[] = [];
   readonly #holder: Container = {};
   #path: Step[] = [];
-  #sharedMemory: FunctionWarning | undefined;
+  #sharedMemoryWarning: FunctionWarning | undefined;
 
   constructor(options: WalkOptions = {}) {
     this.#options = options;
@@ -86,19 +86,23 @@ export class GraphEncoder implements ValueWalk {
 
   /** Encodes a value that becomes the whole document; functions inside stay pending. */
   encode(value: unknown): void {
-    this.put(this.#holder, "root", value, []);
+    this.encodeInto(this.#holder, "root", value, []);
   }
 
   /** Closes the walk: lays out its buffers and packs the document. */
   finish(
-    warnings: readonly FunctionWarning[] = none,
+    warnings: readonly FunctionWarning[] = emptyList,
     root: DocumentNode = this.#holder.root,
   ): EncodedValue {
     const frames: Uint8Array[] = [new Uint8Array()];
     const segments = this.buffers.layOut(frames);
     frames[0] = packGraph({ root, table: this.#table, functions: this.#functions, segments });
-    const own = this.#sharedMemory;
-    return { frames, refs: this.refs, warnings: own ? [...warnings, own] : warnings };
+    const sharedMemoryWarning = this.#sharedMemoryWarning;
+    return {
+      frames,
+      refs: this.refs,
+      warnings: sharedMemoryWarning ? [...warnings, sharedMemoryWarning] : warnings,
+    };
   }
 
   /** The table entries of all functions that were filled. */
@@ -110,8 +114,8 @@ export class GraphEncoder implements ValueWalk {
    * Encodes into `parent[key]`. The slot must stay valid, because it is rewritten if the value proves to be
    * shared.
    */
-  put(parent: Container, key: string | number, value: unknown, path: readonly Step[]): void {
-    this.walkBy(path, () => this.write(parent, key, value, 0));
+  encodeInto(parent: Container, key: string | number, value: unknown, path: readonly Step[]): void {
+    this.walkWithPath(path, () => this.write(parent, key, value, 0));
   }
 
   /** Fills the table entry of a function that was pending. */
@@ -127,7 +131,7 @@ export class GraphEncoder implements ValueWalk {
   }
 
   /** Runs `walk` with `path` as the current path. */
-  walkBy(path: readonly Step[], walk: () => void): void {
+  walkWithPath(path: readonly Step[], walk: () => void): void {
     this.#path = [...path];
     walk();
     this.#drain();
@@ -135,9 +139,10 @@ export class GraphEncoder implements ValueWalk {
 
   /** Returns a reference to a function's table entry. A new function is added to `pending`. */
   functionNode(target: object, path: readonly Step[] = this.#path): DocumentNode {
-    const known = this.#slots.get(target);
-    if (known !== undefined) return [mark, tag.ref, this.#indices[known]];
-    if (this.#functions.length >= serializeLimits.capturedFunctions) throw this.#tooManyFunctions();
+    const slot = this.#slots.get(target);
+    if (slot !== undefined) return [mark, tag.ref, this.#indices[slot]];
+    if (this.#functions.length >= serializeLimits.capturedFunctions)
+      throw this.#functionLimitError();
     const index = this.#table.push(undefined) - 1;
     this.#register(target, this.#table as unknown as Container, index, index);
     this.#functions.push(index);
@@ -162,19 +167,25 @@ export class GraphEncoder implements ValueWalk {
         parent[key] = [mark, tag.bigint, value.toString(16)];
         return;
       case "symbol":
-        parent[key] = this.#symbol(value);
+        parent[key] = this.#symbolNode(value);
         return;
       case "function":
-        this.#function(parent, key, value);
+        this.#writeFunction(parent, key, value);
         return;
       default:
         if (value === null) parent[key] = null;
-        else this.#object(parent, key, value as object, depth);
+        else this.#writeObject(parent, key, value as object, depth);
     }
   }
 
   /** Writes a child, keeping track of where it is for messages. */
-  child(parent: Container, key: string | number, step: Step, value: unknown, depth: number): void {
+  writeChild(
+    parent: Container,
+    key: string | number,
+    step: Step,
+    value: unknown,
+    depth: number,
+  ): void {
     this.#path.push(step);
     this.write(parent, key, value, depth + 1);
     this.#path.pop();
@@ -189,16 +200,16 @@ export class GraphEncoder implements ValueWalk {
   }
 
   warnOfSharedMemory(): void {
-    if (this.#sharedMemory !== undefined) return;
+    if (this.#sharedMemoryWarning !== undefined) return;
     // Leave out keys and indices, so that the calls of a map cause one warning between them.
     const variable = describePath(this.#path).findLast((step) => step.startsWith("captured "));
     const message =
       `${variable ? `the ${variable}` : "an argument"} holds a SharedArrayBuffer, which is copied, ` +
       "not shared: what a call writes to it is seen by no one else, so return what it computes instead";
-    this.#sharedMemory = { code: "SHARED_MEMORY", message, location: undefined };
+    this.#sharedMemoryWarning = { code: "SHARED_MEMORY", message, location: undefined };
   }
 
-  #tooManyFunctions(): FunctionShipError {
+  #functionLimitError(): FunctionShipError {
     // Truncate the path, since the steps inside a library are not helpful.
     this.#path.length = Math.min(this.#path.length, maxPathSteps);
     return this.unsupportedError(
@@ -208,7 +219,7 @@ export class GraphEncoder implements ValueWalk {
     );
   }
 
-  #symbol(value: symbol): DocumentNode {
+  #symbolNode(value: symbol): DocumentNode {
     const key = Symbol.keyFor(value);
     if (key !== undefined) return [mark, tag.symbol, key];
     const name = value.description ?? "";
@@ -223,21 +234,21 @@ export class GraphEncoder implements ValueWalk {
     );
   }
 
-  #function(parent: Container, key: string | number, value: object): void {
-    const remote = this.#options.refOf?.(value);
-    if (remote !== undefined) parent[key] = this.#remote(remote);
+  #writeFunction(parent: Container, key: string | number, value: object): void {
+    const remoteKey = this.#options.refOf?.(value);
+    if (remoteKey !== undefined) parent[key] = this.#remoteNode(remoteKey);
     else parent[key] = this.functionNode(value);
   }
 
-  #remote(key: string): DocumentNode {
+  #remoteNode(key: string): DocumentNode {
     this.refs.push(key);
     return [mark, tag.remote, key];
   }
 
-  #object(parent: Container, key: string | number, value: object, depth: number): void {
-    const known = this.#slots.get(value);
-    if (known !== undefined) {
-      parent[key] = this.#share(known);
+  #writeObject(parent: Container, key: string | number, value: object, depth: number): void {
+    const slot = this.#slots.get(value);
+    if (slot !== undefined) {
+      parent[key] = this.#moveToTable(slot);
       return;
     }
     if (depth >= serializeLimits.inlineDepth) {
@@ -248,7 +259,7 @@ export class GraphEncoder implements ValueWalk {
       return;
     }
     this.#register(value, parent, key, -1);
-    this.#container(parent, key, value, depth);
+    this.#writeContainer(parent, key, value, depth);
   }
 
   #register(value: object, parent: Container, key: string | number, index: number): void {
@@ -260,25 +271,25 @@ export class GraphEncoder implements ValueWalk {
 
   // Moves a node to the table when its value is seen again. Nodes are stored before their children are
   // walked, so this also works for cycles.
-  #share(slot: number): DocumentNode {
+  #moveToTable(slot: number): DocumentNode {
     const index = this.#indices[slot] as number;
     if (index >= 0) return [mark, tag.ref, index];
     const parent = this.#parents[slot] as Container;
     const key = this.#keys[slot] as string | number;
-    const moved = this.#table.push(parent[key]) - 1;
-    this.#indices[slot] = moved;
-    parent[key] = [mark, tag.ref, moved];
-    return [mark, tag.ref, moved];
+    const tableIndex = this.#table.push(parent[key]) - 1;
+    this.#indices[slot] = tableIndex;
+    parent[key] = [mark, tag.ref, tableIndex];
+    return [mark, tag.ref, tableIndex];
   }
 
   #drain(): void {
     for (let next = this.#deferred.pop(); next !== undefined; next = this.#deferred.pop()) {
       this.#path = [...next.path];
-      this.#container(this.#table as unknown as Container, next.index, next.value, 0);
+      this.#writeContainer(this.#table as unknown as Container, next.index, next.value, 0);
     }
   }
 
-  #container(parent: Container, key: string | number, value: object, depth: number): void {
+  #writeContainer(parent: Container, key: string | number, value: object, depth: number): void {
     if (types.isProxy(value)) {
       throw this.unsupportedError(
         "PROXY",
@@ -291,36 +302,46 @@ export class GraphEncoder implements ValueWalk {
     }
     const prototype: unknown = Object.getPrototypeOf(value);
     if (prototype === Array.prototype && Array.isArray(value)) {
-      if (this.#array(parent, key, value, depth)) return;
+      if (this.#tryWriteArray(parent, key, value, depth)) return;
     } else if (prototype === Object.prototype) {
-      if (this.#plainObject(parent, key, value, depth)) return;
+      if (this.#tryWritePlainObject(parent, key, value, depth)) return;
     } else if (prototype !== null) {
-      const remote = this.#options.refOf?.(value);
-      if (remote !== undefined) {
-        parent[key] = this.#remote(remote);
+      const remoteKey = this.#options.refOf?.(value);
+      if (remoteKey !== undefined) {
+        parent[key] = this.#remoteNode(remoteKey);
         return;
       }
     }
     encodeExotic(this, { parent, key, value, depth });
   }
 
-  #array(parent: Container, key: string | number, value: unknown[], depth: number): boolean {
+  #tryWriteArray(
+    parent: Container,
+    key: string | number,
+    value: unknown[],
+    depth: number,
+  ): boolean {
     for (let index = 0; index < value.length; index++) {
       if (value[index] === undefined && !(index in value)) return false;
     }
     if (hasNamedProperties(value)) return false;
-    const escaped = looksMarked(value);
+    const escaped = startsWithMark(value);
     const node: unknown[] = escaped ? [mark, tag.array] : new Array(value.length).fill(null);
-    const first = escaped ? 2 : 0;
+    const offset = escaped ? 2 : 0;
     parent[key] = node;
     const target = node as unknown as Container;
     for (let index = 0; index < value.length; index++) {
-      this.child(target, first + index, index, value[index], depth);
+      this.writeChild(target, offset + index, index, value[index], depth);
     }
     return true;
   }
 
-  #plainObject(parent: Container, key: string | number, value: object, depth: number): boolean {
+  #tryWritePlainObject(
+    parent: Container,
+    key: string | number,
+    value: object,
+    depth: number,
+  ): boolean {
     if (Object.getOwnPropertySymbols(value).length > 0) return false;
     const names = Object.keys(value);
     if (!names.every(isOrdinaryKey)) return false;
@@ -330,13 +351,13 @@ export class GraphEncoder implements ValueWalk {
     const node: Container = {};
     parent[key] = node;
     for (const name of names) {
-      this.child(node, name, name, record[name], depth);
+      this.writeChild(node, name, name, record[name], depth);
     }
     return true;
   }
 }
 
 /** Encodes data that msgpack represents exactly. */
-export function plainValue(value: unknown): EncodedValue {
-  return { frames: [packPlain(value)], refs: none, warnings: none };
+export function encodePlain(value: unknown): EncodedValue {
+  return { frames: [packPlain(value)], refs: emptyList, warnings: emptyList };
 }

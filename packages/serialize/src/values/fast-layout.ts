@@ -3,9 +3,9 @@
 import { serializeLimits } from "../limits.js";
 
 /** V8 turns an object that is filled key by key into a hash table at this many fields. */
-const hashedFields = 20;
+const hashTableThreshold = 20;
 /** The minimum encoded size of a field in msgpack. */
-const leastFieldBytes = 3;
+const minFieldBytes = 3;
 
 type Fields = Record<string, unknown>;
 
@@ -14,7 +14,8 @@ type Fields = Record<string, unknown>;
  * @param bytes - its encoded size
  */
 export function withFastLayout(tree: unknown, bytes: number): unknown {
-  if (bytes < hashedFields * leastFieldBytes || bytes > serializeLimits.laidOutBytes) return tree;
+  if (bytes < hashTableThreshold * minFieldBytes || bytes > serializeLimits.laidOutBytes)
+    return tree;
   return visit(tree, { left: serializeLimits.laidOutItems });
 }
 
@@ -34,5 +35,5 @@ function visit(node: unknown, budget: { left: number }): unknown {
   const keys = Object.keys(node);
   if (keys.length > serializeLimits.laidOutFields) return node;
   for (const key of keys) (node as Fields)[key] = visit((node as Fields)[key], budget);
-  return keys.length < hashedFields ? node : { ...node };
+  return keys.length < hashTableThreshold ? node : { ...node };
 }

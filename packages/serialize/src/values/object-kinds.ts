@@ -30,22 +30,27 @@ type ErrorConstructorName = keyof typeof errorConstructors;
 
 /** The built-in error constructor with this name, or Error. */
 export function errorConstructor(name: unknown): ErrorConstructor {
-  const known = Object.hasOwn(errorConstructors, String(name));
-  return (known ? errorConstructors[name as ErrorConstructorName] : Error) as ErrorConstructor;
+  const isBuiltin = Object.hasOwn(errorConstructors, String(name));
+  return (isBuiltin ? errorConstructors[name as ErrorConstructorName] : Error) as ErrorConstructor;
 }
 
 /** The name of the nearest built-in constructor of an error. */
 export function errorBaseName(error: object): ErrorConstructorName {
-  for (let at: unknown = error; at !== null; at = Object.getPrototypeOf(at)) {
+  for (
+    let prototype: unknown = error;
+    prototype !== null;
+    prototype = Object.getPrototypeOf(prototype)
+  ) {
     for (const [name, kind] of Object.entries(errorConstructors)) {
-      if (at === kind.prototype || isOfOtherRealm(at, name)) return name as ErrorConstructorName;
+      if (prototype === kind.prototype || isForeignErrorPrototype(prototype, name))
+        return name as ErrorConstructorName;
     }
   }
   return "Error";
 }
 
 /** True for the prototype of the built-in error of this name in another realm. */
-function isOfOtherRealm(prototype: unknown, name: string): boolean {
+function isForeignErrorPrototype(prototype: unknown, name: string): boolean {
   const kind: unknown = Object.getOwnPropertyDescriptor(prototype, "constructor")?.value;
   if (typeof kind !== "function" || kind.name !== name) return false;
   return isNativeText(Function.prototype.toString.call(kind));
@@ -122,7 +127,7 @@ const promiseKind: LiveKind = {
     returned: "await it first: return await Promise.all(promises)",
   },
 };
-const weak: LiveKind = {
+const weakKind: LiveKind = {
   what: "a weak reference or weak collection, whose contents cannot be listed",
   hint: {
     given: "pass a Map, a Set or the object itself",
@@ -147,13 +152,13 @@ const iteratorTags: ReadonlySet<string> = new Set([
 /** Recognises objects that are tied to this process by their type. Returns undefined for others. */
 export function liveKind(value: object): LiveKind | undefined {
   if (types.isPromise(value)) return promiseKind;
-  if (types.isWeakMap(value) || types.isWeakSet(value) || isWeakRef(value)) return weak;
+  if (types.isWeakMap(value) || types.isWeakSet(value) || isWeakRef(value)) return weakKind;
   if (types.isGeneratorObject(value) || types.isMapIterator(value) || types.isSetIterator(value)) {
     return iteratorKind;
   }
   if (iteratorTags.has(Object.prototype.toString.call(value))) return iteratorKind;
   if (value instanceof EventEmitter || value instanceof EventTarget || types.isExternal(value)) {
-    return handle(value);
+    return describeHandle(value);
   }
   return undefined;
 }
@@ -168,22 +173,24 @@ const adviceKey = Symbol.for("acme.advice");
 export const classAdvice = (value: object): Advice | undefined =>
   (value as { [adviceKey]?: Advice })[adviceKey];
 
-const readFirst = (how: string): Advice => ({
-  given: `read it first, and pass what it holds: ${how}`,
-  returned: `return what it holds: ${how}`,
+const readFirstAdvice = (example: string): Advice => ({
+  given: `read it first, and pass what it holds: ${example}`,
+  returned: `return what it holds: ${example}`,
 });
 
-const stream = readFirst("await text(stream), or buffer(stream), of node:stream/consumers");
+const streamAdvice = readFirstAdvice(
+  "await text(stream), or buffer(stream), of node:stream/consumers",
+);
 
 /** Advice for live objects whose data can be extracted. */
-const contents: Readonly<Record<string, Advice>> = {
-  Response: readFirst("await response.json(), text() or arrayBuffer()"),
-  Request: readFirst("request.url, await request.text()"),
-  Blob: readFirst("await blob.arrayBuffer()"),
-  File: readFirst("await file.arrayBuffer()"),
-  Headers: readFirst("Object.fromEntries(headers)"),
-  FormData: readFirst("Object.fromEntries(form)"),
-  ReadableStream: stream,
+const adviceByClass: Readonly<Record<string, Advice>> = {
+  Response: readFirstAdvice("await response.json(), text() or arrayBuffer()"),
+  Request: readFirstAdvice("request.url, await request.text()"),
+  Blob: readFirstAdvice("await blob.arrayBuffer()"),
+  File: readFirstAdvice("await file.arrayBuffer()"),
+  Headers: readFirstAdvice("Object.fromEntries(headers)"),
+  FormData: readFirstAdvice("Object.fromEntries(form)"),
+  ReadableStream: streamAdvice,
   AbortSignal: {
     given: "give it as the option `signal`, which cancels the task",
     returned: "return signal.aborted",
@@ -196,25 +203,26 @@ const openOnWorkerAdvice: Advice = {
 };
 
 /** Describes a live handle, based on its class name. */
-export function handle(value: object): LiveKind {
+export function describeHandle(value: object): LiveKind {
   const name: unknown = (value as { constructor?: { name?: unknown } }).constructor?.name;
   const label = typeof name === "string" && name !== "" ? name : "native";
-  const held = Object.hasOwn(contents, label) ? contents[label] : undefined;
-  const isRead = value instanceof Readable && !(value instanceof Duplex);
-  const hint = classAdvice(value) ?? held ?? (isRead ? stream : openOnWorkerAdvice);
+  const contentAdvice = Object.hasOwn(adviceByClass, label) ? adviceByClass[label] : undefined;
+  const isReadableOnly = value instanceof Readable && !(value instanceof Duplex);
+  const hint =
+    classAdvice(value) ?? contentAdvice ?? (isReadableOnly ? streamAdvice : openOnWorkerAdvice);
   return { what: `a live ${label} object, which belongs to this process`, hint };
 }
 
-type Maker = new (...args: readonly unknown[]) => object;
-type Settings = (value: never) => readonly unknown[];
+type Constructor = new (...args: readonly unknown[]) => object;
+type ArgumentsGetter = (value: never) => readonly unknown[];
 
-const localised = (value: { resolvedOptions(): { readonly locale: string } }) => {
+const intlArguments = (value: { resolvedOptions(): { readonly locale: string } }) => {
   const options = value.resolvedOptions();
   return [options.locale, options];
 };
 
 /** For each supported class, returns the constructor arguments that recreate an instance. */
-const settings = new Map<unknown, Settings>([
+const argumentGetters = new Map<unknown, ArgumentsGetter>([
   [TextEncoder, () => []],
   [
     TextDecoder,
@@ -224,27 +232,30 @@ const settings = new Map<unknown, Settings>([
     ],
   ],
   [Intl.Locale, (locale: Intl.Locale) => [`${locale}`]],
-  [Intl.Collator, localised],
-  [Intl.DateTimeFormat, localised],
-  [Intl.DisplayNames, localised],
-  [Intl.ListFormat, localised],
-  [Intl.NumberFormat, localised],
-  [Intl.PluralRules, localised],
-  [Intl.RelativeTimeFormat, localised],
-  [Intl.Segmenter, localised],
+  [Intl.Collator, intlArguments],
+  [Intl.DateTimeFormat, intlArguments],
+  [Intl.DisplayNames, intlArguments],
+  [Intl.ListFormat, intlArguments],
+  [Intl.NumberFormat, intlArguments],
+  [Intl.PluralRules, intlArguments],
+  [Intl.RelativeTimeFormat, intlArguments],
+  [Intl.Segmenter, intlArguments],
 ]);
 
 /** The method by which acme's own classes provide their constructor arguments. */
 const settingsKey = Symbol.for("acme.settings");
 
 /** Returns the constructor and arguments that recreate a value. Undefined for other classes and for subclasses. */
-export function settingsOf(value: object): { kind: Maker; args: readonly unknown[] } | undefined {
+export function getConstructorCall(
+  value: object,
+): { kind: Constructor; args: readonly unknown[] } | undefined {
   const prototype: unknown = Object.getPrototypeOf(value);
-  const kind = (prototype as { constructor?: Maker } | null)?.constructor;
-  const own = (value as { [settingsKey]?: () => readonly unknown[] })[settingsKey];
-  const describe = typeof own === "function" ? () => own.call(value) : settings.get(kind);
-  if (describe === undefined || kind?.prototype !== prototype) return undefined;
-  return { kind: kind as Maker, args: describe(value as never) };
+  const kind = (prototype as { constructor?: Constructor } | null)?.constructor;
+  const ownGetter = (value as { [settingsKey]?: () => readonly unknown[] })[settingsKey];
+  const getArguments =
+    typeof ownGetter === "function" ? () => ownGetter.call(value) : argumentGetters.get(kind);
+  if (getArguments === undefined || kind?.prototype !== prototype) return undefined;
+  return { kind: kind as Constructor, args: getArguments(value as never) };
 }
 
 /** One own property; accessors are read once, as a copy of the object would. */

@@ -33,40 +33,41 @@ export class PlainCheck {
 
   /** True when `value` is a tree of plain data; shared or cyclic data is not a tree. */
   accepts(value: unknown): boolean {
-    const plain = this.#plain(value, 0);
+    const plain = this.#isPlain(value, 0);
     if (this.#seen.size > 0) this.#seen.clear();
     return plain;
   }
 
-  #plain(value: unknown, depth: number): boolean {
+  #isPlain(value: unknown, depth: number): boolean {
     const isObject = typeof value === "object" && value !== null;
-    return isObject ? this.#plainContainer(value, depth) : isPlainPrimitive(value);
+    return isObject ? this.#isPlainContainer(value, depth) : isPlainPrimitive(value);
   }
 
-  #plainContainer(value: object, depth: number): boolean {
+  #isPlainContainer(value: object, depth: number): boolean {
     if (depth >= serializeLimits.inlineDepth || this.#seen.has(value)) return false;
     if (isProxy(value)) return false;
     if (depth > 0) this.#seen.add(value);
     const prototype = getPrototypeOf(value);
-    if (prototype === objectPrototype) return this.#plainObject(value, depth);
-    if (prototype === arrayPrototype && Array.isArray(value)) return this.#plainArray(value, depth);
+    if (prototype === objectPrototype) return this.#isPlainObject(value, depth);
+    if (prototype === arrayPrototype && Array.isArray(value))
+      return this.#isPlainArray(value, depth);
     return false;
   }
 
-  #plainObject(value: object, depth: number): boolean {
+  #isPlainObject(value: object, depth: number): boolean {
     if (getOwnPropertySymbols(value).length > 0) return false;
     for (const key of Object.keys(value)) {
       if (!isOrdinaryKey(key)) return false;
-      if (!this.#plain((value as Record<string, unknown>)[key], depth + 1)) return false;
+      if (!this.#isPlain((value as Record<string, unknown>)[key], depth + 1)) return false;
     }
     return true;
   }
 
-  #plainArray(value: readonly unknown[], depth: number): boolean {
+  #isPlainArray(value: readonly unknown[], depth: number): boolean {
     for (let index = 0; index < value.length; index++) {
       const item = value[index];
       if (item === undefined && !(index in value)) return false;
-      if (!this.#plain(item, depth + 1)) return false;
+      if (!this.#isPlain(item, depth + 1)) return false;
     }
     return !hasNamedProperties(value);
   }
@@ -89,6 +90,6 @@ export function hasNamedProperties(array: readonly unknown[]): boolean {
 }
 
 /** Whether an array looks like a special node, and so must be escaped. */
-export function looksMarked(array: readonly unknown[]): boolean {
+export function startsWithMark(array: readonly unknown[]): boolean {
   return array[0] === mark;
 }

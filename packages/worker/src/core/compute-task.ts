@@ -4,7 +4,14 @@ import { type SchedulerToWorker, taskKey, type WireKey } from "@acme/protocol";
 import { addHolders, replaceHolders } from "./fetching.js";
 import { sendFinished, sendSeceded } from "./finish.js";
 import { answerSteals } from "./slots.js";
-import { type Core, findTask, isRefusingWork, isUnstarted, obtainTask, send } from "./state.js";
+import {
+  type Core,
+  findTask,
+  getOrCreateTask,
+  isRefusingWork,
+  isUnstarted,
+  send,
+} from "./state.js";
 import { type Computation, comparePriority, type Task } from "./task.js";
 import {
   abandonTask,
@@ -19,7 +26,7 @@ import {
 } from "./task-machine.js";
 
 export function computeTask(core: Core, message: ComputeTask): void {
-  const task = obtainTask(core, message.key);
+  const task = getOrCreateTask(core, message.key);
   if (isRefusingWork(core) && task.state !== "memory" && task.execution === null) {
     send(core, { op: "reschedule", key: message.key, stimulus_id: core.stimulusId });
     reconsider(core, task);
@@ -102,19 +109,19 @@ type ComputeTask = Extract<SchedulerToWorker, { op: "compute-task" }>;
 function setComputation(core: Core, task: Task, message: ComputeTask): void {
   dropComputation(core, task);
   const runSpec = message.run_spec;
-  const native = "template" in runSpec ? runSpec : null;
-  const template = native === null ? null : useTemplate(core, native.template);
+  const nativeSpec = "template" in runSpec ? runSpec : null;
+  const template = nativeSpec === null ? null : useTemplate(core, nativeSpec.template);
   const resources = message.resource_restrictions;
-  const wide = annotationOf(message.annotations, "slots");
-  const isWide = typeof wide === "number" && wide > 1;
-  const slots = isWide ? Math.min(Math.ceil(wide), core.state.options.nthreads) : 1;
+  const requestedSlots = getAnnotation(message.annotations, "slots");
+  const isMultiSlot = typeof requestedSlots === "number" && requestedSlots > 1;
+  const slots = isMultiSlot ? Math.min(Math.ceil(requestedSlots), core.state.options.nthreads) : 1;
   const constraint = constraintText(resources, slots);
-  const isolate = native?.isolate === true;
-  const requested = annotationOf(message.annotations, "executor");
+  const isolate = nativeSpec?.isolate === true;
+  const requestedExecutor = getAnnotation(message.annotations, "executor");
   task.computation = {
     runSpec,
     template,
-    executor: isolate || requested === "process" ? "process" : "thread",
+    executor: isolate || requestedExecutor === "process" ? "process" : "thread",
     isolate,
     slots,
     resources: constraint === null || resources?.size === 0 ? null : resources,
@@ -128,7 +135,7 @@ function setComputation(core: Core, task: Task, message: ComputeTask): void {
 function linkInputs(core: Core, task: Task, message: ComputeTask): void {
   const inputs: Task[] = [];
   for (const [wire, holders] of message.who_has) {
-    const input = obtainTask(core, wire);
+    const input = getOrCreateTask(core, wire);
     // Ignore a task that depends on itself. The executor will report the missing input.
     if (input === task) continue;
     input.dependents ??= new Set();
@@ -149,7 +156,7 @@ function linkInputs(core: Core, task: Task, message: ComputeTask): void {
   for (const input of inputs) requireInput(core, input);
 }
 
-function annotationOf(annotations: unknown, name: string): unknown {
+function getAnnotation(annotations: unknown, name: string): unknown {
   return annotations instanceof Map ? annotations.get(name) : undefined;
 }
 
@@ -179,9 +186,9 @@ export function acquireReplicas(
   nbytes: ReadonlyMap<WireKey, number>,
 ): void {
   const sizes = new Map<string, number>();
-  for (const [wire, bytes] of nbytes) sizes.set(obtainTask(core, wire).key, bytes);
+  for (const [wire, bytes] of nbytes) sizes.set(getOrCreateTask(core, wire).key, bytes);
   for (const [wire, holders] of whoHas) {
-    const task = obtainTask(core, wire);
+    const task = getOrCreateTask(core, wire);
     if (task.state === "memory") continue;
     task.replica = true;
     task.nbytes = sizes.get(task.key) ?? task.nbytes;
@@ -200,17 +207,17 @@ export function acquireReplicas(
 
 /** Drops replicas. Those that a task still needs are kept and reported to the scheduler again. */
 export function removeReplicas(core: Core, keys: readonly WireKey[]): void {
-  const kept: WireKey[] = [];
+  const keptKeys: WireKey[] = [];
   for (const wire of keys) {
     const task = findTask(core, wire);
     if (task === undefined) continue;
     task.replica = false;
     if (task.state !== "memory") dropUnwanted(core, task);
-    else if (isNeededAsInput(task)) kept.push(wire);
+    else if (isNeededAsInput(task)) keptKeys.push(wire);
     else dropValue(core, task);
   }
-  if (kept.length > 0) {
-    send(core, { op: "add-keys", keys: kept, stimulus_id: core.stimulusId });
+  if (keptKeys.length > 0) {
+    send(core, { op: "add-keys", keys: keptKeys, stimulus_id: core.stimulusId });
   }
 }
 

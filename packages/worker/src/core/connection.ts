@@ -85,13 +85,13 @@ export function logSchedulerLoss(core: Core): void {
 function dropUnstarted(core: Core): void {
   for (const execution of core.state.executions.values()) execution.steals = null;
   for (const task of [...core.state.tasks.values()]) {
-    const runs = task.execution !== null && task.next !== "waiting";
-    if (task.state !== "memory" && !runs) freeTask(core, task);
+    const isRunning = task.execution !== null && task.next !== "waiting";
+    if (task.state !== "memory" && !isRunning) freeTask(core, task);
   }
   for (const task of [...core.state.tasks.values()]) if (isUnstarted(task)) abandonTask(core, task);
 }
 
-export function heartbeatAnswered(
+export function onHeartbeatAnswered(
   core: Core,
   event: Extract<WorkerEvent, { type: "heartbeat-answered" }>,
 ): void {
@@ -112,18 +112,18 @@ export function heartbeatAnswered(
 }
 
 /** Sends a heartbeat if one is due and the previous heartbeat was answered or has timed out. */
-export function beat(core: Core): void {
+export function sendHeartbeatIfDue(core: Core): void {
   const { state } = core;
   if (state.link === null || core.nowMs < state.heartbeatAtMs) return;
   state.heartbeatAtMs = core.nowMs + state.heartbeatIntervalMs;
-  const sent = state.heartbeatSentAtMs;
-  if (sent !== null && core.nowMs < sent + state.limits.heartbeatAnswerMs) return;
+  const sentAtMs = state.heartbeatSentAtMs;
+  if (sentAtMs !== null && core.nowMs < sentAtMs + state.limits.heartbeatAnswerMs) return;
   state.heartbeatSentAtMs = core.nowMs;
   core.out.calls.push(heartbeat(state, core.nowMs));
 }
 
 /** Shuts the worker down if it has been without a scheduler for too long. */
-export function checkDeadline(core: Core): void {
+export function checkReconnectTimeout(core: Core): void {
   const { state } = core;
   if (state.disconnectedAtMs === null || state.link !== null || state.status === "closed") return;
   if (core.nowMs < state.disconnectedAtMs + state.limits.reconnectMs) return;
@@ -135,15 +135,19 @@ export function checkDeadline(core: Core): void {
 export function reportStatus(core: Core): void {
   const { state } = core;
   if (state.status === "closed" || state.link === null) return;
-  const current = state.pausedFor.size > 0 ? "paused" : "running";
-  const status: CoreStatus = state.closing ? "closing_gracefully" : current;
+  const activeStatus = state.pausedFor.size > 0 ? "paused" : "running";
+  const status: CoreStatus = state.closing ? "closing_gracefully" : activeStatus;
   const reason = state.acme && status === "paused" ? pauseReason(core) : null;
   if (status === state.status && reason === state.pauseReason) return;
   state.status = status;
   state.pauseReason = reason;
   const message = { op: "worker-status-change" as const, status, stimulus_id: core.stimulusId };
-  const drains = state.acme && state.leaveAtMs === Number.POSITIVE_INFINITY;
-  send(core, { ...message, ...(reason !== null && { reason }), ...(drains && { drain: true }) });
+  const isDraining = state.acme && state.leaveAtMs === Number.POSITIVE_INFINITY;
+  send(core, {
+    ...message,
+    ...(reason !== null && { reason }),
+    ...(isDraining && { drain: true }),
+  });
 }
 
 /** Explains to the user why the worker is paused. */
@@ -179,7 +183,7 @@ export function onLeaveRequested(core: Core, graceMs: number, reason: string): v
 }
 
 /** Applies a status requested by the scheduler, for example when it retires the worker. */
-export function statusRequested(core: Core, status: WorkerStatus, drain = false): void {
+export function onStatusRequested(core: Core, status: WorkerStatus, drain = false): void {
   const { state } = core;
   if (status === "closing_gracefully") {
     if (drain) state.leaveAtMs ??= Number.POSITIVE_INFINITY;
@@ -250,7 +254,7 @@ export function shutDownNow(core: Core, message: string): void {
 }
 
 /** Handles the scheduler's `close`, which is for either this worker or the whole cluster. */
-export function closeRequested(core: Core, reason: string): void {
+export function onCloseRequested(core: Core, reason: string): void {
   const { state } = core;
   // The scheduler confirms our leaving even if tasks are still running. Stay briefly to report their
   // outcomes.
@@ -259,8 +263,8 @@ export function closeRequested(core: Core, reason: string): void {
     state.leaveAtMs = Math.min(state.leaveAtMs, core.nowMs + state.limits.lastTasksMs);
     return;
   }
-  const [word, ...details] = reason.split(": ");
-  if (word !== schedulerCloseReason)
+  const [prefix, ...details] = reason.split(": ");
+  if (prefix !== schedulerCloseReason)
     shutDownNow(core, `The scheduler closed this worker: ${reason}`);
   else {
     const message = ["The scheduler has ended", ...details].join(": ");
@@ -277,12 +281,12 @@ function shutDownLost(core: Core, reason: Shutdown["reason"], message: string): 
   shutDownWith(core, { reason, exitCode: exitCodes.schedulerLost, message });
 }
 
-function shutDownWith(core: Core, left: Shutdown): void {
+function shutDownWith(core: Core, shutdown: Shutdown): void {
   const { state } = core;
   if (state.status === "closed") return;
   send(core, { op: "close-stream" });
   state.status = "closed";
   state.closing = true;
-  core.out.shutdown = left;
-  log(core, left.exitCode === exitCodes.asked ? "info" : "error", left.message);
+  core.out.shutdown = shutdown;
+  log(core, shutdown.exitCode === exitCodes.asked ? "info" : "error", shutdown.message);
 }

@@ -28,7 +28,7 @@ export class ExecutionMap<Value extends object> {
   }
 
   set(id: ExecutionId, value: Value): void {
-    if (this.#end > 2 * this.#size) this.#closeGaps();
+    if (this.#end > 2 * this.#size) this.#compact();
     assert(
       this.#end === 0 || this.#ids[this.#end - 1]! < id,
       "executions are numbered as they come",
@@ -69,7 +69,7 @@ export class ExecutionMap<Value extends object> {
     return -1;
   }
 
-  #closeGaps(): void {
+  #compact(): void {
     const values = this.#values;
     let end = 0;
     for (let at = this.#first; at < this.#end; at++) {

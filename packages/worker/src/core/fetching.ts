@@ -3,17 +3,17 @@
 import type { WireKey, WorkerAddress } from "@acme/protocol";
 import type { FetchId, RequestId, WorkerEvent } from "./events.js";
 import { recordTransfer, sendFinished } from "./finish.js";
-import { type Core, obtainTask, type Peer, send } from "./state.js";
+import { type Core, getOrCreateTask, type Peer, send } from "./state.js";
 import { comparePriority, type Fetch, type Gather, type Task } from "./task.js";
 import {
   abandonTask,
+  addToPeer,
   answerGathers,
   answerIfDone,
   dropIdlePeer,
   dropUnwanted,
   enterFetch,
   leaveFetch,
-  listAt,
   move,
   release,
   removeHolder,
@@ -24,7 +24,7 @@ import { unknownBytes } from "./values.js";
 
 type FetchedEvent = Extract<WorkerEvent, { type: "fetched" }>;
 
-const bytesOf = (task: Task): number => (task.nbytes < 0 ? unknownBytes : task.nbytes);
+const expectedBytes = (task: Task): number => (task.nbytes < 0 ? unknownBytes : task.nbytes);
 
 /** Sends as many fetches as the limits allow. */
 export function planFetches(core: Core): void {
@@ -56,13 +56,13 @@ function fetchFrom(core: Core, peer: Peer): boolean {
   const { state } = core;
   const tasks: Task[] = [];
   let nbytes = 0;
-  const room = incomingCapacity(core);
+  const capacityBytes = incomingCapacity(core);
   for (const task of [...peer.tasks].sort(comparePriority)) {
-    const more = bytesOf(task);
-    if (tasks.length > 0 && nbytes + more > state.limits.fetchBytes) break;
-    if (nbytes + more > room && (tasks.length > 0 || state.fetches.size > 0)) break;
+    const taskBytes = expectedBytes(task);
+    if (tasks.length > 0 && nbytes + taskBytes > state.limits.fetchBytes) break;
+    if (nbytes + taskBytes > capacityBytes && (tasks.length > 0 || state.fetches.size > 0)) break;
     tasks.push(task);
-    nbytes += more;
+    nbytes += taskBytes;
   }
   if (tasks.length === 0) return false;
   const fetch: Fetch = { fetchId: state.nextFetchId++, peer: peer.address, tasks, nbytes };
@@ -85,7 +85,7 @@ function incomingCapacity(core: Core): number {
 }
 
 /** Handles the end of a fetch, whether the peer answered, was busy or was unreachable. */
-export function fetchEnded(core: Core, event: FetchedEvent): void {
+export function onFetchEnded(core: Core, event: FetchedEvent): void {
   const { state } = core;
   const fetch = state.fetches.get(event.fetchId);
   if (fetch === undefined) return;
@@ -102,24 +102,31 @@ export function fetchEnded(core: Core, event: FetchedEvent): void {
     task.fetch = null;
     const nbytes = event.arrived.get(task.key);
     if (event.outcome !== "busy" && nbytes === undefined) removeHolder(core, task, fetch.peer);
-    if (arrives(core, task, fetch.fetchId, nbytes)) arrived.push(task);
+    if (settleFetchedTask(core, task, fetch.fetchId, nbytes)) arrived.push(task);
   }
   if (event.outcome === "failed" && peer !== undefined) failPeer(core, peer);
   if (peer !== undefined) dropIdlePeer(core, peer);
   if (arrived.length === 0) return;
   state.transfers.incoming += 1;
-  const waiting = arrived.flatMap(({ dependents }) => [...(dependents ?? [])]).find(isToRun);
-  const move = { action: "transfer", source: fetch.peer } as const;
-  if (waiting !== undefined) recordTransfer(core, waiting, move, event.during);
+  const dependent = arrived
+    .flatMap(({ dependents }) => [...(dependents ?? [])])
+    .find(isPendingCompute);
+  const transfer = { action: "transfer", source: fetch.peer } as const;
+  if (dependent !== undefined) recordTransfer(core, dependent, transfer, event.during);
   const keys = arrived.map((task) => task.wire);
   send(core, { op: "add-keys", keys, stimulus_id: core.stimulusId });
 }
 
-const isToRun = ({ computation, state }: Task): boolean =>
+const isPendingCompute = ({ computation, state }: Task): boolean =>
   computation !== null && state !== "memory" && state !== "error";
 
 // Updates one task after its fetch. Returns true if it is a new replica to report to the scheduler.
-function arrives(core: Core, task: Task, fetchId: FetchId, nbytes: number | undefined): boolean {
+function settleFetchedTask(
+  core: Core,
+  task: Task,
+  fetchId: FetchId,
+  nbytes: number | undefined,
+): boolean {
   if (task.state === "cancelled") {
     abandonTask(core, task);
     return false;
@@ -128,11 +135,11 @@ function arrives(core: Core, task: Task, fetchId: FetchId, nbytes: number | unde
     release(core, task);
     return false;
   }
-  const computed = task.state === "resumed";
+  const wasResumed = task.state === "resumed";
   core.state.transfers.incomingBytes += nbytes;
   storeValue(core, task, { source: "fetch", id: fetchId, nbytes });
-  if (computed) sendFinished(core, task, undefined);
-  return !computed;
+  if (wasResumed) sendFinished(core, task, undefined);
+  return !wasResumed;
 }
 
 // Stops fetching from a peer. Its keys are fetched from other holders, or become `missing`.
@@ -148,12 +155,12 @@ export function addHolders(core: Core, task: Task, holders: readonly string[]): 
   const localAddress = core.state.options.address;
   for (const address of holders as readonly WorkerAddress[]) {
     if (address === localAddress) {
-      denyReplica(core, task);
+      reportNoReplica(core, task);
       continue;
     }
     task.whoHas ??= new Set();
     task.whoHas.add(address);
-    if (task.state === "fetch") listAt(core, address, task);
+    if (task.state === "fetch") addToPeer(core, address, task);
   }
   if (task.state === "missing" && task.whoHas !== null) release(core, task);
 }
@@ -163,15 +170,15 @@ export function replaceHolders(core: Core, task: Task, holders: readonly string[
   const isWanted = task.state === "fetch" || task.state === "missing";
   if (task.state === "fetch") leaveFetch(core, task);
   task.whoHas = null;
-  const others = new Set(holders as readonly WorkerAddress[]);
-  if (others.delete(core.state.options.address)) denyReplica(core, task);
-  if (others.size > 0) task.whoHas = others;
+  const otherHolders = new Set(holders as readonly WorkerAddress[]);
+  if (otherHolders.delete(core.state.options.address)) reportNoReplica(core, task);
+  if (otherHolders.size > 0) task.whoHas = otherHolders;
   if (task.state === "fetch") enterFetch(core, task);
-  const found = task.whoHas !== null;
-  if (isWanted && found !== (task.state === "fetch")) release(core, task);
+  const hasHolders = task.whoHas !== null;
+  if (isWanted && hasHolders !== (task.state === "fetch")) release(core, task);
 }
 
-function denyReplica(core: Core, task: Task): void {
+function reportNoReplica(core: Core, task: Task): void {
   if (task.location !== null) return;
   send(core, { op: "release-worker-data", key: task.wire, stimulus_id: core.stimulusId });
 }
@@ -191,13 +198,13 @@ export function forgetPeer(core: Core, address: WorkerAddress): void {
 export function refreshMissing(core: Core): void {
   const { state } = core;
   if (state.missing.size === 0 || state.link === null) return;
-  const due = core.nowMs >= state.refreshAtMs;
-  const requested = due ? state.missing : state.unqueried;
-  if (requested.size === 0) return;
-  const keys = [...requested].map((task) => task.wire);
+  const isDue = core.nowMs >= state.refreshAtMs;
+  const tasksToQuery = isDue ? state.missing : state.unqueried;
+  if (tasksToQuery.size === 0) return;
+  const keys = [...tasksToQuery].map((task) => task.wire);
   send(core, { op: "request-refresh-who-has", keys, stimulus_id: core.stimulusId });
   state.unqueried.clear();
-  if (due) state.refreshAtMs = core.nowMs + state.limits.refreshWhoHasMs;
+  if (isDue) state.refreshAtMs = core.nowMs + state.limits.refreshWhoHasMs;
 }
 
 /** Backs off from a peer that answered "busy". */
@@ -215,24 +222,24 @@ function endBackOffs(core: Core): void {
   }
 }
 
-export function gatherRequested(
+export function onGatherRequested(
   core: Core,
   requestId: RequestId,
   whoHas: ReadonlyMap<WireKey, readonly string[]>,
 ): void {
   const gather: Gather = { requestId, awaited: new Set(), failed: [] };
   core.state.gathers.set(requestId, gather);
-  const wanted: Task[] = [];
+  const awaitedTasks: Task[] = [];
   for (const [wire, holders] of whoHas) {
-    const task = obtainTask(core, wire);
+    const task = getOrCreateTask(core, wire);
     if (task.state === "memory") continue;
     task.gathers ??= new Set();
     task.gathers.add(gather);
     gather.awaited.add(task);
     addHolders(core, task, holders);
-    wanted.push(task);
+    awaitedTasks.push(task);
   }
-  for (const task of wanted) {
+  for (const task of awaitedTasks) {
     requireInput(core, task);
     if (task.state === "missing") answerGathers(core, task, false);
   }

@@ -3,7 +3,7 @@
 import { assertNever, type Serialized, type WorkerToScheduler } from "@acme/protocol";
 import type { FailedOutcome, OkOutcome, Outcome, Span } from "./events.js";
 import { holdForPythonWorker } from "./only-python.js";
-import { answerSteals, removeFromSlot, useResources } from "./slots.js";
+import { adjustResources, answerSteals, removeFromSlot } from "./slots.js";
 import { type Core, isRefusingWork, send } from "./state.js";
 import type { Execution, Task } from "./task.js";
 import { abandonTask, makeReady, move, release, storeValue } from "./task-machine.js";
@@ -13,14 +13,14 @@ const noMetadata: ReadonlyMap<string, unknown> = new Map();
 const newestWeight = 0.5;
 
 /** Handles an execution's outcome. An unknown execution is ignored, and its value is not kept. */
-export function executionEnded(core: Core, executionId: number, outcome: Outcome): void {
+export function onExecutionEnded(core: Core, executionId: number, outcome: Outcome): void {
   const execution = core.state.executions.get(executionId);
   if (execution === undefined) return;
   const { task } = execution;
-  const stolen = answerAtEnd(core, execution, outcome);
+  const stolen = answerStealsAtEnd(core, execution, outcome);
   core.state.executions.delete(executionId);
   removeFromSlot(core, execution);
-  useResources(core, execution, -1);
+  adjustResources(core, execution, -1);
   task.execution = null;
   if (outcome.type === "ok")
     updateEstimates(execution, outcome.stopMs - outcome.startMs, outcome.nbytes);
@@ -41,7 +41,7 @@ export function executionEnded(core: Core, executionId: number, outcome: Outcome
 }
 
 // Answers pending steal requests. Returns true if the task is stolen, which requires that it never started.
-function answerAtEnd(core: Core, execution: Execution, outcome: Outcome): boolean {
+function answerStealsAtEnd(core: Core, execution: Execution, outcome: Outcome): boolean {
   if (execution.steals === null) return false;
   const { task } = execution;
   const unstarted = outcome.type === "returned" && task.state === "executing";
@@ -98,8 +98,8 @@ function requeue(core: Core, task: Task): void {
     release(core, task);
     return;
   }
-  const complete = task.dependencies.every((input) => input.state === "memory");
-  if (complete) makeReady(core, task);
+  const hasAllInputs = task.dependencies.every((input) => input.state === "memory");
+  if (hasAllInputs) makeReady(core, task);
   else release(core, task);
 }
 
@@ -138,7 +138,7 @@ export function sendFinished(core: Core, task: Task, inline: Serialized | undefi
     typename: finished?.typename ?? "",
     metadata: noMetadata,
     thread: null,
-    startstops: finished === null ? [] : startstops(core, task, finished),
+    startstops: finished === null ? [] : takeStartStops(core, task, finished),
     stimulus_id: core.stimulusId,
   };
   if (inline !== undefined && core.state.acme) message.result = inline;
@@ -155,7 +155,7 @@ function sendErred(core: Core, task: Task, execution: Execution, outcome: Failed
     exception_text: outcome.exceptionText,
     traceback_text: outcome.tracebackText,
     thread: execution.slot,
-    startstops: startstops(core, task, outcome),
+    startstops: takeStartStops(core, task, outcome),
     stimulus_id: core.stimulusId,
   };
   // Dask's scheduler rejects unknown fields.
@@ -172,14 +172,14 @@ function acmeOnlyFields({ type, death, argumentsText }: FailedOutcome) {
 }
 
 /** Returns the timings of a run and of its preceding transfers and disk I/O. Each of those is reported only once. */
-function startstops(core: Core, task: Task, run: Span): Map<string, unknown>[] {
+function takeStartStops(core: Core, task: Task, run: Span): Map<string, unknown>[] {
   const { state } = core;
   const compute = startStop("compute", run);
   if (task.waitTimings === null && state.writes.length === 0) return [compute];
-  const all = [...(task.waitTimings ?? []), ...state.writes, compute];
+  const timings = [...(task.waitTimings ?? []), ...state.writes, compute];
   task.waitTimings = null;
   state.writes = [];
-  return all;
+  return timings;
 }
 
 function startStop(action: string, { startMs, stopMs }: Span): Map<string, unknown> {
@@ -190,7 +190,10 @@ function startStop(action: string, { startMs, stopMs }: Span): Map<string, unkno
   return entry;
 }
 
-type Move = { readonly action: "transfer" | "disk-read" | "disk-write"; readonly source?: string };
+type Transfer = {
+  readonly action: "transfer" | "disk-read" | "disk-write";
+  readonly source?: string;
+};
 
 /**
  * Records a transfer or disk operation, to be reported when `task` finishes. If `task` is null, it is
@@ -200,28 +203,28 @@ type Move = { readonly action: "transfer" | "disk-read" | "disk-write"; readonly
 export function recordTransfer(
   core: Core,
   task: Task | null,
-  { action, source }: Move,
+  { action, source }: Transfer,
   during: Span | undefined,
 ): void {
   if (during === undefined) return;
   if (task !== null) task.waitTimings ??= [];
-  const moves = task?.waitTimings ?? core.state.writes;
-  if (moves.length >= core.state.limits.maxReportedTimings) return;
+  const timings = task?.waitTimings ?? core.state.writes;
+  if (timings.length >= core.state.limits.maxReportedTimings) return;
   const entry = startStop(action, during);
   if (source !== undefined) entry.set("source", source);
-  moves.push(entry);
+  timings.push(entry);
 }
 
 function updateEstimates(execution: Execution, durationMs: number, resultBytes: number): void {
   const { template } = execution.computation;
   if (template === null || !(durationMs >= 0)) return;
   template.resultBytes = resultBytes;
-  const known = template.durationMs;
+  const averageMs = template.durationMs;
   template.durationMs =
-    known === null ? durationMs : newestWeight * durationMs + (1 - newestWeight) * known;
+    averageMs === null ? durationMs : newestWeight * durationMs + (1 - newestWeight) * averageMs;
 }
 
-export function executionSeceded(core: Core, executionId: number): void {
+export function onExecutionSeceded(core: Core, executionId: number): void {
   const execution = core.state.executions.get(executionId);
   if (execution === undefined || execution.seceded) return;
   const { task } = execution;
@@ -239,13 +242,13 @@ export function executionSeceded(core: Core, executionId: number): void {
   answerSteals(core, execution, task.state);
 }
 
-/** Reports that a task has seceded. `tookS` is null if the report is a repeat. */
-export function sendSeceded(core: Core, task: Task, tookS: number | null): void {
+/** Reports that a task has seceded. `durationS` is null if the report is a repeat. */
+export function sendSeceded(core: Core, task: Task, durationS: number | null): void {
   send(core, {
     op: "long-running",
     key: task.wire,
     run_id: task.runId,
-    compute_duration: tookS,
+    compute_duration: durationS,
     stimulus_id: core.stimulusId,
   });
 }

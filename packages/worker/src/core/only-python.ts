@@ -6,7 +6,7 @@ import type { Task } from "./task.js";
 import { abandonTask } from "./task-machine.js";
 
 /** A task that requests this resource is meant for a JavaScript worker. */
-const ourResource = "LANG-js";
+const jsResource = "LANG-js";
 /** Held tasks are made to require this resource, which the worker lacks, so that they never start. */
 const pythonResources: ReadonlyMap<string, number> = new Map([["LANG-py", 1]]);
 const pythonConstraint = JSON.stringify([1, ...pythonResources]);
@@ -20,8 +20,8 @@ export function holdForPythonWorker(core: Core, task: Task): boolean {
   const { state, nowMs } = core;
   const { limits, pythonRounds, options } = state;
   const { computation } = task;
-  const isIntended = state.acme || computation?.resources?.has(ourResource) === true;
-  if (computation === null || isIntended || options.resources.has("LANG-py")) return false;
+  const isMeantForJs = state.acme || computation?.resources?.has(jsResource) === true;
+  if (computation === null || isMeantForJs || options.resources.has("LANG-py")) return false;
   const rounds = pythonRounds.get(task.key) ?? 0;
   if (rounds >= limits.pythonRounds) {
     pythonRounds.delete(task.key);
@@ -44,13 +44,13 @@ export function holdForPythonWorker(core: Core, task: Task): boolean {
  */
 export function rescheduleForPython(core: Core): void {
   const { state, nowMs, stimulusId: stimulus_id } = core;
-  const due = [...heldTasks(core)].filter((task) => heldUntilMs(task) <= nowMs);
-  if (due.length > 0) {
+  const dueTasks = [...heldTasks(core)].filter((task) => heldUntilMs(task) <= nowMs);
+  if (dueTasks.length > 0) {
     if (state.status === "running") {
       send(core, { op: "worker-status-change", status: "paused", stimulus_id });
       state.fakePauseUntilMs = nowMs + state.limits.pythonPauseMs;
     }
-    for (const task of due) {
+    for (const task of dueTasks) {
       send(core, { op: "reschedule", key: task.wire, stimulus_id });
       abandonTask(core, task);
     }

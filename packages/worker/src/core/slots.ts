@@ -71,7 +71,7 @@ function readInputs(core: Core, task: Task): void {
 }
 
 /** Records that an input was read from disk. After the last input, the task returns to its heap. */
-export function inputLoaded(core: Core, task: Task): void {
+export function onInputLoaded(core: Core, task: Task): void {
   task.loading -= 1;
   if (task.loading > 0) return;
   core.state.loading.delete(task);
@@ -93,9 +93,9 @@ function assignToSlot(core: Core, task: Task, slot: SlotState): void {
     executionId: core.state.nextExecutionId++,
     task,
     slot: slot.slot,
-    extraSlots: computation.slots > 1 ? furtherSlots(core, slot, computation.slots - 1) : noSlots,
+    extraSlots: computation.slots > 1 ? pickExtraSlots(core, slot, computation.slots - 1) : noSlots,
     computation,
-    expectedMs: expectedMsOf(computation),
+    expectedMs: expectedDurationMs(computation),
     startedMs: core.nowMs,
     aborted: false,
     retraction: null,
@@ -109,7 +109,7 @@ function assignToSlot(core: Core, task: Task, slot: SlotState): void {
   slot.plannedMs += execution.expectedMs ?? 0;
   for (const other of execution.extraSlots)
     (core.state.slots[other] as SlotState).reservedBy = execution;
-  useResources(core, execution, 1);
+  adjustResources(core, execution, 1);
   core.out.exec.push({
     type: "execute",
     executionId: execution.executionId,
@@ -126,19 +126,19 @@ function assignToSlot(core: Core, task: Task, slot: SlotState): void {
 const noSlots: readonly number[] = [];
 const noKeys: readonly Task["key"][] = [];
 
-function furtherSlots(core: Core, first: SlotState, count: number): number[] {
-  const further: number[] = [];
+function pickExtraSlots(core: Core, first: SlotState, count: number): number[] {
+  const extraSlots: number[] = [];
   for (const slot of core.state.slots) {
-    if (further.length < count && slot !== first && isIdle(slot)) further.push(slot.slot);
+    if (extraSlots.length < count && slot !== first && isIdle(slot)) extraSlots.push(slot.slot);
   }
-  return further;
+  return extraSlots;
 }
 
-/** @param share - 1 to acquire the execution's resources, or -1 to release them */
-export function useResources({ state }: Core, { computation }: Execution, share: 1 | -1): void {
+/** @param sign - 1 to acquire the execution's resources, or -1 to release them */
+export function adjustResources({ state }: Core, { computation }: Execution, sign: 1 | -1): void {
   if (computation.resources === null) return;
   for (const [name, amount] of computation.resources) {
-    state.available.set(name, (state.available.get(name) ?? 0) - share * amount);
+    state.available.set(name, (state.available.get(name) ?? 0) - sign * amount);
   }
 }
 
@@ -146,19 +146,19 @@ export function useResources({ state }: Core, { computation }: Execution, share:
  * Returns a task's expected duration, or null if it is unknown or the task needs its slot to itself. With
  * null, no other task is queued behind this one.
  */
-const expectedMsOf = ({ executor, slots, template }: Computation): number | null =>
+const expectedDurationMs = ({ executor, slots, template }: Computation): number | null =>
   executor === "process" || slots > 1 ? null : (template?.durationMs ?? null);
 
 /** Returns the slot where a task would start first, or null if the task must wait. */
 function chooseSlot(core: Core, task: Task): SlotState | null {
   const computation = task.computation!;
   const isExclusive = computation.executor === "process" || computation.slots > 1;
-  const expectedMs = expectedMsOf(computation);
+  const expectedMs = expectedDurationMs(computation);
   let best: SlotState | null = null;
-  let idle = 0;
+  let idleCount = 0;
   for (const slot of core.state.slots) {
     if (isIdle(slot)) {
-      idle += 1;
+      idleCount += 1;
       if (best === null || best.executions.length > 0) best = slot;
       if (computation.slots === 1) return slot;
     } else if (expectedMs !== null && canPrefetch(core, slot, task, expectedMs)) {
@@ -166,7 +166,7 @@ function chooseSlot(core: Core, task: Task): SlotState | null {
         best = slot;
     }
   }
-  return idle < computation.slots && isExclusive ? null : best;
+  return idleCount < computation.slots && isExclusive ? null : best;
 }
 
 /** Estimates when a busy slot will finish its executions. */
@@ -250,20 +250,20 @@ const hasLongQueue = (core: Core, { executions, plannedMs }: SlotState): boolean
 
 function retractForIdleSlots(core: Core): void {
   const { slots, ready, constrained } = core.state;
-  let idle = -ready.size;
-  for (const slot of slots) if (isIdle(slot)) idle += 1;
-  if (idle <= 0 || constrained.size > 0) return;
+  let idleCount = -ready.size;
+  for (const slot of slots) if (isIdle(slot)) idleCount += 1;
+  if (idleCount <= 0 || constrained.size > 0) return;
   for (const slot of slots) {
-    if (idle <= 0) return;
+    if (idleCount <= 0) return;
     if (!hasLongQueue(core, slot)) continue;
     retract(core, slot.executions.at(-1) as Execution);
-    idle -= 1;
+    idleCount -= 1;
   }
 }
 
 // Answers a steal request with the task's state before it is released. If the task is queued in an
 // executor, the answer waits for the result of a retraction.
-export function stealRequested(core: Core, wire: WireKey, stimulusId: string): void {
+export function onStealRequested(core: Core, wire: WireKey, stimulusId: string): void {
   const task = findTask(core, wire);
   const execution = task?.execution ?? null;
   const mayWait =
@@ -274,12 +274,12 @@ export function stealRequested(core: Core, wire: WireKey, stimulusId: string): v
     retract(core, execution);
     return;
   }
-  answer(core, wire, task?.state ?? null, stimulusId);
+  sendStealResponse(core, wire, task?.state ?? null, stimulusId);
   if (task !== undefined && isUnstarted(task)) abandonTask(core, task);
 }
 
 /** Handles a retraction that failed because the execution has started. */
-export function executionClaimed(core: Core, executionId: number): void {
+export function onExecutionClaimed(core: Core, executionId: number): void {
   const execution = core.state.executions.get(executionId);
   if (execution === undefined) return;
   execution.retraction = "claimed";
@@ -290,9 +290,14 @@ export function executionClaimed(core: Core, executionId: number): void {
 export function answerSteals(core: Core, execution: Execution, state: TaskState): void {
   const steals = execution.steals ?? [];
   execution.steals = null;
-  for (const stimulusId of steals) answer(core, execution.task.wire, state, stimulusId);
+  for (const stimulusId of steals) sendStealResponse(core, execution.task.wire, state, stimulusId);
 }
 
-function answer(core: Core, key: WireKey, state: TaskState | null, stimulusId: string): void {
+function sendStealResponse(
+  core: Core,
+  key: WireKey,
+  state: TaskState | null,
+  stimulusId: string,
+): void {
   send(core, { op: "steal-response", key, state, stimulus_id: stimulusId });
 }

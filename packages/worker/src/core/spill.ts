@@ -4,14 +4,20 @@ import { reportStatus, rescheduleUnstarted } from "./connection.js";
 import type { WorkerEvent } from "./events.js";
 import { recordTransfer } from "./finish.js";
 import { log } from "./outbox.js";
-import { inputLoaded, releaseReadAhead } from "./slots.js";
+import { onInputLoaded, releaseReadAhead } from "./slots.js";
 import { type Core, send } from "./state.js";
 import type { Task } from "./task.js";
 import { release } from "./task-machine.js";
-import { dropIdle, endSpilling, markInMemory, serveWith, startLoading } from "./values.js";
+import {
+  dropIdle,
+  endSpilling,
+  markInMemory,
+  onServingValueLoaded,
+  startLoading,
+} from "./values.js";
 
 /** Applies a measurement of process memory, pausing or resuming the worker as needed. */
-export function memoryMeasured(core: Core, processBytes: number): void {
+export function onMemoryMeasured(core: Core, processBytes: number): void {
   const { state } = core;
   const limit = state.options.memoryLimitBytes;
   state.processBytes = processBytes;
@@ -22,12 +28,14 @@ export function memoryMeasured(core: Core, processBytes: number): void {
     ? Math.max(0, processBytes - limit * targetFraction - state.spillingBytes)
     : 0;
   if (isOverLimit) core.out.collectGarbage = true;
-  const pause = processBytes > limit * pauseFraction;
-  if (pause !== state.pausedFor.has("memory")) {
-    const message = pause ? "Paused: memory is nearly full" : "Memory is below the pause limit";
-    log(core, pause ? "warn" : "info", message, { processBytes, limitBytes: limit });
+  const shouldPause = processBytes > limit * pauseFraction;
+  if (shouldPause !== state.pausedFor.has("memory")) {
+    const message = shouldPause
+      ? "Paused: memory is nearly full"
+      : "Memory is below the pause limit";
+    log(core, shouldPause ? "warn" : "info", message, { processBytes, limitBytes: limit });
   }
-  if (pause) {
+  if (shouldPause) {
     if (state.pausedFor.size === 0) releaseReadAhead(core);
     state.pausedFor.add("memory");
   } else {
@@ -39,7 +47,7 @@ export function memoryMeasured(core: Core, processBytes: number): void {
  * Whether memory is over its target while spills are in progress. New tasks must then wait, because they
  * could produce results faster than the disk takes them. Dask achieves this by spilling synchronously.
  */
-export function spillsLag(core: Core): boolean {
+export function isSpillingBehind(core: Core): boolean {
   return core.state.spilling > 0 && isOverTarget(core);
 }
 
@@ -59,22 +67,23 @@ const managedExcess = (core: Core): number => {
 };
 
 /** Whether there are values to spill as soon as the disk allows it. */
-export const needsSpill = (core: Core): boolean => core.state.idle.size > 0 && isTooMuch(core);
+export const needsSpill = (core: Core): boolean =>
+  core.state.idle.size > 0 && hasExcessMemory(core);
 
 /** Starts spills up to the concurrency limit. Later steps start more as these finish. */
 export function planSpills(core: Core): void {
   const { state } = core;
   const isBlocked = core.nowMs < state.spillBlockedUntilMs;
-  if (isBlocked) for (const task of state.idleInFile) if (isTooMuch(core)) unload(core, task);
-  if (isStuck(core)) pauseForDisk(core);
+  if (isBlocked) for (const task of state.idleInFile) if (hasExcessMemory(core)) unload(core, task);
+  if (needsDiskPause(core)) pauseForDisk(core);
   else endDiskPause(core);
   if (isBlocked) return;
   // After a failed write, test the disk with a single value.
-  const atOnce = state.spillBlockedUntilMs > 0 ? 1 : state.limits.spillsAtOnce;
+  const maxConcurrent = state.spillBlockedUntilMs > 0 ? 1 : state.limits.spillsAtOnce;
   for (const task of state.idle) {
-    if (!isTooMuch(core)) return;
+    if (!hasExcessMemory(core)) return;
     if (task.inFile) unload(core, task);
-    else if (state.spilling < atOnce) spill(core, task);
+    else if (state.spilling < maxConcurrent) spill(core, task);
     else return;
   }
 }
@@ -82,10 +91,10 @@ export function planSpills(core: Core): void {
 // Whether the worker must pause because the last spill failed and memory is over its target. This holds
 // even during a retry, which may fail too: the remaining memory is needed to read spilled results back. It
 // is false if no values are in memory, because no successful write could then end the pause.
-const isStuck = (core: Core): boolean =>
+const needsDiskPause = (core: Core): boolean =>
   core.state.spillBlockedUntilMs > 0 && core.state.memoryBytes > 0 && isOverTarget(core);
 
-const isTooMuch = (core: Core): boolean =>
+const hasExcessMemory = (core: Core): boolean =>
   managedExcess(core) > 0 || core.state.processExcessBytes > 0;
 
 function spill(core: Core, task: Task): void {
@@ -112,7 +121,7 @@ function markOnDisk(core: Core, task: Task): void {
   core.state.spilledBytes += task.nbytes;
 }
 
-export function spillEnded(core: Core, event: Extract<WorkerEvent, { type: "spilled" }>): void {
+export function onSpillEnded(core: Core, event: Extract<WorkerEvent, { type: "spilled" }>): void {
   const { state } = core;
   const task = state.tasks.get(event.key);
   if (task?.location !== "spilling") return;
@@ -129,11 +138,11 @@ export function spillEnded(core: Core, event: Extract<WorkerEvent, { type: "spil
     return;
   }
   markInMemory(core, task);
-  diskFailed(core, event.problem);
+  onDiskFailed(core, event.problem);
   wakeWaiters(core, task);
 }
 
-export function loadEnded(core: Core, event: Extract<WorkerEvent, { type: "loaded" }>): void {
+export function onLoadEnded(core: Core, event: Extract<WorkerEvent, { type: "loaded" }>): void {
   const task = core.state.tasks.get(event.key);
   if (task?.location !== "loading") return;
   if (event.ok) {
@@ -153,8 +162,8 @@ function wakeWaiters(core: Core, task: Task): void {
   const waiters = task.waiters;
   task.waiters = null;
   for (const waiter of waiters ?? []) {
-    if ("requestId" in waiter) serveWith(core, waiter);
-    else inputLoaded(core, waiter);
+    if ("requestId" in waiter) onServingValueLoaded(core, waiter);
+    else onInputLoaded(core, waiter);
   }
 }
 
@@ -162,13 +171,13 @@ function wakeWaiters(core: Core, task: Task): void {
 // target, the worker pauses and returns its unstarted tasks.
 
 /** Blocks spilling for a while after a failed write. */
-function diskFailed(core: Core, problem: string | undefined): void {
+function onDiskFailed(core: Core, problem: string | undefined): void {
   const { state } = core;
-  const isNew = state.spillBlockedUntilMs === 0;
+  const isFirstFailure = state.spillBlockedUntilMs === 0;
   state.spillBlockedUntilMs = core.nowMs + state.limits.spillRetryMs;
   state.processExcessBytes = 0;
   state.spillProblem = problem ?? "A value could not be spilled.";
-  if (!isNew) return;
+  if (!isFirstFailure) return;
   log(core, "error", `${state.spillProblem} Values stay in memory for now`, {
     retryInMs: state.limits.spillRetryMs,
     memoryBytes: state.memoryBytes,

@@ -227,24 +227,24 @@ export function recordTransition(
   to: TaskState,
   reason: Stimulus,
 ) {
-  const old = story.entries[story.written % story.size];
+  const reused = story.entries[story.written % story.size];
   story.written += 1;
   const { key, state: from } = task;
-  if (old === undefined) {
+  if (reused === undefined) {
     story.entries.push({ atMs: reason.nowMs, key, from, to, cause: reason.cause });
     return;
   }
-  old.atMs = reason.nowMs;
-  old.key = key;
-  old.from = from;
-  old.to = to;
-  old.cause = reason.cause;
+  reused.atMs = reason.nowMs;
+  reused.key = key;
+  reused.from = from;
+  reused.to = to;
+  reused.cause = reason.cause;
 }
 
 type Stimulus = { readonly nowMs: number; readonly cause: string };
 
 /** Entries about these keys, or all; oldest first. */
-export function storyOf(story: Story, keys?: ReadonlySet<TaskKey>): StoryEntry[] {
+export function storyEntries(story: Story, keys?: ReadonlySet<TaskKey>): StoryEntry[] {
   const start = story.entries.length < story.size ? 0 : story.written % story.size;
   const ring = [...story.entries.slice(start), ...story.entries.slice(0, start)];
   const ordered = ring.map((entry) => ({ ...entry }));
@@ -270,7 +270,7 @@ export const findTask = (core: Core, wire: WireKey): Task | undefined =>
   core.state.tasks.get(taskKey(wire));
 
 /** Returns the task for a key, creating it in state `released` if necessary. */
-export function obtainTask(core: Core, wire: WireKey): Task {
+export function getOrCreateTask(core: Core, wire: WireKey): Task {
   const key: TaskKey = taskKey(wire);
   let task = core.state.tasks.get(key);
   if (task === undefined) {

@@ -13,12 +13,12 @@ import * as tasks from "./compute-task.js";
 import * as connection from "./connection.js";
 import type { OpaqueBytes, RequestId, WorkerEvent } from "./events.js";
 import * as fetching from "./fetching.js";
-import { executionEnded, executionSeceded } from "./finish.js";
+import { onExecutionEnded, onExecutionSeceded } from "./finish.js";
 import { pythonDueMs, rescheduleForPython } from "./only-python.js";
 import type { Outbox } from "./outbox.js";
 import * as slots from "./slots.js";
 import * as spill from "./spill.js";
-import { type Core, obtainTask, send, type WorkerState } from "./state.js";
+import { type Core, getOrCreateTask, send, type WorkerState } from "./state.js";
 import {
   dropComputation,
   forgetTemplate,
@@ -26,7 +26,7 @@ import {
   registerTemplate,
   storeValue,
 } from "./task-machine.js";
-import { dataRequested, servingEnded } from "./values.js";
+import { onDataRequested, onServingEnded } from "./values.js";
 
 /**
  * Processes a batch of events.
@@ -46,28 +46,28 @@ export function step(
   for (const event of events) {
     if (state.status === "closed") break;
     core.cause = event.type;
-    (onEvent[event.type] as Handler<WorkerEvent>)(core, event);
+    (eventHandlers[event.type] as Handler<WorkerEvent>)(core, event);
   }
   core.cause = "time";
-  decide(core);
+  planWork(core);
 }
 
-function decide(core: Core): void {
+function planWork(core: Core): void {
   const { state } = core;
   connection.logSchedulerLoss(core);
-  connection.checkDeadline(core);
+  connection.checkReconnectTimeout(core);
   connection.checkLeaving(core);
   core.out.wakeAtMs = null;
   if (state.status === "closed") return;
   rescheduleForPython(core);
   spill.planSpills(core);
   connection.reportStatus(core);
-  if (!spill.spillsLag(core)) slots.fillSlots(core);
-  if (state.receipts.size > 0 && !spill.spillsLag(core)) sendReceipts(core);
+  if (!spill.isSpillingBehind(core)) slots.fillSlots(core);
+  if (state.receipts.size > 0 && !spill.isSpillingBehind(core)) sendHeldReplies(core);
   fetching.planFetches(core);
   fetching.refreshMissing(core);
-  connection.beat(core);
-  core.out.mayWaitMs = mayWaitMs(core);
+  connection.sendHeartbeatIfDue(core);
+  core.out.mayWaitMs = maxDelayMs(core);
   core.out.wakeAtMs = nextWakeMs(core);
 }
 
@@ -82,70 +82,70 @@ type Handlers<Message, Tag extends keyof Message, More extends unknown[] = []> =
   readonly [Kind in Message[Tag] & string]?: Handler<Extract<Message, Record<Tag, Kind>>, More>;
 };
 
-const onEvent: Required<Handlers<WorkerEvent, "type">> = {
-  executed: (core, { executionId, outcome }) => executionEnded(core, executionId, outcome),
+const eventHandlers: Required<Handlers<WorkerEvent, "type">> = {
+  executed: (core, { executionId, outcome }) => onExecutionEnded(core, executionId, outcome),
   "scheduler-messages": (core, { link, messages }) => {
     if (link !== core.state.link) return;
-    for (const message of messages) schedulerMessage(core, message);
+    for (const message of messages) onSchedulerMessage(core, message);
   },
-  fetched: fetching.fetchEnded,
-  request: (core, { requestId, request }) => requested(core, requestId, request),
+  fetched: fetching.onFetchEnded,
+  request: (core, { requestId, request }) => handleRequest(core, requestId, request),
   "request-gone": (core, { requestId }) => {
-    servingEnded(core, requestId);
+    onServingEnded(core, requestId);
     core.state.receipts.delete(requestId);
     fetching.cancelGather(core, requestId);
   },
-  served: (core, { requestId }) => servingEnded(core, requestId),
-  loaded: spill.loadEnded,
-  spilled: spill.spillEnded,
+  served: (core, { requestId }) => onServingEnded(core, requestId),
+  loaded: spill.onLoadEnded,
+  spilled: spill.onSpillEnded,
   memory(core, { processBytes, childrenBytes = 0, cpuPercent = null }) {
     core.state.childrenBytes = childrenBytes;
     core.state.cpuPercent = cpuPercent;
     core.state.pausedFor.delete("files");
-    spill.memoryMeasured(core, processBytes);
+    spill.onMemoryMeasured(core, processBytes);
   },
   "out-of-files": connection.onOutOfFiles,
-  claimed: (core, { executionId }) => slots.executionClaimed(core, executionId),
-  seceded: (core, { executionId }) => executionSeceded(core, executionId),
+  claimed: (core, { executionId }) => slots.onExecutionClaimed(core, executionId),
+  seceded: (core, { executionId }) => onExecutionSeceded(core, executionId),
   "executor-ready": (core, { slot }) => slots.setReady(core, slot, true),
   "executor-lost": (core, { slot }) => slots.setReady(core, slot, false),
   connected: connection.onConnected,
   disconnected: (core, { link, reason }) => connection.onDisconnected(core, link, reason),
-  "heartbeat-answered": connection.heartbeatAnswered,
+  "heartbeat-answered": connection.onHeartbeatAnswered,
   leave: (core, { graceMs, reason }) => connection.onLeaveRequested(core, graceMs, reason),
 };
 
-function schedulerMessage(core: Core, message: SchedulerToWorker): void {
+function onSchedulerMessage(core: Core, message: SchedulerToWorker): void {
   if (core.state.status === "closed") return;
   if ("stimulus_id" in message) core.cause = message.stimulus_id;
-  (onMessage[message.op] as Handler<SchedulerToWorker> | undefined)?.(core, message);
+  (messageHandlers[message.op] as Handler<SchedulerToWorker> | undefined)?.(core, message);
 }
 
 /**
  * Handlers for the scheduler's stream, as in Dask's Worker. P2P shuffles are omitted because they involve
  * only Python workers, and the shell handles the end of the stream.
  */
-const onMessage: Handlers<SchedulerToWorker, "op"> = {
+const messageHandlers: Handlers<SchedulerToWorker, "op"> = {
   "compute-task": tasks.computeTask,
   "free-keys": (core, { keys }) => tasks.freeKeys(core, keys),
   "cancel-compute": (core, { key, abort }) => tasks.cancelCompute(core, key, abort === true),
-  "steal-request": (core, { key, stimulus_id }) => slots.stealRequested(core, key, stimulus_id),
+  "steal-request": (core, { key, stimulus_id }) => slots.onStealRequested(core, key, stimulus_id),
   "acquire-replicas": (core, { who_has, nbytes }) => tasks.acquireReplicas(core, who_has, nbytes),
   "remove-replicas": (core, { keys }) => tasks.removeReplicas(core, keys),
   "refresh-who-has": (core, { who_has }) => tasks.refreshWhoHas(core, who_has),
   "remove-worker": (core, { worker }) => fetching.forgetPeer(core, workerAddress(worker)),
   "worker-status-change": (core, { status, drain }) =>
-    connection.statusRequested(core, status, drain),
+    connection.onStatusRequested(core, status, drain),
   "task-template": (core, { id, name, body }) => registerTemplate(core, id, name, body),
   "forget-template": (core, { id }) => forgetTemplate(core, id),
-  close: (core, { reason = "no reason" }) => connection.closeRequested(core, reason),
+  close: (core, { reason = "no reason" }) => connection.onCloseRequested(core, reason),
 };
 
 /** Handlers for the RPCs that change state. The shell answers all others. */
-const onRequest: Handlers<WorkerRequest, "op", [RequestId]> = {
-  get_data: (core, { keys }, requestId) => dataRequested(core, requestId, keys),
+const requestHandlers: Handlers<WorkerRequest, "op", [RequestId]> = {
+  get_data: (core, { keys }, requestId) => onDataRequested(core, requestId, keys),
   update_data: (core, { data }, requestId) => onDataReceived(core, requestId, data),
-  gather: (core, { who_has }, requestId) => fetching.gatherRequested(core, requestId, who_has),
+  gather: (core, { who_has }, requestId) => fetching.onGatherRequested(core, requestId, who_has),
   free_keys: (core, { keys }, requestId) => {
     tasks.freeKeys(core, keys);
     reply(core, requestId, { status: "OK" });
@@ -156,8 +156,8 @@ const onRequest: Handlers<WorkerRequest, "op", [RequestId]> = {
   },
 };
 
-function requested(core: Core, requestId: RequestId, request: WorkerRequest): void {
-  const handle = onRequest[request.op] as Handler<WorkerRequest, [RequestId]> | undefined;
+function handleRequest(core: Core, requestId: RequestId, request: WorkerRequest): void {
+  const handle = requestHandlers[request.op] as Handler<WorkerRequest, [RequestId]> | undefined;
   if (handle !== undefined) handle(core, request, requestId);
   else {
     const message = `${request.op} changes nothing here and is answered from the view`;
@@ -185,15 +185,15 @@ function onDataReceived(
   if (keys.length > 0) send(core, { op: "add-keys", keys, stimulus_id: core.stimulusId });
 }
 
-function sendReceipts(core: Core): void {
-  for (const [requestId, receipt] of core.state.receipts) reply(core, requestId, receipt);
+function sendHeldReplies(core: Core): void {
+  for (const [requestId, heldReply] of core.state.receipts) reply(core, requestId, heldReply);
   core.state.receipts.clear();
 }
 
 // Stores a scattered value, unless the task is already in memory or running. This supersedes a pending
 // fetch.
 function storeScattered(core: Core, requestId: RequestId, wire: WireKey, nbytes: number): void {
-  const task = obtainTask(core, wire);
+  const task = getOrCreateTask(core, wire);
   if (task.state === "memory" || task.execution !== null) return;
   task.fetch = null;
   if (task.state !== "released" && task.state !== "flight") move(core, task, "released");
@@ -204,46 +204,50 @@ function storeScattered(core: Core, requestId: RequestId, wire: WireKey, nbytes:
 /** Returns the time of the next timer, or null if there is none. */
 function nextWakeMs(core: Core): number | null {
   const { state, nowMs } = core;
-  let wake = Number.POSITIVE_INFINITY;
-  const due = (atMs: number): void => {
-    if (atMs < wake) wake = atMs;
+  let wakeMs = Number.POSITIVE_INFINITY;
+  const wakeBy = (atMs: number): void => {
+    if (atMs < wakeMs) wakeMs = atMs;
   };
   if (state.link !== null) {
-    due(state.heartbeatAtMs);
-    if (state.missing.size > 0) due(state.refreshAtMs);
+    wakeBy(state.heartbeatAtMs);
+    if (state.missing.size > 0) wakeBy(state.refreshAtMs);
   } else if (state.disconnectedAtMs !== null) {
-    due(state.disconnectedAtMs + state.limits.reconnectMs);
-    if (state.unloggedLoss !== null) due(state.disconnectedAtMs + state.limits.logLossDelayMs);
+    wakeBy(state.disconnectedAtMs + state.limits.reconnectMs);
+    if (state.unloggedLoss !== null) wakeBy(state.disconnectedAtMs + state.limits.logLossDelayMs);
   }
-  if (state.leaveAtMs !== null) due(state.leaveAtMs);
-  due(pythonDueMs(core));
-  if (state.spillBlockedUntilMs > nowMs && spill.needsSpill(core)) due(state.spillBlockedUntilMs);
-  for (const peer of state.fetchable) if (peer.busyUntilMs > nowMs) due(peer.busyUntilMs);
+  if (state.leaveAtMs !== null) wakeBy(state.leaveAtMs);
+  wakeBy(pythonDueMs(core));
+  if (state.spillBlockedUntilMs > nowMs && spill.needsSpill(core))
+    wakeBy(state.spillBlockedUntilMs);
+  for (const peer of state.fetchable) if (peer.busyUntilMs > nowMs) wakeBy(peer.busyUntilMs);
   for (const slot of state.slots) {
     const dueMs = slot.executions.length > 1 ? slots.overdueAtMs(core, slot) : null;
-    if (dueMs !== null && dueMs >= nowMs) due(dueMs + 1);
+    if (dueMs !== null && dueMs >= nowMs) wakeBy(dueMs + 1);
   }
-  return wake === Number.POSITIVE_INFINITY ? null : wake;
+  return wakeMs === Number.POSITIVE_INFINITY ? null : wakeMs;
 }
 
 /**
  * Returns how long this step's messages may be delayed for batching. Each send wakes the scheduler, which
  * is wasteful for messages that are only bookkeeping.
  */
-function mayWaitMs(core: Core): number {
+function maxDelayMs(core: Core): number {
   const { state, out } = core;
   if (out.exec.length === 0) return 0;
   let ms = state.limits.reportDroppedDelayMs;
   for (const message of out.toScheduler) {
     if (message.op === "release-worker-data") continue;
-    if (message.op !== "task-finished" || !isFollowed(core, message)) return 0;
+    if (message.op !== "task-finished" || !hasQuickDependent(core, message)) return 0;
     ms = state.limits.reportFinishedDelayMs;
   }
   return ms;
 }
 
 /** Whether the finished task has a dependent that is already running here and is expected to be quick. */
-function isFollowed(core: Core, { key }: Extract<WorkerToScheduler, { op: "task-finished" }>) {
+function hasQuickDependent(
+  core: Core,
+  { key }: Extract<WorkerToScheduler, { op: "task-finished" }>,
+) {
   const dependents = core.state.tasks.get(taskKey(key))?.dependents;
   if (dependents == null) return false;
   for (const { state, execution } of dependents) {

@@ -103,10 +103,10 @@ export function makeReady(core: Core, task: Task): void {
   move(core, task, task.computation?.constraint == null ? "ready" : "constrained");
 }
 
-type Reaction = (core: Core, task: Task, other: TaskState) => void;
+type TransitionHook = (core: Core, task: Task, other: TaskState) => void;
 
 /** The cleanup on leaving each state. The last argument is the new state. */
-const onLeave: { readonly [State in TaskState]?: Reaction } = {
+const onLeave: { readonly [State in TaskState]?: TransitionHook } = {
   waiting: (_core, task) => {
     task.waitingOn = 0;
   },
@@ -132,7 +132,7 @@ const onLeave: { readonly [State in TaskState]?: Reaction } = {
 };
 
 /** The setup on entering each state. The last argument is the old state. */
-const onEnter: { readonly [State in TaskState]?: Reaction } = {
+const onEnter: { readonly [State in TaskState]?: TransitionHook } = {
   released: (core, task, from) => {
     if (from === "memory") resetDependents(core, task);
   },
@@ -155,14 +155,14 @@ const onEnter: { readonly [State in TaskState]?: Reaction } = {
 };
 
 function enterWaiting(core: Core, task: Task): void {
-  let missing = 0;
+  let missingCount = 0;
   for (const input of task.dependencies) {
     if (input.state === "memory") continue;
-    missing += 1;
+    missingCount += 1;
     requireInput(core, input);
   }
-  task.waitingOn = missing;
-  if (missing === 0) makeReady(core, task);
+  task.waitingOn = missingCount;
+  if (missingCount === 0) makeReady(core, task);
 }
 
 function leaveReady(core: Core, task: Task, to: TaskState): void {
@@ -221,12 +221,12 @@ function enterError(core: Core, task: Task): void {
 }
 
 /** Updates the gather requests that wait for a key, after it has arrived or failed. */
-export function answerGathers(core: Core, task: Task, arrived: boolean): void {
+export function answerGathers(core: Core, task: Task, hasArrived: boolean): void {
   const gathers = task.gathers ?? [];
   task.gathers = null;
   for (const gather of gathers) {
     gather.awaited.delete(task);
-    if (!arrived) gather.failed.push(task.wire);
+    if (!hasArrived) gather.failed.push(task.wire);
     answerIfDone(core, gather);
   }
 }
@@ -242,10 +242,10 @@ export function answerIfDone(core: Core, gather: Gather): void {
 export function storeValue(
   core: Core,
   task: Task,
-  from: { source: ValueSource; id: number; nbytes: number },
+  origin: { source: ValueSource; id: number; nbytes: number },
 ): void {
-  task.nbytes = from.nbytes < 0 ? unknownBytes : from.nbytes;
-  core.out.store.push({ type: "keep", key: task.key, source: from.source, id: from.id });
+  task.nbytes = origin.nbytes < 0 ? unknownBytes : origin.nbytes;
+  core.out.store.push({ type: "keep", key: task.key, source: origin.source, id: origin.id });
   if (core.state.link === null) core.state.unreported.add(task);
   move(core, task, "memory");
 }
@@ -257,7 +257,7 @@ export function dropComputation(core: Core, task: Task): void {
   task.computation = null;
   if (computation.template !== null) {
     computation.template.tasks -= 1;
-    endUnused(core, computation.template);
+    removeIfUnused(core, computation.template);
   }
   if (dependencies.length === 0) return;
   task.dependencies = [];
@@ -295,9 +295,9 @@ export function requireInput(core: Core, task: Task): void {
 
 /** Registers a template (a function that many tasks share) from the scheduler, or cancels its pending removal. */
 export function registerTemplate(core: Core, id: string, name: string, body: Serialized): void {
-  const known = core.state.templates.get(id);
-  if (known !== undefined) {
-    known.forgotten = false;
+  const existing = core.state.templates.get(id);
+  if (existing !== undefined) {
+    existing.forgotten = false;
     return;
   }
   const template = { id, name, tasks: 0, forgotten: false, durationMs: null, resultBytes: 0 };
@@ -310,7 +310,7 @@ export function forgetTemplate(core: Core, id: string): void {
   const template = core.state.templates.get(id);
   if (template === undefined) return;
   template.forgotten = true;
-  endUnused(core, template);
+  removeIfUnused(core, template);
 }
 
 export function useTemplate(core: Core, id: string): Template | null {
@@ -324,7 +324,7 @@ export function useTemplate(core: Core, id: string): Template | null {
   return template;
 }
 
-function endUnused(core: Core, template: Template): void {
+function removeIfUnused(core: Core, template: Template): void {
   if (template.tasks > 0 || !template.forgotten) return;
   core.state.templates.delete(template.id);
   core.out.exec.push({ type: "forget", template: template.id });
@@ -388,15 +388,15 @@ function reportDropped(core: Core, key: WireKey): void {
 export function removeHolder(core: Core, task: Task, address: WorkerAddress): void {
   if (task.whoHas === null || !task.whoHas.delete(address)) return;
   if (task.whoHas.size === 0) task.whoHas = null;
-  if (task.state === "fetch") unlistAt(core, address, task);
+  if (task.state === "fetch") removeFromPeer(core, address, task);
 }
 
 export function enterFetch(core: Core, task: Task): void {
-  for (const address of task.whoHas ?? []) listAt(core, address, task);
+  for (const address of task.whoHas ?? []) addToPeer(core, address, task);
 }
 
 export function leaveFetch(core: Core, task: Task): void {
-  for (const address of task.whoHas ?? []) unlistAt(core, address, task);
+  for (const address of task.whoHas ?? []) removeFromPeer(core, address, task);
 }
 
 function enterMissing(core: Core, task: Task): void {
@@ -411,20 +411,20 @@ function leaveMissing(core: Core, task: Task): void {
   core.state.unqueried.delete(task);
 }
 
-export function listAt(core: Core, address: WorkerAddress, task: Task): void {
-  const peer = obtainPeer(core, address);
+export function addToPeer(core: Core, address: WorkerAddress, task: Task): void {
+  const peer = getOrCreatePeer(core, address);
   peer.tasks.add(task);
   core.state.fetchable.add(peer);
 }
 
-function unlistAt(core: Core, address: WorkerAddress, task: Task): void {
+function removeFromPeer(core: Core, address: WorkerAddress, task: Task): void {
   const peer = core.state.peers.get(address);
   if (peer === undefined) return;
   peer.tasks.delete(task);
   dropIdlePeer(core, peer);
 }
 
-function obtainPeer(core: Core, address: WorkerAddress): Peer {
+function getOrCreatePeer(core: Core, address: WorkerAddress): Peer {
   return getOrInsert(core.state.peers, address, () => ({
     address,
     tasks: new Set(),

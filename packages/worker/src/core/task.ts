@@ -164,8 +164,8 @@ export class Task {
 export function comparePriority(a: Task, b: Task): number {
   const left = a.priority;
   const right = b.priority;
-  const shared = Math.min(left.length, right.length);
-  for (let i = 0; i < shared; i++) {
+  const commonLength = Math.min(left.length, right.length);
+  for (let i = 0; i < commonLength; i++) {
     const difference = (left[i] as number) - (right[i] as number);
     if (difference !== 0) return difference;
   }
@@ -209,13 +209,13 @@ export class TaskHeap {
   #siftUp(from: number, task: Task): void {
     let at = from;
     while (at > 0) {
-      const above = (at - 1) >> 1;
-      const parent = this.#items[above] as Task;
+      const parentIndex = (at - 1) >> 1;
+      const parent = this.#items[parentIndex] as Task;
       if (comparePriority(task, parent) >= 0) break;
-      this.#put(at, parent);
-      at = above;
+      this.#placeAt(at, parent);
+      at = parentIndex;
     }
-    this.#put(at, task);
+    this.#placeAt(at, task);
   }
 
   #siftDown(from: number, task: Task): void {
@@ -226,15 +226,15 @@ export class TaskHeap {
       if (right < size && comparePriority(this.#items[right]!, this.#items[child]!) < 0) {
         child = right;
       }
-      const below = this.#items[child] as Task;
-      if (comparePriority(task, below) <= 0) break;
-      this.#put(at, below);
+      const childTask = this.#items[child] as Task;
+      if (comparePriority(task, childTask) <= 0) break;
+      this.#placeAt(at, childTask);
       at = child;
     }
-    this.#put(at, task);
+    this.#placeAt(at, task);
   }
 
-  #put(at: number, task: Task): void {
+  #placeAt(at: number, task: Task): void {
     this.#items[at] = task;
     task.heapIndex = at;
   }

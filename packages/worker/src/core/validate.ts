@@ -44,32 +44,41 @@ export function validate(state: WorkerState): void {
 }
 
 function validateState(state: WorkerState, task: Task): void {
-  const at = `${task.key} (${task.state})`;
+  const label = `${task.key} (${task.state})`;
   const transient: TaskState[] = ["released", "rescheduled", "forgotten"];
-  assert(!transient.includes(task.state), `no task rests in this state: ${at}`);
+  assert(!transient.includes(task.state), `no task rests in this state: ${label}`);
   const wantsComputation = computeStates.has(task.state) || task.next === "waiting";
-  const mayHave = task.state === "cancelled" || task.next === "fetch";
-  assert(!wantsComputation || task.computation !== null, `it knows how to be computed: ${at}`);
-  assert(wantsComputation || mayHave || task.computation === null, `it forgot how: ${at}`);
-  const half = task.state === "cancelled" || task.state === "resumed";
-  assert(half === (task.previous !== null), `cancelled and resumed remember what runs: ${at}`);
-  assert((task.state === "resumed") === (task.next !== null), `resumed knows what next: ${at}`);
-  const runs = task.state === "executing" || task.state === "long-running";
-  const ordered = runs || (task.previous !== null && task.previous !== "flight");
-  assert(ordered === (task.execution !== null), `what runs has an execution: ${at}`);
-  const unstarted = (wantsComputation && !runs) || task.next === "waiting";
-  assert(!unstarted || state.link !== null, `without a scheduler nothing is to start: ${at}`);
-  const flies = task.state === "flight" || task.previous === "flight";
-  assert(flies === (task.fetch !== null), `what flies has a fetch: ${at}`);
-  assert((task.state === "memory") === (task.location !== null), `only memory has values: ${at}`);
-  assert(state.missing.has(task) === (task.state === "missing"), `missing is listed: ${at}`);
-  assert(state.erred.has(task) === (task.state === "error"), `errors are listed: ${at}`);
+  const mayKeepComputation = task.state === "cancelled" || task.next === "fetch";
+  assert(!wantsComputation || task.computation !== null, `it knows how to be computed: ${label}`);
+  assert(
+    wantsComputation || mayKeepComputation || task.computation === null,
+    `it forgot how: ${label}`,
+  );
+  const isCancelledOrResumed = task.state === "cancelled" || task.state === "resumed";
+  assert(
+    isCancelledOrResumed === (task.previous !== null),
+    `cancelled and resumed remember what runs: ${label}`,
+  );
+  assert((task.state === "resumed") === (task.next !== null), `resumed knows what next: ${label}`);
+  const isRunning = task.state === "executing" || task.state === "long-running";
+  const needsExecution = isRunning || (task.previous !== null && task.previous !== "flight");
+  assert(needsExecution === (task.execution !== null), `what runs has an execution: ${label}`);
+  const unstarted = (wantsComputation && !isRunning) || task.next === "waiting";
+  assert(!unstarted || state.link !== null, `without a scheduler nothing is to start: ${label}`);
+  const isInFlight = task.state === "flight" || task.previous === "flight";
+  assert(isInFlight === (task.fetch !== null), `what flies has a fetch: ${label}`);
+  assert(
+    (task.state === "memory") === (task.location !== null),
+    `only memory has values: ${label}`,
+  );
+  assert(state.missing.has(task) === (task.state === "missing"), `missing is listed: ${label}`);
+  assert(state.erred.has(task) === (task.state === "error"), `errors are listed: ${label}`);
   const wanted = task.replica || task.dependents !== null || task.gathers !== null;
   const isBeingFetched =
     task.state === "fetch" || task.state === "flight" || task.state === "missing";
-  assert(!isBeingFetched || wanted, `what is looked for is wanted: ${at}`);
-  assert(task.state !== "missing" || task.whoHas === null, `missing has no holder: ${at}`);
-  assert(task.state !== "fetch" || task.whoHas !== null, `fetch has a holder: ${at}`);
+  assert(!isBeingFetched || wanted, `what is looked for is wanted: ${label}`);
+  assert(task.state !== "missing" || task.whoHas === null, `missing has no holder: ${label}`);
+  assert(task.state !== "fetch" || task.whoHas !== null, `fetch has a holder: ${label}`);
 }
 
 function validateLinks(task: Task): void {
@@ -101,8 +110,11 @@ function validateExecution(state: WorkerState, task: Task): void {
       state.executions.get(execution.executionId) === execution && execution.task === task,
       "executions are found",
     );
-    const half = task.state === "cancelled" || task.state === "resumed";
-    assert(!execution.aborted || half, `an aborted run of ${task.key} is not wanted`);
+    const isCancelledOrResumed = task.state === "cancelled" || task.state === "resumed";
+    assert(
+      !execution.aborted || isCancelledOrResumed,
+      `an aborted run of ${task.key} is not wanted`,
+    );
   }
   if (task.fetch !== null) {
     assert(state.fetches.get(task.fetch.fetchId) === task.fetch, "fetches are found");
@@ -141,7 +153,7 @@ function validateHeap(heap: TaskHeap, state: TaskState): void {
 }
 
 function validateSlots(state: WorkerState): void {
-  const taken = new Map<string, number>();
+  const usedResources = new Map<string, number>();
   for (const execution of state.executions.values()) {
     assert(execution.task.execution === execution, "a task knows its execution");
     const slot = state.slots[execution.slot]!;
@@ -150,10 +162,13 @@ function validateSlots(state: WorkerState): void {
       "a slot lists its executions",
     );
     for (const other of execution.extraSlots) {
-      const lent = state.slots[other]?.reservedBy === execution;
-      assert(lent !== execution.seceded, "a wide execution has all its slots until it secedes");
+      const isReserved = state.slots[other]?.reservedBy === execution;
+      assert(
+        isReserved !== execution.seceded,
+        "a wide execution has all its slots until it secedes",
+      );
     }
-    addResources(taken, execution);
+    addResources(usedResources, execution);
   }
   for (const slot of state.slots) {
     for (const execution of slot.executions) {
@@ -174,15 +189,18 @@ function validateSlots(state: WorkerState): void {
     assert(Math.abs(slot.plannedMs - sum) < 1e-6, "planned work is summed");
   }
   for (const [name, total] of state.options.resources) {
-    const left = state.available.get(name) ?? 0;
-    assert(left >= -1e-9, `no more of ${name} is used than there is`);
-    assert(Math.abs(left + (taken.get(name) ?? 0) - total) < 1e-6, `${name} is accounted for`);
+    const remaining = state.available.get(name) ?? 0;
+    assert(remaining >= -1e-9, `no more of ${name} is used than there is`);
+    assert(
+      Math.abs(remaining + (usedResources.get(name) ?? 0) - total) < 1e-6,
+      `${name} is accounted for`,
+    );
   }
 }
 
-function addResources(taken: Map<string, number>, execution: Execution): void {
+function addResources(usedResources: Map<string, number>, execution: Execution): void {
   for (const [name, amount] of execution.computation.resources ?? []) {
-    taken.set(name, (taken.get(name) ?? 0) + amount);
+    usedResources.set(name, (usedResources.get(name) ?? 0) + amount);
   }
 }
 
@@ -239,8 +257,11 @@ function validateValues(state: WorkerState): void {
     const notInMemory = task.location === "disk" || task.location === "loading";
     assert(!notInMemory || task.inFile, `${task.key} is away only into a file`);
     assert(!task.inFile || task.location !== "spilling", `${task.key} is written once`);
-    const comes = task.location === "loading" || task.location === "spilling";
-    assert(task.waiters === null || task.waiters.size === 0 || comes, "only coming is awaited");
+    const isInTransit = task.location === "loading" || task.location === "spilling";
+    assert(
+      task.waiters === null || task.waiters.size === 0 || isInTransit,
+      "only coming is awaited",
+    );
   }
   for (const task of state.unreported)
     assert(task.location !== null, `${task.key} is here, unheard of`);
@@ -250,22 +271,28 @@ function validateValues(state: WorkerState): void {
 }
 
 function validateLoading(task: Task): void {
-  let awaited = 0;
-  for (const input of task.dependencies) if (input.waiters?.has(task)) awaited += 1;
-  assert(task.loading === awaited && awaited > 0, `${task.key} counts what it loads`);
+  let awaitedCount = 0;
+  for (const input of task.dependencies) if (input.waiters?.has(task)) awaitedCount += 1;
+  assert(task.loading === awaitedCount && awaitedCount > 0, `${task.key} counts what it loads`);
 }
 
 function validateSums(state: WorkerState): void {
-  const held = [...state.tasks.values()].filter(({ location }) => location !== null);
-  const notInMemory = held.filter(({ location }) => location === "disk");
-  const spilling = held.filter(({ location }) => location === "spilling");
-  const bytes = (tasks: readonly Task[]) => tasks.reduce((sum, { nbytes }) => sum + nbytes, 0);
-  const disk = held.reduce((sum, { inFile, diskBytes }) => sum + (inFile ? diskBytes : 0), 0);
-  assert(state.memoryBytes === bytes(held) - bytes(notInMemory), "bytes in memory are summed");
+  const storedTasks = [...state.tasks.values()].filter(({ location }) => location !== null);
+  const notInMemory = storedTasks.filter(({ location }) => location === "disk");
+  const spilling = storedTasks.filter(({ location }) => location === "spilling");
+  const sumBytes = (tasks: readonly Task[]) => tasks.reduce((sum, { nbytes }) => sum + nbytes, 0);
+  const disk = storedTasks.reduce(
+    (sum, { inFile, diskBytes }) => sum + (inFile ? diskBytes : 0),
+    0,
+  );
+  assert(
+    state.memoryBytes === sumBytes(storedTasks) - sumBytes(notInMemory),
+    "bytes in memory are summed",
+  );
   assert(state.diskBytes === disk, "bytes on disk are summed");
-  assert(state.spilledBytes === bytes(notInMemory), "bytes away from memory are summed");
+  assert(state.spilledBytes === sumBytes(notInMemory), "bytes away from memory are summed");
   assert(state.spilling === spilling.length, "spills are counted");
-  assert(state.spillingBytes === bytes(spilling), "bytes being spilled are summed");
+  assert(state.spillingBytes === sumBytes(spilling), "bytes being spilled are summed");
   assert(state.spilling <= state.limits.spillsAtOnce, "spills are bounded");
 }
 
@@ -274,9 +301,9 @@ function validateServings(state: WorkerState): void {
   for (const { nbytes } of state.servings.values()) outgoing += nbytes;
   assert(state.outgoingBytes === outgoing, "bytes being served are summed");
   for (const serving of state.servings.values()) {
-    let coming = 0;
-    for (const task of serving.tasks) if (task.waiters?.has(serving)) coming += 1;
-    assert(serving.waiting === coming, "a request counts what it waits for");
+    let loadingCount = 0;
+    for (const task of serving.tasks) if (task.waiters?.has(serving)) loadingCount += 1;
+    assert(serving.waiting === loadingCount, "a request counts what it waits for");
   }
   for (const gather of state.gathers.values()) {
     assert(gather.awaited.size > 0, "an answered request is not parked");

@@ -29,7 +29,7 @@ export function leaveMemory(core: Core, task: Task): void {
   task.waiters = null;
   if (waiters === null) return;
   // Only requests need handling here. The task machine moves waiting tasks back to `waiting`.
-  for (const waiter of waiters) if ("requestId" in waiter) serveWithout(core, waiter, task);
+  for (const waiter of waiters) if ("requestId" in waiter) dropFromServing(core, waiter, task);
 }
 
 // Accounts for a deleted spill file. This frees disk space, so a blocked spill is retried sooner.
@@ -39,8 +39,8 @@ function dropFile(core: Core, task: Task): void {
   task.inFile = false;
   state.diskBytes -= task.diskBytes;
   task.diskBytes = 0;
-  const soonMs = core.nowMs + state.limits.spillRetryFreedMs;
-  state.spillBlockedUntilMs = Math.min(state.spillBlockedUntilMs, soonMs);
+  const retryAtMs = core.nowMs + state.limits.spillRetryFreedMs;
+  state.spillBlockedUntilMs = Math.min(state.spillBlockedUntilMs, retryAtMs);
 }
 
 /** Updates the counters after a spill has succeeded, failed or been abandoned. */
@@ -108,7 +108,7 @@ export function startLoading(core: Core, task: Task): void {
   core.out.store.push({ type: "load", key: task.key });
 }
 
-export function dataRequested(core: Core, requestId: RequestId, keys: readonly WireKey[]): void {
+export function onDataRequested(core: Core, requestId: RequestId, keys: readonly WireKey[]): void {
   const { state } = core;
   const { outgoingConnections, outgoingConnectionsPaused } = state.limits;
   const limit = state.pausedFor.size > 0 ? outgoingConnectionsPaused : outgoingConnections;
@@ -120,7 +120,7 @@ export function dataRequested(core: Core, requestId: RequestId, keys: readonly W
     tasks.add(task);
     nbytes += task.nbytes;
   }
-  if (state.servings.size >= limit || isTooMuch(core, nbytes)) {
+  if (state.servings.size >= limit || exceedsOutgoingLimit(core, nbytes)) {
     core.out.replies.push({ requestId, reply: { status: "busy" } });
     return;
   }
@@ -135,23 +135,23 @@ export function dataRequested(core: Core, requestId: RequestId, keys: readonly W
 }
 
 // Whether a request would exceed the outgoing limit. A single request is always allowed, however large.
-function isTooMuch({ state }: Core, nbytes: number): boolean {
+function exceedsOutgoingLimit({ state }: Core, nbytes: number): boolean {
   const limit = state.options.memoryLimitBytes;
   if (limit === null || state.servings.size === 0) return false;
   return state.outgoingBytes + nbytes > limit * state.limits.outgoingFraction;
 }
 
 /** Records that one of a request's values has been loaded. */
-export function serveWith(core: Core, serving: Serving): void {
+export function onServingValueLoaded(core: Core, serving: Serving): void {
   serving.waiting -= 1;
   serveIfLoaded(core, serving);
 }
 
 /** Removes a lost value from a request, which is then answered without it. */
-function serveWithout(core: Core, serving: Serving, task: Task): void {
+function dropFromServing(core: Core, serving: Serving, task: Task): void {
   serving.tasks.delete(task);
   unpin(core, task);
-  serveWith(core, serving);
+  onServingValueLoaded(core, serving);
 }
 
 function serveIfLoaded(core: Core, serving: Serving): void {
@@ -163,7 +163,7 @@ function serveIfLoaded(core: Core, serving: Serving): void {
 }
 
 /** Unpins a request's values after the peer has received them or disconnected. */
-export function servingEnded(core: Core, requestId: RequestId): void {
+export function onServingEnded(core: Core, requestId: RequestId): void {
   const serving = core.state.servings.get(requestId);
   if (serving === undefined) return;
   core.state.servings.delete(requestId);

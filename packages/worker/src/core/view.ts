@@ -2,7 +2,7 @@
 // get_story in Dask's worker.py.
 import { type SchedulerRequest, type TaskKey, type WireKey, workerAddress } from "@acme/protocol";
 import { isHead } from "./slots.js";
-import { type StoryEntry, storyOf, type WorkerState } from "./state.js";
+import { type StoryEntry, storyEntries, type WorkerState } from "./state.js";
 
 type Heartbeat = Extract<SchedulerRequest, { op: "heartbeat_worker" }>;
 
@@ -40,15 +40,15 @@ export function heldKeys(state: WorkerState): WireKey[] {
 
 /** Returns the recent transitions of the given keys, or of all keys, oldest first. */
 export const story = (state: WorkerState, keys?: ReadonlySet<TaskKey>): StoryEntry[] =>
-  storyOf(state.story, keys);
+  storyEntries(state.story, keys);
 
 /** Seconds that each running task has run so far. */
 export function executingSeconds(state: WorkerState, nowMs: number): Map<WireKey, number> {
   const seconds = new Map<WireKey, number>();
   for (const execution of state.executions.values()) {
     const { task } = execution;
-    const runs = task.state === "executing" || task.state === "long-running";
-    if (runs && isHead({ state }, execution)) {
+    const isRunning = task.state === "executing" || task.state === "long-running";
+    if (isRunning && isHead({ state }, execution)) {
       seconds.set(task.wire, Math.max(0, nowMs - execution.startedMs) / 1_000);
     }
   }
@@ -60,28 +60,28 @@ export function executingSeconds(state: WorkerState, nowMs: number): Map<WireKey
  * scheduler reads are always there.
  */
 export function metrics(state: WorkerState): Map<string, unknown> {
-  let constrained = 0;
-  for (const heap of state.constrained.values()) constrained += heap.size;
-  return mapOf({
-    bandwidth: mapOf({ total: 100_000_000, workers: mapOf({}), types: mapOf({}) }),
-    digests_total_since_heartbeat: mapOf({}),
+  let constrainedCount = 0;
+  for (const heap of state.constrained.values()) constrainedCount += heap.size;
+  return toMap({
+    bandwidth: toMap({ total: 100_000_000, workers: toMap({}), types: toMap({}) }),
+    digests_total_since_heartbeat: toMap({}),
     memory: state.processBytes,
     // Reported separately, because schedulers use `memory` to rebalance results.
     ...(state.childrenBytes === 0 ? {} : { children_memory: state.childrenBytes }),
     ...(state.cpuPercent === null ? {} : { cpu: state.cpuPercent }),
     managed_bytes: state.memoryBytes,
-    spilled_bytes: mapOf({ memory: state.spilledBytes, disk: state.diskBytes }),
+    spilled_bytes: toMap({ memory: state.spilledBytes, disk: state.diskBytes }),
     // Use only existing counters, because a heartbeat must not iterate over all tasks.
-    task_counts: mapOf({
+    task_counts: toMap({
       ready: state.ready.size,
-      constrained,
+      constrained: constrainedCount,
       loading: state.loading.size,
       executing: state.executions.size,
       missing: state.missing.size,
       error: state.erred.size,
       known: state.tasks.size,
     }),
-    transfer: mapOf({
+    transfer: toMap({
       incoming_bytes: state.incomingBytes,
       incoming_count: state.fetches.size,
       incoming_count_total: state.transfers.incoming,
@@ -92,7 +92,7 @@ export function metrics(state: WorkerState): Map<string, unknown> {
   });
 }
 
-const mapOf = (fields: object): Map<string, unknown> => new Map(Object.entries(fields));
+const toMap = (fields: object): Map<string, unknown> => new Map(Object.entries(fields));
 
 /** Builds the heartbeat message. */
 export function heartbeat(state: WorkerState, nowMs: number): Heartbeat {

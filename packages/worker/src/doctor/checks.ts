@@ -11,7 +11,7 @@ import { availableParallelism, hostname, networkInterfaces } from "node:os";
 import { addressTowards, connect, parseAddress, RpcPool, type Security } from "@acme/comm";
 import { isAcmeError } from "@acme/protocol";
 import { machineMemoryBytes } from "@acme/runtime";
-import { counted } from "@acme/runtime/text";
+import { pluralize } from "@acme/runtime/text";
 import { orElse } from "@acme/runtime/values";
 import type { FoundScheduler } from "../find-scheduler.js";
 import { doctorLimits } from "../limits.js";
@@ -46,9 +46,9 @@ const topicWidth = 14;
 export function summaryText(findings: readonly Finding[]): string {
   const count = (verdict: Finding["verdict"]) =>
     findings.filter((finding) => finding.verdict === verdict).length;
-  const [failed, warned] = [count("fail"), count("warn")];
-  if (failed > 0) return `Workers will not run here: ${counted(failed, "problem")}.\n`;
-  if (warned > 0) return `Workers can run here, with ${counted(warned, "warning")}.\n`;
+  const [failCount, warnCount] = [count("fail"), count("warn")];
+  if (failCount > 0) return `Workers will not run here: ${pluralize(failCount, "problem")}.\n`;
+  if (warnCount > 0) return `Workers can run here, with ${pluralize(warnCount, "warning")}.\n`;
   return "Workers can run here.\n";
 }
 
@@ -63,7 +63,7 @@ export async function checkMachine(localDirectory: string): Promise<Finding[]> {
   return [
     nodeFinding(process.versions.node, process.execPath),
     entryFinding(),
-    libraryFinding(report.header?.glibcVersionRuntime),
+    glibcFinding(report.header?.glibcVersionRuntime),
     openFilesFinding(report.userLimits?.open_files?.soft),
     machineFinding(),
     await spaceFinding(localDirectory),
@@ -73,9 +73,9 @@ export async function checkMachine(localDirectory: string): Promise<Finding[]> {
 export function nodeFinding(version: string, path: string): Finding {
   const [major = 0, minor = 0] = version.split(".").map(Number);
   const text = `${version} at ${path}`;
-  const [leastMajor, leastMinor] = doctorLimits.node;
-  if (major < leastMajor || (major === leastMajor && minor < leastMinor)) {
-    return fail("node", text, `use node ${leastMajor}.${leastMinor} or newer on this machine`);
+  const [minMajor, minMinor] = doctorLimits.node;
+  if (major < minMajor || (major === minMajor && minor < minMinor)) {
+    return fail("node", text, `use node ${minMajor}.${minMinor} or newer on this machine`);
   }
   if (major >= doctorLimits.recommendedNode) return ok("node", text);
   return warn("node", text, `it works; node ${doctorLimits.recommendedNode} or newer is faster`);
@@ -97,7 +97,7 @@ function entryFinding(): Finding {
 }
 
 /** @param version - undefined if the C library is not glibc */
-export function libraryFinding(version: string | undefined): Finding {
+export function glibcFinding(version: string | undefined): Finding {
   if (version === undefined) {
     const text = process.platform === "linux" ? "no glibc" : `none on ${process.platform}`;
     return warn("glibc", text, "node's own builds need glibc; others are not tested");
@@ -115,8 +115,12 @@ export function openFilesFinding(limit: number | string | undefined): Finding {
   const count = Number(limit);
   if (Number.isNaN(count) || count >= doctorLimits.openFiles) return ok(topic, `up to ${limit}`);
   const advice = "raise the hard limit (`ulimit -Hn`, or LimitNOFILE of the batch system's daemon)";
-  const verdict = count < doctorLimits.openFilesLeast ? fail : warn;
-  return verdict(topic, `at most ${count}: each connection to a worker or client uses one`, advice);
+  const makeFinding = count < doctorLimits.openFilesLeast ? fail : warn;
+  return makeFinding(
+    topic,
+    `at most ${count}: each connection to a worker or client uses one`,
+    advice,
+  );
 }
 
 function machineFinding(): Finding {
@@ -132,7 +136,7 @@ async function spaceFinding(folder: string): Promise<Finding> {
     accessSync(folder, constants.W_OK);
     const { bavail, bsize, type } = await statfs(folder);
     const gib = (bavail * bsize) / 2 ** 30;
-    const text = `${gib.toFixed(1)} GiB free in ${folder} (${kindOf(type)})`;
+    const text = `${gib.toFixed(1)} GiB free in ${folder} (${fileSystemName(type)})`;
     if (gib < doctorLimits.spaceGib) return warn(topic, text, `${advice}, or make room`);
     if (sharedFileSystems.has(type))
       return warn(topic, text, `${advice}: workers are slow on a shared one`);
@@ -156,7 +160,7 @@ const sharedFileSystems = new Map([
   [0x00c36400, "Ceph"],
   [0x65735546, "FUSE"],
 ]);
-const local = new Map([
+const localFileSystems = new Map([
   [0xef53, "ext4"],
   [0x58465342, "XFS"],
   [0x9123683e, "btrfs"],
@@ -165,8 +169,8 @@ const local = new Map([
   [tmpfs, "tmpfs"],
 ]);
 
-const kindOf = (type: number): string =>
-  sharedFileSystems.get(type) ?? local.get(type) ?? `file system 0x${type.toString(16)}`;
+const fileSystemName = (type: number): string =>
+  sharedFileSystems.get(type) ?? localFileSystems.get(type) ?? `file system 0x${type.toString(16)}`;
 
 /** Identifies the current batch job. Returns null outside a job. */
 export function batchFinding(env: Readonly<Record<string, string | undefined>>): Finding | null {
@@ -180,15 +184,16 @@ export function batchFinding(env: Readonly<Record<string, string | undefined>>):
 /** Checks each step of connecting to the scheduler, skipping checks that depend on a failed step. */
 export async function checkConnection({ address, security }: FoundScheduler): Promise<Finding[]> {
   const { host } = parseAddress(address);
-  const name = await nameFinding("scheduler", host);
+  const dnsFinding = await nameFinding("scheduler", host);
   const hostFinding = await checkHostName();
-  if (name.verdict === "fail") return [name, hostFinding];
-  const findings = [name, hostFinding, await addressFinding(host)];
+  if (dnsFinding.verdict === "fail") return [dnsFinding, hostFinding];
+  const findings = [dnsFinding, hostFinding, await addressFinding(host)];
   const certificate = certificateFinding(security?.cert, Date.now());
   if (certificate !== null) findings.push(certificate);
-  const reach = await reachFinding(address, security);
-  findings.push(reach);
-  if (reach.verdict !== "fail") findings.push(...(await peerFindings(address, security)));
+  const connectionFinding = await reachFinding(address, security);
+  findings.push(connectionFinding);
+  if (connectionFinding.verdict !== "fail")
+    findings.push(...(await peerFindings(address, security)));
   return findings;
 }
 
@@ -221,7 +226,7 @@ async function addressFinding(host: string): Promise<Finding> {
   const topic = "own address";
   try {
     const address = await addressTowards(host);
-    const text = `${address} (${interfaceOf(address)}), which routes to the scheduler`;
+    const text = `${address} (${interfaceName(address)}), which routes to the scheduler`;
     return ok(topic, `${text}; all: ${allAddresses()}`);
   } catch (error) {
     const reason = `no route to ${host}: ${(error as Error).message}; there are ${allAddresses()}`;
@@ -235,7 +240,7 @@ function addressList() {
   );
 }
 
-const interfaceOf = (address: string): string =>
+const interfaceName = (address: string): string =>
   addressList().find((each) => each.address === address)?.name ?? "an interface of its own";
 
 const allAddresses = (): string =>
@@ -268,10 +273,11 @@ async function reachFinding(address: string, security: Security | undefined): Pr
   try {
     const connection = await connect(address, { security, timeoutMs: doctorLimits.connectMs });
     await connection.close({ reason: "the doctor only asked" });
-    const hint = address.startsWith("tls") || address.startsWith("wss") ? "encrypted" : "plaintext";
+    const encryption =
+      address.startsWith("tls") || address.startsWith("wss") ? "encrypted" : "plaintext";
     return ok(
       topic,
-      `${address} answers in ${Math.round(performance.now() - startMs)} ms, ${hint}`,
+      `${address} answers in ${Math.round(performance.now() - startMs)} ms, ${encryption}`,
     );
   } catch (error) {
     if (!isAcmeError(error)) throw error;
@@ -298,16 +304,16 @@ function adviceFor(error: Error): string {
 async function peerFindings(address: string, security: Security | undefined): Promise<Finding[]> {
   const pool = new RpcPool({ security });
   try {
-    const askedMs = Date.now();
+    const sentAtMs = Date.now();
     const options = { timeoutMs: doctorLimits.answerMs };
-    const versions = (await pool.call(address, { op: "versions" }, options)) as Nested;
-    const answeredMs = Date.now();
-    const packages = versions.get("packages") as Nested | undefined;
+    const versions = (await pool.call(address, { op: "versions" }, options)) as ReplyMap;
+    const repliedAtMs = Date.now();
+    const packages = versions.get("packages") as ReplyMap | undefined;
     const findings = [versionFinding(String(packages?.get("acme") ?? "not acme"))];
-    const theirS = versions.get("time");
-    if (typeof theirS !== "number") return findings;
+    const schedulerTimeS = versions.get("time");
+    if (typeof schedulerTimeS !== "number") return findings;
     // Compare the scheduler's time with the midpoint of the request.
-    return [...findings, clockFinding(theirS * 1000 - (askedMs + answeredMs) / 2)];
+    return [...findings, clockFinding(schedulerTimeS * 1000 - (sentAtMs + repliedAtMs) / 2)];
   } catch (error) {
     if (!isAcmeError(error)) throw error;
     return [
@@ -318,7 +324,7 @@ async function peerFindings(address: string, security: Security | undefined): Pr
   }
 }
 
-type Nested = ReadonlyMap<string, unknown>;
+type ReplyMap = ReadonlyMap<string, unknown>;
 
 function versionFinding(peerVersion: string): Finding {
   if (peerVersion === packageVersion)
@@ -339,7 +345,7 @@ export function clockFinding(skewMs: number): Finding {
 /** Reports the file system of the credentials folder, which all machines must share. */
 export async function folderFinding(folder: string): Promise<Finding> {
   const { type } = await statfs(folder);
-  const text = `${folder} is visible here (${kindOf(type)})`;
+  const text = `${folder} is visible here (${fileSystemName(type)})`;
   if (sharedFileSystems.has(type)) return ok("shared folder", text);
   return ok("shared folder", `${text}; other machines see it if it is shared in another way`);
 }

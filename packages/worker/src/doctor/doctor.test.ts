@@ -7,7 +7,7 @@ import {
   clockFinding,
   type Finding,
   findingText,
-  libraryFinding,
+  glibcFinding,
   nodeFinding,
   ok,
   openFilesFinding,
@@ -34,7 +34,7 @@ describe("this machine", () => {
     ["2.36", "ok"],
     [undefined, "warn"],
   ])("glibc %s gets the verdict %s", (version, expected) => {
-    expect(verdict(libraryFinding(version))).toBe(expected);
+    expect(verdict(glibcFinding(version))).toBe(expected);
   });
 
   it.each([

@@ -30,21 +30,21 @@ interface DoctorFlags {
 /**
  * Runs the checks and prints the findings.
  *
- * @param words - the command line arguments after `doctor`
+ * @param args - the command line arguments after `doctor`
  * @returns the exit code, which is 1 if workers cannot run here
  */
-export async function doctor(words: readonly string[]): Promise<number> {
-  const program = doctorCommand().parse([...words], { from: "user" });
+export async function doctor(args: readonly string[]): Promise<number> {
+  const program = doctorCommand().parse([...args], { from: "user" });
   const flags = program.opts<DoctorFlags>();
   const findings: Finding[] = [];
-  const show = (more: readonly Finding[]) => {
-    findings.push(...more);
-    if (flags.json !== true) process.stdout.write(more.map(findingText).join(""));
+  const addFindings = (newFindings: readonly Finding[]) => {
+    findings.push(...newFindings);
+    if (flags.json !== true) process.stdout.write(newFindings.map(findingText).join(""));
   };
   const batch = batchFinding(process.env);
-  if (batch !== null) show([batch]);
-  show(await checkMachine(flags.localDirectory ?? defaultWorkFolder()));
-  show(await checkScheduler(program.args[0], flags));
+  if (batch !== null) addFindings([batch]);
+  addFindings(await checkMachine(flags.localDirectory ?? defaultWorkFolder()));
+  addFindings(await checkScheduler(program.args[0], flags));
   if (flags.json === true) process.stdout.write(`${JSON.stringify(findings, null, 2)}\n`);
   else process.stdout.write(summaryText(findings));
   return findings.some(({ verdict }) => verdict === "fail") ? 1 : 0;
@@ -70,9 +70,9 @@ async function checkScheduler(
       "give --cluster NAME, an address, or --scheduler-file to check the connection to one";
     return [ok("scheduler", `not checked: ${hint}`)];
   }
-  const folders = await sharedFindings(schedulerFile, cluster);
+  const folderFindings = await checkSharedFolder(schedulerFile, cluster);
   try {
-    const found = await findScheduler({
+    const scheduler = await findScheduler({
       address,
       schedulerFile,
       cluster,
@@ -82,20 +82,21 @@ async function checkScheduler(
       signal: new AbortController().signal,
       print: () => {},
     });
-    return [...folders, ...(await checkConnection(found))];
+    return [...folderFindings, ...(await checkConnection(scheduler))];
   } catch (error) {
     if (!isAcmeError(error)) throw error;
     const advice = "check the name, that the scheduler runs, and that ACME_HOME is the same here";
-    return [...folders, fail("scheduler", error.message, advice)];
+    return [...folderFindings, fail("scheduler", error.message, advice)];
   }
 }
 
 /** Checks that the folder with the scheduler's contact file is visible. */
-async function sharedFindings(
+async function checkSharedFolder(
   schedulerFile: string | undefined,
   cluster: string | undefined,
 ): Promise<Finding[]> {
-  const folder = schedulerFile === undefined ? folderOf(cluster) : dirname(resolve(schedulerFile));
+  const folder =
+    schedulerFile === undefined ? clusterFolder(cluster) : dirname(resolve(schedulerFile));
   if (folder === null) return [];
   if (existsSync(folder)) return [await folderFinding(folder)];
   const advice = "use a folder that this machine shares with the scheduler's, see ACME_HOME";
@@ -103,7 +104,7 @@ async function sharedFindings(
 }
 
 /** Returns the cluster's directory, or null on errors, which the scheduler lookup reports later. */
-function folderOf(cluster: string | undefined): string | null {
+function clusterFolder(cluster: string | undefined): string | null {
   if (cluster === undefined) return null;
   if (cluster.includes("/")) return resolve(cluster);
   try {

@@ -20,7 +20,7 @@ export interface ThreadData {
 /** The message that signals finished results in the cells. */
 export const wakeMessage = 0;
 /** Asks the thread to collect garbage. The thread sends it back when done. */
-export const collect = 1;
+export const collectMessage = 1;
 
 /** The states of a cell. Either side must use compare-and-swap to leave `handed`. */
 export const cellState = Object.freeze({
@@ -41,7 +41,7 @@ export const cellState = Object.freeze({
 const headBytes = 64;
 const wordBytes = 4;
 /** Field offsets in a cell. The first three are in 32-bit words, the times in doubles, and `name` in bytes. */
-const at = Object.freeze({
+const fieldOffset = Object.freeze({
   frameBytes: 1,
   nameLength: 2,
   call: 3,
@@ -49,24 +49,24 @@ const at = Object.freeze({
   stopMs: 3,
   name: 32,
 });
-const nameMax = 32;
-const frameAt = 64;
+const maxNameLength = 32;
+const frameOffset = 64;
 
 /** The cells of one executor thread. Each side has its own instance over the same memory. */
 export class Cells {
   readonly memory: SharedArrayBuffer;
   readonly count: number;
-  readonly #frameMax: number;
+  readonly #maxFrameBytes: number;
   readonly #cellBytes: number;
   readonly #words: Int32Array;
   readonly #doubles: Float64Array;
   readonly #bytes: Uint8Array;
 
   constructor(memory: SharedArrayBuffer, cellBytes: number) {
-    assert(cellBytes % 8 === 0 && cellBytes > frameAt, "a cell is a multiple of 8 bytes");
+    assert(cellBytes % 8 === 0 && cellBytes > frameOffset, "a cell is a multiple of 8 bytes");
     this.memory = memory;
     this.count = (memory.byteLength - headBytes) / cellBytes;
-    this.#frameMax = cellBytes - frameAt;
+    this.#maxFrameBytes = cellBytes - frameOffset;
     this.#cellBytes = cellBytes;
     this.#words = new Int32Array(memory);
     this.#doubles = new Float64Array(memory);
@@ -88,67 +88,70 @@ export class Cells {
   }
 
   state(cell: number): number {
-    return Atomics.load(this.#words, this.#word(cell));
+    return Atomics.load(this.#words, this.#wordOffset(cell));
   }
 
   setState(cell: number, state: number): void {
-    Atomics.store(this.#words, this.#word(cell), state);
+    Atomics.store(this.#words, this.#wordOffset(cell), state);
   }
 
   /** Atomically changes the state. Returns false if the other side changed it first. */
-  swap(cell: number, expected: number, state: number): boolean {
-    return Atomics.compareExchange(this.#words, this.#word(cell), expected, state) === expected;
+  compareAndSwap(cell: number, expected: number, state: number): boolean {
+    return (
+      Atomics.compareExchange(this.#words, this.#wordOffset(cell), expected, state) === expected
+    );
   }
 
   /** Returns the index of the running map call, or -1. This works even while the call blocks its thread. */
   call(cell: number): number {
-    return Atomics.load(this.#words, this.#word(cell) + at.call);
+    return Atomics.load(this.#words, this.#wordOffset(cell) + fieldOffset.call);
   }
 
-  setCall(cell: number, index: number): void {
-    Atomics.store(this.#words, this.#word(cell) + at.call, index);
+  setCallIndex(cell: number, index: number): void {
+    Atomics.store(this.#words, this.#wordOffset(cell) + fieldOffset.call, index);
   }
 
   /** Called by the executor to store a result. Returns false if it does not fit and must be posted instead. */
-  put(cell: number, { typename, startMs, stopMs, form, frames }: Result): boolean {
+  storeResult(cell: number, { typename, startMs, stopMs, form, frames }: Result): boolean {
     const frame = frames[0];
     if (form !== valueForms.acme || frame === undefined || frames.length > 1) return false;
-    if (frame.byteLength > this.#frameMax || typename.length > nameMax) return false;
-    const start = this.#start(cell);
+    if (frame.byteLength > this.#maxFrameBytes || typename.length > maxNameLength) return false;
+    const start = this.#byteOffset(cell);
     for (let i = 0; i < typename.length; i++) {
       const code = typename.charCodeAt(i);
       if (code > 0x7f) return false;
-      this.#bytes[start + at.name + i] = code;
+      this.#bytes[start + fieldOffset.name + i] = code;
     }
-    const word = this.#word(cell);
-    this.#words[word + at.frameBytes] = frame.byteLength;
-    this.#words[word + at.nameLength] = typename.length;
-    this.#doubles[start / 8 + at.startMs] = startMs;
-    this.#doubles[start / 8 + at.stopMs] = stopMs;
-    this.#bytes.set(frame, start + frameAt);
+    const word = this.#wordOffset(cell);
+    this.#words[word + fieldOffset.frameBytes] = frame.byteLength;
+    this.#words[word + fieldOffset.nameLength] = typename.length;
+    this.#doubles[start / 8 + fieldOffset.startMs] = startMs;
+    this.#doubles[start / 8 + fieldOffset.stopMs] = stopMs;
+    this.#bytes.set(frame, start + frameOffset);
     return true;
   }
 
   /** Called by the control thread to copy the result out of a cell in state `endedHere`. */
-  take(cell: number): Result {
-    const start = this.#start(cell);
-    const word = this.#word(cell);
-    const frameBytes = this.#words[word + at.frameBytes] as number;
-    const nameEnd = start + at.name + (this.#words[word + at.nameLength] as number);
+  readResult(cell: number): Result {
+    const start = this.#byteOffset(cell);
+    const word = this.#wordOffset(cell);
+    const frameBytes = this.#words[word + fieldOffset.frameBytes] as number;
+    const nameEnd =
+      start + fieldOffset.name + (this.#words[word + fieldOffset.nameLength] as number);
     return {
-      typename: String.fromCharCode(...this.#bytes.subarray(start + at.name, nameEnd)),
-      startMs: this.#doubles[start / 8 + at.startMs] as number,
-      stopMs: this.#doubles[start / 8 + at.stopMs] as number,
+      typename: String.fromCharCode(...this.#bytes.subarray(start + fieldOffset.name, nameEnd)),
+      startMs: this.#doubles[start / 8 + fieldOffset.startMs] as number,
+      stopMs: this.#doubles[start / 8 + fieldOffset.stopMs] as number,
       form: valueForms.acme,
-      frames: [this.#bytes.slice(start + frameAt, start + frameAt + frameBytes)],
+      frames: [this.#bytes.slice(start + frameOffset, start + frameOffset + frameBytes)],
     };
   }
 
-  #start(cell: number): number {
+  #byteOffset(cell: number): number {
     return headBytes + cell * this.#cellBytes;
   }
 
-  #word(cell: number): number {
-    return this.#start(cell) / wordBytes;
+  #wordOffset(cell: number): number {
+    return this.#byteOffset(cell) / wordBytes;
   }
 }

@@ -4,7 +4,7 @@ import { AcmeError, type Death, encodePlainError, keySplit, Serialized } from "@
 import type { FailedOutcome, OkOutcome, SlotNumber } from "../core/events.js";
 import type { ExecuteInstruction } from "../core/outbox.js";
 import type { StoredValue } from "../store/spill-files.js";
-import { type ErrorReport, payloadOf, type Result, type TemplateNumber } from "./messages.js";
+import { type ErrorReport, type Result, type TemplateNumber, toPayload } from "./messages.js";
 
 /** A function that tasks of this worker call. */
 export interface RegisteredTemplate {
@@ -43,30 +43,30 @@ export interface ExecutorExit {
 
 type Exit = Omit<ExecutorExit, "executorName">;
 
-export const failedWith = ({ message }: Error): Exit => ({
+export const errorExit = ({ message }: Error): Exit => ({
   description: `failed: ${message}`,
   advice: "see the log of the worker",
   death: "failed",
 });
 
-export const endedWith = (code: number | string): Exit => ({
+export const codeExit = (code: number | string): Exit => ({
   description: `ended with exit code ${code}`,
   advice: "return or throw instead of calling process.exit()",
   death: "ended",
 });
 
-export const outOfHeap = (which: string, limitBytes: number | undefined): Exit => ({
-  description: `ran out of heap memory${which}`,
+export const outOfHeapExit = (detail: string, limitBytes: number | undefined): Exit => ({
+  description: `ran out of heap memory${detail}`,
   advice: memoryAdvice(limitBytes),
   death: "memory",
 });
 
 /** @param limitBytes - memory limit of the worker; undefined if it has none of its own */
 export function memoryAdvice(limitBytes: number | undefined): string {
-  const names = "memoryLimit or memPerWorker in a program, --memory-limit on a command line";
+  const settingNames = "memoryLimit or memPerWorker in a program, --memory-limit on a command line";
   const limit =
     limitBytes === undefined ? "" : `, which is ${Math.floor(limitBytes / 2 ** 20)} MiB`;
-  return `raise the memory limit of workers${limit} (${names}), or keep less at once`;
+  return `raise the memory limit of workers${limit} (${settingNames}), or keep less at once`;
 }
 
 /** An executor ended while a task ran in it. */
@@ -119,7 +119,7 @@ export function errorOutcome(report: ErrorReport): FailedOutcome {
   return {
     type,
     ...(type === "died" ? { death: "failed" } : {}),
-    exception: payloadOf(report),
+    exception: toPayload(report),
     traceback: null,
     exceptionText,
     tracebackText,
@@ -145,7 +145,7 @@ export function failedOutcome(type: FailedOutcome["type"], error: Error): Failed
 }
 
 /** Like {@link failedOutcome}, but encodes the error for a Python client. Loads `@acme/python` on first use. */
-export async function failedForPython(
+export async function pythonFailedOutcome(
   type: FailedOutcome["type"],
   error: Error,
 ): Promise<FailedOutcome> {

@@ -28,15 +28,15 @@ import {
   type Batch,
   BatchWriter,
   type ClusterContact,
+  type FrameSharer,
   type JobSignal,
   noTemplate,
-  payloadOf,
   type Report,
   type Result,
   readBatch,
-  type Share,
   type TemplateNumber,
   toFrames,
+  toPayload,
 } from "./messages.js";
 import type { InspectorConnection, ThreadInspector } from "./profile/inspection.js";
 import type { EndedTask } from "./profile/samples.js";
@@ -68,7 +68,7 @@ export interface ExecContext {
   /** Fails an execution with an error that did not come from user code. */
   fail(execution: Execution, type: FailedOutcome["type"], error: Error): void;
   output(chunk: Uint8Array, slot: SlotNumber): void;
-  stuck(slot: SlotNumber, executionId: ExecutionId | undefined, message: string): void;
+  reportStuck(slot: SlotNumber, executionId: ExecutionId | undefined, message: string): void;
 }
 
 /** The callbacks through which an executor notifies its slot. */
@@ -102,7 +102,7 @@ export abstract class Executor {
   readonly #sentTemplates = new Set<TemplateNumber>();
   readonly #freeCells: number[] = [];
   /** The cells of retracted executions that the executor has not freed yet. */
-  #passedCells: number[] = [];
+  #retractedCells: number[] = [];
   /** The inputs in the current batch by key, with their index in the batch. */
   readonly #inputs = new Map<string, { readonly number: number; readonly value: StoredValue }>();
   #inputCount = 0;
@@ -111,11 +111,11 @@ export abstract class Executor {
   /** How long the executor's kept processes need to exit, or null if it has none. */
   #processExitMs: number | null = null;
   /** Callbacks waiting for the kept processes to exit. */
-  readonly #awaitingProcesses: (() => void)[] = [];
+  readonly #processExitWaiters: (() => void)[] = [];
   #isEndingProcesses = false;
 
   /** @param cells - the shared execution states, or null if the executor takes one execution at a time */
-  constructor(context: ExecContext, share: Share, cells: Cells | null) {
+  constructor(context: ExecContext, share: FrameSharer, cells: Cells | null) {
     this.context = context;
     this.#writer = new BatchWriter(share, context.limits.sharedFrameBytes);
     this.#cells = cells;
@@ -166,8 +166,16 @@ export abstract class Executor {
     const inputs = execution.inputs.map((value, at) => {
       return this.#sendInput(dependencies[at] as string, value);
     });
-    const number = template?.number ?? noTemplate;
-    const run = { type: "run", executionId, cell, key, template: number, inputs, frames } as const;
+    const templateNumber = template?.number ?? noTemplate;
+    const run = {
+      type: "run",
+      executionId,
+      cell,
+      key,
+      template: templateNumber,
+      inputs,
+      frames,
+    } as const;
     this.#writer.add(execution.gpus === undefined ? run : { ...run, gpus: execution.gpus });
     this.executions.set(executionId, execution);
   }
@@ -186,8 +194,9 @@ export abstract class Executor {
 
   /** Takes an execution back. Returns false if it has already started. */
   retract(execution: Execution): boolean {
-    if (!this.#cells?.swap(execution.cell, cellState.handed, cellState.retracted)) return false;
-    this.#passedCells.push(execution.cell);
+    if (!this.#cells?.compareAndSwap(execution.cell, cellState.handed, cellState.retracted))
+      return false;
+    this.#retractedCells.push(execution.cell);
     this.executions.delete(execution.instruction.executionId);
     return true;
   }
@@ -200,7 +209,7 @@ export abstract class Executor {
   /** Returns the executor to service after its seceded task has finished. */
   rejoin(): void {
     // The executor discarded its queue when the task seceded, so it will never free these cells itself.
-    this.#freeCells.push(...this.#passedCells.splice(0));
+    this.#freeCells.push(...this.#retractedCells.splice(0));
     this.#writer.add({ type: "rejoin" });
   }
 
@@ -208,7 +217,7 @@ export abstract class Executor {
   cancel(execution: Execution): void {
     if (execution.cancelled) return;
     execution.cancelled = true;
-    this.#cells?.swap(execution.cell, cellState.running, cellState.cancelled);
+    this.#cells?.compareAndSwap(execution.cell, cellState.running, cellState.cancelled);
     this.#writer.add({ type: "cancel", executionId: execution.instruction.executionId });
     this.flush();
     if (this.#killTimer === undefined) this.#killAfter(execution, 0);
@@ -247,7 +256,7 @@ export abstract class Executor {
     this.context.cleansUp(waitMs);
     this.#writer.add({ type: "end-processes" });
     this.flush();
-    this.#killTimer = setTimeout(() => this.#processesEnded(), waitMs);
+    this.#killTimer = setTimeout(() => this.#onProcessesEnded(), waitMs);
   }
 
   /** Ends the processes that the executor keeps between tasks, but not the executor. */
@@ -255,11 +264,11 @@ export abstract class Executor {
     if (this.#processExitMs === null) return;
     this.#writer.add({ type: "end-processes" });
     this.flush();
-    await new Promise<void>((resolve) => this.#awaitingProcesses.push(resolve));
+    await new Promise<void>((resolve) => this.#processExitWaiters.push(resolve));
   }
 
-  #processesEnded(): void {
-    for (const resolve of this.#awaitingProcesses.splice(0)) resolve();
+  #onProcessesEnded(): void {
+    for (const resolve of this.#processExitWaiters.splice(0)) resolve();
     if (!this.#isEndingProcesses) return;
     this.#isEndingProcesses = false;
     clearTimeout(this.#killTimer);
@@ -286,19 +295,19 @@ export abstract class Executor {
     cells.answer();
     // Postpone polling while the executor notifies us in time, since a poll would cause an extra message.
     this.#pollTimer?.refresh();
-    let ended = false;
+    let anyEnded = false;
     for (
       let execution = this.executions.first;
       execution !== undefined;
       execution = this.executions.first
     ) {
       if (cells.state(execution.cell) !== cellState.endedHere) break;
-      const result = cells.take(execution.cell);
+      const result = cells.readResult(execution.cell);
       this.#release(execution);
       this.#endOk(execution, result);
-      ended = true;
+      anyEnded = true;
     }
-    if (ended) this.owner?.onEnded(this);
+    if (anyEnded) this.owner?.onEnded(this);
   }
 
   /** Called when the executor has exited and no more reports can arrive. */
@@ -346,7 +355,7 @@ export abstract class Executor {
         return;
       case "keeps-processes":
         this.#processExitMs = report.ms;
-        if (report.ms === null) this.#processesEnded();
+        if (report.ms === null) this.#onProcessesEnded();
         return;
       case "stray":
         this.context.logger?.error(
@@ -399,14 +408,14 @@ export abstract class Executor {
 
   #endOk(execution: Execution, result: Result): void {
     this.#recordEnd(execution, result.stopMs);
-    const value = payloadOf(result);
+    const value = toPayload(result);
     this.context.end(execution, okOutcome(result, value, this.context.limits.inlineBytes), value);
   }
 
   // Reports an execution of a dead executor. The cell's state shows whether it had started.
   #endLost(execution: Execution, exit: ExecutorExit): void {
-    const unseen = this.#hasStarted ? cellState.running : cellState.free;
-    const state = this.#cells?.state(execution.cell) ?? unseen;
+    const assumedState = this.#hasStarted ? cellState.running : cellState.free;
+    const state = this.#cells?.state(execution.cell) ?? assumedState;
     const wasRunning = state === cellState.running || state === cellState.cancelled;
     if (execution.cancelled) this.context.end(execution, { type: "aborted" });
     else if (this.#cells !== null && !wasRunning) this.context.end(execution, { type: "returned" });
@@ -440,24 +449,24 @@ export abstract class Executor {
   #newCell(cells: Cells): number {
     const cell = this.#freeCells.pop();
     assert(cell !== undefined, "an execution was given to an executor without room");
-    cells.setCall(cell, -1);
+    cells.setCallIndex(cell, -1);
     cells.setState(cell, cellState.handed);
     return cell;
   }
 
   #reclaimCells(cells: Cells): void {
     const isFree = (cell: number) => cells.state(cell) === cellState.free;
-    const free = this.#passedCells.filter(isFree);
-    this.#passedCells = this.#passedCells.filter((cell) => !free.includes(cell));
-    this.#freeCells.push(...free);
+    const freedCells = this.#retractedCells.filter(isFree);
+    this.#retractedCells = this.#retractedCells.filter((cell) => !freedCells.includes(cell));
+    this.#freeCells.push(...freedCells);
   }
 
   #sendInput(key: string, value: StoredValue): number {
-    const known = this.#inputs.get(key);
-    if (known?.value === value) return known.number;
-    const number = this.#inputCount++;
-    this.#inputs.set(key, { number, value });
+    const queuedInput = this.#inputs.get(key);
+    if (queuedInput?.value === value) return queuedInput.number;
+    const inputIndex = this.#inputCount++;
+    this.#inputs.set(key, { number: inputIndex, value });
     this.#writer.add({ type: "input", key, own: this.kind === "process", ...toFrames(value) });
-    return number;
+    return inputIndex;
   }
 }

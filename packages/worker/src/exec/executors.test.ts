@@ -5,7 +5,7 @@ import { afterEach, expect, it } from "vitest";
 import { execLimits } from "../limits.js";
 import { Room } from "./fixtures/room.js";
 import { norm, paint } from "./fixtures/tasks.js";
-import { textOfArguments } from "./inside/task-values.js";
+import { formatArguments } from "./inside/task-values.js";
 
 let room: Room;
 afterEach(() => room.close());
@@ -275,7 +275,7 @@ it("formats arguments as far as possible without running user code", () => {
     Object.defineProperty({}, Symbol.toStringTag, { get: trap }),
     3,
   ];
-  const text = textOfArguments(args, []);
+  const text = formatArguments(args, []);
   // Newer versions of node mark a proxy, and do not stumble over the tag.
   expect(text.replace(/Proxy\((.*?)\)/, "$1")).toMatch(
     /^\{ secret: \[Getter\] \}, \{ a: 1 \}, \{ b: 2, .*\}, (\[.* cannot be shown\]|\{\}), 3$/,

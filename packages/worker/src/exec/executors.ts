@@ -22,8 +22,8 @@ import { type ExecLimits, execLimits } from "../limits.js";
 import type { StoredValue } from "../store/spill-files.js";
 import {
   type Execution,
-  failedForPython,
   failedOutcome,
+  pythonFailedOutcome,
   type RegisteredTemplate,
   TaskRefusedError,
 } from "./execution.js";
@@ -79,9 +79,9 @@ export class Executors {
   readonly #executions = new ExecutionMap<Execution>();
   readonly #templates = new Map<string, RegisteredTemplate>();
   readonly #results = new Map<ExecutionId, StoredValue>();
-  readonly #touched = new Set<Slot>();
+  readonly #slotsToFlush = new Set<Slot>();
   readonly #sampler: Sampler;
-  #nextTemplate = 1;
+  #nextTemplateNumber = 1;
 
   constructor(options: ExecutorsOptions) {
     this.#options = options;
@@ -91,7 +91,9 @@ export class Executors {
     const executors = () => this.#slots.flatMap((slot) => slot.executors);
     this.#sampler = new Sampler(executors, context.limits, options.logger);
     const environments = [...slotEnvironments(options.gpus, options.nthreads)];
-    this.#slots = environments.map((own, at) => new Slot(at, context, this.#spares, own));
+    this.#slots = environments.map(
+      (environment, at) => new Slot(at, context, this.#spares, environment),
+    );
   }
 
   /** The number of results not yet taken. */
@@ -106,8 +108,8 @@ export class Executors {
    */
   apply(instructions: readonly ExecInstruction[]): void {
     for (const instruction of instructions) this.#apply(instruction);
-    for (const slot of this.#touched) slot.flush();
-    this.#touched.clear();
+    for (const slot of this.#slotsToFlush) slot.flush();
+    this.#slotsToFlush.clear();
   }
 
   /**
@@ -159,7 +161,7 @@ export class Executors {
       case "retract": {
         const execution = this.#executions.get(instruction.executionId);
         if (execution !== undefined)
-          this.#slotOf(execution.instruction)[instruction.type](execution);
+          this.#getSlot(execution.instruction)[instruction.type](execution);
         return;
       }
       default:
@@ -172,7 +174,7 @@ export class Executors {
     const frames = body.frames.map((frame) =>
       frame.byteLength >= sharedFrameBytes ? shareFrame(frame) : frame,
     );
-    this.#templates.set(id, { number: this.#nextTemplate++, name, frames });
+    this.#templates.set(id, { number: this.#nextTemplateNumber++, name, frames });
   }
 
   #forget(id: string): void {
@@ -181,7 +183,7 @@ export class Executors {
     this.#templates.delete(id);
     for (const slot of this.#slots) {
       slot.forget(template.number);
-      this.#touched.add(slot);
+      this.#slotsToFlush.add(slot);
     }
   }
 
@@ -192,9 +194,9 @@ export class Executors {
       return;
     }
     this.#executions.set(instruction.executionId, execution);
-    const slot = this.#slotOf(instruction);
+    const slot = this.#getSlot(instruction);
     slot.add(execution);
-    this.#touched.add(slot);
+    this.#slotsToFlush.add(slot);
   }
 
   #prepare(instruction: ExecuteInstruction): Execution | TaskRefusedError {
@@ -202,11 +204,11 @@ export class Executors {
     let template: RegisteredTemplate | null = null;
     let frames: readonly Uint8Array[];
     if ("template" in runSpec) {
-      const known = this.#templates.get(runSpec.template);
-      if (known === undefined) {
+      const registered = this.#templates.get(runSpec.template);
+      if (registered === undefined) {
         return new TaskRefusedError(key, `its function ${runSpec.template} was never sent here`);
       }
-      template = known;
+      template = registered;
       frames = runSpec.buffers ? [runSpec.items, ...runSpec.buffers.frames] : [runSpec.items];
     } else if (runSpec instanceof Pickled) {
       frames = [runSpec.headerBytes, ...runSpec.frames];
@@ -216,19 +218,19 @@ export class Executors {
       assert(value !== undefined, `input ${dependency} of ${key} is not in memory`);
       return value;
     });
-    const gpus = this.#freeGpus(instruction);
+    const gpus = this.#pickFreeGpus(instruction);
     return { instruction, template, frames, inputs, gpus, cell: -1, cancelled: false };
   }
 
   /** Picks unused GPUs. The core enforces the `GPU` resource, so enough are free unless tasks share devices. */
-  #freeGpus({ gpus: count }: ExecuteInstruction): string[] | undefined {
+  #pickFreeGpus({ gpus: count }: ExecuteInstruction): string[] | undefined {
     if (!count || !Number.isInteger(count)) return undefined;
     const inUse = [...this.#executions.values()].flatMap(({ gpus }) => gpus ?? []);
-    const free = this.#options.gpus?.filter((device) => !inUse.includes(device)) ?? [];
-    return free.length < count ? undefined : free.slice(0, count);
+    const freeDevices = this.#options.gpus?.filter((device) => !inUse.includes(device)) ?? [];
+    return freeDevices.length < count ? undefined : freeDevices.slice(0, count);
   }
 
-  #slotOf(instruction: ExecuteInstruction): Slot {
+  #getSlot(instruction: ExecuteInstruction): Slot {
     const slot = this.#slots[instruction.slot];
     assert(slot !== undefined, `there is no slot ${instruction.slot}`);
     return slot;
@@ -236,7 +238,7 @@ export class Executors {
 
   #fail(instruction: ExecuteInstruction, type: FailedOutcome["type"], error: Error): void {
     if ("template" in instruction.runSpec) this.#end(instruction, failedOutcome(type, error));
-    else void failedForPython(type, error).then((outcome) => this.#end(instruction, outcome));
+    else void pythonFailedOutcome(type, error).then((outcome) => this.#end(instruction, outcome));
   }
 
   #end({ executionId }: ExecuteInstruction, outcome: Outcome, value?: StoredValue): void {
@@ -269,7 +271,7 @@ export class Executors {
       end: ({ instruction }, outcome, value) => this.#end(instruction, outcome, value),
       fail: ({ instruction }, type, error) => this.#fail(instruction, type, error),
       output: onOutput ?? ((chunk) => void process.stderr.write(chunk)),
-      stuck: (slot, executionId, message) => {
+      reportStuck: (slot, executionId, message) => {
         logger?.error({ slot, executionId }, message);
         onStuck?.({ slot, executionId, message });
       },

@@ -31,16 +31,16 @@ export class GarbageWatch {
   #movedBytes = 0;
   #uncollectedBytes = 0;
   /** The lowest resident memory since the last collection. */
-  #lowBytes = residentBytes() ?? Number.POSITIVE_INFINITY;
+  #baselineBytes = residentBytes() ?? Number.POSITIVE_INFINITY;
   /** When the last collection began, and how long it took. */
   #collectedAtMs = 0;
   #lastCollectMs = 0;
 
   /** @param limitBytes - the process's memory limit; defaults to the machine's memory */
   constructor(limitBytes: number | undefined) {
-    const mostBytes = limitBytes ?? totalmem();
-    this.#growthMaxBytes = mostBytes * this.#limits.garbageFraction;
-    this.#urgentBytes = mostBytes * this.#limits.urgentFraction;
+    const maxBytes = limitBytes ?? totalmem();
+    this.#growthMaxBytes = maxBytes * this.#limits.garbageFraction;
+    this.#urgentBytes = maxBytes * this.#limits.urgentFraction;
   }
 
   /**
@@ -54,16 +54,16 @@ export class GarbageWatch {
       return false;
     this.#uncollectedBytes += this.#movedBytes;
     this.#movedBytes = 0;
-    const bytesNow = residentBytes();
-    if (bytesNow === null) return true;
-    this.#lowBytes = Math.min(this.#lowBytes, bytesNow);
-    const growthBytes = Math.max(this.#limits.garbageBytes, this.#lowBytes / 2);
-    const hasGrown = bytesNow - this.#lowBytes >= Math.min(growthBytes, this.#growthMaxBytes);
+    const rssBytes = residentBytes();
+    if (rssBytes === null) return true;
+    this.#baselineBytes = Math.min(this.#baselineBytes, rssBytes);
+    const growthBytes = Math.max(this.#limits.garbageBytes, this.#baselineBytes / 2);
+    const hasGrown = rssBytes - this.#baselineBytes >= Math.min(growthBytes, this.#growthMaxBytes);
     // Near the limit, ignore throttling: being killed by the nanny costs more than any collection.
-    const isUrgent = bytesNow > this.#urgentBytes && this.#uncollectedBytes >= this.#growthMaxBytes;
+    const isUrgent = rssBytes > this.#urgentBytes && this.#uncollectedBytes >= this.#growthMaxBytes;
     if (isUrgent) this.#lastCollectMs = 0;
     // Measure the new baseline later, because V8 frees shared buffers in background threads.
-    if ((hasGrown || isUrgent) && this.collect()) this.#lowBytes = Number.POSITIVE_INFINITY;
+    if ((hasGrown || isUrgent) && this.collect()) this.#baselineBytes = Number.POSITIVE_INFINITY;
     return true;
   }
 

@@ -17,7 +17,7 @@ onLines(pipe, async (line) => {
 
 async function connect(): Promise<Session> {
   const { Session } = await import("node:inspector");
-  const opened = new Session();
-  opened.connectToMainThread();
-  return opened;
+  const newSession = new Session();
+  newSession.connectToMainThread();
+  return newSession;
 }

@@ -24,13 +24,13 @@ export const valueForms = Object.freeze({
 });
 
 /** A value as frames. Values from Python keep their header, and acme's values need none. */
-export interface FormedValue {
+export interface FramedValue {
   readonly form: (typeof valueForms)[keyof typeof valueForms];
   readonly frames: readonly Uint8Array[];
 }
 
 /** Converts a payload to frames. */
-export function toFrames(payload: Serialized | Pickled): FormedValue {
+export function toFrames(payload: Serialized | Pickled): FramedValue {
   if (payload instanceof Serialized && payload.isAcme) {
     return { form: valueForms.acme, frames: payload.frames };
   }
@@ -39,7 +39,7 @@ export function toFrames(payload: Serialized | Pickled): FormedValue {
 }
 
 /** Rebuilds a payload from frames. */
-export function payloadOf({ form, frames }: FormedValue): Serialized | Pickled {
+export function toPayload({ form, frames }: FramedValue): Serialized | Pickled {
   if (form === valueForms.acme || frames.length === 0) return Serialized.acme(frames);
   const [header, ...payload] = frames as [Uint8Array, ...Uint8Array[]];
   return form === valueForms.pickled
@@ -53,7 +53,7 @@ export type TemplateNumber = number;
 export const noTemplate = 0;
 
 /** An input value. Runs in the same batch refer to it by its index. */
-export interface InputCommand extends FormedValue {
+export interface InputCommand extends FramedValue {
   readonly type: "input";
   readonly key: string;
   /** Whether a single run has exclusive use of the frames, so that they need not be copied. */
@@ -106,14 +106,14 @@ export type Command =
   | { type: "signal"; signal: JobSignal | null };
 
 /** A task's result, with the metadata for the scheduler. */
-export interface Result extends FormedValue {
+export interface Result extends FramedValue {
   readonly typename: string;
   readonly startMs: number;
   readonly stopMs: number;
 }
 
 export interface ErrorReport
-  extends FormedValue,
+  extends FramedValue,
     Omit<FailedOutcome, "death" | "exception" | "traceback"> {
   readonly executionId: ExecutionId;
 }
@@ -154,7 +154,7 @@ export interface Batch {
 }
 
 /** The placeholder length of a large frame. */
-const isLarge = -1;
+const largeFrameMarker = -1;
 
 /** Recognises batches, because user code may post other messages to the same port. */
 export function isBatch(message: unknown): message is Batch {
@@ -164,33 +164,33 @@ export function isBatch(message: unknown): message is Batch {
 }
 
 /** Prepares a large frame for sending, either through shared memory or through a pipe. */
-export type Share = (frame: Uint8Array) => Uint8Array;
+export type FrameSharer = (frame: Uint8Array) => Uint8Array;
 
 /** Copies a frame into shared memory. */
-export const shareCopy: Share = (frame) => {
+export const shareCopy: FrameSharer = (frame) => {
   const shared = new Uint8Array(new SharedArrayBuffer(frame.byteLength));
   shared.set(frame);
   return shared;
 };
 
 /** Like `shareCopy`, but reuses a frame that is already shared. The frame must not be modified afterwards. */
-export const shareFrame: Share = (frame) =>
+export const shareFrame: FrameSharer = (frame) =>
   frame.buffer instanceof SharedArrayBuffer ? frame : shareCopy(frame);
 
 /** Returns the frame unchanged, for writing to a pipe. */
-export const passFrame: Share = (frame) => frame;
+export const passFrame: FrameSharer = (frame) => frame;
 
 /** Collects messages into a batch, preserving their order. */
 export class BatchWriter {
-  readonly #share: Share;
+  readonly #share: FrameSharer;
   readonly #largeBytes: number;
   #messages: object[] = [];
-  #small: Uint8Array[] = [];
+  #smallFrames: Uint8Array[] = [];
   #smallBytes = 0;
-  #large: Uint8Array[] = [];
+  #largeFrames: Uint8Array[] = [];
 
   /** @param largeBytes - frames of at least this size are sent separately */
-  constructor(share: Share, largeBytes: number) {
+  constructor(share: FrameSharer, largeBytes: number) {
     this.#share = share;
     this.#largeBytes = largeBytes;
   }
@@ -206,10 +206,10 @@ export class BatchWriter {
 
   #addFrame(frame: Uint8Array): number {
     if (frame.byteLength >= this.#largeBytes) {
-      this.#large.push(this.#share(frame));
-      return isLarge;
+      this.#largeFrames.push(this.#share(frame));
+      return largeFrameMarker;
     }
-    this.#small.push(frame);
+    this.#smallFrames.push(frame);
     this.#smallBytes += frame.byteLength;
     return frame.byteLength;
   }
@@ -217,16 +217,16 @@ export class BatchWriter {
   /** Returns the batch and resets the writer. The batch's `bytes` have their own buffer. */
   take(): Batch {
     const bytes = new Uint8Array(this.#smallBytes);
-    let at = 0;
-    for (const frame of this.#small) {
-      bytes.set(frame, at);
-      at += frame.byteLength;
+    let offset = 0;
+    for (const frame of this.#smallFrames) {
+      bytes.set(frame, offset);
+      offset += frame.byteLength;
     }
-    const batch = { text: JSON.stringify(this.#messages), bytes, large: this.#large };
+    const batch = { text: JSON.stringify(this.#messages), bytes, large: this.#largeFrames };
     this.#messages = [];
-    this.#small = [];
+    this.#smallFrames = [];
     this.#smallBytes = 0;
-    this.#large = [];
+    this.#largeFrames = [];
     return batch;
   }
 }
@@ -234,21 +234,21 @@ export class BatchWriter {
 /** Decodes a batch's messages. Small frames are views into the batch. */
 export function readBatch<Message extends Command | Report>(batch: Batch): Message[] {
   const { text, bytes, large } = batch;
-  let at = 0;
+  let offset = 0;
   let nextLarge = 0;
-  const frameOf = (length: number): Uint8Array => {
-    if (length === isLarge) {
+  const nextFrame = (length: number): Uint8Array => {
+    if (length === largeFrameMarker) {
       const frame = large[nextLarge++];
       assert(frame !== undefined, "a batch has fewer large frames than its messages need");
       return frame;
     }
-    at += length;
-    assert(at <= bytes.byteLength, "a batch has too few bytes");
-    return bytes.subarray(at - length, at);
+    offset += length;
+    assert(offset <= bytes.byteLength, "a batch has too few bytes");
+    return bytes.subarray(offset - length, offset);
   };
-  const messageOf = (one: { frames?: number[] }): object =>
-    one.frames ? { ...one, frames: one.frames.map(frameOf) } : one;
-  return JSON.parse(text).map(messageOf);
+  const restoreFrames = (message: { frames?: number[] }): object =>
+    message.frames ? { ...message, frames: message.frames.map(nextFrame) } : message;
+  return JSON.parse(text).map(restoreFrames);
 }
 
 /** The socket methods needed to write a batch. */

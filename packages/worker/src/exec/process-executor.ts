@@ -3,13 +3,19 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import type { Socket } from "node:net";
 import { fileURLToPath } from "node:url";
-import { type ExecutorExit, endedWith, failedWith, memoryAdvice, outOfHeap } from "./execution.js";
+import {
+  codeExit,
+  type ExecutorExit,
+  errorExit,
+  memoryAdvice,
+  outOfHeapExit,
+} from "./execution.js";
 import { type ExecContext, Executor } from "./executor.js";
 import { type Batch, batchParser, passFrame, writeBatch } from "./messages.js";
-import { type InspectorConnection, inspectedChild } from "./profile/inspection.js";
+import { connectToChild, type InspectorConnection } from "./profile/inspection.js";
 import { entryFiles, heapMiB, inheritedExecArgv, type SlotEnvironment } from "./start.js";
 
-const heapIsFull = /heap limit|out of memory/i;
+const outOfHeapPattern = /heap limit|out of memory/i;
 
 export class ProcessExecutor extends Executor {
   readonly kind = "process";
@@ -24,10 +30,10 @@ export class ProcessExecutor extends Executor {
   constructor(context: ExecContext, environment: SlotEnvironment) {
     super(context, passFrame, null);
     const { limits, memoryLimitBytes, slotBytes, workerAddress } = context;
-    const heap = heapMiB(memoryLimitBytes);
+    const heapLimitMiB = heapMiB(memoryLimitBytes);
     const args = [
       ...inheritedExecArgv(),
-      ...(heap === undefined ? [] : [`--max-old-space-size=${heap}`]),
+      ...(heapLimitMiB === undefined ? [] : [`--max-old-space-size=${heapLimitMiB}`]),
       fileURLToPath(entryFiles.process),
       JSON.stringify({ limits, slotBytes, workerAddress }),
     ];
@@ -36,7 +42,7 @@ export class ProcessExecutor extends Executor {
       stdio: ["ignore", "pipe", "pipe", "pipe", "pipe"],
     });
     this.#pipe = this.#child.stdio[3] as Socket;
-    this.#inspector = inspectedChild(this.#child.stdio[4] as Socket);
+    this.#inspector = connectToChild(this.#child.stdio[4] as Socket);
     this.#listen();
   }
 
@@ -92,7 +98,7 @@ export class ProcessExecutor extends Executor {
       this.#failure = error;
       if (child.pid === undefined) this.#onExit(null, null);
     });
-    // `close` also waits for the pipes, which a grandchild may hold open forever, so `exit` starts a
+    // `close` also waits for the pipes, which a grandchild may hold open forever, so `describeExit` starts a
     // timeout.
     child.on("close", (code, signal) => this.#onExit(code, signal));
     child.on("exit", (code, signal) => {
@@ -106,35 +112,35 @@ export class ProcessExecutor extends Executor {
     clearTimeout(this.#killTimer);
     this.#pipe.destroy();
     const executorName = `the process ${this.#child.pid ?? "that was to run it"}`;
-    this.onExit({ executorName, ...this.#exit(code, signal) });
+    this.onExit({ executorName, ...this.#describeExit(code, signal) });
   }
 
-  #exit(code: number | null, signal: string | null): Omit<ExecutorExit, "executorName"> {
-    if (this.#failure !== undefined) return failedWith(this.#failure);
+  #describeExit(code: number | null, signal: string | null): Omit<ExecutorExit, "executorName"> {
+    if (this.#failure !== undefined) return errorExit(this.#failure);
     const tail = this.#stderrTail.toString("utf8");
     const limit = this.context.memoryLimitBytes;
-    const full = tail.split("\n").find((line) => heapIsFull.test(line));
-    if (full !== undefined) return outOfHeap(` (${full.trim()})`, limit);
-    if (signal === null) return endedWith(code ?? "unknown");
+    const heapErrorLine = tail.split("\n").find((line) => outOfHeapPattern.test(line));
+    if (heapErrorLine !== undefined) return outOfHeapExit(` (${heapErrorLine.trim()})`, limit);
+    if (signal === null) return codeExit(code ?? "unknown");
     const output = tail.trim() === "" ? "" : `; last output: ${tail.trim().slice(-500)}`;
-    if (endedForMemory.delete(this.#child.pid as number)) {
+    if (memoryKilledPids.delete(this.#child.pid as number)) {
       const description = `exceeded its worker's memory limit and was killed${output}`;
       return { description, advice: memoryAdvice(limit), death: "memory" };
     }
-    const what = `was killed by ${signal}${output}`;
+    const killDescription = `was killed by ${signal}${output}`;
     if (signal !== "SIGKILL") {
       const advice = "a native module of the task crashed: run it alone with the same input";
-      return { description: what, advice, death: "crashed" };
+      return { description: killDescription, advice, death: "crashed" };
     }
     const advice = "the machine was probably out of memory: see dmesg, ask for more memory";
-    return { description: what, advice, death: "killed" };
+    return { description: killDescription, advice, death: "killed" };
   }
 }
 
 /** The pids of processes that the nanny has killed for using too much memory. */
-const endedForMemory = new Set<number>();
+const memoryKilledPids = new Set<number>();
 
 /** Records that the nanny is killing a child process for its memory use, so that the error can say so. */
 export function recordMemoryKill(pid: number): void {
-  endedForMemory.add(pid);
+  memoryKilledPids.add(pid);
 }

@@ -26,8 +26,8 @@ const runner = new TaskRunner({
   sendReports,
   sendEnd: (_cell, ...reports) => sendReports(...reports),
 });
-process.on("uncaughtException", (error) => runner.uncaught(error));
-process.on("unhandledRejection", (reason) => runner.uncaught(reason));
+process.on("uncaughtException", (error) => runner.onUncaught(error));
+process.on("unhandledRejection", (reason) => runner.onUncaught(reason));
 // Terminals and batch systems signal the whole group. Only record the signal, and let the worker shut down.
 const groupSignals = ["SIGINT", "SIGTERM", "SIGHUP", "SIGUSR1", "SIGUSR2"] as const;
 for (const signal of groupSignals) process.on(signal, () => runner.signals.onSignal(signal));

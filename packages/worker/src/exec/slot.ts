@@ -22,7 +22,7 @@ export class Slot implements ExecutorOwner {
   #child: Executor | undefined;
   #childIsForSuspects = false;
   /** Whether the core has been told that the slot is ready. */
-  #isOpen = false;
+  #isReportedReady = false;
   #failedStarts = 0;
   #startTimer: NodeJS.Timeout | undefined;
   #idleTimer: NodeJS.Timeout | undefined;
@@ -48,9 +48,9 @@ export class Slot implements ExecutorOwner {
 
   /** Queues an execution, which `flush` passes to an executor. */
   add(execution: Execution): void {
-    const impossible =
-      this.#isClosing || (!this.#isOpen && execution.instruction.executor === "thread");
-    if (impossible) this.#context.end(execution, { type: "returned" });
+    const mustReturn =
+      this.#isClosing || (!this.#isReportedReady && execution.instruction.executor === "thread");
+    if (mustReturn) this.#context.end(execution, { type: "returned" });
     else this.#queue.push(execution);
   }
 
@@ -62,7 +62,7 @@ export class Slot implements ExecutorOwner {
 
   cancel(execution: Execution): void {
     if (this.#retract(execution)) this.#context.end(execution, { type: "aborted" });
-    else this.#executorOf(execution)?.cancel(execution);
+    else this.#findExecutor(execution)?.cancel(execution);
   }
 
   forget(template: TemplateNumber): void {
@@ -72,7 +72,7 @@ export class Slot implements ExecutorOwner {
   /** Passes as many queued executions to executors as they accept. */
   flush(): void {
     for (let execution = this.#queue[0]; execution !== undefined; execution = this.#queue[0]) {
-      const executor = this.#executorFor(execution);
+      const executor = this.#chooseExecutor(execution);
       if (executor === undefined) break;
       this.#queue.shift();
       executor.enqueue(execution);
@@ -96,7 +96,7 @@ export class Slot implements ExecutorOwner {
       for (const execution of executor.executions.values()) executor.cancel(execution);
     }
     // This wait is bounded, because `cancel` kills an executor whose task does not stop in time.
-    await this.#until(() =>
+    await this.#waitUntil(() =>
       this.executors.every((one) => one.executions.size === 0 || !one.isReady),
     );
     const processExitMs = Math.max(0, ...this.executors.map((one) => one.processExitMs ?? 0));
@@ -104,7 +104,7 @@ export class Slot implements ExecutorOwner {
       if (executor.processExitMs !== null && executor.isReady) executor.close();
       else executor.kill();
     }
-    await this.#until(
+    await this.#waitUntil(
       () => this.#executors.size === 0,
       processExitMs + this.#context.limits.stuckMs,
     );
@@ -113,7 +113,7 @@ export class Slot implements ExecutorOwner {
   onReady(executor: Executor): void {
     if (executor !== this.#thread) return;
     this.#failedStarts = 0;
-    this.#open();
+    this.#markReady();
   }
 
   onEnded(executor: Executor): void {
@@ -124,19 +124,19 @@ export class Slot implements ExecutorOwner {
 
   onSeceded(executor: Executor, { instruction }: Execution): void {
     if (executor !== this.#thread && executor !== this.#child) return;
-    this.#isOpen = false;
+    this.#isReportedReady = false;
     this.#returnWaiting();
     this.#context.emit({ type: "seceded", executionId: instruction.executionId });
-    if (executor === this.#thread) this.#followThread();
+    if (executor === this.#thread) this.#replaceSecededThread();
     else {
       this.#child = undefined;
-      if (this.#thread?.isReady) this.#open();
+      if (this.#thread?.isReady) this.#markReady();
     }
   }
 
   onUnusable(executor: Executor): void {
     if (executor === this.#thread) {
-      this.#lose();
+      this.#markLost();
       this.#startThread();
     } else if (executor === this.#child) this.#child = undefined;
     this.#removeIdle(executor);
@@ -145,7 +145,7 @@ export class Slot implements ExecutorOwner {
   }
 
   onExiting(executor: Executor): void {
-    if (executor === this.#thread) this.#lose();
+    if (executor === this.#thread) this.#markLost();
     this.#onChange?.();
   }
 
@@ -162,7 +162,7 @@ export class Slot implements ExecutorOwner {
     this.#onChange?.();
   }
 
-  #executorFor(execution: Execution): Executor | undefined {
+  #chooseExecutor(execution: Execution): Executor | undefined {
     const thread = this.#thread;
     if (execution.instruction.executor === "thread") {
       if (this.#child !== undefined && this.#child.executions.size > 0) return undefined;
@@ -175,12 +175,15 @@ export class Slot implements ExecutorOwner {
 
   #childFor(execution: Execution): Executor {
     clearTimeout(this.#idleTimer);
-    const known = this.#child;
-    if (known !== undefined) {
+    const currentChild = this.#child;
+    if (currentChild !== undefined) {
       // Tasks suspected of a crash may reuse one child process, but never share it with ordinary tasks.
-      if (execution.instruction.isolate === this.#childIsForSuspects || known.executions.size > 0)
-        return known;
-      known.close();
+      if (
+        execution.instruction.isolate === this.#childIsForSuspects ||
+        currentChild.executions.size > 0
+      )
+        return currentChild;
+      currentChild.close();
     }
     this.#childIsForSuspects = execution.instruction.isolate;
     this.#child = this.#adopt(this.#spares.acquire(this.#environment));
@@ -193,7 +196,7 @@ export class Slot implements ExecutorOwner {
     return executor;
   }
 
-  #executorOf(execution: Execution): Executor | undefined {
+  #findExecutor(execution: Execution): Executor | undefined {
     for (const executor of this.#executors)
       if (executor.executions.has(execution.instruction.executionId)) return executor;
     return undefined;
@@ -202,7 +205,7 @@ export class Slot implements ExecutorOwner {
   /** Removes an execution from the queue or its executor. Returns false if it has started. */
   #retract(execution: Execution): boolean {
     const at = this.#queue.indexOf(execution);
-    if (at < 0) return this.#executorOf(execution)?.retract(execution) === true;
+    if (at < 0) return this.#findExecutor(execution)?.retract(execution) === true;
     this.#queue.splice(at, 1);
     return true;
   }
@@ -233,16 +236,16 @@ export class Slot implements ExecutorOwner {
    * Replaces a seceded thread, with a spare if possible. Starting a thread takes as long as a hundred small
    * tasks, and reloads all modules.
    */
-  #followThread(): void {
-    const rested = [...this.#idleThreads.keys()].at(-1);
-    if (rested === undefined) {
+  #replaceSecededThread(): void {
+    const spareThread = [...this.#idleThreads.keys()].at(-1);
+    if (spareThread === undefined) {
       this.#startThread();
       return;
     }
-    this.#removeIdle(rested);
-    rested.rejoin();
-    this.#thread = rested;
-    this.#open();
+    this.#removeIdle(spareThread);
+    spareThread.rejoin();
+    this.#thread = spareThread;
+    this.#markReady();
   }
 
   #closeThread(thread: Executor): void {
@@ -255,22 +258,22 @@ export class Slot implements ExecutorOwner {
     this.#idleThreads.delete(executor);
   }
 
-  #open(): void {
-    if (this.#isOpen || this.#isClosing) return;
-    this.#isOpen = true;
+  #markReady(): void {
+    if (this.#isReportedReady || this.#isClosing) return;
+    this.#isReportedReady = true;
     this.#context.emit({ type: "executor-ready", slot: this.number });
   }
 
-  #lose(): void {
-    if (!this.#isOpen) return;
-    this.#isOpen = false;
+  #markLost(): void {
+    if (!this.#isReportedReady) return;
+    this.#isReportedReady = false;
     if (!this.#isClosing) this.#context.emit({ type: "executor-lost", slot: this.number });
     this.#returnWaiting();
   }
 
   #returnWaiting(): void {
-    const handed = [...this.#executors].flatMap((executor) => executor.retractAll());
-    for (const execution of [...handed, ...this.#queue.splice(0)]) {
+    const retracted = [...this.#executors].flatMap((executor) => executor.retractAll());
+    for (const execution of [...retracted, ...this.#queue.splice(0)]) {
       this.#context.end(execution, { type: "returned" });
     }
   }
@@ -296,7 +299,7 @@ export class Slot implements ExecutorOwner {
     this.#startTimer = setTimeout(() => this.#startThread(), pauseMs);
   }
 
-  async #until(isDone: () => boolean, timeoutMs?: number): Promise<void> {
+  async #waitUntil(isDone: () => boolean, timeoutMs?: number): Promise<void> {
     if (isDone()) return;
     let timer: NodeJS.Timeout | undefined;
     await new Promise<void>((resolve) => {

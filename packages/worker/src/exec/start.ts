@@ -16,7 +16,7 @@ function compiledUrl(file: URL): URL {
 }
 
 /** Options that are not inherited, because they change what Node runs or apply to only one process. */
-const ofProgram =
+const notInheritedPattern =
   /^(-(e|p|pe|i|c)$|--(eval|print|input-type|interactive|check|inspect|watch|test|max-old-space-size)\b)/;
 /** Resolves this repository's packages to their sources, which executors cannot run. */
 const sourceCondition = "@acme/source";
@@ -26,12 +26,12 @@ export function inheritedExecArgv(execArgv: readonly string[] = process.execArgv
   // Group each option with its values, which never start with a dash. A leftover value would be run as the
   // script.
   const options: string[][] = [];
-  for (const word of execArgv) {
-    if (word.startsWith("-")) options.push([word]);
-    else options.at(-1)?.push(word);
+  for (const arg of execArgv) {
+    if (arg.startsWith("-")) options.push([arg]);
+    else options.at(-1)?.push(arg);
   }
   const isKept = ([name = "", value = name]: readonly string[]) =>
-    !ofProgram.test(name.replaceAll("_", "-")) && !value.endsWith(sourceCondition);
+    !notInheritedPattern.test(name.replaceAll("_", "-")) && !value.endsWith(sourceCondition);
   return options.filter(isKept).flat();
 }
 
@@ -66,10 +66,10 @@ export function startThread(
 /** Splits devices evenly into `groupCount` consecutive groups. If there are too few, they are shared round-robin. */
 export function assignDevices(devices: readonly string[], groupCount: number): string[][] {
   const count = devices.length;
-  return Array.from({ length: groupCount }, (_, hand) => {
-    if (count <= groupCount) return devices.slice(hand % Math.max(1, count)).slice(0, 1);
-    const first = Math.ceil((hand * count) / groupCount);
-    return devices.slice(first, Math.ceil(((hand + 1) * count) / groupCount));
+  return Array.from({ length: groupCount }, (_, groupIndex) => {
+    if (count <= groupCount) return devices.slice(groupIndex % Math.max(1, count)).slice(0, 1);
+    const start = Math.ceil((groupIndex * count) / groupCount);
+    return devices.slice(start, Math.ceil(((groupIndex + 1) * count) / groupCount));
   });
 }
 
@@ -84,11 +84,11 @@ export type SlotEnvironment = Readonly<Record<string, string>> | undefined;
  */
 export function slotEnvironments(
   devices: readonly string[] | undefined,
-  slots: number,
+  slotCount: number,
 ): SlotEnvironment[] {
-  if (devices === undefined || slots === 1) return new Array<SlotEnvironment>(slots);
-  return assignDevices(devices, slots).map((own) => ({
-    CUDA_VISIBLE_DEVICES: own.join(","),
+  if (devices === undefined || slotCount === 1) return new Array<SlotEnvironment>(slotCount);
+  return assignDevices(devices, slotCount).map((slotDevices) => ({
+    CUDA_VISIBLE_DEVICES: slotDevices.join(","),
     ACME_WORKER_GPUS: devices.join(","),
   }));
 }

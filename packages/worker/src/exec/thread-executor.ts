@@ -2,8 +2,8 @@
 // ("cells", see cells.ts), relays batches of messages, and explains why the thread exited. Unlike a thread
 // in Dask's pool, this thread can be killed.
 import type { Worker } from "node:worker_threads";
-import { Cells, collect, type ThreadData, wakeMessage } from "./cells.js";
-import { type ExecutorExit, endedWith, failedWith, outOfHeap } from "./execution.js";
+import { Cells, collectMessage, type ThreadData, wakeMessage } from "./cells.js";
+import { codeExit, type ExecutorExit, errorExit, outOfHeapExit } from "./execution.js";
 import { type ExecContext, Executor } from "./executor.js";
 import { type Batch, isBatch, shareFrame } from "./messages.js";
 import type { InspectorConnection, ThreadInspector } from "./profile/inspection.js";
@@ -41,7 +41,7 @@ export class ThreadExecutor extends Executor {
   collectGarbage(): void {
     if (this.#isCollecting || !this.hasStarted) return;
     this.#isCollecting = true;
-    this.#worker.postMessage(collect);
+    this.#worker.postMessage(collectMessage);
   }
 
   inspector(threads: ThreadInspector): InspectorConnection | undefined {
@@ -56,9 +56,9 @@ export class ThreadExecutor extends Executor {
     const { stuckMs } = this.context.limits;
     this.#stuckTimer = setTimeout(() => {
       const execution = this.executions.first;
-      const what = `a thread did not end within ${stuckMs} ms of being terminated`;
+      const message = `a thread did not end within ${stuckMs} ms of being terminated`;
       if (this.owner !== undefined)
-        this.context.stuck(this.owner.number, execution?.instruction.executionId, what);
+        this.context.reportStuck(this.owner.number, execution?.instruction.executionId, message);
     }, stuckMs);
     void this.#worker.terminate();
   }
@@ -76,14 +76,14 @@ export class ThreadExecutor extends Executor {
     worker.on("exit", (code) => {
       clearTimeout(this.#stuckTimer);
       this.pollCells();
-      this.onExit(this.#exit(code));
+      this.onExit(this.#describeExit(code));
     });
     worker.stdout.on("data", (chunk: Uint8Array) => this.output(chunk));
     worker.stderr.on("data", (chunk: Uint8Array) => this.output(chunk));
   }
 
   #onMessage(message: unknown): void {
-    if (message === collect) this.#isCollecting = false;
+    if (message === collectMessage) this.#isCollecting = false;
     if (message !== wakeMessage && !isBatch(message)) return;
     this.pollCells();
     if (message === wakeMessage) return;
@@ -92,15 +92,15 @@ export class ThreadExecutor extends Executor {
     this.pollCells();
   }
 
-  #exit(code: number): ExecutorExit {
+  #describeExit(code: number): ExecutorExit {
     const executorName = "the thread";
     const { memoryLimitBytes: limit } = this.context;
     const { code: errorCode } = (this.#error ?? {}) as { code?: unknown };
     if (errorCode === "ERR_WORKER_OUT_OF_MEMORY") {
-      const size = limit === undefined ? "" : ` of ${Math.floor(limit / 2 ** 20)} MiB`;
-      return { executorName, ...outOfHeap(size, limit) };
+      const limitText = limit === undefined ? "" : ` of ${Math.floor(limit / 2 ** 20)} MiB`;
+      return { executorName, ...outOfHeapExit(limitText, limit) };
     }
-    if (this.#error !== undefined) return { executorName, ...failedWith(this.#error as Error) };
-    return { executorName, ...endedWith(code) };
+    if (this.#error !== undefined) return { executorName, ...errorExit(this.#error as Error) };
+    return { executorName, ...codeExit(code) };
   }
 }

@@ -3,7 +3,7 @@
 import { parentPort, workerData } from "node:worker_threads";
 import { assert } from "@acme/protocol";
 import { totalBytes } from "@acme/runtime/values";
-import { Cells, cellState, collect, type ThreadData, wakeMessage } from "./cells.js";
+import { Cells, cellState, collectMessage, type ThreadData, wakeMessage } from "./cells.js";
 import { GarbageWatch } from "./garbage.js";
 import { TaskRunner } from "./inside/task-runner.js";
 import { type Batch, BatchWriter, isBatch, type Report, shareCopy } from "./messages.js";
@@ -12,7 +12,7 @@ const port = parentPort;
 assert(port !== null, "thread-main runs in a worker thread only");
 const { limits, slotBytes, workerAddress, ...data } = workerData as ThreadData;
 const cells = new Cells(data.cells, limits.cellBytes);
-const garbage = new GarbageWatch(data.memoryLimitBytes);
+const garbageWatch = new GarbageWatch(data.memoryLimitBytes);
 // Always copy results, because later tasks may overwrite shared memory, such as that of threaded
 // WebAssembly.
 const writer = new BatchWriter(shareCopy, limits.sharedFrameBytes);
@@ -26,7 +26,7 @@ function sendReports(...reports: Report[]): void {
   // Never transfer buffers. After one transfer, V8 checks every typed array access in the thread for
   // detachment, which slows user loops by 50 % on Node 20 and 22.
   port?.postMessage(batch);
-  garbage.recordTraffic(largeBytes(batch));
+  garbageWatch.recordTraffic(largeBytes(batch));
 }
 
 function sendEnd(cell: number, ...reports: Report[]): void {
@@ -43,15 +43,15 @@ const runner = new TaskRunner({
   workerAddress,
   limits,
   claim(cell) {
-    if (cells.swap(cell, cellState.handed, cellState.running)) return true;
+    if (cells.compareAndSwap(cell, cellState.handed, cellState.running)) return true;
     cells.setState(cell, cellState.free);
     return false;
   },
   isCancelled: (cell) => cells.state(cell) === cellState.cancelled,
-  beginCall: (cell, index) => cells.setCall(cell, index),
-  dropped: (bytes) => garbage.onResultDropped(bytes),
+  beginCall: (cell, index) => cells.setCallIndex(cell, index),
+  dropped: (bytes) => garbageWatch.onResultDropped(bytes),
   ended(report, cell) {
-    if (report.type === "ok" && cells.put(cell, report)) {
+    if (report.type === "ok" && cells.storeResult(cell, report)) {
       cells.setState(cell, cellState.endedHere);
       hasUnsignalledResult = true;
     } else sendEnd(cell, report);
@@ -64,15 +64,15 @@ const runner = new TaskRunner({
   sendReports,
   sendEnd,
 });
-process.on("uncaughtException", (error) => runner.uncaught(error));
-process.on("unhandledRejection", (reason) => runner.uncaught(reason));
+process.on("uncaughtException", (error) => runner.onUncaught(error));
+process.on("unhandledRejection", (reason) => runner.onUncaught(reason));
 port.on("message", (message: unknown) => {
   if (isBatch(message)) {
     runner.receive(message);
-    garbage.recordTraffic(largeBytes(message));
-  } else if (message === collect) {
-    garbage.collect();
-    port.postMessage(collect);
+    garbageWatch.recordTraffic(largeBytes(message));
+  } else if (message === collectMessage) {
+    garbageWatch.collect();
+    port.postMessage(collectMessage);
   }
 });
 sendReports({ type: "ready" });

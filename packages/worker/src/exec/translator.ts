@@ -4,7 +4,7 @@ import type { Worker } from "node:worker_threads";
 import { Serialized, type TaskKey } from "@acme/protocol";
 import type { Logger } from "@acme/runtime";
 import type { StoredValue } from "../store/spill-files.js";
-import { type FormedValue, payloadOf, shareFrame } from "./messages.js";
+import { type FramedValue, shareFrame, toPayload } from "./messages.js";
 import { entryFiles, startThread } from "./start.js";
 
 /** Values sent to the translator thread. */
@@ -14,7 +14,7 @@ export interface TranslationRequest {
 }
 
 /** A converted value, or the reason why it cannot be converted. */
-export type Translated = FormedValue | { readonly problem: string };
+export type Translated = FramedValue | { readonly problem: string };
 
 export interface TranslationReply {
   readonly id: number;
@@ -22,12 +22,12 @@ export interface TranslationReply {
 }
 
 /** Frames from this size on are shared; smaller ones are copied on the way. */
-const sharedBytes = 64 * 2 ** 10;
+const minSharedBytes = 64 * 2 ** 10;
 
 export class Translator {
   readonly #logger: Logger | undefined;
   readonly #memoryLimitBytes: number | undefined;
-  readonly #waiting = new Map<number, (values: readonly Translated[] | Error) => void>();
+  readonly #pendingRequests = new Map<number, (values: readonly Translated[] | Error) => void>();
   #worker: Worker | undefined;
   #lastId = 0;
 
@@ -50,15 +50,17 @@ export class Translator {
     const replies = await this.#request(
       acmeValues.map(([key, { frames }]) => ({
         key,
-        frames: frames.map((frame) => (frame.byteLength < sharedBytes ? frame : shareFrame(frame))),
+        frames: frames.map((frame) =>
+          frame.byteLength < minSharedBytes ? frame : shareFrame(frame),
+        ),
       })),
     );
-    const all = new Map(values);
+    const converted = new Map(values);
     for (const [index, [key]] of acmeValues.entries()) {
       const problem = `it could not be converted for Python: ${(replies as Error).message}`;
-      all.set(key, payloadFor(replies instanceof Error ? { problem } : replies[index]!));
+      converted.set(key, replyToPayload(replies instanceof Error ? { problem } : replies[index]!));
     }
-    return all;
+    return converted;
   }
 
   async close(): Promise<void> {
@@ -70,7 +72,7 @@ export class Translator {
     this.#lastId += 1;
     const request: TranslationRequest = { id: this.#lastId, values };
     this.#worker.postMessage(request);
-    return new Promise((resolve) => this.#waiting.set(request.id, resolve));
+    return new Promise((resolve) => this.#pendingRequests.set(request.id, resolve));
   }
 
   #start(): Worker {
@@ -78,8 +80,8 @@ export class Translator {
       name: "translator",
     });
     worker.on("message", ({ id, values }: TranslationReply) => {
-      this.#waiting.get(id)?.(values);
-      this.#waiting.delete(id);
+      this.#pendingRequests.get(id)?.(values);
+      this.#pendingRequests.delete(id);
     });
     worker.on("error", (error) => this.#onFailed(worker, error));
     worker.on("exit", () => this.#onFailed(worker, new Error("its thread has ended")));
@@ -90,13 +92,14 @@ export class Translator {
   #onFailed(worker: Worker, error: Error): void {
     if (this.#worker !== worker) return;
     this.#worker = undefined;
-    if (this.#waiting.size > 0) this.#logger?.error({ err: error }, "The translator failed");
-    for (const resolve of this.#waiting.values()) resolve(error);
-    this.#waiting.clear();
+    if (this.#pendingRequests.size > 0)
+      this.#logger?.error({ err: error }, "The translator failed");
+    for (const resolve of this.#pendingRequests.values()) resolve(error);
+    this.#pendingRequests.clear();
   }
 }
 
-function payloadFor(reply: Translated): StoredValue {
-  if ("frames" in reply) return payloadOf(reply);
+function replyToPayload(reply: Translated): StoredValue {
+  if ("frames" in reply) return toPayload(reply);
   return new Serialized({ serializer: "error" }, [new TextEncoder().encode(reply.problem)]);
 }

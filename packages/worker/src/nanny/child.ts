@@ -28,7 +28,7 @@ export class Child {
   #keepsAlive = true;
   #isOnStandby = false;
   /** The last process that has registered. It listens for messages, and may have tasks. */
-  #registered: ChildProcess | undefined;
+  #registeredProcess: ChildProcess | undefined;
 
   constructor(options: ChildOptions) {
     this.#options = options;
@@ -46,9 +46,9 @@ export class Child {
     const child = spare ?? spawnWorker(entry);
     this.#process = child;
     if (!this.#keepsAlive) this.unref();
-    const started = () => onEvent({ type: "started", pid: child.pid ?? 0 });
-    if (spare === undefined) child.once("spawn", started);
-    else queueMicrotask(started);
+    const emitStarted = () => onEvent({ type: "started", pid: child.pid ?? 0 });
+    if (spare === undefined) child.once("spawn", emitStarted);
+    else queueMicrotask(emitStarted);
     child.once("error", (error) => {
       if (child.pid === undefined) onEvent({ type: "start-failed", message: error.message });
     });
@@ -59,11 +59,11 @@ export class Child {
       onEvent({ type: "exited", code, signal });
     });
     child.on("message", (message: FromWorkerProcess) => {
-      if (message.type === "registered") this.#registered = child;
+      if (message.type === "registered") this.#registeredProcess = child;
       onMessage(message);
     });
-    const { scheduler, ...known } = options;
-    send(child, { type: "start", options: known });
+    const { scheduler, ...startOptions } = options;
+    send(child, { type: "start", options: startOptions });
     if (this.#isOnStandby) send(child, { type: "standby", isOn: true });
     void Promise.resolve(scheduler).then(
       (address) => send(child, { type: "scheduler", address }),
@@ -87,17 +87,17 @@ export class Child {
   }
 
   /** Kills one of the worker's descendants for its memory use, after telling the worker why. */
-  endForMemory(pid: number): void {
+  killForMemory(pid: number): void {
     const child = this.#process;
-    const end = () => kill(pid, "SIGKILL");
-    if (child?.connected !== true) end();
-    else child.send({ type: "ends-for-memory", pid } satisfies ToWorkerProcess, end);
+    const killDescendant = () => kill(pid, "SIGKILL");
+    if (child?.connected !== true) killDescendant();
+    else child.send({ type: "ends-for-memory", pid } satisfies ToWorkerProcess, killDescendant);
   }
 
   /** Lets a registered worker finish its running tasks and exit. */
   finish(): void {
     const child = this.#process;
-    if (child !== undefined && child === this.#registered) send(child, { type: "finish" });
+    if (child !== undefined && child === this.#registeredProcess) send(child, { type: "finish" });
   }
 
   setStandby(isOn: boolean): void {
@@ -109,7 +109,7 @@ export class Child {
     const child = this.#process;
     if (child?.pid === undefined) return;
     if (signal === "SIGKILL") kill(-child.pid, signal);
-    else if (child === this.#registered && child.connected) send(child, { type: "leave" });
+    else if (child === this.#registeredProcess && child.connected) send(child, { type: "leave" });
     else kill(child.pid, signal);
   }
 }
@@ -143,9 +143,9 @@ export function spawnWorker(entry: string): ChildProcess {
   const options = inheritedExecArgv();
   // The worker's main thread runs no user code, so it gets the tsx options only as arguments for its
   // executors.
-  const [execArgv, forExecutors] = tsxIn(options) === "alone" ? [[], options] : [options, []];
+  const [execArgv, executorArgs] = tsxIn(options) === "alone" ? [[], options] : [options, []];
   // Create a new process group, so that processes started by tasks can be killed with the worker.
-  const child = fork(entry, forExecutors, {
+  const child = fork(entry, executorArgs, {
     detached: true,
     env: childEnvironment(process.env),
     execArgv,
@@ -157,7 +157,7 @@ export function spawnWorker(entry: string): ChildProcess {
 }
 
 /** Limits numeric libraries to one thread per task. */
-const defaults = Object.fromEntries(threadVariables.map((name) => [name, "1"]));
+const threadLimitEnv = Object.fromEntries(threadVariables.map((name) => [name, "1"]));
 
 /**
  * Returns the environment of a worker process.
@@ -165,5 +165,5 @@ const defaults = Object.fromEntries(threadVariables.map((name) => [name, "1"]));
  * @param extraEnv - the nanny's environment, which overrides the defaults
  */
 export function childEnvironment(extraEnv: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
-  return { ...defaults, ...extraEnv, ...mallocVariables(extraEnv) };
+  return { ...threadLimitEnv, ...extraEnv, ...mallocVariables(extraEnv) };
 }

@@ -57,9 +57,9 @@ export interface NannyServerOptions {
 
 const defaultProbeMs = 200;
 /** Delays `register_nanny` so that it does not slow down startup. Only Dask's scheduler uses it. */
-const helloDelayMs = 1_000;
-const helloTimeoutMs = 10_000;
-const helloRetryMs = 1_000;
+const registerDelayMs = 1_000;
+const registerTimeoutMs = 10_000;
+const registerRetryMs = 1_000;
 
 /** A nanny that listens and has started its worker. */
 export interface NannyServer {
@@ -127,7 +127,7 @@ class Nanny implements NannyServer {
         step(state, events, nowMs, out);
         return out;
       },
-      act: (out) => this.#act(out),
+      act: (out) => this.#applyOutbox(out),
       onCrash: (error) => {
         this.#child.signal("SIGKILL");
         throw error;
@@ -222,11 +222,11 @@ class Nanny implements NannyServer {
     }
   }
 
-  #act(out: NannyOutbox): void {
+  #applyOutbox(out: NannyOutbox): void {
     for (const { level, message, fields } of out.log) this.#logger[level](fields ?? {}, message);
     if (out.start !== null) this.#child.start();
     for (const signal of out.signals) this.#child.signal(signal);
-    for (const pid of out.killDescendants) this.#child.endForMemory(pid);
+    for (const pid of out.killDescendants) this.#child.killForMemory(pid);
     for (const reply of out.replies) this.#replies.answer(reply);
     if (out.exit !== null) void this.#shutDownWith(out.exit.code);
   }
@@ -243,16 +243,16 @@ class Nanny implements NannyServer {
   }
 
   async #watchMemory(limitBytes: number): Promise<void> {
-    const mostBytes = limitBytes * nannyLimits.terminateFraction;
+    const killAboveBytes = limitBytes * nannyLimits.terminateFraction;
     const { memoryProbeMs = defaultProbeMs } = this.#options;
     let watched: { pid: number; tree: ProcessTree } | undefined;
     while (!this.#stopped.signal.aborted) {
       const { pid } = this.#child;
       if (pid !== undefined) {
         if (watched?.pid !== pid) watched = { pid, tree: new ProcessTree(pid) };
-        const measured = await watched.tree.measure(mostBytes);
+        const measurement = await watched.tree.measure(killAboveBytes);
         // Discard the measurement if the process has exited, or it would be applied to its replacement.
-        if (this.#child.pid === pid) this.#loop.post({ type: "memory", ...measured });
+        if (this.#child.pid === pid) this.#loop.post({ type: "memory", ...measurement });
       }
       await sleep(memoryProbeMs, undefined, { ref: false });
       await this.#standby?.promise;
@@ -261,40 +261,45 @@ class Nanny implements NannyServer {
 
   /** Registers the nanny with the scheduler, as Dask does. */
   async #register(): Promise<void> {
-    await sleep(helloDelayMs, undefined, { ref: false });
+    await sleep(registerDelayMs, undefined, { ref: false });
     while (!this.#stopped.signal.aborted) {
       let connection: Connection | undefined;
       try {
         const scheduler = await this.#options.worker.scheduler;
         const { security } = this.#options;
         const { signal } = this.#stopped;
-        connection = await connect(scheduler, { security, signal, timeoutMs: helloTimeoutMs });
-        const hello = connection;
-        const stop = setTimeout(() => hello.abort("no answer"), helloTimeoutMs).unref();
-        signal.addEventListener("abort", () => hello.abort("the nanny ends"), { once: true });
+        connection = await connect(scheduler, { security, signal, timeoutMs: registerTimeoutMs });
+        const openConnection = connection;
+        const timeoutTimer = setTimeout(
+          () => openConnection.abort("no answer"),
+          registerTimeoutMs,
+        ).unref();
+        signal.addEventListener("abort", () => openConnection.abort("the nanny ends"), {
+          once: true,
+        });
         connection.send({ op: "register_nanny", address: this.address, reply: true });
         await connection.read();
-        clearTimeout(stop);
+        clearTimeout(timeoutTimer);
         connection.send({ status: "ok" });
         await connection.close({ reason: "the nanny said hello" });
         return;
       } catch (error) {
         connection?.abort("hello failed");
         if (!isAcmeError(error)) throw error;
-        await sleep(helloRetryMs, undefined, { ref: false });
+        await sleep(registerRetryMs, undefined, { ref: false });
       }
     }
   }
 }
 
-export interface NanniedWorker {
+export interface SupervisedWorker {
   worker: WorkerServerOptions;
   /** The nanny's address. If several are given, the first free address is used. */
   nannyListen: string | readonly string[];
 }
 
 interface NanniesOptions {
-  workers: readonly NanniedWorker[];
+  workers: readonly SupervisedWorker[];
   /** The file that a worker process runs. */
   entry: string;
   signal: AbortSignal;
@@ -326,23 +331,23 @@ export async function runWithNannies(options: NanniesOptions): Promise<number> {
     ),
   );
   const nannies = starts.flatMap((start) => (start.status === "fulfilled" ? start.value : []));
-  const ended = Promise.all(nannies.map((nanny) => nanny.ended));
-  const failed = starts.find((start) => start.status === "rejected");
-  if (failed !== undefined) {
+  const exitCodesPromise = Promise.all(nannies.map((nanny) => nanny.ended));
+  const failedStart = starts.find((start) => start.status === "rejected");
+  if (failedStart !== undefined) {
     for (const nanny of nannies) nanny.leave(0);
-    await ended;
-    throw failed.reason;
+    await exitCodesPromise;
+    throw failedStart.reason;
   }
   const graceMs = workers[0]?.worker.leaveGraceMs ?? shellLimits.leaveGraceMs;
-  const go = () => {
+  const leaveAll = () => {
     for (const nanny of nannies) nanny.leave(graceMs + shellLimits.nannyExtraMs);
   };
   for (const signal of [options.signal, schedulerEnded.signal]) {
-    signal.addEventListener("abort", go, { once: true });
-    if (signal.aborted) go();
+    signal.addEventListener("abort", leaveAll, { once: true });
+    if (signal.aborted) leaveAll();
   }
   options.warning?.addEventListener("abort", () => {
     for (const nanny of nannies) nanny.finish();
   });
-  return Math.max(0, ...(await ended));
+  return Math.max(0, ...(await exitCodesPromise));
 }

@@ -6,7 +6,7 @@ import { view, type WorkerState } from "../core/index.js";
 import type { SchedulerKind } from "./scheduler-link.js";
 import type { WorkerServerOptions } from "./worker-options.js";
 
-export interface Self {
+export interface WorkerInfo {
   readonly options: WorkerServerOptions;
   readonly serverId: string;
   readonly address: string;
@@ -14,22 +14,22 @@ export interface Self {
 }
 
 /** The resource that identifies a JavaScript worker to Dask's scheduler, which has no notion of languages. */
-const language = "LANG-js";
+const languageResource = "LANG-js";
 
 /** Returns the configured resources, plus the language resource. */
-export function resourcesOf({ resources, nthreads }: WorkerServerOptions): Map<string, number> {
-  return new Map([[language, nthreads], ...Object.entries(resources)]);
+export function workerResources({ resources, nthreads }: WorkerServerOptions): Map<string, number> {
+  return new Map([[languageResource, nthreads], ...Object.entries(resources)]);
 }
 
 /** Builds the `register-worker` request from the current state. */
-export function registrationOf(
-  { options, ...self }: Self,
+export function buildRegistration(
+  { options, ...self }: WorkerInfo,
   state: WorkerState,
   { isAcme, packages }: SchedulerKind,
 ): object {
   const { name, nthreads, memoryLimitBytes, nanny } = options;
   const nowS = Date.now() / 1000;
-  const before = view.registration(state);
+  const reportedState = view.registration(state);
   return {
     op: "register-worker",
     reply: false,
@@ -38,7 +38,7 @@ export function registrationOf(
     nthreads,
     name,
     now: nowS,
-    resources: resourcesOf(options),
+    resources: workerResources(options),
     memory_limit: memoryLimitBytes,
     local_directory: self.workFolder,
     services: {},
@@ -49,11 +49,14 @@ export function registrationOf(
     extra: { lang: "js", ...(isAcme ? { acme: acmeProtocol } : {}) },
     stimulus_id: `worker-connect-${nowS}`,
     server_id: self.serverId,
-    ...(isAcme ? { ...before, columns: true } : {}),
+    ...(isAcme ? { ...reportedState, columns: true } : {}),
   };
 }
 
-export function identityOf({ options, serverId, address }: Self, scheduler: string): object {
+export function buildIdentity(
+  { options, serverId, address }: WorkerInfo,
+  scheduler: string,
+): object {
   const { nthreads, memoryLimitBytes } = options;
   return {
     type: "Worker",
@@ -85,12 +88,14 @@ export function workerVersions(packages: unknown = { acme: packageVersion }): ob
  * Returns the address to advertise.
  *
  * @param contact - the user's choice; a missing or zero port is replaced by the actual port
- * @param listening - the address that the worker listens on
+ * @param listenAddress - the address that the worker listens on
  */
-export function contactAddress(contact: string | undefined, listening: string): string {
-  if (contact === undefined) return listening;
-  const scheme = listening.slice(0, listening.indexOf("://"));
-  const full = contact.includes("://") ? contact : `${scheme}://${contact}`;
-  const port = listening.slice(listening.lastIndexOf(":") + 1);
-  return /:\d+$/.test(full) ? full.replace(/:0$/, `:${port}`) : `${full}:${port}`;
+export function contactAddress(contact: string | undefined, listenAddress: string): string {
+  if (contact === undefined) return listenAddress;
+  const scheme = listenAddress.slice(0, listenAddress.indexOf("://"));
+  const fullAddress = contact.includes("://") ? contact : `${scheme}://${contact}`;
+  const port = listenAddress.slice(listenAddress.lastIndexOf(":") + 1);
+  return /:\d+$/.test(fullAddress)
+    ? fullAddress.replace(/:0$/, `:${port}`)
+    : `${fullAddress}:${port}`;
 }

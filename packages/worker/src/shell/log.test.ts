@@ -2,12 +2,12 @@
 import { recordLogger } from "@acme/runtime";
 import { expect, it } from "vitest";
 import { shellLimits } from "../limits.js";
-import { LatestLines } from "./log.js";
+import { RecentLogLines } from "./log.js";
 
 it("remembers the latest lines, and writes them as before", () => {
   const written: unknown[] = [];
-  const lines = new LatestLines();
-  const logger = lines.of(recordLogger("warn", "w", (record) => written.push(record)));
+  const lines = new RecentLogLines();
+  const logger = lines.wrap(recordLogger("warn", "w", (record) => written.push(record)));
   logger.debug("too small");
   logger.info({ port: 1 }, "hello");
   logger.warn("careful");

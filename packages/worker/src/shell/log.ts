@@ -15,11 +15,11 @@ export const makeLogger = (
   processLogger(name, level, () => (require("pino") as typeof import("pino")).pino, onLog);
 
 /** The latest log lines, in the [level, line] format of Dask's `get_logs`. */
-export class LatestLines {
+export class RecentLogLines {
   readonly #lines: [level: string, line: string][] = [];
 
   /** Wraps a logger to record all lines except debug, regardless of the log level. */
-  of(logger: Logger): Logger {
+  wrap(logger: Logger): Logger {
     const log = (level: Exclude<keyof Logger, "debug">) => {
       return (...line: readonly unknown[]) => {
         this.#store(level === "warn" ? "WARNING" : level.toUpperCase(), String(line.at(-1)));
@@ -43,8 +43,8 @@ export class LatestLines {
     if (this.#lines.length >= 2 * logLines) this.#lines.splice(0, this.#lines.length - logLines);
   }
 
-  /** @param most - the maximum number of lines; defaults to all that are kept */
-  latest(most: number = shellLimits.logLines): [string, string][] {
-    return most === 0 ? [] : this.#lines.slice(-Math.min(most, shellLimits.logLines));
+  /** @param maxLines - the maximum number of lines; defaults to all that are kept */
+  latest(maxLines: number = shellLimits.logLines): [string, string][] {
+    return maxLines === 0 ? [] : this.#lines.slice(-Math.min(maxLines, shellLimits.logLines));
   }
 }

@@ -37,15 +37,15 @@ export function claimWorkFolder(base: string, kind: "worker" | "cluster"): strin
   } catch (cause) {
     throw new WorkFolderError(base, (cause as Error).message, cause);
   }
-  const isTaken = base === defaultWorkFolder() && !isOwnedByUser(base);
-  const folder = isTaken ? tmpdir() : base;
-  const prefix = isTaken ? "acme-" : "";
+  const isOwnedByOther = base === defaultWorkFolder() && !isOwnedByUser(base);
+  const folder = isOwnedByOther ? tmpdir() : base;
+  const prefix = isOwnedByOther ? "acme-" : "";
   void removeLeftovers(folder, [`${prefix}worker`, `${prefix}cluster`]);
   return join(folder, nameForProcess(`${prefix}${kind}`));
 }
 
 /** Checks ownership, because any user can create the folder first in a shared temporary directory. */
 function isOwnedByUser(folder: string): boolean {
-  const found = lstatSync(folder);
-  return found.isDirectory() && found.uid === (process.getuid?.() ?? found.uid);
+  const stats = lstatSync(folder);
+  return stats.isDirectory() && stats.uid === (process.getuid?.() ?? stats.uid);
 }

@@ -34,7 +34,7 @@ interface PeerServerOptions {
   versions: () => object;
   keys: () => readonly WireKey[];
   story: (keys: readonly TaskKey[]) => readonly object[];
-  logs: (most: number | undefined) => [level: string, line: string][];
+  logs: (maxLines: number | undefined) => [level: string, line: string][];
   profile: (request: ProfileRequest) => Promise<object>;
 }
 
@@ -48,11 +48,11 @@ export class PeerServer {
   }
 
   handlers(): Map<string, RpcHandler> {
-    const handle: RpcHandler = (fields, context) => this.#answer(fields, context);
+    const handle: RpcHandler = (fields, context) => this.#handleRequest(fields, context);
     return new Map(workerRequest.ops.map((op) => [op, handle]));
   }
 
-  #answer(fields: WireMap, context: RpcContext): RpcReply | Promise<RpcReply> {
+  #handleRequest(fields: WireMap, context: RpcContext): RpcReply | Promise<RpcReply> {
     const request = workerRequest.read(fields);
     switch (request.op) {
       case null:
@@ -72,24 +72,24 @@ export class PeerServer {
       case "profile":
         return this.#options.profile(request);
       default:
-        return this.#park(request, context);
+        return this.#forwardToCore(request, context);
     }
   }
 
   /** Answers a pending `get_data`. Resolves when the peer acknowledges it or disconnects. */
   async serve(requestId: number, values: ReadonlyMap<TaskKey, StoredValue>): Promise<void> {
     const isPython = this.#pendingRequests.get(requestId)?.isPython === true;
-    const readable = isPython ? await this.#options.forPython(values) : values;
+    const converted = isPython ? await this.#options.forPython(values) : values;
     const data = new Map<unknown, StoredValue>();
-    for (const [key, value] of readable) data.set(wireKey(key), value);
-    const confirmed = this.#pendingRequests.get(requestId)?.context.expectAck();
+    for (const [key, value] of converted) data.set(wireKey(key), value);
+    const acknowledged = this.#pendingRequests.get(requestId)?.context.expectAck();
     this.#pendingRequests.delete(requestId);
     this.#options.replies.answer({ requestId, reply: { status: "OK", data } });
-    await confirmed;
+    await acknowledged;
   }
 
   /** Passes a request to the core, and waits for its reply. */
-  async #park(request: WorkerRequest, context: RpcContext): Promise<RpcReply> {
+  async #forwardToCore(request: WorkerRequest, context: RpcContext): Promise<RpcReply> {
     const { replies, onEvent, offer } = this.#options;
     const { signal } = context;
     const requestId = replies.next();
@@ -98,7 +98,7 @@ export class PeerServer {
     } else if (request.op === "update_data") {
       offer(requestId, new Map([...request.data].map(([wire, value]) => [taskKey(wire), value])));
     }
-    const answer = replies.wait(requestId);
+    const pendingReply = replies.wait(requestId);
     const onGone = () => {
       this.#pendingRequests.delete(requestId);
       if (replies.forget(requestId)) onEvent({ type: "request-gone", requestId });
@@ -108,7 +108,7 @@ export class PeerServer {
     if (signal.aborted) onGone();
     else signal.addEventListener("abort", onGone, { once: true });
     try {
-      return (await answer) as RpcReply;
+      return (await pendingReply) as RpcReply;
     } finally {
       this.#pendingRequests.delete(requestId);
       signal.removeEventListener("abort", onGone);
@@ -147,7 +147,7 @@ export async function fetchValues(
       stallMs: shellLimits.transferStallMs,
       acknowledge: true,
     });
-    outcome = read(reply, values);
+    outcome = readDataReply(reply, values);
   } catch (error) {
     if (!isAcmeError(error)) throw error;
   }
@@ -157,7 +157,10 @@ export async function fetchValues(
   options.onEvent({ type: "fetched", fetchId, outcome, arrived, during });
 }
 
-function read(reply: unknown, values: Map<TaskKey, StoredValue>): "ok" | "busy" | "failed" {
+function readDataReply(
+  reply: unknown,
+  values: Map<TaskKey, StoredValue>,
+): "ok" | "busy" | "failed" {
   if (!(reply instanceof Map)) return "failed";
   if (reply.get("status") === "busy") return "busy";
   const data: unknown = reply.get("data");

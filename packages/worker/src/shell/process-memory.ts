@@ -12,20 +12,20 @@ import { mallocLimits } from "../limits.js";
  * A variable that records which malloc settings came from acme rather than the user: `threshold` for the
  * trim threshold alone, or `both` for that and GLIBC_TUNABLES.
  */
-const ourMark = "ACME_MALLOC_DEFAULT";
+const markerVariable = "ACME_MALLOC_DEFAULT";
 
 /**
  * Makes glibc 2.35 and later use huge pages for large blocks, as NumPy does. Otherwise a new array causes a
  * page fault every 4 kB, which takes longer than filling it.
  */
-const hugePages = "glibc.malloc.hugetlb=1";
+const hugePagesTunable = "glibc.malloc.hugetlb=1";
 
 /** Returns the malloc variables to add to a worker's environment. Empty if the user has tuned malloc. */
 export function mallocVariables(extraEnv: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
   if (extraEnv.MALLOC_TRIM_THRESHOLD_ !== undefined) return {};
   const threshold = { MALLOC_TRIM_THRESHOLD_: `${mallocLimits.minTrimThresholdBytes}` };
-  if (extraEnv.GLIBC_TUNABLES !== undefined) return { ...threshold, [ourMark]: "threshold" };
-  return { ...threshold, GLIBC_TUNABLES: hugePages, [ourMark]: "both" };
+  if (extraEnv.GLIBC_TUNABLES !== undefined) return { ...threshold, [markerVariable]: "threshold" };
+  return { ...threshold, GLIBC_TUNABLES: hugePagesTunable, [markerVariable]: "both" };
 }
 
 /** The control thread's {@link GarbageWatch}, which also looks after malloc for the whole process. */
@@ -52,33 +52,33 @@ export class ProcessMemory extends GarbageWatch {
     const shareBytes = (this.#limitBytes * mallocLimits.trimThresholdFraction) / (nthreads + 1);
     this.#trimThresholdBytes = Math.min(mallocLimits.trimThresholdBytes, shareBytes);
     this.#mayTune =
-      env[ourMark] !== undefined &&
+      env[markerVariable] !== undefined &&
       env.MALLOC_MMAP_THRESHOLD_ === undefined &&
       !/malloc\.(trim|mmap)_threshold/.test(env.GLIBC_TUNABLES ?? "");
-    if (env[ourMark] !== undefined) delete env.MALLOC_TRIM_THRESHOLD_;
-    if (env[ourMark] === "both") delete env.GLIBC_TUNABLES;
-    delete env[ourMark];
+    if (env[markerVariable] !== undefined) delete env.MALLOC_TRIM_THRESHOLD_;
+    if (env[markerVariable] === "both") delete env.GLIBC_TUNABLES;
+    delete env[markerVariable];
   }
 
   /** Trims free memory if that is due, and returns {@link residentBytes}. */
   measure(): number | null {
     const bytes = residentBytes();
     if (bytes === null) return null;
-    const isShort = bytes > this.#limitBytes * mallocLimits.shortFraction;
+    const isMemoryLow = bytes > this.#limitBytes * mallocLimits.shortFraction;
     if (this.#malloc === undefined) {
-      if (!isShort && process.resourceUsage().minorPageFault < mallocLimits.pageFaults)
+      if (!isMemoryLow && process.resourceUsage().minorPageFault < mallocLimits.pageFaults)
         return bytes;
       this.#malloc = loadMalloc();
     }
     const malloc = this.#malloc;
     const nowMs = performance.now();
-    const pauseMs = isShort
+    const pauseMs = isMemoryLow
       ? this.#lastTrimMs / mallocLimits.shortTrimShare
       : Math.max(mallocLimits.trimMs, this.#lastTrimMs / mallocLimits.trimShare);
     if (malloc === null || nowMs < this.#trimmedAtMs + pauseMs) return bytes;
     if (this.#mayTune)
       malloc.setTrimThreshold(
-        isShort ? mallocLimits.minTrimThresholdBytes : this.#trimThresholdBytes,
+        isMemoryLow ? mallocLimits.minTrimThresholdBytes : this.#trimThresholdBytes,
       );
     malloc.trim();
     this.#trimmedAtMs = nowMs;

@@ -82,17 +82,17 @@ export class SchedulerLink {
   async start(): Promise<void> {
     this.#address = await this.#options.address;
     const giveUpMs = this.#options.deathTimeoutMs ?? Number.POSITIVE_INFINITY;
-    await this.#untilRegistered(giveUpMs, shellLimits.firstWaitingMs);
-    const beat = () => this.#stream?.push({ op: "keep-alive" });
-    this.#keepAlive = setInterval(beat, shellLimits.keepAliveMs).unref();
+    await this.#registerWithRetry(giveUpMs, shellLimits.firstWaitingMs);
+    const sendKeepAlive = () => this.#stream?.push({ op: "keep-alive" });
+    this.#keepAlive = setInterval(sendKeepAlive, shellLimits.keepAliveMs).unref();
   }
 
-  /** @param mayWaitMs - how long the messages may be delayed for batching */
-  send(messages: readonly WorkerToScheduler[], mayWaitMs: number): void {
+  /** @param maxDelayMs - how long the messages may be delayed for batching */
+  send(messages: readonly WorkerToScheduler[], maxDelayMs: number): void {
     if (messages.length === 0) return;
-    const written = this.#hasColumns ? tasksFinished.fold(messages) : messages;
-    if (mayWaitMs > 0) this.#stream?.pushLate(written, mayWaitMs);
-    else this.#stream?.send(written);
+    const outgoing = this.#hasColumns ? tasksFinished.fold(messages) : messages;
+    if (maxDelayMs > 0) this.#stream?.pushLate(outgoing, maxDelayMs);
+    else this.#stream?.send(outgoing);
   }
 
   /** Drops the connection, which makes the worker register anew. */
@@ -104,9 +104,9 @@ export class SchedulerLink {
    * Reconnects if the contact file has changed. A suspended or unreachable scheduler never closes its
    * connections.
    */
-  async followIfMoved(): Promise<void> {
+  async reconnectIfMoved(): Promise<void> {
     const [address, link] = [this.#address, this.#link];
-    await this.#locate();
+    await this.#refreshAddress();
     if (this.#address !== address && this.#link === link) this.reconnect();
   }
 
@@ -117,20 +117,20 @@ export class SchedulerLink {
     await this.#stream?.close({ reason });
   }
 
-  async #untilRegistered(giveUpMs: number, firstWaitingMs: number): Promise<void> {
+  async #registerWithRetry(giveUpMs: number, firstWaitingMs: number): Promise<void> {
     const sinceMs = performance.now();
     let pauseMs: number = shellLimits.reconnectMinMs;
     let warnAtMs = sinceMs + firstWaitingMs;
     for (;;) {
-      const leftMs = giveUpMs - (performance.now() - sinceMs);
+      const remainingMs = giveUpMs - (performance.now() - sinceMs);
       try {
-        await this.#registerUnlessMoved(leftMs);
+        await this.#registerUnlessMoved(remainingMs);
         return;
       } catch (error) {
-        if (this.#closed.signal.aborted || !mayPass(error)) throw error;
+        if (this.#closed.signal.aborted || !isTransient(error)) throw error;
         if (performance.now() - sinceMs + pauseMs >= giveUpMs) {
-          const lost = `No scheduler at ${this.#address} for ${giveUpMs / 1000} s`;
-          throw new SchedulerLostError(`${lost}: ${error.message}`, { cause: error });
+          const summary = `No scheduler at ${this.#address} for ${giveUpMs / 1000} s`;
+          throw new SchedulerLostError(`${summary}: ${error.message}`, { cause: error });
         }
         if (performance.now() >= warnAtMs) {
           warnAtMs = performance.now() + shellLimits.waitingMessageMs;
@@ -138,12 +138,12 @@ export class SchedulerLink {
         }
       }
       await sleep(pauseMs, undefined, { signal: this.#closed.signal });
-      await this.#locate();
+      await this.#refreshAddress();
       pauseMs = Math.min(pauseMs * 2, shellLimits.reconnectMaxMs);
     }
   }
 
-  async #locate(): Promise<void> {
+  async #refreshAddress(): Promise<void> {
     const { contactFile } = this.#options;
     if (contactFile === undefined) return;
     const { readContactFile } = await import("@acme/credentials");
@@ -160,7 +160,7 @@ export class SchedulerLink {
     const address = this.#address;
     const moved = new AbortController();
     const checkAddress = async () => {
-      await this.#locate();
+      await this.#refreshAddress();
       if (this.#address !== address) moved.abort();
     };
     const addressTimer = setInterval(() => void checkAddress(), shellLimits.addressCheckMs).unref();
@@ -183,9 +183,9 @@ export class SchedulerLink {
     const stop = () => connection.abort("the worker ends");
     signal.addEventListener("abort", stop, { once: true });
     try {
-      const kind = await kindOf(connection, timeoutMs);
+      const kind = await identifyScheduler(connection, timeoutMs);
       connection.send(this.#options.registration(kind));
-      const reply = await answerWithin(connection, timeoutMs);
+      const reply = await readReplyWithin(connection, timeoutMs);
       this.#open(connection, checkRegistration(reply, address));
     } catch (error) {
       connection.abort("the registration failed");
@@ -199,7 +199,7 @@ export class SchedulerLink {
     this.#link += 1;
     this.#hasColumns = false;
     const link = this.#link;
-    const seconds = reply.get("heartbeat-interval");
+    const heartbeatS = reply.get("heartbeat-interval");
     const workers = reply.get("workers");
     const warning = reply.get("warning");
     // Dask's scheduler always sends this field, even if it is empty.
@@ -216,7 +216,7 @@ export class SchedulerLink {
       type: "connected",
       link,
       acme: reply.get("acme") === acmeProtocol,
-      heartbeatIntervalMs: typeof seconds === "number" ? seconds * 1000 : 1000,
+      heartbeatIntervalMs: typeof heartbeatS === "number" ? heartbeatS * 1000 : 1000,
       workers: typeof workers === "number" ? workers : undefined,
     });
     this.#options.onRegistered();
@@ -226,9 +226,9 @@ export class SchedulerLink {
   async #reconnect(): Promise<void> {
     try {
       await sleep(shellLimits.reconnectMinMs, undefined, { signal: this.#closed.signal });
-      await this.#locate();
+      await this.#refreshAddress();
       // Delay the first "waiting" message, because the core already logs the loss.
-      await this.#untilRegistered(Number.POSITIVE_INFINITY, shellLimits.waitingMessageMs);
+      await this.#registerWithRetry(Number.POSITIVE_INFINITY, shellLimits.waitingMessageMs);
     } catch (error) {
       if (this.#closed.signal.aborted) return;
       if (!isAcmeError(error)) throw error;
@@ -269,10 +269,13 @@ export class SchedulerLink {
 }
 
 /** Identifies the scheduler, and asks a Dask scheduler for its package versions. */
-async function kindOf(connection: Connection, timeoutMs: number): Promise<SchedulerKind> {
+async function identifyScheduler(
+  connection: Connection,
+  timeoutMs: number,
+): Promise<SchedulerKind> {
   if (connection.isAcmePeer) return { isAcme: true, packages: undefined };
   connection.send({ op: "versions", reply: true });
-  const versions = await answerWithin(connection, timeoutMs);
+  const versions = await readReplyWithin(connection, timeoutMs);
   return {
     isAcme: false,
     packages: versions instanceof Map ? (versions.get("packages") as unknown) : undefined,
@@ -280,7 +283,7 @@ async function kindOf(connection: Connection, timeoutMs: number): Promise<Schedu
 }
 
 /** Whether a failure may be temporary, because the scheduler has not started yet or the connection broke. */
-function mayPass(error: unknown): error is AcmeError {
+function isTransient(error: unknown): error is AcmeError {
   return (
     isAcmeError(error, "CONNECT_FAILED") ||
     isAcmeError(error, "HANDSHAKE_FAILED") ||
@@ -288,7 +291,7 @@ function mayPass(error: unknown): error is AcmeError {
   );
 }
 
-async function answerWithin(connection: Connection, timeoutMs: number): Promise<WireValue> {
+async function readReplyWithin(connection: Connection, timeoutMs: number): Promise<WireValue> {
   const timer = setTimeout(() => connection.abort("no answer to the registration"), timeoutMs);
   try {
     return await connection.read();
@@ -305,7 +308,7 @@ function checkRegistration(reply: WireValue, address: string): WireMap {
 }
 
 /** Returns the exit code for a startup error. Rethrows errors that indicate a bug. */
-export function exitCodeOf(error: unknown): number {
+export function startupExitCode(error: unknown): number {
   if (!isAcmeError(error)) throw error;
   return error.code === "SCHEDULER_LOST" ? exitCodes.schedulerLost : exitCodes.refused;
 }

@@ -10,13 +10,14 @@ export class UsageMeter {
   childrenBytes = 0;
   readonly #tree = new ProcessTree(process.pid);
   #treeBytes = 0;
-  #atMs = performance.now();
+  #measuredAtMs = performance.now();
   #cpuMs = processCpuMs();
   #isMeasuring = false;
 
   /** Updates the figures in the background if they are stale. */
   refresh(): void {
-    if (this.#isMeasuring || performance.now() - this.#atMs < shellLimits.processorMs) return;
+    if (this.#isMeasuring || performance.now() - this.#measuredAtMs < shellLimits.processorMs)
+      return;
     this.#isMeasuring = true;
     void this.#measure().finally(() => {
       this.#isMeasuring = false;
@@ -25,11 +26,11 @@ export class UsageMeter {
 
   async #measure(): Promise<void> {
     const cpuMs = processCpuMs() + (await this.#tree.descendantsCpuMs());
-    const passedMs = performance.now() - this.#atMs;
+    const elapsedMs = performance.now() - this.#measuredAtMs;
     // The total can decrease, because the CPU time of a process that outlives its parent is lost.
-    this.cpuPercent = Math.max(0, Math.round((100 * (cpuMs - this.#cpuMs)) / passedMs));
+    this.cpuPercent = Math.max(0, Math.round((100 * (cpuMs - this.#cpuMs)) / elapsedMs));
     this.#cpuMs = cpuMs;
-    this.#atMs += passedMs;
+    this.#measuredAtMs += elapsedMs;
     const exactAboveBytes = this.#treeBytes * shellLimits.exactGrowthFactor;
     const { treeBytes, ownBytes } = await this.#tree.measure(exactAboveBytes);
     // Without /proc, most measurements are skipped.

@@ -1,18 +1,18 @@
 // The entry point of a worker process under a nanny. It receives its options over IPC, reports each
 // registration, and exits with the worker's exit code.
 import { deferred, type LogRecord, leaveLostFolder } from "@acme/runtime";
-import { timeLimitWarning } from "@acme/runtime/values";
+import { timeLimitSignal } from "@acme/runtime/values";
 import { recordMemoryKill } from "../exec/process-executor.js";
 import { exitCodes, shellLimits } from "../limits.js";
-import { exitCodeOf } from "./scheduler-link.js";
+import { startupExitCode } from "./scheduler-link.js";
 import type { FromWorkerProcess, ToWorkerProcess, WorkerServerOptions } from "./worker-options.js";
 
 import { startWorker } from "./worker-server.js";
 
-/** @param then - called once the message is sent, or immediately if the nanny has disconnected */
-const sendToNanny = (message: FromWorkerProcess, then = () => {}): void => {
-  if (process.connected) process.send?.(message, () => then());
-  else then();
+/** @param onSent - called once the message is sent, or immediately if the nanny has disconnected */
+const sendToNanny = (message: FromWorkerProcess, onSent = () => {}): void => {
+  if (process.connected) process.send?.(message, () => onSent());
+  else onSent();
 };
 
 // Until the worker has started there is nothing to hand over, so leaving just exits.
@@ -48,14 +48,14 @@ async function run(options: Omit<WorkerServerOptions, "scheduler">): Promise<num
     applyStandby();
     const { exitCode, schedulerEnded } = await worker.ended;
     if (schedulerEnded)
-      await new Promise<void>((sent) => sendToNanny({ type: "scheduler-ended" }, sent));
+      await new Promise<void>((resolve) => sendToNanny({ type: "scheduler-ended" }, resolve));
     return exitCode;
   } catch (error) {
     const message = error instanceof Error ? error.message : String(error);
     if (options.tellsLog) {
       sendToNanny({ type: "log", record: { level: "error", name: options.name, message } });
     } else process.stderr.write(`${options.name}: ${message}\n`);
-    return exitCodeOf(error);
+    return startupExitCode(error);
   }
 }
 
@@ -78,7 +78,7 @@ process.once("disconnect", () => {
 process.on("message", (message: ToWorkerProcess) => {
   if (message.type === "ends-for-memory") recordMemoryKill(message.pid);
   else if (message.type === "leave") leave(leaveGraceMs, "SIGTERM");
-  else if (message.type === "finish") leave(Number.POSITIVE_INFINITY, timeLimitWarning);
+  else if (message.type === "finish") leave(Number.POSITIVE_INFINITY, timeLimitSignal);
   else if (message.type === "scheduler") scheduler.resolve(message.address);
   else if (message.type === "standby") {
     isOnStandby = message.isOn;

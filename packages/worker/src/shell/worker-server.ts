@@ -23,7 +23,7 @@ import { Translator } from "../exec/translator.js";
 import { exitCodes, shellLimits } from "../limits.js";
 import { ValueStore } from "../store/value-store.js";
 import * as identity from "./identity.js";
-import { LatestLines, makeLogger } from "./log.js";
+import { makeLogger, RecentLogLines } from "./log.js";
 import { claimWorkFolder } from "./machine.js";
 import { fetchValues, PeerServer, type ProfileRequest } from "./peers.js";
 import { ProcessMemory } from "./process-memory.js";
@@ -97,13 +97,13 @@ class RunningWorker implements WorkerServer {
   readonly #hooks: WorkerHooks;
   readonly #serverId = `Worker-${randomUUID()}`;
   readonly #logger: Logger;
-  readonly #latestLines = new LatestLines();
+  readonly #recentLogLines = new RecentLogLines();
   readonly #pool: RpcPool;
   readonly #memory: ProcessMemory;
   readonly #translator: Translator;
   readonly #replies = new ParkedReplies();
   readonly #connections = new Set<Connection>();
-  #self!: identity.Self;
+  #info!: identity.WorkerInfo;
   #state!: core.WorkerState;
   #loop!: TurnLoop<core.WorkerEvent, core.Outbox>;
   #listener: Listener | undefined;
@@ -115,8 +115,8 @@ class RunningWorker implements WorkerServer {
   #memoryProbe: NodeJS.Timeout | undefined;
   readonly #usage = new UsageMeter();
   /** A Dask scheduler's package versions, which the worker echoes. */
-  #comparedPackages: unknown;
-  #ending = false;
+  #schedulerPackages: unknown;
+  #isShuttingDown = false;
   #isReady = false;
   #signal: JobSignal | null = null;
 
@@ -124,14 +124,16 @@ class RunningWorker implements WorkerServer {
     this.name = options.name;
     this.#options = options;
     this.#hooks = hooks;
-    this.#logger = this.#latestLines.of(makeLogger(options.name, options.logLevel, hooks.onLog));
+    this.#logger = this.#recentLogLines.wrap(
+      makeLogger(options.name, options.logLevel, hooks.onLog),
+    );
     this.#pool = new RpcPool({ security: options.security, allocate: this.#allocate });
     this.#memory = new ProcessMemory(options.memoryLimitBytes, options.nthreads);
     this.#translator = new Translator(options.memoryLimitBytes ?? undefined, this.#logger);
   }
 
   get address(): string {
-    return this.#self.address;
+    return this.#info.address;
   }
 
   leave(graceMs: number, reason: string): void {
@@ -152,10 +154,10 @@ class RunningWorker implements WorkerServer {
   async start(): Promise<void> {
     const workFolder = claimWorkFolder(this.#options.localDirectory, "worker");
     this.#link = this.#makeLink();
-    const listening = await this.#listen();
-    const address = identity.contactAddress(this.#options.contactAddress, listening);
-    this.#self = { options: this.#options, serverId: this.#serverId, address, workFolder };
-    this.#makeRooms();
+    const listenAddress = await this.#listen();
+    const address = identity.contactAddress(this.#options.contactAddress, listenAddress);
+    this.#info = { options: this.#options, serverId: this.#serverId, address, workFolder };
+    this.#createComponents();
     const stop = () => void this.#link.close("the worker was stopped");
     this.#hooks.signal?.addEventListener("abort", stop, { once: true });
     if (this.#hooks.signal?.aborted) stop();
@@ -196,12 +198,12 @@ class RunningWorker implements WorkerServer {
       replies: this.#replies,
       onEvent: this.#post,
       forPython: (values) => this.#translator.forPython(values),
-      offer: (requestId, values) => this.#store.offer("request", requestId, values),
-      identity: () => identity.identityOf(this.#self, this.#link.address),
-      versions: () => identity.workerVersions(this.#comparedPackages),
+      offer: (requestId, values) => this.#store.stage("request", requestId, values),
+      identity: () => identity.buildIdentity(this.#info, this.#link.address),
+      versions: () => identity.workerVersions(this.#schedulerPackages),
       keys: () => core.view.heldKeys(this.#state),
       story: (keys) => core.view.story(this.#state, new Set(keys)),
-      logs: (most) => this.#latestLines.latest(most),
+      logs: (most) => this.#recentLogLines.latest(most),
       profile: (request) => this.#profile(request),
     });
     const handlers = this.#peers.handlers();
@@ -225,21 +227,21 @@ class RunningWorker implements WorkerServer {
     return this.#executors.profile({ startMs, stopMs, functionName });
   }
 
-  #makeRooms(): void {
+  #createComponents(): void {
     const { nthreads, memoryLimitBytes, deathTimeoutMs } = this.#options;
-    const { address, workFolder } = this.#self;
+    const { address, workFolder } = this.#info;
     this.#state = core.newState({
       address: workerAddress(address),
       serverId: this.#serverId,
       nthreads,
       memoryLimitBytes,
-      resources: identity.resourcesOf(this.#options),
+      resources: identity.workerResources(this.#options),
       finishesTasks: this.#options.finishesTasks,
       limits: deathTimeoutMs == null ? {} : { reconnectMs: deathTimeoutMs },
     });
     this.#loop = new TurnLoop({
       step: (events, nowMs) => this.#step(events, nowMs),
-      act: (out, events) => this.#act(out, events),
+      act: (out, events) => this.#applyOutbox(out, events),
       onCrash: (error) => {
         const message = "the worker hit an internal error";
         this.#logger.fatal({ err: error }, `${message} and ends`);
@@ -286,8 +288,8 @@ class RunningWorker implements WorkerServer {
       allocate: this.#allocate,
       deathTimeoutMs: this.#options.deathTimeoutMs ?? null,
       registration: (scheduler) => {
-        this.#comparedPackages = scheduler.packages;
-        return identity.registrationOf(this.#self, this.#state, scheduler);
+        this.#schedulerPackages = scheduler.packages;
+        return identity.buildRegistration(this.#info, this.#state, scheduler);
       },
       onEvent: (event) => this.#onSchedulerEvent(event),
       onRegistered: () => this.#hooks.onRegistered?.(),
@@ -317,7 +319,7 @@ class RunningWorker implements WorkerServer {
   }
 
   /** Carries out an outbox. The store goes first, because executions and messages need its values. */
-  #act(out: core.Outbox, events: readonly core.WorkerEvent[]): void {
+  #applyOutbox(out: core.Outbox, events: readonly core.WorkerEvent[]): void {
     for (const { level, message, fields } of out.log) this.#logger[level](fields ?? {}, message);
     this.#store.apply(out.store);
     this.#executors.apply(out.exec);
@@ -330,12 +332,12 @@ class RunningWorker implements WorkerServer {
       this.#memory.collect();
       this.#executors.collectGarbage();
     }
-    if (out.stuck !== null) this.#endStuck(out.stuck);
+    if (out.stuck !== null) this.#handleStuck(out.stuck);
     if (out.reconnect) this.#link.reconnect();
     if (out.shutdown !== null) void this.#shutDown(out.shutdown);
   }
 
-  #endStuck(message: string): void {
+  #handleStuck(message: string): void {
     if (this.#hooks.onStuck !== undefined) this.#hooks.onStuck(message);
     else {
       this.#logger.error(`${message}; the worker ends`);
@@ -355,41 +357,41 @@ class RunningWorker implements WorkerServer {
     return fetchValues(instruction, {
       pool: this.#pool,
       localAddress: this.address,
-      offer: (fetchId, values) => this.#store.offer("fetch", fetchId, values),
+      offer: (fetchId, values) => this.#store.stage("fetch", fetchId, values),
       onEvent: this.#post,
     });
   }
 
   async #heartbeat(call: core.Outbox["calls"][number]): Promise<void> {
-    const follow = () => void this.#link.followIfMoved();
-    const whileSilent = setInterval(follow, shellLimits.addressCheckMs).unref();
+    const checkAddress = () => void this.#link.reconnectIfMoved();
+    const addressTimer = setInterval(checkAddress, shellLimits.addressCheckMs).unref();
     try {
       const options = { timeoutMs: shellLimits.heartbeatTimeoutMs };
       const calls = this.#executors.calls();
       const request = calls.size === 0 ? call : { ...call, calls };
       const reply = await this.#pool.call(this.#link.address, request, options);
       const fields = reply instanceof Map ? reply : new Map<unknown, unknown>();
-      const seconds = this.#isOnStandby
+      const heartbeatS = this.#isOnStandby
         ? shellLimits.standbyHeartbeatS
         : fields.get("heartbeat-interval");
       const workers = fields.get("workers");
       this.#post({
         type: "heartbeat-answered",
         status: fields.get("status") === "missing" ? "missing" : "OK",
-        heartbeatIntervalMs: typeof seconds === "number" ? seconds * 1000 : undefined,
+        heartbeatIntervalMs: typeof heartbeatS === "number" ? heartbeatS * 1000 : undefined,
         workers: typeof workers === "number" ? workers : undefined,
       });
     } catch (error) {
       if (!isAcmeError(error)) throw error;
       this.#post({ type: "heartbeat-answered", status: "failed" });
     } finally {
-      clearInterval(whileSilent);
+      clearInterval(addressTimer);
     }
   }
 
   async #shutDown({ exitCode, message, schedulerEnded }: WorkerEnd): Promise<void> {
-    if (this.#ending) return;
-    this.#ending = true;
+    if (this.#isShuttingDown) return;
+    this.#isShuttingDown = true;
     clearInterval(this.#memoryProbe);
     this.#replies.rejectAll(message);
     this.#loop?.stop();

@@ -58,7 +58,7 @@ export interface SpillFile {
 
 export class SpillFiles {
   readonly folder: string;
-  #last = 0;
+  #fileCounter = 0;
 
   constructor(folder: string) {
     this.folder = folder;
@@ -66,8 +66,8 @@ export class SpillFiles {
 
   /** @throws SpillError, after deleting any partial file */
   async write(value: StoredValue): Promise<SpillFile> {
-    this.#last += 1;
-    const path = join(this.folder, `${this.#last}.value`);
+    this.#fileCounter += 1;
+    const path = join(this.folder, `${this.#fileCounter}.value`);
     try {
       const frames = encodeMessage([value]);
       const parts = [frameHeader(frames), ...frames];
@@ -119,12 +119,12 @@ function throwUnlessMissing(error: unknown): void {
  * spilling.
  */
 async function openWithRetry(path: string, flags: "r" | "wx"): Promise<number> {
-  const untilMs = performance.now() + storeLimits.openMs;
+  const deadlineMs = performance.now() + storeLimits.openMs;
   for (;;) {
     try {
       return await open(path, flags, 0o600);
     } catch (error) {
-      if (!isOutOfFiles(error) || performance.now() > untilMs) throw error;
+      if (!isOutOfFiles(error) || performance.now() > deadlineMs) throw error;
       await sleep(storeLimits.openRetryMs);
     }
   }
@@ -133,21 +133,21 @@ async function openWithRetry(path: string, flags: "r" | "wx"): Promise<number> {
 /** Writes all parts and returns their size. A nearly full disk accepts a short write, and fails on the next. */
 async function writeParts(descriptor: number, parts: readonly Uint8Array[]): Promise<number> {
   const bytes = parts.reduce((sum, { byteLength }) => sum + byteLength, 0);
-  for (let written = 0; written < bytes; ) {
-    const next = between(parts, written, written + storeLimits.callBytes);
-    written += (await writev(descriptor, next)).bytesWritten;
+  for (let writtenBytes = 0; writtenBytes < bytes; ) {
+    const next = sliceParts(parts, writtenBytes, writtenBytes + storeLimits.callBytes);
+    writtenBytes += (await writev(descriptor, next)).bytesWritten;
   }
   return bytes;
 }
 
 /** Returns views of the range from `start` to `end` in the concatenated parts. */
-function between(parts: readonly Uint8Array[], start: number, end: number): Uint8Array[] {
+function sliceParts(parts: readonly Uint8Array[], start: number, end: number): Uint8Array[] {
   const views: Uint8Array[] = [];
-  let at = 0;
+  let offset = 0;
   for (const part of parts) {
-    const view = part.subarray(Math.max(0, start - at), Math.max(0, end - at));
+    const view = part.subarray(Math.max(0, start - offset), Math.max(0, end - offset));
     if (view.byteLength > 0) views.push(view);
-    at += part.byteLength;
+    offset += part.byteLength;
   }
   return views;
 }
@@ -165,14 +165,14 @@ async function readValue(descriptor: number, bytes: number): Promise<StoredValue
     allocate: (length) => new Uint8Array(new SharedArrayBuffer(length)),
   });
   const chunk = freeChunks.pop() ?? new Uint8Array(storeLimits.chunkBytes);
-  for (let at = 0; at < bytes; ) {
-    const wanted = parser.want()?.subarray(0, storeLimits.callBytes);
-    const target = wanted ?? chunk;
-    const { bytesRead } = await read(descriptor, target, 0, target.byteLength, at);
-    if (bytesRead === 0) throw new Error(`the file has ${at} of its ${bytes} bytes`);
-    if (wanted === undefined) parser.push(chunk.subarray(0, bytesRead));
+  for (let offset = 0; offset < bytes; ) {
+    const frameBuffer = parser.want()?.subarray(0, storeLimits.callBytes);
+    const target = frameBuffer ?? chunk;
+    const { bytesRead } = await read(descriptor, target, 0, target.byteLength, offset);
+    if (bytesRead === 0) throw new Error(`the file has ${offset} of its ${bytes} bytes`);
+    if (frameBuffer === undefined) parser.push(chunk.subarray(0, bytesRead));
     else parser.filled(bytesRead);
-    at += bytesRead;
+    offset += bytesRead;
   }
   freeChunks.push(chunk);
   if (value instanceof Serialized || value instanceof Pickled) return value;

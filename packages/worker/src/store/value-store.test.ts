@@ -45,7 +45,7 @@ function keepResult(key: TaskKey, text: string): void {
 }
 
 it("keeps values from executions, fetches and requests", () => {
-  store.offer("fetch", 1, new Map([[b, value("from a peer")]]));
+  store.stage("fetch", 1, new Map([[b, value("from a peer")]]));
   keepResult(a, "computed");
   store.apply([{ type: "keep", key: b, source: "fetch", id: 1 }]);
   expect(store.get(a)?.nbytes).toBe(8);
@@ -53,7 +53,7 @@ it("keeps values from executions, fetches and requests", () => {
 });
 
 it("discards a staged value once its event has been handled", () => {
-  store.offer("fetch", 7, new Map([[a, value("late")]]));
+  store.stage("fetch", 7, new Map([[a, value("late")]]));
   store.discardStaged("fetch", 7);
   expect(() => store.apply([{ type: "keep", key: a, source: "fetch", id: 7 }])).toThrow(/no value/);
 });

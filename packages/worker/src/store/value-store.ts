@@ -50,7 +50,7 @@ export class ValueStore {
   }
 
   /** Stages values for a later `store` instruction. */
-  offer(source: ValueSource, id: number, values: ReadonlyMap<TaskKey, StoredValue>): void {
+  stage(source: ValueSource, id: number, values: ReadonlyMap<TaskKey, StoredValue>): void {
     this.#staged.set(`${source}:${id}`, values);
   }
 
@@ -78,7 +78,7 @@ export class ValueStore {
     this.#entries.clear();
     this.#staged.clear();
     // A file that is still being written would keep its folder from being removed.
-    for (const queue of [this.#spills, this.#loads, this.#removals]) await queue.done();
+    for (const queue of [this.#spills, this.#loads, this.#removals]) await queue.whenIdle();
     await this.#files.removeFolder().catch(this.#options.onProblem);
   }
 
@@ -175,8 +175,8 @@ export class ValueStore {
 class DiskQueue<Item> {
   readonly #work: (item: Item) => Promise<void>;
   readonly #waiting = new Set<Item>();
-  #lanes = 0;
-  #onDone: (() => void) | undefined;
+  #runnerCount = 0;
+  #onIdle: (() => void) | undefined;
 
   /** @param work - must not reject */
   constructor(work: (item: Item) => Promise<void>) {
@@ -185,24 +185,24 @@ class DiskQueue<Item> {
 
   add(item: Item): void {
     this.#waiting.add(item);
-    if (this.#lanes < storeLimits.filesAtOnce) void this.#runLane();
+    if (this.#runnerCount < storeLimits.filesAtOnce) void this.#drain();
   }
 
   /** Resolves when the queue is idle. Supports only one caller at a time. */
-  done(): Promise<void> {
+  whenIdle(): Promise<void> {
     return new Promise((resolve) => {
-      if (this.#lanes === 0) resolve();
-      else this.#onDone = resolve;
+      if (this.#runnerCount === 0) resolve();
+      else this.#onIdle = resolve;
     });
   }
 
-  async #runLane(): Promise<void> {
-    this.#lanes += 1;
+  async #drain(): Promise<void> {
+    this.#runnerCount += 1;
     for (const item of this.#waiting) {
       this.#waiting.delete(item);
       await this.#work(item);
     }
-    this.#lanes -= 1;
-    if (this.#lanes === 0) this.#onDone?.();
+    this.#runnerCount -= 1;
+    if (this.#runnerCount === 0) this.#onIdle?.();
   }
 }

@@ -3,24 +3,24 @@
 
 import { assertUnowned, type Ownership, OwnerToken, type RunPaths } from "@acme/runs";
 import { RunDetachedError } from "../errors/map-errors.js";
-import { read } from "../status/records.js";
-import { hasEnded, statusOf } from "../status/status.js";
-import { submissionIn } from "../status/submission.js";
+import { readRecord } from "../status/records.js";
+import { getDetachedStatus, hasEnded } from "../status/status.js";
+import { findSubmission } from "../status/submission.js";
 
 /**
- * Claims a run after `refuseLive` has accepted its detached submission. That check comes first, because a
+ * Claims a run after `assertNotLive` has accepted its detached submission. That check comes first, because a
  * claim would keep out the coordinator of a live run. A submission made since then is noticed by its id.
  *
  * @throws RunInUseError, RunDetachedError
  */
-export async function claimIdle(
+export async function claimIdleRun(
   paths: RunPaths,
-  refuseLive: (paths: RunPaths) => Promise<void> = assertNotDetached,
+  assertNotLive: (paths: RunPaths) => Promise<void> = assertNotDetached,
 ): Promise<Ownership> {
-  const checkedId = read(paths, "")?.id;
-  await refuseLive(paths);
+  const checkedId = readRecord(paths, "")?.id;
+  await assertNotLive(paths);
   const owner = await OwnerToken.claim(paths.records);
-  const id = read(paths, "")?.id;
+  const id = readRecord(paths, "")?.id;
   if (id === undefined || id === checkedId) return owner;
   await owner.release();
   throw new RunDetachedError(paths.folder, "waiting");
@@ -28,8 +28,8 @@ export async function claimIdle(
 
 /** @throws RunDetachedError if a detached run is in progress and has no owner */
 async function assertNotDetached(paths: RunPaths): Promise<void> {
-  const submission = submissionIn(paths);
-  const status = submission && (await statusOf(submission));
+  const submission = findSubmission(paths);
+  const status = submission && (await getDetachedStatus(submission));
   if (status === undefined || hasEnded(status)) return;
   // If a coordinator owns the run, name that process.
   await assertUnowned(paths.records);

@@ -5,7 +5,7 @@ import { renameSync } from "node:fs";
 import { basename, join, resolve } from "node:path";
 import { ArgumentError } from "@acme/protocol";
 import {
-  guestIn,
+  guestFunctionName,
   isRunFolderName,
   mainRecords,
   type Ownership,
@@ -21,10 +21,10 @@ import {
   isOutOfSpace,
   namesIn,
   statNow,
-  systemCodeOf,
+  systemErrorCode,
 } from "@acme/runtime/files";
-import { counted, type Frontend } from "@acme/runtime/text";
-import { claimIdle } from "./claim-idle.js";
+import { type Frontend, pluralize } from "@acme/runtime/text";
+import { claimIdleRun } from "./claim-idle.js";
 
 /** Options of {@link cleanup}. */
 export interface CleanupOptions {
@@ -99,30 +99,34 @@ export async function removeOldRunFolders(
   if (olderThanDays === undefined) {
     const count = (await namesIn(resolve("."))).filter(isRunFolderName).length;
     if (count <= storageLimits.runFoldersTold) return [];
-    const others = { shell: "rm -r", sbatch: "rm -r", python: "cleanup_threshold_days" };
+    const optionByFrontend = { shell: "rm -r", sbatch: "rm -r", python: "cleanup_threshold_days" };
     const optionName =
-      frontend && frontend !== "program" ? others[frontend] : "cleanupThresholdDays, or cleanup(),";
+      frontend && frontend !== "program"
+        ? optionByFrontend[frontend]
+        : "cleanupThresholdDays, or cleanup(),";
     return [`${count} run folders ACME_… are here: ${optionName} removes them`];
   }
   const { removed, kept } = await cleanup({ olderThanDays });
   const notes = [];
   if (removed.length > 0)
-    notes.push(`${counted(removed.length, "run folder")} older than ${olderThanDays} days removed`);
+    notes.push(
+      `${pluralize(removed.length, "run folder")} older than ${olderThanDays} days removed`,
+    );
   if (kept.length > 0)
-    notes.push(`${counted(kept.length, "run folder")} kept: in use, or no permission to remove`);
+    notes.push(`${pluralize(kept.length, "run folder")} kept: in use, or no permission to remove`);
   return notes;
 }
 
 /** Returns the paths of each function's run in a run folder. Only their records are of use. */
 function runsIn(folder: string): RunPaths[] {
-  const main = mainRecords(folder);
-  if (!existsNow(main)) return [];
-  const guests = entriesIn(main).flatMap(
-    (entry) => (entry.isDirectory() && guestIn(entry.name)) || [],
+  const mainRecordsPath = mainRecords(folder);
+  if (!existsNow(mainRecordsPath)) return [];
+  const guestNames = entriesIn(mainRecordsPath).flatMap(
+    (entry) => (entry.isDirectory() && guestFunctionName(entry.name)) || [],
   );
   return [
     runPaths(folder, { name: "" }),
-    ...guests.map((name) => runPaths(folder, { name, isGuest: true })),
+    ...guestNames.map((name) => runPaths(folder, { name, isGuest: true })),
   ];
 }
 
@@ -136,7 +140,7 @@ async function removeIfIdle(folder: string, mtimeMs: number): Promise<boolean> {
     const runs = runsIn(folder);
     for (const paths of runs) {
       refuseLinks(paths);
-      const owner = await claimIdle(paths).catch(ignoreDiskFull);
+      const owner = await claimIdleRun(paths).catch(ignoreDiskFull);
       if (owner !== undefined) owners.push(owner);
     }
     if (statNow(folder)?.mtimeMs !== mtimeMs || runsIn(folder).length !== runs.length) return false;
@@ -158,5 +162,5 @@ async function removeIfIdle(folder: string, mtimeMs: number): Promise<boolean> {
  * either. Cleaning up must work on a full disk.
  */
 function ignoreDiskFull(error: unknown): undefined {
-  if (systemCodeOf(error) !== "disk-full" && !isOutOfSpace(error)) throw error;
+  if (systemErrorCode(error) !== "disk-full" && !isOutOfSpace(error)) throw error;
 }

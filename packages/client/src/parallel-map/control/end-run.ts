@@ -26,33 +26,39 @@ import {
   type WhichRun,
 } from "@acme/runs";
 import { standardError } from "@acme/runtime";
-import { cleanUp, isGone, namesIn, systemCodeOf, unlessGone } from "@acme/runtime/files";
+import { cleanUp, ignoreIfGone, isGone, namesIn, systemErrorCode } from "@acme/runtime/files";
 import { detachLimits } from "../core/detach-limits.js";
 import { OtherUsersRunError } from "../errors/map-errors.js";
-import { writeReportOf } from "../results-page/write-report.js";
+import { writeRunReport } from "../results-page/write-report.js";
 import { describeRun, type RunDescription } from "../status/describe-run.js";
 import {
+  coordinatorLogPath,
+  type DetachRequest,
   freeReserve,
-  logOf,
-  progressOf,
-  type Request,
   type RunEnd,
-  read,
   readJson,
+  readProgress,
+  readRecord,
   requestPath,
   type Submission,
-  write,
   writeJson,
+  writeRecord,
 } from "../status/records.js";
-import { otherAuthorOf } from "../status/run-author.js";
-import { type DetachedStatus, hasEnded, jobsOf, movedEnd, statusOf } from "../status/status.js";
-import { submissionIn, type VerifiedSubmission } from "../status/submission.js";
-import { removeAllWaiting, waitingFor } from "../status/waiting-submissions.js";
+import { findOtherAuthor } from "../status/run-author.js";
+import {
+  type DetachedStatus,
+  getDetachedStatus,
+  getRunJobs,
+  hasEnded,
+  movedFolderEnd,
+} from "../status/status.js";
+import { findSubmission, type VerifiedSubmission } from "../status/submission.js";
+import { listWaiting, removeAllWaiting } from "../status/waiting-submissions.js";
 import type { FolderHandle } from "./folder-handle.js";
-import { startWaiting } from "./start-waiting.js";
+import { runWaitingSubmissions } from "./start-waiting.js";
 
 /** Describes the process that is ending a run. */
-interface Ender {
+interface EndingProcess {
   /** The job that this process runs in. That job is not cancelled, since it exits by itself. */
   readonly job?: string | undefined;
   /** Releases the run folder. Set if this process is the owner. */
@@ -65,11 +71,11 @@ interface Ender {
  * end it. Returns undefined if the run should continue.
  */
 export function pendingOutcome(run: Submission): RunEnd | undefined {
-  if (read(run, "")?.id !== run.id) return movedEnd(run.folder);
-  const { ending } = read(run, "-state") ?? {};
+  if (readRecord(run, "")?.id !== run.id) return movedFolderEnd(run.folder);
+  const { ending } = readRecord(run, "-state") ?? {};
   if (ending !== undefined) return ending;
-  if (read(run, "-cancel")) return { state: "cancelled" };
-  const isCancelled = run.outcomeJob !== undefined && jobsOf(run)?.isOutcomeJobCancelled();
+  if (readRecord(run, "-cancel")) return { state: "cancelled" };
+  const isCancelled = run.outcomeJob !== undefined && getRunJobs(run)?.isOutcomeJobCancelled();
   return isCancelled
     ? { state: "cancelled", cause: `its job ${run.outcomeJob} was cancelled` }
     : undefined;
@@ -78,37 +84,43 @@ export function pendingOutcome(run: Submission): RunEnd | undefined {
 /**
  * Cancels the jobs of a run, records its outcome and removes its private files.
  *
- * @param given - must come from `submissionIn` or the private folder, never directly from a run folder
+ * @param submission - must come from `findSubmission` or the private folder, never directly from a run folder
  */
-export async function endRun(given: Submission, end: RunEnd, ender: Ender = {}): Promise<void> {
-  const { job, release, handle } = ender;
-  const cancelled = jobsOf(given)?.cancel(({ name }) => name !== job);
+export async function endRun(
+  submission: Submission,
+  end: RunEnd,
+  endingProcess: EndingProcess = {},
+): Promise<void> {
+  const { job, release, handle } = endingProcess;
+  const cancellation = getRunJobs(submission)?.cancel(({ name }) => name !== job);
   // Some sites do not let compute nodes cancel jobs. Running jobs then exit by themselves, and the
   // supervisor cancels the rest.
-  await (job === undefined ? cancelled : cancelled?.catch((error: Error) => warn(given, error)));
+  await (job === undefined
+    ? cancellation
+    : cancellation?.catch((error: Error) => warn(submission, error)));
   await release?.().catch(() => {});
-  const run = isFolderIntact(given) ? given : handle?.relocatedRun();
+  const run = isFolderIntact(submission) ? submission : handle?.relocatedRun();
   const location = run ?? handle?.recordsLocation;
   // A node may be unable to follow a renamed folder, as on FUSE. The submitting machine may still find it.
-  if (job !== undefined && run === undefined && (await isOwned(given.kept.folder))) return;
+  if (job !== undefined && run === undefined && (await isOwned(submission.kept.folder))) return;
   // A full disk or a command that cannot start must not keep the run from ending.
-  const isOpen = run === undefined || read(run, "-end") === undefined;
-  const report = isOpen
-    ? await conclude(given, run, end).catch((error: Error) => warn(given, error))
+  const hasNoOutcome = run === undefined || readRecord(run, "-end") === undefined;
+  const report = hasNoOutcome
+    ? await finalizeRun(submission, run, end).catch((error: Error) => warn(submission, error))
     : undefined;
   try {
-    if (location !== undefined && read(location, "")?.id === given.id) {
+    if (location !== undefined && readRecord(location, "")?.id === submission.id) {
       await freeReserve(location);
-      await write(location, "-end", end).catch(async (error: unknown) => {
-        if (!report || systemCodeOf(error) !== "disk-full") throw error;
+      await writeRecord(location, "-end", end).catch(async (error: unknown) => {
+        if (!report || systemErrorCode(error) !== "disk-full") throw error;
         // The report used the last free space. Delete it: unlike the outcome, it can be written again
         // later.
         await cleanUp(report);
-        await write(location, "-end", end);
+        await writeRecord(location, "-end", end);
       });
     }
   } finally {
-    await removePrivateFiles(given);
+    await removePrivateFiles(submission);
   }
 }
 
@@ -118,37 +130,39 @@ function warn({ folder }: Submission, { message }: Error): void {
 
 /** False if the folder was moved, deleted or given to another run, or its records are now elsewhere. */
 const isFolderIntact = (run: Submission): boolean =>
-  ![mainRecords(run.folder), run.records].some(isLink) && read(run, "")?.id === run.id;
+  ![mainRecords(run.folder), run.records].some(isLink) && readRecord(run, "")?.id === run.id;
 
 /**
  * Updates the container, writes the report and runs the user's follow-up command.
  *
- * @param found - the run at the current location of its folder, or undefined if the folder is gone
+ * @param locatedRun - the run at the current location of its folder, or undefined if the folder is gone
  * @returns the path of the report, if one was written
  */
-async function conclude(
-  given: Submission,
-  found: Submission | undefined,
+async function finalizeRun(
+  submission: Submission,
+  locatedRun: Submission | undefined,
   end: RunEnd,
 ): Promise<string | undefined> {
-  const request = readJson<Request>(requestPath(given.kept.folder));
+  const request = readJson<DetachRequest>(requestPath(submission.kept.folder));
   let report: string | undefined;
-  if (found !== undefined) {
-    await releaseDead(found.records, read(found, "-state") ?? {});
-    await findRun(found.folder, found)
+  if (locatedRun !== undefined) {
+    await releaseDead(locatedRun.records, readRecord(locatedRun, "-state") ?? {});
+    await findRun(locatedRun.folder, locatedRun)
       .then((stored) => refreshContainer(stored, ({ records }) => OwnerToken.claim(records)))
       .catch(() => {});
     // Write the report first, since the follow-up command may mail it.
     try {
-      report = await writeReportOf(await findRun(found.folder, found), { end });
+      report = await writeRunReport(await findRun(locatedRun.folder, locatedRun), { end });
     } catch (error) {
-      warn(given, error as Error);
+      warn(submission, error as Error);
     }
   }
   // Version 0.2.0 recorded the start of the command in the run folder, as `-then`.
-  if (!request?.thenCommand || (found !== undefined && read(found, "-then"))) return report;
-  const isFirst = await claimThenCommand(given);
-  if (isFirst) await runThen({ ...request, ...found }, end, found !== undefined);
+  if (!request?.thenCommand || (locatedRun !== undefined && readRecord(locatedRun, "-then")))
+    return report;
+  const hasClaimed = await claimThenCommand(submission);
+  if (hasClaimed)
+    await runThenCommand({ ...request, ...locatedRun }, end, locatedRun !== undefined);
   return report;
 }
 
@@ -160,9 +174,9 @@ async function claimThenCommand({ kept }: Submission): Promise<boolean> {
     if (isGone((error as Error).cause)) return false;
     // The command must also run when the disk quota is full, so claim it with a rename, which needs no
     // space.
-    if (systemCodeOf(error) !== "disk-full") throw error;
+    if (systemErrorCode(error) !== "disk-full") throw error;
     const request = requestPath(kept.folder);
-    return (await rename(request, `${request}.ended`).then(() => true, unlessGone)) ?? false;
+    return (await rename(request, `${request}.ended`).then(() => true, ignoreIfGone)) ?? false;
   }
 }
 
@@ -174,10 +188,14 @@ export async function removePrivateFiles({ kept }: Submission): Promise<void> {
   }
 }
 
-async function runThen(run: Request, { state, cause }: RunEnd, hasFolder: boolean): Promise<void> {
+async function runThenCommand(
+  run: DetachRequest,
+  { state, cause }: RunEnd,
+  hasFolder: boolean,
+): Promise<void> {
   const { calls, done, failed, container, advice, warnings } = hasFolder
     ? await describeRun(run.folder, run)
-    : { ...progressOf(run), container: null, advice: null, warnings: [] };
+    : { ...readProgress(run), container: null, advice: null, warnings: [] };
   const env = {
     ...run.env,
     ACME_RUN_FOLDER: run.folder,
@@ -190,7 +208,7 @@ async function runThen(run: Request, { state, cause }: RunEnd, hasFolder: boolea
   const head = `${run.folder}: ${state}, ${done} of ${calls} ${calls === 1 ? "call" : "calls"} done, ${failed} failed`;
   const { O_WRONLY, O_APPEND, O_CREAT, O_NOFOLLOW } = constants;
   const log = await open(
-    hasFolder ? logOf(run) : devNull,
+    hasFolder ? coordinatorLogPath(run) : devNull,
     O_WRONLY | O_APPEND | O_CREAT | O_NOFOLLOW,
   );
   const child = spawn("/bin/sh", ["-c", run.thenCommand as string], {
@@ -198,8 +216,8 @@ async function runThen(run: Request, { state, cause }: RunEnd, hasFolder: boolea
     cwd: [run.cwd, run.folder].find((path) => existsSync(path)) ?? homedir(),
     stdio: ["pipe", log.fd, log.fd],
   });
-  const others = warnings.filter((text) => text !== cause);
-  const summary = [head, cause, ...others.map((text) => `warning: ${text}`), advice];
+  const otherWarnings = warnings.filter((text) => text !== cause);
+  const summary = [head, cause, ...otherWarnings.map((text) => `warning: ${text}`), advice];
   if (child.stdin) give(child.stdin, `${summary.filter(Boolean).join("\n")}\n`);
   const [code, signal] = await once(child, "exit");
   if (code !== 0) await log.write(`acme: ${run.thenCommand} failed with ${signal ?? code}\n`);
@@ -221,8 +239,8 @@ async function runThen(run: Request, { state, cause }: RunEnd, hasFolder: boolea
 export async function cancelRun(dir: RunTarget, which: WhichRun = {}): Promise<RunDescription> {
   const storedRun = await findRun(folderOf(dir), which);
   const { paths } = storedRun;
-  const run = submissionIn(paths);
-  const owner = run === undefined ? otherAuthorOf(storedRun) : run.otherOwner;
+  const run = findSubmission(paths);
+  const owner = run === undefined ? findOtherAuthor(storedRun) : run.otherOwner;
   if (owner !== undefined) {
     throw new OtherUsersRunError(
       paths.folder,
@@ -236,25 +254,26 @@ export async function cancelRun(dir: RunTarget, which: WhichRun = {}): Promise<R
       "is not detached at present: if a process computes it, stop that instead",
     );
   }
-  const waiting = waitingFor(run);
+  const waitingSubmissions = listWaiting(run);
   await removeAllWaiting(run);
-  const jobs = jobsOf(run);
-  for (const { outcomeJob } of waiting) if (outcomeJob) await jobs?.cancelOutcomeJob(outcomeJob);
-  if (read(run, "-end") !== undefined) {
+  const jobs = getRunJobs(run);
+  for (const { outcomeJob } of waitingSubmissions)
+    if (outcomeJob) await jobs?.cancelOutcomeJob(outcomeJob);
+  if (readRecord(run, "-end") !== undefined) {
     await removePrivateFiles(run);
     return describeRun(dir, which);
   }
   refuseLinks(paths);
   // Record the cancellation first, so that no more jobs are submitted and a job that starts now sees it.
-  await write(run, "-cancel", true);
+  await writeRecord(run, "-cancel", true);
   if (run.outcomeJob !== undefined) await jobs?.cancelOutcomeJob(run.outcomeJob);
   await jobs?.list();
-  const isRunning = (await statusOf(run)).state === "running";
+  const isRunning = (await getDetachedStatus(run)).state === "running";
   // Give a running coordinator time to end the run itself, so that all results reach the container.
   const untilMs = performance.now() + (isRunning ? detachLimits.cancelMs : 0);
-  while (!read(run, "-end") && performance.now() < untilMs) await sleep(detachLimits.pollMs);
+  while (!readRecord(run, "-end") && performance.now() < untilMs) await sleep(detachLimits.pollMs);
   await jobs?.cancel(() => true);
-  if (read(run, "-end") === undefined) await endRun(run, { state: "cancelled" });
+  if (readRecord(run, "-end") === undefined) await endRun(run, { state: "cancelled" });
   return describeRun(dir, which);
 }
 
@@ -272,30 +291,31 @@ export async function cancelRun(dir: RunTarget, which: WhichRun = {}): Promise<R
 export async function waitForRun(dir: RunTarget, which: WhichRun = {}): Promise<RunDescription> {
   const { paths } = await findRun(folderOf(dir), which);
   for (; ; await sleep(detachLimits.pollMs)) {
-    const run = submissionIn(paths);
+    const run = findSubmission(paths);
     if (run === undefined) while (await isOwned(paths.records)) await sleep(detachLimits.pollMs);
     else await watchUntilEnd(run);
-    await startWaiting(paths);
+    await runWaitingSubmissions(paths);
     // A waiting submission is removed only after it has replaced the run's records.
-    const isLast = waitingFor(paths).length === 0 && submissionIn(paths)?.id === run?.id;
-    if (isLast) return describeRun(dir, which);
+    const isFinalSubmission =
+      listWaiting(paths).length === 0 && findSubmission(paths)?.id === run?.id;
+    if (isFinalSubmission) return describeRun(dir, which);
   }
 }
 
-export const endOf = ({ state, cause }: DetachedStatus) => ({ state, cause }) as RunEnd;
+export const toRunEnd = ({ state, cause }: DetachedStatus) => ({ state, cause }) as RunEnd;
 
 /** Polls until the run has ended. If the run has died without recording an outcome, records it. */
 async function watchUntilEnd(run: VerifiedSubmission): Promise<void> {
   const { pollMs, queueMs } = detachLimits;
   const startMs = performance.now();
-  for (let askAtMs = 0; !read(run, "-end"); await sleep(pollMs)) {
+  for (let nextQueryMs = 0; !readRecord(run, "-end"); await sleep(pollMs)) {
     const nowMs = performance.now();
-    if (read(run, "")?.id !== run.id) return;
-    if (nowMs < askAtMs) continue;
-    askAtMs = nowMs + Math.min(queueMs, nowMs - startMs);
-    const status = await statusOf(run);
-    if (hasEnded(status) && !read(run, "-end")) return endRun(run, endOf(status));
+    if (readRecord(run, "")?.id !== run.id) return;
+    if (nowMs < nextQueryMs) continue;
+    nextQueryMs = nowMs + Math.min(queueMs, nowMs - startMs);
+    const status = await getDetachedStatus(run);
+    if (hasEnded(status) && !readRecord(run, "-end")) return endRun(run, toRunEnd(status));
   }
   // The process that recorded the outcome may have been killed before it could clean up.
-  if (read(run, "-end") && run.otherOwner === undefined) await removePrivateFiles(run);
+  if (readRecord(run, "-end") && run.otherOwner === undefined) await removePrivateFiles(run);
 }

@@ -2,19 +2,19 @@
 // This needs Linux; on other systems a renamed folder is treated as deleted.
 import { openSync, readlinkSync } from "node:fs";
 import { relative, resolve } from "node:path";
-import { read, type Submission } from "../status/records.js";
+import { readRecord, type Submission } from "../status/records.js";
 
 export class FolderHandle {
   readonly #run: Submission;
   /** A path in `/proc` that resolves to the records folder even after a rename. */
-  readonly #link: string | undefined;
+  readonly #procFdPath: string | undefined;
 
   constructor(run: Submission) {
     this.#run = run;
     try {
-      this.#link = `/proc/self/fd/${openSync(run.records, "r")}`;
+      this.#procFdPath = `/proc/self/fd/${openSync(run.records, "r")}`;
     } catch {
-      this.#link = undefined;
+      this.#procFdPath = undefined;
     }
   }
 
@@ -25,9 +25,9 @@ export class FolderHandle {
   relocatedRun(): Submission | undefined {
     const run = this.#run;
     try {
-      const records = readlinkSync(this.#link ?? "");
+      const records = readlinkSync(this.#procFdPath ?? "");
       const folder = resolve(records, relative(run.records, run.folder));
-      return read({ records }, "")?.id === run.id ? { ...run, folder, records } : undefined;
+      return readRecord({ records }, "")?.id === run.id ? { ...run, folder, records } : undefined;
     } catch {
       return undefined;
     }
@@ -35,6 +35,6 @@ export class FolderHandle {
 
   /** A location at which the outcome can be recorded even if the folder's new path is unknown. */
   get recordsLocation(): Pick<Submission, "records"> | undefined {
-    return this.#link === undefined ? undefined : { records: this.#link };
+    return this.#procFdPath === undefined ? undefined : { records: this.#procFdPath };
   }
 }

@@ -3,7 +3,7 @@ import { spawn } from "node:child_process";
 import { once } from "node:events";
 import { appendFile } from "node:fs/promises";
 import { give } from "@acme/calls";
-import { isMissing, logOf, read, type Submission } from "../status/records.js";
+import { coordinatorLogPath, isMissing, readRecord, type Submission } from "../status/records.js";
 import {
   claimOldestWaiting,
   removeAllWaiting,
@@ -12,18 +12,21 @@ import {
 } from "../status/waiting-submissions.js";
 
 /** Runs their commands, oldest first, until one has submitted the run again. */
-export async function startWaiting(run: Pick<Submission, "records">): Promise<void> {
+export async function runWaitingSubmissions(run: Pick<Submission, "records">): Promise<void> {
   if (isMissing(run.records)) await removeAllWaiting(run);
-  while (read(run, "") === undefined || read(run, "-end") !== undefined) {
-    const next = await claimOldestWaiting(run);
-    if (next === undefined) return;
-    const output = await outputOf(next).catch((error: Error) => `${error.message}\n`);
-    await appendFile(logOf(run), `acme: submitting ${next.text}\n${output}`).catch(() => {});
-    await removeWaiting(run, next);
+  while (readRecord(run, "") === undefined || readRecord(run, "-end") !== undefined) {
+    const submission = await claimOldestWaiting(run);
+    if (submission === undefined) return;
+    const output = await runSubmitCommand(submission).catch((error: Error) => `${error.message}\n`);
+    await appendFile(
+      coordinatorLogPath(run),
+      `acme: submitting ${submission.text}\n${output}`,
+    ).catch(() => {});
+    await removeWaiting(run, submission);
   }
 }
 
-async function outputOf({
+async function runSubmitCommand({
   command,
   input,
   cwd,

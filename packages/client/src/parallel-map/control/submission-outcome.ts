@@ -2,36 +2,36 @@
 // submission has ended.
 import { findRun, type RunPaths } from "@acme/runs";
 import { isAlive } from "../core/run-jobs.js";
-import { earlierEndPath, type RunEnd, read, readJson } from "../status/records.js";
-import { hasEnded, jobsOf, statusOf } from "../status/status.js";
-import { submissionIn } from "../status/submission.js";
-import { addWaiting, type WaitingSubmission, waitingFor } from "../status/waiting-submissions.js";
-import { cancelRun, endOf, endRun, pendingOutcome } from "./end-run.js";
-import { startWaiting } from "./start-waiting.js";
+import { earlierEndPath, type RunEnd, readJson, readRecord } from "../status/records.js";
+import { getDetachedStatus, getRunJobs, hasEnded } from "../status/status.js";
+import { findSubmission } from "../status/submission.js";
+import { addWaiting, listWaiting, type WaitingSubmission } from "../status/waiting-submissions.js";
+import { cancelRun, endRun, pendingOutcome, toRunEnd } from "./end-run.js";
+import { runWaitingSubmissions } from "./start-waiting.js";
 
-const pathsIn = async (folder: string): Promise<RunPaths> => (await findRun(folder, {})).paths;
+const findRunPaths = async (folder: string): Promise<RunPaths> => (await findRun(folder, {})).paths;
 
 /** @internal Whether this user's detached run has not ended, and a submission can wait for it. */
 export async function acceptsWaitingSubmissions(folder: string): Promise<boolean> {
-  const run = submissionIn(await pathsIn(folder));
+  const run = findSubmission(await findRunPaths(folder));
   if (!run?.startsWaiting || run.otherOwner !== undefined) return false;
-  if (hasEnded(await statusOf(run))) return false;
+  if (hasEnded(await getDetachedStatus(run))) return false;
   // That query may be the first to show that the user has just cancelled the run's outcome job.
-  if (pendingOutcome(run)?.state !== "cancelled" || waitingFor(run).length > 0) return true;
+  if (pendingOutcome(run)?.state !== "cancelled" || listWaiting(run).length > 0) return true;
   await cancelRun(folder);
   return false;
 }
 
 /** @internal Lets a submission wait until the run has ended. Its outcome job waits too. */
 export async function submitAfterRun(folder: string, submission: WaitingSubmission): Promise<void> {
-  const paths = await pathsIn(folder);
+  const paths = await findRunPaths(folder);
   await addWaiting(paths, submission);
-  const run = submissionIn(paths);
-  const jobs = run && submission.outcomeJob !== undefined ? jobsOf(run) : undefined;
+  const run = findSubmission(paths);
+  const jobs = run && submission.outcomeJob !== undefined ? getRunJobs(run) : undefined;
   jobs?.addOutcomeJob(submission.outcomeJob as string, { isOwn: false });
   await jobs?.list().catch(() => {});
   // The run may have ended before the submission was stored.
-  await startWaiting(paths);
+  await runWaitingSubmissions(paths);
 }
 
 /** @internal How a submission has ended, or else the names of the jobs that are working for it. */
@@ -40,35 +40,35 @@ export type SubmissionOutcome =
 
 /** @internal Returns the outcome of the submission for which a job stands. Ends the run if it has died. */
 export async function submissionOutcome(folder: string, jobId: string): Promise<SubmissionOutcome> {
-  const paths = await pathsIn(folder);
+  const paths = await findRunPaths(folder);
   const isThisSubmission = ({ outcomeJob }: { readonly outcomeJob?: string | undefined }) =>
     outcomeJob?.split(";")[0] === jobId;
   // A submission moves from the waiting ones to the current one, and then to the earlier ones. So look in
   // that order.
-  const isWaiting = waitingFor(paths).some(isThisSubmission);
-  const run = submissionIn(paths);
+  const isWaiting = listWaiting(paths).some(isThisSubmission);
+  const run = findSubmission(paths);
   const isCurrent = run !== undefined && isThisSubmission(run);
   if (!isWaiting && !isCurrent) {
     const cause = "its submission was refused or cancelled, or the run was replaced";
     return readJson<RunEnd>(earlierEndPath(paths, jobId)) ?? { state: "died", cause };
   }
-  const status = run && (await statusOf(run));
+  const status = run && (await getDetachedStatus(run));
   if (run !== undefined && status !== undefined && !hasEnded(status)) {
     const jobs =
-      (await jobsOf(run)
+      (await getRunJobs(run)
         ?.list()
         .catch(() => undefined)) ?? [];
     return { state: "open", jobs: jobs.filter(isAlive).map(({ name }) => name) };
   }
   // The next submission may have replaced the records in the meantime.
-  if (read(paths, "")?.id !== run?.id) return { state: "open", jobs: [] };
-  if (run && status && read(run, "-end") === undefined) await endRun(run, endOf(status));
-  if (isCurrent && status) return endOf(status);
-  await startWaiting(paths);
+  if (readRecord(paths, "")?.id !== run?.id) return { state: "open", jobs: [] };
+  if (run && status && readRecord(run, "-end") === undefined) await endRun(run, toRunEnd(status));
+  if (isCurrent && status) return toRunEnd(status);
+  await runWaitingSubmissions(paths);
   return { state: "open", jobs: [] };
 }
 
 /** @internal Whether the run has been submitted again since a submission of this outcome job has ended. */
 export async function isJobReused(folder: string, jobId: string): Promise<boolean> {
-  return readJson(earlierEndPath(await pathsIn(folder), jobId)) !== undefined;
+  return readJson(earlierEndPath(await findRunPaths(folder), jobId)) !== undefined;
 }

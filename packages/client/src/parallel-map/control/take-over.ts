@@ -8,17 +8,17 @@ import { isOwned, type Ownership, type RunPaths, releaseDead, releaseUnopened } 
 import { existsNow, namesIn } from "@acme/runtime/files";
 import { OtherUsersRunError, RunDetachedError } from "../errors/map-errors.js";
 import {
-  forgetDetached,
-  pathOf,
-  type Request,
-  read,
+  type DetachRequest,
   readJson,
+  readRecord,
+  recordPath,
+  removeDetachedRecords,
   requestPath,
 } from "../status/records.js";
-import { hasEnded, statusOf } from "../status/status.js";
-import { privateFolders, submissionIn } from "../status/submission.js";
-import { claimIdle } from "./claim-idle.js";
-import { endOf, endRun, removePrivateFiles } from "./end-run.js";
+import { getDetachedStatus, hasEnded } from "../status/status.js";
+import { findSubmission, privateFoldersRoot } from "../status/submission.js";
+import { claimIdleRun } from "./claim-idle.js";
+import { endRun, removePrivateFiles, toRunEnd } from "./end-run.js";
 
 /**
  * Makes this process the owner of a new or idle run, and cleans up after detached runs that have ended.
@@ -27,54 +27,54 @@ import { endOf, endRun, removePrivateFiles } from "./end-run.js";
  */
 export async function takeOverRun(paths: RunPaths): Promise<Ownership> {
   await mkdir(paths.records, { recursive: true });
-  const owner = await claimIdle(paths, endDetached);
-  const id = read(paths, "")?.id;
+  const owner = await claimIdleRun(paths, endDeadDetachedRun);
+  const id = readRecord(paths, "")?.id;
   try {
-    if (existsNow(pathOf(paths, ""))) await forgetDetached(owner, paths);
+    if (existsNow(recordPath(paths, ""))) await removeDetachedRecords(owner, paths);
   } catch (error) {
     await releaseUnopened(owner, paths);
     throw error;
   }
-  for (const name of await namesIn(privateFolders()).catch(() => [])) {
+  for (const name of await namesIn(privateFoldersRoot()).catch(() => [])) {
     // A problem with another run must not stop this run.
-    await endIfAbandoned(join(privateFolders(), name), id).catch(() => {});
+    await endIfAbandoned(join(privateFoldersRoot(), name), id).catch(() => {});
   }
   return owner;
 }
 
 /** Finishes the folder's detached run if it has died. @throws RunDetachedError, OtherUsersRunError if it is alive */
-async function endDetached(paths: RunPaths): Promise<void> {
-  const run = submissionIn(paths);
+async function endDeadDetachedRun(paths: RunPaths): Promise<void> {
+  const run = findSubmission(paths);
   if (run === undefined) return;
-  const status = await statusOf(run);
+  const status = await getDetachedStatus(run);
   if (!hasEnded(status) && run.otherOwner !== undefined) {
     const advice = "it is detached and has not ended; ask them to cancel it, or resume a copy";
     throw new OtherUsersRunError(run.folder, run.otherOwner, advice);
   }
   if (!hasEnded(status)) throw new RunDetachedError(run.folder, status.state);
   // Cancel the jobs of a dead run, since its workers may still be running calls with the old code.
-  if (read(run, "-end") === undefined) await endRun(run, endOf(status));
+  if (readRecord(run, "-end") === undefined) await endRun(run, toRunEnd(status));
   else if (run.otherOwner === undefined) await removePrivateFiles(run);
-  await releaseDead(run.records, read(run, "-state") ?? {});
+  await releaseDead(run.records, readRecord(run, "-state") ?? {});
 }
 
 /**
  * Ends a dead run that no command can reach any more, because its folder was moved, deleted or reused.
  *
- * @param idHere - the id of the run that was recorded in the folder being opened
+ * @param openedRunId - the id of the run that was recorded in the folder being opened
  */
-async function endIfAbandoned(folder: string, idHere: string | undefined): Promise<void> {
-  const request = readJson<Request>(requestPath(folder));
+async function endIfAbandoned(folder: string, openedRunId: string | undefined): Promise<void> {
+  const request = readJson<DetachRequest>(requestPath(folder));
   // Machines that share a home folder need not see the same run folders and queues.
-  if (request === undefined || (request.host !== hostname() && request.id !== idHere)) return;
+  if (request === undefined || (request.host !== hostname() && request.id !== openedRunId)) return;
   const run = { ...request, kept: { name: request.kept.name, folder } };
-  if (read(run, "")?.id === run.id) {
-    if (read(run, "-end") !== undefined) await removePrivateFiles(run);
+  if (readRecord(run, "")?.id === run.id) {
+    if (readRecord(run, "-end") !== undefined) await removePrivateFiles(run);
     return;
   }
   // The run's supervisor is alive and will end the run itself.
   if (await isOwned(folder)) return;
   // Ignore the records at the run's former path, which may now belong to another run.
-  const status = await statusOf({ ...run, records: folder });
-  if (hasEnded(status)) await endRun(run, endOf(status));
+  const status = await getDetachedStatus({ ...run, records: folder });
+  if (hasEnded(status)) await endRun(run, toRunEnd(status));
 }

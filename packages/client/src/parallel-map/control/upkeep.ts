@@ -1,7 +1,6 @@
 // The public functions that update, consolidate and tidy a run's container (the HDF5 file with all
 // results).
 import {
-  asOwner,
   consolidateRun,
   dropObjects,
   findRun,
@@ -10,10 +9,11 @@ import {
   refreshContainer,
   tidyRun,
   type WhichRun,
+  withOwnership,
 } from "@acme/runs";
 import { RunDetachedError } from "../errors/map-errors.js";
 import { storedObjectFiles } from "../rerun/stored-code.js";
-import { claimIdle } from "./claim-idle.js";
+import { claimIdleRun } from "./claim-idle.js";
 
 /**
  * Brings the container up to date after a run was killed by `kill -9` or a power loss, which leaves its `completed`
@@ -29,7 +29,7 @@ import { claimIdle } from "./claim-idle.js";
  */
 export async function updateContainer(target: RunTarget, which: WhichRun = {}): Promise<boolean> {
   const storedRun = await findRun(folderOf(target), which);
-  return refreshContainer(storedRun, claimIdle).catch((error: unknown) => {
+  return refreshContainer(storedRun, claimIdleRun).catch((error: unknown) => {
     if (error instanceof RunDetachedError) return false;
     throw error;
   });
@@ -51,7 +51,7 @@ export async function updateContainer(target: RunTarget, which: WhichRun = {}): 
  */
 export async function consolidate(target: RunTarget, which: WhichRun = {}): Promise<string> {
   const storedRun = await findRun(folderOf(target), which);
-  await consolidateRun(storedRun, claimIdle);
+  await consolidateRun(storedRun, claimIdleRun);
   return storedRun.paths.container;
 }
 
@@ -73,12 +73,17 @@ export async function tidy(
   target: RunTarget,
   which: WhichRun = {},
 ): Promise<{ readonly container: string; readonly removed: number }> {
-  return asOwner(await findRun(folderOf(target), which), claimIdle, async (state, owner) => {
-    const { paths } = state.storedRun;
-    const removed = await tidyRun(state, owner);
-    // Remove unused object files, which a rejected map may have left behind.
-    const needed = await storedObjectFiles(state.storedRun);
-    const objects = needed === undefined ? 0 : await dropObjects(owner, paths, needed);
-    return { container: paths.container, removed: removed + objects };
-  });
+  return withOwnership(
+    await findRun(folderOf(target), which),
+    claimIdleRun,
+    async (state, owner) => {
+      const { paths } = state.storedRun;
+      const removed = await tidyRun(state, owner);
+      // Remove unused object files, which a rejected map may have left behind.
+      const usedObjectFiles = await storedObjectFiles(state.storedRun);
+      const removedObjectCount =
+        usedObjectFiles === undefined ? 0 : await dropObjects(owner, paths, usedObjectFiles);
+      return { container: paths.container, removed: removed + removedObjectCount };
+    },
+  );
 }

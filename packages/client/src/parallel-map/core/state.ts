@@ -190,11 +190,11 @@ export interface RetryRules {
 }
 
 /** Errors that are not retried, because the function would return the same invalid result. */
-const finalCodes: ReadonlySet<string> = new Set(["RESULT_SHAPE", "RESULT_VALUE"]);
+const nonRetryableCodes: ReadonlySet<string> = new Set(["RESULT_SHAPE", "RESULT_VALUE"]);
 
 /** Whether a retry could succeed after an error with this code. */
-export const mayEndOtherwise = (code: string | null): boolean =>
-  code === null || !finalCodes.has(code);
+export const isRetryable = (code: string | null): boolean =>
+  code === null || !nonRetryableCodes.has(code);
 
 /**
  * Whether the process may have run out of memory. A nanny or executor reports this explicitly, but the
@@ -204,12 +204,12 @@ export const mayBeOutOfMemory = (death: Death | null): boolean =>
   death === "memory" || death === "killed" || death === "gone";
 
 /** Returns the delay before retrying the given failed attempt. Attempts are numbered from 1. */
-export function backoffAfter(attempt: number, rules: RetryRules): number {
+export function retryDelayMs(attempt: number, rules: RetryRules): number {
   return Math.min(rules.backoffMaxMs, rules.backoffMs * rules.backoffFactor ** (attempt - 1));
 }
 
 /** A queue is compacted when its consumed entries outnumber both this value and its remaining entries. */
-const slack = 1_024;
+const compactionThreshold = 1_024;
 
 export class Queue<T> {
   #items: T[] = [];
@@ -230,13 +230,13 @@ export class Queue<T> {
 
   /** Removes and returns up to `count` items from the front. */
   take(count: number): T[] {
-    const taken = this.#items.slice(this.#head, this.#head + count);
-    this.#head += taken.length;
-    if (this.#head > slack && this.#head > this.length) {
+    const items = this.#items.slice(this.#head, this.#head + count);
+    this.#head += items.length;
+    if (this.#head > compactionThreshold && this.#head > this.length) {
       this.#items = this.#items.slice(this.#head);
       this.#head = 0;
     }
-    return taken;
+    return items;
   }
 
   clear(): void {
@@ -261,7 +261,7 @@ export interface RetryState {
   grown: number;
 }
 
-export const newTried = (): RetryState => ({
+export const newRetryState = (): RetryState => ({
   attempts: 0,
   memoryBytes: null,
   forgotten: 0,
@@ -316,7 +316,13 @@ export class MapState {
 }
 
 /** Counts the calls that have been read from the source and have no outcome yet. */
-export const openCalls = ({ waiting, neverBatch, returned, delayed, sent }: MapState): number =>
+export const countOpenCalls = ({
+  waiting,
+  neverBatch,
+  returned,
+  delayed,
+  sent,
+}: MapState): number =>
   waiting.length + neverBatch.length + returned.length + delayed.length + sent;
 
 export interface Turn {
@@ -327,22 +333,25 @@ export interface Turn {
 
 /** Checks the invariants of the state, and throws an error that describes the first violation. */
 export function validate(state: MapState): void {
-  const sent = [...state.tasks.values()].flatMap(({ indexes }) => indexes);
+  const sentIndexes = [...state.tasks.values()].flatMap(({ indexes }) => indexes);
   const copiedBytes = [...state.tasks.values()].reduce((sum, task) => sum + task.copiedBytes, 0);
   const heldBytes = [...state.sizes.values()].reduce((sum, size) => sum + size.newBytes, 0);
   check(copiedBytes === state.copiedBytes && heldBytes === state.heldBytes, "bytes are miscounted");
-  check(sent.length === state.sent, `${state.sent} calls are counted as sent, not ${sent.length}`);
-  const open = openCalls(state);
-  const seen = new Set([...sent, ...state.delayed.map(({ index }) => index)]);
-  check(seen.size === sent.length + state.delayed.length, "a call is in two places");
-  check(Math.max(state.retries.size, state.sizes.size) <= open, "an ended call is remembered");
+  check(
+    sentIndexes.length === state.sent,
+    `${state.sent} calls are counted as sent, not ${sentIndexes.length}`,
+  );
+  const openCount = countOpenCalls(state);
+  const seen = new Set([...sentIndexes, ...state.delayed.map(({ index }) => index)]);
+  check(seen.size === sentIndexes.length + state.delayed.length, "a call is in two places");
+  check(Math.max(state.retries.size, state.sizes.size) <= openCount, "an ended call is remembered");
   check(state.pulled >= 0, "more calls came than were pulled");
   check(state.unconsumed >= 0, "more outcomes were taken than there are");
   const isSorted = state.delayed.every(({ atMs }, i) => (state.delayed[i - 1]?.atMs ?? 0) <= atMs);
   check(isSorted, "the delayed calls are out of order");
-  if (state.end !== null) check(open === 0, `it ended with ${open} calls open`);
+  if (state.end !== null) check(openCount === 0, `it ended with ${openCount} calls open`);
 }
 
-function check(isTrue: boolean, problem: string): void {
-  if (!isTrue) throw new Error(`the state of a map is inconsistent: ${problem}`);
+function check(condition: boolean, problem: string): void {
+  if (!condition) throw new Error(`the state of a map is inconsistent: ${problem}`);
 }

@@ -12,24 +12,24 @@
 import { assertNever } from "@acme/protocol";
 import { mapCoreLimits } from "./limits.js";
 import {
-  backoffAfter,
   type CallBatch,
   type CallEnd,
+  countOpenCalls,
   type Fault,
+  isRetryable,
   type LargeValue,
   type MapEnd,
   type MapEvent,
   type MapOutbox,
   type MapState,
   mayBeOutOfMemory,
-  mayEndOtherwise,
-  newTried,
+  newRetryState,
   noRemainingTasks,
   type OpenTask,
-  openCalls,
   type Queue,
   type RemainingTasks,
   type RetryState,
+  retryDelayMs,
   type StoredOutcome,
   type TaskId,
   type Turn,
@@ -50,7 +50,7 @@ export function step(
   const turn: Turn = { state, nowMs, out };
   for (const event of events) if (state.end === null) apply(turn, event);
   if (state.end !== null) return;
-  if (state.sourceEnded && openCalls(state) === 0) {
+  if (state.sourceEnded && countOpenCalls(state) === 0) {
     state.end = "complete";
     out.end = "complete";
     return;
@@ -67,7 +67,7 @@ function apply(turn: Turn, event: MapEvent): void {
       state.waiting.push(event.indexes);
       for (const { index, attempts, size } of event.grown ?? []) {
         state.arrived += 1;
-        state.retries.set(index, { ...newTried(), attempts, grown: attempts, size });
+        state.retries.set(index, { ...newRetryState(), attempts, grown: attempts, size });
         state.neverBatch.push([index]);
       }
       for (const [index, size] of event.sizes ?? []) {
@@ -89,13 +89,13 @@ function apply(turn: Turn, event: MapEvent): void {
       state.bytesPerCall = event.bytesPerCall;
       return;
     case "task-ended":
-      taskEnded(turn, event.taskId, event.ends);
+      onTaskEnded(turn, event.taskId, event.ends);
       return;
     case "task-failed":
-      taskFailed(turn, event.taskId, event.fault);
+      onTaskFailed(turn, event.taskId, event.fault);
       return;
     case "task-forgotten":
-      taskForgotten(turn, event.taskId, event.fault);
+      onTaskForgotten(turn, event.taskId, event.fault);
       return;
     case "killed":
       onKilled(turn, event);
@@ -124,20 +124,20 @@ function onStoredOutcomes(
 }
 
 /** Handles the results of a task, and requeues the calls that it did not start. */
-function taskEnded(turn: Turn, taskId: TaskId, ends: readonly CallEnd[]): void {
+function onTaskEnded(turn: Turn, taskId: TaskId, ends: readonly CallEnd[]): void {
   const indexes = turn.state.tasks.get(taskId)?.indexes ?? [];
   if (!forgetTask(turn.state, taskId)) return;
   turn.state.returned.push(indexes.slice(ends.length));
   for (const end of ends) {
     if (turn.state.end !== null) return;
-    remember(turn.state, end.durationMs);
-    if (end.ok) done(turn, end.index, end.payload);
+    recordDuration(turn.state, end.durationMs);
+    if (end.ok) onSucceeded(turn, end.index, end.payload);
     else onFailed(turn, end.index, end.fault);
   }
 }
 
 /** Handles a task that failed as a whole. A batch is resent as single calls to find the faulty call. */
-function taskFailed(turn: Turn, taskId: TaskId, fault: Fault): void {
+function onTaskFailed(turn: Turn, taskId: TaskId, fault: Fault): void {
   const indexes = turn.state.tasks.get(taskId)?.indexes ?? [];
   if (!forgetTask(turn.state, taskId)) return;
   if (indexes.length > 1) turn.state.neverBatch.push(indexes);
@@ -148,18 +148,18 @@ function taskFailed(turn: Turn, taskId: TaskId, fault: Fault): void {
  * Resends the calls of a lost task without using up retries. This is limited, since a call may crash every
  * scheduler or outlast every job.
  */
-function taskForgotten(turn: Turn, taskId: TaskId, fault: Fault): void {
+function onTaskForgotten(turn: Turn, taskId: TaskId, fault: Fault): void {
   const { state } = turn;
   const indexes = state.tasks.get(taskId)?.indexes ?? [];
   if (!forgetTask(state, taskId)) return;
   for (const index of indexes) {
     if (state.end !== null) return;
-    const tried = state.retries.get(index) ?? newTried();
-    tried.forgotten += 1;
-    state.retries.set(index, tried);
-    if (tried.forgotten > mapCoreLimits.forgottenTimes) onFailed(turn, index, fault);
+    const retry = state.retries.get(index) ?? newRetryState();
+    retry.forgotten += 1;
+    state.retries.set(index, retry);
+    if (retry.forgotten > mapCoreLimits.forgottenTimes) onFailed(turn, index, fault);
     else
-      (tried.attempts === 0 && tried.forgotten === 1 ? state.waiting : state.neverBatch).push([
+      (retry.attempts === 0 && retry.forgotten === 1 ? state.waiting : state.neverBatch).push([
         index,
       ]);
   }
@@ -174,7 +174,7 @@ function onKilled(turn: Turn, { index, size, fault }: Extract<MapEvent, { type: 
   const [taskId] = [...state.tasks].find(([, { indexes }]) => indexes[0] === index) ?? [];
   if (taskId === undefined || state.retries.get(index)?.size !== size) return;
   out.cancel.push(taskId);
-  taskFailed(turn, taskId, fault);
+  onTaskFailed(turn, taskId, fault);
 }
 
 function forgetTask(state: MapState, taskId: TaskId): boolean {
@@ -186,60 +186,65 @@ function forgetTask(state: MapState, taskId: TaskId): boolean {
   return true;
 }
 
-function remember(state: MapState, durationMs: number): void {
+function recordDuration(state: MapState, durationMs: number): void {
   state.durations[state.finishedAttempts % mapCoreLimits.durations] = durationMs;
   state.finishedAttempts += 1;
 }
 
-function callEnded(state: MapState, index: number): void {
+function releaseCall(state: MapState, index: number): void {
   state.retries.delete(index);
   state.heldBytes -= state.sizes.get(index)?.newBytes ?? 0;
   state.sizes.delete(index);
   state.unconsumed += 1;
 }
 
-function done({ state, out }: Turn, index: number, payload: unknown): void {
+function onSucceeded({ state, out }: Turn, index: number, payload: unknown): void {
   const attempts = (state.retries.get(index)?.attempts ?? 0) + 1;
-  callEnded(state, index);
+  releaseCall(state, index);
   out.outcomes.push({ index, status: "done", attempts, payload });
 }
 
 function onFailed(turn: Turn, index: number, fault: Fault): void {
   const { state, out, nowMs } = turn;
   const { retries, onError } = state.rules;
-  const tried = state.retries.get(index) ?? newTried();
-  tried.attempts += 1;
+  const retry = state.retries.get(index) ?? newRetryState();
+  retry.attempts += 1;
   const { payload, larger } = fault;
   if (larger !== undefined) {
-    state.retries.set(index, { ...tried, size: larger, grown: tried.grown + 1, forgotten: 0 });
+    state.retries.set(index, {
+      ...retry,
+      size: larger,
+      grown: retry.grown + 1,
+      forgotten: 0,
+    });
     state.neverBatch.push([index]);
-    out.retries.push({ index, attempt: tried.attempts, afterMs: 0, payload, larger });
+    out.retries.push({ index, attempt: retry.attempts, afterMs: 0, payload, larger });
     return;
   }
-  if (mayEndOtherwise(fault.code) && tried.attempts - tried.grown <= retries.max) {
-    const afterMs = backoffAfter(tried.attempts - tried.grown, retries);
-    raiseMemory(state, tried, fault);
-    state.retries.set(index, tried);
-    delay(state, index, nowMs + afterMs);
-    out.retries.push({ index, attempt: tried.attempts, afterMs, payload });
+  if (isRetryable(fault.code) && retry.attempts - retry.grown <= retries.max) {
+    const afterMs = retryDelayMs(retry.attempts - retry.grown, retries);
+    raiseMemory(state, retry, fault);
+    state.retries.set(index, retry);
+    scheduleRetry(state, index, nowMs + afterMs);
+    out.retries.push({ index, attempt: retry.attempts, afterMs, payload });
     return;
   }
-  callEnded(state, index);
-  out.outcomes.push({ index, status: "failed", attempts: tried.attempts, payload });
+  releaseCall(state, index);
+  out.outcomes.push({ index, status: "failed", attempts: retry.attempts, payload });
   if (onError === "fail-fast") stop(turn, "failed");
 }
 
 /** Raises a call's memory request, but not above the largest worker, or the call would wait forever. */
-function raiseMemory({ rules }: MapState, tried: RetryState, { death, memory }: Fault): void {
+function raiseMemory({ rules }: MapState, retry: RetryState, { death, memory }: Fault): void {
   if (memory === null || !mayBeOutOfMemory(death)) return;
   const { workerBytes, largestBytes } = memory;
-  const hadBytes = Math.max(tried.memoryBytes ?? rules.memoryBytes ?? 0, workerBytes);
-  const wantedBytes = Math.ceil(hadBytes * rules.retries.memoryFactor);
+  const previousBytes = Math.max(retry.memoryBytes ?? rules.memoryBytes ?? 0, workerBytes);
+  const wantedBytes = Math.ceil(previousBytes * rules.retries.memoryFactor);
   const bytes = Math.min(wantedBytes, Math.max(largestBytes, rules.memoryBytes ?? 0));
-  if (bytes > 0) tried.memoryBytes = bytes;
+  if (bytes > 0) retry.memoryBytes = bytes;
 }
 
-function delay(state: MapState, index: number, atMs: number): void {
+function scheduleRetry(state: MapState, index: number, atMs: number): void {
   const { delayed } = state;
   // Search from the end, since later failures are usually retried later.
   let at = delayed.length;
@@ -276,12 +281,12 @@ function sendAndPull(turn: Turn): void {
     sendWaiting(turn);
   }
   const reportAtMs = reportRemaining(turn);
-  const wakes = reportAtMs === null ? [] : [reportAtMs];
+  const wakeTimesMs = reportAtMs === null ? [] : [reportAtMs];
   const [next] = state.delayed;
-  if (next !== undefined) wakes.push(next.atMs);
-  if (state.waiting.length > 0 && isPilot(turn)) wakes.push(state.pilotUntilMs as number);
-  out.wakeAtMs = wakes.length === 0 ? null : Math.min(...wakes);
-  out.pull = pullable(state);
+  if (next !== undefined) wakeTimesMs.push(next.atMs);
+  if (state.waiting.length > 0 && isPilot(turn)) wakeTimesMs.push(state.pilotUntilMs as number);
+  out.wakeAtMs = wakeTimesMs.length === 0 ? null : Math.min(...wakeTimesMs);
+  out.pull = pullCount(state);
   state.pulled += out.pull;
 }
 
@@ -293,27 +298,27 @@ function sendAndPull(turn: Turn): void {
  */
 function reportRemaining(turn: Turn): number | null {
   const { state, out, nowMs } = turn;
-  const waiting = state.waiting.length + state.neverBatch.length + state.returned.length;
-  if (waiting + unread(state) === 0) {
+  const waitingCount = state.waiting.length + state.neverBatch.length + state.returned.length;
+  if (waitingCount + countUnread(state) === 0) {
     if (state.reportAtMs !== null) out.remaining = noRemainingTasks;
     state.reportAtMs = null;
     return null;
   }
   // More workers are of no use to a map that waits for its inputs, or for the loop that takes its results.
   const waitsForProgram =
-    (waiting === 0 && state.pulled > 0) || state.unconsumed > inFlight(state) / 2;
+    (waitingCount === 0 && state.pulled > 0) || state.unconsumed > inFlightLimit(state) / 2;
   if (waitsForProgram || state.sent === 0) return null;
   if (isPilot(turn)) return state.pilotUntilMs;
   state.reportAtMs ??= nowMs + mapCoreLimits.remainingMs;
   if (nowMs >= state.reportAtMs) {
-    out.remaining = remainingTasks(state, state.sent + waiting + unread(state));
+    out.remaining = remainingTasks(state, state.sent + waitingCount + countUnread(state));
     state.reportAtMs = nowMs + mapCoreLimits.remainingMs;
   }
   return state.reportAtMs;
 }
 
 /** Counts the unread calls. Inputs of unknown length are assumed to be half read. */
-function unread({ sourceEnded, total, arrived }: MapState): number {
+function countUnread({ sourceEnded, total, arrived }: MapState): number {
   if (sourceEnded) return 0;
   return Number.isFinite(total) ? Math.max(0, total - arrived) : arrived;
 }
@@ -321,14 +326,16 @@ function unread({ sourceEnded, total, arrived }: MapState): number {
 function remainingTasks(state: MapState, calls: number): RemainingTasks {
   const { tasksPerSlot, taskMs } = mapCoreLimits;
   const typicalMs = typicalDuration(state);
-  const atOnce = Math.min(calls, inFlight(state));
+  const concurrency = Math.min(calls, inFlightLimit(state));
   // Short calls are queued many per slot, so they keep fewer slots busy than their number suggests.
-  const slots = isSmall(typicalMs) ? (atOnce * typicalMs) / (tasksPerSlot * taskMs) : atOnce;
+  const slots = isShortCall(typicalMs)
+    ? (concurrency * typicalMs) / (tasksPerSlot * taskMs)
+    : concurrency;
   // Until a call has finished, its duration is a guess. Count only the calls that can be in flight at once,
   // so that a wrong guess is not multiplied by a million calls.
-  const counted = typicalMs === null ? atOnce : calls;
+  const estimatedCalls = typicalMs === null ? concurrency : calls;
   return {
-    tasks: Math.ceil(counted * (state.tasks.size / state.sent)),
+    tasks: Math.ceil(estimatedCalls * (state.tasks.size / state.sent)),
     slots: Math.ceil(Math.min(slots, state.rules.parallelism ?? slots)),
   };
 }
@@ -345,7 +352,10 @@ function wakeDelayed({ state, nowMs }: Turn): void {
 function resendReturned(turn: Turn): void {
   const { state } = turn;
   const { returned } = state;
-  const perTask = Math.min(callsPerTask(state), Math.ceil(returned.length / 2 / slotsFor(state)));
+  const perTask = Math.min(
+    callsPerTask(state),
+    Math.ceil(returned.length / 2 / usableSlots(state)),
+  );
   while (returned.length > 0 && canSendTask(state)) send(turn, returned, perTask);
 }
 
@@ -353,7 +363,7 @@ function sendWaiting(turn: Turn): void {
   const { state } = turn;
   const perTask = callsPerTask(state);
   for (
-    let tasks = sendable(turn);
+    let tasks = sendableTaskCount(turn);
     tasks > 0 && state.waiting.length > 0 && canSendTask(state);
     tasks--
   ) {
@@ -361,38 +371,38 @@ function sendWaiting(turn: Turn): void {
   }
 }
 
-/** Takes up to `most` calls from a queue. The large values of calls after the first are limited to `taskBytes`. */
-function takeCalls({ sizes }: MapState, queue: Queue<number>, most: number): OpenTask {
-  if (sizes.size === 0) return { indexes: queue.take(most), copiedBytes: 0 };
+/** Takes up to `maxCalls` calls from a queue. The large values of calls after the first are limited to `taskBytes`. */
+function takeCalls({ sizes }: MapState, queue: Queue<number>, maxCalls: number): OpenTask {
+  if (sizes.size === 0) return { indexes: queue.take(maxCalls), copiedBytes: 0 };
   const inTask = new Set<LargeValue>();
   let addedBytes = 0;
-  let calls = 0;
-  for (; calls < Math.min(most, queue.length); calls++) {
-    const values = sizes.get(queue.at(calls) as number)?.values ?? [];
+  let callCount = 0;
+  for (; callCount < Math.min(maxCalls, queue.length); callCount++) {
+    const values = sizes.get(queue.at(callCount) as number)?.values ?? [];
     const added = values.filter((value) => !inTask.has(value));
-    if (calls > 0) addedBytes += added.reduce((sum, { bytes }) => sum + bytes, 0);
+    if (callCount > 0) addedBytes += added.reduce((sum, { bytes }) => sum + bytes, 0);
     if (addedBytes > mapCoreLimits.taskBytes) break;
     for (const value of added) inTask.add(value);
   }
   const copiedBytes = [...inTask].reduce((sum, value) => sum + value.bytes - value.bufferBytes, 0);
-  return { indexes: queue.take(calls), copiedBytes };
+  return { indexes: queue.take(callCount), copiedBytes };
 }
 
 /** Sends the first calls of a queue as one task. */
-function send({ state, out }: Turn, queue: Queue<number>, most: number): void {
-  const task = takeCalls(state, queue, most);
+function send({ state, out }: Turn, queue: Queue<number>, maxCalls: number): void {
+  const task = takeCalls(state, queue, maxCalls);
   const { indexes } = task;
   const taskId = ++state.lastTaskId;
   state.tasks.set(taskId, task);
   state.copiedBytes += task.copiedBytes;
   state.sent += indexes.length;
-  const tried = state.retries.get(indexes[0] as number);
+  const retry = state.retries.get(indexes[0] as number);
   const batch: CallBatch = {
     taskId,
     indexes,
-    attempt: (tried?.attempts ?? 0) + 1,
-    memoryBytes: tried?.memoryBytes ?? null,
-    ...(tried?.size && { size: tried.size }),
+    attempt: (retry?.attempts ?? 0) + 1,
+    memoryBytes: retry?.memoryBytes ?? null,
+    ...(retry?.size && { size: retry.size }),
   };
   out.send.push(batch);
 }
@@ -401,11 +411,11 @@ function send({ state, out }: Turn, queue: Queue<number>, most: number): void {
 function isPilot({ state, nowMs }: Turn): boolean {
   if (nowMs >= (state.pilotUntilMs ?? Number.POSITIVE_INFINITY)) return false;
   const { pilotEnds, pilotCallsPerSlot } = mapCoreLimits;
-  return state.finishedAttempts < Math.max(pilotEnds, pilotCallsPerSlot * slotsFor(state));
+  return state.finishedAttempts < Math.max(pilotEnds, pilotCallsPerSlot * usableSlots(state));
 }
 
 /** Returns the number of slots that this map may use at once. */
-const slotsFor = ({ slots, rules }: MapState): number =>
+const usableSlots = ({ slots, rules }: MapState): number =>
   Math.min(slots, rules.parallelism ?? slots);
 
 /** Whether `parallelism` and the memory limit allow another task. */
@@ -419,26 +429,26 @@ function canSendTask(state: MapState): boolean {
 const isSaturated = (state: MapState, count: number, bytes: number): boolean =>
   state.rules.maxInFlight === null &&
   bytes >= mapCoreLimits.inFlightBytes &&
-  count >= mapCoreLimits.largePerSlot * slotsFor(state);
+  count >= mapCoreLimits.largePerSlot * usableSlots(state);
 
 /** Returns how many tasks may be sent from `waiting` now. */
-function sendable(turn: Turn): number {
+function sendableTaskCount(turn: Turn): number {
   const { state } = turn;
   const { pilotCalls, tasksPerSlot, tasksAtLeast } = mapCoreLimits;
   if (isPilot(turn)) {
-    return Math.max(pilotCalls - state.finishedAttempts, 2 * slotsFor(state)) - state.tasks.size;
+    return Math.max(pilotCalls - state.finishedAttempts, 2 * usableSlots(state)) - state.tasks.size;
   }
   const typicalMs = typicalDuration(state);
   if (!state.rules.neverBatch && typicalMs === null) {
     // No call has finished, perhaps because workers are still queued or importing a large library. Limit
     // the tasks, since calls cannot be batched until their duration is known.
     return (
-      Math.max(mapCoreLimits.unmeasuredTasks, tasksPerSlot * slotsFor(state)) - state.tasks.size
+      Math.max(mapCoreLimits.unmeasuredTasks, tasksPerSlot * usableSlots(state)) - state.tasks.size
     );
   }
-  if (state.rules.neverBatch || !isSmall(typicalMs)) return state.waiting.length;
+  if (state.rules.neverBatch || !isShortCall(typicalMs)) return state.waiting.length;
   // Send only a few tasks: the first calls are slow, so batches sized by their timings are too small.
-  return Math.max(tasksAtLeast, tasksPerSlot * slotsFor(state)) - state.tasks.size;
+  return Math.max(tasksAtLeast, tasksPerSlot * usableSlots(state)) - state.tasks.size;
 }
 
 /** Returns the batch size, which is 1 if calls are long or their duration is unknown. */
@@ -446,24 +456,27 @@ function callsPerTask(state: MapState): number {
   const { taskMs, taskCalls, taskBytes, minBatchShare, minBatchMs, minBatchShareMax } =
     mapCoreLimits;
   const typicalMs = typicalDuration(state);
-  if (state.rules.neverBatch || !isSmall(typicalMs)) return 1;
+  if (state.rules.neverBatch || !isShortCall(typicalMs)) return 1;
   const callsIn = (ms: number) => ms / Math.max(typicalMs, Number.MIN_VALUE);
-  const slots = slotsFor(state);
-  const left = state.waiting.length;
-  const started = state.finishedAttempts + state.sent;
-  const worthwhile = Math.min(callsIn(minBatchMs), ((started + left) * minBatchShareMax) / slots);
-  const minBatch = Math.max(worthwhile, (started * minBatchShare) / slots);
+  const slots = usableSlots(state);
+  const waitingCount = state.waiting.length;
+  const startedCount = state.finishedAttempts + state.sent;
+  const minUsefulBatch = Math.min(
+    callsIn(minBatchMs),
+    ((startedCount + waitingCount) * minBatchShareMax) / slots,
+  );
+  const minBatch = Math.max(minUsefulBatch, (startedCount * minBatchShare) / slots);
   const bounds = [
     taskCalls,
     callsIn(taskMs),
     taskBytes / Math.max(state.bytesPerCall, 1),
     // Aim for at least two tasks per slot, so that faster slots can take more of the work.
-    Math.max(left / 2 / slots, minBatch),
+    Math.max(waitingCount / 2 / slots, minBatch),
   ];
   return Math.max(1, Math.floor(Math.min(...bounds)));
 }
 
-function isSmall(durationMs: number | null): durationMs is number {
+function isShortCall(durationMs: number | null): durationMs is number {
   return durationMs !== null && durationMs <= mapCoreLimits.taskMs / 2;
 }
 
@@ -475,13 +488,13 @@ function typicalDuration({ durations }: MapState): number | null {
 }
 
 /** Returns the limit on calls that have been read but whose outcome the user has not consumed. */
-const inFlight = ({ rules, slots }: MapState): number =>
+const inFlightLimit = ({ rules, slots }: MapState): number =>
   rules.maxInFlight ?? Math.max(mapCoreLimits.inFlight, mapCoreLimits.inFlightPerSlot * slots);
 
 /** Returns how many calls to read now. They are read in large chunks, since each chunk costs a message. */
-function pullable(state: MapState): number {
-  if (state.sourceEnded || isSaturated(state, openCalls(state), state.heldBytes)) return 0;
-  const allowed = inFlight(state);
-  const free = allowed - openCalls(state) - state.pulled - state.unconsumed;
-  return free >= Math.max(1, Math.floor(allowed * mapCoreLimits.refillShare)) ? free : 0;
+function pullCount(state: MapState): number {
+  if (state.sourceEnded || isSaturated(state, countOpenCalls(state), state.heldBytes)) return 0;
+  const limit = inFlightLimit(state);
+  const free = limit - countOpenCalls(state) - state.pulled - state.unconsumed;
+  return free >= Math.max(1, Math.floor(limit * mapCoreLimits.refillShare)) ? free : 0;
 }

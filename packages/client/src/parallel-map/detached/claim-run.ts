@@ -2,10 +2,10 @@
 // file has few imports, since many jobs may try at once.
 import { isAcmeError } from "@acme/protocol";
 import { OwnerToken } from "@acme/runs";
-import { heartbeatOf } from "@acme/runs/heartbeat";
-import { systemCodeOf } from "@acme/runtime/files";
+import { readHeartbeat } from "@acme/runs/heartbeat";
+import { systemErrorCode } from "@acme/runtime/files";
 import type { RunJob } from "../../kept-cluster.js";
-import { freeReserve, type Request } from "../status/records.js";
+import { type DetachRequest, freeReserve } from "../status/records.js";
 import { hasStopped, isSuspendedTooLong } from "./core/handover.js";
 import type { CoordinatorOrigin } from "./job-place.js";
 
@@ -14,13 +14,13 @@ import type { CoordinatorOrigin } from "./job-place.js";
  * coordinator can stop the run and report that cause.
  */
 async function claimUsingReserve(
-  run: Request,
+  run: DetachRequest,
   job: Parameters<typeof OwnerToken.claim>[1],
 ): Promise<OwnerToken> {
   try {
     return await OwnerToken.claim(run.records, job);
   } catch (error) {
-    if (systemCodeOf(error) !== "disk-full") throw error;
+    if (systemErrorCode(error) !== "disk-full") throw error;
     await freeReserve(run);
     return OwnerToken.claim(run.records, job);
   }
@@ -28,7 +28,7 @@ async function claimUsingReserve(
 
 /** Tries to become the owner of the run. Returns undefined if the current owner may still be alive. */
 export async function claimRun(
-  run: Request,
+  run: DetachRequest,
   { job, cause }: CoordinatorOrigin,
   listJobs: () => Promise<readonly RunJob[]>,
 ): Promise<OwnerToken | undefined> {
@@ -39,15 +39,16 @@ export async function claimRun(
     });
   const owner = await claim();
   if (owner !== undefined || job === undefined || cause === "released") return owner;
-  const silent = await heartbeatOf(run.records);
-  if (silent.job === undefined) return undefined;
+  const lastHeartbeat = await readHeartbeat(run.records);
+  if (lastHeartbeat.job === undefined) return undefined;
   const jobs = await listJobs().catch(() => []);
   // A job that was requeued may have become the owner again under its old name.
-  const isSame = (await heartbeatOf(run.records)).beat === silent.beat;
-  if (!isSame) return undefined;
-  if (hasStopped(silent.job, job.name, jobs)) return claim(silent.job);
-  if (!isSuspendedTooLong(silent.job, jobs, Date.now() - (silent.atMs ?? 0))) return undefined;
-  const successor = await claim(silent.job);
+  const isStillSilent = (await readHeartbeat(run.records)).beat === lastHeartbeat.beat;
+  if (!isStillSilent) return undefined;
+  if (hasStopped(lastHeartbeat.job, job.name, jobs)) return claim(lastHeartbeat.job);
+  if (!isSuspendedTooLong(lastHeartbeat.job, jobs, Date.now() - (lastHeartbeat.atMs ?? 0)))
+    return undefined;
+  const successor = await claim(lastHeartbeat.job);
   // The suspended coordinator will wake up, and may finish a write that it had begun.
   if (successor !== undefined) successor.hasDisplaced = true;
   return successor;

@@ -3,15 +3,15 @@
 
 import { hostname } from "node:os";
 import { setTimeout as sleep } from "node:timers/promises";
-import { begunCalls, begunCallsFolder } from "@acme/calls/begun-calls";
+import { readStartedCalls, startedCallsFolder } from "@acme/calls/begun-calls";
 import { isAcmeError } from "@acme/protocol";
 import { isOwned, type Ownership, recordLimits } from "@acme/runs";
 import { setTypedFolder } from "@acme/runtime";
-import { timeLimitWarning } from "@acme/runtime/values";
+import { timeLimitSignal } from "@acme/runtime/values";
 import type { JobDemand, JobKeeper, RunJob } from "../../kept-cluster.js";
 import { endRun, pendingOutcome } from "../control/end-run.js";
 import { FolderHandle } from "../control/folder-handle.js";
-import { startWaiting } from "../control/start-waiting.js";
+import { runWaitingSubmissions } from "../control/start-waiting.js";
 import { detachLimits } from "../core/detach-limits.js";
 import { snapshotInputs } from "../inputs/inputs.js";
 import type { Coordinator, MemoryKill } from "../options/coordinator-info.js";
@@ -19,64 +19,64 @@ import { restoreSubmitted } from "../rerun/restore-run.js";
 import { MapRun } from "../run/map-run.js";
 import {
   type CoordinatorState,
+  type DetachRequest,
   dashboardPath,
   freeReserve,
-  progressOf,
-  type Request,
   type RunEnd,
-  read,
-  write,
+  readProgress,
+  readRecord,
   writeJson,
+  writeRecord,
 } from "../status/records.js";
-import { jobsOf, lastErrorOutput } from "../status/status.js";
+import { getRunJobs, lastErrorOutput } from "../status/status.js";
 import { abandonReason, hasSuccessor, shouldExit } from "./core/handover.js";
 import { type CoordinatorOrigin, exitCodes } from "./job-place.js";
 import { commonJobSettings, print } from "./keepers.js";
 import { ProgressRecord } from "./progress-record.js";
 
 /** @internal */
-export const listRunJobs = async (run: Request): Promise<readonly RunJob[]> =>
-  (await jobsOf(run)?.list()) ?? [];
+export const listRunJobs = async (run: DetachRequest): Promise<readonly RunJob[]> =>
+  (await getRunJobs(run)?.list()) ?? [];
 
 /** @internal Coordinates a run until it has ended. Exits the process if the run is handed over instead. */
 export const coordinate = (
-  run: Request,
+  run: DetachRequest,
   owner: Ownership,
   origin: CoordinatorOrigin,
 ): Promise<void> => new RunCoordinator(run, owner, origin).coordinate();
 
 class RunCoordinator {
-  readonly #run: Request;
+  readonly #run: DetachRequest;
   readonly #owner: Ownership;
   readonly #origin: CoordinatorOrigin;
   readonly #handle: FolderHandle;
   readonly #progress: ProgressRecord;
   /** The state that the previous coordinator recorded. Empty if there was none. */
-  readonly #before: CoordinatorState;
+  readonly #previousState: CoordinatorState;
   #state: CoordinatorState;
   /** Aborted to stop the run, with a `RunEnd` as the reason. */
-  readonly #stop = new AbortController();
+  readonly #stopController = new AbortController();
   #isHandingOver = false;
   #hasEnded = false;
   /** Whether the worker in this coordinator's job is running. */
   #hasWorker = true;
   #isSupervised = false;
 
-  constructor(run: Request, owner: Ownership, origin: CoordinatorOrigin) {
+  constructor(run: DetachRequest, owner: Ownership, origin: CoordinatorOrigin) {
     this.#run = run;
     this.#owner = owner;
     this.#origin = origin;
     this.#handle = new FolderHandle(run);
     this.#progress = new ProgressRecord(run, () => this.#exitIfDisplaced());
-    this.#before = read(run, "-state") ?? {};
-    this.#state = this.#before;
+    this.#previousState = readRecord(run, "-state") ?? {};
+    this.#state = this.#previousState;
   }
 
   async coordinate(): Promise<void> {
     const run = this.#run;
     const { job } = this.#origin;
     setTypedFolder(undefined);
-    this.#watch();
+    this.#startWatchers();
     // The answer shows whether the run was cancelled through that job while it was queued.
     if (run.outcomeJob !== undefined) await listRunJobs(run).catch(() => {});
     const end = pendingOutcome(run) ?? (await this.#begin()) ?? (await this.#computeToEnd());
@@ -84,37 +84,47 @@ class RunCoordinator {
     this.#hasEnded = true;
     await freeReserve(run).catch(() => {});
     // Record the outcome first, so that another process can finish ending the run if this job is killed.
-    await this.#record({ ending: end }).catch(() => {});
+    await this.#saveState({ ending: end }).catch(() => {});
     await this.#progress.flush();
     const release = () => this.#owner.release();
     const isSupervised = await isOwned(run.kept.folder, { mayWrite: false }).catch(() => false);
     await endRun(run, end, { job: job?.name, release, handle: this.#handle });
     // The supervisor is the better one to submit, since compute nodes may not be allowed to.
-    if (!isSupervised) await startWaiting(run);
+    if (!isSupervised) await runWaitingSubmissions(run);
   }
 
   /** Records the start of this coordinator. If coordinators keep crashing, returns the outcome `died` instead. */
   async #begin(): Promise<RunEnd | undefined> {
     const { job, cause } = this.#origin;
-    const { done, failed } = progressOf(this.#run);
-    const ended = done + failed;
-    const { crashes: before = 0, ended: endedBefore } = this.#before;
+    const { done, failed } = readProgress(this.#run);
+    const endedCount = done + failed;
+    const { crashes: previousCrashes = 0, ended: endedBefore } = this.#previousState;
     // A job that ends does not count as a crash. The clusters limit how often jobs are replaced.
-    const crashes = endedBefore === ended ? before + Number(cause === "crashed") : 0;
+    const crashes = endedBefore === endedCount ? previousCrashes + Number(cause === "crashed") : 0;
     if (crashes >= detachLimits.crashes) {
       const text = `its coordinator crashed ${crashes} times without a finished call`;
-      return { state: "died", cause: text + (await lastErrorOutput(this.#run, this.#before)) };
+      return {
+        state: "died",
+        cause: text + (await lastErrorOutput(this.#run, this.#previousState)),
+      };
     }
     print(`coordinator started on ${hostname()}${job === undefined ? "" : ` in job ${job.name}`}`);
     this.#state = {};
-    await this.#record({ host: hostname(), pid: process.pid, job: job?.name, ended, crashes });
+    await this.#saveState({
+      host: hostname(),
+      pid: process.pid,
+      job: job?.name,
+      ended: endedCount,
+      crashes,
+    });
     return undefined;
   }
 
-  async #record(change: CoordinatorState): Promise<void> {
+  async #saveState(change: CoordinatorState): Promise<void> {
     this.#exitIfDisplaced();
     this.#state = { ...this.#state, ...change };
-    if (read(this.#run, "")?.id === this.#run.id) await write(this.#run, "-state", this.#state);
+    if (readRecord(this.#run, "")?.id === this.#run.id)
+      await writeRecord(this.#run, "-state", this.#state);
   }
 
   /**
@@ -128,20 +138,20 @@ class RunCoordinator {
   }
 
   get #isFinishing(): boolean {
-    return this.#hasEnded || this.#stop.signal.aborted || this.#progress.isComplete;
+    return this.#hasEnded || this.#stopController.signal.aborted || this.#progress.isComplete;
   }
 
-  #watch(): void {
+  #startWatchers(): void {
     for (const signal of ["SIGTERM", "SIGINT", "SIGUSR2", "SIGXCPU"] as const) {
       // Ignore the signal while finishing, since the batch system may leave enough time to complete the
       // container.
       process.on(signal, () => this.#isFinishing || this.#exitAndHandOver(signal));
     }
-    process.once(timeLimitWarning, () => void this.#handOverToLongerJob());
+    process.once(timeLimitSignal, () => void this.#handOverToLongerJob());
     const poll = async () => {
       this.#exitIfDisplaced();
-      const due = pendingOutcome(this.#run);
-      if (due !== undefined) this.#stop.abort(due);
+      const outcome = pendingOutcome(this.#run);
+      if (outcome !== undefined) this.#stopController.abort(outcome);
     };
     // Ignore errors, so that a brief file server outage does not end the run.
     setInterval(() => poll().catch(() => {}), detachLimits.pollMs);
@@ -168,7 +178,7 @@ class RunCoordinator {
     for (; job !== undefined && !this.#isFinishing; await sleep(detachLimits.overdueMs)) {
       const jobs = await listRunJobs(this.#run).catch(() => []);
       if (this.#isFinishing || !hasSuccessor(job.name, jobs, Date.now())) continue;
-      await this.#record({ hasWorker: this.#hasWorker }).catch(() => {});
+      await this.#saveState({ hasWorker: this.#hasWorker }).catch(() => {});
       return this.#exitAndHandOver("this job is near its time limit");
     }
   }
@@ -176,8 +186,8 @@ class RunCoordinator {
   async #exitWhenIdle({ name, hasWorker }: NonNullable<CoordinatorOrigin["job"]>): Promise<void> {
     for (let sinceMs = performance.now(); ; await sleep(detachLimits.minQueryMs)) {
       if (!hasWorker && this.#progress.hasWorkers) sinceMs = performance.now();
-      const asks = hasWorker && !this.#isFinishing;
-      const jobs = asks ? await listRunJobs(this.#run).catch(() => undefined) : undefined;
+      const shouldQuery = hasWorker && !this.#isFinishing;
+      const jobs = shouldQuery ? await listRunJobs(this.#run).catch(() => undefined) : undefined;
       const idleMs = performance.now() - sinceMs;
       if (
         shouldExit({
@@ -214,8 +224,8 @@ class RunCoordinator {
       return await this.#compute();
     } catch (error) {
       this.#exitIfDisplaced();
-      const stopped = this.#stop.signal.reason ?? pendingOutcome(this.#run);
-      if (stopped !== undefined) return stopped;
+      const stopOutcome = this.#stopController.signal.reason ?? pendingOutcome(this.#run);
+      if (stopOutcome !== undefined) return stopOutcome;
       const { message, stack = message } = error as Error;
       print(isAcmeError(error) ? message : stack);
       if (isAcmeError(error, "MAP_FAILED")) return { state: "failed" };
@@ -223,7 +233,7 @@ class RunCoordinator {
       // up, so the next coordinator tries again.
       if (isAcmeError(error) && error.code !== "NO_CLUSTER")
         return { state: "died", cause: message };
-      await this.#record({ error: message });
+      await this.#saveState({ error: message });
       return process.exit(1);
     }
   }
@@ -231,9 +241,9 @@ class RunCoordinator {
   async #compute(): Promise<RunEnd> {
     const run = this.#run;
     process.chdir(run.cwd);
-    const memoryKill = this.#memoryKill().catch(() => undefined);
-    const { fn, inputs, cwd, options: stored } = await restoreSubmitted(run.folder, run);
-    const { output, outputDir, resultShape, resultDtype } = stored;
+    const memoryKill = this.#findMemoryKill().catch(() => undefined);
+    const { fn, inputs, cwd, options: storedOptions } = await restoreSubmitted(run.folder, run);
+    const { output, outputDir, resultShape, resultDtype } = storedOptions;
     const map = new MapRun({
       fn,
       cwd,
@@ -242,7 +252,7 @@ class RunCoordinator {
       coordinator: this.#describeCoordinator(await memoryKill),
       options: {
         ...{ ...run.options, output, outputDir, resultShape, resultDtype },
-        ...{ signal: this.#stop.signal, handleSignals: false, progress: true },
+        ...{ signal: this.#stopController.signal, handleSignals: false, progress: true },
         // Do not block this job while it waits for other jobs to start.
         ...(run.inJob && { setupTimeout: undefined }),
         onProgress: (progress) => this.#progress.count(progress),
@@ -253,12 +263,12 @@ class RunCoordinator {
     return { state: map.report.failed > 0 ? "failed" : "done" };
   }
 
-  async #memoryKill(): Promise<MemoryKill | undefined> {
-    const { job } = this.#before;
+  async #findMemoryKill(): Promise<MemoryKill | undefined> {
+    const { job } = this.#previousState;
     if (job === undefined || job === this.#origin.job?.name) return undefined;
-    const taskIds = begunCalls(begunCallsFolder(this.#run.kept.folder, job));
+    const taskIds = readStartedCalls(startedCallsFolder(this.#run.kept.folder, job));
     const cluster =
-      taskIds.length === 0 ? undefined : await jobsOf(this.#run)?.killedForMemory(job);
+      taskIds.length === 0 ? undefined : await getRunJobs(this.#run)?.killedForMemory(job);
     return cluster === undefined ? undefined : { job, cluster, taskIds };
   }
 
@@ -266,12 +276,12 @@ class RunCoordinator {
     const run = this.#run;
     const owner = this.#owner;
     // Keep ownership until the run's jobs are gone, or another job would take the run over.
-    const keep = async () => {};
+    const noop = async () => {};
     return {
       ...run,
       memoryKill,
       listJobs: () => listRunJobs(run),
-      kept: { ...run.kept, keeper: this.#keeper() },
+      kept: { ...run.kept, keeper: this.#createKeeper() },
       owner: {
         hasDisplaced: owner.hasDisplaced,
         check: () => owner.check(),
@@ -279,18 +289,18 @@ class RunCoordinator {
         delete: (path) => owner.delete(path),
         deleteToken: () => owner.deleteToken(),
         refresh: () => owner.refresh(),
-        release: keep,
-        abandon: keep,
+        release: noop,
+        abandon: noop,
       },
       onBegin: async (dashboard) => {
         if (dashboard !== null) await writeJson(dashboardPath(run), dashboard);
-        if (run.batchSystem === undefined) this.#progress.startPace();
+        if (run.batchSystem === undefined) this.#progress.startRateMeasurement();
       },
     };
   }
 
-  #keeper(): JobKeeper {
-    const { pid, job, hasWorker } = this.#before;
+  #createKeeper(): JobKeeper {
+    const { pid, job, hasWorker } = this.#previousState;
     return {
       ...commonJobSettings(this.#run),
       coordinates: true,
@@ -306,6 +316,6 @@ class RunCoordinator {
 
   #recordDemand(cluster: string, demand: JobDemand): void {
     const cause = abandonReason(this.#progress.recordDemand(cluster, demand));
-    if (cause !== undefined) this.#stop.abort({ state: "died", cause } satisfies RunEnd);
+    if (cause !== undefined) this.#stopController.abort({ state: "died", cause } satisfies RunEnd);
   }
 }

@@ -6,7 +6,7 @@ import { type RunPaths, sessionsIn } from "@acme/runs";
 import { type Frontend, type MapOptionWith, mapOptions, spellingFor } from "@acme/runtime/text";
 import { definedOnly } from "@acme/runtime/values";
 import { readJson, writeJson } from "../status/records.js";
-import { otherOwnerOf } from "../status/run-author.js";
+import { findOtherOwner } from "../status/run-author.js";
 
 /** The options of {@link ParallelMap.detach} that `compute()` does not have. */
 export interface DetachOnlyOptions {
@@ -33,48 +33,50 @@ const storedOptionNames = Object.entries(mapOptions)
   .filter(([, { target, kept }]) => target === "detach" && kept)
   .map(([name]) => name as MapOptionWith<{ target: "detach" }>);
 
-const pathOf = ({ records }: RunPaths): string => join(records, "detach-options.json");
+const optionsPath = ({ records }: RunPaths): string => join(records, "detach-options.json");
 
 export const storeDetachOptions = (
   paths: RunPaths,
   { script: _, ...options }: DetachOnlyOptions,
-): Promise<unknown> => writeJson(pathOf(paths), options);
+): Promise<unknown> => writeJson(optionsPath(paths), options);
 
 /** Fills in missing options from the last submission. Also returns a note on which were reused or could not be. */
 export async function withEarlierOptions(
   paths: RunPaths,
-  given: DetachOnlyOptions,
+  requested: DetachOnlyOptions,
   frontend: Frontend,
 ): Promise<{ readonly options: DetachOnlyOptions; readonly note: string | undefined }> {
-  const earlier = readJson<DetachOnlyOptions>(pathOf(paths));
-  if (earlier === undefined) return { options: given, note: await notStoredText(paths, given) };
+  const storedOptions = readJson<DetachOnlyOptions>(optionsPath(paths));
+  if (storedOptions === undefined)
+    return { options: requested, note: await lostOptionsWarning(paths, requested) };
   const names = storedOptionNames.filter(
-    (name) => given[name] === undefined && Boolean(earlier[name]),
+    (name) => requested[name] === undefined && Boolean(storedOptions[name]),
   );
-  if (names.length === 0) return { options: given, note: undefined };
+  if (names.length === 0) return { options: requested, note: undefined };
   const spell = spellingFor(frontend);
-  const text = names.map((name) => `${spell(name)} ${inspect(earlier[name])}`).join(", ");
+  const text = names.map((name) => `${spell(name)} ${inspect(storedOptions[name])}`).join(", ");
   // Do not reuse another user's options: their `thenCommand` would run under the current user's account.
-  const owner = otherOwnerOf([pathOf(paths)]);
-  if (owner !== undefined) return { options: given, note: `not taken over from ${owner}: ${text}` };
-  const kept = Object.fromEntries(names.map((name) => [name, earlier[name]]));
-  return { options: { ...kept, ...definedOnly(given) }, note: `as before: ${text}` };
+  const owner = findOtherOwner([optionsPath(paths)]);
+  if (owner !== undefined)
+    return { options: requested, note: `not taken over from ${owner}: ${text}` };
+  const reusedOptions = Object.fromEntries(names.map((name) => [name, storedOptions[name]]));
+  return { options: { ...reusedOptions, ...definedOnly(requested) }, note: `as before: ${text}` };
 }
 
 /**
  * Returns a warning about options that were lost because version 0.2.0 did not store them. The recorded
  * command lines show whether any were given.
  */
-async function notStoredText(
+async function lostOptionsWarning(
   paths: RunPaths,
-  given: DetachOnlyOptions,
+  requested: DetachOnlyOptions,
 ): Promise<string | undefined> {
-  const words = (await sessionsIn(paths.provenance)).flatMap(({ command }) => command ?? []);
-  const lost = storedOptionNames.flatMap((name) => {
+  const commandArgs = (await sessionsIn(paths.provenance)).flatMap(({ command }) => command ?? []);
+  const lostFlags = storedOptionNames.flatMap((name) => {
     const flag = spellingFor("shell")(name);
-    const wasGiven = words.some((word) => String(word).split("=")[0] === flag);
-    return wasGiven && given[name] === undefined ? flag : [];
+    const wasGiven = commandArgs.some((word) => String(word).split("=")[0] === flag);
+    return wasGiven && requested[name] === undefined ? flag : [];
   });
-  if (lost.length === 0) return undefined;
-  return `WARNING: an earlier version has not stored ${lost.join(" and ")}; to keep it, cancel and give it again`;
+  if (lostFlags.length === 0) return undefined;
+  return `WARNING: an earlier version has not stored ${lostFlags.join(" and ")}; to keep it, cancel and give it again`;
 }

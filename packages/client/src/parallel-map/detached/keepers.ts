@@ -3,7 +3,12 @@
 import { appendFileSync } from "node:fs";
 import { standardError } from "@acme/runtime";
 import type { JobKeeper } from "../../kept-cluster.js";
-import { coordinatorProgram, logOf, progressOf, type Request } from "../status/records.js";
+import {
+  coordinatorLogPath,
+  coordinatorProgram,
+  type DetachRequest,
+  readProgress,
+} from "../status/records.js";
 
 const logLine = (text: string): string => `acme: ${new Date().toISOString()} ${text}\n`;
 
@@ -12,16 +17,16 @@ export function print(text: string): void {
 }
 
 /** Appends a message to the run's log without keeping the file open. */
-export function appendToLog(run: Request, text: string): void {
+export function appendToLog(run: DetachRequest, text: string): void {
   try {
-    appendFileSync(logOf(run), logLine(text));
+    appendFileSync(coordinatorLogPath(run), logLine(text));
   } catch {
     // The folder may be gone, or the quota full.
   }
 }
 
 /** Returns the Node arguments that start the launcher of a job. */
-export const launcherOf = ({ kept }: Request): string[] => [
+export const launcherArgs = ({ kept }: DetachRequest): string[] => [
   coordinatorProgram(),
   kept.folder,
   "job",
@@ -29,17 +34,17 @@ export const launcherOf = ({ kept }: Request): string[] => [
 
 /** Returns the settings that all jobs of a run share, whichever process submits them. */
 export const commonJobSettings = (
-  run: Request,
+  run: DetachRequest,
 ): Pick<JobKeeper, "runName" | "launcher" | "coordinatorBytes" | "earlierQuota"> => ({
   runName: run.kept.name,
-  launcher: run.inJob ? launcherOf(run) : undefined,
+  launcher: run.inJob ? launcherArgs(run) : undefined,
   coordinatorBytes: run.inJob ? run.coordinatorBytes : undefined,
-  earlierQuota: (cluster) => progressOf(run).demands[cluster]?.quota,
+  earlierQuota: (cluster) => readProgress(run).demands[cluster]?.quota,
 });
 
 /** Creates the `JobKeeper` for a process that submits jobs without coordinating: the submitter or the supervisor. */
-export const submittingKeeper = (
-  run: Request,
+export const createSubmitKeeper = (
+  run: DetachRequest,
   {
     endedCalls,
     ...rest

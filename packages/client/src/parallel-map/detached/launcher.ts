@@ -6,16 +6,16 @@ import { type ChildProcess, spawn } from "node:child_process";
 import { closeSync, mkdirSync, openSync } from "node:fs";
 import { constants, hostname } from "node:os";
 import { join } from "node:path";
-import { begunCallsFolder, begunCallsVariable } from "@acme/calls/begun-calls";
-import { heartbeatOf } from "@acme/runs/heartbeat";
+import { startedCallsFolder, startedCallsVariable } from "@acme/calls/begun-calls";
+import { readHeartbeat } from "@acme/runs/heartbeat";
 import { isGone } from "@acme/runtime/files";
-import { timeLimitWarning } from "@acme/runtime/values";
+import { timeLimitSignal } from "@acme/runtime/values";
 import { detachLimits } from "../core/detach-limits.js";
 import {
+  coordinatorLogPath,
   coordinatorProgram,
+  type DetachRequest,
   isMissing,
-  logOf,
-  type Request,
   requestPath,
 } from "../status/records.js";
 import {
@@ -37,12 +37,16 @@ const signals = ["SIGTERM", "SIGINT", "SIGHUP", "SIGUSR1", "SIGUSR2", "SIGXCPU"]
  * @param command - the worker's command line, or empty for a job that only coordinates
  * @returns the exit code of the job, which is the worker's exit code
  */
-export function launch(run: Request, job: string, command: readonly string[]): Promise<number> {
+export function launch(
+  run: DetachRequest,
+  job: string,
+  command: readonly string[],
+): Promise<number> {
   return new Promise((resolve) => new Launcher(run, job, command, resolve).start());
 }
 
 class Launcher {
-  readonly #run: Request;
+  readonly #run: DetachRequest;
   readonly #job: string;
   readonly #command: readonly string[];
   readonly #onExit: (code: number) => void;
@@ -51,12 +55,12 @@ class Launcher {
   #coordinator: ChildProcess | undefined;
   #exitCode = 0;
   /** The last owner that was seen to release the run, and the heartbeat to report to the core for it. */
-  #release: { readonly owner: number; readonly beat: string | null } | undefined;
+  #lastRelease: { readonly owner: number; readonly beat: string | null } | undefined;
   /** A pending release of the run, which must finish before the job exits. */
-  #releasing: Promise<unknown> = Promise.resolve();
+  #pendingRelease: Promise<unknown> = Promise.resolve();
 
   constructor(
-    run: Request,
+    run: DetachRequest,
     job: string,
     command: readonly string[],
     onExit: (code: number) => void,
@@ -77,16 +81,21 @@ class Launcher {
         if (signal !== "SIGHUP") this.#post({ type: "signal" });
       });
     }
-    process.on(timeLimitWarning, () => {
-      this.#worker?.kill(timeLimitWarning);
-      this.#coordinator?.kill(timeLimitWarning);
+    process.on(timeLimitSignal, () => {
+      this.#worker?.kill(timeLimitSignal);
+      this.#coordinator?.kill(timeLimitSignal);
       this.#post({ type: "warned" });
     });
-    const [program, ...words] = this.#command;
+    const [program, ...args] = this.#command;
     if (program !== undefined) {
-      const notes = { [begunCallsVariable]: begunCallsFolder(this.#run.kept.folder, this.#job) };
-      this.#worker = spawn(program, words, { stdio: "inherit", env: { ...process.env, ...notes } });
-      onEnd(this.#worker, (code) => {
+      const notesEnv = {
+        [startedCallsVariable]: startedCallsFolder(this.#run.kept.folder, this.#job),
+      };
+      this.#worker = spawn(program, args, {
+        stdio: "inherit",
+        env: { ...process.env, ...notesEnv },
+      });
+      onChildExit(this.#worker, (code) => {
         this.#exitCode ||= code;
         this.#post({ type: "worker-ended" });
       });
@@ -97,12 +106,12 @@ class Launcher {
   async #poll(): Promise<void> {
     const { records, kept, folder } = this.#run;
     try {
-      const { owner, beat } = await heartbeatOf(records);
+      const { owner, beat } = await readHeartbeat(records);
       const hasEnded = isMissing(requestPath(kept.folder));
       this.#post(
         hasEnded
           ? { type: "run-gone" }
-          : { type: "looked", beat: beat ?? this.#beatOfReleased(owner) },
+          : { type: "looked", beat: beat ?? this.#releasedHeartbeat(owner) },
       );
     } catch (error) {
       // Other errors are treated as temporary, such as those during a file server restart.
@@ -121,13 +130,13 @@ class Launcher {
    * starts a coordinator at once. Other jobs get a constant value, which looks like an owner that has
    * stopped responding. They therefore try later, in case the first job fails.
    */
-  #beatOfReleased(owner: number): string | null {
+  #releasedHeartbeat(owner: number): string | null {
     if (this.#state.isEnding || this.#state.isWarned) return null;
-    if (this.#release?.owner !== owner) {
+    if (this.#lastRelease?.owner !== owner) {
       const isFirst = tryCreateFolder(join(this.#run.kept.folder, `after-owner-${owner}`));
-      this.#release = { owner, beat: isFirst ? null : `${owner}` };
+      this.#lastRelease = { owner, beat: isFirst ? null : `${owner}` };
     }
-    return this.#release.beat;
+    return this.#lastRelease.beat;
   }
 
   #post(event: LauncherEvent): void {
@@ -135,14 +144,14 @@ class Launcher {
     stepLauncher(this.#state, [event], performance.now(), out);
     if (out.releaseRun) {
       const owner = { host: hostname(), pid: this.#coordinator?.pid as number };
-      this.#releasing = import("@acme/runs")
+      this.#pendingRelease = import("@acme/runs")
         .then(({ releaseDead }) => releaseDead(this.#run.records, owner))
         .catch(() => {});
     }
     if (out.stopWorker) this.#worker?.kill("SIGTERM");
     if (out.reportWorkerEnded) this.#coordinator?.stdin?.end();
     if (out.startCoordinator !== null) this.#startCoordinator(out.startCoordinator);
-    if (out.exit) void this.#releasing.then(() => this.#onExit(this.#exitCode));
+    if (out.exit) void this.#pendingRelease.then(() => this.#onExit(this.#exitCode));
   }
 
   #startCoordinator(cause: StartCause): void {
@@ -151,19 +160,19 @@ class Launcher {
       cause,
     };
     const argv = [coordinatorProgram(), this.#run.kept.folder, "process", JSON.stringify(origin)];
-    const log = openLog(logOf(this.#run));
+    const log = openLog(coordinatorLogPath(this.#run));
     // The coordinator learns that the worker or this launcher has exited when its stdin closes.
     this.#coordinator = spawn(process.execPath, argv, { stdio: ["pipe", log ?? 2, log ?? 2] });
     if (log !== undefined) closeSync(log);
     this.#coordinator.stdin?.on("error", () => {});
-    onEnd(this.#coordinator, (code) =>
-      this.#post({ type: "coordinator-ended", how: exitOf(code) }),
+    onChildExit(this.#coordinator, (code) =>
+      this.#post({ type: "coordinator-ended", how: toCoordinatorExit(code) }),
     );
   }
 }
 
 /** Calls `listener` with the child's exit code as a shell would report it, even if the child failed to start. */
-function onEnd(child: ChildProcess, listener: (code: number) => void): void {
+function onChildExit(child: ChildProcess, listener: (code: number) => void): void {
   child.once("exit", (code, signal) =>
     listener(code ?? 128 + constants.signals[signal ?? "SIGKILL"]),
   );
@@ -173,7 +182,7 @@ function onEnd(child: ChildProcess, listener: (code: number) => void): void {
   });
 }
 
-function exitOf(code: number): CoordinatorExit {
+function toCoordinatorExit(code: number): CoordinatorExit {
   if (code === exitCodes.left) return "left";
   return code === exitCodes["not-owner"] ? "not-owner" : "crashed";
 }

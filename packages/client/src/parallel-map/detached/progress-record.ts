@@ -3,9 +3,9 @@
 import type { JobDemand } from "../../kept-cluster.js";
 import { detachLimits } from "../core/detach-limits.js";
 import {
-  progressOf,
   progressPath,
   type RunProgress,
+  readProgress,
   type Submission,
   writeJson,
 } from "../status/records.js";
@@ -24,7 +24,7 @@ export class ProgressRecord {
   constructor(run: Submission, beforeWrite: () => void) {
     this.#run = run;
     this.#beforeWrite = beforeWrite;
-    this.#progress = { ...progressOf(run), pace: undefined };
+    this.#progress = { ...readProgress(run), pace: undefined };
   }
 
   get ended(): number {
@@ -42,25 +42,25 @@ export class ProgressRecord {
   /** Updates the call counts. `done` includes failed calls, and restarts from 0 with each coordinator. */
   count({ done, failed, total }: { done: number; failed: number; total: number }): void {
     this.isComplete = done >= total;
-    if (done > this.ended) this.#change({ done: done - failed, failed });
+    if (done > this.ended) this.#update({ done: done - failed, failed });
   }
 
   /** Starts measuring the rate of calls. Called once calls can run, so that time in the queue is excluded. */
-  startPace(): void {
-    this.#change({ pace: { sinceMs: Date.now(), ended: this.ended } });
+  startRateMeasurement(): void {
+    this.#update({ pace: { sinceMs: Date.now(), ended: this.ended } });
   }
 
   /** @returns the demands of all clusters that this process has started */
   recordDemand(cluster: string, demand: JobDemand): JobDemand[] {
     const hadWorkers = this.hasWorkers;
     this.#demands.set(cluster, demand);
-    if (this.hasWorkers && !hadWorkers) this.startPace();
+    if (this.hasWorkers && !hadWorkers) this.startRateMeasurement();
     const workedMs = hadWorkers || this.hasWorkers ? Date.now() : this.#progress.workedMs;
-    this.#change({ demands: { ...this.#progress.demands, [cluster]: demand }, workedMs });
+    this.#update({ demands: { ...this.#progress.demands, [cluster]: demand }, workedMs });
     return [...this.#demands.values()];
   }
 
-  #change(change: Partial<RunProgress>): void {
+  #update(change: Partial<RunProgress>): void {
     this.#progress = { ...this.#progress, ...change };
     this.#timer ??= setTimeout(() => void this.flush(), detachLimits.minQueryMs).unref();
   }

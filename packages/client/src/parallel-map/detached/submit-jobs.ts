@@ -6,8 +6,13 @@ import { NoClusterError } from "../../errors.js";
 import type { JobDemand, RunJob, RunJobs } from "../../kept-cluster.js";
 import { detachLimits } from "../core/detach-limits.js";
 import type { JobGroup } from "../dispatch/job-groups.js";
-import { progressPath, type Request, type RunProgress, writeJson } from "../status/records.js";
-import { launcherOf, submittingKeeper } from "./keepers.js";
+import {
+  type DetachRequest,
+  progressPath,
+  type RunProgress,
+  writeJson,
+} from "../status/records.js";
+import { createSubmitKeeper, launcherArgs } from "./keepers.js";
 
 /** Estimates the memory that a job needs for its launcher and a coordinator, based on measured peaks. */
 export function coordinatorBytes(calls: number, inputBytes: number): number {
@@ -15,7 +20,7 @@ export function coordinatorBytes(calls: number, inputBytes: number): number {
   return baseBytes + calls * bytesPerCall + inputCopies * inputBytes;
 }
 
-interface FirstJobs {
+interface FirstJobsOptions {
   readonly groups: readonly JobGroup[];
   /** The total number of calls. `done` counts the calls that already have a result. */
   readonly calls: number;
@@ -25,12 +30,12 @@ interface FirstJobs {
 
 /** @returns the jobs that are in the queue @throws NoClusterError, SubmitError */
 export async function submitFirstJobs(
-  run: Request,
+  run: DetachRequest,
   jobs: RunJobs,
-  { groups, calls, done, print }: FirstJobs,
+  { groups, calls, done, print }: FirstJobsOptions,
 ): Promise<readonly RunJob[]> {
   const demands: Record<string, JobDemand> = {};
-  const keeper = submittingKeeper(run, {
+  const keeper = createSubmitKeeper(run, {
     endedCalls: done,
     maySubmit: () => true,
     onDemand: (cluster, demand) => {
@@ -39,8 +44,8 @@ export async function submitFirstJobs(
   });
   for (const { suffix, clusterRequest } of groups) {
     const kept = { name: run.kept.name + suffix, folder: run.kept.folder, keeper };
-    const given = { ...clusterRequest, kept, batchSystem: run.batchSystem, isTrial: true };
-    await (await provideCluster(given)).cluster.close();
+    const provideOptions = { ...clusterRequest, kept, batchSystem: run.batchSystem, isTrial: true };
+    await (await provideCluster(provideOptions)).cluster.close();
   }
   if (run.inJob && run.coordinatorOptions !== undefined) await submitCandidate(run, jobs, print);
   await writeJson(progressPath(run), { calls, done, failed: 0, demands } satisfies RunProgress);
@@ -52,14 +57,14 @@ export async function submitFirstJobs(
 }
 
 async function submitCandidate(
-  run: Request,
+  run: DetachRequest,
   jobs: RunJobs,
-  print: FirstJobs["print"],
+  print: FirstJobsOptions["print"],
 ): Promise<void> {
   const { options, coordinatorOptions: jobOptions, coordinatorBytes: memoryBytes = 0 } = run;
   const { partition, walltime, account } = options;
   const clusterRequest = {
-    launcher: launcherOf(run),
+    launcher: launcherArgs(run),
     memoryBytes,
     partition,
     walltime,

@@ -8,14 +8,14 @@ import { mkdir, open } from "node:fs/promises";
 import { hostname } from "node:os";
 import { OwnerToken } from "@acme/runs";
 import { standardError } from "@acme/runtime";
-import { counted } from "@acme/runtime/text";
-import { providerFor, startLocalCluster } from "../../cluster-provider.js";
+import { pluralize } from "@acme/runtime/text";
+import { chooseProvider, startLocalCluster } from "../../cluster-provider.js";
 import { commandWarnings } from "../../command/command.js";
 import { ArgumentError, NoClusterError } from "../../errors.js";
 import type { RunJob } from "../../kept-cluster.js";
 import { removePrivateFiles } from "../control/end-run.js";
 import { jobGroups } from "../dispatch/job-groups.js";
-import { interpreterOf } from "../dispatch/python-route.js";
+import { resolveInterpreter } from "../dispatch/python-route.js";
 import { RunDetachedError } from "../errors/map-errors.js";
 import { clusterNotes } from "../options/cluster-options.js";
 import {
@@ -28,20 +28,20 @@ import { followHint, inputsText, keptText, storedFunctionText } from "../report/
 import { runsAsStored } from "../rerun/stored-code.js";
 import { RunSession } from "../session/run-session.js";
 import {
+  coordinatorLogPath,
   coordinatorProgram,
-  logOf,
+  type DetachRequest,
   progressPath,
-  type Request,
   type RunProgress,
   requestPath,
   reserveDiskSpace,
   type Submission,
-  write,
   writeJson,
+  writeRecord,
 } from "../status/records.js";
-import { jobsOf } from "../status/status.js";
-import { privateFolderOf } from "../status/submission.js";
-import { waitingFor } from "../status/waiting-submissions.js";
+import { getRunJobs } from "../status/status.js";
+import { keptClusterFor } from "../status/submission.js";
+import { listWaiting } from "../status/waiting-submissions.js";
 import {
   type DetachOnlyOptions,
   storeDetachOptions,
@@ -69,23 +69,24 @@ type Print = (text: string) => unknown;
 /**
  * Submits a map as a detached run.
  *
- * @param given - the map, whose options have already been validated
+ * @param mapDefinition - the map, whose options have already been validated
  * @param isResumed - whether to reuse the detach options of the run's last submission
  */
 export async function detachRun(
-  given: MapDefinition,
-  requested: DetachOnlyOptions,
+  mapDefinition: MapDefinition,
+  requestedOptions: DetachOnlyOptions,
   isResumed: boolean,
 ): Promise<DetachedRun> {
-  assertDetachable(given, requested);
-  const withPython = { ...given.options, python: given.options.python ?? true };
+  assertDetachable(mapDefinition, requestedOptions);
+  const withPython = { ...mapDefinition.options, python: mapDefinition.options.python ?? true };
   const options = {
-    ...given.options,
-    python: await interpreterOf({ ...given, options: withPython }),
+    ...mapDefinition.options,
+    python: await resolveInterpreter({ ...mapDefinition, options: withPython }),
   };
-  const definition = { ...given, options, only: requested.script?.only };
+  const definition = { ...mapDefinition, options, only: requestedOptions.script?.only };
   const isShown = (text: string) =>
-    options.progress !== false && (requested.script === undefined || text.startsWith("WARNING"));
+    options.progress !== false &&
+    (requestedOptions.script === undefined || text.startsWith("WARNING"));
   const print: Print = (text) => isShown(text) && standardError.write(`acme: ${text}\n`);
   const folder = await RunSession.open(definition);
   // As in an attached run, `--quiet` does not hide these warnings.
@@ -95,8 +96,8 @@ export async function detachRun(
   let submitted: SubmittedRun;
   try {
     const { options: detachOptions, note } = isResumed
-      ? await withEarlierOptions(folder.paths, requested, options.advice)
-      : { options: requested, note: undefined };
+      ? await withEarlierOptions(folder.paths, requestedOptions, options.advice)
+      : { options: requestedOptions, note: undefined };
     for (const text of [...startLines(definition, folder), ...(note ? [note] : [])]) print(text);
     await folder.checkRestorable();
     submitted = await submit(definition, folder, detachOptions, print);
@@ -108,21 +109,21 @@ export async function detachRun(
   // Jobs that have already started are waiting to claim the folder. The supervisor starts before its release,
   // since a run with neither would look dead to a process that waits for it.
   await folder.handOver(() => startSupervisor(request));
-  const calls = `${counted(given.inputs.count - folder.keptCount, "call")} of ${request.name}`;
-  print(`submitted ${calls}${locationText(submitted, folder.keptCount)}`);
+  const callsText = `${pluralize(mapDefinition.inputs.count - folder.keptCount, "call")} of ${request.name}`;
+  print(`submitted ${callsText}${locationText(submitted, folder.keptCount)}`);
   for (const text of followHint(request.folder, options.advice, folder.nameInFolder)) print(text);
   const job = request.inJob ? jobs[0]?.name : undefined;
   return { folder: request.folder, resultsContainer: folder.container.path, job };
 }
 
-function locationText({ request: { inJob, host }, jobs }: SubmittedRun, kept: number): string {
+function locationText({ request: { inJob, host }, jobs }: SubmittedRun, keptCount: number): string {
   const [first, second] = jobs;
   const names =
     second === undefined ? `job ${first?.name}` : `${jobs.length} jobs (${first?.name}, …)`;
-  const queued = (first === undefined ? "" : ` as ${names}`) + keptText(kept);
+  const queuedText = (first === undefined ? "" : ` as ${names}`) + keptText(keptCount);
   if (!inJob)
-    return `${queued}; a background process on ${host} coordinates the run, also after you log out`;
-  return `${queued}; ${second === undefined ? "it" : "the first to start"} also coordinates the run`;
+    return `${queuedText}; a background process on ${host} coordinates the run, also after you log out`;
+  return `${queuedText}; ${second === undefined ? "it" : "the first to start"} also coordinates the run`;
 }
 
 /** Returns the messages that an attached run would print before its first call. */
@@ -157,12 +158,12 @@ function assertDetachable(
     [coordinator !== "job" && coordinator !== "here", 'needs "job" or "here" as its coordinator'],
     [typeof thenCommand !== "string", "needs a string as thenCommand"],
   ] as const;
-  const [, reason] = problems.find(([isSo]) => isSo) ?? [];
+  const [, reason] = problems.find(([applies]) => applies) ?? [];
   if (reason !== undefined) throw new ArgumentError(`a detached run ${reason}`);
 }
 
 interface SubmittedRun {
-  readonly request: Request;
+  readonly request: DetachRequest;
   readonly jobs: readonly RunJob[];
 }
 
@@ -187,35 +188,35 @@ async function submit(
   // If no calls are left, the background process finishes the container and no job is submitted.
   const isComplete = folder.settled.size === definition.inputs.count;
   const provider =
-    definition.options.local || isComplete ? undefined : await providerFor(clusterRequest);
+    definition.options.local || isComplete ? undefined : await chooseProvider(clusterRequest);
   if (provider !== undefined && provider.detaching === undefined) {
     throw new NoClusterError(`a run on ${provider.name} cannot be detached: use compute() instead`);
   }
   // Start a trial cluster, which is the only way to check that the calls fit on this machine.
-  const trial =
+  const trialCluster =
     provider || isComplete
       ? undefined
       : await startLocalCluster({
           ...(clusterRequest.singleClusterRequest ?? clusterRequest),
           workers: 1,
         });
-  await trial?.close();
-  for (const note of clusterNotes(definition.options, trial)) print(note);
-  const run = submissionOf(folder, provider?.name, detachOptions);
+  await trialCluster?.close();
+  for (const note of clusterNotes(definition.options, trialCluster)) print(note);
+  const run = createSubmission(folder, provider?.name, detachOptions);
   const request = {
-    ...requestOf(run, definition, folder, detachOptions),
+    ...createRequest(run, definition, folder, detachOptions),
     module: provider?.detaching?.module,
   };
   await mkdir(run.kept.folder, { recursive: true, mode: 0o700 });
   // Claim the private folder, or another map would remove it as abandoned.
   const token = await OwnerToken.claim(run.kept.folder);
-  const queue = jobsOf(run);
+  const queue = getRunJobs(run);
   const counts = { calls: definition.inputs.count - folder.skipped.size, done: folder.keptCount };
   try {
     await writeJson(requestPath(run.kept.folder), request);
     await writeJson(progressPath(run), { ...counts, failed: 0, demands: {} } satisfies RunProgress);
     if (run.outcomeJob !== undefined) queue?.addOutcomeJob(run.outcomeJob, { isOwn: true });
-    for (const { outcomeJob } of waitingFor(run)) {
+    for (const { outcomeJob } of listWaiting(run)) {
       if (outcomeJob && outcomeJob !== run.outcomeJob)
         queue?.addOutcomeJob(outcomeJob, { isOwn: false });
     }
@@ -225,7 +226,7 @@ async function submit(
     await folder.accept();
     await storeDetachOptions(folder.paths, detachOptions);
     await reserveDiskSpace(run);
-    if (!(await write(run, "", run))) throw new RunDetachedError(run.folder, "waiting");
+    if (!(await writeRecord(run, "", run))) throw new RunDetachedError(run.folder, "waiting");
     await token.release();
     return { request, jobs };
   } catch (error) {
@@ -236,7 +237,7 @@ async function submit(
   }
 }
 
-function submissionOf(
+function createSubmission(
   { paths: { folder, records, name }, skipped }: RunSession,
   batchSystem: string | undefined,
   { coordinator, script }: DetachOnlyOptions,
@@ -244,24 +245,25 @@ function submissionOf(
   const id = randomUUID();
   const run = {
     id,
-    kept: privateFolderOf(id),
+    kept: keptClusterFor(id),
     folder,
     records,
     name,
     batchSystem,
     host: hostname(),
   };
-  const inJob = coordinator !== "here" && jobsOf({ ...run, inJob: false })?.mayCoordinate === true;
-  const ofScript = { outcomeJob: script?.outcomeJob, leftOut: skipped.size || undefined };
-  return { ...run, inJob, inAnyJob: inJob, ...ofScript, startsWaiting: true };
+  const inJob =
+    coordinator !== "here" && getRunJobs({ ...run, inJob: false })?.mayCoordinate === true;
+  const scriptFields = { outcomeJob: script?.outcomeJob, leftOut: skipped.size || undefined };
+  return { ...run, inJob, inAnyJob: inJob, ...scriptFields, startsWaiting: true };
 }
 
-function requestOf(
+function createRequest(
   run: Submission,
   { options, inputs, only, cwd = process.cwd() }: MapDefinition,
   { session, inputBytes }: RunSession,
   { thenCommand, coordinatorOptions }: DetachOnlyOptions,
-): Omit<Request, "module"> {
+): Omit<DetachRequest, "module"> {
   // Leave out the options that have already been applied or are stored with the run.
   const { resume, inputWarnings, attributes, resultShape, cleanupThresholdDays, ...rest } = options;
   return {
@@ -278,8 +280,8 @@ function requestOf(
   };
 }
 
-async function startSupervisor(request: Request): Promise<void> {
-  const log = await open(logOf(request), "a");
+async function startSupervisor(request: DetachRequest): Promise<void> {
+  const log = await open(coordinatorLogPath(request), "a");
   // Do not keep the log open if jobs write to it: on NFS, this host would read zeros where other hosts have
   // appended.
   const output = request.inJob ? "ignore" : log.fd;

@@ -6,25 +6,25 @@ import { once } from "node:events";
 import { setTimeout as sleep } from "node:timers/promises";
 import { inspect } from "node:util";
 import { OwnerToken } from "@acme/runs";
-import { heartbeatOf } from "@acme/runs/heartbeat";
+import { readHeartbeat } from "@acme/runs/heartbeat";
 import type { RunJobs, SubmitObstacle } from "../../kept-cluster.js";
 import { endRun, pendingOutcome, removePrivateFiles } from "../control/end-run.js";
 import { FolderHandle } from "../control/folder-handle.js";
-import { startWaiting } from "../control/start-waiting.js";
+import { runWaitingSubmissions } from "../control/start-waiting.js";
 import { detachLimits } from "../core/detach-limits.js";
 import { isAlive } from "../core/run-jobs.js";
 import {
   coordinatorProgram,
+  type DetachRequest,
   isMissing,
   obstaclePath,
-  progressOf,
-  type Request,
-  read,
+  readProgress,
+  readRecord,
   requestPath,
   writeJson,
 } from "../status/records.js";
-import { jobsOf } from "../status/status.js";
-import { waitingFor } from "../status/waiting-submissions.js";
+import { getRunJobs } from "../status/status.js";
+import { listWaiting } from "../status/waiting-submissions.js";
 import {
   type SupervisorEvent,
   SupervisorOutbox,
@@ -32,40 +32,40 @@ import {
   stepSupervisor,
 } from "./core/supervisor.js";
 import { type CoordinatorOrigin, exitCodes } from "./job-place.js";
-import { appendToLog, print, submittingKeeper } from "./keepers.js";
+import { appendToLog, createSubmitKeeper, print } from "./keepers.js";
 
 /** @internal */
-export async function supervise(run: Request): Promise<void> {
+export async function supervise(run: DetachRequest): Promise<void> {
   // The token's heartbeat shows other processes that the supervisor is alive.
   await OwnerToken.claim(run.kept.folder);
   const handle = new FolderHandle(run);
   process.disconnect?.();
-  const jobs = jobsOf(run);
+  const jobs = getRunJobs(run);
   if (run.inJob) await superviseJobs(run, jobs as RunJobs, handle);
   else await restartCoordinators(run, handle);
   // The process that recorded the outcome may have been killed before it could clean up.
   await removePrivateFiles(run);
-  if (waitingFor(run).length === 0) return;
+  if (listWaiting(run).length === 0) return;
   // The last job of the run is still ending, and a quota may have no room for another.
   const hasJobs = async () => (await jobs?.list().catch(() => []))?.some(isAlive);
   const untilMs = performance.now() + detachLimits.cancelMs;
   while ((await hasJobs()) && performance.now() < untilMs) await sleep(detachLimits.minQueryMs);
-  await startWaiting(run);
+  await runWaitingSubmissions(run);
 }
 
-const hasEnded = (run: Request): boolean =>
+const hasEnded = (run: DetachRequest): boolean =>
   isMissing(requestPath(run.kept.folder)) ||
-  (read(run, "")?.id === run.id && read(run, "-end") !== undefined);
+  (readRecord(run, "")?.id === run.id && readRecord(run, "-end") !== undefined);
 
-async function restartCoordinators(run: Request, handle: FolderHandle): Promise<void> {
+async function restartCoordinators(run: DetachRequest, handle: FolderHandle): Promise<void> {
   for (
-    let origin: CoordinatorOrigin = {}, crashes = 0;
+    let origin: CoordinatorOrigin = {}, crashCount = 0;
     !hasEnded(run);
     await sleep(detachLimits.pollMs)
   ) {
-    const due = pendingOutcome(run);
-    if (due !== undefined) return endRun(run, due, { handle });
-    const before = await heartbeatOf(run.records);
+    const outcome = pendingOutcome(run);
+    if (outcome !== undefined) return endRun(run, outcome, { handle });
+    const heartbeatBefore = await readHeartbeat(run.records);
     const argv = [coordinatorProgram(), run.kept.folder, "process", JSON.stringify(origin)];
     const [code, signal] = await once(spawn(process.execPath, argv, { stdio: "inherit" }), "exit");
     if (code === exitCodes["not-owner"]) continue;
@@ -73,9 +73,9 @@ async function restartCoordinators(run: Request, handle: FolderHandle): Promise<
     if (code === exitCodes.left) continue;
     print(`the coordinator ended with ${signal ?? `exit code ${code}`}`);
     // Count the crashes that happen before a coordinator owns the run, since it cannot record those itself.
-    const after = await heartbeatOf(run.records).catch(() => undefined);
-    crashes = after?.owner === before.owner ? crashes + 1 : 0;
-    if (crashes < detachLimits.crashes) continue;
+    const heartbeatAfter = await readHeartbeat(run.records).catch(() => undefined);
+    crashCount = heartbeatAfter?.owner === heartbeatBefore.owner ? crashCount + 1 : 0;
+    if (crashCount < detachLimits.crashes) continue;
     return endRun(
       run,
       { state: "died", cause: "its coordinator cannot start: see its log" },
@@ -84,11 +84,15 @@ async function restartCoordinators(run: Request, handle: FolderHandle): Promise<
   }
 }
 
-async function superviseJobs(run: Request, jobs: RunJobs, handle: FolderHandle): Promise<void> {
+async function superviseJobs(
+  run: DetachRequest,
+  jobs: RunJobs,
+  handle: FolderHandle,
+): Promise<void> {
   process.on("uncaughtExceptionMonitor", (error) => appendToLog(run, inspect(error)));
   const state = new SupervisorState(Date.now());
   const events: SupervisorEvent[] = [];
-  let underWay: Promise<unknown> = Promise.resolve();
+  let pendingOperation: Promise<unknown> = Promise.resolve();
   // List the jobs once now, so that they are remembered even if their records are deleted.
   await jobs.list().catch(() => {});
   for (; !orUndefined(() => hasEnded(run)); await sleep(detachLimits.pollMs)) {
@@ -98,18 +102,18 @@ async function superviseJobs(run: Request, jobs: RunJobs, handle: FolderHandle):
     if (out.obstacle !== undefined)
       await writeJson(obstaclePath(run), out.obstacle).catch(() => {});
     if (out.list) {
-      const listed = jobs.list().catch(() => undefined);
-      underWay = listed.then((all) => events.push({ type: "listed", jobs: all }));
+      const listing = jobs.list().catch(() => undefined);
+      pendingOperation = listing.then((all) => events.push({ type: "listed", jobs: all }));
     }
     if (out.replenish !== null) {
-      underWay = replenish(run, jobs, out.replenish).then((event) => events.push(event));
+      pendingOperation = replenish(run, jobs, out.replenish).then((event) => events.push(event));
     }
     if (out.end !== null)
       await endRun(run, out.end, { handle }).catch((error: Error) =>
         appendToLog(run, error.message),
       );
   }
-  await underWay;
+  await pendingOperation;
   // Cancel queued jobs that compute nodes could not cancel, or that were submitted while the run was
   // ending. Running jobs exit by themselves.
   await jobs
@@ -126,33 +130,33 @@ function orUndefined<T>(read: () => T): T | undefined {
   }
 }
 
-async function readView(run: Request): Promise<SupervisorEvent> {
-  const due = pendingOutcome(run);
-  const owner = await heartbeatOf(run.records).catch(() => undefined);
+async function readView(run: DetachRequest): Promise<SupervisorEvent> {
+  const outcome = pendingOutcome(run);
+  const heartbeat = await readHeartbeat(run.records).catch(() => undefined);
   return {
     type: "looked",
-    beat: owner?.beat ?? null,
-    pendingOutcome: due,
-    demands: progressOf(run).demands,
+    beat: heartbeat?.beat ?? null,
+    pendingOutcome: outcome,
+    demands: readProgress(run).demands,
   };
 }
 
 async function replenish(
-  run: Request,
+  run: DetachRequest,
   jobs: RunJobs,
-  { cluster, jobs: wanted }: NonNullable<SupervisorOutbox["replenish"]>,
+  { cluster, jobs: jobCount }: NonNullable<SupervisorOutbox["replenish"]>,
 ): Promise<SupervisorEvent> {
   let obstacle: SubmitObstacle | null = null;
   try {
-    const { done, failed } = progressOf(run);
-    const keeper = submittingKeeper(run, {
+    const { done, failed } = readProgress(run);
+    const keeper = createSubmitKeeper(run, {
       endedCalls: done + failed,
       maySubmit: () => !hasEnded(run) && pendingOutcome(run) === undefined,
       onDemand: (_, demand) => {
         obstacle = demand.obstacle;
       },
     });
-    await jobs.replenish(cluster, wanted, keeper);
+    await jobs.replenish(cluster, jobCount, keeper);
     if (obstacle === null)
       appendToLog(run, "the background process has submitted the jobs that were missing");
   } catch (error) {

@@ -28,32 +28,32 @@ import {
   validate,
 } from "../core/state.js";
 import { step } from "../core/step.js";
-import { type DiskFullError, diskFullOfCall } from "../errors/disk-full.js";
-import { type CallKilledError, errorCodeOf, type MapFailure } from "../errors/map-errors.js";
-import { differInSize } from "../inputs/call-requests.js";
+import { type DiskFullError, findDiskFullError } from "../errors/disk-full.js";
+import { type CallKilledError, getErrorCode, type MapFailure } from "../errors/map-errors.js";
+import { hasPerCallSizes } from "../inputs/call-requests.js";
 import type { CallArgs, InputChunk } from "../inputs/call-source.js";
 import { allArguments } from "../inputs/inputs.js";
 import type { MapDefinition } from "../options/compute-options.js";
 import { memorySetting } from "../options/per-call-options.js";
 import { adaptErrorToFrontend, showWarningsHint, warningsLogHint } from "../report/advice.js";
-import { arrayIndicesOf, callsNameFor } from "../report/call-names.js";
+import { makeCallsFormatter, scriptArrayIndices } from "../report/call-names.js";
 import { CallUsages } from "../report/call-usages.js";
 import { requestAdvice } from "../report/request-advice.js";
 import type { RunPrinter } from "../report/run-printer.js";
 import type { MapReportBuilder } from "../report/run-report.js";
-import { type ShownArguments, shownArgumentsOf } from "../report/shown-arguments.js";
+import { type ShownArguments, toShownArguments } from "../report/shown-arguments.js";
 import { rewriteValuePath } from "../report/value-path.js";
-import { categoriesIn, WarnedCalls } from "../report/warned-calls.js";
+import { parseCategories, WarnedCalls } from "../report/warned-calls.js";
 import type { RunSession } from "../session/run-session.js";
 import { placeCalls } from "./call-placement.js";
 import { JobSender } from "./job-sender.js";
 import {
+  buildMapTask,
   type CallSender,
   type DoneCall,
   type FailedCall,
   LocalSender,
   type MapTask,
-  taskOfMap,
 } from "./map-cluster.js";
 import { pythonValue } from "./python-route.js";
 import { watchEdits } from "./script-edits.js";
@@ -80,14 +80,14 @@ export class CallDispatcher {
   readonly usages: CallUsages;
   /** The kinds of warnings that have been given, such as the limits at which calls were killed. */
   readonly #warnedKinds = new Set<string>();
-  readonly #warned = new WarnedCalls();
+  readonly #warnedCalls = new WarnedCalls();
   readonly #definition: MapDefinition;
   readonly #rules: MapRules;
   readonly #report: MapReportBuilder;
   readonly #printer: RunPrinter;
   readonly #folder: RunSession | undefined;
   /** The array indices of a batch script's calls, by position. */
-  readonly #indices: readonly number[] | undefined;
+  readonly #arrayIndices: readonly number[] | undefined;
   readonly #isPickled: boolean;
   readonly #onResults: RunParts["onResults"];
   /** The per-call arguments of the calls in flight, by position. */
@@ -106,7 +106,7 @@ export class CallDispatcher {
     this.#report = parts.report;
     this.#printer = parts.printer;
     this.#folder = parts.folder;
-    this.#indices = arrayIndicesOf(parts.definition);
+    this.#arrayIndices = scriptArrayIndices(parts.definition);
     this.#isPickled = parts.isPickled;
     this.#onResults = parts.onResults;
     this.usages = parts.folder?.usages ?? new CallUsages();
@@ -121,7 +121,7 @@ export class CallDispatcher {
   get resourceAdvice(): string | undefined {
     const { options, inputs } = this.#definition;
     const calls = this.#folder?.calls;
-    const named = callsNameFor(this.#indices, calls);
+    const named = makeCallsFormatter(this.#arrayIndices, calls);
     return requestAdvice(this.usages, options, inputs.requests, { calls, named });
   }
 
@@ -135,13 +135,13 @@ export class CallDispatcher {
         : warningsLogHint(id, folder.paths.folder, options.advice, folder.nameInFolder);
     const { total, done, failed } = this.#report;
     const calls = Number.isFinite(total) ? total : done + failed;
-    return this.#warned.text(calls, readHint, options.advice === "python");
+    return this.#warnedCalls.text(calls, readHint, options.advice === "python");
   }
 
   /** Returns the arguments of the call with this number, or undefined if the call is not in flight. */
   argumentsOf(taskId: number): ShownArguments | undefined {
     const callArgs = this.#callArgs.get(this.#folder?.calls.ids?.indexOf(taskId) ?? taskId);
-    return callArgs && shownArgumentsOf(this.#definition, callArgs);
+    return callArgs && toShownArguments(this.#definition, callArgs);
   }
 
   /** Delivers the results of earlier sessions without running any call. */
@@ -159,7 +159,7 @@ export class CallDispatcher {
    * @throws ScriptEditedError, DiskFullError
    */
   async run(client: Client | undefined, signal: AbortSignal): Promise<MapEnd> {
-    const task = await this.#taskFor(client, signal);
+    const task = await this.#buildTask(client, signal);
     this.mapId = mapOfKey(task.prefix);
     const source = this.#definition.inputs.open();
     // Calls with individual requests cannot be batched, since a task has one size and one time limit.
@@ -167,18 +167,18 @@ export class CallDispatcher {
       ? { ...this.#rules, neverBatch: true }
       : this.#rules;
     const state = new MapState(rules, this.#report.total - (this.#folder?.done.size ?? 0));
-    const validates = process.env.ACME_VALIDATE === "1";
+    const shouldValidate = process.env.ACME_VALIDATE === "1";
     const cancel = () => this.#loop?.post({ type: "cancel" });
     const unwatch = task.scripts && this.#watchEdits(task.scripts);
     try {
       return await new Promise<MapEnd>((resolve, reject) => {
-        const sender = this.#senderOf(task, client, reject);
+        const sender = this.#createSender(task, client, reject);
         this.#sender = sender;
         this.#loop = new TurnLoop({
           step: (events, nowMs) => {
             const out = new MapOutbox();
             step(state, events, nowMs, out);
-            if (validates) validate(state);
+            if (shouldValidate) validate(state);
             return out;
           },
           act: (out) => {
@@ -202,7 +202,7 @@ export class CallDispatcher {
     } finally {
       signal.removeEventListener("abort", cancel);
       unwatch?.();
-      this.#folder?.explain(this.#editError?.message);
+      this.#folder?.setWaitReason(this.#editError?.message);
       this.#loop?.stop();
       await this.#sender?.close();
       await source.close();
@@ -210,14 +210,14 @@ export class CallDispatcher {
   }
 
   /** @throws NoClusterError if a call fits on no worker */
-  async #taskFor(client: Client | undefined, signal: AbortSignal): Promise<MapTask> {
-    const task = await taskOfMap(this.#definition, this.#folder);
+  async #buildTask(client: Client | undefined, signal: AbortSignal): Promise<MapTask> {
+    const task = await buildMapTask(this.#definition, this.#folder);
     // Placement is unnecessary on the map's own batch jobs, which are sized for their calls.
-    if (!client || this.ownJobs || !differInSize(this.#definition.inputs.requests)) return task;
+    if (!client || this.ownJobs || !hasPerCallSizes(this.#definition.inputs.requests)) return task;
     const onWaiting = () => this.#warnOfMissingLanguage(null);
-    const placing = { client, task, done: this.#folder?.settled, signal, onWaiting };
+    const placementContext = { client, task, done: this.#folder?.settled, signal, onWaiting };
     try {
-      return { ...task, optionsOf: await placeCalls(this.#definition, placing) };
+      return { ...task, optionsOf: await placeCalls(this.#definition, placementContext) };
     } catch (error) {
       // The core ends a cancelled map before it sends anything.
       if (signal.aborted) return task;
@@ -227,10 +227,10 @@ export class CallDispatcher {
 
   #watchEdits(scripts: SubmittedScripts): () => void {
     // Clear any reason for waiting that an earlier coordinator recorded, since it may no longer apply.
-    this.#folder?.explain(undefined);
+    this.#folder?.setWaitReason(undefined);
     return watchEdits(scripts, {
       onWaiting: (text) => {
-        this.#folder?.explain(text);
+        this.#folder?.setWaitReason(text);
         if (text === undefined) this.#printer.print("the edit was undone: calls resume");
         else this.#printer.print(text, "WARNING");
       },
@@ -252,11 +252,11 @@ export class CallDispatcher {
     const folder = this.#folder?.paths.folder;
     if (folder === undefined) return false;
     for (const [at, end] of event.ends.entries()) {
-      const full = end.ok
+      const diskFullError = end.ok
         ? undefined
-        : diskFullOfCall((end.fault.payload as FailedCall).error, folder);
-      if (full === undefined) continue;
-      this.#diskFull ??= full;
+        : findDiskFullError((end.fault.payload as FailedCall).error, folder);
+      if (diskFullError === undefined) continue;
+      this.#diskFull ??= diskFullError;
       if (at > 0) this.#loop?.post({ ...event, ends: event.ends.slice(0, at) });
       this.#loop?.post({ type: "cancel" });
       return true;
@@ -264,7 +264,7 @@ export class CallDispatcher {
     return false;
   }
 
-  #senderOf(
+  #createSender(
     task: MapTask,
     client: Client | undefined,
     onFatal: (error: unknown) => void,
@@ -273,7 +273,7 @@ export class CallDispatcher {
       if (event.type === "packed") {
         if (!this.hasStarted) this.ownJobs?.releaseIdle();
         this.hasStarted = true;
-        this.#printer.log?.begin();
+        this.#printer.log?.startWriting();
       }
       // A worker timed out waiting for an edit to be undone; it may have started waiting under an earlier
       // coordinator. Stop the run without failing its calls.
@@ -286,11 +286,12 @@ export class CallDispatcher {
       // Check the options here too: with `output: "packed"`, Dask's workers always return a call's printed
       // output.
       const { verbose, progress } = this.#definition.options;
-      if (verbose === true && progress !== false) this.#printer.callLog(task.idOf(index), text);
+      if (verbose === true && progress !== false)
+        this.#printer.printCallLog(task.idOf(index), text);
     };
     const onMissing = (language: string | null) => this.#warnOfMissingLanguage(language);
     const onWarning = (warning: string, index: number) => {
-      const call = callsNameFor(this.#indices, this.#folder?.calls)([task.idOf(index)]);
+      const call = makeCallsFormatter(this.#arrayIndices, this.#folder?.calls)([task.idOf(index)]);
       const text = `${call}, and perhaps others: ${warning}`;
       // A notebook keeps only the messages that the printer marks as warnings.
       if (this.#definition.options.advice === "python") this.#printer.warnOfResults(text);
@@ -303,7 +304,7 @@ export class CallDispatcher {
     const run = {
       definition: this.#definition,
       done: this.#folder?.settled,
-      killedBefore: this.#killedBefore(),
+      killedBefore: this.#findKilledCall(),
     };
     return new JobSender(client, run, task, listener);
   }
@@ -312,15 +313,15 @@ export class CallDispatcher {
    * Returns the position of the call that exhausted the memory of the last coordinator's job, if it ran
    * there alone.
    */
-  #killedBefore(): number | undefined {
+  #findKilledCall(): number | undefined {
     const folder = this.#folder;
     const { taskIds = [] } = this.#definition.coordinator?.memoryKill ?? {};
-    const open = taskIds
+    const unfinished = taskIds
       .map((id) => folder?.calls.ids?.indexOf(id) ?? id)
       .filter(
         (index) => !folder?.done.has(index) && !("error" in (folder?.earlierFailure(index) ?? {})),
       );
-    return open.length === 1 ? open[0] : undefined;
+    return unfinished.length === 1 ? unfinished[0] : undefined;
   }
 
   #warnOfMissingLanguage(language: string | null): void {
@@ -329,8 +330,9 @@ export class CallDispatcher {
       "python: true",
       "--python python3",
     );
-    const other = language === "Python" ? `; with ${optionText} acme's own workers run them` : "";
-    const text = `there is no ${worker} yet: the calls wait for the first one${other}`;
+    const pythonHint =
+      language === "Python" ? `; with ${optionText} acme's own workers run them` : "";
+    const text = `there is no ${worker} yet: the calls wait for the first one${pythonHint}`;
     this.#printer.print(text, "WARNING");
   }
 
@@ -350,7 +352,7 @@ export class CallDispatcher {
     this.#warnedKinds.add(kind);
     const taskId = this.#folder ? taskIdAt(this.#folder.calls, index) : index;
     const isPython = this.#definition.options.advice === "python";
-    const call = { index, taskId, arrayIndex: this.#indices?.[index] };
+    const call = { index, taskId, arrayIndex: this.#arrayIndices?.[index] };
     this.#printer.print(`${callName(call, isPython)} ${text}`, "WARNING");
   }
 
@@ -359,13 +361,13 @@ export class CallDispatcher {
    * be killed.
    */
   #warnOfKill({ index, error }: MapFailure): void {
-    if (errorCodeOf(error) === "CALL_KILLED") {
+    if (getErrorCode(error) === "CALL_KILLED") {
       this.#warnOnce((error as CallKilledError).limit, index, `failed: ${error.message}`);
     } else if (isOutOfMemory(error)) {
       const spell = spellingFor(this.#definition.options.advice);
-      const ceiling = this.ownJobs ? `, or ${spell("maxMem")} for such calls alone` : "";
+      const maxMemHint = this.ownJobs ? `, or ${spell("maxMem")} for such calls alone` : "";
       const setting = memorySetting(this.#definition.inputs, index, spell);
-      const text = `was killed, probably out of memory: raise ${setting}${ceiling}`;
+      const text = `was killed, probably out of memory: raise ${setting}${maxMemHint}`;
       this.#warnOnce("memory", index, text);
     }
   }
@@ -382,8 +384,8 @@ export class CallDispatcher {
   }
 
   /** Passes a chunk of inputs to the core, separating the calls that finished in an earlier session. */
-  readonly #onInputs = ({ calls, sizes: ofCalls, pulled, isLast }: InputChunk): void => {
-    const first = this.#nextIndex;
+  readonly #onInputs = ({ calls, sizes: chunkSizes, pulled, isLast }: InputChunk): void => {
+    const firstIndex = this.#nextIndex;
     const sizes: [number, CallSize][] = [];
     const indexes: number[] = [];
     const ends: StoredOutcome[] = [];
@@ -393,13 +395,14 @@ export class CallDispatcher {
       if (this.#folder?.skipped.has(index)) continue;
       const value = this.#folder?.done.get(index);
       this.#callArgs.set(index, callArgs);
-      const before = value === undefined ? this.#folder?.earlierFailure(index) : undefined;
+      const earlierFailure = value === undefined ? this.#folder?.earlierFailure(index) : undefined;
       if (value !== undefined) ends.push({ index, payload: { value } });
-      else if (before && "error" in before) ends.push({ index, status: "failed", payload: before });
+      else if (earlierFailure && "error" in earlierFailure)
+        ends.push({ index, status: "failed", payload: earlierFailure });
       else {
-        if (before) grown.push({ index, ...before });
+        if (earlierFailure) grown.push({ index, ...earlierFailure });
         else indexes.push(index);
-        const size = ofCalls[index - first];
+        const size = chunkSizes[index - firstIndex];
         if (size !== undefined) sizes.push([index, size]);
       }
     }
@@ -410,14 +413,14 @@ export class CallDispatcher {
 
   /** Reports that the user has consumed an outcome, which makes room for another call. */
   onConsumed(): void {
-    const last = this.#loop?.last;
-    if (last?.type === "taken") last.count += 1;
+    const lastEvent = this.#loop?.last;
+    if (lastEvent?.type === "taken") lastEvent.count += 1;
     else this.#loop?.post({ type: "taken", count: 1 });
   }
 
   #deliver(outcomes: readonly Outcome[]): void {
     const results = outcomes.map((one) =>
-      one.status === "done" ? this.#done(one) : this.#recordFailure(one),
+      one.status === "done" ? this.#recordSuccess(one) : this.#recordFailure(one),
     );
     this.#onResults(results);
     this.#printer.update();
@@ -436,20 +439,22 @@ export class CallDispatcher {
 
   #countWarnings(index: number, warned: unknown): void {
     if (warned === undefined) return;
-    const number = this.#folder && otherTaskId(this.#folder.calls, index);
-    this.#warned.add({ index, ...number, categories: categoriesIn(warned) });
+    const taskIdField = this.#folder && otherTaskId(this.#folder.calls, index);
+    this.#warnedCalls.add({ index, ...taskIdField, categories: parseCategories(warned) });
   }
 
   #recordFailure({ index, attempts, payload }: Outcome): object {
     const callArgs = this.#releaseArgs(index);
     const { error } = payload as FailedCall;
-    const shown = callArgs ? shownArgumentsOf(this.#definition, callArgs, error) : { args: [] };
-    const number = this.#folder && otherTaskId(this.#folder.calls, index);
+    const shownArguments = callArgs
+      ? toShownArguments(this.#definition, callArgs, error)
+      : { args: [] };
+    const taskIdField = this.#folder && otherTaskId(this.#folder.calls, index);
     const failure: MapFailure = {
       index,
-      ...number,
-      ...(this.#indices && { arrayIndex: this.#indices[index] }),
-      ...shown,
+      ...taskIdField,
+      ...(this.#arrayIndices && { arrayIndex: this.#arrayIndices[index] }),
+      ...shownArguments,
       attempts,
       ...(payload as FailedCall),
     };
@@ -461,12 +466,12 @@ export class CallDispatcher {
     const { name, message } = failure.error;
     this.usages.kills.failed(failure.taskId ?? index, `${name}: ${message}`);
     this.#countWarnings(index, failure.warned);
-    this.#report.fail(failure);
+    this.#report.recordFailure(failure);
     this.#folder?.recordFailure(failure);
     return { status: "failed", ...failure };
   }
 
-  #done({ index, attempts, payload }: Outcome): object {
+  #recordSuccess({ index, attempts, payload }: Outcome): object {
     const { value, durationMs, where, usage, warned } = payload as DoneCall;
     this.#releaseArgs(index);
     this.#report.done += 1;
@@ -479,11 +484,11 @@ export class CallDispatcher {
       const written = value as WrittenResult;
       const { worker, host, jobId: job } = where ?? {};
       // If the worker found an existing result, the measured time is not the call's duration.
-      const ran =
+      const attemptInfo =
         usage === "found"
           ? { attempt: attempts }
           : { attempt: attempts, worker, host, job, ms: durationMs, ...measured, warned };
-      if (attempts > 0) this.#folder.recordResult(index, written, ran);
+      if (attempts > 0) this.#folder.recordResult(index, written, attemptInfo);
       return { index, status: "done", attempts, durationMs, path: this.#folder.path(written) };
     }
     const details = { index, status: "done", attempts, durationMs };

@@ -11,7 +11,7 @@ import type { MapDefinition } from "../options/compute-options.js";
 import type { DoneCalls } from "./job-groups.js";
 import { dispatchLimits } from "./limits.js";
 import type { MapTask } from "./map-cluster.js";
-import { neededBy } from "./size-classes.js";
+import { describeLargestCalls } from "./size-classes.js";
 
 type TaskResources = ReturnType<typeof taskResources>;
 
@@ -34,29 +34,31 @@ export function placeCall(
   workers: readonly WorkerShape[],
 ): TaskResources | undefined {
   const { slots = 1, memoryBytes = 0, resources } = needs;
-  const fitting = workers.filter(
+  const fittingWorkers = workers.filter(
     (one) =>
       slots <= one.slots &&
       memoryBytes <= one.memoryBytes &&
       (resources?.GPU ?? 0) <= (one.resources.GPU ?? 0),
   );
-  const [first] = fitting;
+  const [first] = fittingWorkers;
   if (first === undefined) return undefined;
-  const total = first.resources[localResources.memory];
-  if (total !== undefined) {
-    const memory = Math.min(total, roundUpBytes(memoryBytes));
+  const offeredBytes = first.resources[localResources.memory];
+  if (offeredBytes !== undefined) {
+    const memory = Math.min(offeredBytes, roundUpBytes(memoryBytes));
     const localNeeds = {
       [localResources.calls]: 1,
       ...(memory && { [localResources.memory]: memory }),
     };
     return { slots, memoryBytes: undefined, resources: { ...resources, ...localNeeds } };
   }
-  const shares = fitting.map((one) => Math.ceil((memoryBytes / one.memoryBytes) * one.slots));
-  const least = Math.min(...fitting.map((one) => one.memoryBytes));
-  const isLimited = memoryBytes > 0 && Number.isFinite(least);
+  const slotShares = fittingWorkers.map((one) =>
+    Math.ceil((memoryBytes / one.memoryBytes) * one.slots),
+  );
+  const minMemoryBytes = Math.min(...fittingWorkers.map((one) => one.memoryBytes));
+  const isLimited = memoryBytes > 0 && Number.isFinite(minMemoryBytes);
   return {
-    slots: Math.max(slots, ...shares),
-    memoryBytes: isLimited ? least : needs.memoryBytes,
+    slots: Math.max(slots, ...slotShares),
+    memoryBytes: isLimited ? minMemoryBytes : needs.memoryBytes,
     resources,
   };
 }
@@ -83,27 +85,27 @@ interface PlacementContext {
  */
 export async function placeCalls(
   { inputs, options }: MapDefinition,
-  placing: PlacementContext,
+  context: PlacementContext,
 ): Promise<(index: number) => TaskOptions> {
-  const { client, task, done } = placing;
-  const needsOf = (index: number) =>
+  const { client, task, done } = context;
+  const resourcesAt = (index: number) =>
     taskResources({ ...options, ...requestAt(inputs.requests, index) });
   // Dask's workers run every task in one thread, so only resources can limit concurrency there.
-  if (task.python !== undefined || client.session.isDask) return needsOf;
-  const present = await shapesOf(client);
-  const workers = present.length > 0 ? present : await firstShapes(placing);
-  if (workers.length === 0) return needsOf;
+  if (task.python !== undefined || client.session.isDask) return resourcesAt;
+  const currentWorkers = await queryWorkerShapes(client);
+  const workers = currentWorkers.length > 0 ? currentWorkers : await waitForWorkerShapes(context);
+  if (workers.length === 0) return resourcesAt;
   for (let index = 0; index < inputs.count; index++) {
-    if (done?.has(index) || placeCall(needsOf(index), workers) !== undefined) continue;
+    if (done?.has(index) || placeCall(resourcesAt(index), workers) !== undefined) continue;
     throw new NoClusterError(
-      `no worker of the cluster is large enough for ${neededBy(inputs.requests ?? {}, [index])}: ` +
+      `no worker of the cluster is large enough for ${describeLargestCalls(inputs.requests ?? {}, [index])}: ` +
         "ask for less, or start a larger worker first",
     );
   }
-  return (index) => placeCall(needsOf(index), workers) as TaskResources;
+  return (index) => placeCall(resourcesAt(index), workers) as TaskResources;
 }
 
-async function firstShapes({
+async function waitForWorkerShapes({
   client,
   task,
   signal,
@@ -114,7 +116,7 @@ async function firstShapes({
   const timer = setTimeout(onWaiting, dispatchLimits.noWorkersMs);
   try {
     await client.waitForWorkers(1, { signal });
-    return await shapesOf(client);
+    return await queryWorkerShapes(client);
   } finally {
     clearTimeout(timer);
     probe.release();
@@ -122,7 +124,7 @@ async function firstShapes({
 }
 
 /** Returns the distinct shapes of the cluster's JavaScript workers. */
-async function shapesOf(client: Client): Promise<WorkerShape[]> {
+async function queryWorkerShapes(client: Client): Promise<WorkerShape[]> {
   const { workers } = await client.schedulerInfo();
   const shapes = Object.values(workers)
     .filter(({ lang }) => lang === "js")

@@ -6,7 +6,7 @@ import type { MapDefinition } from "../options/compute-options.js";
 import { optionLimits } from "../options/limits.js";
 import { jobGroups } from "./job-groups.js";
 import { dispatchLimits } from "./limits.js";
-import { neededBy, nextLimits, shareWorkers, sizeClasses } from "./size-classes.js";
+import { describeLargestCalls, nextLimits, shareWorkers, sizeClasses } from "./size-classes.js";
 
 function fit() {}
 
@@ -86,7 +86,7 @@ it("names the calls that decide the size of a job", () => {
     memPerCall: { values: [1e9, 64e9, 2e9], column: "mem" },
     cpusPerCall: { values: [8, 1, 1], column: "cpus", rows: [7, 7, 8] },
   };
-  expect(neededBy(requests, [0, 1, 2])).toBe("row 7 (8 CPUs) and row 2 (64 GB)");
+  expect(describeLargestCalls(requests, [0, 1, 2])).toBe("row 7 (8 CPUs) and row 2 (64 GB)");
 });
 
 const load = (calls: number, workers: number, limit: number) => ({ calls, workers, limit });

@@ -2,10 +2,10 @@
 // calls.
 import { commandSpec } from "../../command/command.js";
 import type { ProvideOptions } from "../../provide-options.js";
-import { type CallRequest, differInSize } from "../inputs/call-requests.js";
-import { clusterRequestOf } from "../options/cluster-options.js";
+import { type CallRequest, hasPerCallSizes } from "../inputs/call-requests.js";
+import { toClusterRequest } from "../options/cluster-options.js";
 import type { MapDefinition } from "../options/compute-options.js";
-import { largestOf, neededBy, shareWorkers, sizeClasses } from "./size-classes.js";
+import { describeLargestCalls, largestRequest, shareWorkers, sizeClasses } from "./size-classes.js";
 
 /** One cluster of a map. */
 export interface JobGroup {
@@ -38,10 +38,12 @@ export function jobGroups(
   // A resumed run inherits its job options. If it has already run calls, any begin time or job dependency
   // in those options has been satisfied.
   const hasRun = definition.keepsJobOptions && done.size > 0;
-  const resumed = hasRun ? { ...definition, delayedStart: { hasCome: true } } : definition;
+  const effectiveDefinition = hasRun
+    ? { ...definition, delayedStart: { hasCome: true } }
+    : definition;
   const clusterRequestFor = (request: CallRequest, calls: number) =>
-    groupClusterRequest(resumed, request, calls, estimateMemory);
-  if (!differInSize(requests) || count === done.size) {
+    groupClusterRequest(effectiveDefinition, request, calls, estimateMemory);
+  if (!hasPerCallSizes(requests) || count === done.size) {
     return [
       {
         suffix: "",
@@ -52,37 +54,44 @@ export function jobGroups(
     ];
   }
   const classes = sizeClasses(requests, count);
-  const left = classes.map((one) => one.indexes.filter((index) => !done.has(index)));
-  const all = left.flat();
-  const largest = largestOf(requests, all);
-  const forAll = {
-    ...clusterRequestFor(largest, all.length),
-    neededBy: neededBy(requests, all),
+  const remainingByGroup = classes.map((one) => one.indexes.filter((index) => !done.has(index)));
+  const remainingIndexes = remainingByGroup.flat();
+  const largest = largestRequest(requests, remainingIndexes);
+  const combinedRequest = {
+    ...clusterRequestFor(largest, remainingIndexes.length),
+    neededBy: describeLargestCalls(requests, remainingIndexes),
     callsDiffer: true,
   };
-  if (!mayHaveSeveral(definition))
-    return [{ suffix: "", clusterRequest: forAll, request: largest, indexes: all }];
+  if (!allowsSeveralClusters(definition))
+    return [
+      { suffix: "", clusterRequest: combinedRequest, request: largest, indexes: remainingIndexes },
+    ];
   const { nWorkers } = definition.options;
-  const shares = firstShares(definition, left);
+  const shares = initialWorkerCounts(definition, remainingByGroup);
   // These shares set the number of workers in a whole-node job, so they are based on all calls, including
   // finished ones.
-  const lasting = shareWorkers(
+  const fullRunShares = shareWorkers(
     nWorkers ?? 0,
     classes.map(({ indexes }) => indexes.length),
   );
   const groups = classes.map(({ request, indexes: members }, at): JobGroup => {
-    const indexes = left[at] as number[];
+    const indexes = remainingByGroup[at] as number[];
     const groupOptions = {
       ...clusterRequestFor(request, indexes.length),
-      neededBy: neededBy(requests, members),
+      neededBy: describeLargestCalls(requests, members),
     };
-    const mostWorkers = nWorkers && Math.max(1, lasting[at] as number);
-    const shared = { ...groupOptions, workers: shares[at], mostWorkers, isOneOfSeveral: true };
-    const clusterRequest = classes.length === 1 ? groupOptions : shared;
+    const mostWorkers = nWorkers && Math.max(1, fullRunShares[at] as number);
+    const sharedRequest = {
+      ...groupOptions,
+      workers: shares[at],
+      mostWorkers,
+      isOneOfSeveral: true,
+    };
+    const clusterRequest = classes.length === 1 ? groupOptions : sharedRequest;
     if (at > 0) return { suffix: `-size${at + 1}`, clusterRequest, request, indexes };
     return {
       suffix: "",
-      clusterRequest: { ...clusterRequest, singleClusterRequest: forAll },
+      clusterRequest: { ...clusterRequest, singleClusterRequest: combinedRequest },
       request,
       indexes,
     };
@@ -91,11 +100,11 @@ export function jobGroups(
 }
 
 /** Returns the initial number of workers of each group. An undefined entry leaves the choice to the provider. */
-function firstShares(
+function initialWorkerCounts(
   { options, coordinator }: MapDefinition,
-  left: readonly (readonly number[])[],
+  remainingByGroup: readonly (readonly number[])[],
 ) {
-  const calls = left.map(({ length }) => length);
+  const calls = remainingByGroup.map(({ length }) => length);
   if (options.nWorkers === undefined) return calls.map((count) => (count === 0 ? 0 : undefined));
   // A detached run's coordinator starts with no new workers. The jobs that it adopts already count towards
   // `nWorkers`, and may be busy.
@@ -109,7 +118,7 @@ export function groupClusterRequest(
   calls: number,
   estimateMemory: ProvideOptions["estimateMemory"],
 ): ProvideOptions {
-  const clusterRequest = clusterRequestOf({ ...options, ...groupOptions }, calls, estimateMemory);
+  const clusterRequest = toClusterRequest({ ...options, ...groupOptions }, calls, estimateMemory);
   const { script, ranks } = commandSpec(fn) ?? {};
   return {
     ...clusterRequest,
@@ -125,7 +134,7 @@ export function groupClusterRequest(
  * Whether the map may start several clusters. It may not if its cluster stays open, since there is only one
  * current client.
  */
-function mayHaveSeveral({ options, coordinator }: MapDefinition): boolean {
+function allowsSeveralClusters({ options, coordinator }: MapDefinition): boolean {
   const isLocal = coordinator ? coordinator.batchSystem === undefined : options.local;
   return !isLocal && !options.allocation && options.stopClient !== false;
 }

@@ -1,7 +1,7 @@
 // Manages the clusters of a map that submits its own batch jobs, one cluster per job size. Starts the
 // clusters, routes each call to the right one, and divides the allowed workers among them.
 
-import { begunCalls, begunCallsFolder } from "@acme/calls/begun-calls";
+import { readStartedCalls, startedCallsFolder } from "@acme/calls/begun-calls";
 import { getOrInsert, groupBy } from "@acme/runtime/values";
 import type { Client } from "../../client.js";
 import { NoClusterError } from "../../errors.js";
@@ -16,7 +16,7 @@ import { dispatchLimits } from "./limits.js";
 import { startOwnedClient } from "./map-client.js";
 import type { MapTask, SenderListener } from "./map-cluster.js";
 import { nextLimits } from "./size-classes.js";
-import { faultOf, keyOf, TaskSender } from "./task-sender.js";
+import { batchTaskKey, TaskSender, toFault } from "./task-sender.js";
 
 /** The cluster for one job size. */
 export interface Pool {
@@ -36,7 +36,7 @@ interface PoolParts {
 }
 
 /** A pool that has been requested and may still be starting. */
-interface Entry {
+interface PoolEntry {
   readonly pool: Promise<Pool>;
   started?: Pool;
   /** The pool's worker limit, if the map limits the total. */
@@ -44,7 +44,7 @@ interface Entry {
   slots: number;
 }
 
-export const nameOf = (size: JobSize | undefined): string =>
+export const sizeSuffix = (size: JobSize | undefined): string =>
   size === undefined ? "" : `-${size.memoryBytes ?? 0}-${size.walltimeS ?? 0}`;
 
 export class JobPools {
@@ -55,8 +55,8 @@ export class JobPools {
   /** The group of each call, by position. Calls that are not listed belong to the first group. */
   readonly #groupOfCall = new Map<number, JobGroup>();
   /** The pools, by the suffix of their cluster's name. */
-  readonly #entries = new Map<string, Entry>();
-  #starting = 0;
+  readonly #entries = new Map<string, PoolEntry>();
+  #startingCount = 0;
   readonly #stopped = new AbortController();
   readonly #timer = setInterval(() => this.#shareWorkers(), dispatchLimits.shareWorkersMs).unref();
 
@@ -67,15 +67,15 @@ export class JobPools {
     const { definition, done } = parts;
     this.#groups = jobGroups(definition, done, definition.estimateMemory);
     const [first, ...others] = this.#groups;
-    this.first = this.#poolOf(client, first, "");
+    this.first = this.#createPool(client, first, "");
     // A map's only cluster may use all the workers.
     const limit =
       others.length === 0 ? (definition.options.nWorkers ?? 0) : this.first.jobs.workers;
     const pool = Promise.resolve(this.first);
     this.#entries.set("", { pool, started: this.first, limit, slots: 0 });
     if (others.length === 0) return;
-    this.#bound(this.first.jobs, limit, undefined);
-    this.#failureOf(this.first, first.clusterRequest).then(listener.onFatal);
+    this.#setWorkerLimit(this.first.jobs, limit, undefined);
+    this.#waitForStartFailure(this.first, first.clusterRequest).then(listener.onFatal);
     for (const group of others) {
       for (const index of group.indexes ?? []) this.#groupOfCall.set(index, group);
       // An earlier coordinator may have left jobs of a group whose calls are done.
@@ -83,7 +83,7 @@ export class JobPools {
       const entry = this.#start(group, undefined, group.clusterRequest);
       this.#entries.set(group.suffix, entry);
       entry.pool
-        .then((started) => this.#failureOf(started, group.clusterRequest))
+        .then((started) => this.#waitForStartFailure(started, group.clusterRequest))
         .then(listener.onFatal, listener.onFatal);
     }
     this.#awaitFirstWorker().catch(listener.onFatal);
@@ -106,23 +106,23 @@ export class JobPools {
 
   /** Returns the name suffix of the cluster that should run a task. */
   suffixOf(batch: CallBatch): string {
-    return this.#groupOf(batch).suffix + nameOf(batch.size);
+    return this.#groupOf(batch).suffix + sizeSuffix(batch.size);
   }
 
   send(batches: readonly CallBatch[], callArgsOf: (index: number) => CallArgs): void {
-    for (const [suffix, alike] of groupBy(batches, (batch) => this.suffixOf(batch))) {
-      const wanted = () => alike.filter(({ taskId }) => this.#parts.batches.has(taskId));
-      const entry = getOrInsert(this.#entries, suffix, () => this.#startLarger(alike));
+    for (const [suffix, poolBatches] of groupBy(batches, (batch) => this.suffixOf(batch))) {
+      const openBatches = () => poolBatches.filter(({ taskId }) => this.#parts.batches.has(taskId));
+      const entry = getOrInsert(this.#entries, suffix, () => this.#startLarger(poolBatches));
       if (entry.started?.jobs.withoutWorkers.length === 0) {
-        entry.started.sender.send(alike, callArgsOf);
+        entry.started.sender.send(poolBatches, callArgsOf);
         continue;
       }
       entry.pool.then(
         async ({ sender, jobs }) => {
-          await this.#reserveStartedCalls(jobs, alike);
-          sender.send(wanted(), callArgsOf);
+          await this.#reserveStartedCalls(jobs, poolBatches);
+          sender.send(openBatches(), callArgsOf);
         },
-        (error: Error) => alike[0].size && this.#failBatches(wanted(), error),
+        (error: Error) => poolBatches[0].size && this.#failBatches(openBatches(), error),
       );
     }
   }
@@ -135,17 +135,17 @@ export class JobPools {
     const { definition, task } = this.#parts;
     if (definition.coordinator === undefined) return;
     for (const job of jobs.withoutWorkers) {
-      const ids = begunCalls(begunCallsFolder(definition.coordinator.kept.folder, job));
+      const ids = readStartedCalls(startedCallsFolder(definition.coordinator.kept.folder, job));
       const started = batches.filter(({ indexes }) =>
         indexes.some((at) => ids.includes(task.idOf(at))),
       );
-      const keys = started.map((batch) => keyOf(task, batch));
+      const keys = started.map((batch) => batchTaskKey(task, batch));
       if (keys.length > 0) await jobs.reserve(job, keys);
     }
   }
 
   /** Starts a pool of larger jobs for calls that were killed. If those jobs cannot run, only these calls fail. */
-  #startLarger(batches: readonly [CallBatch, ...CallBatch[]]): Entry {
+  #startLarger(batches: readonly [CallBatch, ...CallBatch[]]): PoolEntry {
     const { definition } = this.#parts;
     const { nWorkers } = definition.options;
     const [batch] = batches;
@@ -153,51 +153,53 @@ export class JobPools {
     const { memoryBytes, walltimeS: walltime = definition.options.walltime } = batch.size ?? {};
     const memory = memoryBytes && { memPerCall: memoryBytes, memPerWorker: undefined };
     const poolRequest = { ...group.request, ...memory, walltime };
-    const sized = groupClusterRequest(
+    const sizedRequest = groupClusterRequest(
       definition,
       poolRequest,
       batches.length,
       definition.estimateMemory,
     );
     // If `nWorkers` is set, the pool starts empty and waits for another pool to release a worker.
-    const clusterRequest = { ...sized, workers: nWorkers && 0, isOneOfSeveral: true };
+    const clusterRequest = { ...sizedRequest, workers: nWorkers && 0, isOneOfSeveral: true };
     // Release idle jobs, since the retried calls may be the only work for hours.
     this.first.jobs.releaseIdle({ minimum: 0 });
     const entry = this.#start(group, batch.size, clusterRequest);
-    const giveUp = async (pool: Pool) => {
-      const error = await this.#failureOf(pool, clusterRequest);
+    const closeOnFailure = async (pool: Pool) => {
+      const error = await this.#waitForStartFailure(pool, clusterRequest);
       const suffix = this.suffixOf(batch);
-      const open = [...this.#parts.batches.values()].filter((one) => this.suffixOf(one) === suffix);
-      pool.sender.cancel(open.map(({ taskId }) => taskId));
-      this.#failBatches(open, error);
+      const failedBatches = [...this.#parts.batches.values()].filter(
+        (one) => this.suffixOf(one) === suffix,
+      );
+      pool.sender.cancel(failedBatches.map(({ taskId }) => taskId));
+      this.#failBatches(failedBatches, error);
       // The next call that needs this size starts a new pool.
       this.#entries.delete(suffix);
       await closePool(pool);
     };
-    entry.pool.then(giveUp).catch(noop);
+    entry.pool.then(closeOnFailure).catch(noop);
     return entry;
   }
 
-  #start(group: JobGroup, size: JobSize | undefined, sized: ProvideOptions): Entry {
+  #start(group: JobGroup, size: JobSize | undefined, sizedRequest: ProvideOptions): PoolEntry {
     const { coordinator } = this.#parts.definition;
-    const suffix = group.suffix + nameOf(size);
+    const suffix = group.suffix + sizeSuffix(size);
     const kept = coordinator && { ...coordinator.kept, name: coordinator.kept.name + suffix };
-    const batchSystem = sized.batchSystem ?? coordinator?.batchSystem;
-    const clusterRequest = { ...sized, kept, batchSystem, interactive: false };
-    this.#starting += 1;
+    const batchSystem = sizedRequest.batchSystem ?? coordinator?.batchSystem;
+    const clusterRequest = { ...sizedRequest, kept, batchSystem, interactive: false };
+    this.#startingCount += 1;
     const starting = startOwnedClient({ clusterRequest, signal: this.#stopped.signal }).finally(
       () => {
-        this.#starting -= 1;
+        this.#startingCount -= 1;
       },
     );
     const pool = starting.then(({ client }) => {
-      const started = this.#poolOf(client, group, suffix);
+      const started = this.#createPool(client, group, suffix);
       const { jobs } = started;
       Object.assign(entry, { started, limit: jobs.workers });
-      this.#bound(jobs, entry.limit, size);
+      this.#setWorkerLimit(jobs, entry.limit, size);
       return started;
     });
-    const entry: Entry = { pool, limit: 0, slots: 0 };
+    const entry: PoolEntry = { pool, limit: 0, slots: 0 };
     return entry;
   }
 
@@ -205,18 +207,18 @@ export class JobPools {
    * Sets a pool's worker limit. Without `nWorkers`, a group may grow to its requested size, even if it
    * adopted fewer jobs.
    */
-  #bound(jobs: BatchJobs, limit: number, size: JobSize | undefined): void {
+  #setWorkerLimit(jobs: BatchJobs, limit: number, size: JobSize | undefined): void {
     const isLimited = this.#parts.definition.options.nWorkers !== undefined;
     const maximum = isLimited ? limit : size && dispatchLimits.largerJobs;
     jobs.releaseIdle({ minimum: 0, ...(maximum !== undefined && { maximum }) });
   }
 
-  #poolOf(client: Client, { request }: JobGroup, suffix: string): Pool {
+  #createPool(client: Client, { request }: JobGroup, suffix: string): Pool {
     const { definition, task, listenerFor } = this.#parts;
     const jobs = client.session.cluster?.batchJobs as BatchJobs;
     const listener = listenerFor(client, jobs);
     const onEvent: SenderListener["onEvent"] = (event) =>
-      listener.onEvent(event.type === "slots" ? this.#allSlots(suffix, event.count) : event);
+      listener.onEvent(event.type === "slots" ? this.#totalSlotsEvent(suffix, event.count) : event);
     // Each call requests as much as the largest call of its group, since the workers were sized for that
     // call.
     const options = { ...task.options, ...taskResources({ ...definition.options, ...request }) };
@@ -224,14 +226,14 @@ export class JobPools {
     return { client, jobs, sender };
   }
 
-  #allSlots(suffix: string, slots: number) {
+  #totalSlotsEvent(suffix: string, slots: number) {
     Object.assign(this.#entries.get(suffix) ?? {}, { slots });
     const count = [...this.#entries.values()].reduce((sum, entry) => sum + entry.slots, 0);
     return { type: "slots", count } as const;
   }
 
   /** Resolves only if the cluster gives up before it has had a worker. */
-  async #failureOf({ jobs }: Pool, { neededBy }: ProvideOptions): Promise<Error> {
+  async #waitForStartFailure({ jobs }: Pool, { neededBy }: ProvideOptions): Promise<Error> {
     const reason = await jobs.failedStart;
     return new NoClusterError(
       `no job could be started${neededBy ? ` for ${neededBy}` : ""}: ${reason}`,
@@ -241,7 +243,7 @@ export class JobPools {
   #failBatches(batches: readonly CallBatch[], error: Error): void {
     for (const { taskId } of batches) {
       this.#parts.batches.delete(taskId);
-      this.#listener.onEvent({ type: "task-failed", taskId, fault: faultOf(error) });
+      this.#listener.onEvent({ type: "task-failed", taskId, fault: toFault(error) });
     }
   }
 
@@ -268,11 +270,13 @@ export class JobPools {
     for (const { sender } of this.started) sender.releaseRetained();
     const { nWorkers } = this.#parts.definition.options;
     // A cluster that is starting may adopt jobs, which count too.
-    if (nWorkers === undefined || this.#starting > 0) return;
-    const open = groupBy([...this.#parts.batches.values()], (batch) => this.suffixOf(batch));
+    if (nWorkers === undefined || this.#startingCount > 0) return;
+    const batchesByPool = groupBy([...this.#parts.batches.values()], (batch) =>
+      this.suffixOf(batch),
+    );
     const entries = [...this.#entries];
     const loads = entries.map(([suffix, { started, limit }]) => {
-      const calls = open.get(suffix)?.length ?? 0;
+      const calls = batchesByPool.get(suffix)?.length ?? 0;
       return { calls, workers: started?.jobs.workers ?? 0, limit };
     });
     const limits = nextLimits(nWorkers, loads);

@@ -10,20 +10,25 @@ import { formatWalltime, sizeText, type Wording } from "@acme/runtime/text";
 import type { Client } from "../../client.js";
 import type { BatchJobs, JobTime } from "../../target.js";
 import type { CallBatch, Fault, JobSize, MapEvent, RemainingTasks, TaskId } from "../core/state.js";
-import { CallKilledError, errorCodeOf } from "../errors/map-errors.js";
+import { CallKilledError, getErrorCode } from "../errors/map-errors.js";
 import type { CallArgs } from "../inputs/call-source.js";
 import { type MapDefinition, mapRules } from "../options/compute-options.js";
 import { memorySetting } from "../options/per-call-options.js";
 import { readJson, writeJson } from "../status/records.js";
 import type { DoneCalls } from "./job-groups.js";
-import { JobPools, nameOf, type Pool } from "./job-pools.js";
+import { JobPools, type Pool, sizeSuffix } from "./job-pools.js";
 import { dispatchLimits } from "./limits.js";
 import type { CallSender, FailedCall, MapTask, SenderListener } from "./map-cluster.js";
-import { faultOf, keyOf } from "./task-sender.js";
-import { assessCutoff, callOutcomeOf, isNearEnd, type TimeLimitCut } from "./time-limit-cuts.js";
+import { batchTaskKey, toFault } from "./task-sender.js";
+import {
+  assessCutoff,
+  isNearEnd,
+  outcomeAtJobEnd,
+  type TimeLimitCutoff,
+} from "./time-limit-cuts.js";
 
 /** An interruption of a call, as reported by the scheduler or the worker. */
-interface Cut {
+interface Interruption {
   readonly worker: string;
   readonly ranMs: number;
   /** True if the call is known to have been the only one on its worker. */
@@ -37,8 +42,8 @@ interface SentRun {
   readonly killedBefore: number | undefined;
 }
 
-/** Returns the key of a task in `#cuts`, which is the same for all coordinators of a run. */
-const cutName = ({ indexes, size }: CallBatch): string => `${indexes}${nameOf(size)}`;
+/** Returns the key of a task in `#cutoffs`, which is the same for all coordinators of a run. */
+const cutoffKey = ({ indexes, size }: CallBatch): string => `${indexes}${sizeSuffix(size)}`;
 
 export class JobSender implements CallSender {
   hasAbandonedCalls = false;
@@ -48,7 +53,7 @@ export class JobSender implements CallSender {
   readonly #pools: JobPools;
   readonly #batches = new Map<TaskId, CallBatch>();
   readonly #stopped = new AbortController();
-  readonly #cuts: Record<string, TimeLimitCut>;
+  readonly #cutoffs: Record<string, TimeLimitCutoff>;
   /** When to next check whether a job that is near its time limit has ended, by job name. */
   readonly #recheckAtMs = new Map<string, number>();
   #killedBefore: number | undefined;
@@ -65,7 +70,7 @@ export class JobSender implements CallSender {
     this.#listener = listener;
     const path =
       definition.coordinator && join(definition.coordinator.kept.folder, "time-limits.json");
-    this.#cuts = (path && readJson(path)) || {};
+    this.#cutoffs = (path && readJson(path)) || {};
     const listenerFor = this.#listenerFor.bind(this);
     const parts = { definition, task, done, batches: this.#batches, listenerFor };
     this.#pools = new JobPools(client, parts, listener);
@@ -85,12 +90,12 @@ export class JobSender implements CallSender {
     const killed = batches.find((batch) => this.#wasKilledBefore(batch));
     // Do not resend the call that killed the last coordinator, since it would kill this coordinator too.
     const others = batches.filter((batch) => batch !== killed);
-    const cut = others.filter((batch) => this.#cuts[cutName(batch)]?.isFinal);
+    const cutOffBatches = others.filter((batch) => this.#cutoffs[cutoffKey(batch)]?.isFinal);
     this.#pools.send(
-      others.filter((batch) => !cut.includes(batch)),
+      others.filter((batch) => !cutOffBatches.includes(batch)),
       callArgsOf,
     );
-    if (cut.length > 0) void this.#sendUnlessTooLong(cut, callArgsOf);
+    if (cutOffBatches.length > 0) void this.#sendUnlessTimedOut(cutOffBatches, callArgsOf);
     if (killed === undefined) return;
     this.#killedBefore = undefined;
     // Report the killed call as sent, since it may be the only call left.
@@ -103,15 +108,15 @@ export class JobSender implements CallSender {
    * Sends calls that were running near the end of a job, unless that job has timed out. The job may have
    * ended before this coordinator started.
    */
-  async #sendUnlessTooLong(
+  async #sendUnlessTimedOut(
     batches: readonly CallBatch[],
     callArgsOf: (index: number) => CallArgs,
   ): Promise<void> {
     this.#listener.onEvent({ type: "packed", bytesPerCall: 0 });
-    const tooLong = await this.#chargeEndedJobs(batches);
-    const isOpen = (batch: CallBatch) =>
-      this.#batches.has(batch.taskId) && !tooLong.includes(batch);
-    if (!this.#stopped.signal.aborted) this.#pools.send(batches.filter(isOpen), callArgsOf);
+    const timedOut = await this.#reportTimedOutCalls(batches);
+    const shouldSend = (batch: CallBatch) =>
+      this.#batches.has(batch.taskId) && !timedOut.includes(batch);
+    if (!this.#stopped.signal.aborted) this.#pools.send(batches.filter(shouldSend), callArgsOf);
   }
 
   #wasKilledBefore(batch: CallBatch): boolean {
@@ -126,31 +131,33 @@ export class JobSender implements CallSender {
     const batch = "taskId" in event ? this.#batches.get(event.taskId) : undefined;
     if (batch === undefined || !("taskId" in event)) return event;
     this.#batches.delete(batch.taskId);
-    const judge = (fault: Fault): Fault => {
+    const addRetrySize = (fault: Fault): Fault => {
       const { error, worker } = fault.payload as FailedCall;
       if (!isOutOfMemory(error)) return fault;
       if (worker) jobs.noteKill(worker);
-      return { ...fault, larger: this.#moreMemory(batch, jobs) };
+      return { ...fault, larger: this.#sizeWithMoreMemory(batch, jobs) };
     };
     if (event.type === "task-ended") {
-      delete this.#cuts[cutName(batch)];
-      const ends = event.ends.map((end) => (end.ok ? end : { ...end, fault: judge(end.fault) }));
+      delete this.#cutoffs[cutoffKey(batch)];
+      const ends = event.ends.map((end) =>
+        end.ok ? end : { ...end, fault: addRetrySize(end.fault) },
+      );
       return { ...event, ends };
     }
     const { error } = event.fault.payload as FailedCall;
-    if (errorCodeOf(error) === "CALL_INTERRUPTED") {
+    if (getErrorCode(error) === "CALL_INTERRUPTED") {
       const { worker, ranMs } = error as CallInterruptedError;
       void this.#queryInterruption(batch, jobs, { worker, ranMs, isAlone: false });
     }
-    return { ...event, fault: judge(event.fault) };
+    return { ...event, fault: addRetrySize(event.fault) };
   }
 
-  #batchOf(key: unknown): CallBatch | undefined {
-    return [...this.#batches.values()].find((one) => keyOf(this.#task, one) === key);
+  #findBatch(key: unknown): CallBatch | undefined {
+    return [...this.#batches.values()].find((one) => batchTaskKey(this.#task, one) === key);
   }
 
   #onInterrupted(event: WireMap, jobs: BatchJobs): void {
-    const batch = this.#batchOf(event.get("key"));
+    const batch = this.#findBatch(event.get("key"));
     if (batch === undefined) return;
     const worker = String(event.get("worker"));
     const death = event.get("death");
@@ -159,12 +166,12 @@ export class JobSender implements CallSender {
       this.#reportKill(batch, jobs, worker);
     }
     if (death !== undefined) return;
-    const cut = {
+    const interruption = {
       worker,
       ranMs: Number(event.get("ran_ms")),
       isAlone: event.get("alone") === true,
     };
-    void this.#queryInterruption(batch, jobs, cut);
+    void this.#queryInterruption(batch, jobs, interruption);
   }
 
   /**
@@ -174,7 +181,7 @@ export class JobSender implements CallSender {
   async #queryInterruption(
     batch: CallBatch,
     jobs: BatchJobs,
-    { worker, ranMs, isAlone }: Cut,
+    { worker, ranMs, isAlone }: Interruption,
   ): Promise<void> {
     const startedMs = Date.now() - ranMs;
     const end = await jobs.endOf(worker);
@@ -184,10 +191,15 @@ export class JobSender implements CallSender {
     if (isFinal) this.#reportKill(batch, jobs, worker, end.walltimeMs);
   }
 
-  #recordCutoff(batch: CallBatch, worker: string, startedMs: number, job: JobTime): TimeLimitCut {
-    const cut = assessCutoff(this.#cuts[cutName(batch)], { worker, startedMs }, job);
-    this.#cuts[cutName(batch)] = cut;
-    return cut;
+  #recordCutoff(
+    batch: CallBatch,
+    worker: string,
+    startedMs: number,
+    job: JobTime,
+  ): TimeLimitCutoff {
+    const cutoff = assessCutoff(this.#cutoffs[cutoffKey(batch)], { worker, startedMs }, job);
+    this.#cutoffs[cutoffKey(batch)] = cutoff;
+    return cutoff;
   }
 
   /**
@@ -197,49 +209,53 @@ export class JobSender implements CallSender {
   async #watchJobEnds(path: string): Promise<void> {
     while (true) {
       await sleep(dispatchLimits.jobEndPollMs, undefined, { signal: this.#stopped.signal });
-      for (const pool of this.#pools.started) void this.#recordLastCalls(pool, path).catch(noop);
+      for (const pool of this.#pools.started) void this.#recordCallsNearEnd(pool, path).catch(noop);
       const nowMs = Date.now();
-      const due = [...this.#batches.values()].filter((batch) => {
-        const cut = this.#cuts[cutName(batch)];
-        return cut?.isFinal && nowMs >= Math.max(cut.endMs, this.#recheckAtMs.get(cut.job) ?? 0);
+      const dueBatches = [...this.#batches.values()].filter((batch) => {
+        const cutoff = this.#cutoffs[cutoffKey(batch)];
+        return (
+          cutoff?.isFinal && nowMs >= Math.max(cutoff.endMs, this.#recheckAtMs.get(cutoff.job) ?? 0)
+        );
       });
-      if (due.length > 0) await this.#chargeEndedJobs(due);
+      if (dueBatches.length > 0) await this.#reportTimedOutCalls(dueBatches);
     }
   }
 
   /** Reports the calls whose jobs have timed out as killed, and returns their tasks. */
-  async #chargeEndedJobs(batches: readonly CallBatch[]): Promise<CallBatch[]> {
+  async #reportTimedOutCalls(batches: readonly CallBatch[]): Promise<CallBatch[]> {
     const jobs = await this.#definition.coordinator?.listJobs().catch(() => undefined);
     return batches.filter((batch) => {
-      const cut = this.#cuts[cutName(batch)];
-      if (cut?.job === undefined) return false;
-      const job = jobs?.find(({ name }) => name === cut.job);
+      const cutoff = this.#cutoffs[cutoffKey(batch)];
+      if (cutoff?.job === undefined) return false;
+      const job = jobs?.find(({ name }) => name === cutoff.job);
       this.#recheckAtMs.set(
-        cut.job,
+        cutoff.job,
         Math.max(job?.endMs ?? 0, Date.now() + dispatchLimits.jobOverrunMs),
       );
-      const fate = jobs === undefined ? "may-run" : callOutcomeOf(job);
-      if (fate === "interrupted") delete this.#cuts[cutName(batch)];
-      if (fate !== "timed-out") return false;
-      this.#reportKill(batch, this.#pools.first.jobs, cut.worker, cut.walltimeMs);
+      const outcome = jobs === undefined ? "may-run" : outcomeAtJobEnd(job);
+      if (outcome === "interrupted") delete this.#cutoffs[cutoffKey(batch)];
+      if (outcome !== "timed-out") return false;
+      this.#reportKill(batch, this.#pools.first.jobs, cutoff.worker, cutoff.walltimeMs);
       return true;
     });
   }
 
-  async #recordLastCalls({ client, jobs }: Pool, path: string): Promise<void> {
+  async #recordCallsNearEnd({ client, jobs }: Pool, path: string): Promise<void> {
     const running = await client.session.call({ op: "running_tasks" });
     for (const [key, worker, ranMs] of running as [string, string, number][]) {
       const job = jobs.timeOf(worker);
       if (job === undefined) continue;
       const isNear = isNearEnd(job, Date.now());
-      const wasNear = !isNear && Object.values(this.#cuts).some((cut) => cut.worker === worker);
-      const batch = isNear || wasNear ? this.#batchOf(key) : undefined;
+      const wasNear = !isNear && Object.values(this.#cutoffs).some((cut) => cut.worker === worker);
+      const batch = isNear || wasNear ? this.#findBatch(key) : undefined;
       if (batch === undefined) continue;
       if (isNear) this.#recordCutoff(batch, worker, Date.now() - ranMs, job);
       // The job's end has moved, because the job was extended or suspended.
-      else if (this.#cuts[cutName(batch)]?.worker === worker) delete this.#cuts[cutName(batch)];
+      else if (this.#cutoffs[cutoffKey(batch)]?.worker === worker)
+        delete this.#cutoffs[cutoffKey(batch)];
     }
-    if (!isDeepStrictEqual(this.#cuts, readJson(path) ?? {})) await writeJson(path, this.#cuts);
+    if (!isDeepStrictEqual(this.#cutoffs, readJson(path) ?? {}))
+      await writeJson(path, this.#cutoffs);
   }
 
   /**
@@ -248,22 +264,24 @@ export class JobSender implements CallSender {
    * @param walltimeMs - the time limit that was reached, or undefined if the call ran out of memory
    */
   #reportKill(batch: CallBatch, jobs: BatchJobs, worker: string, walltimeMs?: number): void {
-    const [index, other] = batch.indexes;
-    const isTime = walltimeMs !== undefined;
-    const canSplit = isTime && this.#batches.has(batch.taskId);
-    if (index === undefined || (other !== undefined && !canSplit)) return;
+    const [index, secondIndex] = batch.indexes;
+    const isTimeLimit = walltimeMs !== undefined;
+    const canSplit = isTimeLimit && this.#batches.has(batch.taskId);
+    if (index === undefined || (secondIndex !== undefined && !canSplit)) return;
     const kept = this.#definition.coordinator?.kept;
     if (kept)
-      noteScriptKill(kept.folder, this.#task.idOf(index), worker, isTime ? "time" : "memory");
+      noteScriptKill(kept.folder, this.#task.idOf(index), worker, isTimeLimit ? "time" : "memory");
     const bytes = this.#memoryOf(batch, jobs);
     const text: Wording = (spell) =>
-      isTime
+      isTimeLimit
         ? `the call was killed at the time limit of its job, ${formatWalltime(walltimeMs / 1_000)}: ` +
           `raise ${spell("walltime")}, or ${spell("maxWalltime")} for such calls alone`
         : `the call was killed for using more memory than ${bytes ? sizeText(bytes) : "its job had"}: ` +
           `raise ${memorySetting(this.#definition.inputs, index, spell)}, or ${spell("maxMem")} for such calls alone`;
-    const fault = faultOf(new CallKilledError(isTime ? "time" : "memory", text), worker);
-    const larger = isTime ? this.#moreTime(batch, jobs, walltimeMs) : this.#moreMemory(batch, jobs);
+    const fault = toFault(new CallKilledError(isTimeLimit ? "time" : "memory", text), worker);
+    const larger = isTimeLimit
+      ? this.#sizeWithMoreTime(batch, jobs, walltimeMs)
+      : this.#sizeWithMoreMemory(batch, jobs);
     this.#listener.onEvent({
       type: "killed",
       index,
@@ -277,19 +295,20 @@ export class JobSender implements CallSender {
   }
 
   /** Returns a job size with more memory, or undefined if `maxMem` is unset or already reached. */
-  #moreMemory(batch: CallBatch, jobs: BatchJobs): JobSize | undefined {
+  #sizeWithMoreMemory(batch: CallBatch, jobs: BatchJobs): JobSize | undefined {
     const { options } = this.#definition;
-    const had = this.#memoryOf(batch, jobs) ?? 0;
-    const wanted = had * mapRules(options).retries.memoryFactor || Number.POSITIVE_INFINITY;
-    const memoryBytes = Math.ceil(Math.min(wanted, parseBytes(options.maxMem ?? 0)));
-    return memoryBytes > had ? { ...batch.size, memoryBytes } : undefined;
+    const currentBytes = this.#memoryOf(batch, jobs) ?? 0;
+    const wantedBytes =
+      currentBytes * mapRules(options).retries.memoryFactor || Number.POSITIVE_INFINITY;
+    const memoryBytes = Math.ceil(Math.min(wantedBytes, parseBytes(options.maxMem ?? 0)));
+    return memoryBytes > currentBytes ? { ...batch.size, memoryBytes } : undefined;
   }
 
-  #moreTime({ size }: CallBatch, jobs: BatchJobs, hadMs: number): JobSize | undefined {
+  #sizeWithMoreTime({ size }: CallBatch, jobs: BatchJobs, grantedMs: number): JobSize | undefined {
     const { maxWalltime } = this.#definition.options;
     // A site may grant less time than requested. Double the larger of the two, or the same request would be
     // repeated.
-    const lastMs = Math.max(hadMs, 1_000 * (size?.walltimeS ?? 0));
+    const lastMs = Math.max(grantedMs, 1_000 * (size?.walltimeS ?? 0));
     const ms = Math.min(2 * lastMs, maxWalltime === undefined ? 0 : jobs.walltimeMs(maxWalltime));
     return ms > lastMs ? { ...size, walltimeS: Math.ceil(ms / 1_000) } : undefined;
   }

@@ -15,7 +15,7 @@ let idleCluster:
   | undefined;
 
 /** Equal for maps that would submit the same kind of job. */
-const keyOf = (request: ProvideOptions): string =>
+const jobRequestKey = (request: ProvideOptions): string =>
   JSON.stringify([
     { ...request, calls: 0, jobName: "", singleClusterRequest: null },
     process.cwd(),
@@ -23,7 +23,7 @@ const keyOf = (request: ProvideOptions): string =>
 
 /** Returns the kept cluster if its jobs suit the request. Otherwise ends it. */
 export async function reuseIdleJobs(request: ProvideOptions): Promise<StartedCluster | undefined> {
-  if (idleCluster?.key !== keyOf(request) || !idleCluster.client.isOpen)
+  if (idleCluster?.key !== jobRequestKey(request) || !idleCluster.client.isOpen)
     return void (await endKeptJobs());
   const { client, origin, timer } = idleCluster;
   idleCluster = undefined;
@@ -33,7 +33,7 @@ export async function reuseIdleJobs(request: ProvideOptions): Promise<StartedClu
 
 export function keepJobs(cluster: StartedCluster, request: ProvideOptions): void {
   const timer = setTimeout(() => void endKeptJobs(), dispatchLimits.warmMs);
-  idleCluster = { ...cluster, key: keyOf(request), timer };
+  idleCluster = { ...cluster, key: jobRequestKey(request), timer };
 }
 
 /** @internal Cancels the jobs that the last map has kept, if any. */

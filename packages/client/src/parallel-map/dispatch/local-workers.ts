@@ -11,9 +11,9 @@ import { localOptions } from "../../cluster-provider.js";
 import type { ProvideOptions } from "../../provide-options.js";
 import { dispatchLimits } from "./limits.js";
 
-let keepsWarm = false;
+let shouldKeepWarm = false;
 /** The workers of the last map, while no map uses them. */
-let warm: LocalWorkers | undefined;
+let idleWorkers: LocalWorkers | undefined;
 
 /**
  * @internal Makes later Python maps keep their idle local workers for a few minutes.
@@ -21,8 +21,8 @@ let warm: LocalWorkers | undefined;
  * @returns a function that closes the kept workers
  */
 export function keepWorkersWarm(): () => Promise<void> {
-  keepsWarm = true;
-  return async () => await warm?.close();
+  shouldKeepWarm = true;
+  return async () => await idleWorkers?.close();
 }
 
 export class LocalWorkers {
@@ -46,21 +46,21 @@ export class LocalWorkers {
     const options = localOptions(clusterRequest);
     const { calls = Number.POSITIVE_INFINITY } =
       clusterRequest.singleClusterRequest ?? clusterRequest;
-    const wanted = Math.min(options.nWorkers ?? availableParallelism(), calls);
+    const workerCount = Math.min(options.nWorkers ?? availableParallelism(), calls);
     // Include the folder's identity, since a folder that was deleted and recreated is a different working
     // directory.
     const { ino, birthtimeMs } = statCached(".") ?? {};
     const key = JSON.stringify([options, process.cwd(), ino, birthtimeMs]);
-    const found = warm;
-    warm = undefined;
-    if (found !== undefined && found.#key === key && found.client.isOpen) {
-      clearTimeout(found.#timer);
-      found.cluster.setStandby(false);
-      await found.cluster.scale(Math.max(found.cluster.nWorkers, wanted));
-      return found;
+    const keptWorkers = idleWorkers;
+    idleWorkers = undefined;
+    if (keptWorkers !== undefined && keptWorkers.#key === key && keptWorkers.client.isOpen) {
+      clearTimeout(keptWorkers.#timer);
+      keptWorkers.cluster.setStandby(false);
+      await keptWorkers.cluster.scale(Math.max(keptWorkers.cluster.nWorkers, workerCount));
+      return keptWorkers;
     }
-    await found?.close();
-    return LocalWorkers.#start({ ...options, firstWorkers: wanted }, key, signal);
+    await keptWorkers?.close();
+    return LocalWorkers.#start({ ...options, firstWorkers: workerCount }, key, signal);
   }
 
   static async #start(options: LocalClusterOptions, key: string, signal: AbortSignal | undefined) {
@@ -82,16 +82,16 @@ export class LocalWorkers {
    *   ran no call, or if its processes are to stay
    */
   async release(spare?: SpareSpec): Promise<void> {
-    const isClean = keepsWarm && (spare === undefined || (await this.#renew(spare)));
-    if (!isClean || warm !== undefined) return this.close();
-    warm = this;
+    const isReusable = shouldKeepWarm && (spare === undefined || (await this.#renew(spare)));
+    if (!isReusable || idleWorkers !== undefined) return this.close();
+    idleWorkers = this;
     this.cluster.setStandby(true);
     this.#timer = setTimeout(() => void this.close(), dispatchLimits.warmMs);
   }
 
   async close(): Promise<void> {
     clearTimeout(this.#timer);
-    if (warm === this) warm = undefined;
+    if (idleWorkers === this) idleWorkers = undefined;
     await this.client.close();
   }
 
@@ -99,12 +99,12 @@ export class LocalWorkers {
   async #renew(spare: SpareSpec): Promise<boolean> {
     try {
       const { workers } = await this.client.schedulerInfo();
-      const answers = Object.keys(workers).map(async (address) => {
+      const renewals = Object.keys(workers).map(async (address) => {
         const key = internalKey(`renew-${randomUUID()}`);
         const future = this.client.submit(renewPython, [spare], { workers: [address], key });
         await future.result({ timeoutMs: dispatchLimits.renewMs }).finally(() => future.release());
       });
-      await Promise.all(answers);
+      await Promise.all(renewals);
       return true;
     } catch {
       return false;

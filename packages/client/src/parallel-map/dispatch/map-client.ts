@@ -5,8 +5,8 @@ import { givenFolder, runPaths } from "@acme/runs";
 import { standardError } from "@acme/runtime";
 import { Client } from "../../client.js";
 import {
+  chooseProvider,
   type ProvidedCluster,
-  providerFor,
   startLocalCluster,
   startWith,
   thisMachineTitle,
@@ -15,15 +15,15 @@ import { commandSpec } from "../../command/command.js";
 import { currentClient, setCurrentClient } from "../../current-client.js";
 import { isInTask } from "../../in-task.js";
 import type { ProvideOptions } from "../../provide-options.js";
-import { pickledOf, pythonInfoOf } from "../../python/python-function.js";
+import { getPickled, getPythonInfo } from "../../python/python-function.js";
 import type { ComputeMapOptions, MapDefinition } from "../options/compute-options.js";
-import { idleAllocationText } from "../report/idle-allocation.js";
+import { idleAllocationWarning } from "../report/idle-allocation.js";
 import { jobGroups } from "./job-groups.js";
 import { keepJobs, reuseIdleJobs } from "./kept-jobs.js";
 import { dispatchLimits } from "./limits.js";
 import { LocalWorkers } from "./local-workers.js";
-import { shareOf } from "./map-cluster.js";
-import { pythonSpecOf } from "./python-route.js";
+import { callResourcesFor } from "./map-cluster.js";
+import { buildPythonSpec } from "./python-route.js";
 
 interface MapClientOptions
   extends Pick<
@@ -54,7 +54,7 @@ type OwnedClient = ClientOrigin & {
  */
 function needsOneWorkerPerCall({ fn, options }: MapDefinition): boolean {
   const ranks = commandSpec(fn)?.ranks ?? options.ranks;
-  const isProcess = pythonInfoOf(fn) !== undefined || commandSpec(fn) !== undefined;
+  const isProcess = getPythonInfo(fn) !== undefined || commandSpec(fn) !== undefined;
   return isProcess && ranks === undefined && options.stopClient !== false;
 }
 
@@ -70,12 +70,12 @@ export async function prestartWorkers(
   const { fn, inputs, options, isHere, coordinator } = definition;
   const { outputDir, client, local, resume } = options;
   const hasCluster = isHere || coordinator || client || (!local && (currentClient() || isInTask()));
-  if (hasCluster || !pythonInfoOf(fn) || !needsOneWorkerPerCall(definition)) return undefined;
+  if (hasCluster || !getPythonInfo(fn) || !needsOneWorkerPerCall(definition)) return undefined;
   try {
     const hasRun = outputDir && existsSync(runPaths(givenFolder(outputDir), { name: fn.name }).run);
     if (hasRun || resume?.plan || inputs.count === 0) return undefined;
     const [{ clusterRequest }] = jobGroups(definition);
-    return local || !(await providerFor(clusterRequest))
+    return local || !(await chooseProvider(clusterRequest))
       ? await LocalWorkers.acquire(clusterRequest, signal)
       : undefined;
   } catch {
@@ -86,51 +86,54 @@ export async function prestartWorkers(
 /**
  * Calls `use` with a client, and afterwards closes the client or keeps it, as `stopClient` specifies.
  *
- * @param use - `origin` describes the client for messages, `isOwn` is set if its cluster was started for
+ * @param use - `origin` describes the client for messages, `isOwnToken` is set if its cluster was started for
  *   the map, and `release` releases the client early
  * @throws NoClusterError, ConnectError if no cluster is available
  */
 export async function withClient<T>(
   options: MapClientOptions,
-  use: (client: Client, from: ClientOrigin, release: () => Promise<void>) => Promise<T>,
+  use: (client: Client, clientOrigin: ClientOrigin, release: () => Promise<void>) => Promise<T>,
 ): Promise<T> {
   const { stopClient = "auto" } = options;
-  const found = options.client ?? (options.local ? undefined : currentClient());
-  const isOwn = found === undefined;
+  const existingClient = options.client ?? (options.local ? undefined : currentClient());
+  const isOwn = existingClient === undefined;
   const { clusterRequest, definition, signal } = options;
   const keepsJobs = isOwn && definition?.options.keepsJobs && !clusterRequest.isOneOfSeveral;
-  const reused = keepsJobs ? await reuseIdleJobs(clusterRequest) : undefined;
-  const { client, workers, ...from }: OwnedClient = isOwn
-    ? ((reused && { ...reused, isOwn }) ?? (await startOwnedClient(options)))
-    : { client: found, origin: originOf(options) };
+  const reusedCluster = keepsJobs ? await reuseIdleJobs(clusterRequest) : undefined;
+  const { client, workers, ...clientOrigin }: OwnedClient = isOwn
+    ? ((reusedCluster && { ...reusedCluster, isOwn }) ?? (await startOwnedClient(options)))
+    : { client: existingClient, origin: describeClient(options) };
   if (keepsJobs) client.session.cluster?.batchJobs?.keepIdle(clusterRequest, dispatchLimits.warmMs);
-  let left: Promise<void> | undefined;
+  let releasePromise: Promise<void> | undefined;
   const release = () => {
-    left ??= (async () => {
+    releasePromise ??= (async () => {
       if (stopClient === true || (isOwn && stopClient === "auto")) await client.close();
       else if (isOwn) setCurrentClient(client.unref());
     })();
-    return left;
+    return releasePromise;
   };
   try {
-    return await use(client, from, release);
+    return await use(client, clientOrigin, release);
   } finally {
-    const mayStay = stopClient === "auto" && left === undefined && !signal?.aborted;
-    if (workers && definition && pickledOf(definition.fn) && mayStay)
-      await workers.release(spareFor(definition));
-    else if (keepsJobs && mayStay) keepJobs({ client, origin: from.origin }, clusterRequest);
+    const mayKeep = stopClient === "auto" && releasePromise === undefined && !signal?.aborted;
+    if (workers && definition && getPickled(definition.fn) && mayKeep)
+      await workers.release(spareSpecFor(definition));
+    else if (keepsJobs && mayKeep)
+      keepJobs({ client, origin: clientOrigin.origin }, clusterRequest);
     else await release();
   }
 }
 
 /** Returns undefined if the map's own processes stay for the next map. */
-function spareFor(definition: MapDefinition) {
+function spareSpecFor(definition: MapDefinition) {
   const { python, gracePeriodMs } = definition.options;
-  const like = pythonSpecOf(definition, python as string, []);
-  return like.reusesProcesses ? undefined : { like, share: shareOf(definition), gracePeriodMs };
+  const like = buildPythonSpec(definition, python as string, []);
+  return like.reusesProcesses
+    ? undefined
+    : { like, share: callResourcesFor(definition), gracePeriodMs };
 }
 
-function originOf({ client }: MapClientOptions): string {
+function describeClient({ client }: MapClientOptions): string {
   if (client !== undefined) return "the given client";
   return isInTask() ? "the cluster that runs this task" : "the current client";
 }
@@ -142,14 +145,15 @@ function originOf({ client }: MapClientOptions): string {
 export async function startOwnedClient(options: MapClientOptions): Promise<OwnedClient> {
   const { clusterRequest, signal, setupTimeout, local, definition, started } = options;
   if (isInTask() && !local) {
-    return { client: await Client.connect(undefined, { signal }), origin: originOf(options) };
+    return { client: await Client.connect(undefined, { signal }), origin: describeClient(options) };
   }
   warnOfIdleAllocation(options);
-  const provider = local || started ? undefined : await providerFor({ ...clusterRequest, signal });
-  const isPerCall =
+  const provider =
+    local || started ? undefined : await chooseProvider({ ...clusterRequest, signal });
+  const usesWorkerPerCall =
     provider === undefined && definition !== undefined && needsOneWorkerPerCall(definition);
   const workers =
-    started ?? (isPerCall ? await LocalWorkers.acquire(clusterRequest, signal) : undefined);
+    started ?? (usesWorkerPerCall ? await LocalWorkers.acquire(clusterRequest, signal) : undefined);
   const { cluster, title }: ProvidedCluster = provider
     ? await startWith(provider, { ...clusterRequest, signal })
     : {
@@ -160,8 +164,8 @@ export async function startOwnedClient(options: MapClientOptions): Promise<Owned
     const client =
       workers?.client ?? (await Client.connect(cluster, { signal, closesCluster: true }));
     try {
-      const isAwaited = !clusterRequest.isOneOfSeveral || cluster.batchJobs === undefined;
-      if (setupTimeout !== undefined && isAwaited) {
+      const shouldWait = !clusterRequest.isOneOfSeveral || cluster.batchJobs === undefined;
+      if (setupTimeout !== undefined && shouldWait) {
         await client.waitForWorkers(1, { timeoutMs: setupTimeout * 1_000, signal });
       }
       return { client, workers, origin: title, isOwn: true };
@@ -184,7 +188,7 @@ let hasWarnedOfAllocation = false;
 function warnOfIdleAllocation(options: MapClientOptions): void {
   const { allocation, kept, isQuiet } = options.clusterRequest;
   if (hasWarnedOfAllocation || allocation || kept || isQuiet || isInTask()) return;
-  const text = idleAllocationText(options, process.env);
+  const text = idleAllocationWarning(options, process.env);
   if (text === undefined) return;
   hasWarnedOfAllocation = true;
   standardError.write(`acme: WARNING: ${text}\n`);

@@ -28,7 +28,7 @@ import {
   type StorePlace,
   taskIdAt,
 } from "@acme/runs";
-import { logPacksOf } from "@acme/runs/write";
+import { getLogPacks } from "@acme/runs/write";
 import {
   decodeError,
   decodeValue,
@@ -39,8 +39,8 @@ import {
 } from "@acme/serialize";
 import { commandSpec } from "../../command/command.js";
 import type { AnyFunction } from "../../graph/task-batch.js";
-import { onTeam } from "../../mpi/pack-for-team.js";
-import { pythonInfoOf } from "../../python/python-function.js";
+import { wrapForTeam } from "../../mpi/pack-for-team.js";
+import { getPythonInfo } from "../../python/python-function.js";
 import type { TaskOptions } from "../../task-options.js";
 import { mapCoreLimits } from "../core/limits.js";
 import type {
@@ -51,13 +51,13 @@ import type {
   RemainingTasks,
   TaskId,
 } from "../core/state.js";
-import { errorCodeOf, type MapFailure } from "../errors/map-errors.js";
-import { differInSize, requestAt } from "../inputs/call-requests.js";
+import { getErrorCode, type MapFailure } from "../errors/map-errors.js";
+import { hasPerCallSizes, requestAt } from "../inputs/call-requests.js";
 import type { CallArgs } from "../inputs/call-source.js";
 import { taskResources } from "../options/cluster-options.js";
 import { type MapDefinition, storageRules } from "../options/compute-options.js";
 import { builtinValuesFor } from "../rerun/call-files.js";
-import { storedModulesOf } from "../rerun/stored-code.js";
+import { getStoredModules } from "../rerun/stored-code.js";
 import type { SessionFiles } from "../session/session-files.js";
 import { functionOnDask, jobInProcess, storingJob } from "./python-route.js";
 import { submittedScripts } from "./script-edits.js";
@@ -144,7 +144,7 @@ interface ResultLocation {
 }
 
 /** Builds the task of a map. The user's function is bound into the task, so that workers load it only once. */
-export async function taskOfMap(
+export async function buildMapTask(
   definition: MapDefinition,
   folder: ResultLocation | undefined,
 ): Promise<MapTask> {
@@ -152,34 +152,34 @@ export async function taskOfMap(
   const { output = "files", ranks, timeLimitMs } = options;
   const { layout } = storageRules(options);
   const name = folder?.paths.name ?? fileNameOf(fn);
-  const context = contextOf(definition, folder, name);
-  const isPython = pythonInfoOf(fn) !== undefined;
+  const context = buildContextRules(definition, folder, name);
+  const isPython = getPythonInfo(fn) !== undefined;
   const isOnDask = isPython && typeof options.python !== "string";
   const stored =
-    folder && !isPython ? storedModulesOf(folder.paths, folder.files.record) : undefined;
-  const called = isOnDask
+    folder && !isPython ? getStoredModules(folder.paths, folder.files.record) : undefined;
+  const callFields = isOnDask
     ? storingJob
-    : { ...(await calledOf(definition, folder, stored)), calls: inputs.layout };
+    : { ...(await buildCallable(definition, folder, stored)), calls: inputs.layout };
   const { handBackMs, handBackShare } = mapCoreLimits;
   const limits = isHere ? { throws: true } : { timeLimitMs, handBackMs, handBackShare };
   const files = readDeclared(options);
   // A command sets its own working directory. A function needs a separate process for that, since threads
   // share one.
   const isFunction = !isPython && commandSpec(fn) === undefined && ranks === undefined;
-  const changesFolder = isFunction && cwd !== process.cwd() && options.executor !== "thread";
-  const share = shareOf(definition);
+  const changesCwd = isFunction && cwd !== process.cwd() && options.executor !== "thread";
+  const share = callResourcesFor(definition);
   const scripts = folder && submittedScripts(definition, folder.files);
-  const isElsewhere = isHere || isOnDask || ranks !== undefined;
+  const isUnmeasured = isHere || isOnDask || ranks !== undefined;
   const job: CallJob = {
-    ...called,
+    ...callFields,
     ...limits,
     context,
-    ...(!isElsewhere && { measures: isFunction ? "thread" : "process" }),
+    ...(!isUnmeasured && { measures: isFunction ? "thread" : "process" }),
     ...(scripts && { scripts }),
     ...(definition.coordinator && { notesBegun: true }),
     ...(folder && { watch: folder.files.rules }),
     ...(files && !isOnDask && { declared: { ...files, folder: cwd } }),
-    ...(changesFolder && { cwd }),
+    ...(changesCwd && { cwd }),
     ...(share && { share }),
   };
   const task =
@@ -196,7 +196,7 @@ export async function taskOfMap(
     (definition.coordinator?.id ?? randomUUID()).replaceAll("-", ""),
   );
   const idOf = (index: number) => (folder === undefined ? index : taskIdAt(folder.calls, index));
-  const placed = taskOptions(definition, changesFolder || (isFunction && sharesGpus(definition)));
+  const placement = taskOptions(definition, changesCwd || (isFunction && sharesGpus(definition)));
   const limitsOf = inputs.requests && ((index: number) => limitsOfCall(definition, index));
   const batchMark = definition.coordinator ? `s${folder?.session}` : "";
   const common = {
@@ -208,20 +208,20 @@ export async function taskOfMap(
     batchMark,
     idOf,
     limitsOf,
-    options: placed,
+    options: placement,
   };
   if (!isOnDask) return { ...common, shared, python: undefined };
-  const given = functionOnDask(definition, context);
+  const daskFunction = functionOnDask(definition, context);
   const productsOf = (id: number, args: readonly unknown[]) =>
     files &&
     fillPatterns(files.makes, { inputs: args, facts: builtinValuesFor(context, id), folder: cwd });
-  const python = { fn: given, layout: inputs.layout, shared, prefix, productsOf };
+  const python = { fn: daskFunction, layout: inputs.layout, shared, prefix, productsOf };
   // Use a separate prefix: the scheduler estimates durations by prefix, and storing and calling take
   // different times.
   return { ...common, prefix: internalKey(`store_${prefix}`), shared: [], python };
 }
 
-function contextOf(
+function buildContextRules(
   { options, isHere }: MapDefinition,
   folder: ResultLocation | undefined,
   name: string,
@@ -232,7 +232,7 @@ function contextOf(
     seed: folder?.job.origin.seed ?? seed ?? randomInt(callLimits.seeds),
     outputDir: folder?.paths.folder ?? (outputDir ? givenFolder(outputDir) : null),
     logs: folder?.paths.logs ?? null,
-    logPacks: folder && logPacksOf(folder.job, folder.paths.logs),
+    logPacks: folder && getLogPacks(folder.job, folder.paths.logs),
     isShown: !isHere && verbose === true && progress !== false,
     gracePeriodMs: options.gracePeriodMs,
   };
@@ -242,14 +242,16 @@ function contextOf(
  * Returns the function that a task calls on acme workers. The `python` option has already been resolved to
  * a path.
  */
-async function calledOf(
+async function buildCallable(
   definition: MapDefinition,
   folder: ResultLocation | undefined,
   stored: StoredModules | undefined,
 ): Promise<Pick<CallJob, "fn" | "prepare" | "python">> {
   const { fn, inputs, options, isHere } = definition;
-  const onWorkers = isHere ? fn : await onTeam(fn, options.ranks, inputs.snapshot, stored);
-  if (pythonInfoOf(fn) === undefined) return { fn: onWorkers };
+  const workerFunction = isHere
+    ? fn
+    : await wrapForTeam(fn, options.ranks, inputs.snapshot, stored);
+  if (getPythonInfo(fn) === undefined) return { fn: workerFunction };
   return jobInProcess(definition, options.python as string, folder?.files.sources);
 }
 
@@ -257,8 +259,8 @@ async function calledOf(
 function taskOptions({ options }: MapDefinition, needsProcess: boolean): TaskOptions {
   const { priority, workers, allowOtherWorkers, ranks, maxDurationMs } = options;
   const executor = options.executor ?? (needsProcess ? "process" : undefined);
-  const placed = { priority, workers, allowOtherWorkers, ranks };
-  return { ...placed, executor, maxDurationMs, ...taskResources(options) };
+  const placement = { priority, workers, allowOtherWorkers, ranks };
+  return { ...placement, executor, maxDurationMs, ...taskResources(options) };
 }
 
 /**
@@ -266,10 +268,11 @@ function taskOptions({ options }: MapDefinition, needsProcess: boolean): TaskOpt
  * thread sees all GPUs.
  */
 const sharesGpus = ({ inputs: { requests }, options }: MapDefinition): boolean =>
-  differInSize(requests) && Boolean(requests?.gpusPerCall ?? taskResources(options).resources?.GPU);
+  hasPerCallSizes(requests) &&
+  Boolean(requests?.gpusPerCall ?? taskResources(options).resources?.GPU);
 
 /** Returns the threads and GPUs of each call, or undefined if calls keep the environment variables of their slot. */
-export function shareOf({ fn, options }: MapDefinition): CallShare | undefined {
+export function callResourcesFor({ fn, options }: MapDefinition): CallShare | undefined {
   const { cpusPerCall: cpus } = options;
   const ranks = commandSpec(fn)?.ranks ?? options.ranks ?? 1;
   const gpus = taskResources(options).resources?.GPU;
@@ -281,8 +284,9 @@ function limitsOfCall(definition: MapDefinition, index: number): SentCalls["limi
   const { requests } = definition.inputs;
   const options = { ...definition.options, ...requestAt(requests, index) };
   const timeLimitMs = definition.isHere ? undefined : options.timeLimitMs;
-  if (!differInSize(requests)) return { timeLimitMs };
-  const { threads, gpus = options.gpusPerCall } = shareOf({ ...definition, options }) ?? {};
+  if (!hasPerCallSizes(requests)) return { timeLimitMs };
+  const { threads, gpus = options.gpusPerCall } =
+    callResourcesFor({ ...definition, options }) ?? {};
   return { timeLimitMs, share: { threads, gpus, isExact: true } };
 }
 
@@ -322,11 +326,11 @@ export async function callOutcomes(
       failures.set(at, { error: error as Error, logTail: "", ...where });
     }
   }
-  const warnedAt = new Map(report.warned?.map(({ at, categories }) => [at, categories]));
+  const warningsByPosition = new Map(report.warned?.map(({ at, categories }) => [at, categories]));
   return report.durationsMs.map((durationMs, at) => {
     const index = indexes[at] as number;
     const failure = failures.get(at);
-    const warned = warnedAt.get(at);
+    const warned = warningsByPosition.get(at);
     if (failure === undefined) {
       const payload: DoneCall = {
         value: values[at],
@@ -338,7 +342,7 @@ export async function callOutcomes(
       return { index, ok: true, durationMs, payload };
     }
     const payload: FailedCall = { ...failure, durationMs, ...(warned && { warned }) };
-    const fault = { code: errorCodeOf(failure.error), death: null, memory: null, payload };
+    const fault = { code: getErrorCode(failure.error), death: null, memory: null, payload };
     return { index, ok: false, durationMs, fault };
   });
 }
@@ -354,7 +358,7 @@ export class LocalSender implements CallSender {
   readonly hasAbandonedCalls = false;
   readonly #task: MapTask;
   readonly #listener: SenderListener;
-  readonly #wanted = new Set<TaskId>();
+  readonly #activeTaskIds = new Set<TaskId>();
 
   constructor(task: MapTask, listener: SenderListener) {
     this.#task = task;
@@ -364,15 +368,15 @@ export class LocalSender implements CallSender {
   send(batches: readonly CallBatch[], callArgsOf: (index: number) => CallArgs): void {
     this.#listener.onEvent({ type: "packed", bytesPerCall: 0 });
     for (const batch of batches) {
-      this.#wanted.add(batch.taskId);
+      this.#activeTaskIds.add(batch.taskId);
       const rows = batch.indexes.map(
         (index) => [this.#task.idOf(index), ...callArgsOf(index)] as const,
       );
-      this.#buildTask(batch, rows).catch((error: unknown) => this.#listener.onFatal(error));
+      this.#runTask(batch, rows).catch((error: unknown) => this.#listener.onFatal(error));
     }
   }
 
-  async #buildTask(
+  async #runTask(
     { taskId, indexes, attempt }: CallBatch,
     rows: readonly (readonly [number, ...CallArgs])[],
   ) {
@@ -380,15 +384,16 @@ export class LocalSender implements CallSender {
     const limits = limitsOf?.(indexes[0] as number);
     const report = await task({ attempt, rows, limits }, ...(shared as never[]));
     const ends = await callOutcomes(indexes, report);
-    if (this.#wanted.delete(taskId)) this.#listener.onEvent({ type: "task-ended", taskId, ends });
+    if (this.#activeTaskIds.delete(taskId))
+      this.#listener.onEvent({ type: "task-ended", taskId, ends });
   }
 
   /** Discards the results of these tasks. A running call cannot be stopped. */
   cancel(taskIds: readonly TaskId[]): void {
-    for (const taskId of taskIds) this.#wanted.delete(taskId);
+    for (const taskId of taskIds) this.#activeTaskIds.delete(taskId);
   }
 
   close(): void {
-    this.#wanted.clear();
+    this.#activeTaskIds.clear();
   }
 }

@@ -22,8 +22,13 @@ import type { AnyFunction } from "../../graph/task-batch.js";
 import { isInTask } from "../../in-task.js";
 import type { PythonFunctionInfo } from "../../python/function-info.js";
 import { findInterpreter, findModules } from "../../python/interpreter.js";
-import { placedFunction } from "../../python/package-place.js";
-import { calledByMap, modulesOf, pickledOf, pythonInfoOf } from "../../python/python-function.js";
+import { functionWithPackage } from "../../python/package-place.js";
+import {
+  getPickled,
+  getPythonInfo,
+  modulesByTarget,
+  withMapRules,
+} from "../../python/python-function.js";
 import { checkShellInputs, shellInputsQuery } from "../../python/shell-inputs.js";
 import { callArguments } from "../inputs/inputs.js";
 import { taskResources } from "../options/cluster-options.js";
@@ -44,19 +49,19 @@ type PythonMap = Pick<MapDefinition, "fn" | "inputs" | "cwd" | "options" | "isHe
  * @throws ArgumentError if the interpreter is missing, the file does not define the function, or the
  *   function does not accept the inputs
  */
-export async function interpreterOf(definition: PythonMap): Promise<string | undefined> {
-  const info = pythonInfoOf(definition.fn);
+export async function resolveInterpreter(definition: PythonMap): Promise<string | undefined> {
+  const info = getPythonInfo(definition.fn);
   if (info === undefined) return undefined;
-  modulesOf.delete(info.target);
+  modulesByTarget.delete(info.target);
   try {
-    return await checkedInterpreter(definition, info);
+    return await findCheckedInterpreter(definition, info);
   } finally {
     // A plan needs the modules even if the calls run on Dask's workers or no calls are left.
-    if (!modulesOf.has(info.target)) await findModules(info, definition.cwd ?? process.cwd());
+    if (!modulesByTarget.has(info.target)) await findModules(info, definition.cwd ?? process.cwd());
   }
 }
 
-async function checkedInterpreter(definition: PythonMap, info: PythonFunctionInfo) {
+async function findCheckedInterpreter(definition: PythonMap, info: PythonFunctionInfo) {
   const { inputs, options, isHere, cwd = process.cwd() } = definition;
   if (!isHere && options.python === undefined && (await usesDaskWorkers(options))) {
     if (options.callsPerProcess === undefined) return undefined;
@@ -69,8 +74,8 @@ async function checkedInterpreter(definition: PythonMap, info: PythonFunctionInf
   const mayBeRemote = !isHere && options.client !== undefined;
   // The module may be importable only in jobs, since a prologue can set PYTHONPATH. For API callers and
   // resumed runs, that includes the prologue in the configuration.
-  const isTyped = options.advice === "shell" && definition.cwd === undefined;
-  const needsModule = isTyped && !mayBeRemote && options.prologue === undefined;
+  const isFromShell = options.advice === "shell" && definition.cwd === undefined;
+  const needsModule = isFromShell && !mayBeRemote && options.prologue === undefined;
   const isStored = runsStoredModules(definition);
   const argumentsOf = (position: number) => callArguments(inputs, position);
   const count = inputs.isLazy ? 0 : inputs.count;
@@ -83,7 +88,7 @@ async function checkedInterpreter(definition: PythonMap, info: PythonFunctionInf
 
 /** @throws ArgumentError for a JavaScript function, which shares its process with the worker */
 export function checkCallsPerProcess({ fn, options }: Pick<MapDefinition, "fn" | "options">): void {
-  if (options.callsPerProcess === undefined || pythonInfoOf(fn) || commandSpec(fn)) return;
+  if (options.callsPerProcess === undefined || getPythonInfo(fn) || commandSpec(fn)) return;
   throw new ArgumentError(
     (spell) =>
       `${spell("callsPerProcess")} is for Python functions: leave it out, or run the JavaScript ` +
@@ -106,7 +111,7 @@ async function usesDaskWorkers({ client, local }: ComputeMapOptions): Promise<bo
 }
 
 /** Returns the form in which Python should return the results of a map. */
-function formOf(options: ComputeMapOptions): PythonCallRules["form"] {
+function resultForm(options: ComputeMapOptions): PythonCallRules["form"] {
   const { output = "files" } = options;
   if (output === "none") return "nothing";
   if (storageRules(options).layout !== null) return "stacked";
@@ -123,7 +128,7 @@ export function jobInProcess(
   executable: string,
   sources?: readonly Source[],
 ): Pick<CallJob, "fn" | "prepare" | "python"> {
-  const spec = pythonSpecOf(definition, executable, sources);
+  const spec = buildPythonSpec(definition, executable, sources);
   return {
     fn: callPython.bind(null, spec),
     prepare: startPython.bind(null, spec),
@@ -132,19 +137,19 @@ export function jobInProcess(
 }
 
 /** Builds the spec from which a Python process loads the map's function. */
-export function pythonSpecOf(
+export function buildPythonSpec(
   { fn, options, cwd = process.cwd() }: Pick<MapDefinition, "fn" | "options" | "cwd">,
   executable: string,
   sources?: readonly Source[],
 ): PythonSpec {
-  const info = pythonInfoOf(fn) as PythonFunctionInfo;
+  const info = getPythonInfo(fn) as PythonFunctionInfo;
   const modules =
     sources ?? pythonCodeFiles(info.target).modules.flatMap((path) => readSource(path) ?? []);
   const served = {
-    ...placedFunction(info, cwd),
-    texts: textsOf(modules),
-    form: pickledOf(fn) && options.output === "memory" ? "bytes" : formOf(options),
-    rank: rankOf(storageRules(options).layout?.slot),
+    ...functionWithPackage(info, cwd),
+    texts: decodeSources(modules),
+    form: getPickled(fn) && options.output === "memory" ? "bytes" : resultForm(options),
+    rank: resultRank(storageRules(options).layout?.slot),
   } as const;
   const { slots, memoryBytes } = taskResources(options);
   const reusesProcesses =
@@ -166,7 +171,7 @@ export function pythonSpecOf(
 }
 
 /** Decodes module sources. Undecodable modules are skipped; Python reports the error if they are imported. */
-function textsOf(modules: readonly Source[]): Record<string, string> {
+function decodeSources(modules: readonly Source[]): Record<string, string> {
   const decoded = modules.flatMap(({ path, bytes }) =>
     orElse(() => [[path, decodePython(Buffer.from(bytes), path)] as const], []),
   );
@@ -192,9 +197,9 @@ export function functionOnDask({ fn, options }: MapDefinition, context: ContextR
     bytes: callLimits.logBytes,
     tail: callLimits.logTailChars,
     shown: logPacks ? callLimits.logBytes : shown,
-    form: formOf(options),
+    form: resultForm(options),
   };
-  return calledByMap(fn, rules);
+  return withMapRules(fn, rules);
 }
 
 /** Converts a Python result to a JavaScript value. Objects without a JavaScript equivalent become handles. */
@@ -205,6 +210,6 @@ export const pythonValue = ([kind, value]: PythonResult): unknown =>
  * Returns the number of dimensions that one call's result should have. As in ACME, a scalar is enough if
  * the shape has only one element, however many dimensions it has.
  */
-function rankOf(slot: readonly number[] | undefined): number | undefined {
+function resultRank(slot: readonly number[] | undefined): number | undefined {
   return slot?.every((size) => size === 1) ? 0 : slot?.length;
 }

@@ -21,10 +21,10 @@ export function submittedScripts(
   const makes = [readDeclared(options), commandSpec(fn)?.files].flatMap((one) => one?.makes ?? []);
   const outputs = new Set(makes.map((template) => resolve(cwd, template.join(""))));
   const files = scripts.filter(([path]) => !outputs.has(path));
-  return isHere || files.length === 0 ? undefined : { files, cwd, lookedMs, waitMs: waitMs() };
+  return isHere || files.length === 0 ? undefined : { files, cwd, lookedMs, waitMs: editWaitMs() };
 }
 
-function waitMs(): number {
+function editWaitMs(): number {
   const text = process.env.ACME_EDIT_WAIT_SECONDS;
   if (!text) return scriptLimits.waitMs;
   if (Number(text) >= 0) return Number(text) * 1_000;

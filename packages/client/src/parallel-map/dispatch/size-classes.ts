@@ -1,16 +1,16 @@
 // Groups calls with different resource needs into a few job sizes, and divides a limited number of workers
 // among those sizes.
-import { counted, sizeText } from "@acme/runtime/text";
+import { pluralize, sizeText } from "@acme/runtime/text";
 import { addTo } from "@acme/runtime/values";
 import {
   type CallRequest,
   type CallRequests,
-  originOf,
+  describeOrigin,
   requestAt,
 } from "../inputs/call-requests.js";
 import { dispatchLimits } from "./limits.js";
 
-const sizeNames = ["gpusPerCall", "cpusPerCall", "memPerCall"] as const;
+const sizeOptionNames = ["gpusPerCall", "cpusPerCall", "memPerCall"] as const;
 
 /** Calls that run in the same jobs. */
 export interface SizeClass {
@@ -20,11 +20,11 @@ export interface SizeClass {
 }
 
 /** The smallest request that covers all of these calls. */
-export function largestOf(requests: CallRequests, indexes: readonly number[]): CallRequest {
-  const entries = sizeNames.flatMap((name) => {
+export function largestRequest(requests: CallRequests, indexes: readonly number[]): CallRequest {
+  const entries = sizeOptionNames.flatMap((name) => {
     const values = requests[name]?.values;
-    const most = values && indexes.reduce((max, at) => Math.max(max, values[at] as number), 0);
-    return most === undefined ? [] : [[name, most] as const];
+    const maxValue = values && indexes.reduce((max, at) => Math.max(max, values[at] as number), 0);
+    return maxValue === undefined ? [] : [[name, maxValue] as const];
   });
   return Object.fromEntries(entries);
 }
@@ -34,15 +34,15 @@ export function largestOf(requests: CallRequests, indexes: readonly number[]): C
  * wastes the least, until at most `jobSizes` remain. The result is deterministic and sorted smallest first.
  */
 export function sizeClasses(requests: CallRequests, count: number): SizeClass[] {
-  const alike = new Map<string, number[]>();
-  const step = (amount = 1) => Math.ceil(Math.log2(amount));
+  const indexesByClass = new Map<string, number[]>();
+  const log2Ceil = (amount = 1) => Math.ceil(Math.log2(amount));
   for (let index = 0; index < count; index++) {
     const { gpusPerCall, cpusPerCall, memPerCall = 1e9 } = requestAt(requests, index);
-    const key = `${gpusPerCall} ${step(cpusPerCall)} ${step(memPerCall / 1e9)}`;
-    addTo(alike, key, index);
+    const key = `${gpusPerCall} ${log2Ceil(cpusPerCall)} ${log2Ceil(memPerCall / 1e9)}`;
+    addTo(indexesByClass, key, index);
   }
-  let classes: SizeClass[] = [...alike.values()].map((indexes) => {
-    return { request: largestOf(requests, indexes), indexes };
+  let classes: SizeClass[] = [...indexesByClass.values()].map((indexes) => {
+    return { request: largestRequest(requests, indexes), indexes };
   });
   const largest = classes.map(({ request }) => request).reduce(maxRequest, {});
   while (classes.length > dispatchLimits.jobSizes) {
@@ -51,13 +51,14 @@ export function sizeClasses(requests: CallRequests, count: number): SizeClass[] 
     const others = classes.filter((one) => one !== a && one !== b);
     classes = [...others, { request: maxRequest(a.request, b.request), indexes }];
   }
-  const difference = (a: SizeClass, b: SizeClass) =>
-    sizeNames.map((name) => (a.request[name] ?? 0) - (b.request[name] ?? 0)).find(Boolean) ?? 0;
-  return classes.sort(difference);
+  const compareSizes = (a: SizeClass, b: SizeClass) =>
+    sizeOptionNames.map((name) => (a.request[name] ?? 0) - (b.request[name] ?? 0)).find(Boolean) ??
+    0;
+  return classes.sort(compareSizes);
 }
 
 function maxRequest(a: CallRequest, b: CallRequest): CallRequest {
-  const names = sizeNames.filter((name) => b[name] !== undefined);
+  const names = sizeOptionNames.filter((name) => b[name] !== undefined);
   return Object.fromEntries(names.map((name) => [name, Math.max(a[name] ?? 0, b[name] ?? 0)]));
 }
 
@@ -66,18 +67,18 @@ function maxRequest(a: CallRequest, b: CallRequest): CallRequest {
  * that different resources can be summed.
  */
 function cheapestPair(classes: readonly SizeClass[], largest: CallRequest): [SizeClass, SizeClass] {
-  const measured = classes.map((one) => {
-    const shares = sizeNames.map((name) => (one.request[name] ?? 0) / (largest[name] || 1));
+  const classStats = classes.map((one) => {
+    const shares = sizeOptionNames.map((name) => (one.request[name] ?? 0) / (largest[name] || 1));
     return { one, shares, calls: one.indexes.length, hasGpus: Boolean(one.request.gpusPerCall) };
   });
   let best = { pair: classes.slice(0, 2), cost: Number.POSITIVE_INFINITY };
-  for (const [at, a] of measured.entries()) {
-    for (const b of measured.slice(at + 1)) {
+  for (const [at, a] of classStats.entries()) {
+    for (const b of classStats.slice(at + 1)) {
       // A call that needs no GPU must not occupy a GPU or wait for a GPU node.
       if (a.hasGpus !== b.hasGpus) continue;
       const cost = a.shares.reduce((sum, share, k) => {
-        const more = share - (b.shares[k] as number);
-        return sum + Math.max(more * b.calls, -more * a.calls);
+        const shareDifference = share - (b.shares[k] as number);
+        return sum + Math.max(shareDifference * b.calls, -shareDifference * a.calls);
       }, 0);
       if (cost < best.cost) best = { pair: [a.one, b.one], cost };
     }
@@ -86,19 +87,22 @@ function cheapestPair(classes: readonly SizeClass[], largest: CallRequest): [Siz
 }
 
 /** Describes the calls that need the most of each resource, as in `row 4 (64 GB) and row 2 (8 CPUs)`. */
-export function neededBy(requests: CallRequests, indexes: readonly number[]): string {
-  const largest = largestOf(requests, indexes);
+export function describeLargestCalls(requests: CallRequests, indexes: readonly number[]): string {
+  const largest = largestRequest(requests, indexes);
   const amounts = new Map<string, string[]>();
   // Prefer the resources in which calls differ.
-  const differing = sizeNames.filter((name) =>
+  const differing = sizeOptionNames.filter((name) =>
     requests[name]?.values.some((value) => value < (largest[name] as number)),
   );
-  for (const name of differing.length > 0 ? differing : sizeNames) {
-    const [given, most] = [requests[name], largest[name]];
-    if (given === undefined || !most) continue;
-    const origin = originOf(given, indexes.find((at) => given.values[at] === most) as number);
+  for (const name of differing.length > 0 ? differing : sizeOptionNames) {
+    const [request, maxValue] = [requests[name], largest[name]];
+    if (request === undefined || !maxValue) continue;
+    const origin = describeOrigin(
+      request,
+      indexes.find((at) => request.values[at] === maxValue) as number,
+    );
     const unit = name === "cpusPerCall" ? "CPU" : "GPU";
-    addTo(amounts, origin, name === "memPerCall" ? sizeText(most) : counted(most, unit));
+    addTo(amounts, origin, name === "memPerCall" ? sizeText(maxValue) : pluralize(maxValue, unit));
   }
   const texts = [...amounts].map(([origin, all]) => `${origin} (${all.join(", ")})`);
   return texts.join(" and ") || "the calls without GPUs";
@@ -109,28 +113,31 @@ export function neededBy(requests: CallRequests, indexes: readonly number[]): st
  * rest are divided in proportion to the calls.
  *
  * @param calls - the remaining calls of each size; an earlier size wins a tie
- * @param held - the current workers of each size. Since a new job would have to queue, a size keeps the
+ * @param currentWorkers - the current workers of each size. Since a new job would have to queue, a size keeps the
  *   workers that it has calls for, unless that leaves another size with none.
  */
 export function shareWorkers(
   total: number,
   calls: readonly number[],
-  held: readonly number[] = [],
+  currentWorkers: readonly number[] = [],
 ): number[] {
-  const shares = calls.map((count, at) => Math.min(count, held[at] ?? 0));
+  const shares = calls.map((count, at) => Math.min(count, currentWorkers[at] ?? 0));
   const add = (at: number, change: number) => shares.splice(at, 1, (shares[at] as number) + change);
-  const waiting = calls.filter((count, at) => count > 0 && shares[at] === 0).length;
-  while (sumOf(shares) > total || (sumOf(shares) + waiting > total && Math.max(...shares) > 1)) {
+  const sizesWithoutWorker = calls.filter((count, at) => count > 0 && shares[at] === 0).length;
+  while (
+    sumOf(shares) > total ||
+    (sumOf(shares) + sizesWithoutWorker > total && Math.max(...shares) > 1)
+  ) {
     add(shares.lastIndexOf(Math.max(...shares)), -1);
   }
   while (sumOf(shares) < total) {
-    const claims = calls.map((count, at) => {
+    const priorities = calls.map((count, at) => {
       const share = shares[at] as number;
       return share >= count ? 0 : count / share;
     });
-    const highest = Math.max(0, ...claims);
+    const highest = Math.max(0, ...priorities);
     if (highest === 0) break;
-    add(claims.indexOf(highest), 1);
+    add(priorities.indexOf(highest), 1);
   }
   return shares;
 }
@@ -147,15 +154,17 @@ export interface PoolLoad {
 /** Returns the new worker limit of each cluster. A limit grows only after other clusters have freed those workers. */
 export function nextLimits(total: number, loads: readonly PoolLoad[]): number[] {
   const calls = loads.map((one) => one.calls);
-  const held = loads.map((one) => one.workers);
-  const shares = shareWorkers(total, calls, held);
+  const currentWorkers = loads.map((one) => one.workers);
+  const shares = shareWorkers(total, calls, currentWorkers);
   const limits = loads.map(({ limit }) => limit);
-  const isWanted = shares.some((share, at) => share > (limits[at] as number));
-  if (!isWanted && sumOf(limits) <= total) return limits;
+  const needsMoreWorkers = shares.some((share, at) => share > (limits[at] as number));
+  if (!needsMoreWorkers && sumOf(limits) <= total) return limits;
   const next = shares.map((share, at) => Math.min(share, limits[at] as number));
   for (const [at, share] of shares.entries()) {
-    const taken = next.map((limit, k) => (k === at ? 0 : Math.max(limit, held[k] as number)));
-    next[at] = Math.max(next[at] as number, Math.min(share, total - sumOf(taken)));
+    const usedByOthers = next.map((limit, k) =>
+      k === at ? 0 : Math.max(limit, currentWorkers[k] as number),
+    );
+    next[at] = Math.max(next[at] as number, Math.min(share, total - sumOf(usedByOthers)));
   }
   return next;
 }

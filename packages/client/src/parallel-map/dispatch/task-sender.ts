@@ -10,7 +10,7 @@ import { isPromise } from "@acme/serialize";
 import type { Client } from "../../client.js";
 import { CancelledError, KilledWorker, NoClusterError } from "../../errors.js";
 import { type PackContext, packCalls, type TemplateCache } from "../../graph/pack.js";
-import { packerOf } from "../../graph/packers.js";
+import { getPacker } from "../../graph/packers.js";
 import { KeyReference, type RemoteValue } from "../../graph/references.js";
 import {
   type PackedTemplate,
@@ -23,7 +23,7 @@ import type { FutureRecord } from "../../shell/future-record.js";
 import type { Session } from "../../shell/session.js";
 import { packContext } from "../../shell/submit.js";
 import { batchOptions, type TaskOptions } from "../../task-options.js";
-import { failureOf, openValue, requestValue } from "../../values.js";
+import { decodeResult, getFailure, requestValue } from "../../values.js";
 import {
   type CallBatch,
   type Fault,
@@ -32,7 +32,7 @@ import {
   type RemainingTasks,
   type TaskId,
 } from "../core/state.js";
-import { errorCodeOf } from "../errors/map-errors.js";
+import { getErrorCode } from "../errors/map-errors.js";
 import type { CallArgs } from "../inputs/call-source.js";
 import { dispatchLimits } from "./limits.js";
 import {
@@ -76,11 +76,11 @@ export class TaskSender implements CallSender {
   }
 
   send(batches: readonly CallBatch[], callArgsOf: (index: number) => CallArgs): void {
-    const own = (batch: CallBatch) => perTaskOptions(this.#task, batch);
-    for (const alike of groupBy(batches, (batch) => JSON.stringify(own(batch))).values()) {
-      for (const { taskId } of alike) this.#records.set(taskId, undefined);
-      const options = { ...this.#task.options, ...own(alike[0]) };
-      this.#pack(alike, callArgsOf, options).catch(this.#listener.onFatal);
+    const optionsFor = (batch: CallBatch) => perTaskOptions(this.#task, batch);
+    for (const group of groupBy(batches, (batch) => JSON.stringify(optionsFor(batch))).values()) {
+      for (const { taskId } of group) this.#records.set(taskId, undefined);
+      const options = { ...this.#task.options, ...optionsFor(group[0]) };
+      this.#pack(group, callArgsOf, options).catch(this.#listener.onFatal);
     }
   }
 
@@ -124,40 +124,46 @@ export class TaskSender implements CallSender {
   ): Promise<void> {
     const { task, shared, python, idOf, limitsOf } = this.#task;
     const context = packContext(this.#session);
-    const before =
+    const pythonTasks =
       python && (await packPythonCalls(python, batches, { callArgsOf, idOf, options, context }));
     const callArgs = batches.map((batch): [SentCalls] => {
-      const ownOf = (index: number) => before?.callArgsOf(batch, index) ?? callArgsOf(index);
-      const calls = batch.indexes.map((index) => [idOf(index), ...ownOf(index)] as const);
+      const argsFor = (index: number) => pythonTasks?.callArgsOf(batch, index) ?? callArgsOf(index);
+      const calls = batch.indexes.map((index) => [idOf(index), ...argsFor(index)] as const);
       const limits = limitsOf?.(batch.indexes[0] as number);
       return [{ attempt: batch.attempt, rows: calls, ...(limits && { limits }) }];
     });
     const name = (value: RemoteValue) =>
       value instanceof KeyReference ? value.key : context.name(value);
     const { snapshot, stored } = this.#task;
-    const ofMap = { ...context, name, snapshot, stored, templates: this.#templates };
+    const mapContext = { ...context, name, snapshot, stored, templates: this.#templates };
     const calls = { fn: task as (...args: never[]) => unknown, callArgs, shared };
-    const { template, packedArgs, warnings } = await packCalls(calls, ofMap);
+    const { template, packedArgs, warnings } = await packCalls(calls, mapContext);
     for (const { code, message } of warnings) this.#session.warnOnce(code, message);
     this.#session.assertOpen();
     this.#warnOfSize(template);
-    this.#warnOfLargeArguments(batches, packedArgs);
+    this.#reportArgumentSize(batches, packedArgs);
     // The user's placement options apply to the Python calls. The tasks that store their results may run
     // anywhere.
-    const placed = python === undefined ? options : { priority: options.priority };
-    const packed = { batches, template, packedArgs, before: before?.tasks, options: placed };
+    const placementOptions = python === undefined ? options : { priority: options.priority };
+    const packed = {
+      batches,
+      template,
+      packedArgs,
+      before: pythonTasks?.tasks,
+      options: placementOptions,
+    };
     this.#post(
       packed,
-      batches.map((batch) => keyOf(this.#task, batch)),
+      batches.map((batch) => batchTaskKey(this.#task, batch)),
     );
   }
 
   #post(packed: PackedBatches, keys: readonly TaskKey[]): void {
     const { batches, template, packedArgs, before, options } = packed;
     const session = this.#session;
-    const own = { template, keys, packedArgs, desired: true, options: batchOptions(options) };
+    const taskBatch = { template, keys, packedArgs, desired: true, options: batchOptions(options) };
     session.graphs.add({
-      batches: [...(before === undefined ? [] : [before]), { ...own, reusesTemplate: true }],
+      batches: [...(before === undefined ? [] : [before]), { ...taskBatch, reusesTemplate: true }],
       keys,
       onPosted: (records) => {
         const cancelled: TaskKey[] = [];
@@ -165,7 +171,7 @@ export class TaskSender implements CallSender {
           const { taskId } = batches[i] as CallBatch;
           const record = records[i] as FutureRecord;
           const sent = { record, connection: session.connectionChanges };
-          if (this.#records.has(taskId)) this.#await(batches[i] as CallBatch, sent);
+          if (this.#records.has(taskId)) this.#trackTask(batches[i] as CallBatch, sent);
           else {
             cancelled.push(record.key);
             session.release(record);
@@ -176,40 +182,40 @@ export class TaskSender implements CallSender {
     });
   }
 
-  #await({ taskId, indexes }: CallBatch, sent: SentTask): void {
+  #trackTask({ taskId, indexes }: CallBatch, sent: SentTask): void {
     const { record, connection } = sent;
     this.#records.set(taskId, sent);
     this.#sentCount += 1;
     this.#retain(undefined);
-    const ended = (report: CallsReport) => {
+    const onReport = (report: CallsReport) => {
       for (const { at, text } of report.logs) this.#listener.onLog(indexes[at] as number, text);
       this.#warnOnce(indexes, report);
       callOutcomes(indexes, report)
         .then((ends) => this.#listener.onEvent({ type: "task-ended", taskId, ends }))
         .catch(this.#listener.onFatal);
     };
-    const failed = (error: Error) => {
+    const onError = (error: Error) => {
       const report = reportIn(error);
       // Only a task that ran is certain to be on the scheduler. Others may have been rejected or forgotten.
       if (!this.#forget(taskId, report !== undefined)) return;
-      if (report !== undefined) return ended(report);
+      if (report !== undefined) return onReport(report);
       const type = this.#isForgotten(error, connection) ? "task-forgotten" : "task-failed";
       this.#reportNoResult(type, { taskId, indexes }, error).catch(this.#listener.onFatal);
     };
-    const opened = (report: unknown) => {
-      if (this.#forget(taskId, true)) ended(report as CallsReport);
+    const onValue = (report: unknown) => {
+      if (this.#forget(taskId, true)) onReport(report as CallsReport);
     };
     requestValue(this.#session, record, {
       value: (delivered) => {
         try {
-          const value = openValue(delivered);
-          if (isPromise(value)) value.then(opened, failed);
-          else opened(value);
+          const value = decodeResult(delivered);
+          if (isPromise(value)) value.then(onValue, onError);
+          else onValue(value);
         } catch (error) {
-          failed(error as Error);
+          onError(error as Error);
         }
       },
-      failed: () => failed(failureOf(record)),
+      failed: () => onError(getFailure(record)),
     });
   }
 
@@ -226,9 +232,9 @@ export class TaskSender implements CallSender {
   ): Promise<void> {
     // If the client is closed, that is the cause of the failure, and it ends the whole map.
     if (!this.#session.isOpen) throw error;
-    const shown = error instanceof PythonException ? error.output?.shown : undefined;
-    if (shown) this.#listener.onLog(indexes[0] as number, shown);
-    this.#listener.onEvent({ type, taskId, fault: await this.#faults.of(error) });
+    const shownLog = error instanceof PythonException ? error.output?.shown : undefined;
+    if (shownLog) this.#listener.onLog(indexes[0] as number, shownLog);
+    this.#listener.onEvent({ type, taskId, fault: await this.#faults.fromError(error) });
   }
 
   /**
@@ -236,7 +242,7 @@ export class TaskSender implements CallSender {
    * just its dependencies.
    */
   #isForgotten(error: Error, connection: number): boolean {
-    if (errorCodeOf(error) === "CALL_INTERRUPTED") return true;
+    if (getErrorCode(error) === "CALL_INTERRUPTED") return true;
     if (!(error instanceof CancelledError)) return false;
     if (error.reason === unknownKeyReason) return true;
     return error.reason === lostInputsReason && connection !== this.#session.connectionChanges;
@@ -276,7 +282,7 @@ export class TaskSender implements CallSender {
     this.#session.warnOnce("large-shared", message);
   }
 
-  #warnOfLargeArguments(batches: readonly CallBatch[], packedArgs: readonly PackedValue[]): void {
+  #reportArgumentSize(batches: readonly CallBatch[], packedArgs: readonly PackedValue[]): void {
     let bytes = 0;
     for (const { frames } of packedArgs) for (const frame of frames) bytes += frame.byteLength;
     const calls = batches.reduce((sum, { indexes }) => sum + indexes.length, 0);
@@ -300,13 +306,13 @@ interface PackedBatches {
 }
 
 /** Returns a task's key, which is unique to its calls and attempt within the run. */
-export function keyOf(
+export function batchTaskKey(
   { prefix, batchMark, idOf }: MapTask,
   { indexes, attempt }: CallBatch,
 ): TaskKey {
-  const several = indexes.length > 1 ? `+${indexes.length - 1}${batchMark}` : "";
+  const batchSuffix = indexes.length > 1 ? `+${indexes.length - 1}${batchMark}` : "";
   return taskKey(
-    `${prefix}-${idOf(indexes[0] as number)}${several}${attempt > 1 ? `-try${attempt}` : ""}`,
+    `${prefix}-${idOf(indexes[0] as number)}${batchSuffix}${attempt > 1 ? `-try${attempt}` : ""}`,
   );
 }
 
@@ -329,18 +335,18 @@ interface PythonTasks {
 async function packPythonCalls(
   { fn, layout, shared, prefix, productsOf }: PythonCallsOfMap,
   batches: readonly CallBatch[],
-  given: {
+  packing: {
     readonly callArgsOf: (index: number) => CallArgs;
     readonly idOf: (index: number) => number;
     readonly options: TaskOptions;
     readonly context: PackContext;
   },
 ): Promise<PythonTasks> {
-  const { callArgsOf, idOf, context } = given;
+  const { callArgsOf, idOf, context } = packing;
   const argumentsOf = (index: number) =>
     assembleArguments(layout, [...callArgsOf(index), ...shared]);
-  const { executor: _, ...options } = given.options;
-  const keyOf = ({ taskId }: CallBatch, index: number): TaskKey =>
+  const { executor: _, ...options } = packing.options;
+  const pythonTaskKey = ({ taskId }: CallBatch, index: number): TaskKey =>
     taskKey(`${prefix}-python-${taskId}-${index}`);
   const calls = batches.flatMap((batch) => batch.indexes.map((index) => ({ batch, index })));
   const callArgs = calls.map(({ batch, index }) => [
@@ -348,17 +354,17 @@ async function packPythonCalls(
     batch.attempt,
     ...argumentsOf(index),
   ]);
-  const { template, packedArgs } = await packerOf(fn).pack({ fn, callArgs, shared: [] }, context);
+  const { template, packedArgs } = await getPacker(fn).pack({ fn, callArgs, shared: [] }, context);
   return {
     tasks: {
       template,
-      keys: calls.map(({ batch, index }) => keyOf(batch, index)),
+      keys: calls.map(({ batch, index }) => pythonTaskKey(batch, index)),
       packedArgs,
       desired: false,
       options: batchOptions(options),
     },
     callArgsOf: (batch, index) => [
-      new KeyReference(keyOf(batch, index)),
+      new KeyReference(pythonTaskKey(batch, index)),
       productsOf(idOf(index), argumentsOf(index)),
     ],
   };
@@ -376,32 +382,33 @@ async function watchSlots(
   const { slotsMs, firstSlotsMs, noWorkersMs } = dispatchLimits;
   const { session } = client;
   const startMs = performance.now();
-  let missing: MissingLanguage;
-  let workers: number | undefined;
+  let missingLanguage: MissingLanguage;
+  let workerCount: number | undefined;
   let waitMs: number = firstSlotsMs;
   while (!signal.aborted) {
-    const threads = await threadsOf(client, isPython ? "py" : "js");
+    const threads = await queryThreadCounts(client, isPython ? "py" : "js");
     const isEmpty = threads?.length === 0;
-    const ofPython = isPython && isEmpty ? session.cluster?.pythonFailure : undefined;
-    const failure = session.cluster?.failure ?? ofPython;
+    const pythonFailure = isPython && isEmpty ? session.cluster?.pythonFailure : undefined;
+    const failure = session.cluster?.failure ?? pythonFailure;
     if (failure !== undefined) onFatal(new NoClusterError(failure));
-    if (missing === undefined && performance.now() - startMs > noWorkersMs) {
-      missing = await findMissingLanguage(client, isPython, isEmpty);
+    if (missingLanguage === undefined && performance.now() - startMs > noWorkersMs) {
+      missingLanguage = await findMissingLanguage(client, isPython, isEmpty);
       if (signal.aborted) return;
-      if (missing !== undefined) onMissing(missing);
+      if (missingLanguage !== undefined) onMissing(missingLanguage);
       // Suppress the scheduler's warning about the missing language, since the map has just printed its
       // own.
-      if (missing) session.mapsThatWait += 1;
+      if (missingLanguage) session.mapsThatWait += 1;
     }
     if (threads !== null) {
       onEvent({ type: "slots", count: threads.reduce((sum, one) => sum + one, 0) });
     }
     // Poll again soon after a change, since workers usually join in groups.
-    waitMs = isEmpty || threads?.length !== workers ? firstSlotsMs : Math.min(2 * waitMs, slotsMs);
-    workers = threads?.length;
+    waitMs =
+      isEmpty || threads?.length !== workerCount ? firstSlotsMs : Math.min(2 * waitMs, slotsMs);
+    workerCount = threads?.length;
     await sleep(waitMs, undefined, { ref: false, signal }).catch(() => {});
   }
-  if (missing) session.mapsThatWait -= 1;
+  if (missingLanguage) session.mapsThatWait -= 1;
 }
 
 /** The language of the missing workers. Null if there are no workers at all, and undefined if none are missing. */
@@ -414,13 +421,14 @@ async function findMissingLanguage(
   isEmpty: boolean,
 ): Promise<MissingLanguage> {
   if (isPython && isEmpty) return "Python";
-  if (isPython) return (await threadsOf(client, "js"))?.length === 0 ? "JavaScript" : undefined;
+  if (isPython)
+    return (await queryThreadCounts(client, "js"))?.length === 0 ? "JavaScript" : undefined;
   if (!isEmpty) return undefined;
-  return (await threadsOf(client, "py"))?.length === 0 ? null : "JavaScript";
+  return (await queryThreadCounts(client, "py"))?.length === 0 ? null : "JavaScript";
 }
 
 /** Returns the thread count of each worker of a language, or null if the scheduler is unreachable. */
-async function threadsOf(client: Client, lang: "py" | "js"): Promise<number[] | null> {
+async function queryThreadCounts(client: Client, lang: "py" | "js"): Promise<number[] | null> {
   const { session } = client;
   try {
     const threads = session.isDask
@@ -432,12 +440,12 @@ async function threadsOf(client: Client, lang: "py" | "js"): Promise<number[] | 
   }
 }
 
-export function faultOf(error: Error, worker = ""): Fault {
+export function toFault(error: Error, worker = ""): Fault {
   // Extracts `10.0.0.7` from `tls://10.0.0.7:40001`.
   const host = /^\w+:\/\/(.+):\d+$/.exec(worker)?.[1] ?? "";
   const logTail = error instanceof PythonException ? (error.output?.tail ?? "") : "";
   const payload: FailedCall = { error, worker, host, jobId: "", logTail };
-  return { code: errorCodeOf(error), death: null, memory: null, payload };
+  return { code: getErrorCode(error), death: null, memory: null, payload };
 }
 
 /** Converts task errors into faults, adding the workers' memory limits if the task may have run out of memory. */
@@ -449,14 +457,14 @@ export class TaskFaults {
     this.#client = client;
   }
 
-  async of(error: Error): Promise<Fault> {
+  async fromError(error: Error): Promise<Fault> {
     const killed = error instanceof KilledWorker ? error : undefined;
     const death = killed?.death ?? null;
-    const memory = mayBeOutOfMemory(death) ? await this.#memoryOf(killed as KilledWorker) : null;
-    return { ...faultOf(error, killed?.lastWorker), death, memory };
+    const memory = mayBeOutOfMemory(death) ? await this.#queryMemory(killed as KilledWorker) : null;
+    return { ...toFault(error, killed?.lastWorker), death, memory };
   }
 
-  async #memoryOf({ lastWorker, memoryLimitBytes }: KilledWorker): Promise<Fault["memory"]> {
+  async #queryMemory({ lastWorker, memoryLimitBytes }: KilledWorker): Promise<Fault["memory"]> {
     // Tasks that fail at the same time share one request.
     this.#pendingQuery ??= memoryLimits(this.#client).finally(() => {
       this.#pendingQuery = undefined;
@@ -464,12 +472,12 @@ export class TaskFaults {
     // A briefly unreachable scheduler must not fail the map.
     const limits = await this.#pendingQuery.catch(() => null);
     if (limits === null) return null;
-    const all = [...limits.values()];
+    const allLimits = [...limits.values()];
     // The dead worker is often no longer listed. Assume that it had as much memory as the smallest
     // remaining worker.
-    const smallest = all.length === 0 ? 0 : Math.min(...all);
+    const smallest = allLimits.length === 0 ? 0 : Math.min(...allLimits);
     const workerBytes = memoryLimitBytes ?? limits.get(lastWorker) ?? smallest;
-    return { workerBytes, largestBytes: Math.max(0, ...all) };
+    return { workerBytes, largestBytes: Math.max(0, ...allLimits) };
   }
 }
 

@@ -1,7 +1,7 @@
 // Which calls are too long for any job, and which only began too late in theirs.
 import { expect, it } from "vitest";
 import type { RunJob } from "../../kept-cluster.js";
-import { assessCutoff, callOutcomeOf, isNearEnd } from "./time-limit-cuts.js";
+import { assessCutoff, isNearEnd, outcomeAtJobEnd } from "./time-limit-cuts.js";
 
 const minute = 60_000;
 const jobOf = (walltimeMs: number) => ({ job: "7_0", startMs: 0, endMs: walltimeMs, walltimeMs });
@@ -42,5 +42,5 @@ it.each([
   [{ state: "ended", mayHaveTimedOut: true }, "timed-out"],
   [undefined, "timed-out"],
 ])("a call whose job is %j is classified as %s", (job, fate) => {
-  expect(callOutcomeOf(job as RunJob | undefined)).toBe(fate);
+  expect(outcomeAtJobEnd(job as RunJob | undefined)).toBe(fate);
 });

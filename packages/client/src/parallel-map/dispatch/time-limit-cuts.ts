@@ -6,7 +6,7 @@ import type { JobTime } from "../../target.js";
 import { dispatchLimits } from "./limits.js";
 
 /** A call that is running at the end of its job. Records from earlier releases lack `job`, `endMs` and `count`. */
-export interface TimeLimitCut extends JobTime {
+export interface TimeLimitCutoff extends JobTime {
   readonly worker: string;
   /** In how many jobs the call has run until the end, including this one. */
   readonly count: number;
@@ -22,7 +22,7 @@ export const isNearEnd = ({ endMs, walltimeMs }: JobTime, nowMs: number): boolea
  *
  * @param job - undefined if the batch system no longer lists the job
  */
-export function callOutcomeOf(job: RunJob | undefined): "may-run" | "timed-out" | "interrupted" {
+export function outcomeAtJobEnd(job: RunJob | undefined): "may-run" | "timed-out" | "interrupted" {
   if (job === undefined || job.mayHaveTimedOut) return "timed-out";
   // A job that is pending again was requeued.
   return job.state === "ended" || job.state === "pending" ? "interrupted" : "may-run";
@@ -33,18 +33,23 @@ export function callOutcomeOf(job: RunJob | undefined): "may-run" | "timed-out" 
  * job, as it would in a job array. Each further cut tolerates a later start, so that a call is not retried
  * forever where jobs start slowly.
  *
- * @param earlier - the previous finding for the same call
+ * @param previousCutoff - the previous finding for the same call
  */
 export function assessCutoff(
-  earlier: TimeLimitCut | undefined,
+  previousCutoff: TimeLimitCutoff | undefined,
   { worker, startedMs }: { readonly worker: string; readonly startedMs: number },
   { job, startMs, readyMs = startMs, endMs, walltimeMs }: JobTime,
-): TimeLimitCut {
+): TimeLimitCutoff {
   const times = { job, startMs, endMs, walltimeMs };
-  if (earlier?.worker === worker) return { ...earlier, ...times };
-  const count = (earlier?.count ?? 0) + 1;
+  if (previousCutoff?.worker === worker) return { ...previousCutoff, ...times };
+  const count = (previousCutoff?.count ?? 0) + 1;
   const { jobStartMs, jobStartShare, jobEdgeShare, slowStartMs } = dispatchLimits;
   const share = count === 1 ? jobStartShare : jobEdgeShare;
-  const lateMs = jobStartMs + share * walltimeMs + (count > 2 ? slowStartMs : 0);
-  return { ...times, worker, count, isFinal: startedMs - Math.max(startMs, readyMs) <= lateMs };
+  const maxStartDelayMs = jobStartMs + share * walltimeMs + (count > 2 ? slowStartMs : 0);
+  return {
+    ...times,
+    worker,
+    count,
+    isFinal: startedMs - Math.max(startMs, readyMs) <= maxStartDelayMs,
+  };
 }

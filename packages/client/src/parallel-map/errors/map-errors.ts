@@ -3,8 +3,14 @@
 
 import { AcmeError } from "@acme/protocol";
 import { commandText } from "@acme/runtime";
-import { systemCodeOf } from "@acme/runtime/files";
-import { counted, type Spelling, shellQuote, type Wording, worded } from "@acme/runtime/text";
+import { systemErrorCode } from "@acme/runtime/files";
+import {
+  pluralize,
+  renderWording,
+  type Spelling,
+  shellQuote,
+  type Wording,
+} from "@acme/runtime/text";
 
 /** A failed call of a map. */
 export interface MapFailure {
@@ -110,13 +116,14 @@ export class InputsChangedError extends AcmeError {
   /** Index of the first call whose arguments differ, if the change concerns single calls. */
   readonly index: number | undefined;
 
-  /** @param whatToDo - a sentence that replaces the default advice */
-  constructor(path: string, what: Wording, index?: number, whatToDo?: string) {
+  /** @param customAdvice - a sentence that replaces the default advice */
+  constructor(path: string, difference: Wording, index?: number, customAdvice?: string) {
     const advice = (spell: Spelling) =>
-      whatToDo ??
+      customAdvice ??
       `Give the same inputs to resume that run, or another folder (${spell("outputDir")}) for a new one.`;
     super(
-      (spell) => `${path} holds results for other inputs: ${worded(what, spell)}. ${advice(spell)}`,
+      (spell) =>
+        `${path} holds results for other inputs: ${renderWording(difference, spell)}. ${advice(spell)}`,
     );
     this.path = path;
     this.index = index;
@@ -131,17 +138,17 @@ export class CodeChangedError extends AcmeError {
 
   /**
    * @param version - `changes` lists the known differences between the two versions
-   * @param whatToDo - a sentence of advice for the user
+   * @param customAdvice - a sentence of advice for the user
    */
   constructor(
     path: string,
     { name, done, changes }: { name: string; done: number; changes: readonly string[] },
-    whatToDo: string,
+    customAdvice: string,
   ) {
-    const known =
+    const changesText =
       changes.length > 0 ? changes.join("; ") : "the function or something it uses changed";
     super(
-      `${path} holds ${counted(done, "result")} of another version of ${name} (${known}). ${whatToDo}`,
+      `${path} holds ${pluralize(done, "result")} of another version of ${name} (${changesText}). ${customAdvice}`,
     );
     this.path = path;
   }
@@ -177,8 +184,8 @@ export class DryRunDeclinedError extends AcmeError {
 }
 
 /** Returns the `code` of any error, or null if it has none. */
-export function errorCodeOf(error: Error): string | null {
-  return systemCodeOf(error) ?? null;
+export function getErrorCode(error: Error): string | null {
+  return systemErrorCode(error) ?? null;
 }
 
 /** Thrown when a call is killed for exceeding the memory or time limit of its batch job. */

@@ -5,7 +5,7 @@ import { resultLayout } from "@acme/runs";
 import { expect, test } from "vitest";
 import { type ComputeMapOptions, storageRules } from "../options/compute-options.js";
 import { ParallelMap } from "../parallel-map.js";
-import { countedInputs } from "./inputs.js";
+import { inputsForCount } from "./inputs.js";
 import { each, grid, shared } from "./markers.js";
 import { range } from "./ranges.js";
 
@@ -161,6 +161,6 @@ test("an unlimited dimension works without files too", () => {
 });
 
 test("arguments are checked when the map is made, and options before anything is started", () => {
-  expect(() => countedInputs(2, pair, [[1, 2, 3]])).toThrow();
+  expect(() => inputsForCount(2, pair, [[1, 2, 3]])).toThrow();
   expect(() => new ParallelMap(pair, [1]).run({ output: "paper" as "memory" })).toThrow("paper");
 });

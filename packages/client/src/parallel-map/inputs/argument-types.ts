@@ -6,9 +6,9 @@ import type { Each, Grid, Shared } from "./markers.js";
 /** The type that one call receives for a map argument of type `A`. */
 export type One<A> =
   A extends Each<infer T>
-    ? Value<T>
+    ? UnwrapFuture<T>
     : A extends Shared<infer T>
-      ? Value<T>
+      ? UnwrapFuture<T>
       : A extends readonly (infer E)[]
         ? Writable<E>
         : A extends BigInt64Array | BigUint64Array
@@ -22,15 +22,15 @@ export type One<A> =
 /** Like {@link One}, for `ParallelMap.times`, where only `each()` is distributed and lists are passed whole. */
 export type Whole<A> =
   A extends Each<infer T>
-    ? Value<T>
+    ? UnwrapFuture<T>
     : A extends Shared<infer T>
-      ? Value<T>
+      ? UnwrapFuture<T>
       : HasMarker<A> extends true
         ? { -readonly [K in keyof A]: Whole<A[K]> }
         : Writable<A>;
 
 /** Unwraps a future to the type of its value. */
-type Value<T> = T extends Future<infer V> ? V : T;
+type UnwrapFuture<T> = T extends Future<infer V> ? V : T;
 
 /** True for an object with `each()` or `shared()` in one of its fields. */
 type HasMarker<A> = A extends readonly unknown[] | ((...args: never[]) => unknown)
@@ -62,13 +62,13 @@ type Writable<T> =
 export type CallArguments<A extends readonly unknown[]> =
   Extract<A[number], Grid<readonly unknown[]>> extends never
     ? { -readonly [K in keyof A]: One<A[K]> }
-    : Spread<A>;
+    : ExpandGrids<A>;
 
 /** Expands each `grid()` into one argument per list. */
-type Spread<A extends readonly unknown[]> = A extends readonly [infer First, ...infer Rest]
+type ExpandGrids<A extends readonly unknown[]> = A extends readonly [infer First, ...infer Rest]
   ? First extends Grid<infer L>
-    ? [...{ -readonly [K in keyof L]: Value<L[K]> }, ...Spread<Rest>]
-    : [One<First>, ...Spread<Rest>]
+    ? [...{ -readonly [K in keyof L]: UnwrapFuture<L[K]> }, ...ExpandGrids<Rest>]
+    : [One<First>, ...ExpandGrids<Rest>]
   : [];
 
 /** The arguments of one call of `ParallelMap.times`. */

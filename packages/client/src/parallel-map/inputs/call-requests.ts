@@ -2,9 +2,14 @@
 // are not arguments, so they do not affect a call's key or checksum.
 
 /** The options that may differ between calls. */
-export const perCallNames = ["cpusPerCall", "memPerCall", "gpusPerCall", "timeLimitMs"] as const;
+export const perCallOptionNames = [
+  "cpusPerCall",
+  "memPerCall",
+  "gpusPerCall",
+  "timeLimitMs",
+] as const;
 
-export type PerCallName = (typeof perCallNames)[number];
+export type PerCallName = (typeof perCallOptionNames)[number];
 
 /** @internal The value of one option for each call. */
 export interface CallValues<T = number> {
@@ -26,9 +31,9 @@ export function requestAt(requests: CallRequests | undefined, index: number): Ca
 }
 
 /** Whether CPUs, memory or GPUs are requested per call. Time limits do not count. */
-export const differInSize = (requests: CallRequests | undefined): boolean =>
+export const hasPerCallSizes = (requests: CallRequests | undefined): boolean =>
   (requests?.cpusPerCall ?? requests?.memPerCall ?? requests?.gpusPerCall) !== undefined;
 
 /** Describes where a call's value came from, as in `row 4` or `call 3`. */
-export const originOf = ({ column, rows }: CallValues<unknown>, index: number): string =>
+export const describeOrigin = ({ column, rows }: CallValues<unknown>, index: number): string =>
   column === undefined ? `call ${index}` : `row ${rows?.[index] ?? index + 1}`;

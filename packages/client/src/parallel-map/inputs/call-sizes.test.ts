@@ -27,14 +27,14 @@ const values = {
 
 test.each(Object.entries(values))("estimates %s within a factor of 3", async (_, make) => {
   const row = [1, make()];
-  const ratio = new CallSizes().of(row)!.newBytes / packedBytes(await encodeValue(row));
+  const ratio = new CallSizes().estimate(row)!.newBytes / packedBytes(await encodeValue(row));
   expect(Math.max(ratio, 1 / ratio)).toBeLessThan(3);
 });
 
 test("counts a shared value once, even inside per-call objects", () => {
   const data = new Uint8Array(1e6);
   const sizes = new CallSizes();
-  const [first, second] = list(2, (order) => sizes.of([{ order, data }])!);
+  const [first, second] = list(2, (order) => sizes.estimate([{ order, data }])!);
   expect([first!.newBytes, second!.newBytes]).toEqual([1e6, 0]);
   expect(second!.values[0]).toBe(first!.values[0]);
 });
@@ -46,5 +46,5 @@ test("returns no size for small calls or for arguments whose getters throw", () 
     },
   };
   for (const row of [[1, "a"], [{ x: [1, 2] }], [broken]])
-    expect(new CallSizes().of(row)).toBeUndefined();
+    expect(new CallSizes().estimate(row)).toBeUndefined();
 });

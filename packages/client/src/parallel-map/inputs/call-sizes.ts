@@ -23,40 +23,40 @@ const mayBeLarge = (value: unknown): boolean =>
 /** Estimates the calls of one session, which must be passed in order. */
 export class CallSizes {
   readonly #sizeCache = new WeakMap<object, Size>();
-  readonly #counted = new WeakSet<LargeValue>();
+  readonly #countedValues = new WeakSet<LargeValue>();
   /** The objects currently being traversed, to detect cycles. */
-  readonly #path: object[] = [];
+  readonly #ancestors: object[] = [];
   /** The number of objects visited so far. */
   #visitCount = 0;
 
   /** Returns the large values among a call's arguments, or undefined if there are none. */
-  of(row: readonly unknown[]): CallSize | undefined {
+  estimate(row: readonly unknown[]): CallSize | undefined {
     if (!row.some(mayBeLarge)) return undefined;
-    const values = this.#largeIn(row);
+    const values = this.#findLargeValues(row);
     if (values.length === 0) return undefined;
     let newBytes = 0;
     for (const value of values) {
-      if (!this.#counted.has(value)) newBytes += value.bytes;
-      this.#counted.add(value);
+      if (!this.#countedValues.has(value)) newBytes += value.bytes;
+      this.#countedValues.add(value);
     }
     return { values, newBytes };
   }
 
-  #largeIn(row: readonly unknown[]): readonly LargeValue[] {
+  #findLargeValues(row: readonly unknown[]): readonly LargeValue[] {
     try {
       return this.#sizeOf(row, inputLimits.sizedObjects).large;
     } catch {
       // A getter or proxy threw. It will throw again in the encoder, which can report the path to the
       // value.
-      this.#path.length = 0;
+      this.#ancestors.length = 0;
       return [];
     }
   }
 
-  /** @param objects - the maximum number of objects to visit */
-  #sizeOf(value: object, objects: number): Readonly<Size> {
-    const known = this.#sizeCache.get(value);
-    if (known !== undefined) return known;
+  /** @param maxObjects - the maximum number of objects to visit */
+  #sizeOf(value: object, maxObjects: number): Readonly<Size> {
+    const cached = this.#sizeCache.get(value);
+    if (cached !== undefined) return cached;
     const visitsBefore = this.#visitCount++;
     let size: Size;
     if (
@@ -66,10 +66,10 @@ export class CallSizes {
     ) {
       size = { bytes: value.byteLength, bufferBytes: value.byteLength, large: [] };
     } else {
-      if (objects < 1 || this.#path.includes(value)) return zeroSize;
-      this.#path.push(value);
-      size = this.#sizeOfEntries(entriesOf(value), objects - 1);
-      this.#path.pop();
+      if (maxObjects < 1 || this.#ancestors.includes(value)) return zeroSize;
+      this.#ancestors.push(value);
+      size = this.#sizeOfEntries(entriesOf(value), maxObjects - 1);
+      this.#ancestors.pop();
     }
     const { bytes, bufferBytes, large } = size;
     if (bytes >= inputLimits.largeValueBytes)
@@ -79,33 +79,39 @@ export class CallSizes {
     return size;
   }
 
-  #sizeOfEntries(all: readonly unknown[], objects: number): Size {
+  #sizeOfEntries(entries: readonly unknown[], maxObjects: number): Size {
     const { sizedEntries, sizedLists } = inputLimits;
-    if (all.length > sizedEntries && typeof all[0] === "number" && typeof all.at(-1) === "number") {
-      return { bytes: entryBytes * all.length, bufferBytes: 0, large: [] };
+    if (
+      entries.length > sizedEntries &&
+      typeof entries[0] === "number" &&
+      typeof entries.at(-1) === "number"
+    ) {
+      return { bytes: entryBytes * entries.length, bufferBytes: 0, large: [] };
     }
     // Take fewer samples from a list of lists, to save the object budget for deeper levels.
-    const isNested = all.length > sizedLists && Array.isArray(all[0]) && Array.isArray(all.at(-1));
-    const stride = Math.max(1, all.length / (isNested ? sizedLists : sizedEntries));
+    const isNested =
+      entries.length > sizedLists && Array.isArray(entries[0]) && Array.isArray(entries.at(-1));
+    const stride = Math.max(1, entries.length / (isNested ? sizedLists : sizedEntries));
     const size: Size = { bytes: 0, bufferBytes: 0, large: [] };
-    const inner: object[] = [];
-    for (let at = 0; at < all.length; at += stride) {
-      const entry = all[Math.floor(at)];
+    const nestedObjects: object[] = [];
+    for (let at = 0; at < entries.length; at += stride) {
+      const entry = entries[Math.floor(at)];
       size.bytes += typeof entry === "string" ? entryBytes + entry.length : entryBytes;
-      if (isObject(entry)) inner.push(entry);
+      if (isObject(entry)) nestedObjects.push(entry);
     }
-    for (const entry of inner) {
-      const part = this.#sizeOf(entry, objects / inner.length);
-      add(size, part);
+    for (const entry of nestedObjects) {
+      const part = this.#sizeOf(entry, maxObjects / nestedObjects.length);
+      addSize(size, part);
       for (const value of part.large) size.large.push(value);
     }
     if (stride === 1 && size.large.length < 2) return size;
-    const isMany = stride > 1 || size.large.length > sizedEntries;
+    const isSampledOrLong = stride > 1 || size.large.length > sizedEntries;
     // Scale the sampled sizes up to the whole list. A value that occurs twice in the sample is assumed to
     // be shared by the entries, so it is not scaled.
     const large: LargeValue[] = [];
     for (const value of new Set(size.large)) {
-      if (isMany && size.large.indexOf(value) === size.large.lastIndexOf(value)) add(size, value);
+      if (isSampledOrLong && size.large.indexOf(value) === size.large.lastIndexOf(value))
+        addSize(size, value);
       else large.push(value);
     }
     const bytes = Math.round(size.bytes * stride);
@@ -114,7 +120,7 @@ export class CallSizes {
   }
 }
 
-function add(size: Size, { bytes, bufferBytes }: LargeValue): void {
+function addSize(size: Size, { bytes, bufferBytes }: LargeValue): void {
   size.bytes += bytes;
   size.bufferBytes += bufferBytes;
 }

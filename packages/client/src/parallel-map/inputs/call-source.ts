@@ -2,7 +2,7 @@
 
 import type { TypedArray } from "@acme/hdf5";
 import { ArgumentError } from "@acme/protocol";
-import { counted } from "@acme/runtime/text";
+import { pluralize } from "@acme/runtime/text";
 import type { Snapshot } from "@acme/serialize";
 import type { CallSize } from "../core/state.js";
 import { CallSizes } from "./call-sizes.js";
@@ -23,15 +23,15 @@ export interface Column {
 }
 
 /** Whether a value is mutable, and so could change before it is sent. */
-export const isChangeable = (value: unknown): boolean =>
+export const isMutable = (value: unknown): boolean =>
   typeof value === "object" ? value !== null : typeof value === "function";
 
-type Next = () => IteratorResult<unknown> | Promise<IteratorResult<unknown>>;
+type ReadNext = () => IteratorResult<unknown> | Promise<IteratorResult<unknown>>;
 
 interface Reader {
   readonly name: string;
   readonly isLazy: boolean;
-  readonly next: Next;
+  readonly next: ReadNext;
   readonly close: () => unknown;
 }
 
@@ -73,9 +73,9 @@ export class CallSource {
     this.#readers = columns.map((column) => {
       const { name, values, lazy } = column;
       if (values !== undefined) return listReader(name, values, column.isOwn);
-      const opened = openLazy(name, lazy as Lazy<unknown>);
-      isAsync ||= opened.isAsync;
-      return opened;
+      const reader = openLazy(name, lazy as Lazy<unknown>);
+      isAsync ||= reader.isAsync;
+      return reader;
     });
     this.#isAsync = isAsync;
   }
@@ -95,13 +95,13 @@ export class CallSource {
       const next = this.#next();
       const callArgs = next instanceof Promise ? await next : next;
       if (callArgs === undefined) return onChunk({ ...chunk, isLast: true });
-      const size = this.#sizes.of(callArgs);
+      const size = this.#sizes.estimate(callArgs);
       chunk.sizes.push(size);
       chunk.calls.push(callArgs);
       bytes += size?.newBytes ?? 0;
-      const pulled = bytes < inputLimits.lotBytes ? 1 : this.#requestedCount;
-      chunk.pulled += pulled;
-      this.#requestedCount -= pulled;
+      const answeredCount = bytes < inputLimits.lotBytes ? 1 : this.#requestedCount;
+      chunk.pulled += answeredCount;
+      this.#requestedCount -= answeredCount;
       if (this.#isAsync || this.#requestedCount === 0) {
         onChunk(chunk);
         chunk = newChunk();
@@ -125,20 +125,20 @@ export class CallSource {
   }
 
   #toCallArgs(results: readonly IteratorResult<unknown>[]): CallArgs | undefined {
-    const short = this.#readers.filter((_, at) => results[at]?.done).map(({ name }) => name);
-    if (short.length === 0) {
+    const names = this.#readers.filter((_, at) => results[at]?.done).map(({ name }) => name);
+    if (names.length === 0) {
       this.#deliveredCount += 1;
       return results.map(({ value }, at) => {
         const { isLazy } = this.#readers[at] as Reader;
-        return isLazy && isChangeable(value) ? (this.#snapshot?.take(value) ?? value) : value;
+        return isLazy && isMutable(value) ? (this.#snapshot?.take(value) ?? value) : value;
       });
     }
     // The inputs may end only if they all end together and the number of calls was not fixed.
-    if (short.length === results.length && this.#count === Number.POSITIVE_INFINITY) {
+    if (names.length === results.length && this.#count === Number.POSITIVE_INFINITY) {
       return undefined;
     }
     throw new ArgumentError(
-      `${short.join(", ")} ended after ${counted(this.#deliveredCount, "call")}, but more were expected: make all ` +
+      `${names.join(", ")} ended after ${pluralize(this.#deliveredCount, "call")}, but more were expected: make all ` +
         "inputs equally long, or wrap values meant for every call in shared()",
     );
   }
@@ -147,13 +147,13 @@ export class CallSource {
 function listReader(
   name: string,
   values: NonNullable<Column["values"]>,
-  isOwn: boolean | undefined,
+  isCopied: boolean | undefined,
 ): Reader {
   let at = 0;
-  const next: Next = () => {
+  const next: ReadNext = () => {
     if (at >= values.length) return { done: true, value: undefined };
     const value = values[at];
-    if (isOwn) (values as unknown[])[at] = undefined;
+    if (isCopied) (values as unknown[])[at] = undefined;
     at += 1;
     return { done: false, value };
   };

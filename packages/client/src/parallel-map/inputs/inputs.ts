@@ -11,17 +11,17 @@ import {
   shownArguments,
 } from "@acme/runs";
 import { storageLimits } from "@acme/runs/limits";
-import { counted } from "@acme/runtime/text";
+import { pluralize } from "@acme/runtime/text";
 import { isList, isPlainObject } from "@acme/runtime/values";
 import { type Parameter, parametersOf, Snapshot } from "@acme/serialize";
-import { commandInputs } from "../../command/command.js";
+import { requiredInputCount } from "../../command/command.js";
 import { RemoteValue } from "../../graph/references.js";
 import type { AnyFunction } from "../../graph/task-batch.js";
-import { pythonInfoOf } from "../../python/python-function.js";
+import { getPythonInfo } from "../../python/python-function.js";
 import type { CallRequests } from "./call-requests.js";
-import { type CallArgs, CallSource, type Column, isChangeable } from "./call-source.js";
+import { type CallArgs, CallSource, type Column, isMutable } from "./call-source.js";
 import { Each, Grid, NamedGrid, Shared } from "./markers.js";
-import { argumentName, nameOf, parameterAt, usesArguments } from "./parameters.js";
+import { argumentName, parameterAt, parameterLabel, usesArguments } from "./parameters.js";
 
 /**
  * Snapshots the inputs for one session, since the program may modify them while calls are waiting. Lazy
@@ -32,10 +32,12 @@ import { argumentName, nameOf, parameterAt, usesArguments } from "./parameters.j
 export function snapshotInputs(fn: AnyFunction, inputs: Inputs): Inputs {
   const snapshot = new Snapshot((value) => value instanceof RemoteValue);
   // The constructor copied the lists, but only shallowly.
-  const isOpen = ({ values }: Column) => Array.isArray(values) && values.some(isChangeable);
-  const open = inputs.columns.map((column) => (isOpen(column) ? column.values : undefined));
-  const captured = pythonInfoOf(fn) === undefined ? fn : undefined;
-  const copied = snapshot.take({ open, shared: inputs.shared, captured });
+  const hasMutableValues = ({ values }: Column) => Array.isArray(values) && values.some(isMutable);
+  const mutableLists = inputs.columns.map((column) =>
+    hasMutableValues(column) ? column.values : undefined,
+  );
+  const captured = getPythonInfo(fn) === undefined ? fn : undefined;
+  const copied = snapshot.take({ open: mutableLists, shared: inputs.shared, captured });
   const columns = inputs.columns.map((column, at) => {
     const values = copied.open[at];
     return values === undefined ? column : { ...column, values, isOwn: values !== column.values };
@@ -60,7 +62,7 @@ export function zipInputs(fn: AnyFunction, args: readonly unknown[]): Inputs {
     );
   }
   throw new ArgumentError(
-    `lists of different length cannot be zipped: ${formatColumns(reader.columns)}; ${gridText(fn, args)}` +
+    `lists of different length cannot be zipped: ${formatColumns(reader.columns)}; ${gridHint(fn, args)}` +
       "make them equally long, or wrap values meant for every call in shared()",
   );
 }
@@ -75,10 +77,12 @@ export function repeatInputs(count: number, fn: AnyFunction, args: readonly unkn
     throw new ArgumentError(`${count} calls cannot be made: give a whole number of at least 0`);
   }
   const reader = new InputReader(fn, args, () => false);
-  const wrong = reader.columns.filter(({ values }) => (values?.length ?? count) !== count);
-  if (wrong.length === 0) return reader.inputs(count);
+  const wrongLengthColumns = reader.columns.filter(
+    ({ values }) => (values?.length ?? count) !== count,
+  );
+  if (wrongLengthColumns.length === 0) return reader.inputs(count);
   throw new ArgumentError(
-    `${counted(count, "call")} ${wasOrWere(count)} asked for, but the length is ${formatColumns(wrong)}`,
+    `${pluralize(count, "call")} ${wasOrWere(count)} asked for, but the length is ${formatColumns(wrongLengthColumns)}`,
   );
 }
 
@@ -88,7 +92,7 @@ export function repeatInputs(count: number, fn: AnyFunction, args: readonly unkn
  *
  * @throws ArgumentError if `count` is invalid, or no list has that many entries
  */
-export function countedInputs(
+export function inputsForCount(
   count: number | "auto",
   fn: AnyFunction,
   args: readonly unknown[],
@@ -99,19 +103,24 @@ export function countedInputs(
       `nInputs is ${String(count)}: give a whole number of at least 1, or "auto"`,
     );
   }
-  const all = new InputReader(fn, args, isList);
-  const lengths = [...all.lengths()];
-  const isRight = lengths.includes(count) || lengths.every((length) => length === 1);
-  if (!isRight) {
+  const allListsReader = new InputReader(fn, args, isList);
+  const lengths = [...allListsReader.lengths()];
+  const matchesCount = lengths.includes(count) || lengths.every((length) => length === 1);
+  if (!matchesCount) {
     throw new ArgumentError(
-      `no list has the ${count} entries of nInputs: ${formatColumns(all.columns)}`,
+      `no list has the ${count} entries of nInputs: ${formatColumns(allListsReader.columns)}`,
     );
   }
-  const fits = (value: unknown) => isList(value) && (value as unknown[]).length === count;
-  const reader = new InputReader(fn, args, fits);
-  const wrong = reader.columns.filter(({ values }) => (values?.length ?? count) !== count);
-  if (wrong.length === 0) return reader.inputs(count);
-  throw new ArgumentError(`nInputs is ${count}, but the length is ${formatColumns(wrong)}`);
+  const hasCountEntries = (value: unknown) =>
+    isList(value) && (value as unknown[]).length === count;
+  const reader = new InputReader(fn, args, hasCountEntries);
+  const wrongLengthColumns = reader.columns.filter(
+    ({ values }) => (values?.length ?? count) !== count,
+  );
+  if (wrongLengthColumns.length === 0) return reader.inputs(count);
+  throw new ArgumentError(
+    `nInputs is ${count}, but the length is ${formatColumns(wrongLengthColumns)}`,
+  );
 }
 
 class InputReader {
@@ -121,15 +130,19 @@ class InputReader {
   readonly #notes: string[] = [];
   #hasUnmarkedList = false;
 
-  constructor(fn: AnyFunction, given: readonly unknown[], spreads: (value: unknown) => boolean) {
+  constructor(
+    fn: AnyFunction,
+    rawArgs: readonly unknown[],
+    shouldSpread: (value: unknown) => boolean,
+  ) {
     const parameters = parametersOf(fn);
-    const args = given.flatMap((value) => gridArguments(value, given.length, parameters));
+    const args = rawArgs.flatMap((value) => gridArguments(value, rawArgs.length, parameters));
     rejectExtraArguments(fn, parameters, args);
     args.forEach((value, at) => {
       const parameter = parameterAt(parameters, at);
-      const name = nameOf(parameter, at);
+      const name = parameterLabel(parameter, at);
       if (parameter?.hasPrimitiveDefault) rejectKeywordObject(name, value);
-      this.#sources.push(this.#read(name, value, spreads));
+      this.#sources.push(this.#read(name, value, shouldSpread));
     });
     rejectMissingArguments(fn, args.length);
   }
@@ -147,11 +160,11 @@ class InputReader {
     return new Set(this.columns.flatMap(({ values }) => values?.length ?? []));
   }
 
-  #read(name: string, value: unknown, spreads: (value: unknown) => boolean): ArgumentSource {
+  #read(name: string, value: unknown, shouldSpread: (value: unknown) => boolean): ArgumentSource {
     if (value instanceof Each) return { from: "own", at: this.#spread(name, value) };
     if (value instanceof Shared) return this.#broadcast(name, value.value);
     // Copy the list, since the user may change it between creating the map and computing it.
-    if (spreads(value)) {
+    if (shouldSpread(value)) {
       this.#hasUnmarkedList = true;
       const values = (value as unknown[] | TypedArray).slice();
       return { from: "own", at: this.#spread(name, { values }) };
@@ -170,8 +183,9 @@ class InputReader {
         rest[field] = value instanceof Shared ? value.value : value;
       }
     }
-    const others = Object.keys(rest);
-    if (others.length > 0) this.#notes.push(`${name}.{${others.join(", ")}}: same for all calls`);
+    const sharedFieldNames = Object.keys(rest);
+    if (sharedFieldNames.length > 0)
+      this.#notes.push(`${name}.{${sharedFieldNames.join(", ")}}: same for all calls`);
     return { from: "fields", at: this.#shared.push(rest) - 1, own: perCall };
   }
 
@@ -189,36 +203,40 @@ class InputReader {
 /** Expands a grid into one argument per list. */
 function gridArguments(
   value: unknown,
-  given: number,
+  argCount: number,
   parameters: readonly Parameter[] | undefined,
 ): readonly unknown[] {
   if (value instanceof Grid) return value.columns.map((column) => new Each(column));
-  if (!(value instanceof NamedGrid) || given > 1) return [value];
+  if (!(value instanceof NamedGrid) || argCount > 1) return [value];
   const { columns, names = [] } = value.grid;
-  const places = parameters?.map(({ name }) => names.indexOf(name)) ?? [];
-  const isByName = places.length > 1 && places.length === names.length && !places.includes(-1);
-  return isByName ? places.map((at) => new Each(columns[at])) : [value];
+  const columnIndexes = parameters?.map(({ name }) => names.indexOf(name)) ?? [];
+  const isByName =
+    columnIndexes.length > 1 &&
+    columnIndexes.length === names.length &&
+    !columnIndexes.includes(-1);
+  return isByName ? columnIndexes.map((at) => new Each(columns[at])) : [value];
 }
 
 /** Returns a hint that shows how to use `grid()`. It is empty unless the lists are adjacent top-level arguments. */
-function gridText(fn: AnyFunction, args: readonly unknown[]): string {
+function gridHint(fn: AnyFunction, args: readonly unknown[]): string {
   const valuesOf = (value: unknown) => (value instanceof Each ? value.values : value);
-  const at = args.flatMap((value, i) => (isList(valuesOf(value)) ? [i] : []));
-  const [from = 0, to = 0] = [at[0], at.at(-1)];
-  if (at.length < 2 || to - from + 1 > at.length) return "";
+  const listIndexes = args.flatMap((value, i) => (isList(valuesOf(value)) ? [i] : []));
+  const [from = 0, to = 0] = [listIndexes[0], listIndexes.at(-1)];
+  if (listIndexes.length < 2 || to - from + 1 > listIndexes.length) return "";
   const texts = args.map((value, i) => {
-    const whole = value instanceof Shared ? value.value : valuesOf(value);
-    const isLong = isList(whole) && (whole as unknown[]).length > storageLimits.argumentEntries;
+    const unwrapped = value instanceof Shared ? value.value : valuesOf(value);
+    const isLong =
+      isList(unwrapped) && (unwrapped as unknown[]).length > storageLimits.argumentEntries;
     const text = isLong
       ? argumentName(fn, i)
-      : argumentsText([whole]).replace(/^\[ (.*) \]$/, "[$1]");
+      : argumentsText([unwrapped]).replace(/^\[ (.*) \]$/, "[$1]");
     return value instanceof Shared ? `shared(${text})` : text;
   });
   const lists = `grid(${texts.slice(from, to + 1).join(", ")})`;
-  const all = [fn.name || "f", ...texts.slice(0, from), lists, ...texts.slice(to + 1)];
-  const lengths = at.map((i) => (valuesOf(args[i]) as ArrayLike<unknown>).length);
+  const argumentTexts = [fn.name || "f", ...texts.slice(0, from), lists, ...texts.slice(to + 1)];
+  const lengths = listIndexes.map((i) => (valuesOf(args[i]) as ArrayLike<unknown>).length);
   const count = lengths.reduce((product, length) => product * length, 1);
-  return `for all ${count} combinations write new ParallelMap(${all.join(", ")}); otherwise `;
+  return `for all ${count} combinations write new ParallelMap(${argumentTexts.join(", ")}); otherwise `;
 }
 
 function hasMarkers(value: unknown): value is Record<string, unknown> {
@@ -232,9 +250,9 @@ function hasMarkers(value: unknown): value is Record<string, unknown> {
  */
 function rejectKeywordObject(name: string, value: unknown): void {
   const first = isList(value) ? (value as unknown[])[0] : value;
-  const inside =
+  const sampleValue =
     value instanceof Each ? value.values?.[0] : value instanceof Shared ? value.value : first;
-  if (!isPlainObject(inside)) return;
+  if (!isPlainObject(sampleValue)) return;
   throw new ArgumentError(
     `${name} is a number, text or boolean by default, but an object was given: arguments have no ` +
       "names here, give them in the order of the function's parameters",
@@ -248,8 +266,8 @@ function rejectExtraArguments(
 ): void {
   if (parameters === undefined || args.length <= parameters.length) return;
   if (parameters.at(-1)?.isRest || usesArguments(fn)) return;
-  const names = parameters.map((parameter, at) => nameOf(parameter, at)).join(", ");
-  const count = counted(parameters.length, "argument");
+  const names = parameters.map((parameter, at) => parameterLabel(parameter, at)).join(", ");
+  const count = pluralize(parameters.length, "argument");
   const last = args.at(-1);
   // An object that contains `each()` or `shared()` cannot have been meant as map options.
   const isOptions = isPlainObject(last) && !hasMarkers(last);
@@ -260,11 +278,11 @@ function rejectExtraArguments(
 }
 
 /** Checks that a command has an input for every placeholder. Functions may be called with fewer arguments. */
-function rejectMissingArguments(fn: AnyFunction, given: number): void {
-  const needed = commandInputs(fn) ?? 0;
-  if (given >= needed) return;
+function rejectMissingArguments(fn: AnyFunction, argCount: number): void {
+  const required = requiredInputCount(fn) ?? 0;
+  if (argCount >= required) return;
   throw new ArgumentError(
-    `${fn.name} has placeholders for ${counted(needed, "input")}, but ${given} ${wasOrWere(given)} given`,
+    `${fn.name} has placeholders for ${pluralize(required, "input")}, but ${argCount} ${wasOrWere(argCount)} given`,
   );
 }
 
@@ -313,7 +331,7 @@ export function makeInputs(parts: InputParts): Inputs {
     ...parts,
     isLazy: columns.some(({ values }) => values === undefined),
     open: () => new CallSource(columns, count, snapshot),
-    row: (i) => columns.map((column) => listOf(column)[i]),
+    row: (i) => columns.map((column) => requireValues(column)[i]),
   };
 }
 
@@ -331,7 +349,7 @@ export function allArguments(inputs: Inputs, row: CallArgs): unknown[] {
 export const argumentsToShow = (inputs: Inputs, row: CallArgs): readonly unknown[] =>
   shownArguments(inputs.layout, allArguments(inputs, row));
 
-function listOf({ name, values }: Column): NonNullable<Column["values"]> {
+function requireValues({ name, values }: Column): NonNullable<Column["values"]> {
   if (values !== undefined) return values;
   throw new ArgumentError(
     `${name} is read only while the map runs: its values are not known in advance`,

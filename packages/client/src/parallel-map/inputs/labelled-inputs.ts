@@ -7,30 +7,30 @@ import type { Column } from "./call-source.js";
 import { type Inputs, makeInputs } from "./inputs.js";
 
 /**
- * Builds the inputs of a Python map. Entries of `given` that have no references come last; they are shown
+ * Builds the inputs of a Python map. Entries of `mappedArguments` that have no references come last; they are shown
  * in the results table but not passed to calls. Those that have no labels are passed but not shown.
  */
-export function labelledInputs(count: number, given: readonly MappedArgument[]): Inputs {
+export function labelledInputs(count: number, mappedArguments: readonly MappedArgument[]): Inputs {
   const columns: Column[] = [];
   const shared: unknown[] = [];
   const sharedByName: [string, unknown][] = [];
   const perCall: [string, number][] = [];
   const isShown = ({ labels, references }: MappedArgument) => labels.length >= references.length;
-  const sources = given.flatMap((argument): ArgumentSource[] => {
+  const sources = mappedArguments.flatMap((argument): ArgumentSource[] => {
     const { name, isShared, labels, references } = argument;
     if (isShared) sharedByName.push([name, references[0]]);
     else if (references.length >= labels.length)
       perCall.push([name, columns.push({ name, values: references }) - 1]);
     if (!isShown(argument)) return [];
-    if (isShared) return [{ from: "shared", at: shared.push(labelOf(labels[0])) - 1 }];
-    return [{ from: "own", at: columns.push({ name, values: labels.map(labelOf) }) - 1 }];
+    if (isShared) return [{ from: "shared", at: shared.push(decodeLabel(labels[0])) - 1 }];
+    return [{ from: "own", at: columns.push({ name, values: labels.map(decodeLabel) }) - 1 }];
   });
   sources.push({
     from: "fields",
     at: shared.push(Object.fromEntries(sharedByName)) - 1,
     own: perCall,
   });
-  const notes = given.filter(isShown).map(({ name, isShared, labels, references }) => {
+  const notes = mappedArguments.filter(isShown).map(({ name, isShared, labels, references }) => {
     if (references.length < labels.length) return `${name}: only in the table`;
     return `${name}: ${isShared ? "same for all calls" : `one per call (${count})`}`;
   });
@@ -46,12 +46,12 @@ export const sharedReferences = ({ shared }: Inputs) =>
  * Decodes the `$int` and `$float` wrappers. JSON cannot distinguish `1.0` from `1`, and lacks NaN and large
  * integers.
  */
-function labelOf(value: unknown): unknown {
-  if (Array.isArray(value)) return value.map(labelOf);
+function decodeLabel(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(decodeLabel);
   if (!isPlainObject(value)) return value;
   if (typeof value.$int === "string") return BigInt(value.$int);
   if (typeof value.$float !== "string") {
-    return Object.fromEntries(Object.entries(value).map(([name, one]) => [name, labelOf(one)]));
+    return Object.fromEntries(Object.entries(value).map(([name, one]) => [name, decodeLabel(one)]));
   }
   const number = Number(value.$float.replace("inf", "Infinity"));
   return asFloat(number);

@@ -96,8 +96,11 @@ export class Grid<L extends readonly unknown[]> {
     let repeats = count;
     this.columns = axes.map((values) => {
       repeats /= values.length || 1;
-      const each = repeats;
-      return Array.from({ length: count }, (_, i) => values[Math.floor(i / each) % values.length]);
+      const runLength = repeats;
+      return Array.from(
+        { length: count },
+        (_, i) => values[Math.floor(i / runLength) % values.length],
+      );
     });
     this.names = names;
   }
@@ -150,17 +153,17 @@ export function grid<const L extends readonly [unknown, unknown, ...unknown[]]>(
 export function grid(...lists: readonly unknown[]): unknown {
   const [fields] = lists;
   if (lists.length > 1) {
-    return new Grid(lists.map((values, at) => listIn(values, `list ${at + 1}`)));
+    return new Grid(lists.map((values, at) => toGridAxis(values, `list ${at + 1}`)));
   }
   expectKind(["what grid() is given", fields], "object", "grid({ a: [1, 2], b: [3, 4] })");
-  const named = Object.entries(fields as object);
-  const axes = named.map(([name, values]) => listIn(values, `the field ${name}`));
+  const fieldEntries = Object.entries(fields as object);
+  const axes = fieldEntries.map(([name, values]) => toGridAxis(values, `the field ${name}`));
   return new NamedGrid(new Grid(axes, Object.keys(fields as object)));
 }
 
-function listIn(values: unknown, what: string): unknown[] {
+function toGridAxis(values: unknown, description: string): unknown[] {
   if (typeof values === "object" && values !== null && Symbol.iterator in values) {
     return Array.from(values as Iterable<unknown>);
   }
-  throw new ArgumentError(`${what} of grid() is not a list: put a single value in [ ]`);
+  throw new ArgumentError(`${description} of grid() is not a list: put a single value in [ ]`);
 }

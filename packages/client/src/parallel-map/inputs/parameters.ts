@@ -4,7 +4,7 @@ import type { AnyFunction } from "../../graph/task-batch.js";
 
 /** Returns the name that messages use for an argument. */
 export const argumentName = (fn: AnyFunction, at: number): string =>
-  nameOf(parameterAt(parametersOf(fn), at), at);
+  parameterLabel(parameterAt(parametersOf(fn), at), at);
 
 export function parameterAt(
   parameters: readonly Parameter[] | undefined,
@@ -15,9 +15,9 @@ export function parameterAt(
   return parameters[at] ?? (last?.isRest ? last : undefined);
 }
 
-export function nameOf(parameter: Parameter | undefined, at: number): string {
-  const readable = parameter !== undefined && /^[^\s[{(]+$/.test(parameter.name);
-  return readable && !parameter.isRest ? parameter.name : `argument ${at + 1}`;
+export function parameterLabel(parameter: Parameter | undefined, at: number): string {
+  const isPlainName = parameter !== undefined && /^[^\s[{(]+$/.test(parameter.name);
+  return isPlainName && !parameter.isRest ? parameter.name : `argument ${at + 1}`;
 }
 
 /**

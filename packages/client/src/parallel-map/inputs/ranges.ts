@@ -22,20 +22,24 @@ export function range(start: number, stop?: number, step = 1): number[] {
     );
   }
   const length = Math.max(0, Math.ceil((end - first) / step));
-  return numbers("range", length, (i) => first + i * step);
+  return buildNumberList("range", length, (i) => first + i * step);
 }
 
 /** Builds the array with a loop, since `Array.from` takes minutes for tens of millions of entries. */
-function numbers(caller: string, length: number, numberAt: (i: number) => number): number[] {
+function buildNumberList(
+  caller: string,
+  length: number,
+  numberAt: (i: number) => number,
+): number[] {
   if (length > inputLimits.rangeLength) {
     throw new ArgumentError(
       `${caller}() would make ${length} numbers, more than ${inputLimits.rangeLength}: give a generator ` +
         "that makes them one by one to each()",
     );
   }
-  const all: number[] = [];
-  for (let i = 0; i < length; i++) all.push(numberAt(i));
-  return all;
+  const values: number[] = [];
+  for (let i = 0; i < length; i++) values.push(numberAt(i));
+  return values;
 }
 
 /**
@@ -59,7 +63,7 @@ export function linspace(start: number, stop: number, count: number): number[] {
     );
   }
   // Use `stop` itself as the last number, to avoid a rounding error.
-  return numbers("linspace", count, (i) =>
+  return buildNumberList("linspace", count, (i) =>
     i > 0 && i === count - 1 ? stop : start + ((stop - start) * i) / Math.max(1, count - 1),
   );
 }

@@ -4,8 +4,8 @@
 import { keyOf } from "@acme/calls";
 import { parametersOf } from "@acme/serialize";
 import { commandSpec } from "../../command/command.js";
-import { templatesOf } from "../../command/program-calls.js";
-import { pythonInfoOf } from "../../python/python-function.js";
+import { allTemplates } from "../../command/program-calls.js";
+import { getPythonInfo } from "../../python/python-function.js";
 import { pythonParameters } from "../../python/shell-inputs.js";
 
 /**
@@ -15,10 +15,11 @@ import { pythonParameters } from "../../python/shell-inputs.js";
  */
 export function usesColumn(fn: object, input: number | string, column: string): boolean {
   const spec = commandSpec(fn);
-  if (spec === undefined) return input !== 0 || (firstPatternOf(fn)?.includes(column) ?? true);
+  if (spec === undefined)
+    return input !== 0 || (firstParameterPattern(fn)?.includes(column) ?? true);
   const { needs = [], makes = [] } = spec.files ?? {};
   const isColumn = (field?: string) => !field || keyOf({ [column]: "" }, field) !== undefined;
-  return [...templatesOf(spec), ...needs, ...makes].flat().some((part) => {
+  return [...allTemplates(spec), ...needs, ...makes].flat().some((part) => {
     if (typeof part === "string") return false;
     const [first, second] = part.fields;
     if (typeof input === "number") return (part.at ?? input) === input && isColumn(first);
@@ -40,7 +41,7 @@ export async function namesColumn(
   python: string | true,
 ): Promise<boolean> {
   if (commandSpec(fn) !== undefined) return usesColumn(fn, field ?? at, column);
-  const info = pythonInfoOf(fn);
+  const info = getPythonInfo(fn);
   if (info !== undefined) return (await pythonParameters(info, python))?.includes(column) ?? true;
   const parameters = parametersOf(fn);
   if (parameters === undefined) return true;
@@ -51,9 +52,9 @@ export async function namesColumn(
 }
 
 /** Returns the destructured names in `({ id, age }) => …`, or undefined if the function may access other fields. */
-function firstPatternOf(fn: object): string | undefined {
+function firstParameterPattern(fn: object): string | undefined {
   const source = Function.prototype.toString.call(fn);
-  const start = /^(?:async\s*)?(?:function[\s\w$]*)?\(\s*\{([^{}[\]\\/]*)\}\s*[,)]/;
-  const [, pattern] = start.exec(source) ?? [];
+  const patternRegex = /^(?:async\s*)?(?:function[\s\w$]*)?\(\s*\{([^{}[\]\\/]*)\}\s*[,)]/;
+  const [, pattern] = patternRegex.exec(source) ?? [];
   return pattern?.includes("...") || /\barguments\b/.test(source) ? undefined : pattern;
 }

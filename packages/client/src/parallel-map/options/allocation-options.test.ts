@@ -1,7 +1,7 @@
 // A map's messages about its enclosing allocation, and when a resumed run stays in one.
 import { expect, test } from "vitest";
 import { ParallelMap } from "../parallel-map.js";
-import { idleAllocationText } from "../report/idle-allocation.js";
+import { idleAllocationWarning } from "../report/idle-allocation.js";
 import { clusterNotes } from "./cluster-options.js";
 import { resumedOptions } from "./earlier-options.js";
 
@@ -37,7 +37,7 @@ test("a map warns only about an unused allocation", () => {
   const login = { SLURM_JOB_ID: "7", SLURM_JOB_NUM_NODES: "1" };
   const node = { ...login, SLURMD_NODENAME: "n1" };
   const text = (local: boolean, env: Record<string, string>) =>
-    idleAllocationText({ local, advice: "shell" }, env);
+    idleAllocationWarning({ local, advice: "shell" }, env);
   expect(text(false, node)).toMatch(/1 node of SLURM allocation 7 idle.*give --allocation$/);
   expect(text(true, login)).toMatch(/--allocation instead of --local$/);
   expect(text(true, { ...node, SLURM_JOB_NUM_NODES: "3" })).toContain("2 other nodes");

@@ -40,7 +40,7 @@ export interface MapClusterOptions extends MapJobOptions {
 }
 
 /** The cluster options, together with the other map options that affect the cluster. */
-export interface SizedOptions
+export interface ResourceOptions
   extends MapClusterOptions,
     Pick<TaskOptions, "slots" | "memoryBytes" | "resources"> {
   readonly parallelism?: number | undefined;
@@ -66,13 +66,13 @@ export function rejectConflicts(options: MapClusterOptions): void {
 }
 
 /** Converts a call's resource requirements to task options. */
-export function taskResources(options: SizedOptions) {
+export function taskResources(options: ResourceOptions) {
   const { cpusPerCall, memPerCall, gpusPerCall, resources } = options;
   // A task that asks for 0 GPUs would still wait for a worker that has the resource.
-  const { GPU, ...others } = resources ?? {};
-  const withGpus: SizedOptions["resources"] = gpusPerCall
-    ? { ...others, GPU: gpusPerCall }
-    : others;
+  const { GPU, ...otherResources } = resources ?? {};
+  const withGpus: ResourceOptions["resources"] = gpusPerCall
+    ? { ...otherResources, GPU: gpusPerCall }
+    : otherResources;
   return {
     slots: cpusPerCall ?? options.slots,
     memoryBytes: memPerCall === undefined ? options.memoryBytes : parseBytes(memPerCall),
@@ -81,21 +81,21 @@ export function taskResources(options: SizedOptions) {
 }
 
 /** Returns the resources that a worker needs to run one call, or undefined if there are no requirements. */
-function callNeeds(options: SizedOptions): CallNeeds | undefined {
+function callNeeds(options: ResourceOptions): CallNeeds | undefined {
   const { slots, memoryBytes, resources } = taskResources(options);
   // If the user set the worker size, assume that it already allows for `slots` and `memoryBytes`.
-  const isSized = options.memPerWorker !== undefined;
+  const hasWorkerSize = options.memPerWorker !== undefined;
   const needs = definedOnly({
-    cpus: isSized ? options.cpusPerCall : slots,
-    memoryBytes: isSized || !memoryBytes ? undefined : memoryBytes + optionLimits.workerBytes,
+    cpus: hasWorkerSize ? options.cpusPerCall : slots,
+    memoryBytes: hasWorkerSize || !memoryBytes ? undefined : memoryBytes + optionLimits.workerBytes,
     gpus: Math.ceil(resources?.GPU ?? 0) || undefined,
   });
   return Object.keys(needs).length === 0 ? undefined : needs;
 }
 
 /** Describes the cluster that a map should start for the given number of calls. */
-export function clusterRequestOf(
-  options: SizedOptions,
+export function toClusterRequest(
+  options: ResourceOptions,
   calls: number,
   estimateMemory: ProvideOptions["estimateMemory"],
 ): ProvideOptions {
@@ -126,12 +126,12 @@ export function clusterRequestOf(
  * Options that are reported as ignored on a local cluster. `partition` is ignored silently, so that the
  * same script runs anywhere.
  */
-const ofJobs = computeOptionNames(({ scope }) => scope === "jobs" || scope === "submission").filter(
-  (name) => name !== "partition",
-);
+const jobOptionNames = computeOptionNames(
+  ({ scope }) => scope === "jobs" || scope === "submission",
+).filter((name) => name !== "partition");
 
 /** Options for the jobs that a map submits. They have no effect inside an allocation. */
-export const ofSubmission = computeOptionNames(({ scope }) => scope === "submission");
+export const submissionOptionNames = computeOptionNames(({ scope }) => scope === "submission");
 
 /** Options for a cluster that the map starts itself. */
 export const ownedClusterOptions = computeOptionNames(({ scope }) => scope !== undefined);
@@ -139,37 +139,42 @@ export const ownedClusterOptions = computeOptionNames(({ scope }) => scope !== u
 /**
  * Returns messages about options that this cluster ignores, or whose effect may surprise the user.
  *
- * @param found - a description of the existing cluster; undefined if the map started the cluster
+ * @param existingCluster - a description of the existing cluster; undefined if the map started the cluster
  */
 export function clusterNotes(
-  options: SizedOptions,
+  options: ResourceOptions,
   cluster: ClusterHandle | undefined,
-  found?: string,
+  existingCluster?: string,
 ): string[] {
   const spell = spellingFor(options.advice);
-  const ignored = (names: readonly string[], reason: string) => {
-    const given = names
+  const ignoredNotes = (names: readonly string[], reason: string) => {
+    const givenNames = names
       .filter((name) => Reflect.get(options, name) !== undefined)
       .map((name) => spell(name));
-    return given.length === 0 ? [] : [`ignored, since ${reason}: ${given.join(", ")}`];
+    return givenNames.length === 0 ? [] : [`ignored, since ${reason}: ${givenNames.join(", ")}`];
   };
-  if (found !== undefined) return ignored(ownedClusterOptions, `${found} has its workers already`);
-  const notes = cluster instanceof LocalCluster ? ignored(ofJobs, "there are no batch jobs") : [];
-  if (options.allocation) notes.push(...ignored(ofSubmission, "the map submits no jobs"));
-  const lacking = Object.keys(options.resources ?? {}).filter((name) => name !== "GPU");
-  if (lacking.length > 0) {
+  if (existingCluster !== undefined)
+    return ignoredNotes(ownedClusterOptions, `${existingCluster} has its workers already`);
+  const notes =
+    cluster instanceof LocalCluster ? ignoredNotes(jobOptionNames, "there are no batch jobs") : [];
+  if (options.allocation)
+    notes.push(...ignoredNotes(submissionOptionNames, "the map submits no jobs"));
+  const customResources = Object.keys(options.resources ?? {}).filter((name) => name !== "GPU");
+  if (customResources.length > 0) {
     notes.push(
-      `the calls wait for workers with ${lacking.join(", ")}, which those that a map starts have only if ` +
+      `the calls wait for workers with ${customResources.join(", ")}, which those that a map starts have only if ` +
         "the configuration says so: otherwise start a cluster with these resources, and give its client",
     );
   }
   const { memPerWorker = "auto", parallelism = Number.POSITIVE_INFINITY } = options;
-  const fit = Math.floor((cluster?.threadsPerWorker ?? 1) / (taskResources(options).slots ?? 1));
-  const sharing = Math.min(fit, parallelism);
-  if (!memPerWorker || memPerWorker === "auto" || sharing < 2) return notes;
+  const callsPerWorker = Math.floor(
+    (cluster?.threadsPerWorker ?? 1) / (taskResources(options).slots ?? 1),
+  );
+  const concurrentCalls = Math.min(callsPerWorker, parallelism);
+  if (!memPerWorker || memPerWorker === "auto" || concurrentCalls < 2) return notes;
   return [
     ...notes,
-    `${sharing} calls run at once on each worker and share its ${spell("memPerWorker")} ${memPerWorker}; ` +
+    `${concurrentCalls} calls run at once on each worker and share its ${spell("memPerWorker")} ${memPerWorker}; ` +
       `${spell("memPerCall")} gives each call that much`,
   ];
 }

@@ -24,7 +24,7 @@ import type { Inputs } from "../inputs/inputs.js";
 import { type MapClusterOptions, rejectConflicts, taskResources } from "./cluster-options.js";
 import type { Coordinator } from "./coordinator-info.js";
 import { optionLimits } from "./limits.js";
-import { checkOf } from "./option-checks.js";
+import { getOptionCheck } from "./option-checks.js";
 
 /** Progress of a map, as passed to `onProgress`. */
 export interface MapProgress {
@@ -219,12 +219,12 @@ export interface CheckedStorage extends StorageRules {
 }
 
 // Has the compiler check that the table of map options and `ComputeMapOptions` list the same names.
-const names = computeOptionNames() satisfies (keyof ComputeMapOptions)[];
+const optionNames = computeOptionNames() satisfies (keyof ComputeMapOptions)[];
 mapOptions satisfies Record<keyof ComputeMapOptions, unknown>;
 
-const ofArrays = ["resultShape", "resultDtype", "resultDims", "units"] as const;
+const arrayOptionNames = ["resultShape", "resultDtype", "resultDims", "units"] as const;
 
-const ofFiles = [
+const fileOptionNames = [
   "container",
   "cleanupPayload",
   "attributes",
@@ -239,9 +239,9 @@ const ignoredByOutput: Readonly<Record<Output, readonly (keyof ComputeMapOptions
   files: [],
   packed: [],
   single: [],
-  serialized: [...ofArrays, "container", "cleanupPayload", "attributes"],
-  memory: ["resultDims", "units", "outputDir", ...ofFiles],
-  none: [...ofArrays, ...ofFiles],
+  serialized: [...arrayOptionNames, "container", "cleanupPayload", "attributes"],
+  memory: ["resultDims", "units", "outputDir", ...fileOptionNames],
+  none: [...arrayOptionNames, ...fileOptionNames],
 };
 
 /** @throws ArgumentError for options that do not exist, or contradict each other */
@@ -258,9 +258,9 @@ export function storageRules(options: ComputeMapOptions): CheckedStorage {
   const layout = shape === undefined ? null : resultLayout(shape, dtype);
   if (options.resultDims !== undefined) checkDims(options.resultDims, shape);
   const kind = output === "memory" || output === "none" ? undefined : output;
-  const useless = ignoredByOutput[output].filter((name) => options[name] !== undefined);
+  const ignoredNames = ignoredByOutput[output].filter((name) => options[name] !== undefined);
   const spell = spellingFor(options.advice);
-  const notes = useless.map((name) => `${spell(name)} does nothing with output "${output}"`);
+  const notes = ignoredNames.map((name) => `${spell(name)} does nothing with output "${output}"`);
   if (options.units !== undefined && shape === undefined) {
     notes.push(`units does nothing without ${spell("resultShape")}`);
   }
@@ -274,7 +274,7 @@ export function storageRules(options: ComputeMapOptions): CheckedStorage {
  * wrong place.
  */
 function validateOptions(options: ComputeMapOptions): void {
-  checkOptions(names, options);
+  checkOptions(optionNames, options);
   rejectConflicts(options);
   const { client } = options;
   if (client !== undefined && !isClient(client)) {
@@ -302,9 +302,9 @@ function validateOptions(options: ComputeMapOptions): void {
         `${spell('output: "packed"', "--pack")} does not write: leave one out`,
     );
   }
-  for (const name of names) {
+  for (const name of optionNames) {
     const value = options[name];
-    const check = checkOf(name);
+    const check = getOptionCheck(name);
     if (value === undefined || check === undefined || check.isValid(value)) continue;
     throw new ArgumentError(
       (spell) => `the option ${spell(name)} is ${inspect(value)}: give ${check.expected}`,
@@ -317,10 +317,10 @@ function validateOptions(options: ComputeMapOptions): void {
  *
  * @throws ArgumentError if the argument is neither a client nor an options object
  */
-export function optionsOf<O extends object>(given: O): O {
-  if (isClient(given)) return { client: given } as unknown as O;
-  if (!isPlainObject(given)) checkOptions(names, given);
-  return given;
+export function normalizeOptions<O extends object>(optionsOrClient: O): O {
+  if (isClient(optionsOrClient)) return { client: optionsOrClient } as unknown as O;
+  if (!isPlainObject(optionsOrClient)) checkOptions(optionNames, optionsOrClient);
+  return optionsOrClient;
 }
 
 /** Options for resuming or updating an existing run. */
@@ -406,11 +406,11 @@ export function mapRules(options: ComputeMapOptions): MapRules {
     timeLimitMs !== undefined &&
     !(timeLimitMs > 0 && timeLimitMs <= optionLimits.timeLimitMaxMs)
   ) {
-    const inUnit = (unit: string, ms: number) =>
+    const rangeMessage = (unit: string, ms: number) =>
       `${timeLimitMs / ms}: give ${unit} above 0, up to ${optionLimits.timeLimitMaxMs / ms}`;
-    const text = inUnit("milliseconds", 1);
+    const text = rangeMessage("milliseconds", 1);
     throw new ArgumentError(
-      (spell) => `${spell("timeLimitMs")} is ${spell(text, text, inUnit("seconds", 1000))}`,
+      (spell) => `${spell("timeLimitMs")} is ${spell(text, text, rangeMessage("seconds", 1000))}`,
     );
   }
   return {
@@ -422,8 +422,8 @@ export function mapRules(options: ComputeMapOptions): MapRules {
   };
 }
 
-function retryRules(given: number | RetryOptions): RetryRules {
-  const options = typeof given === "number" ? { max: given } : given;
+function retryRules(retries: number | RetryOptions): RetryRules {
+  const options = typeof retries === "number" ? { max: retries } : retries;
   const rules: RetryRules = {
     max: options.max,
     backoffMs: options.backoffMs ?? optionLimits.backoffMs,
@@ -431,12 +431,12 @@ function retryRules(given: number | RetryOptions): RetryRules {
     backoffFactor: options.backoffFactor ?? optionLimits.backoffFactor,
     memoryFactor: options.memoryFactor ?? optionLimits.memoryFactor,
   };
-  const isRight =
+  const areRulesValid =
     Number.isSafeInteger(rules.max) &&
     rules.max >= 0 &&
     [rules.backoffMs, rules.backoffMaxMs].every((ms) => Number.isFinite(ms) && ms >= 0) &&
     [rules.backoffFactor, rules.memoryFactor].every((x) => Number.isFinite(x) && x >= 1);
-  if (isRight) return rules;
+  if (areRulesValid) return rules;
   throw new ArgumentError(
     "retries must be a whole number of at least 0, or { max, backoffMs, backoffMaxMs, backoffFactor, " +
       "memoryFactor }: max and times at least 0, factors at least 1",

@@ -8,13 +8,13 @@ import { computeOptionNames, isInMilliseconds, mapOptions, spellingFor } from "@
 import { definedOnly } from "@acme/runtime/values";
 import { currentClient } from "../../current-client.js";
 import type { CallRequests } from "../inputs/call-requests.js";
-import { ofSubmission, ownedClusterOptions } from "./cluster-options.js";
+import { ownedClusterOptions, submissionOptionNames } from "./cluster-options.js";
 import type { ComputeMapOptions } from "./compute-options.js";
 import { isCallValues, type WithPerCall } from "./per-call-options.js";
 
 type SpecifiedOptions = WithPerCall<ComputeMapOptions>;
 
-const ofCluster = [...ownedClusterOptions, "setupTimeout", "local"] as const;
+const clusterOptionNames = [...ownedClusterOptions, "setupTimeout", "local"] as const;
 
 const storedOptionNames = computeOptionNames((option) => option.kept);
 
@@ -31,27 +31,31 @@ const supersededOptions = [
 export async function earlierOptions({ provenance }: RunPaths): Promise<ComputeMapOptions> {
   let options: ComputeMapOptions = {};
   for (const session of await sessionsIn(provenance)) {
-    const given = Object.entries(session.options ?? {}).filter(([name, value]) => {
+    const storedEntries = Object.entries(session.options ?? {}).filter(([name, value]) => {
       // Skip null, which is how JSON stores Infinity.
       return value !== null && storedOptionNames.some((one) => one === name);
     });
     // Use only the latest `allocation`: every session records this option, even if it was inherited.
-    options = override(without(options, ["allocation"]), Object.fromEntries(given));
+    options = override(omitOptions(options, ["allocation"]), Object.fromEntries(storedEntries));
   }
   return options;
 }
 
-function override<O extends SpecifiedOptions>(earlier: O, given: O): O {
+function override<O extends SpecifiedOptions>(earlier: O, overrides: O): O {
   // Drop the earlier cluster options when a run moves between this machine and a batch system, because the
   // sizes would not fit.
-  const isElsewhere = (given.partition ?? given.batchSystem) !== undefined || given.allocation;
-  const isLocal = given.local ?? (!isElsewhere && earlier.local === true);
-  const base = isLocal === (earlier.local === true) ? earlier : without(earlier, ofCluster);
-  const replaced = supersededOptions.flatMap(([name, ...others]) => (given[name] ? others : []));
-  return { ...without(base, replaced), ...definedOnly(given) };
+  const targetsBatchSystem =
+    (overrides.partition ?? overrides.batchSystem) !== undefined || overrides.allocation;
+  const isLocal = overrides.local ?? (!targetsBatchSystem && earlier.local === true);
+  const base =
+    isLocal === (earlier.local === true) ? earlier : omitOptions(earlier, clusterOptionNames);
+  const supersededNames = supersededOptions.flatMap(([name, ...others]) =>
+    overrides[name] ? others : [],
+  );
+  return { ...omitOptions(base, supersededNames), ...definedOnly(overrides) };
 }
 
-const without = <O extends SpecifiedOptions>(options: O, names: readonly string[]): O =>
+const omitOptions = <O extends SpecifiedOptions>(options: O, names: readonly string[]): O =>
   Object.fromEntries(Object.entries(options).filter(([name]) => !names.includes(name))) as O;
 
 /** The environment in which a run is resumed. */
@@ -64,10 +68,17 @@ export interface ResumeContext {
  * Returns the earlier options that still apply. Drops the job submission options if the run will use an
  * allocation, and `allocation` otherwise.
  */
-function suitable(earlier: SpecifiedOptions, given: SpecifiedOptions, context: ResumeContext) {
-  const describesJobs = ofSubmission.some((name) => given[name] !== undefined);
-  const staysInside = earlier.allocation === true && context.inAllocation && !describesJobs;
-  return without(earlier, (given.allocation ?? staysInside) ? ofSubmission : ["allocation"]);
+function applicableOptions(
+  earlier: SpecifiedOptions,
+  newOptions: SpecifiedOptions,
+  context: ResumeContext,
+) {
+  const describesJobs = submissionOptionNames.some((name) => newOptions[name] !== undefined);
+  const staysInAllocation = earlier.allocation === true && context.inAllocation && !describesJobs;
+  return omitOptions(
+    earlier,
+    (newOptions.allocation ?? staysInAllocation) ? submissionOptionNames : ["allocation"],
+  );
 }
 
 /**
@@ -78,29 +89,31 @@ function suitable(earlier: SpecifiedOptions, given: SpecifiedOptions, context: R
  */
 export function resumedOptions(
   recorded: ComputeMapOptions,
-  given: SpecifiedOptions,
+  newOptions: SpecifiedOptions,
   context: ResumeContext = { inAllocation: Boolean(process.env.SLURM_JOB_ID) },
   requests?: CallRequests,
 ): { readonly options: SpecifiedOptions; readonly note: string | undefined } {
   const earlier = override(recorded, { ...requests } as unknown as SpecifiedOptions);
-  const hasCluster = !given.local && (given.client ?? currentClient()) !== undefined;
-  const base = hasCluster ? without(earlier, ofCluster) : suitable(earlier, given, context);
-  const options = override(base, given);
+  const hasCluster = !newOptions.local && (newOptions.client ?? currentClient()) !== undefined;
+  const base = hasCluster
+    ? omitOptions(earlier, clusterOptionNames)
+    : applicableOptions(earlier, newOptions, context);
+  const options = override(base, newOptions);
   const names = storedOptionNames.filter(
-    (name) => given[name] === undefined && options[name] !== undefined,
+    (name) => newOptions[name] === undefined && options[name] !== undefined,
   );
-  const texts = optionTexts(options, names, given);
+  const texts = optionTexts(options, names, newOptions);
   return { options, note: texts.length === 0 ? undefined : `as before: ${texts.join(", ")}` };
 }
 
 /** The options and per-call values of one session of a run. */
-interface Start {
+interface SessionOptions {
   readonly options: ComputeMapOptions;
   readonly requests: CallRequests | undefined;
 }
 
 /** The options that decide whether a call fits its job. */
-const ofSize = [
+const sizeOptionNames = [
   ...["memPerCall", "memPerWorker", "walltime", "maxMem", "maxWalltime"],
   ...["cpusPerCall", "gpusPerCall", "partition"],
 ] as const;
@@ -109,29 +122,34 @@ const ofSize = [
  * Returns a warning that lists the resource options that were given earlier but not now, or undefined if
  * there are none. Unlike a resumed map, a map that is started again does not inherit options.
  */
-export function defaultSizesNote(earlier: Start, now: Start): string | undefined {
-  const given = { ...now.options, ...now.requests } as unknown as SpecifiedOptions;
-  const { options } = resumedOptions(earlier.options, given, undefined, earlier.requests);
-  const lacking = ofSize.filter((name) => given[name] === undefined && options[name] !== undefined);
-  if (lacking.length === 0) return undefined;
-  const texts = lacking.flatMap((name) =>
-    isCallValues(options[name])
-      ? `${spellingFor(given.advice)(name)} of each call`
-      : optionTexts(options, [name], given),
+export function defaultSizesNote(
+  earlier: SessionOptions,
+  current: SessionOptions,
+): string | undefined {
+  const newOptions = { ...current.options, ...current.requests } as unknown as SpecifiedOptions;
+  const { options } = resumedOptions(earlier.options, newOptions, undefined, earlier.requests);
+  const omittedNames = sizeOptionNames.filter(
+    (name) => newOptions[name] === undefined && options[name] !== undefined,
   );
-  const which = lacking.length === 1 ? "it" : "them";
+  if (omittedNames.length === 0) return undefined;
+  const texts = omittedNames.flatMap((name) =>
+    isCallValues(options[name])
+      ? `${spellingFor(newOptions.advice)(name)} of each call`
+      : optionTexts(options, [name], newOptions),
+  );
+  const pronoun = omittedNames.length === 1 ? "it" : "them";
   return (
-    `this run was started earlier with ${texts.join(", ")}; without ${which}, the calls that are left ` +
-    `fall back to the defaults: give ${which} again if the calls need ${which}`
+    `this run was started earlier with ${texts.join(", ")}; without ${pronoun}, the calls that are left ` +
+    `fall back to the defaults: give ${pronoun} again if the calls need ${pronoun}`
   );
 }
 
 function optionTexts(
   options: SpecifiedOptions,
   names: readonly (keyof SpecifiedOptions)[],
-  given: SpecifiedOptions,
+  newOptions: SpecifiedOptions,
 ): string[] {
-  const spell = spellingFor(given.advice);
+  const spell = spellingFor(newOptions.advice);
   return names.map((name) => {
     const value = options[name];
     if (isCallValues(value)) {
@@ -148,7 +166,7 @@ function optionTexts(
     const isSeconds =
       isInMilliseconds(name) &&
       mapOptions[name].flag !== undefined &&
-      (given.advice === "shell" || given.advice === "python");
+      (newOptions.advice === "shell" || newOptions.advice === "python");
     return `${spell(name)} ${inspect(isSeconds ? Number(value) / 1_000 : value)}`;
   });
 }

@@ -3,7 +3,7 @@
 import { callLimits } from "@acme/calls";
 import { parseBytes } from "@acme/config";
 import { type ComputeOptionName, mapOptions, type OptionCheck } from "@acme/runtime/text";
-import { gracePeriods, isGracePeriod } from "../../command/command.js";
+import { gracePeriodRangeText, isGracePeriod } from "../../command/command.js";
 import { optionLimits } from "./limits.js";
 
 export interface Check {
@@ -13,13 +13,14 @@ export interface Check {
 }
 
 const isBoolean = (value: unknown): boolean => typeof value === "boolean";
-const isText = (value: unknown): boolean => typeof value === "string";
-const isName = (value: unknown): boolean => isText(value) && value !== "";
-const areNames = (value: unknown): boolean => [value].flat().every(isName);
-const isCount = (value: unknown): boolean => Number.isSafeInteger(value) && Number(value) >= 0;
+const isString = (value: unknown): boolean => typeof value === "string";
+const isNonEmptyString = (value: unknown): boolean => isString(value) && value !== "";
+const areNonEmptyStrings = (value: unknown): boolean => [value].flat().every(isNonEmptyString);
+const isNonNegativeInteger = (value: unknown): boolean =>
+  Number.isSafeInteger(value) && Number(value) >= 0;
 
 /** A plain number means megabytes to sbatch but bytes here, so a small number is taken for a mistake. */
-function isMemory(value: unknown): boolean {
+function isMemorySize(value: unknown): boolean {
   try {
     return parseBytes(value as string) >= optionLimits.leastCallBytes;
   } catch {
@@ -27,7 +28,7 @@ function isMemory(value: unknown): boolean {
   }
 }
 
-function isResume(value: unknown): boolean {
+function isResumeOptions(value: unknown): boolean {
   const { update = false, plan = false, redo = [] } = (value ?? {}) as Record<string, unknown>;
   return (
     isBoolean(update) && isBoolean(plan) && Array.isArray(redo) && redo.every(Number.isSafeInteger)
@@ -36,26 +37,26 @@ function isResume(value: unknown): boolean {
 
 const checks: Readonly<Record<Exclude<OptionCheck, "choice">, Check>> = {
   boolean: { isValid: isBoolean, expected: "true or false" },
-  count: { isValid: isCount, expected: "a whole number of at least 0" },
-  gracePeriod: { isValid: isGracePeriod, expected: gracePeriods },
+  count: { isValid: isNonNegativeInteger, expected: "a whole number of at least 0" },
+  gracePeriod: { isValid: isGracePeriod, expected: gracePeriodRangeText },
   interpreter: {
-    isValid: (value) => value === true || isName(value),
+    isValid: (value) => value === true || isNonEmptyString(value),
     expected: "an interpreter, or true",
   },
-  lines: { isValid: areNames, expected: "a string or a list of strings" },
+  lines: { isValid: areNonEmptyStrings, expected: "a string or a list of strings" },
   logfile: {
-    isValid: (value) => isText(value) || isBoolean(value),
+    isValid: (value) => isString(value) || isBoolean(value),
     expected: "a path, true or false",
   },
-  memory: { isValid: isMemory, expected: 'a size with its unit, such as "4 GB"' },
-  name: { isValid: isName, expected: "a name" },
-  patterns: { isValid: areNames, expected: "a pattern or a list of patterns" },
+  memory: { isValid: isMemorySize, expected: 'a size with its unit, such as "4 GB"' },
+  name: { isValid: isNonEmptyString, expected: "a name" },
+  patterns: { isValid: areNonEmptyStrings, expected: "a pattern or a list of patterns" },
   positiveCount: {
-    isValid: (value) => isCount(value) && value !== 0,
+    isValid: (value) => isNonNegativeInteger(value) && value !== 0,
     expected: "a whole number of at least 1",
   },
   resume: {
-    isValid: isResume,
+    isValid: isResumeOptions,
     expected:
       "{ update, plan, acceptNewCode } as true or false, and redo as a list of whole numbers",
   },
@@ -64,16 +65,16 @@ const checks: Readonly<Record<Exclude<OptionCheck, "choice">, Check>> = {
     expected: "seconds, 0 or more",
   },
   seed: {
-    isValid: (value) => isCount(value) && Number(value) < callLimits.seeds,
+    isValid: (value) => isNonNegativeInteger(value) && Number(value) < callLimits.seeds,
     expected: "below 2^32, from 0 on",
   },
   stopClient: {
     isValid: (value) => value === "auto" || isBoolean(value),
     expected: '"auto", true or false',
   },
-  text: { isValid: isText, expected: "a string" },
+  text: { isValid: isString, expected: "a string" },
   time: {
-    isValid: (value) => isName(value) || Number(value) > 0,
+    isValid: (value) => isNonEmptyString(value) || Number(value) > 0,
     expected: 'a time such as "2:00:00"',
   },
 };
@@ -87,9 +88,9 @@ function oneOf(choices: readonly string[]): Check {
 }
 
 /** Returns the check of an option, or undefined if the code that uses the option validates it. */
-export function checkOf(name: ComputeOptionName): Check | undefined {
+export function getOptionCheck(name: ComputeOptionName): Check | undefined {
   const { check, choices = [], expected } = mapOptions[name];
   if (check === undefined) return undefined;
-  const named = check === "choice" ? oneOf(choices) : checks[check];
-  return { isValid: named.isValid, expected: expected ?? named.expected };
+  const baseCheck = check === "choice" ? oneOf(choices) : checks[check];
+  return { isValid: baseCheck.isValid, expected: expected ?? baseCheck.expected };
 }

@@ -7,15 +7,15 @@ import type { spellingFor } from "@acme/runtime/text";
 import {
   type CallRequests,
   type CallValues,
-  originOf,
+  describeOrigin,
   type PerCallName,
-  perCallNames,
+  perCallOptionNames,
 } from "../inputs/call-requests.js";
 import { callArguments, type Inputs } from "../inputs/inputs.js";
 import { rejectConflicts } from "./cluster-options.js";
 import type { ComputeMapOptions } from "./compute-options.js";
 import { optionLimits } from "./limits.js";
-import { type Check, checkOf } from "./option-checks.js";
+import { type Check, getOptionCheck } from "./option-checks.js";
 
 /**
  * The options of a map that may be functions of a call's arguments. Each function is called once per call, before
@@ -44,7 +44,7 @@ export type WithPerCall<Options, A extends readonly unknown[] = never> = Omit<
 > &
   PerCallOptions<A>;
 
-type OfArguments = (...args: unknown[]) => unknown;
+type PerCallFunction = (...args: unknown[]) => unknown;
 
 /** Whether an option holds one value per call, either from a column of `acme map` or from a stored run. */
 export const isCallValues = (value: unknown): value is CallValues<unknown> =>
@@ -55,8 +55,8 @@ const timeLimitCheck: Check = {
   expected: `milliseconds above 0, up to ${optionLimits.timeLimitMaxMs}`,
 };
 
-const checkOfValues = (name: PerCallName): Check =>
-  name === "timeLimitMs" ? timeLimitCheck : (checkOf(name) as Check);
+const getPerCallCheck = (name: PerCallName): Check =>
+  name === "timeLimitMs" ? timeLimitCheck : (getOptionCheck(name) as Check);
 
 /**
  * Separates the per-call values from the options that all calls share.
@@ -64,23 +64,29 @@ const checkOfValues = (name: PerCallName): Check =>
  * @throws ArgumentError that names the first call without a valid value
  */
 export function splitPerCall(
-  given: WithPerCall<ComputeMapOptions>,
+  rawOptions: WithPerCall<ComputeMapOptions>,
   inputs: Inputs,
 ): { readonly options: ComputeMapOptions; readonly requests: CallRequests | undefined } {
-  const options: Record<string, unknown> = { ...given };
+  const options: Record<string, unknown> = { ...rawOptions };
   const requests: Partial<Record<PerCallName, CallValues>> = {};
-  for (const name of perCallNames) {
+  for (const name of perCallOptionNames) {
     const value = options[name];
     if (typeof value !== "function" && !isCallValues(value)) continue;
-    rejectConflicts(given as ComputeMapOptions);
-    const values = isCallValues(value) ? value : valuesOf(name, value as OfArguments, inputs);
+    rejectConflicts(rawOptions as ComputeMapOptions);
+    const values = isCallValues(value)
+      ? value
+      : computeCallValues(name, value as PerCallFunction, inputs);
     requests[name] = checkValues(name, values);
     delete options[name];
   }
   return { options, requests: Object.keys(requests).length === 0 ? undefined : requests };
 }
 
-function valuesOf(name: PerCallName, fn: OfArguments, inputs: Inputs): CallValues<unknown> {
+function computeCallValues(
+  name: PerCallName,
+  fn: PerCallFunction,
+  inputs: Inputs,
+): CallValues<unknown> {
   if (inputs.isLazy) {
     throw new ArgumentError(
       `${name} can be a function only if all inputs are known in advance: give them as a list, as in ` +
@@ -94,7 +100,7 @@ function valuesOf(name: PerCallName, fn: OfArguments, inputs: Inputs): CallValue
       const reason = cause instanceof Error ? cause.message : inspect(cause);
       throw new ArgumentError(
         `the function given as ${name} threw for call ${index} (${reason}): it gets the arguments of each ` +
-          `call, and must return ${checkOfValues(name).expected}`,
+          `call, and must return ${getPerCallCheck(name).expected}`,
         { cause },
       );
     }
@@ -102,17 +108,17 @@ function valuesOf(name: PerCallName, fn: OfArguments, inputs: Inputs): CallValue
   return { values };
 }
 
-function checkValues(name: PerCallName, given: CallValues<unknown>): CallValues {
-  const { isValid, expected } = checkOfValues(name);
-  const values = given.values.map((value, index) => {
+function checkValues(name: PerCallName, callValues: CallValues<unknown>): CallValues {
+  const { isValid, expected } = getPerCallCheck(name);
+  const values = callValues.values.map((value, index) => {
     if (isValid(value)) return name === "memPerCall" ? parseBytes(value as string) : Number(value);
-    const column = given.column === undefined ? "" : ` (column ${given.column})`;
+    const column = callValues.column === undefined ? "" : ` (column ${callValues.column})`;
     throw new ArgumentError(
       (spell) =>
-        `${spell(name)} is ${inspect(value)} for ${originOf(given, index)}${column}: give ${expected}`,
+        `${spell(name)} is ${inspect(value)} for ${describeOrigin(callValues, index)}${column}: give ${expected}`,
     );
   });
-  return { ...given, values };
+  return { ...callValues, values };
 }
 
 /** Names the option or table cell that the user should increase after a call ran out of memory. */
@@ -124,5 +130,5 @@ export function memorySetting(
   const values = requests?.memPerCall;
   if (values === undefined) return spell("memPerCall");
   if (values.column === undefined) return `its ${spell("memPerCall")}`;
-  return `${values.column} in ${originOf(values, index)} of the table`;
+  return `${values.column} in ${describeOrigin(values, index)} of the table`;
 }

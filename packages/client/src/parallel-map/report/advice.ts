@@ -6,7 +6,7 @@ import type { AcmeError } from "@acme/protocol";
 import { type LinkReason, nameText, type RunPaths } from "@acme/runs";
 import { storageLimits } from "@acme/runs/limits";
 import { commandText, typedFolder } from "@acme/runtime";
-import { counted, type Frontend, isInShell, shellQuote, spellingFor } from "@acme/runtime/text";
+import { type Frontend, isInShell, pluralize, shellQuote, spellingFor } from "@acme/runtime/text";
 import type { MapFailure } from "../errors/map-errors.js";
 
 /**
@@ -17,8 +17,8 @@ import type { MapFailure } from "../errors/map-errors.js";
 export function resumeHint(folder: string, frontend?: Frontend, name?: string): string {
   if (frontend === "sbatch") return `to compute the rest: repeat ${commandText("acme")} sbatch`;
   if (frontend === "shell") {
-    const which = name === undefined ? "" : ` ${nameText(name, frontend)}`;
-    return `to resume: ${commandText("acme")} resume ${asTyped(folder)}${which}`;
+    const nameArgument = name === undefined ? "" : ` ${nameText(name, frontend)}`;
+    return `to resume: ${commandText("acme")} resume ${quoteShortPath(folder)}${nameArgument}`;
   }
   const text = JSON.stringify(frontend === "python" ? shortPath(folder) : folder);
   if (frontend === "python") {
@@ -30,8 +30,8 @@ export function resumeHint(folder: string, frontend?: Frontend, name?: string): 
 
 /** Returns the Python expression that opens a run. `name` is as for {@link resumeHint}. */
 function openRunText(folder: string, name?: string): string {
-  const which = name === undefined ? "" : `, ${nameText(name, "python")}`;
-  return `acme_js.open_run(${JSON.stringify(shortPath(folder))}${which})`;
+  const nameArgument = name === undefined ? "" : `, ${nameText(name, "python")}`;
+  return `acme_js.open_run(${JSON.stringify(shortPath(folder))}${nameArgument})`;
 }
 
 /** The facts about a run that are needed to suggest `acme debug`. */
@@ -53,16 +53,16 @@ export function debugHint(
   run: DebuggedRun | undefined,
   frontend?: Frontend,
 ): string {
-  const ways = frontend === "python" ? [`pmap.debug(${position})`] : [];
+  const debugCommands = frontend === "python" ? [`pmap.debug(${position})`] : [];
   if (run?.hasStoredInputs) {
     const { paths, nameInFolder: name } = run;
     // The terminal of a notebook or program may be in another folder.
-    const folder = isInShell(frontend) ? asTyped(paths.folder) : shellQuote(paths.folder);
-    const which = name === undefined ? "" : ` ${nameText(name, "shell")}`;
+    const folder = isInShell(frontend) ? quoteShortPath(paths.folder) : shellQuote(paths.folder);
+    const nameArgument = name === undefined ? "" : ` ${nameText(name, "shell")}`;
     const call = arrayIndex === undefined ? taskId : `--index ${arrayIndex}`;
-    ways.push(`${commandText("acme")} debug ${folder} ${call}${which}`);
+    debugCommands.push(`${commandText("acme")} debug ${folder} ${call}${nameArgument}`);
   }
-  return ways.length === 0 ? "" : `to debug: ${ways.join(", or in a terminal ")}`;
+  return debugCommands.length === 0 ? "" : `to debug: ${debugCommands.join(", or in a terminal ")}`;
 }
 
 /**
@@ -71,10 +71,10 @@ export function debugHint(
  * @param name - as for {@link resumeHint}
  */
 export function warningsLogHint(id: number, folder: string, frontend?: Frontend, name?: string) {
-  const which = name === undefined ? "" : ` ${nameText(name, "shell")}`;
+  const nameArgument = name === undefined ? "" : ` ${nameText(name, "shell")}`;
   // The terminal of a notebook or program may be in another folder.
-  const run = isInShell(frontend) ? asTyped(folder) : shellQuote(folder);
-  return `to read a call's warnings: ${commandText("acme")} log ${run} ${id}${which}`;
+  const run = isInShell(frontend) ? quoteShortPath(folder) : shellQuote(folder);
+  return `to read a call's warnings: ${commandText("acme")} log ${run} ${id}${nameArgument}`;
 }
 
 /** Says where to read the warnings of a map that has no run folder, and thus no logs. */
@@ -85,14 +85,14 @@ export function showWarningsHint(options: {
 }): string {
   const reason = "this map keeps no logs: to read the warnings, run it with";
   if (options.advice === "shell") return `${reason} --output files`;
-  const turnedOn = (name: string) =>
+  const enabledOptionText = (name: string) =>
     options.advice === "python" ? `${name}=True` : `${name}: true`;
-  const lacking = [
-    ...(options.verbose === true ? [] : [turnedOn("verbose")]),
-    ...(options.progress === false ? [turnedOn("progress")] : []),
+  const missingOptions = [
+    ...(options.verbose === true ? [] : [enabledOptionText("verbose")]),
+    ...(options.progress === false ? [enabledOptionText("progress")] : []),
   ];
-  if (lacking.length === 0) return "the warnings are in the output of the calls, above";
-  return `${reason} ${lacking.join(" and ")}`;
+  if (missingOptions.length === 0) return "the warnings are in the output of the calls, above";
+  return `${reason} ${missingOptions.join(" and ")}`;
 }
 
 /** Returns instructions for checking, awaiting and cancelling a detached run. `name` is as for {@link resumeHint}. */
@@ -100,8 +100,8 @@ export function followHint(folder: string, frontend?: Frontend, name?: string): 
   if (frontend === "python") {
     return [`now or later, ${openRunText(folder, name)} has wait(), table(), results and cancel()`];
   }
-  const which = name === undefined ? "" : ` ${nameText(name, "shell")}`;
-  const run = `${isInShell(frontend) ? asTyped(folder) : shellQuote(folder)}${which}`;
+  const nameArgument = name === undefined ? "" : ` ${nameText(name, "shell")}`;
+  const run = `${isInShell(frontend) ? quoteShortPath(folder) : shellQuote(folder)}${nameArgument}`;
   return [
     `state and progress: ${commandText("acme")} results ${run}`,
     `wait until it ends: ${commandText("acme")} results ${run} --wait`,
@@ -116,9 +116,9 @@ export function followHint(folder: string, frontend?: Frontend, name?: string): 
  * @param options - set `anywhere` if the command must also work outside this process's terminal
  */
 export function reportCommand(folder: string, name?: string, { anywhere = false } = {}): string {
-  const which = name === undefined ? "" : ` ${nameText(name, "shell")}`;
-  const run = anywhere ? shellQuote(folder) : asTyped(folder);
-  return `${commandText("acme", { anywhere })} results ${run}${which} --report`;
+  const nameArgument = name === undefined ? "" : ` ${nameText(name, "shell")}`;
+  const run = anywhere ? shellQuote(folder) : quoteShortPath(folder);
+  return `${commandText("acme", { anywhere })} results ${run}${nameArgument} --report`;
 }
 
 const linkReasons: Readonly<Record<LinkReason, string>> = {
@@ -132,13 +132,13 @@ const linkReasons: Readonly<Record<LinkReason, string>> = {
  *
  * @param lacksView - true if the stacked array requested with `resultShape` could not be created
  */
-export function linksText(paths: RunPaths, reason: LinkReason, lacksView = false): string {
+export function linksOnlyWarning(paths: RunPaths, reason: LinkReason, lacksView = false): string {
   const view =
     `. Read comp_<i>/result_0: an array result_0 over texts, or over more than ${storageLimits.viewFiles} ` +
     "files, needs a copy, as a view would silently show NaN once a reader cannot open more files";
   return (
     `${paths.container} holds only links, ${linkReasons[reason]}: keep ${paths.payloadName}/ beside it, or ` +
-    `copy the results in with ${commandText("acme")} results ${asTyped(paths.folder)} --consolidate` +
+    `copy the results in with ${commandText("acme")} results ${quoteShortPath(paths.folder)} --consolidate` +
     (lacksView ? view : "")
   );
 }
@@ -163,10 +163,10 @@ export function storedFunctionText(fn: (...args: never[]) => unknown, frontend?:
 }
 
 /** Warns that results are reused although their inputs could not be fully compared. */
-export function uncomparedText(results: number, frontend?: Frontend): string {
+export function uncheckedInputsWarning(resultCount: number, frontend?: Frontend): string {
   const optionName = spellingFor(frontend)("outputDir");
   return (
-    `using ${counted(results, "result")} of an earlier run again; inputs that are read only once ` +
+    `using ${pluralize(resultCount, "result")} of an earlier run again; inputs that are read only once ` +
     "are compared as far as they were recorded, and their files not at all: " +
     `if those have changed, give another ${optionName}`
   );
@@ -174,14 +174,14 @@ export function uncomparedText(results: number, frontend?: Frontend): string {
 
 /** Makes a path relative if it lies within the directory where the user typed the command. */
 function shortPath(path: string): string {
-  const from = typedFolder();
-  const near = from === undefined ? path : relative(from, path) || ".";
-  if (near.startsWith("..")) return path;
+  const baseFolder = typedFolder();
+  const relativePath = baseFolder === undefined ? path : relative(baseFolder, path) || ".";
+  if (relativePath.startsWith("..")) return path;
   // Such a name would be taken for a flag, or for the home folder.
-  return /^[-~]/.test(near) ? `./${near}` : near;
+  return /^[-~]/.test(relativePath) ? `./${relativePath}` : relativePath;
 }
 
-const asTyped = (folder: string): string => shellQuote(shortPath(folder));
+const quoteShortPath = (folder: string): string => shellQuote(shortPath(folder));
 
 /** Rewrites an error's message in place, so that options are spelled as in the user's interface. */
 export function adaptErrorToFrontend<T>(error: T, frontend: Frontend): T {
@@ -216,15 +216,16 @@ export function summaryText(
 ): string {
   const location = shortPath(path);
   if (resumed > 0 && done === resumed && failed === 0) {
-    const all = done === 1 ? "the result already exists" : `all ${done} results already exist`;
-    return `${all} in ${location}`;
+    const existingText =
+      done === 1 ? "the result already exists" : `all ${done} results already exist`;
+    return `${existingText} in ${location}`;
   }
-  const computed = `computed ${counted(done - resumed, "call")} of ${name}`;
+  const computed = `computed ${pluralize(done - resumed, "call")} of ${name}`;
   return `${computed}${keptText(resumed)}; results are in ${location}`;
 }
 
-export const keptText = (results: number): string =>
-  results === 0 ? "" : `, kept ${results} from before`;
+export const keptText = (resultCount: number): string =>
+  resultCount === 0 ? "" : `, kept ${resultCount} from before`;
 
 /**
  * Shortens the stored description of the inputs for display. Fields of an unnamed argument lose their

@@ -1,7 +1,7 @@
 // Collects the duration, CPU time and peak memory of a run's calls, and advises what to request next time.
 import { CallKills, type MeasuredCall, numberedCalls, UsageColumns } from "@acme/runs";
-import { counted, sizeText, spellingFor } from "@acme/runtime/text";
-import { type SizedOptions, taskResources } from "../options/cluster-options.js";
+import { pluralize, sizeText, spellingFor } from "@acme/runtime/text";
+import { type ResourceOptions, taskResources } from "../options/cluster-options.js";
 import { messageLimits } from "./limits.js";
 import { RepeatedDraws } from "./repeated-draws.js";
 
@@ -22,54 +22,57 @@ export class CallUsages extends UsageColumns {
    * Returns the advice text. Undefined if nothing was measured, or if the calls were short, local and
    * requested no resources.
    */
-  advice(options: SizedOptions, named = numberedCalls): string | undefined {
+  advice(options: ResourceOptions, formatCalls = numberedCalls): string | undefined {
     const peaks = Float64Array.from(this.peakBytes.filter((bytes) => bytes > 0)).sort();
-    const most = peaks.at(-1);
-    const { memoryBytes: requested, slots: cpus = 1 } = taskResources(options);
-    const wasRequested = this.#inJobs || requested !== undefined || cpus > 1;
+    const maxPeakBytes = peaks.at(-1);
+    const { memoryBytes: requestedBytes, slots: cpus = 1 } = taskResources(options);
+    const wasRequested = this.#inJobs || requestedBytes !== undefined || cpus > 1;
     if (
-      most === undefined ||
+      maxPeakBytes === undefined ||
       !(wasRequested || this.ms.some((ms) => ms >= messageLimits.advisedMs))
     )
       return;
     const spell = spellingFor(options.advice);
-    const next = this.#nextBytes(most, requested);
-    const size = next && sizeText(next).replace(" ", "");
-    const killed = this.kills.lackMemory.size;
-    const busy = this.#busyCpus();
-    const fewer = Math.max(1, Math.ceil(busy - 0.1));
+    const advisedBytes = this.#adviseBytes(maxPeakBytes, requestedBytes);
+    const size = advisedBytes && sizeText(advisedBytes).replace(" ", "");
+    const oomCount = this.kills.lackMemory.size;
+    const busyCpus = this.#busyCpus();
+    const advisedCpus = Math.max(1, Math.ceil(busyCpus - 0.1));
     return [
       `memory${this.inThread ? " (of the worker process, without its child processes)" : ""}: `,
       `median ${sizeText(peaks[(peaks.length - 1) >> 1] as number)}, `,
-      `max ${sizeText(most)} (${named([this.peakBytes.indexOf(most)])})`,
-      requested === undefined ? "" : `, requested ${sizeText(requested)}`,
-      killed === 0 ? "" : `; not counting ${counted(killed, "call")} that ran out of memory`,
+      `max ${sizeText(maxPeakBytes)} (${formatCalls([this.peakBytes.indexOf(maxPeakBytes)])})`,
+      requestedBytes === undefined ? "" : `, requested ${sizeText(requestedBytes)}`,
+      oomCount === 0 ? "" : `; not counting ${pluralize(oomCount, "call")} that ran out of memory`,
       size ? `; next time ${spell(`memPerCall: "${size}"`, `--mem-per-call ${size}`)}` : "",
-      killed > 0 && !size ? `; next time raise ${spell("memPerCall")}` : "",
+      oomCount > 0 && !size ? `; next time raise ${spell("memPerCall")}` : "",
       // Do not suggest fewer CPUs after a kill: calls would take longer, and at many sites get less memory.
-      this.kills.any || !(fewer <= cpus / 2)
+      this.kills.any || !(advisedCpus <= cpus / 2)
         ? ""
-        : `; calls kept ${busy.toFixed(1)} of ${cpus} CPUs busy` +
+        : `; calls kept ${busyCpus.toFixed(1)} of ${cpus} CPUs busy` +
           (this.inThread
             ? " (counting their own thread only)"
-            : `, the others sat idle: ${spell(`cpusPerCall: ${fewer}`, `--cpus-per-call ${fewer}`)}`),
+            : `, the others sat idle: ${spell(`cpusPerCall: ${advisedCpus}`, `--cpus-per-call ${advisedCpus}`)}`),
     ].join("");
   }
 
   /** The memory to request next time; undefined if the request fits, or no figure can be given. */
-  #nextBytes(peakBytes: number, requested: number | undefined): number | undefined {
+  #adviseBytes(peakBytes: number, requestedBytes: number | undefined): number | undefined {
     const { any, grownBytes, lackMemory } = this.kills;
-    const measured = roundUp(peakBytes * messageLimits.memoryMargin);
+    const peakWithMargin = roundUp(peakBytes * messageLimits.memoryMargin);
     if (!any) {
-      const fits = requested !== undefined && requested >= measured && requested < 1.5 * measured;
-      return fits ? undefined : measured;
+      const fits =
+        requestedBytes !== undefined &&
+        requestedBytes >= peakWithMargin &&
+        requestedBytes < 1.5 * peakWithMargin;
+      return fits ? undefined : peakWithMargin;
     }
     // After a kill, only suggest more memory than the calls had.
-    const had = Math.max(requested ?? 0, grownBytes);
-    if (had === 0) return undefined;
-    if (lackMemory.size > 0) return Math.max(measured, roundUp(2 * had));
-    const enough = Math.max(measured, roundUp(grownBytes));
-    return enough > (requested ?? 0) ? enough : undefined;
+    const previousBytes = Math.max(requestedBytes ?? 0, grownBytes);
+    if (previousBytes === 0) return undefined;
+    if (lackMemory.size > 0) return Math.max(peakWithMargin, roundUp(2 * previousBytes));
+    const sufficientBytes = Math.max(peakWithMargin, roundUp(grownBytes));
+    return sufficientBytes > (requestedBytes ?? 0) ? sufficientBytes : undefined;
   }
 
   /** Returns the average number of busy CPUs per call, or NaN if no CPU time is known. */

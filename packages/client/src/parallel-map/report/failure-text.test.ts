@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import { LostDataError } from "../../errors.js";
 import type { MapFailure } from "../errors/map-errors.js";
 import { range } from "../inputs/ranges.js";
-import { kindOf, mapError } from "./failure-text.js";
+import { createMapError, failureKind } from "./failure-text.js";
 
 const nowhere = { attempts: 1, worker: "", host: "", jobId: "", logTail: "" };
 
@@ -15,7 +15,7 @@ function failing(indexes: readonly number[], details: Partial<MapFailure> = {}) 
     const args = [index, { big: new Array(1_000).fill("long text") }];
     return { ...nowhere, index, args, error, ...details };
   });
-  return mapError({
+  return createMapError({
     name: "invert",
     count: 20,
     done: 20 - indexes.length,
@@ -29,7 +29,7 @@ function failing(indexes: readonly number[], details: Partial<MapFailure> = {}) 
 function failingWith(error: Error): string {
   const failures = [{ ...nowhere, index: 0, args: [1, 2], error }];
   const run = { name: "invert", count: 1, done: 0, failures, failedIndexes: [0] };
-  return mapError({ ...run, resultsContainer: undefined, resumeHint: "" }).message;
+  return createMapError({ ...run, resultsContainer: undefined, resumeHint: "" }).message;
 }
 
 test("shows counts, arguments, and the function's own error with its stack", () => {
@@ -67,13 +67,13 @@ test("counts equal failures even if they are not kept, or differ only in the cal
   const shape = (index: number) => new ResultShapeError(index, "[4, 4]", "[15]");
   const refused = [200, 201].map((i) => ({ ...nowhere, index: i, args: [i], error: shape(i) }));
   const all = [...failures, ...refused];
-  const { message } = mapError({
+  const { message } = createMapError({
     name: "fit",
     count: 1_000,
     done: 0,
     failures: all,
     failedIndexes: range(1_000),
-    failuresOfKind: new Map([[kindOf(failures[0]!), 998]]),
+    failuresOfKind: new Map([[failureKind(failures[0]!), 998]]),
     resultsContainer: undefined,
     resumeHint: "",
   });
@@ -120,7 +120,7 @@ test("Python exceptions that wrap different errors are different kinds of failur
     const stack = `Traceback (most recent call last):\n  File "a.py"\n${inner}\n\nRuntimeError: no model`;
     const fields = { name: "RuntimeError", pythonType: "builtins.RuntimeError", stack };
     const error = Object.assign(new Error("no model"), fields);
-    return kindOf({ ...nowhere, index: 0, args: [], error });
+    return failureKind({ ...nowhere, index: 0, args: [], error });
   };
   expect(kind("KeyError: 'a'")).toBe(kind("KeyError: 'b'"));
   expect(kind("KeyError: 'a'")).not.toBe(kind("OSError: 'a'"));

@@ -3,9 +3,9 @@
 import { isAcmeError } from "@acme/protocol";
 import { wholeArgumentsText } from "@acme/runs";
 import { storageLimits } from "@acme/runs/limits";
-import { callName, counted, indicesName, shortenMiddle } from "@acme/runtime/text";
+import { callName, indicesName, pluralize, shortenMiddle } from "@acme/runtime/text";
 import { groupBy } from "@acme/runtime/values";
-import { errorCodeOf, MapError, type MapFailure } from "../errors/map-errors.js";
+import { getErrorCode, MapError, type MapFailure } from "../errors/map-errors.js";
 import { messageLimits } from "./limits.js";
 import { shownArgumentsText } from "./shown-arguments.js";
 
@@ -18,7 +18,7 @@ export interface FailedRun {
   /** The first failures, up to `failuresKept`. */
   readonly failures: readonly MapFailure[];
   readonly failedIndexes: readonly number[];
-  /** The number of failures for each {@link kindOf}. By default, `failures` is counted. */
+  /** The number of failures for each {@link failureKind}. By default, `failures` is counted. */
   readonly failuresOfKind?: ReadonlyMap<string, number>;
   readonly resultsContainer: string | undefined;
   /** The path of the file that lists the failures, if there is one. */
@@ -35,35 +35,36 @@ export interface FailedRun {
 export function failureText({ name, count, failures, failedIndexes, ...run }: FailedRun): string {
   const { done, resultsContainer, resumeHint, isPython } = run;
   const locationText = resultsContainer === undefined ? "" : `; container: ${resultsContainer}`;
-  const others = done + failedIndexes.length === count ? "the other " : "";
-  const kept =
-    done === 0 ? "" : ` (${others}${done} ${done === 1 ? "is" : "are"} done${locationText})`;
-  const first = groupByKind(failures).map(([kind, group]) => {
+  const othersPrefix = done + failedIndexes.length === count ? "the other " : "";
+  const doneText =
+    done === 0 ? "" : ` (${othersPrefix}${done} ${done === 1 ? "is" : "are"} done${locationText})`;
+  const shownKinds = groupByKind(failures).map(([kind, group]) => {
     return { group, count: run.failuresOfKind?.get(kind) ?? group.length };
   });
-  const texts = first.map(
-    ({ group, count }) => describe(name, group[0], isPython) + timesText(group, count, isPython),
+  const texts = shownKinds.map(
+    ({ group, count }) =>
+      formatFailure(name, group[0], isPython) + repeatCountText(group, count, isPython),
   );
-  const more = failedIndexes.length - first.reduce((sum, { count }) => sum + count, 0);
+  const omittedCount = failedIndexes.length - shownKinds.reduce((sum, { count }) => sum + count, 0);
   const location = run.failuresFile ?? "failures and failedIndexes";
-  const rest = more > 0 ? [`… and ${more} more: see ${location}`] : [];
-  const head = `${failedIndexes.length} of ${counted(count, "call")} of ${name} failed${kept}`;
-  const example = first[0]?.group[0];
+  const omittedLines = omittedCount > 0 ? [`… and ${omittedCount} more: see ${location}`] : [];
+  const head = `${failedIndexes.length} of ${pluralize(count, "call")} of ${name} failed${doneText}`;
+  const example = shownKinds[0]?.group[0];
   const debug = example && run.debugHint?.(example);
   const steps = [debug, resumeHint].filter(Boolean).join("\n");
-  return [head, ...texts, ...rest, ...(steps === "" ? [] : [steps])].join("\n\n");
+  return [head, ...texts, ...omittedLines, ...(steps === "" ? [] : [steps])].join("\n\n");
 }
 
 /** Groups failures by kind, since a missing program or a wrong path fails every call with the same message. */
 const groupByKind = (failures: readonly MapFailure[]) =>
-  [...groupBy(byIndex(failures), kindOf)].slice(0, storageLimits.failuresTold);
+  [...groupBy(sortByIndex(failures), failureKind)].slice(0, storageLimits.failuresTold);
 
 const callText = (name: string, failure: MapFailure): string =>
   `${name}(${shownArgumentsText(failure)})`;
 
-export function mapError(run: FailedRun): MapError {
+export function createMapError(run: FailedRun): MapError {
   return new MapError(failureText(run), {
-    failures: byIndex(run.failures),
+    failures: sortByIndex(run.failures),
     failedIndexes: run.failedIndexes.toSorted((a, b) => a - b),
     shownCalls: groupByKind(run.failures).map(([, [first]]) => ({
       position: first.index,
@@ -76,17 +77,17 @@ export function mapError(run: FailedRun): MapError {
 }
 
 /** Returns a failure's message without call-specific details, for grouping. */
-export function kindOf({ index, taskId = index, error }: MapFailure): string {
+export function failureKind({ index, taskId = index, error }: MapFailure): string {
   const { name, message, errorTail } = error as Error & { errorTail?: string };
   // Prefer a program's error output, since the message contains its arguments, which differ between calls.
-  const words = `${name}: ${errorTail || message}${exceptionNames(error)}`;
+  const description = `${name}: ${errorTail || message}${exceptionNames(error)}`;
   // Remove the numbers of tasks, processes and addresses from acme's own messages.
-  if (isAcmeError(error) && !("exitCode" in error)) return words.replaceAll(/\d+/g, "");
-  return words.replaceAll(new RegExp(`\\bcall ${taskId}\\b`, "g"), "call");
+  if (isAcmeError(error) && !("exitCode" in error)) return description.replaceAll(/\d+/g, "");
+  return description.replaceAll(new RegExp(`\\bcall ${taskId}\\b`, "g"), "call");
 }
 
 /** Returns the class of a Python exception, also after it has been sent or stored; undefined for other errors. */
-export const pythonTypeOf = (error: Error): string | undefined =>
+export const getPythonType = (error: Error): string | undefined =>
   (error as { pythonType?: string }).pythonType;
 
 /**
@@ -94,13 +95,13 @@ export const pythonTypeOf = (error: Error): string | undefined =>
  * message that shows only the first of those would hide the other causes.
  */
 function exceptionNames(error: Error): string {
-  if (pythonTypeOf(error) === undefined) return "";
+  if (getPythonType(error) === undefined) return "";
   // The members of an exception group have a margin.
   const names = error.stack?.match(/(?<=^(?: +\| )?)[A-Za-z_][\w.<>]*(?=:|$)/gm);
   return `\n${[...new Set(names)].sort().join(" ")}`;
 }
 
-function timesText(group: readonly MapFailure[], count: number, isPython?: boolean): string {
+function repeatCountText(group: readonly MapFailure[], count: number, isPython?: boolean): string {
   if (count === 1) return "";
   const { indexesTold } = messageLimits;
   const shown = group.slice(0, indexesTold);
@@ -114,15 +115,15 @@ function timesText(group: readonly MapFailure[], count: number, isPython?: boole
   return `\n  ${count} times: ${calls}${count > shown.length ? ", …" : ""}`;
 }
 
-const byIndex = (failures: readonly MapFailure[]): MapFailure[] =>
+const sortByIndex = (failures: readonly MapFailure[]): MapFailure[] =>
   failures.toSorted((a, b) => a.index - b.index);
 
-function describe(name: string, failure: MapFailure, isPython?: boolean): string {
+function formatFailure(name: string, failure: MapFailure, isPython?: boolean): string {
   const { error, attempts, worker, host, jobId, logTail } = failure;
-  const tries = attempts > 1 ? `${attempts} attempts` : "";
+  const attemptsText = attempts > 1 ? `${attempts} attempts` : "";
   const job = jobId === "" ? "" : `job ${jobId}`;
   const location = worker === "" ? "" : `on ${host}`;
-  const details = [tries, location, job].filter((detail) => detail !== "").join(", ");
+  const details = [attemptsText, location, job].filter((detail) => detail !== "").join(", ");
   const log = logTail === "" ? "" : `\n  last output:\n${indent(indent(logTail.trimEnd()))}`;
   const head = `${callName(failure, isPython)}, ${callText(name, failure)}${details === "" ? "" : ` ${details}`}:`;
   return `${head}\n${indent(stackText(error))}${log}`;
@@ -132,26 +133,26 @@ function describe(name: string, failure: MapFailure, isPython?: boolean): string
 export function stackText(error: Error, maxLines: number = messageLimits.stackLines): string {
   const stack = error.stack ?? "";
   // Python has removed acme's frames and limited the length, and its last lines matter most.
-  if (pythonTypeOf(error) !== undefined) return stack;
+  if (getPythonType(error) !== undefined) return stack;
   const head = `${error.name}: ${error.message}`;
   // Omit the stack of acme's own errors, since it contains no user code.
   const { code } = error as { code?: unknown };
   if (isAcmeError(error) || /^(?:COMMAND_|PYTHON_CRASHED)/.test(String(code))) return head;
   const lines = (stack.includes(error.message) ? stack : `${head}\n${stack}`).split("\n");
   // The frames that called the function are the same for every call and do not help its author.
-  const firstInternalFrame = lines.findIndex((line) => ourFrame.test(line));
+  const firstInternalFrame = lines.findIndex((line) => internalFramePattern.test(line));
   return lines
     .slice(0, Math.min(firstInternalFrame < 0 ? lines.length : firstInternalFrame, maxLines))
     .join("\n");
 }
 
-const ourFunctions =
+const internalFunctions =
   "runEach|callOnce|(?:un)?timed|withTimeLimit|runInterruptibly|resultArrays|(?:TaskCalls|ResultFiles)\\.#?\\w+";
 
-const ourFiles = "(?:client|calls)/(?:dist/bundle|(?:src|dist)/(?:parallel-)?map)/";
+const internalFiles = "(?:client|calls)/(?:dist/bundle|(?:src|dist)/(?:parallel-)?map)/";
 
-const ourFrame = new RegExp(
-  `^\\s*at (?:async )?(?:(?:${ourFunctions}) \\(.*/${ourFiles}|.*/node_modules/@acme/\\w+/dist/)`,
+const internalFramePattern = new RegExp(
+  `^\\s*at (?:async )?(?:(?:${internalFunctions}) \\(.*/${internalFiles}|.*/node_modules/@acme/\\w+/dist/)`,
 );
 
 const indent = (text: string): string => text.replaceAll(/^/gm, "  ");
@@ -183,7 +184,7 @@ export interface FailureRecord {
   readonly logTail: string;
 }
 
-export function recordOf({ index, args, error, ...details }: MapFailure): FailureRecord {
+export function toFailureRecord({ index, args, error, ...details }: MapFailure): FailureRecord {
   const { attempts, worker, host, jobId, logTail } = details;
   return {
     index,
@@ -192,7 +193,7 @@ export function recordOf({ index, args, error, ...details }: MapFailure): Failur
     error: {
       name: error.name,
       message: error.message,
-      code: errorCodeOf(error),
+      code: getErrorCode(error),
       stack: shortenMiddle(stackText(error), messageLimits.listedStackChars),
     },
     attempts,

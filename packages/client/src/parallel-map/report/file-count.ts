@@ -18,19 +18,23 @@ export function rejectTooManyCalls(count: number): void {
  * Returns a warning if a map may exhaust a file quota. Log files are counted too, since it is not known in
  * advance whether calls will print.
  *
- * @param calls - the number of calls without a result file, or Infinity if it is unknown
+ * @param callCount - the number of calls without a result file, or Infinity if it is unknown
  */
-export function manyFilesText(
-  calls: number,
+export function manyFilesWarning(
+  callCount: number,
   kind: FileOutputKind | undefined,
   frontend: Frontend,
 ): string | undefined {
-  const withLogs = 2 * calls;
-  if (kind === "packed" || !Number.isFinite(calls) || withLogs <= packLimits.fileCountWarning)
+  const countWithLogs = 2 * callCount;
+  if (
+    kind === "packed" ||
+    !Number.isFinite(callCount) ||
+    countWithLogs <= packLimits.fileCountWarning
+  )
     return undefined;
   const option = spellingFor(frontend)('output: "packed"', "--pack");
   return (
-    `this map will create ${calls} files, or ${withLogs} if its calls print, and clusters often limit the ` +
+    `this map will create ${callCount} files, or ${countWithLogs} if its calls print, and clusters often limit the ` +
     `number of files per user: a run that is begun with ${option} needs only a few`
   );
 }

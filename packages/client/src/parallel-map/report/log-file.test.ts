@@ -29,7 +29,7 @@ test("appends lines in order, and ignores write errors", async () => {
   log.line("INFO", "4 calls of f");
   await log.written();
   expect(readFileSync(path, "utf8")).toBe("before\n");
-  log.begin();
+  log.startWriting();
   log.line("WARNING", "odd");
   await log.written();
   log.line("ANNOUNCE", "done");
@@ -42,7 +42,7 @@ test("appends lines in order, and ignores write errors", async () => {
     "ANNOUNCE done",
   ]);
   const nowhere = new LogFile(join(path, "no", "such.log"));
-  nowhere.begin();
+  nowhere.startWriting();
   nowhere.line("ERROR", "lost");
   await nowhere.written();
 });

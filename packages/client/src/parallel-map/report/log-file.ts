@@ -25,8 +25,8 @@ export interface LogLocation {
 export async function checkLogfile(logfile: LogLocation["logfile"]): Promise<void> {
   if (typeof logfile !== "string") return;
   const path = resolve(logfile);
-  const found = statOf(path);
-  if (found?.isDirectory()) throw new ArgumentError(`logfile ${path} is a folder: name a file`);
+  const stats = statOf(path);
+  if (stats?.isDirectory()) throw new ArgumentError(`logfile ${path} is a folder: name a file`);
 }
 
 /** Returns the path of the log, or undefined if no log should be written. */
@@ -39,7 +39,7 @@ export function logPath({ logfile, folder, name }: LogLocation): string | undefi
 export class LogFile {
   readonly #path: string;
   #buffered = "";
-  #writing: Promise<void> | undefined;
+  #pendingWrite: Promise<void> | undefined;
   #isBuffering = true;
 
   constructor(path: string) {
@@ -49,18 +49,18 @@ export class LogFile {
   /** Queues a line. Lines are written asynchronously, in order. */
   line(level: LogLevel, text: string): void {
     this.#buffered += `${new Date().toISOString()} ${level.padEnd(8)} ${text}\n`;
-    if (!this.#isBuffering) this.#writing ??= this.#write();
+    if (!this.#isBuffering) this.#pendingWrite ??= this.#write();
   }
 
   /** Starts writing. Lines are buffered until then, so that a run that fails to start leaves no file. */
-  begin(): void {
+  startWriting(): void {
     this.#isBuffering = false;
-    if (this.#buffered !== "") this.#writing ??= this.#write();
+    if (this.#buffered !== "") this.#pendingWrite ??= this.#write();
   }
 
   /** Resolves when pending writes have finished. */
   async written(): Promise<void> {
-    await this.#writing;
+    await this.#pendingWrite;
   }
 
   async #write(): Promise<void> {
@@ -71,6 +71,6 @@ export class LogFile {
       this.#buffered = "";
       await appendFile(this.#path, text).catch(() => {});
     }
-    this.#writing = undefined;
+    this.#pendingWrite = undefined;
   }
 }

@@ -29,9 +29,9 @@ export class ProgressBar {
   readonly #stream: ProgressStream;
   readonly #nowMs: () => number;
   readonly #startMs: number;
-  readonly #everyMs: number;
-  readonly #tick: NodeJS.Timeout;
-  #nextMs: number;
+  readonly #intervalMs: number;
+  readonly #timer: NodeJS.Timeout;
+  #nextDrawMs: number;
   #counts: ProgressCounts;
 
   /** @param resumed - the number of calls that finished in an earlier session */
@@ -41,21 +41,21 @@ export class ProgressBar {
     this.#stream = stream;
     this.#nowMs = nowMs;
     this.#startMs = nowMs();
-    this.#everyMs = stream.isTTY ? messageLimits.barMs : messageLimits.lineMs;
-    this.#nextMs = this.#startMs + this.#everyMs;
+    this.#intervalMs = stream.isTTY ? messageLimits.barMs : messageLimits.lineMs;
+    this.#nextDrawMs = this.#startMs + this.#intervalMs;
     // Keep the elapsed time up to date even if no call finishes, without keeping the process alive.
-    this.#tick = setInterval(() => this.#show(), Math.max(this.#everyMs, 1_000)).unref();
+    this.#timer = setInterval(() => this.#show(), Math.max(this.#intervalMs, 1_000)).unref();
     if (stream.isTTY) this.#show();
   }
 
   update(counts: ProgressCounts): void {
     this.#counts = counts;
-    if (this.#nowMs() >= this.#nextMs) this.#show();
+    if (this.#nowMs() >= this.#nextDrawMs) this.#show();
   }
 
   /** Shows the final state and ends the line. Pass `total` if it was unknown at the start. */
   end(total = this.#total): void {
-    clearInterval(this.#tick);
+    clearInterval(this.#timer);
     this.#total = total;
     this.#show();
     this.breakLine();
@@ -73,7 +73,7 @@ export class ProgressBar {
 
   #show(): void {
     const nowMs = this.#nowMs();
-    this.#nextMs = nowMs + this.#everyMs;
+    this.#nextDrawMs = nowMs + this.#intervalMs;
     const elapsedMs = nowMs - this.#startMs;
     const state = { ...this.#counts, total: this.#total, elapsedMs };
     if (!this.#stream.isTTY) {
@@ -81,7 +81,7 @@ export class ProgressBar {
       return;
     }
     // `columns` is 0 if the terminal does not report its width.
-    this.#stream.write(`\r${progressBar(state, this.#stream.columns || 80)}\u001b[K`);
+    this.#stream.write(`\r${formatProgressBar(state, this.#stream.columns || 80)}\u001b[K`);
   }
 }
 
@@ -89,16 +89,16 @@ export class ProgressBar {
  * Formats a bar such as `100%|####| 21/21 [01:46<00:00, 5.0it/s]`. It is never wider than the terminal,
  * since a wrapped line cannot be overwritten.
  */
-export function progressBar(state: ProgressState, columns: number): string {
+export function formatProgressBar(state: ProgressState, columns: number): string {
   // Leave room for the `^C` that the terminal echoes.
-  const room = Math.max(columns - 3, 0);
-  if (!Number.isFinite(state.total)) return progressText(state).slice(0, room);
-  const share = state.total === 0 ? 1 : state.done / state.total;
-  const left = `${Math.floor(share * 100)}%|`.padStart(6);
+  const maxWidth = Math.max(columns - 3, 0);
+  if (!Number.isFinite(state.total)) return progressText(state).slice(0, maxWidth);
+  const fraction = state.total === 0 ? 1 : state.done / state.total;
+  const left = `${Math.floor(fraction * 100)}%|`.padStart(6);
   const right = `| ${progressText(state)}`;
-  const width = Math.min(room, messageLimits.barColumnsMax) - left.length - right.length;
-  if (width < 0) return narrowText(state).slice(0, room);
-  return left + barText(share, width) + right;
+  const width = Math.min(maxWidth, messageLimits.barColumnsMax) - left.length - right.length;
+  if (width < 0) return narrowText(state).slice(0, maxWidth);
+  return left + barText(fraction, width) + right;
 }
 
 /** Formats counts and times, as in `21/21 [01:46<00:00, 5.0it/s]`. */
@@ -106,32 +106,32 @@ function progressText(state: ProgressState): string {
   const { done, failed, total, elapsedMs } = state;
   const failures = failed === 0 ? "" : `, ${failed} failed`;
   const counts = Number.isFinite(total) ? `${done}/${total}` : `${done}`;
-  const perSecond = rate(speed(state));
-  return `${counts} [${clock(elapsedMs / 1_000)}<${timeLeft(state)}, ${perSecond}${failures}]`;
+  const perSecond = formatRate(callsPerSecond(state));
+  return `${counts} [${formatSeconds(elapsedMs / 1_000)}<${formatTimeLeft(state)}, ${perSecond}${failures}]`;
 }
 
 /** Formats a short version for narrow terminals, as in `21/30 <00:03, 2 failed`. */
 function narrowText(state: ProgressState): string {
   const { done, failed, total } = state;
-  return `${done}/${total} <${timeLeft(state)}${failed === 0 ? "" : `, ${failed} failed`}`;
+  return `${done}/${total} <${formatTimeLeft(state)}${failed === 0 ? "" : `, ${failed} failed`}`;
 }
 
 /** Returns the calls per second in this session. */
-function speed({ done, resumed = 0, elapsedMs }: ProgressState): number {
+function callsPerSecond({ done, resumed = 0, elapsedMs }: ProgressState): number {
   return elapsedMs > 0 ? ((done - resumed) / elapsedMs) * 1_000 : 0;
 }
 
-function timeLeft(state: ProgressState): string {
+function formatTimeLeft(state: ProgressState): string {
   const { done, total } = state;
-  const perSecond = speed(state);
-  if (done === total) return clock(0);
-  return perSecond > 0 && Number.isFinite(total) ? clock((total - done) / perSecond) : "?";
+  const perSecond = callsPerSecond(state);
+  if (done === total) return formatSeconds(0);
+  return perSecond > 0 && Number.isFinite(total) ? formatSeconds((total - done) / perSecond) : "?";
 }
 
-function rate(perSecond: number): string {
+function formatRate(perSecond: number): string {
   if (perSecond === 0) return "?it/s";
   if (perSecond < 1) return `${(1 / perSecond).toFixed(1)}s/it`;
   return `${perSecond.toFixed(perSecond < 100 ? 1 : 0)}it/s`;
 }
 
-const clock = (seconds: number): string => formatClock(Math.round(seconds));
+const formatSeconds = (seconds: number): string => formatClock(Math.round(seconds));

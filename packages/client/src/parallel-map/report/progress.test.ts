@@ -1,21 +1,25 @@
 // The progress bar's format, and how rarely it writes.
 import { expect, test } from "vitest";
-import { ProgressBar, progressBar } from "./progress-bar.js";
+import { formatProgressBar, ProgressBar } from "./progress-bar.js";
 
 const state = { done: 21, failed: 0, total: 21, elapsedMs: 106_000 };
 
 test("formats the bar like tqdm", () => {
-  expect(progressBar(state, 51)).toBe(" 100%|############| 21/21 [01:46<00:00, 5.0s/it]");
+  expect(formatProgressBar(state, 51)).toBe(" 100%|############| 21/21 [01:46<00:00, 5.0s/it]");
   const half = { done: 50, failed: 2, total: 100, elapsedMs: 10_000 };
-  expect(progressBar(half, 62)).toBe("  50%|######      | 50/100 [00:10<00:10, 5.0it/s, 2 failed]");
+  expect(formatProgressBar(half, 62)).toBe(
+    "  50%|######      | 50/100 [00:10<00:10, 5.0it/s, 2 failed]",
+  );
 });
 
 test("fits any terminal, and marks an unknown remaining time", () => {
   const none = { done: 0, failed: 0, total: 7, elapsedMs: 0 };
-  expect(progressBar(none, 42)).toBe("   0%|           | 0/7 [00:00<?, ?it/s]");
-  expect(progressBar(none, 20)).toBe("0/7 <?");
-  expect(progressBar({ ...none, done: 1, elapsedMs: 3_700_000 }, 60)).toContain("1:01:40<6:10:00");
-  expect(progressBar(state, 300).length).toBe(100);
+  expect(formatProgressBar(none, 42)).toBe("   0%|           | 0/7 [00:00<?, ?it/s]");
+  expect(formatProgressBar(none, 20)).toBe("0/7 <?");
+  expect(formatProgressBar({ ...none, done: 1, elapsedMs: 3_700_000 }, 60)).toContain(
+    "1:01:40<6:10:00",
+  );
+  expect(formatProgressBar(state, 300).length).toBe(100);
 });
 
 test("a hundred thousand updates in a second are a dozen writes on a terminal", () => {
@@ -53,10 +57,10 @@ test("without a terminal, prints periodic lines and a final line", () => {
 
 test("shows the count and the rate if the total is unknown", () => {
   const open = { done: 1_200, failed: 3, total: Number.POSITIVE_INFINITY, elapsedMs: 10_000 };
-  expect(progressBar(open, 80)).toBe("1200 [00:10<?, 120it/s, 3 failed]");
+  expect(formatProgressBar(open, 80)).toBe("1200 [00:10<?, 120it/s, 3 failed]");
 });
 
 test("the rate excludes calls from earlier sessions", () => {
   const resumed = { done: 60, failed: 0, resumed: 50, total: 100, elapsedMs: 10_000 };
-  expect(progressBar(resumed, 60)).toContain("60/100 [00:10<00:40, 1.0it/s]");
+  expect(formatProgressBar(resumed, 60)).toContain("60/100 [00:10<00:40, 1.0it/s]");
 });

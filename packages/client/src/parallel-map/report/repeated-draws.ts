@@ -19,20 +19,20 @@ export class RepeatedDraws {
 
   /** Returns a warning if another call, in this or an earlier session, started from one of these states. */
   warning(id: number, states: NonNullable<CallUsage["randomStates"]>): string | undefined {
-    for (const [otherId, others] of this.#states) {
-      const name = Object.keys(states).find((one) => states[one] === others[one]);
+    for (const [otherId, otherStates] of this.#states) {
+      const name = Object.keys(states).find((one) => states[one] === otherStates[one]);
       if (otherId === id || name === undefined) continue;
       return (
         `calls ${Math.min(id, otherId)} and ${Math.max(id, otherId)} drew the same random numbers ` +
         `from ${name}, and others may too: it starts from the same seed in every Python process. ` +
-        `For independent calls, begin the function with: ${recipeFor(name)}`
+        `For independent calls, begin the function with: ${seedingCode(name)}`
       );
     }
     return undefined;
   }
 }
 
-function recipeFor(generator: string): string {
+function seedingCode(generator: string): string {
   const seed = 'int(os.environ["ACME_SEED"])';
   if (generator === "random") return `random.seed(${seed})`;
   if (generator === "numpy.random") return `np.random.seed(${seed})`;

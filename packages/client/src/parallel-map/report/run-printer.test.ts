@@ -32,7 +32,7 @@ const wholeRun =
   (printer: RunPrinter) => {
     printer.begin(inputs, { ...start, inJobs });
     printer.end();
-    printer.resourceAdvice("memory: 1 GB");
+    printer.printResourceAdvice("memory: 1 GB");
   };
 
 test("a local map prints only its progress, unless it is verbose", () => {

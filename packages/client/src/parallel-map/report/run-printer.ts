@@ -7,11 +7,11 @@ import { dashboardLines } from "@acme/credentials/dashboard-link";
 import { type ContainerFields, firstOf, type LinkReason, type RunPaths } from "@acme/runs";
 import { storageLimits } from "@acme/runs/limits";
 import { commandText, standardError } from "@acme/runtime";
-import { counted, type Frontend } from "@acme/runtime/text";
+import { type Frontend, pluralize } from "@acme/runtime/text";
 import { InterruptedError } from "../../errors.js";
 import type { Session } from "../../shell/session.js";
 import type { Inputs } from "../inputs/inputs.js";
-import { inputsText, linksText, summaryText, viewResultsHint } from "./advice.js";
+import { inputsText, linksOnlyWarning, summaryText, viewResultsHint } from "./advice.js";
 import { type FailedRun, failureText } from "./failure-text.js";
 import { messageLimits } from "./limits.js";
 import type { LogFile, LogLevel } from "./log-file.js";
@@ -51,7 +51,7 @@ interface FinishedFolder {
 export class RunPrinter {
   readonly #name: string;
   readonly #report: MapReport;
-  readonly #prints: boolean;
+  readonly #shouldPrint: boolean;
   /** If false, only warnings and errors are printed. If true, details and the output of calls are too. */
   readonly #verbose: boolean | undefined;
   readonly #frontend: Frontend;
@@ -63,11 +63,11 @@ export class RunPrinter {
   #dashboardTimer: NodeJS.Timeout | undefined;
   #inJobs = false;
 
-  /** @param how - `prints: false` suppresses ordinary messages, but not the response to a signal */
+  /** @param options - `prints: false` suppresses ordinary messages, but not the response to a signal */
   constructor(
     name: string,
     report: MapReport,
-    how: {
+    options: {
       readonly prints: boolean;
       readonly verbose?: boolean | undefined;
       readonly frontend?: Frontend;
@@ -75,9 +75,9 @@ export class RunPrinter {
   ) {
     this.#name = name;
     this.#report = report;
-    this.#prints = how.prints;
-    this.#verbose = how.verbose;
-    this.#frontend = how.frontend;
+    this.#shouldPrint = options.prints;
+    this.#verbose = options.verbose;
+    this.#frontend = options.frontend;
   }
 
   print(text: string, level: LogLevel = "INFO"): void {
@@ -86,27 +86,27 @@ export class RunPrinter {
     // Always mark warnings for Python. A notebook shows only the latest unmarked message, and only in its
     // progress display.
     const warnsPython = this.#frontend === "python" && level === "WARNING";
-    if (!warnsPython && (!this.#prints || isQuiet)) return;
+    if (!warnsPython && (!this.#shouldPrint || isQuiet)) return;
     this.#bar?.clear();
     printLine(warnsPython ? `WARNING: ${text}` : text);
   }
 
   /** Writes to the log file, and prints only in verbose mode. */
-  detail(text: string): void {
+  printDetail(text: string): void {
     if (this.#verbose === true) this.print(text);
     else this.log?.line("INFO", text);
   }
 
   /** Advises which resources to request. That matters only if this session has run calls in batch jobs. */
-  resourceAdvice(text: string): void {
+  printResourceAdvice(text: string): void {
     if (this.#inJobs) this.print(text);
-    else this.detail(text);
+    else this.printDetail(text);
   }
 
   /** Warns that the results are probably wrong. As with input warnings, `--quiet` does not hide this. */
   warnOfResults(text: string): void {
     this.log?.line("WARNING", text);
-    if (!this.#prints && (this.#frontend ?? "program") === "program") return;
+    if (!this.#shouldPrint && (this.#frontend ?? "program") === "program") return;
     this.#bar?.clear();
     printLine(`WARNING: ${text}`);
   }
@@ -132,7 +132,7 @@ export class RunPrinter {
   }
 
   /** Prints the output of one call. */
-  callLog(index: number, text: string): void {
+  printCallLog(index: number, text: string): void {
     this.#bar?.clear();
     const lines = text.trimEnd().split("\n");
     standardError.write(lines.map((line) => `[${this.#name} ${index}] ${line}\n`).join(""));
@@ -152,15 +152,15 @@ export class RunPrinter {
   ): void {
     const { description, isGuessed } = inputs;
     const count = this.#report.total;
-    const calls = Number.isFinite(count) ? counted(count, "call") : "calls";
+    const calls = Number.isFinite(count) ? pluralize(count, "call") : "calls";
     const start = `${calls} of ${this.#name} on ${location}`;
     this.#inJobs = inJobs;
     if (inJobs) this.print(start);
-    else this.detail(start);
-    if (cluster !== undefined) this.#introduceCluster(cluster);
-    const spread = inputsText(description);
-    if (isGuessed) this.print(spread);
-    else if (spread !== "") this.detail(spread);
+    else this.printDetail(start);
+    if (cluster !== undefined) this.#printClusterInfo(cluster);
+    const inputsSummary = inputsText(description);
+    if (isGuessed) this.print(inputsSummary);
+    else if (inputsSummary !== "") this.printDetail(inputsSummary);
     for (const note of notes) this.print(note, "WARNING");
     if (this.#showsProgress)
       this.#bar = new ProgressBar(count, standardError, undefined, storedResults);
@@ -168,14 +168,14 @@ export class RunPrinter {
 
   /** Whether to draw a progress bar. Python draws its own. */
   get #showsProgress(): boolean {
-    return this.#prints && this.#verbose !== false && this.#frontend !== "python";
+    return this.#shouldPrint && this.#verbose !== false && this.#frontend !== "python";
   }
 
-  #introduceCluster({ address, dashboard }: Pick<Session, "address" | "dashboard">): void {
-    this.detail(`scheduler: ${address}`);
+  #printClusterInfo({ address, dashboard }: Pick<Session, "address" | "dashboard">): void {
+    this.printDetail(`scheduler: ${address}`);
     this.dashboard = null;
     if (dashboard === null) return;
-    this.detail(`for the dashboard's link: ${commandText("acme")} status ${address}`);
+    this.printDetail(`for the dashboard's link: ${commandText("acme")} status ${address}`);
     const show = () => {
       this.dashboard = dashboard;
       // The link works only with its token, which must stay out of files that others may read.
@@ -197,7 +197,7 @@ export class RunPrinter {
     this.#bar = undefined;
   }
 
-  failures(run: FailedRun): void {
+  printFailures(run: FailedRun): void {
     this.print(failureText(run), "WARNING");
   }
 
@@ -211,13 +211,13 @@ export class RunPrinter {
   }
 
   /** Reports that the container holds only links, so that the user does not copy it alone and delete the folder. */
-  links({ container: { linkReason, lacksStackedView }, paths }: FinishedFolder): void {
+  printLinksNote({ container: { linkReason, lacksStackedView }, paths }: FinishedFolder): void {
     if (linkReason === undefined) return;
-    const text = linksText(paths, linkReason, lacksStackedView);
+    const text = linksOnlyWarning(paths, linkReason, lacksStackedView);
     this.print(text, linkReason === "asked" && !lacksStackedView ? "INFO" : "WARNING");
     // A full disk is reported even in quiet mode. Unlike the documented size limit, the user cannot foresee
     // it.
-    if (linkReason === "disk-full" && !this.#prints) standardError.write(`acme: ${text}\n`);
+    if (linkReason === "disk-full" && !this.#shouldPrint) standardError.write(`acme: ${text}\n`);
   }
 
   /** Reports results that are missing from the container, or stored in a form that the user may not expect. */
@@ -225,28 +225,30 @@ export class RunPrinter {
     const { fallbacks, rows, fields, isPacked } = container;
     const { folder, payload } = paths;
     const pickles = fallbacks.filter((file) => file.endsWith(".pickle"));
-    const others = fallbacks.filter((file) => !file.endsWith(".pickle"));
+    const files = fallbacks.filter((file) => !file.endsWith(".pickle"));
     const hasAllFields = fields?.leftOut.length === 0;
     if (frontend === "python") {
-      const text = `the HDF5 file may lack parts of ${counted(fallbacks.length, "result")}`;
+      const text = `the HDF5 file may lack parts of ${pluralize(fallbacks.length, "result")}`;
       if (fallbacks.length > 0 && !hasAllFields) this.print(`${text}; .results has them in full`);
       return;
     }
-    if (others.length > 0 && !hasAllFields) {
-      const what = fields ? firstOf(fields.leftOut, ", ", storageLimits.fallbacksTold) : "objects";
-      const how = isPacked
+    if (files.length > 0 && !hasAllFields) {
+      const missingParts = fields
+        ? firstOf(fields.leftOut, ", ", storageLimits.fallbacksTold)
+        : "objects";
+      const readHint = isPacked
         ? "readResults reads all from the packs beside it"
-        : `readSerialized reads all from the files beside it: ${firstOf(others, ", ", storageLimits.fallbacksTold)}`;
-      this.print(`the container lacks ${what} of the results; ${how}`, "WARNING");
+        : `readSerialized reads all from the files beside it: ${firstOf(files, ", ", storageLimits.fallbacksTold)}`;
+      this.print(`the container lacks ${missingParts} of the results; ${readHint}`, "WARNING");
     }
-    if (rows !== undefined) this.print(rowsText(rows, frontend));
+    if (rows !== undefined) this.print(matrixHint(rows, frontend));
     if (pickles.length === 0) return;
-    const pickled =
+    const pickleText =
       pickles.length === 1
         ? "1 result is a Python-only object, stored as a pickle"
         : `${pickles.length} results are Python-only objects, stored as pickles`;
     if (isPacked) {
-      const text = `${pickled} in the packs in ${payload}`;
+      const text = `${pickleText} in the packs in ${payload}`;
       this.print(
         `${text}: read them in Python with acme_js.open_run(${JSON.stringify(folder)}).results`,
         "WARNING",
@@ -255,7 +257,7 @@ export class RunPrinter {
     }
     const example = JSON.stringify(join(payload, pickles[0] as string));
     this.print(
-      `${pickled} in ${payload}: ` +
+      `${pickleText} in ${payload}: ` +
         `${firstOf(pickles, ", ", storageLimits.fallbacksTold)}. ` +
         `Read one in Python with pickle.load(open(${example}, "rb"))`,
       "WARNING",
@@ -264,8 +266,8 @@ export class RunPrinter {
 
   printInterrupted(signalName: string): void {
     this.#bar?.breakLine();
-    const how = signalName === "SIGINT" ? "Ctrl-C" : signalName;
-    printLine(`${how}: cancelling; finished results are kept. Repeat to exit immediately`);
+    const signalLabel = signalName === "SIGINT" ? "Ctrl-C" : signalName;
+    printLine(`${signalLabel}: cancelling; finished results are kept. Repeat to exit immediately`);
   }
 
   /** Prints the final counts of an interrupted run, including calls that finished during cancellation. */
@@ -278,13 +280,13 @@ export class RunPrinter {
   #doneText(done: number): string {
     const { total } = this.#report;
     const calls = Number.isFinite(total)
-      ? `${done} of ${counted(total, "call")}`
-      : counted(done, "call");
+      ? `${done} of ${pluralize(total, "call")}`
+      : pluralize(done, "call");
     return `${calls} of ${this.#name} ${done === 1 ? "is" : "are"} done`;
   }
 }
 
-const rowsText = ([rows, length]: readonly [number, number], frontend: Frontend): string =>
+const matrixHint = ([rows, length]: readonly [number, number], frontend: Frontend): string =>
   `a list of ${rows} lists is ${rows} outputs, result_0 to result_${rows - 1}; to store a matrix, return ` +
   `{ data: rows.flat(), shape: [${rows}, ${length}] }, or give ` +
   (frontend === "shell"

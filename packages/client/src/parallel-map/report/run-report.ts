@@ -2,7 +2,7 @@
 // them.
 import { errorKind } from "@acme/protocol/dashboard";
 import type { MapFailure } from "../errors/map-errors.js";
-import { kindOf } from "./failure-text.js";
+import { failureKind } from "./failure-text.js";
 import { messageLimits } from "./limits.js";
 
 /** Progress and failures of a {@link MapRun}. */
@@ -70,11 +70,11 @@ export class MapReportBuilder implements MapReport {
     this.#startMs = performance.now();
   }
 
-  fail(failure: MapFailure): void {
+  recordFailure(failure: MapFailure): void {
     if (this.failures.length < messageLimits.failuresKept) this.failures.push(failure);
     this.failedIndexes.push(failure.index);
     this.onFailure?.(failure);
-    increment(this.failuresOfKind, kindOf(failure));
+    increment(this.failuresOfKind, failureKind(failure));
     const { name, message } = failure.error;
     increment(this.errorKinds, errorKind(`${name}: ${message}`));
   }

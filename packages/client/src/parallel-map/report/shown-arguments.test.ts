@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { kwargs, python } from "../../python/python-function.js";
 import { calledFromShell } from "../../python/shell-inputs.js";
 import { zipInputs } from "../inputs/inputs.js";
-import { shownArgumentsOf, shownArgumentsText } from "./shown-arguments.js";
+import { shownArgumentsText, toShownArguments } from "./shown-arguments.js";
 
 const fit = python("analysis:fit");
 
@@ -14,7 +14,7 @@ function shown(args: readonly unknown[], fn = fit, positionalCount?: number): st
     args.map((value) => [value]),
   );
   const error = Object.assign(new Error(), { positionalCount });
-  return shownArgumentsText(shownArgumentsOf({ fn, inputs }, args, error));
+  return shownArgumentsText(toShownArguments({ fn, inputs }, args, error));
 }
 
 test("writes values and keywords as Python does", () => {

@@ -5,7 +5,7 @@ import { argumentNames, argumentsText, passedCount, pythonText, pythonValueText 
 import { storageLimits } from "@acme/runs/limits";
 import { shortenMiddle } from "@acme/runtime/text";
 import { isPlainObject } from "@acme/runtime/values";
-import { pickledOf, pythonInfoOf } from "../../python/python-function.js";
+import { getPickled, getPythonInfo } from "../../python/python-function.js";
 import { namedArgumentsMarker } from "../../python/shell-inputs.js";
 import type { MapFailure } from "../errors/map-errors.js";
 import type { CallArgs } from "../inputs/call-source.js";
@@ -15,20 +15,22 @@ import type { MapDefinition } from "../options/compute-options.js";
 export type ShownArguments = Pick<MapFailure, "args" | "pythonArguments">;
 
 /** @param error - the call's error, if it has failed */
-export function shownArgumentsOf(
+export function toShownArguments(
   { fn, inputs }: Pick<MapDefinition, "fn" | "inputs">,
   row: CallArgs,
   error?: Error,
 ): ShownArguments {
   const args = argumentsToShow(inputs, row).slice(0, passedCount(inputs));
-  const info = pythonInfoOf(fn);
+  const info = getPythonInfo(fn);
   if (info === undefined) return { args };
-  const positional = pickledOf(fn)?.positional;
+  const positional = getPickled(fn)?.positional;
   if (positional === undefined) {
     // Only Python knows whether the function takes named inputs as keywords or as one dict. Without its
     // answer, as after a crash, assume that those of the shell are keywords.
-    const named = Number(info.keywords[namedArgumentsMarker] ?? 0);
-    const { positionalCount = args.length - named } = (error ?? {}) as { positionalCount?: number };
+    const keywordCount = Number(info.keywords[namedArgumentsMarker] ?? 0);
+    const { positionalCount = args.length - keywordCount } = (error ?? {}) as {
+      positionalCount?: number;
+    };
     return { args, pythonArguments: pythonArgumentsText(args, positionalCount) };
   }
   const names = argumentNames(inputs);
@@ -51,8 +53,8 @@ function pythonArgumentsText(args: readonly unknown[], positionalCount: number):
 
 function keywordText([name, value]: readonly [string, unknown]): string {
   const text = pythonValueText(value);
-  const isName = /^[\p{XID_Start}_]\p{XID_Continue}*$/u.test(name);
-  return isName ? `${name}=${text}` : `**{${pythonText(name)}: ${text}}`;
+  const isIdentifier = /^[\p{XID_Start}_]\p{XID_Continue}*$/u.test(name);
+  return isIdentifier ? `${name}=${text}` : `**{${pythonText(name)}: ${text}}`;
 }
 
 /** Formats the arguments, shortened to fit on one line. */

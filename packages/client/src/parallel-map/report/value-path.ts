@@ -16,24 +16,24 @@ export function rewriteValuePath<T>(
 }
 
 function describePath(path: readonly string[], fn: AnyFunction, inputs: Inputs): readonly string[] {
-  const [first = "", second] = path;
+  const [root = "", second] = path;
   // The user's function is bound into the task as the `fn` field of its first argument.
-  if (first === "bound argument 0" && second === ".fn") return path.slice(2);
-  const shared = (at: string) => {
+  if (root === "bound argument 0" && second === ".fn") return path.slice(2);
+  const sharedArgumentName = (at: string) => {
     const position = inputs.layout.arguments.findIndex((source) => {
       return source.from !== "own" && source.at === Number(at);
     });
     return argumentName(fn, position);
   };
   const columnName = (at: number) => inputs.columns[at]?.name ?? `argument ${at + 1}`;
-  const words = first
-    .replace(/^argument ([1-9]\d*)$/, (_, at: string) => shared(String(Number(at) - 1)))
-    .replace(/^\.shared\[(\d+)\]/, (_, at: string) => shared(at))
+  const rewrittenRoot = root
+    .replace(/^argument ([1-9]\d*)$/, (_, at: string) => sharedArgumentName(String(Number(at) - 1)))
+    .replace(/^\.shared\[(\d+)\]/, (_, at: string) => sharedArgumentName(at))
     .replace(/^\.columns\[(\d+)\]/, (_, at: string) => columnName(Number(at)))
     .replace(
       /^\[0\]\.rows\[\d+\]\[(\d+)\]/,
       (_, at: string) => `an entry of ${columnName(Number(at) - 1)}`,
     )
     .replace(/^\.values\[\d+\]/, "what it returned");
-  return words === first ? path : [words, ...path.slice(1)];
+  return rewrittenRoot === root ? path : [rewrittenRoot, ...path.slice(1)];
 }

@@ -1,6 +1,6 @@
 // Counts the calls of a run that showed Python warnings, and formats the line that says so. A map, `acme
 // results` and the report all use it, on the last attempt of every call that has a result or has failed.
-import { callName, counted } from "@acme/runtime/text";
+import { callName, pluralize } from "@acme/runtime/text";
 import { getOrInsert } from "@acme/runtime/values";
 import { messageLimits } from "./limits.js";
 
@@ -21,7 +21,7 @@ interface Category {
 }
 
 /** Returns the categories in a journal entry, which may have been edited. */
-export const categoriesIn = (warned: unknown): string[] =>
+export const parseCategories = (warned: unknown): string[] =>
   Array.isArray(warned) ? warned.map(String) : [];
 
 export class WarnedCalls {
@@ -46,25 +46,26 @@ export class WarnedCalls {
    * @param readHint - says where the warnings of the call with the given number can be read
    */
   text(total: number, readHint: (id: number) => string, isPython = false): string | undefined {
-    const all = [...this.#categories].sort(
+    const sortedCategories = [...this.#categories].sort(
       ([a, x], [b, y]) => y.count - x.count || (a < b ? -1 : 1),
     );
-    const example = all[0]?.[1].first[0];
+    const example = sortedCategories[0]?.[1].first[0];
     if (example === undefined) return undefined;
-    const shown = all
+    const categoryTexts = sortedCategories
       .slice(0, messageLimits.warnedCategories)
       .map(([name, { first, count }]) => `${name} (${callsText(first, count, isPython)})`);
-    if (all.length > shown.length) shown.push(`and ${all.length - shown.length} more`);
-    const head = `${this.#count} of ${counted(total, "call")} warned`;
-    return `${head}: ${shown.join(", ")}; ${readHint(example.taskId ?? example.index)}`;
+    if (sortedCategories.length > categoryTexts.length)
+      categoryTexts.push(`and ${sortedCategories.length - categoryTexts.length} more`);
+    const head = `${this.#count} of ${pluralize(total, "call")} warned`;
+    return `${head}: ${categoryTexts.join(", ")}; ${readHint(example.taskId ?? example.index)}`;
   }
 }
 
-function callsText(first: readonly WarnedCall[], count: number, isPython: boolean): string {
-  const haveMoved = first.some(({ index, taskId = index }) => taskId !== index);
+function callsText(firstCalls: readonly WarnedCall[], count: number, isPython: boolean): string {
+  const haveMoved = firstCalls.some(({ index, taskId = index }) => taskId !== index);
   const calls =
     haveMoved || count === 1
-      ? first.map((one) => callName(one, isPython)).join(", ")
-      : `calls ${first.map(({ index }) => index).join(", ")}`;
-  return count > first.length ? `${calls} and ${count - first.length} more` : calls;
+      ? firstCalls.map((one) => callName(one, isPython)).join(", ")
+      : `calls ${firstCalls.map(({ index }) => index).join(", ")}`;
+  return count > firstCalls.length ? `${calls} and ${count - firstCalls.length} more` : calls;
 }

@@ -5,11 +5,11 @@
 import type { Template } from "@acme/calls";
 import { type Frontend, spellingFor } from "@acme/runtime/text";
 import { commandSpec } from "../../command/command.js";
-import { pickledOf, pythonInfoOf } from "../../python/python-function.js";
+import { getPickled, getPythonInfo } from "../../python/python-function.js";
 import type { MapDefinition } from "../options/compute-options.js";
 import { displayPath } from "./call-files.js";
 import { type CodeFiles, codeFiles } from "./code-files.js";
-import { textOf } from "./follow-scripts.js";
+import { readScriptText } from "./follow-scripts.js";
 
 const indexVariables = [
   ...["SLURM_ARRAY_TASK_ID", "PBS_ARRAY_INDEX", "PBS_ARRAYID", "SGE_TASK_ID", "LSB_JOBINDEX"],
@@ -33,7 +33,7 @@ const commentLine = /^\s*(?:#|\/\/|%|\*)/;
 /** Nearly every job script prints its job's id, which does no harm. */
 const printingLine = /^\s*(?:echo|printf?|console\.\w+|log\w*\.\w+|cat\s*\()[^>|;&]*(?:>&2\s*)?$/;
 /** Matches `${1:-$SLURM_ARRAY_TASK_ID}`, where the variable is only a fallback for an argument. */
-const fallback = /\$\{\d:?-[^}]*/g;
+const fallbackPattern = /\$\{\d:?-[^}]*/g;
 
 interface CodeText {
   /** The name used in messages. */
@@ -41,61 +41,70 @@ interface CodeText {
   readonly text: string;
 }
 
-/** @param known - the files of the code, if a plan has found them already */
-export function batchIdiomWarnings(definition: MapDefinition, known?: CodeFiles): string[] {
+/** @param knownFiles - the files of the code, if a plan has found them already */
+export function batchIdiomWarnings(definition: MapDefinition, knownFiles?: CodeFiles): string[] {
   const { fn, inputs, options } = definition;
   // Under `acme sbatch`, all of these habits work.
   if (commandSpec(fn)?.script) return [];
-  const texts = codeTexts(definition, known ?? codeFiles(fn));
+  const texts = codeTexts(definition, knownFiles ?? codeFiles(fn));
   const spec = commandSpec(fn);
-  const given = spec?.env.map(([name]) => name) ?? [];
+  const commandVariables = spec?.env.map(([name]) => name) ?? [];
   // With these options, calls inherit the index of the user's own array job.
-  const inherited = options.local || options.allocation ? Object.keys(process.env) : [];
+  const inheritedVariables = options.local || options.allocation ? Object.keys(process.env) : [];
   const isProgram = spec !== undefined;
-  const set = [...given, ...inherited];
-  const indices = findUses(texts, indexVariables, set, fallback);
+  const definedVariables = [...commandVariables, ...inheritedVariables];
+  const indexUses = findUses(texts, indexVariables, definedVariables, fallbackPattern);
   // What a program prints is its result.
-  const ofArray = findUses(texts, arrayVariables, set, isProgram ? fallback : printingLine);
+  const arrayVariableUses = findUses(
+    texts,
+    arrayVariables,
+    definedVariables,
+    isProgram ? fallbackPattern : printingLine,
+  );
   const getsTaskId = [...(spec?.args ?? []), ...(spec?.env.map(([, value]) => value) ?? [])]
     .flat()
     .some((part) => typeof part !== "string" && part.fields[0] === "taskId");
-  const job =
+  const jobUse =
     inputs.count > 1 && !getsTaskId
-      ? findUses(texts, jobVariables, given, printingLine)[0]
+      ? findUses(texts, jobVariables, commandVariables, printingLine)[0]
       : undefined;
   return [
-    ...indices.map((use) => indexWarning(use, isProgram, options.advice)),
-    ...ofArray.map(
+    ...indexUses.map((use) => indexWarning(use, isProgram, options.advice)),
+    ...arrayVariableUses.map(
       ({ name, variable }) => `${name} reads ${variable}, which is not set for the calls of a map`,
     ),
-    ...(job ? [jobWarning(job, isProgram)] : []),
+    ...(jobUse ? [jobWarning(jobUse, isProgram)] : []),
     ...(isProgram ? directiveWarnings(texts, options.advice) : []),
   ];
 }
 
 function codeTexts({ fn, cwd = process.cwd() }: MapDefinition, files: CodeFiles): CodeText[] {
   const paths = new Set([...files.scripts, ...files.modules]);
-  const ofFiles = [...paths].map((path) => ({ name: displayPath(path, cwd), text: textOf(path) }));
+  const fileTexts = [...paths].map((path) => ({
+    name: displayPath(path, cwd),
+    text: readScriptText(path),
+  }));
   // Skip binaries, since the variable names in them mostly come from libraries.
-  return [...ofFiles.filter(({ text }) => !text.includes("\0")), functionText(fn)];
+  return [...fileTexts.filter(({ text }) => !text.includes("\0")), functionText(fn)];
 }
 
 function functionText(fn: MapDefinition["fn"]): CodeText {
   const spec = commandSpec(fn);
   if (spec !== undefined) {
-    const fixed = (word: Template) => word.filter((part) => typeof part === "string").join("");
-    return { name: "the command", text: spec.args.map(fixed).join("\n") };
+    const literalText = (directivePrefix: Template) =>
+      directivePrefix.filter((part) => typeof part === "string").join("");
+    return { name: "the command", text: spec.args.map(literalText).join("\n") };
   }
-  const target = pythonInfoOf(fn)?.target;
+  const target = getPythonInfo(fn)?.target;
   const source = target?.type === "source" ? target.source.text : "";
-  const ofPython =
-    pickledOf(fn)
+  const pythonSource =
+    getPickled(fn)
       ?.variableNames?.map((name) => `"${name}"`)
       .join("\n") ?? source;
-  return { name: "the function", text: target === undefined ? String(fn) : ofPython };
+  return { name: "the function", text: target === undefined ? String(fn) : pythonSource };
 }
 
-interface Use {
+interface VariableUse {
   readonly name: string;
   readonly variable: string;
 }
@@ -103,31 +112,36 @@ interface Use {
 /**
  * Finds those of `variables` that the code reads, but that are set neither by the code nor by the user.
  *
- * @param harmless - matches the parts of a line that do not count
+ * @param ignorePattern - matches the parts of a line that do not count
  */
 function findUses(
   texts: readonly CodeText[],
   variables: readonly string[],
-  given: readonly string[],
-  harmless: RegExp,
-): Use[] {
+  setVariables: readonly string[],
+  ignorePattern: RegExp,
+): VariableUse[] {
   return variables.flatMap((variable) => {
-    const mentioning = texts.filter(({ text }) => text.includes(variable));
+    const candidateTexts = texts.filter(({ text }) => text.includes(variable));
     const assignment = new RegExp(`(?:^|[\\s;(])${variable}=(?!=|["']?\\$\\{?${variable})`, "m");
-    if (given.includes(variable) || mentioning.some(({ text }) => assignment.test(text))) return [];
+    if (setVariables.includes(variable) || candidateTexts.some(({ text }) => assignment.test(text)))
+      return [];
     // The shell's arithmetic and printenv need no dollar sign.
-    const before = String.raw`\$\{?|["'{]|\benv\.|[{,] *|\(\(.*\b|\$\{\w+\[|\bprintenv +`;
-    const reading = new RegExp(`(?:${before})${variable}\\b`);
-    const reads = (line: string) =>
+    const prefixPattern = String.raw`\$\{?|["'{]|\benv\.|[{,] *|\(\(.*\b|\$\{\w+\[|\bprintenv +`;
+    const readPattern = new RegExp(`(?:${prefixPattern})${variable}\\b`);
+    const readsVariable = (line: string) =>
       line.includes(variable) &&
       !commentLine.test(line) &&
-      reading.test(line.replace(harmless, ""));
-    const found = mentioning.find(({ text }) => text.split("\n").some(reads));
+      readPattern.test(line.replace(ignorePattern, ""));
+    const found = candidateTexts.find(({ text }) => text.split("\n").some(readsVariable));
     return found === undefined ? [] : { name: found.name, variable };
   });
 }
 
-function indexWarning({ name, variable }: Use, isProgram: boolean, frontend: Frontend): string {
+function indexWarning(
+  { name, variable }: VariableUse,
+  isProgram: boolean,
+  frontend: Frontend,
+): string {
   const option = spellingFor(frontend)(`env: { ${variable}: "{0}" }`, `--env ${variable}={0}`);
   const remedy = isProgram
     ? `set it from an input with ${option}`
@@ -138,7 +152,7 @@ function indexWarning({ name, variable }: Use, isProgram: boolean, frontend: Fro
   );
 }
 
-function jobWarning({ name, variable }: Use, isProgram: boolean): string {
+function jobWarning({ name, variable }: VariableUse, isProgram: boolean): string {
   const hint = isProgram ? "pass {taskId} to the program and add it" : "add the call's input";
   return (
     `${name} reads ${variable}, but calls share jobs, also at the same time: if it names a file or a ` +
@@ -156,9 +170,11 @@ function directiveWarnings(texts: readonly CodeText[], frontend: Frontend): stri
     spell("walltime"),
     spell("jobOptions", "--job-option"),
   ];
-  const word = directive.exec(script.text)?.[0];
+  const directivePrefix = directive.exec(script.text)?.[0];
   return [
-    `the ${word} lines of ${script.name} are not read: ask for resources with ${options.join(", ")}` +
-      (word === "#SBATCH" ? `, or run it unchanged with acme sbatch ${script.name}` : ""),
+    `the ${directivePrefix} lines of ${script.name} are not read: ask for resources with ${options.join(", ")}` +
+      (directivePrefix === "#SBATCH"
+        ? `, or run it unchanged with acme sbatch ${script.name}`
+        : ""),
   ];
 }

@@ -3,7 +3,12 @@
 import { homedir } from "node:os";
 import { basename, dirname, resolve } from "node:path";
 import { readTemplate, type ScriptFiles, templateText, tinyglobby } from "@acme/calls";
-import { isScriptOrProgram, languageOf, ScriptFollower, textOf } from "./follow-scripts.js";
+import {
+  detectLanguage,
+  isScriptOrProgram,
+  readScriptText,
+  ScriptFollower,
+} from "./follow-scripts.js";
 import { mentionedFiles, type ScriptText } from "./mentioned-files.js";
 import { withoutComments } from "./script-languages.js";
 import { isFile, isFolder, isInstalled, type Mention, runtimeMarker } from "./script-places.js";
@@ -13,7 +18,7 @@ import { shellMentions } from "./shell-scripts.js";
 const indexMark = "\u0002";
 const wildcard = /[*?]|\[.+\]/;
 /** The arguments of these commands are not inputs. */
-const withoutInputs = /^(?:rm|rmdir|touch|chmod|module|ml|expr|let|tr|tee|mktemp|df|du|conda)$/;
+const nonInputCommands = /^(?:rm|rmdir|touch|chmod|module|ml|expr|let|tr|tee|mktemp|df|du|conda)$/;
 
 interface ScriptLocation {
   readonly path: string;
@@ -32,46 +37,57 @@ export function readBatchScript(
   { path, folder, input }: ScriptLocation,
   variables: Readonly<Record<string, string>>,
 ): { readonly files: ScriptFiles; readonly texts: readonly ScriptText[] } {
-  const language = languageOf(path) ?? "shell";
-  const text = withoutComments(textOf(path), language);
-  const words = new ScriptPathCollector(folder, variables);
-  if (language === "shell") words.readShell(text);
+  const language = detectLanguage(path) ?? "shell";
+  const text = withoutComments(readScriptText(path), language);
+  const collector = new ScriptPathCollector(folder, variables);
+  if (language === "shell") collector.readShell(text);
   else
     for (const [, , literal = ""] of text.matchAll(/(["'])([^"'\n]+)\1/g))
-      words.inputs.add(literal);
+      collector.inputs.add(literal);
   if (input !== undefined) {
     // Other patterns, such as the padded index `%3a`, are watched as globs.
-    words.inputs.add(resolve(folder, input.replaceAll("%a", indexMark).replaceAll(/%\d*./g, "*")));
+    collector.inputs.add(
+      resolve(folder, input.replaceAll("%a", indexMark).replaceAll(/%\d*./g, "*")),
+    );
   }
-  const outputs = new Set([path, ...words.pathsOf(words.outputs)]);
-  const inputs = words.pathsOf(words.inputs).filter((one) => !outputs.has(one));
-  const existing = inputs.filter((one) => isFile(one) || isFolder(one));
-  const run = words.pathsOf(words.scripts).filter((one) => isFile(one) && isScriptOrProgram(one));
-  const follower = new ScriptFollower(folder, [folder, ...run.map(dirname)]).follow([path, ...run]);
+  const outputs = new Set([path, ...collector.resolvePaths(collector.outputs)]);
+  const inputs = collector.resolvePaths(collector.inputs).filter((one) => !outputs.has(one));
+  const existingPaths = inputs.filter((one) => isFile(one) || isFolder(one));
+  const executedPaths = collector
+    .resolvePaths(collector.scripts)
+    .filter((one) => isFile(one) && isScriptOrProgram(one));
+  const follower = new ScriptFollower(folder, [folder, ...executedPaths.map(dirname)]).follow([
+    path,
+    ...executedPaths,
+  ]);
   const scripts = [...follower.found].filter(
     (one) => !outputs.has(one) && !follower.written.has(one),
   );
-  const patterns = inputs.filter((one) => !existing.includes(one));
+  const patterns = inputs.filter((one) => !existingPaths.includes(one));
   const texts = [{ path, text, isShell: language === "shell" }];
-  for (const one of new Set([...words.sourced, ...scripts])) {
-    const its = words.sourced.has(one) ? "shell" : languageOf(one);
-    if (its === undefined) continue;
-    texts.push({ path: one, text: withoutComments(textOf(one), its), isShell: its === "shell" });
+  for (const scriptPath of new Set([...collector.sourced, ...scripts])) {
+    const scriptLanguage = collector.sourced.has(scriptPath) ? "shell" : detectLanguage(scriptPath);
+    if (scriptLanguage === undefined) continue;
+    texts.push({
+      path: scriptPath,
+      text: withoutComments(readScriptText(scriptPath), scriptLanguage),
+      isShell: scriptLanguage === "shell",
+    });
   }
-  const known = new Set([...scripts, ...existing, ...outputs, ...follower.written]);
+  const classifiedPaths = new Set([...scripts, ...existingPaths, ...outputs, ...follower.written]);
   const files = {
     scripts,
-    named: existing.filter((one) => !scripts.includes(one)),
-    mentioned: mentionedFiles(texts, [...words.folders], words.variables).filter(
-      (one) => !known.has(one),
+    named: existingPaths.filter((one) => !scripts.includes(one)),
+    mentioned: mentionedFiles(texts, [...collector.folders], collector.variables).filter(
+      (one) => !classifiedPaths.has(one),
     ),
     globs: patterns.filter((one) => !one.includes(indexMark)).flatMap(splitGlob),
-    indexed: patterns.filter(isIndexed).map(templateOf),
+    indexed: patterns.filter(isIndexed).map(toIndexTemplate),
     written: [...outputs].map((one) =>
       tinyglobby().escapePath(one).replaceAll(indexMark, "+([0-9])"),
     ),
-    created: words.pathsOf(words.created),
-    unresolved: words.unresolved(),
+    created: collector.resolvePaths(collector.created),
+    unresolved: collector.unresolvedWords(),
   };
   return { files, texts };
 }
@@ -100,7 +116,7 @@ class ScriptPathCollector {
 
   readShell(text: string): void {
     this.#text += `${text}\n`;
-    const plain = text
+    const simplifiedText = text
       // Parentheses in a program for `awk` would hide the end of the command substitution around it.
       .replaceAll(/\b(g?awk|sed|grep)\b([^'\n]*)'[^']*'/g, "$1$2_")
       // A star is not a glob in arithmetic, in the patterns of `case`, or in a comparison.
@@ -111,13 +127,13 @@ class ScriptPathCollector {
         this.variables.get(name) || operator === "?" ? `\${${name}}` : fallback,
       );
     const onCommand = (words: readonly string[]) => this.#readCommand(words);
-    for (const mention of shellMentions(plain, { variables: this.variables, onCommand }))
+    for (const mention of shellMentions(simplifiedText, { variables: this.variables, onCommand }))
       this.#addMention(mention);
     // A program may get its list through a variable.
-    const assigned = [...text.matchAll(/\b(\w+)=/g)].flatMap(
+    const assignedValues = [...text.matchAll(/\b(\w+)=/g)].flatMap(
       ([, name = ""]) => this.variables.get(name) ?? [],
     );
-    for (const path of this.pathsOf(assigned).filter(isFile)) this.inputs.add(path);
+    for (const path of this.resolvePaths(assignedValues).filter(isFile)) this.inputs.add(path);
   }
 
   #addMention(mention: Mention): void {
@@ -129,9 +145,9 @@ class ScriptPathCollector {
     const [program = "", ...args] = words;
     const name = basename(program);
     if (name === "cd" || name === "pushd") {
-      for (const folder of this.pathsOf(args).filter(isFolder)) this.folders.add(folder);
+      for (const folder of this.resolvePaths(args).filter(isFolder)) this.folders.add(folder);
     } else if (name === "source" || name === ".") {
-      for (const path of this.pathsOf(args.slice(0, 1)).filter(isFile)) this.#source(path);
+      for (const path of this.resolvePaths(args.slice(0, 1)).filter(isFile)) this.#source(path);
     } else if (name === "mkdir") {
       // Of `out/$sample`, only the parent is known.
       for (const word of args)
@@ -145,40 +161,40 @@ class ScriptPathCollector {
       this.inputs.add(`${args[0]}/${isFlat ? "" : "**/"}${pattern}`);
     } else if (name === "echo" || name === "printf") {
       for (const word of args) if (/^(?=\S*\w)\S*\*\S*$/.test(word)) this.inputs.add(word);
-    } else if (!withoutInputs.test(name)) {
+    } else if (!nonInputCommands.test(name)) {
       for (const word of words) this.inputs.add(word).add(word.slice(word.indexOf("=") + 1));
     }
   }
 
-  unresolved(): string[] {
+  unresolvedWords(): string[] {
     return [...this.inputs]
       .filter((word) => isUnwatchedPath(word) && !this.outputs.has(word))
       .map((word) => word.replaceAll(runtimeMarker, "…").replaceAll(indexMark, "{index}"));
   }
 
   /** Returns the folders to which a word may be relative. Only a single, unconditional `cd` is certain. */
-  #foldersOf(word: string): string[] {
-    const [change, another] = this.#text.matchAll(
+  #baseFolders(word: string): string[] {
+    const [change, secondChange] = this.#text.matchAll(
       /^.*?\b(?:cd|pushd|popd)\b|\b(?:cd|pushd|popd)\b/gm,
     );
     const isAfterChange =
-      change?.[0] === "cd" && !another && this.#text.indexOf(word) > change.index;
+      change?.[0] === "cd" && !secondChange && this.#text.indexOf(word) > change.index;
     return [...this.folders].slice(isAfterChange && wildcard.test(word) ? -1 : 0);
   }
 
   #source(path: string): void {
     if (this.sourced.has(path)) return;
     this.sourced.add(path);
-    this.readShell(withoutComments(textOf(path), "shell"));
+    this.readShell(withoutComments(readScriptText(path), "shell"));
   }
 
   /** Returns every path that the words may stand for, except those of the system and of installed packages. */
-  pathsOf(words: Iterable<string>): string[] {
+  resolvePaths(words: Iterable<string>): string[] {
     const paths = [...words]
       .filter((word) => word !== "" && !word.includes(runtimeMarker) && !word.includes("://"))
       .map((word) => word.replace(/^~(?=\/|$)/, homedir()))
       .flatMap((word) =>
-        this.#foldersOf(word).map((folder) => resolve(folder, word) + folderMark(word)),
+        this.#baseFolders(word).map((folder) => resolve(folder, word) + trailingSlash(word)),
       );
     return [...new Set(paths)].filter((path) => !isInstalled(path, this.#cwd));
   }
@@ -191,17 +207,18 @@ function isUnwatchedPath(word: string): boolean {
 }
 
 /** A glob that ends in a slash matches only folders. */
-const folderMark = (word: string): string => (wildcard.test(word) && word.endsWith("/") ? "/" : "");
+const trailingSlash = (word: string): string =>
+  wildcard.test(word) && word.endsWith("/") ? "/" : "";
 
 function splitGlob(path: string): ScriptFiles["globs"] {
   const parts = path.split("/");
-  const first = parts.findIndex(
+  const globStart = parts.findIndex(
     (part, at) => /[*?[{]/.test(part) && !isFolder(parts.slice(0, at + 1).join("/")),
   );
-  const folder = parts.slice(0, first).join("/");
-  const pattern = parts.slice(first).join("/");
+  const folder = parts.slice(0, globStart).join("/");
+  const pattern = parts.slice(globStart).join("/");
   // Regular expressions and programs for `awk` have stars too.
-  const isGlob = first > 1 && wildcard.test(pattern) && !/[\s\\()|^]|^\.\*/.test(pattern);
+  const isGlob = globStart > 1 && wildcard.test(pattern) && !/[\s\\()|^]|^\.\*/.test(pattern);
   return isGlob && isFolder(folder) ? [{ folder, pattern }] : [];
 }
 
@@ -210,5 +227,5 @@ function isIndexed(path: string): boolean {
   return at >= 0 && !wildcard.test(path) && isFolder(dirname(path.slice(0, at + 1)));
 }
 
-const templateOf = (path: string) =>
+const toIndexTemplate = (path: string) =>
   readTemplate(templateText([path]).replaceAll(indexMark, "{index}"));

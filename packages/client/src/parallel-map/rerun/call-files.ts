@@ -48,7 +48,7 @@ export const builtinValuesFor = ({ seed, outputDir }: RunSeed, taskId: number): 
  * Returns a function that lists a call's files, given its position and number. That function throws
  * `ArgumentError` for an invalid placeholder.
  */
-export function callFilesOf(
+export function makeCallFileLister(
   { fn, inputs, options, cwd = process.cwd() }: MapDefinition,
   run: RunSeed,
 ): (index: number, taskId: number) => DeclaredPaths {
@@ -66,7 +66,7 @@ export function callFilesOf(
     };
     const line = spec && commandLine(spec, call);
     const { values = spec ? [] : row, folder = cwd, log } = line ?? {};
-    const patterns = (kind: "needs" | "makes") => {
+    const fillDeclared = (kind: "needs" | "makes") => {
       try {
         const programPatterns =
           line && spec?.files ? fillPatterns(spec.files[kind], { ...call, folder }) : [];
@@ -78,14 +78,14 @@ export function callFilesOf(
         throw new ArgumentError(`${kind}, call ${taskId}: ${cause.message}`, { cause });
       }
     };
-    return { values, folder, log, needs: patterns("needs"), makes: patterns("makes") };
+    return { values, folder, log, needs: fillDeclared("needs"), makes: fillDeclared("makes") };
   };
 }
 
 /** Returns a path relative to `cwd`, or unchanged if it lies outside `cwd`. */
 export function displayPath(path: string, cwd: string): string {
-  const near = relative(cwd, path) || ".";
-  return near.startsWith("..") ? path : near;
+  const relativePath = relative(cwd, path) || ".";
+  return relativePath.startsWith("..") ? path : relativePath;
 }
 
 /** Lists the files of each pattern once, and collects those that are missing. */
@@ -93,7 +93,7 @@ export class NeededFiles {
   readonly #lists = new Map<string, string[] | undefined>();
   readonly #missing = new Map<string, number>();
 
-  of(pattern: FilePattern, taskId: number): readonly string[] {
+  list(pattern: FilePattern, taskId: number): readonly string[] {
     if (!this.#lists.has(pattern.path)) {
       const files = filesOf(pattern);
       this.#lists.set(pattern.path, files);
@@ -103,14 +103,18 @@ export class NeededFiles {
   }
 
   /** @throws DeclaredFileError */
-  assertNoneMissing(cwd: string, named = numberedCalls): void {
-    const [first] = this.#missing.keys();
-    if (first === undefined) return;
+  assertNoneMissing(cwd: string, formatCalls = numberedCalls): void {
+    const [firstMissingPath] = this.#missing.keys();
+    if (firstMissingPath === undefined) return;
     const texts = [...this.#missing].map(
-      ([path, id]) => `${displayPath(path, cwd)} (${named([id])})`,
+      ([path, id]) => `${displayPath(path, cwd)} (${formatCalls([id])})`,
     );
     const text = `calls need files that are missing: ${firstOf(texts, ", ")}. No call was started`;
-    throw new DeclaredFileError("needs", first, `${text}: add the files, or correct the inputs`);
+    throw new DeclaredFileError(
+      "needs",
+      firstMissingPath,
+      `${text}: add the files, or correct the inputs`,
+    );
   }
 }
 
@@ -118,13 +122,13 @@ export class NeededFiles {
 export function assertNeededFilesExist(definition: MapDefinition): void {
   const { fn, inputs, options } = definition;
   if (inputs.isLazy || (commandSpec(fn)?.files ?? readDeclared(options)) === undefined) return;
-  const filesAt = callFilesOf(definition, {
+  const filesAt = makeCallFileLister(definition, {
     seed: options.seed ?? 0,
     outputDir: options.outputDir ?? null,
   });
-  const needed = new NeededFiles();
+  const neededFiles = new NeededFiles();
   for (let index = 0; index < inputs.count; index++) {
-    for (const pattern of filesAt(index, index).needs) needed.of(pattern, index);
+    for (const pattern of filesAt(index, index).needs) neededFiles.list(pattern, index);
   }
-  needed.assertNoneMissing(definition.cwd ?? process.cwd());
+  neededFiles.assertNoneMissing(definition.cwd ?? process.cwd());
 }

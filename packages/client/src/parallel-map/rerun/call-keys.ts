@@ -2,7 +2,7 @@
 // call's position and of whether a value is shared or listed per call.
 import { createHash } from "node:crypto";
 import { refOf } from "@acme/runs";
-import { floatText, isPlainObject, isWholeFloat } from "@acme/runtime/values";
+import { formatFloat, isPlainObject, isWholeFloat } from "@acme/runtime/values";
 import { codeHash, encodeValue } from "@acme/serialize";
 import { callArguments, type Inputs } from "../inputs/inputs.js";
 
@@ -16,39 +16,42 @@ const hashIfLong = (text: string): string =>
 export async function callKeys(inputs: Inputs): Promise<string[]> {
   const { snapshot, count } = inputs;
   // Cache the keys of shared values, so that each is encoded only once.
-  const known = new Map<unknown, string>();
-  const keyOf = async (value: unknown): Promise<string> => {
+  const keyCache = new Map<unknown, string>();
+  const valueKey = async (value: unknown): Promise<string> => {
     if (typeof value === "number") return Object.is(value, -0) ? "-0" : String(value);
-    if (isWholeFloat(value)) return floatText(value);
+    if (isWholeFloat(value)) return formatFloat(value);
     if (typeof value === "string" && value.length < keyChars) return JSON.stringify(value);
     const key =
-      known.get(value) ?? codeHash((await encodeValue(value, { refOf, snapshot })).frames);
-    known.set(value, key);
+      keyCache.get(value) ?? codeHash((await encodeValue(value, { refOf, snapshot })).frames);
+    keyCache.set(value, key);
     return key;
   };
-  const shared = new Map<unknown, string>();
+  const sharedKeys = new Map<unknown, string>();
   const argumentKey = (value: unknown) =>
-    shared.get(value) ?? (isPlainObject(value) ? fieldsKey(value, keyOf) : keyOf(value));
-  for (const value of inputs.shared) shared.set(value, await argumentKey(value));
+    sharedKeys.get(value) ?? (isPlainObject(value) ? fieldsKey(value, valueKey) : valueKey(value));
+  for (const value of inputs.shared) sharedKeys.set(value, await argumentKey(value));
   const keys: string[] = [];
   for (let index = 0; index < count; index++) {
     let text = "";
-    const all = callArguments(inputs, index);
+    const args = callArguments(inputs, index);
     // For Python inputs, use only the references (the last argument), since labels do not identify values.
-    for (const argument of inputs.layout.isLabelled ? all.slice(-1) : all)
+    for (const argument of inputs.layout.isLabelled ? args.slice(-1) : args)
       text += `${await argumentKey(argument)},`;
     keys.push(hashIfLong(text));
   }
   return keys;
 }
 
-type KeyOf = (value: unknown) => Promise<string>;
+type KeyFunction = (value: unknown) => Promise<string>;
 
 /** Builds an object's key field by field, since some fields may be per-call and others shared. */
-async function fieldsKey(fields: Readonly<Record<string, unknown>>, keyOf: KeyOf): Promise<string> {
+async function fieldsKey(
+  fields: Readonly<Record<string, unknown>>,
+  valueKey: KeyFunction,
+): Promise<string> {
   let text = "{";
   for (const name of Object.keys(fields).sort()) {
-    text += `${JSON.stringify(name)}:${await keyOf(fields[name])},`;
+    text += `${JSON.stringify(name)}:${await valueKey(fields[name])},`;
   }
   return hashIfLong(text);
 }

@@ -5,7 +5,7 @@ import { dirname, join, relative } from "node:path";
 import { expect, test } from "vitest";
 import type { PythonFunctionInfo } from "../../python/function-info.js";
 import { findModules } from "../../python/interpreter.js";
-import { python, pythonInfoOf } from "../../python/python-function.js";
+import { getPythonInfo, python } from "../../python/python-function.js";
 import { temporaryFolder } from "../fixtures/temporary-folder.js";
 import { codeFiles } from "./code-files.js";
 
@@ -18,7 +18,7 @@ function project(files: Record<string, string>) {
   const shown = (paths: readonly string[]) => paths.map((path) => relative(cwd, path)).sort();
   const of = async (where: string) => {
     const fn = python(where);
-    await findModules(pythonInfoOf(fn) as PythonFunctionInfo, cwd);
+    await findModules(getPythonInfo(fn) as PythonFunctionInfo, cwd);
     const { scripts, modules } = codeFiles(fn, []);
     return { scripts: shown(scripts), modules: shown(modules) };
   };

@@ -6,7 +6,7 @@ import type { ScriptFiles } from "@acme/calls";
 import { moduleFilesOf } from "@acme/serialize";
 import { commandSpec } from "../../command/command.js";
 import type { AnyFunction } from "../../graph/task-batch.js";
-import { pythonInfoOf } from "../../python/python-function.js";
+import { getPythonInfo } from "../../python/python-function.js";
 import { programFiles } from "./program-files.js";
 import { pythonCodeFiles } from "./python-files.js";
 import { isStorableModule } from "./stored-code.js";
@@ -46,16 +46,20 @@ type Frames = readonly Uint8Array[];
  * @param inputs - the packed arguments, among which there may be functions and classes
  */
 export function codeFiles(fn: AnyFunction, frames?: Frames, inputs?: Frames): CodeFiles {
-  if (commandSpec(fn) !== undefined) return commandFilesOf(fn);
-  const target = pythonInfoOf(fn)?.target;
+  if (commandSpec(fn) !== undefined) return commandCodeFiles(fn);
+  const target = getPythonInfo(fn)?.target;
   if (target !== undefined) return { ...noCodeFiles, ...pythonCodeFiles(target) };
   if (frames === undefined) return noCodeFiles;
   const modules = (inputs ? [frames, inputs] : [frames]).flatMap(moduleFilesOf);
-  return { ...noCodeFiles, data: loadedJson(frames), modules: modules.filter(isStorableModule) };
+  return {
+    ...noCodeFiles,
+    data: loadedJsonFiles(frames),
+    modules: modules.filter(isStorableModule),
+  };
 }
 
 /** Returns the code files of a command, or empty lists for any other function. */
-export function commandFilesOf(fn: AnyFunction): CodeFiles {
+export function commandCodeFiles(fn: AnyFunction): CodeFiles {
   const spec = commandSpec(fn);
   return spec === undefined ? noCodeFiles : programFiles(spec);
 }
@@ -64,12 +68,13 @@ export function commandFilesOf(fn: AnyFunction): CodeFiles {
  * Finds the JSON files that the user's modules have loaded. Uses the `require` cache, since computed paths
  * and aliases of `require` cannot be found in the source.
  */
-function loadedJson(frames: Frames): string[] {
+function loadedJsonFiles(frames: Frames): string[] {
   const modules = new Set(moduleFilesOf(frames));
-  const loaded = Object.values(createRequire(import.meta.url).cache);
-  return loaded.flatMap((module) => {
+  const cachedModules = Object.values(createRequire(import.meta.url).cache);
+  return cachedModules.flatMap((module) => {
     const { filename = "", parent } = module ?? {};
-    const isOwn = modules.has(parent?.filename ?? "") && !filename.includes("/node_modules/");
-    return isOwn && filename.endsWith(".json") && !modules.has(filename) ? filename : [];
+    const isLoadedByUser =
+      modules.has(parent?.filename ?? "") && !filename.includes("/node_modules/");
+    return isLoadedByUser && filename.endsWith(".json") && !modules.has(filename) ? filename : [];
   });
 }

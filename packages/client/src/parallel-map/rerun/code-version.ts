@@ -43,10 +43,10 @@ export interface ComparedCode {
 
 export async function compareCode(request: CodeRequest): Promise<ComparedCode> {
   const { code, pickled, files, storedRun, cwd, record, survey, isDecided } = request;
-  const { place, code: accepted } = storedRun.run;
+  const { place, code: acceptedVersions } = storedRun.run;
   const isMoved = isSameProject(place, placeOf(cwd, storedRun.paths.folder));
-  const hash = hashOf(code.hash, request);
-  const edited = (paths: readonly string[]) =>
+  const hash = hashWithScripts(code.hash, request);
+  const describeEdits = (paths: readonly string[]) =>
     paths.flatMap((path) => {
       const before = record.table.latest(path);
       const now = survey.present.get(path);
@@ -54,36 +54,36 @@ export async function compareCode(request: CodeRequest): Promise<ComparedCode> {
         ? `${displayPath(path, cwd)} changed`
         : [];
     });
-  const direct = files.scripts.filter((path) => !files.sourced.includes(path));
+  const directScripts = files.scripts.filter((path) => !files.sourced.includes(path));
   const move = isMoved ? moveBetween(place?.cwd, cwd) : undefined;
-  const switched = pickled ? switchedModules(pickled, files.scripts, move !== undefined) : [];
+  const moduleSwitches = pickled ? switchedModules(pickled, files.scripts, move !== undefined) : [];
   const blocking = [
     ...(await codeDifferences(code, storedRun, move)),
-    ...switched,
-    ...edited(direct),
+    ...moduleSwitches,
+    ...describeEdits(directScripts),
   ];
-  const changes = [...blocking, ...edited(files.sourced)];
-  const last = accepted.at(-1);
-  const former = code.formerParts && hashOf(code.formerHash as string, request);
-  const again = accepted.findLast(({ sha256, alias = sha256 }) =>
-    [sha256, alias].some((one) => one === hash || one === former),
+  const changes = [...blocking, ...describeEdits(files.sourced)];
+  const latestVersion = acceptedVersions.at(-1);
+  const legacyHash = code.formerParts && hashWithScripts(code.formerHash as string, request);
+  const matchingVersion = acceptedVersions.findLast(({ sha256, alias = sha256 }) =>
+    [sha256, alias].some((one) => one === hash || one === legacyHash),
   );
-  const version = (changes.length === 0 ? last : again)?.sha256 ?? hash;
-  const isSame = version === last?.sha256;
-  const change = isSame || last === undefined ? undefined : firstOf(changes, "; ");
-  const unheeded = blocking.length === 0 ? (change ?? last?.doubt) : undefined;
-  const doubt = isDecided ? undefined : unheeded;
+  const version = (changes.length === 0 ? latestVersion : matchingVersion)?.sha256 ?? hash;
+  const isSame = version === latestVersion?.sha256;
+  const change = isSame || latestVersion === undefined ? undefined : firstOf(changes, "; ");
+  const nonBlockingChange = blocking.length === 0 ? (change ?? latestVersion?.doubt) : undefined;
+  const doubt = isDecided ? undefined : nonBlockingChange;
   return {
     ofPlan: { version, change, doubt },
     blocking: isSame ? [] : blocking,
     versions: (revision) => [
-      ...(isSame ? accepted.slice(0, -1) : accepted),
+      ...(isSame ? acceptedVersions.slice(0, -1) : acceptedVersions),
       {
         sha256: version,
         ...(code.hash !== version && { stored: code.hash }),
         ...(hash !== version && { alias: hash }),
-        since: isSame ? last.since : new Date().toISOString(),
-        revision: isSame ? (last.revision ?? 0) : revision,
+        since: isSame ? latestVersion.since : new Date().toISOString(),
+        revision: isSame ? (latestVersion.revision ?? 0) : revision,
         ...(doubt !== undefined && { doubt }),
       },
     ],
@@ -91,14 +91,14 @@ export async function compareCode(request: CodeRequest): Promise<ComparedCode> {
 }
 
 /** Combines the function's hash with the hashes of its scripts. Without scripts, the function's hash is unchanged. */
-function hashOf(ofFunction: string, { files, cwd, survey }: CodeRequest): string {
-  if (files.scripts.length === 0) return ofFunction;
+function hashWithScripts(functionHash: string, { files, cwd, survey }: CodeRequest): string {
+  if (files.scripts.length === 0) return functionHash;
   const parts = files.scripts.map((path) => {
     const sha256 = survey.hashOf(path);
     const { bytes, mtimeMs } = survey.present.get(path) ?? {};
     return `${displayPath(path, cwd)} ${sha256 ?? `${bytes} ${mtimeMs}`}`;
   });
   return createHash("sha256")
-    .update([ofFunction, ...parts.sort()].join("\n"))
+    .update([functionHash, ...parts.sort()].join("\n"))
     .digest("hex");
 }

@@ -9,7 +9,7 @@ import {
   type StoredRun,
   taskIdAt,
 } from "@acme/runs";
-import { counted } from "@acme/runtime/text";
+import { pluralize } from "@acme/runtime/text";
 import { ArgumentError } from "../../errors.js";
 import { InputsChangedError } from "../errors/map-errors.js";
 import { callArguments, type Inputs, makeInputs } from "../inputs/inputs.js";
@@ -17,8 +17,12 @@ import { sharedReferences } from "../inputs/labelled-inputs.js";
 import { range } from "../inputs/ranges.js";
 import type { MapDefinition } from "../options/compute-options.js";
 import { callKeys } from "./call-keys.js";
-import { changedArgument, type PickledPair, partlyCompared } from "./pickled-changes.js";
-import { legacyMapOf } from "./pickled-map.js";
+import {
+  describeArgumentChange,
+  type PickledPair,
+  partialCompareWarning,
+} from "./pickled-changes.js";
+import { getLegacyMap } from "./pickled-map.js";
 import { restoreInputs } from "./restore-run.js";
 
 export interface InputsComparison extends MatchedCalls {
@@ -30,7 +34,7 @@ export interface InputsComparison extends MatchedCalls {
   readonly isRevised: boolean;
 }
 
-interface StoredSide {
+interface StoredRunContext {
   readonly storedRun: StoredRun;
   readonly move: Move | undefined;
   readonly pickled?: PickledPair | undefined;
@@ -40,7 +44,7 @@ interface StoredSide {
 export async function compareInputs(
   { fn, inputs, options }: Pick<MapDefinition, "fn" | "inputs" | "options">,
   { facts }: EncodedInputs,
-  { storedRun, move, pickled }: StoredSide,
+  { storedRun, move, pickled }: StoredRunContext,
 ): Promise<InputsComparison> {
   const { run, paths, calls } = storedRun;
   const { update, plan, redo } = options.resume ?? {};
@@ -55,12 +59,12 @@ export async function compareInputs(
   if (facts.sha256 === run.inputs.sha256) {
     const keys = isNew && needsKeys ? await callKeys(inputs) : calls.keys;
     const added = new Set(isNew && (plan || update) ? range(inputs.count) : []);
-    const same = { added, returned: new Map<number, number>(), dropped: [] };
+    const noChanges = { added, returned: new Map<number, number>(), dropped: [] };
     const { ids, removed } = calls;
     return {
       ids,
       removed,
-      ...same,
+      ...noChanges,
       keys,
       firstChanged: undefined,
       differences: [],
@@ -68,86 +72,97 @@ export async function compareInputs(
       isRevised: false,
     };
   }
-  const then = run.count === null ? "any number of calls" : counted(run.count, "call");
-  const counts = `${then} then, ${inputs.count} now`;
-  const isOtherCount = inputs.count !== (run.count ?? Number.POSITIVE_INFINITY);
-  const before = run.inputs.stored ? await restoreInputs(storedRun) : undefined;
-  const earlierKeys = before === undefined ? calls.keys : await callKeys(before);
+  const storedCountText = run.count === null ? "any number of calls" : pluralize(run.count, "call");
+  const countsText = `${storedCountText} then, ${inputs.count} now`;
+  const hasCountChanged = inputs.count !== (run.count ?? Number.POSITIVE_INFINITY);
+  const storedInputs = run.inputs.stored ? await restoreInputs(storedRun) : undefined;
+  const earlierKeys = storedInputs === undefined ? calls.keys : await callKeys(storedInputs);
   if (earlierKeys === undefined || inputs.isLazy) {
     const reason = "calls cannot be matched where inputs are not stored or come from a generator";
     throw new InputsChangedError(
       paths.folder,
-      `${isOtherCount ? counts : "their checksum differs"}; ${reason}`,
+      `${hasCountChanged ? countsText : "their checksum differs"}; ${reason}`,
     );
   }
-  const movedKeys = before && move && (await callKeys(await restoreInputs(storedRun, { move })));
+  const movedKeys =
+    storedInputs && move && (await callKeys(await restoreInputs(storedRun, { move })));
   const keys = await callKeys(inputs);
-  const earlier = { ...calls, keys: earlierKeys, movedKeys, revision: run.revision ?? 0 };
-  const former = legacyMapOf(fn)?.inputs;
-  const matched = matchCalls(earlier, keys, former && (await callKeys(former)));
-  const differences = differencesOf(matched, isOtherCount ? counts : undefined);
-  if (differences.length > 0 && before) {
+  const storedCalls = { ...calls, keys: earlierKeys, movedKeys, revision: run.revision ?? 0 };
+  const legacyInputs = getLegacyMap(fn)?.inputs;
+  const matched = matchCalls(storedCalls, keys, legacyInputs && (await callKeys(legacyInputs)));
+  const differences = describeDifferences(matched, hasCountChanged ? countsText : undefined);
+  if (differences.length > 0 && storedInputs) {
     // Python values are identified by references, whose format differs between releases. Compare them in
     // the format that the stored run uses.
-    const now = pickled?.before.format === pickled?.now.format ? inputs : (former ?? inputs);
-    const changes = await sharedChanges(before, now, pickled);
+    const comparableInputs =
+      pickled?.before.format === pickled?.now.format ? inputs : (legacyInputs ?? inputs);
+    const changes = await sharedChanges(storedInputs, comparableInputs, pickled);
     if (changes.length === 0)
-      changes.push(...replacedInput({ before, now, storedRun, pickled }, matched));
+      changes.push(
+        ...describeReplacedInput(
+          { before: storedInputs, now: comparableInputs, storedRun, pickled },
+          matched,
+        ),
+      );
     differences.unshift(...changes);
   }
   const hasOtherKeys = keys.some((key, at) => key !== earlierKeys[at]);
   // Labels can change even if the calls do not, for example when a data frame gets a new index.
   const isRevised = differences.length > 0 || hasOtherKeys || inputs.layout.isLabelled === true;
-  const warnings = partlyComparedInputs(inputs, matched, pickled);
+  const warnings = partialMatchWarnings(inputs, matched, pickled);
   return { ...matched, keys: needsKeys ? keys : undefined, differences, warnings, isRevised };
 }
 
-const referencesOf = (inputs: Inputs, at: number) =>
+const callReferences = (inputs: Inputs, at: number) =>
   callArguments(inputs, at).at(-1) as Readonly<Record<string, string>>;
 
 /** Explains the first added call that cannot be matched with the calls of an earlier release. */
-function partlyComparedInputs(
+function partialMatchWarnings(
   inputs: Inputs,
   { ids = [], added, dropped }: MatchedCalls,
   pickled: PickledPair | undefined,
 ): string[] {
   if (pickled?.now.extended === undefined || dropped.length === 0) return [];
   for (const [at, id] of ids.entries()) {
-    const texts = Object.entries(added.has(id) ? referencesOf(inputs, at) : {}).flatMap(
-      ([name, reference]) => partlyCompared(name, reference.slice(1), pickled) ?? [],
+    const texts = Object.entries(added.has(id) ? callReferences(inputs, at) : {}).flatMap(
+      ([name, reference]) => partialCompareWarning(name, reference.slice(1), pickled) ?? [],
     );
     if (texts.length > 0) return texts;
   }
   return [];
 }
 
-/** @param counts - describes the old and new number of calls, if they differ */
-function differencesOf(matched: MatchedCalls, counts: string | undefined): string[] {
+/** @param countsText - describes the old and new number of calls, if they differ */
+function describeDifferences(matched: MatchedCalls, countsText: string | undefined): string[] {
   const { added, returned, dropped, firstChanged } = matched;
   const texts = [
-    ...(added.size === 0 ? [] : [counted(added.size, "new input")]),
-    ...(returned.size === 0 ? [] : [`${counted(returned.size, "earlier input")} added again`]),
-    ...(dropped.length === 0 ? [] : [`${counted(dropped.length, "input")} removed`]),
+    ...(added.size === 0 ? [] : [pluralize(added.size, "new input")]),
+    ...(returned.size === 0 ? [] : [`${pluralize(returned.size, "earlier input")} added again`]),
+    ...(dropped.length === 0 ? [] : [`${pluralize(dropped.length, "input")} removed`]),
   ];
   if (texts.length === 0) return firstChanged === undefined ? [] : ["their order has changed"];
-  return [`${texts.join(", ")} (${counts ?? `call ${firstChanged} has other arguments`})`];
+  return [`${texts.join(", ")} (${countsText ?? `call ${firstChanged} has other arguments`})`];
 }
 
 /**
  * For a Python map, explains how the first added call differs from the first removed call, if that is not
  * obvious.
  */
-function replacedInput(
-  sides: Omit<StoredSide, "move"> & { readonly before: Inputs; readonly now: Inputs },
+function describeReplacedInput(
+  sides: Omit<StoredRunContext, "move"> & { readonly before: Inputs; readonly now: Inputs },
   { ids = [], added, dropped }: MatchedCalls,
 ): string[] {
   const { before, now, storedRun, pickled } = sides;
   const newAt = ids.findIndex((id) => added.has(id));
   const oldAt = [...range(before.count)].find((at) => taskIdAt(storedRun.calls, at) === dropped[0]);
   if (pickled === undefined || newAt < 0 || oldAt === undefined) return [];
-  const was = referencesOf(before, oldAt);
-  return Object.entries(referencesOf(now, newAt)).flatMap(([name, is]) => {
-    const text = changedArgument(name, [was[name] ?? is, is], pickled);
+  const oldReferences = callReferences(before, oldAt);
+  return Object.entries(callReferences(now, newAt)).flatMap(([name, newReference]) => {
+    const text = describeArgumentChange(
+      name,
+      [oldReferences[name] ?? newReference, newReference],
+      pickled,
+    );
     return text === `${name} changed` ? [] : text;
   });
 }
@@ -161,11 +176,17 @@ async function sharedChanges(
     const isSame = (await sharedKey(before)) === (await sharedKey(now));
     return isSame ? [] : ["the shared arguments have changed"];
   }
-  const [was, is] = [sharedReferences(before), sharedReferences(now)];
+  const [oldReferences, newReferences] = [sharedReferences(before), sharedReferences(now)];
   // A name that appears on only one side was added, removed, or changed between shared and per-call.
-  const names = Object.keys({ ...was, ...is });
+  const names = Object.keys({ ...oldReferences, ...newReferences });
   return names.flatMap((name) =>
-    was[name] === is[name] ? [] : changedArgument(name, [was[name] ?? "", is[name] ?? ""], pickled),
+    oldReferences[name] === newReferences[name]
+      ? []
+      : describeArgumentChange(
+          name,
+          [oldReferences[name] ?? "", newReferences[name] ?? ""],
+          pickled,
+        ),
   );
 }
 

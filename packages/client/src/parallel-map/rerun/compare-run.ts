@@ -22,16 +22,16 @@ import {
 } from "@acme/runs";
 import { commandSpec } from "../../command/command.js";
 import { ArgumentError } from "../../errors.js";
-import { pickledOf } from "../../python/python-function.js";
+import { getPickled } from "../../python/python-function.js";
 import { CodeChangedError, InputsChangedError } from "../errors/map-errors.js";
-import { arrayIndicesOf, callsNameFor } from "../report/call-names.js";
+import { makeCallsFormatter, scriptArrayIndices } from "../report/call-names.js";
 import { type CodeFiles, codeFiles, noCodeFiles } from "./code-files.js";
 import { type ComparedCode, compareCode } from "./code-version.js";
 import { compareInputs, type InputsComparison } from "./compare-inputs.js";
 import { withoutLists } from "./grown-lists.js";
 import { runsStoredModules } from "./python-files.js";
-import { inspectFiles, type MapInFolder, observationsOf, type RunFiles } from "./run-files.js";
-import { type Code, isRestored, storedPickled } from "./stored-code.js";
+import { inspectFiles, loadObservations, type MapInFolder, type RunFiles } from "./run-files.js";
+import { type Code, isRestored, readPickledFunction } from "./stored-code.js";
 
 /** A serialized map and the state of its run. */
 export interface ComparisonInput {
@@ -65,29 +65,29 @@ export interface Comparison {
   planFor(calls: readonly CallState[]): Plan;
 }
 
-const newestOf = (calls: readonly CallState[]): Map<number, StoredResult> =>
+const newestResults = (calls: readonly CallState[]): Map<number, StoredResult> =>
   new Map(calls.flatMap(({ id, newest }) => (newest === undefined ? [] : [[id, newest] as const])));
 
 /** @throws DeclaredFileError, ArgumentError, InputsChangedError where no update could help */
-export async function compareRun(given: ComparisonInput): Promise<Comparison> {
-  const { map, state, hashOnWorkers } = given;
+export async function compareRun(input: ComparisonInput): Promise<Comparison> {
+  const { map, state, hashOnWorkers } = input;
   const { storedRun, journal } = state;
   const { update, plan: isDryRun, acceptNewCode = false, isRepeat } = map.options.resume ?? {};
   const move = moveBetween(storedRun.run.place?.cwd, map.cwd);
-  const now = pickledOf(map.fn);
-  const before = now && (await storedPickled(storedRun));
+  const now = getPickled(map.fn);
+  const before = now && (await readPickledFunction(storedRun));
   const pickled = before && { before, now };
-  const calls = await compareInputs(map, given.inputs, { storedRun, move, pickled });
-  const redo = callsToRedo(given, calls);
-  const results = newestOf(given.calls);
+  const calls = await compareInputs(map, input.inputs, { storedRun, move, pickled });
+  const redo = callsToRedo(input, calls);
+  const results = newestResults(input.calls);
   const [record, observations] = await Promise.all([
     FileRecord.read(storedRun, map.cwd),
-    observationsOf(storedRun, map.cwd),
+    loadObservations(storedRun, map.cwd),
   ]);
-  const ofCode = runsStoredModules(map)
+  const foundCodeFiles = runsStoredModules(map)
     ? noCodeFiles
-    : codeFiles(map.fn, given.code.frames, given.inputs.frames);
-  const lookedMs = Date.now();
+    : codeFiles(map.fn, input.code.frames, input.inputs.frames);
+  const inspectedAtMs = Date.now();
   const activeUntilMs = activeUntil(state, results);
   const files = await inspectFiles({
     map,
@@ -96,7 +96,7 @@ export async function compareRun(given: ComparisonInput): Promise<Comparison> {
     results,
     record,
     observations,
-    code: ofCode,
+    code: foundCodeFiles,
     activeUntilMs,
     hasUnwatchedCalls: journal.isOpen,
     hashOnWorkers,
@@ -106,9 +106,9 @@ export async function compareRun(given: ComparisonInput): Promise<Comparison> {
   // first try must not stop the user from running corrected code.
   const updates = update === true || isDryRun === true || results.size === 0;
   const isDecided = updates || acceptNewCode;
-  const ofRun = { storedRun, pickled, cwd: map.cwd, record, survey: files.survey, isDecided };
-  const code = await compareCode({ code: given.code, files: ofCode, ...ofRun });
-  const requested: DesiredState = {
+  const runContext = { storedRun, pickled, cwd: map.cwd, record, survey: files.survey, isDecided };
+  const code = await compareCode({ code: input.code, files: foundCodeFiles, ...runContext });
+  const desired: DesiredState = {
     ...files.ofMap,
     count: map.inputs.isLazy ? 0 : map.inputs.count,
     calls,
@@ -128,21 +128,21 @@ export async function compareRun(given: ComparisonInput): Promise<Comparison> {
     files: files.fileState,
     hasNoFileTable: record.isFirst,
   };
-  const planWith = (other: Partial<DesiredState>) =>
-    plan({ ...stored, results }, { ...requested, ...other });
+  const planWith = (overrides: Partial<DesiredState>) =>
+    plan({ ...stored, results }, { ...desired, ...overrides });
   const planned = planWith({});
   return {
     plan: planned,
     calls,
     code,
-    codeFiles: ofCode,
+    codeFiles: foundCodeFiles,
     record,
     files,
-    lookedMs,
+    lookedMs: inspectedAtMs,
     results,
-    refusal: updates ? undefined : refusalOf(given, { calls, code, plan: planned }, planWith),
-    planWithout: (lists) => planWith({ groupsAt: withoutLists(requested.groupsAt, lists) }),
-    planFor: (checked) => plan({ ...stored, results: newestOf(checked) }, requested),
+    refusal: updates ? undefined : findRefusal(input, { calls, code, plan: planned }, planWith),
+    planWithout: (lists) => planWith({ groupsAt: withoutLists(desired.groupsAt, lists) }),
+    planFor: (verified) => plan({ ...stored, results: newestResults(verified) }, desired),
   };
 }
 
@@ -161,37 +161,37 @@ function activeUntil({ journal }: RunState, results: ReadonlyMap<number, StoredR
 function callsToRedo({ map, redoesAll }: ComparisonInput, calls: InputsComparison): Set<number> {
   const { redo = [] } = map.options.resume ?? {};
   if (map.inputs.isLazy || (redo.length === 0 && !redoesAll)) return new Set();
-  const all = new Set(Array.from({ length: map.inputs.count }, (_, at) => taskIdAt(calls, at)));
-  const unknown = [...new Set(redo)].filter((id) => !all.has(id));
-  if (unknown.length === 0) return redoesAll ? all : new Set(redo);
-  const at = arrayIndicesOf(map)?.indexOf(unknown[0] as number) ?? -1;
+  const allIds = new Set(Array.from({ length: map.inputs.count }, (_, at) => taskIdAt(calls, at)));
+  const unknownIds = [...new Set(redo)].filter((id) => !allIds.has(id));
+  if (unknownIds.length === 0) return redoesAll ? allIds : new Set(redo);
+  const at = scriptArrayIndices(map)?.indexOf(unknownIds[0] as number) ?? -1;
   const hint =
     at < 0
       ? ""
-      : `: --redo takes call numbers, and index ${unknown[0]} is call ${taskIdAt(calls, at)}`;
-  throw new ArgumentError(`there is no call ${firstOf(unknown, ", ")} to compute again${hint}`);
+      : `: --redo takes call numbers, and index ${unknownIds[0]} is call ${taskIdAt(calls, at)}`;
+  throw new ArgumentError(`there is no call ${firstOf(unknownIds, ", ")} to compute again${hint}`);
 }
 
 /** Returns the error that blocks a plain resume, if any. Changed code is allowed if there are no valid results. */
-function refusalOf(
+function findRefusal(
   { map, state, calls: stored }: ComparisonInput,
   { calls, code, plan: planned }: Pick<Comparison, "calls" | "code" | "plan">,
-  planWith: (other: Partial<DesiredState>) => Plan,
+  planWith: (overrides: Partial<DesiredState>) => Plan,
 ): Error | undefined {
   const { resume, advice } = map.options;
   const { run, paths } = state.storedRun;
-  const done = stored.filter(({ at, result }) => at !== undefined && result).length;
-  const isHarmless = done === 0 || resume?.acceptNewCode;
-  const changes = isHarmless ? [] : [...code.blocking, ...planned.blockingCode];
-  const named = callsNameFor(arrayIndicesOf(map), calls);
-  const others = [...calls.differences, ...reasonTexts(planned.blocking, named)];
+  const doneCount = stored.filter(({ at, result }) => at !== undefined && result).length;
+  const allowsCodeChange = doneCount === 0 || resume?.acceptNewCode;
+  const changes = allowsCodeChange ? [] : [...code.blocking, ...planned.blockingCode];
+  const formatCalls = makeCallsFormatter(scriptArrayIndices(map), calls);
+  const inputChanges = [...calls.differences, ...reasonTexts(planned.blocking, formatCalls)];
   const nextStep = (isCode: boolean) =>
     `${updateText(advice, isCode)} With an update: ${planText(planWith({ update: true }))}.`;
-  if (others.length > 0) {
-    const what = firstOf([...changes, ...others], "; ");
-    return new InputsChangedError(paths.folder, what, calls.firstChanged, nextStep(false));
+  if (inputChanges.length > 0) {
+    const changesText = firstOf([...changes, ...inputChanges], "; ");
+    return new InputsChangedError(paths.folder, changesText, calls.firstChanged, nextStep(false));
   }
   if (changes.length === 0) return undefined;
-  const version = { name: run.name, done, changes };
+  const version = { name: run.name, done: doneCount, changes };
   return new CodeChangedError(paths.folder, version, nextStep(true));
 }

@@ -29,11 +29,11 @@ import { addTo } from "@acme/runtime/values";
 import picomatch from "picomatch";
 import { commandSpec } from "../../command/command.js";
 import type { MapDefinition } from "../options/compute-options.js";
-import { callFilesOf, type DeclaredPaths, displayPath, NeededFiles } from "./call-files.js";
+import { type DeclaredPaths, displayPath, makeCallFileLister, NeededFiles } from "./call-files.js";
 import type { CodeFiles } from "./code-files.js";
 
 /** The mode bits of a world-writable, sticky folder such as `/tmp`. */
-const openToAll = 0o1002;
+const tempFolderMode = 0o1002;
 
 /** The recorded and current state of the run's files. */
 interface FileInspection {
@@ -84,18 +84,18 @@ export class Dependencies {
   readonly uses = new Map<FileGroup, number>();
   readonly #map: MapDefinition & { readonly cwd: string };
   readonly #inspection: FileInspection;
-  readonly #ofCode: ReadonlySet<string>;
+  readonly #codePaths: ReadonlySet<string>;
   /** Matches the files that a batch script visibly writes. Undefined for any other map. */
   readonly #isWrittenByScript: ((path: string) => boolean) | undefined;
   /** The groups that every call depends on. */
-  #shared: readonly FileGroup[] = [];
+  #commonGroups: readonly FileGroup[] = [];
   /** The per-call groups, by position. */
-  readonly #perCall = new Map<number, readonly FileGroup[]>();
+  readonly #groupsByCall = new Map<number, readonly FileGroup[]>();
   /** The group for each path. The value is undefined for a folder that is not watched. */
-  readonly #ofPath = new Map<string, FileGroup | undefined>();
+  readonly #groupByPath = new Map<string, FileGroup | undefined>();
   /** The listings of the groups that hold the matches of globs. */
-  readonly #ofGlobs = new Set<string>();
-  readonly #ofPattern = new Map<string, FileGroup>();
+  readonly #globListings = new Set<string>();
+  readonly #groupByPattern = new Map<string, FileGroup>();
   /** When the run was created, allowing for the clock of a file server. */
   #createdMs = 0;
   #folderFilesLeft: number = rerunLimits.folderFiles;
@@ -105,7 +105,7 @@ export class Dependencies {
     this.#inspection = inspection;
     const written = commandSpec(map.fn)?.script?.files.written;
     this.#isWrittenByScript = written && picomatch([...written], { dot: true });
-    this.#ofCode = new Set([...inspection.code.scripts, ...inspection.code.data]);
+    this.#codePaths = new Set([...inspection.code.scripts, ...inspection.code.data]);
   }
 
   /**
@@ -116,38 +116,40 @@ export class Dependencies {
   async inspectCallFiles({ run, paths }: StoredRun, calls: CallList): Promise<NeededFiles> {
     const { fn, inputs, cwd } = this.#map;
     this.#createdMs = Date.parse(run.created) - rerunLimits.clockSkewMs;
-    const needed = new NeededFiles();
+    const neededFiles = new NeededFiles();
     const count = inputs.isLazy ? 0 : inputs.count;
     // A command sees only the arguments that appear in its command line.
     const shared = commandSpec(fn) === undefined ? inputs.shared : this.#inspection.code.folders;
     const values = count > 0 ? shared : [];
-    const named = this.#namedGroups({ values, folder: cwd, log: undefined, makes: [] });
-    this.#shared = this.#sharedGroups([...named, ...this.#globGroups()]);
-    for (const group of this.#shared) this.uses.set(group, Number.POSITIVE_INFINITY);
-    const filesAt = callFilesOf(this.#map, { seed: run.seed ?? 0, outputDir: paths.folder });
+    const namedGroups = this.#namedGroups({ values, folder: cwd, log: undefined, makes: [] });
+    this.#commonGroups = this.#sharedGroups([...namedGroups, ...this.#globGroups()]);
+    for (const group of this.#commonGroups) this.uses.set(group, Number.POSITIVE_INFINITY);
+    const filesAt = makeCallFileLister(this.#map, { seed: run.seed ?? 0, outputDir: paths.folder });
     for (let at = 0; at < count; at++) {
       const id = taskIdAt(calls, at);
       const call = filesAt(at, id);
-      const needs = call.needs.map((pattern) => this.#neededGroup(pattern, needed.of(pattern, id)));
+      const needs = call.needs.map((pattern) =>
+        this.#neededGroup(pattern, neededFiles.list(pattern, id)),
+      );
       const callGroups = [...needs, ...this.#namedGroups(call)];
-      if (callGroups.length > 0) this.#perCall.set(at, callGroups);
+      if (callGroups.length > 0) this.#groupsByCall.set(at, callGroups);
       for (const group of callGroups) this.uses.set(group, (this.uses.get(group) ?? 0) + 1);
       if (call.makes.length > 0) this.products.set(at, call.makes);
       // File access is synchronous, so yield regularly to let Ctrl-C be handled.
       if (at % rerunLimits.filesPerTurn === 0) await nextTurn();
     }
-    return needed;
+    return neededFiles;
   }
 
   readonly groupsAt = (at: number): readonly FileGroup[] => {
-    const callGroups = this.#perCall.get(at);
-    return callGroups === undefined ? this.#shared : [...callGroups, ...this.#shared];
+    const callGroups = this.#groupsByCall.get(at);
+    return callGroups === undefined ? this.#commonGroups : [...callGroups, ...this.#commonGroups];
   };
 
   /** Merges individual files into one group, which is compared once for all calls. */
-  #sharedGroups(named: readonly FileGroup[]): FileGroup[] {
+  #sharedGroups(namedGroups: readonly FileGroup[]): FileGroup[] {
     const { survey, code } = this.#inspection;
-    const files = named.flatMap(({ kind, files: paths }) => (kind === "named" ? paths : []));
+    const files = namedGroups.flatMap(({ kind, files: paths }) => (kind === "named" ? paths : []));
     const { mentioned = [] } = code;
     for (const path of mentioned) survey.lookAt(path);
     const groups: FileGroup[] = [
@@ -155,31 +157,31 @@ export class Dependencies {
       { kind: "named", files },
       { kind: "mentioned", files: mentioned },
     ];
-    const folders = named.filter(({ kind }) => kind === "folder");
-    const all = [...groups.filter((group) => group.files.length > 0), ...folders];
+    const folders = namedGroups.filter(({ kind }) => kind === "folder");
+    const nonEmptyGroups = [...groups.filter((group) => group.files.length > 0), ...folders];
     // A folder's group may also be a call's own, for which all its files count.
-    return all.map((group) => ({ ...group, isCommon: true }));
+    return nonEmptyGroups.map((group) => ({ ...group, isCommon: true }));
   }
 
   #namedGroups({ values, folder, log, makes }: Omit<DeclaredPaths, "needs">): FileGroup[] {
     const groups = new Set<FileGroup>();
-    const isFound = (path: string) => {
+    const addIfWatched = (path: string) => {
       const isOutput = path === log || makes.some((one) => one.path === path);
-      const group = isOutput || this.#ofCode.has(path) ? undefined : this.#groupOf(path);
+      const group = isOutput || this.#codePaths.has(path) ? undefined : this.#getPathGroup(path);
       return group !== undefined && groups.add(group).size > 0;
     };
-    for (const value of values) filesNamedBy(value, folder, isFound);
+    for (const value of values) filesNamedBy(value, folder, addIfWatched);
     return [...groups];
   }
 
-  #groupOf(path: string): FileGroup | undefined {
-    if (this.#ofPath.has(path)) return this.#ofPath.get(path);
-    const found = statOf(path);
-    if (found?.isDirectory()) return this.#ofPath.set(path, this.#folderGroup(path)).get(path);
-    const stamp = found?.isFile() ? stampFrom(path, found) : undefined;
+  #getPathGroup(path: string): FileGroup | undefined {
+    if (this.#groupByPath.has(path)) return this.#groupByPath.get(path);
+    const stats = statOf(path);
+    if (stats?.isDirectory()) return this.#groupByPath.set(path, this.#folderGroup(path)).get(path);
+    const stamp = stats?.isFile() ? stampFrom(path, stats) : undefined;
     if (!this.#inspection.survey.lookAtNamed(path, stamp)) return undefined;
     const group = { kind: "named", files: [path] } as const;
-    this.#ofPath.set(path, group);
+    this.#groupByPath.set(path, group);
     return group;
   }
 
@@ -192,7 +194,7 @@ export class Dependencies {
       return undefined;
     }
     if (this.#isCreatedByScript(folder)) return undefined;
-    if (((statOf(folder)?.mode ?? 0) & openToAll) === openToAll) {
+    if (((statOf(folder)?.mode ?? 0) & tempFolderMode) === tempFolderMode) {
       this.temporaryFolders.add(folder);
       return undefined;
     }
@@ -216,26 +218,28 @@ export class Dependencies {
       addTo(byFolder, folder, pattern);
     return [...byFolder].flatMap(([folder, patterns]) => {
       if (
-        this.#ofPath.get(folder) !== undefined ||
+        this.#groupByPath.get(folder) !== undefined ||
         this.#inspection.observations.appeared.has(folder)
       )
         return [];
-      this.#ofGlobs.add(folderListing(folder));
+      this.#globListings.add(folderListing(folder));
       const names = patterns.flatMap((pattern) => globMatches(folder, pattern));
       return this.#listedGroup(folder, [...new Set(names)].sort()) ?? [];
     });
   }
 
-  /** @param all - names relative to the folder; undefined if there are too many */
-  #listedGroup(folder: string, all: readonly string[] | undefined): FileGroup | undefined {
+  /** @param listedNames - names relative to the folder; undefined if there are too many */
+  #listedGroup(folder: string, listedNames: readonly string[] | undefined): FileGroup | undefined {
     const { survey } = this.#inspection;
-    const names = all?.filter((name) => !this.#isWrittenByScript?.(join(folder, name)));
+    const names = listedNames?.filter((name) => !this.#isWrittenByScript?.(join(folder, name)));
     if (names === undefined || names.length > this.#folderFilesLeft) {
       this.largeFolders.add(folder);
       return undefined;
     }
     this.#folderFilesLeft -= names.length;
-    const files = names.map((name) => join(folder, name)).filter((path) => !this.#ofCode.has(path));
+    const files = names
+      .map((name) => join(folder, name))
+      .filter((path) => !this.#codePaths.has(path));
     for (const path of files) survey.lookAt(path);
     const listing = folderListing(folder);
     survey.present.set(listing, { bytes: names.length, mtimeMs: 0, names });
@@ -243,8 +247,8 @@ export class Dependencies {
   }
 
   #neededGroup({ path }: FilePattern, files: readonly string[]): FileGroup {
-    const known = this.#ofPattern.get(path);
-    if (known !== undefined) return known;
+    const cachedGroup = this.#groupByPattern.get(path);
+    if (cachedGroup !== undefined) return cachedGroup;
     const { survey } = this.#inspection;
     for (const file of files) survey.lookAtNamed(file);
     const listing = files[0] === path ? undefined : `${path}/`;
@@ -253,7 +257,7 @@ export class Dependencies {
       survey.present.set(listing, { bytes: files.length, mtimeMs: 0, sha256 });
     }
     const group = { kind: "needed", files, listing } as const;
-    this.#ofPattern.set(path, group);
+    this.#groupByPattern.set(path, group);
     return group;
   }
 
@@ -278,7 +282,7 @@ export class Dependencies {
    * the call.
    */
   get perCall(): Pick<WatchedFiles, "shared" | "folders" | "countsAttempts"> {
-    const shared = this.#shared.flatMap(({ kind, files }) =>
+    const shared = this.#commonGroups.flatMap(({ kind, files }) =>
       kind === "folder" || kind === "mentioned" ? [] : files,
     );
     const folders = [...this.uses].flatMap(([{ kind, listing = "" }, uses]) =>
@@ -319,7 +323,7 @@ export class Dependencies {
       // A killed call has recorded nothing, but has probably written where the others did.
       const hasOutputs = () => files.some((path) => observations.wrote.has(path));
       if (writes === "known" || (writes !== "unknown" && !hasOutputs())) continue;
-      const mayBeOutput = this.#outputGuess(group, calls);
+      const mayBeOutput = this.#makeOutputTest(group, calls);
       for (const path of files) {
         const before = table.latest(path);
         const now = survey.present.get(path);
@@ -335,17 +339,20 @@ export class Dependencies {
    * Returns a test for whether a file that has appeared in a group is output. Among the inputs of a batch
    * script, somebody may have added it instead, which shifts the indices.
    */
-  #outputGuess({ kind, files, listing = "" }: FileGroup, calls: number): (path: string) => boolean {
+  #makeOutputTest(
+    { kind, files, listing = "" }: FileGroup,
+    callCount: number,
+  ): (path: string) => boolean {
     const { record, observations } = this.#inspection;
     if (kind !== "folder" || this.#isWrittenByScript === undefined) return () => kind === "folder";
     const isOutput = (path: string) =>
       observations.appeared.has(path) || observations.wrote.has(path);
-    const older = files.filter((path) => record.table.latest(path) !== undefined);
-    if (older.length === 0 || files.some(isOutput)) return () => true;
-    const isFew = 2 * (files.length - older.length) <= Math.max(calls, 2);
-    if (isFew || !this.#ofGlobs.has(listing)) return () => !isFew;
+    const recordedFiles = files.filter((path) => record.table.latest(path) !== undefined);
+    if (recordedFiles.length === 0 || files.some(isOutput)) return () => true;
+    const hasFewNewFiles = 2 * (files.length - recordedFiles.length) <= Math.max(callCount, 2);
+    if (hasFewNewFiles || !this.#globListings.has(listing)) return () => !hasFewNewFiles;
     // An output that matches the glob of the inputs is named after its input, as `a.trimmed.fq` after `a.fq`.
-    const stems = new Set(older.map((path) => basename(path).replace(/\..*/, "")));
+    const stems = new Set(recordedFiles.map((path) => basename(path).replace(/\..*/, "")));
     return (path) => {
       const name = basename(path);
       const ends = Array.from(name.matchAll(/[._-]/g), ({ index }) => index);

@@ -8,18 +8,18 @@ import { stampOf } from "@acme/runs";
 import { namesInSync } from "@acme/runtime/files";
 import { orElse } from "@acme/runtime/values";
 import { MatlabPath } from "./matlab-path.js";
-import { languages, mentionsIn } from "./script-languages.js";
+import { findMentions, languages } from "./script-languages.js";
 import {
+  candidatePaths,
   isFile,
   isFolder,
   isInstalled,
   type LanguageName,
   type Mention,
   moduleFiles,
-  pathsOf,
   runtimeMarker,
 } from "./script-places.js";
-import { interpreterNamed, scriptSelf } from "./shell-scripts.js";
+import { findInterpreter, scriptSelf } from "./shell-scripts.js";
 
 /** The context in which a script's file names are resolved. */
 interface Scope {
@@ -39,79 +39,83 @@ export class ScriptFollower {
   readonly written = new Set<string>();
   readonly #cwd: string;
   readonly #libraries: readonly string[];
-  readonly #follows: (mention: Mention) => boolean;
-  readonly #unread: Scope[] = [];
+  readonly #shouldFollow: (mention: Mention) => boolean;
+  readonly #pendingScopes: Scope[] = [];
   readonly #matlab = new MatlabPath();
 
   /** @param libraries - where Python looks for modules */
-  constructor(cwd: string, libraries: readonly string[], follows = (_: Mention) => true) {
+  constructor(cwd: string, libraries: readonly string[], shouldFollow = (_: Mention) => true) {
     this.#cwd = cwd;
     this.#libraries = libraries;
-    this.#follows = follows;
+    this.#shouldFollow = shouldFollow;
   }
 
   /** Follows the given script files and shell command lines. */
   follow(files: readonly string[], commands: readonly string[] = []): this {
     const folders = [this.#cwd];
     const libraries = this.#libraries;
-    const start = { path: undefined, language: "shell", folders, libraries } as const;
+    const rootScope = { path: undefined, language: "shell", folders, libraries } as const;
     // Treat these as imported by Python, so that their folders are not added to the module path. That would
     // be wrong for a module in a package.
-    for (const path of files) this.#add(path, { ...start, language: "python" }, undefined);
-    for (const text of commands) this.#read(text, start);
+    for (const path of files) this.#add(path, { ...rootScope, language: "python" }, undefined);
+    for (const text of commands) this.#read(text, rootScope);
     // Search breadth first, so that the file limit drops the most distant scripts.
     do {
-      for (let scope = this.#unread.shift(); scope; scope = this.#unread.shift()) {
-        this.#read(textOf(scope.path as string), scope);
+      for (let scope = this.#pendingScopes.shift(); scope; scope = this.#pendingScopes.shift()) {
+        this.#read(readScriptText(scope.path as string), scope);
       }
       // Resolve MATLAB calls last, since any script may have extended MATLAB's global search path.
       for (const path of this.#matlab.calledFiles()) {
-        if (this.#isBelowLimit && !isInstalled(path, this.#cwd)) this.#add(path, start, "matlab");
+        if (this.#isBelowLimit && !isInstalled(path, this.#cwd))
+          this.#add(path, rootScope, "matlab");
       }
-    } while (this.#unread.length > 0);
+    } while (this.#pendingScopes.length > 0);
     return this;
   }
 
   /** @param fallback - the language to assume if neither the extension nor a shebang identifies it */
-  #add(path: string, from: Scope, fallback: LanguageName | undefined): void {
+  #add(path: string, parentScope: Scope, fallback: LanguageName | undefined): void {
     if (this.found.has(path)) return;
     this.found.add(path);
-    const language = languageOf(path) ?? fallback;
+    const language = detectLanguage(path) ?? fallback;
     if (language === undefined) return;
-    const isMain = language === "python" && from.language !== "python";
-    const libraries = isMain ? [dirname(path), ...from.libraries] : from.libraries;
-    this.#unread.push({ path, language, folders: from.folders, libraries });
+    const isMain = language === "python" && parentScope.language !== "python";
+    const libraries = isMain ? [dirname(path), ...parentScope.libraries] : parentScope.libraries;
+    this.#pendingScopes.push({ path, language, folders: parentScope.folders, libraries });
   }
 
-  #read(text: string, start: Scope): void {
-    let scope = start;
-    for (const mention of mentionsIn(text, scope.language).filter(this.#follows)) {
+  #read(text: string, initialScope: Scope): void {
+    let scope = initialScope;
+    for (const mention of findMentions(text, scope.language).filter(this.#shouldFollow)) {
       if (mention.action === "evaluates") {
         this.#read(mention.text, { ...scope, language: mention.language });
       } else if (mention.action === "imports") this.#import(mention, scope);
       else if (mention.action === "calls") {
-        this.#matlab.addCalls(mention.names, [...scope.folders, this.#folderOf(scope)]);
+        this.#matlab.addCalls(mention.names, [...scope.folders, this.#scriptFolder(scope)]);
       } else if (mention.action === "enters") {
-        const entered = this.#pathsOf(mention.name, scope).filter(isFolder).slice(0, 1);
-        if (mention.withSubfolders) for (const folder of entered) this.#matlab.addTree(folder);
+        const enteredFolders = this.#candidatePaths(mention.name, scope)
+          .filter(isFolder)
+          .slice(0, 1);
+        if (mention.withSubfolders)
+          for (const folder of enteredFolders) this.#matlab.addTree(folder);
         const [folders, libraries] = [scope.folders, scope.libraries].map((others) => [
-          ...new Set([...entered, ...others]),
+          ...new Set([...enteredFolders, ...others]),
         ]) as [string[], string[]];
         scope = { ...scope, folders, libraries };
       } else if (mention.action === "writes") {
         // Ignore computed names: `$OUT/fit.R` is more likely a copy than the script itself.
         const paths = mention.name.includes(runtimeMarker)
           ? []
-          : this.#pathsOf(mention.name, scope);
+          : this.#candidatePaths(mention.name, scope);
         for (const path of paths.filter(isFile).slice(0, 1)) this.written.add(path);
       } else this.#load(mention, scope);
     }
   }
 
   #import({ name, dots }: Mention & { action: "imports" }, scope: Scope): void {
-    const folder = this.#folderOf(scope);
-    const places = dots === 0 ? scope.libraries : [join(folder, "../".repeat(dots - 1))];
-    for (const path of moduleFiles(name, places)) {
+    const folder = this.#scriptFolder(scope);
+    const searchFolders = dots === 0 ? scope.libraries : [join(folder, "../".repeat(dots - 1))];
+    for (const path of moduleFiles(name, searchFolders)) {
       if (this.#isBelowLimit) this.#add(path, { ...scope, language: "python" }, "python");
     }
   }
@@ -119,7 +123,7 @@ export class ScriptFollower {
   #load(mention: Mention & { action: "loads" | "runs" | "writes" }, scope: Scope): void {
     const language = mention.language ?? scope.language;
     const endings = ["", ...(languages[language].endings ?? [])];
-    const path = this.#pathsOf(mention.name, scope)
+    const path = this.#candidatePaths(mention.name, scope)
       .flatMap((one) => endings.map((extension) => one + extension))
       .find(isFile);
     if (path === undefined || !this.#isBelowLimit || isInstalled(path, this.#cwd)) return;
@@ -132,25 +136,26 @@ export class ScriptFollower {
     return this.found.size < scriptLimits.followedFiles;
   }
 
-  #folderOf({ path }: Scope): string {
+  #scriptFolder({ path }: Scope): string {
     return path === undefined ? this.#cwd : dirname(path);
   }
 
-  #pathsOf(name: string, scope: Scope): string[] {
+  #candidatePaths(name: string, scope: Scope): string[] {
     if (name === scriptSelf) return scope.path === undefined ? [] : [scope.path];
-    const folder = this.#folderOf(scope);
+    const folder = this.#scriptFolder(scope);
     if (languages[scope.language].isRelativeToScript)
-      return pathsOf(name, { folder, folders: [folder] });
+      return candidatePaths(name, { folder, folders: [folder] });
     const roots = scope.language === "r" ? projectRoots(this.#cwd) : [];
-    return pathsOf(name, { folder, folders: [...scope.folders, ...roots] });
+    return candidatePaths(name, { folder, folders: [...scope.folders, ...roots] });
   }
 }
 
 /** Finds the root that R's `here()` uses: the nearest folder with a project marker. */
 function projectRoots(cwd: string): string[] {
-  const marks = /^(?:\.here|\.git|DESCRIPTION|.*\.Rproj)$/;
+  const markerPattern = /^(?:\.here|\.git|DESCRIPTION|.*\.Rproj)$/;
   for (let folder = cwd; folder !== dirname(folder); folder = dirname(folder)) {
-    if (orElse(() => namesInSync(folder), []).some((name) => marks.test(name))) return [folder];
+    if (orElse(() => namesInSync(folder), []).some((name) => markerPattern.test(name)))
+      return [folder];
   }
   return [];
 }
@@ -159,38 +164,36 @@ function projectRoots(cwd: string): string[] {
  * Returns a file's text, or an empty string if it is too large or unreadable. Read errors surface when the
  * script runs.
  */
-export function textOf(path: string): string {
+export function readScriptText(path: string): string {
   const isSmall = (stampOf(path)?.bytes ?? 0) <= scriptLimits.readBytes;
   return isSmall ? orElse(() => readFileSync(path, "utf8"), "") : "";
 }
 
-function firstLineOf(path: string): string {
-  const start = Buffer.alloc(scriptLimits.firstLineBytes);
+function readFirstLine(path: string): string {
+  const buffer = Buffer.alloc(scriptLimits.firstLineBytes);
   const read = () => {
     const file = openSync(path, "r");
     try {
-      return readSync(file, start);
+      return readSync(file, buffer);
     } finally {
       closeSync(file);
     }
   };
-  return start.toString("latin1", 0, orElse(read, 0)).split("\n", 1).join();
+  return buffer.toString("latin1", 0, orElse(read, 0)).split("\n", 1).join();
 }
 
-export function languageOf(path: string): LanguageName | undefined {
+export function detectLanguage(path: string): LanguageName | undefined {
   const names = Object.keys(languages) as LanguageName[];
   const byName = names.find((name) => languages[name].extension.test(path));
   if (byName !== undefined) return byName;
-  const line = firstLineOf(path);
-  return line.startsWith("#!")
-    ? line.split(/\s+/).map(interpreterNamed).find(Boolean)?.[1]
-    : byName;
+  const line = readFirstLine(path);
+  return line.startsWith("#!") ? line.split(/\s+/).map(findInterpreter).find(Boolean)?.[1] : byName;
 }
 
 const scriptExtension = /\.(?:r|rmd|py|sh|bash|m|jl|pl|rb|[cm]?[jt]s|awk|do|sas|stan|lua|tcl)$/i;
 
 const isScriptText = (path: string): boolean =>
-  scriptExtension.test(path) || firstLineOf(path).startsWith("#!");
+  scriptExtension.test(path) || readFirstLine(path).startsWith("#!");
 
 export const isScriptOrProgram = (path: string): boolean =>
-  isScriptText(path) || firstLineOf(path).startsWith("\x7fELF");
+  isScriptText(path) || readFirstLine(path).startsWith("\x7fELF");

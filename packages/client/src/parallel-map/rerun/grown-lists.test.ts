@@ -1,7 +1,7 @@
 // Tests which changes of a list count as appended lines.
 import { hash } from "node:crypto";
 import { expect, it } from "vitest";
-import { continues } from "./grown-lists.js";
+import { isAppendedVersion } from "./grown-lists.js";
 
 it.each([
   ["a\nb\n", "a\nb\nc\n", true],
@@ -12,5 +12,5 @@ it.each([
   ["", "a\n", false],
 ])("detects whether %j has only gained lines in %j", (before, now, expected) => {
   const stamp = { bytes: before.length, mtimeMs: 0, sha256: hash("sha256", before) };
-  expect(continues(Buffer.from(now), stamp)).toBe(expected);
+  expect(isAppendedVersion(Buffer.from(now), stamp)).toBe(expected);
 });

@@ -8,7 +8,7 @@ import { getOrInsert, orElse } from "@acme/runtime/values";
 const newline = 0x0a;
 
 /** Whether `content` is an earlier version followed by whole lines. A longer last line would be another item. */
-export function continues(content: Uint8Array, { bytes, sha256 }: FileStamp): boolean {
+export function isAppendedVersion(content: Uint8Array, { bytes, sha256 }: FileStamp): boolean {
   const isAtLineEnd =
     bytes === content.length || content[bytes - 1] === newline || content[bytes] === newline;
   return bytes > 0 && isAtLineEnd && hash("sha256", content.subarray(0, bytes)) === sha256;
@@ -22,12 +22,13 @@ export function grownLists(
 ): string[] {
   return paths.filter((path) => {
     const bytes = present.get(path)?.bytes ?? 0;
-    const before = [...revisions].flatMap((revision) => table.at(path, revision) ?? []);
-    if (bytes > rerunLimits.hashedFileBytes || before.every((one) => one.bytes >= bytes))
+    const earlierVersions = [...revisions].flatMap((revision) => table.at(path, revision) ?? []);
+    if (bytes > rerunLimits.hashedFileBytes || earlierVersions.every((one) => one.bytes >= bytes))
       return false;
     const content = orElse(() => readFileSync(path), undefined);
     return (
-      content !== undefined && before.every((one) => continues(content, table.withHash(path, one)))
+      content !== undefined &&
+      earlierVersions.every((one) => isAppendedVersion(content, table.withHash(path, one)))
     );
   });
 }
@@ -38,12 +39,12 @@ export function withoutLists(
   lists: readonly string[],
 ) {
   // The planner caches by group, so a group that calls share must remain one object.
-  const reduced = new Map<FileGroup, FileGroup>();
-  const without = (group: FileGroup) =>
-    getOrInsert(reduced, group, () => ({
+  const filteredGroups = new Map<FileGroup, FileGroup>();
+  const filterGroup = (group: FileGroup) =>
+    getOrInsert(filteredGroups, group, () => ({
       ...group,
       files: group.files.filter((path) => !lists.includes(path)),
     }));
   return (at: number) =>
-    groupsAt(at).map((group) => (group.kind === "code" ? without(group) : group));
+    groupsAt(at).map((group) => (group.kind === "code" ? filterGroup(group) : group));
 }

@@ -30,20 +30,20 @@ export class MatlabPath {
   calledFiles(): string[] {
     const calls = [...this.#names].map((name) => name.split("."));
     return [...this.#folders].flatMap((folder) =>
-      calls.flatMap((parts) => this.#filesOf(parts, folder)),
+      calls.flatMap((parts) => this.#findFunctionFiles(parts, folder)),
     );
   }
 
-  #filesOf([name, ...rest]: readonly string[], folder: string): string[] {
+  #findFunctionFiles([name, ...rest]: readonly string[], folder: string): string[] {
     const listing = this.#list(folder);
     if (listing.has(`${name}.m`)) return [join(folder, `${name}.m`)];
     if (listing.has(`@${name}`)) {
-      const ofClass = join(folder, `@${name}`);
-      const methods = [...this.#list(ofClass)].filter((file) => file.endsWith(".m"));
-      return methods.map((file) => join(ofClass, file));
+      const classFolder = join(folder, `@${name}`);
+      const methods = [...this.#list(classFolder)].filter((file) => file.endsWith(".m"));
+      return methods.map((file) => join(classFolder, file));
     }
     const isPackage = rest.length > 0 && listing.has(`+${name}`);
-    return isPackage ? this.#filesOf(rest, join(folder, `+${name}`)) : [];
+    return isPackage ? this.#findFunctionFiles(rest, join(folder, `+${name}`)) : [];
   }
 
   #list(folder: string): ReadonlySet<string> {

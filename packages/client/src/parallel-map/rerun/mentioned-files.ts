@@ -22,7 +22,7 @@ const wordPatterns = [
   /[\p{L}\p{N}_./~][\p{L}\p{M}\p{N}_./~+-]*/gu,
 ];
 
-const wordsIn = (text: string): string[] =>
+const splitWords = (text: string): string[] =>
   wordPatterns.flatMap((pattern) => text.match(pattern) ?? []);
 
 /**
@@ -43,33 +43,39 @@ export function mentionedFiles(
   for (const script of scripts) {
     const { words, outputs, entered } = readWords(script, variables);
     const enteredFolders = entered.map((name) => resolve(cwd, name)).filter(isFolder);
-    const places = [...new Set([...folders, ...enteredFolders])];
-    for (const path of lookup.filesOf(outputs, places)) written.add(path);
-    for (const path of lookup.filesOf(words, [...places, dirname(script.path)])) found.add(path);
+    const searchFolders = [...new Set([...folders, ...enteredFolders])];
+    for (const path of lookup.findFiles(outputs, searchFolders)) written.add(path);
+    for (const path of lookup.findFiles(words, [...searchFolders, dirname(script.path)]))
+      found.add(path);
   }
   return [...found].filter((path) => !written.has(path) && !isInstalled(path, cwd)).sort();
 }
 
-function readWords({ text, isShell }: ScriptText, inherited: ReadonlyMap<string, string>) {
-  const variables = new Map(inherited);
+function readWords({ text, isShell }: ScriptText, inheritedVariables: ReadonlyMap<string, string>) {
+  const variables = new Map(inheritedVariables);
   const commands: (readonly string[])[] = [];
   const onCommand = (words: readonly string[]) => void commands.push(words);
   const mentions = isShell ? shellMentions(text, { variables, onCommand }) : [];
-  const namesOf = (does: string) =>
-    mentions.flatMap((one) => (one.action === does && "name" in one ? one.name : []));
+  const namesForAction = (action: string) =>
+    mentions.flatMap((one) => (one.action === action && "name" in one ? one.name : []));
   // The commands have each variable's value at their line, but lack here-documents and assignments.
   const expanded = text.replaceAll(
     /\$(?:(\w+)|\{(\w+)\})/g,
     (all, plain, braced) => variables.get(plain ?? braced) ?? all,
   );
-  const words = [...commands.flat(), ...[text, expanded, ...commands.flat()].flatMap(wordsIn)];
-  const changed = commands.filter(([program = ""]) => /^(?:rm|touch)$/.test(basename(program)));
+  const words = [...commands.flat(), ...[text, expanded, ...commands.flat()].flatMap(splitWords)];
+  const modifyingCommands = commands.filter(([program = ""]) =>
+    /^(?:rm|touch)$/.test(basename(program)),
+  );
   // A script in any language may get a file's name from a variable.
   const values = text.match(/\b[A-Za-z_]\w*/g)?.flatMap((name) => variables.get(name) ?? []) ?? [];
   return {
     words: [...words, ...values],
-    outputs: [...namesOf("writes"), ...changed.flatMap((command) => command.slice(1))],
-    entered: namesOf("enters"),
+    outputs: [
+      ...namesForAction("writes"),
+      ...modifyingCommands.flatMap((command) => command.slice(1)),
+    ],
+    entered: namesForAction("enters"),
   };
 }
 
@@ -78,7 +84,7 @@ class FileLookup {
   /** Undefined for a folder that cannot be listed. Its files may still be readable. */
   readonly #listings = new Map<string, ReadonlySet<string> | undefined>();
 
-  filesOf(words: readonly string[], folders: readonly string[]): string[] {
+  findFiles(words: readonly string[], folders: readonly string[]): string[] {
     const paths = [...new Set(words)]
       .filter((word) => !word.includes(runtimeMarker) && !word.startsWith("//"))
       .map((word) => word.replace(/^~(?=\/)/, homedir()))
@@ -89,14 +95,14 @@ class FileLookup {
   }
 
   #mayExist(word: string, folder: string): boolean {
-    const [first = ""] = word.split("/", 1);
-    if (/^\.{0,2}$/.test(first)) return true;
+    const [firstSegment = ""] = word.split("/", 1);
+    if (/^\.{0,2}$/.test(firstSegment)) return true;
     if (!this.#listings.has(folder)) {
       this.#listings.set(
         folder,
         orElse(() => new Set(namesInSync(folder)), undefined),
       );
     }
-    return this.#listings.get(folder)?.has(first) ?? true;
+    return this.#listings.get(folder)?.has(firstSegment) ?? true;
   }
 }

@@ -2,11 +2,11 @@
 import { launchers, observationOff, observerLibrary, observerLimits } from "@acme/calls";
 import { loadConfig } from "@acme/config";
 import { type FileStates, firstOf, type Observations, type WatchedFiles } from "@acme/runs";
-import { counted } from "@acme/runtime/text";
+import { pluralize } from "@acme/runtime/text";
 import type { ComputeMapOptions } from "../options/compute-options.js";
 
 /** Python packages that open files in compiled code, and that `openers.py` does not wrap. */
-const openingPackages = [
+const nativeIoPackages = [
   ...["polars", "duckdb", "osgeo", "rasterio", "fiona", "pyogrio", "cv2", "pysam", "cyvcf2"],
   ...["SimpleITK", "itk", "vtkmodules", "ROOT", "tensorflow", "soundfile", "av", "zarr", "rdkit"],
 ];
@@ -46,7 +46,7 @@ export function pathsPerCall(count: number): number {
 export const predatesObservation = (endedMs: number, watched: WatchedFiles | undefined): boolean =>
   endedMs < (watched?.observedSinceMs ?? Number.POSITIVE_INFINITY);
 
-export const fullyObservedIn =
+export const makeFullyObservedTest =
   (
     { gaps }: Observations,
     watched: WatchedFiles | undefined,
@@ -64,17 +64,22 @@ interface KeptResults {
 /**
  * Returns why the files of some programs or libraries are not known, or undefined if all are.
  *
- * @param ofPending - why the calls that are still to run will not be observed
+ * @param pendingReason - why the calls that are still to run will not be observed
  */
-export function gapsText(kept: KeptResults, ofPending: string | undefined): string | undefined {
+export function observationGapsText(
+  kept: KeptResults,
+  pendingReason: string | undefined,
+): string | undefined {
   const { observations, revisions, earlier } = kept;
   const gaps = new Set([...revisions].flatMap((one) => [...(observations.gaps.get(one) ?? [])]));
-  if (ofPending !== undefined) gaps.add(ofPending);
-  const ofEarlier =
-    earlier === 0 ? [] : [`an earlier version computed ${counted(earlier, "result")}`];
+  if (pendingReason !== undefined) gaps.add(pendingReason);
+  const legacyNotes =
+    earlier === 0 ? [] : [`an earlier version computed ${pluralize(earlier, "result")}`];
   if (gaps.size + earlier === 0) return undefined;
-  const imported = [...observations.environments.values()].flat();
-  const packages = openingPackages.filter((name) => imported.some((one) => name in one.packages));
-  const ofPackages = packages.length === 0 ? "" : `; ${packages.join(", ")} may open files`;
-  return firstOf([...ofEarlier, ...gaps], "; ") + ofPackages;
+  const environmentRecords = [...observations.environments.values()].flat();
+  const packages = nativeIoPackages.filter((name) =>
+    environmentRecords.some((one) => name in one.packages),
+  );
+  const packagesNote = packages.length === 0 ? "" : `; ${packages.join(", ")} may open files`;
+  return firstOf([...legacyNotes, ...gaps], "; ") + packagesNote;
 }

@@ -14,15 +14,15 @@ type Details = Readonly<Record<string, string>> | undefined;
 
 /** Returns phrases that describe the changed parts of the code. */
 export function changedParts({ before, now }: PickledPair): string[] {
-  const [was, is] = [before.parts, now.parts];
-  return Object.keys({ ...is, ...was }).flatMap((name) => {
-    if (was[name] === is[name]) return [];
+  const [oldParts, newParts] = [before.parts, now.parts];
+  return Object.keys({ ...newParts, ...oldParts }).flatMap((name) => {
+    if (oldParts[name] === newParts[name]) return [];
     // Skip added and removed variables: they result from an edited function, which is reported itself.
     // Settings are always reported.
     const isVariable = !name.includes(" ");
-    if (isVariable && !(Object.hasOwn(was, name) && Object.hasOwn(is, name))) return [];
+    if (isVariable && !(Object.hasOwn(oldParts, name) && Object.hasOwn(newParts, name))) return [];
     return (
-      partlyCompared(name, name, { before, now }) ??
+      partialCompareWarning(name, name, { before, now }) ??
       changeText(name, before.details?.[name], now.details?.[name])
     );
   });
@@ -34,7 +34,7 @@ export function changedParts({ before, now }: PickledPair): string[] {
  *
  * @param key - the name of a part, or an argument's fingerprint
  */
-export function partlyCompared(
+export function partialCompareWarning(
   name: string,
   key: string,
   { before, now }: PickledPair,
@@ -48,44 +48,59 @@ export function partlyCompared(
 /**
  * Finds the modules that are now imported from a different file, as after a change of `sys.path`.
  *
- * @param used - the absolute paths of the modules that the function imports
+ * @param importedPaths - the absolute paths of the modules that the function imports
  * @param hasMoved - whether the project has moved, in which case its sibling folders may have moved too
  */
 export function switchedModules(
   { before, now }: PickledPair,
-  used: readonly string[],
+  importedPaths: readonly string[],
   hasMoved: boolean,
 ): string[] {
   return Object.entries(now.modules ?? {}).flatMap(([name, path]) => {
-    const earlier = before.modules?.[name] ?? path;
-    const isSame = earlier === path || (hasMoved && isAbsolute(earlier));
-    return isSame || !used.includes(resolve(path)) ? [] : `the module ${name} is now ${path}`;
+    const oldPath = before.modules?.[name] ?? path;
+    const isSame = oldPath === path || (hasMoved && isAbsolute(oldPath));
+    return isSame || !importedPaths.includes(resolve(path))
+      ? []
+      : `the module ${name} is now ${path}`;
   });
 }
 
 /** Says how the value of an argument has changed, given its earlier and its present reference. */
-export function changedArgument(
+export function describeArgumentChange(
   name: string,
-  [was, is]: readonly [string, string],
+  [oldReference, newReference]: readonly [string, string],
   pair: PickledPair | undefined,
 ): string {
-  const [before, now] = [pair?.before.details?.[was.slice(1)], pair?.now.details?.[is.slice(1)]];
-  const [typeBefore, typeNow] = [before?.[""] ?? typeOf(was), now?.[""] ?? typeOf(is)];
+  const [before, now] = [
+    pair?.before.details?.[oldReference.slice(1)],
+    pair?.now.details?.[newReference.slice(1)],
+  ];
+  const [typeBefore, typeNow] = [
+    before?.[""] ?? referenceType(oldReference),
+    now?.[""] ?? referenceType(newReference),
+  ];
   if (typeBefore && typeNow && typeBefore !== typeNow) {
     return `${name} changed its type from ${typeBefore} to ${typeNow}`;
   }
-  return (pair && partlyCompared(name, is.slice(1), pair)) ?? changeText(name, before, now);
+  return (
+    (pair && partialCompareWarning(name, newReference.slice(1), pair)) ??
+    changeText(name, before, now)
+  );
 }
 
 function changeText(name: string, before: Details, now: Details): string {
   if (before === undefined || now === undefined) return `${name} changed`;
-  const isBelow = (inner: string, outer: string) =>
+  const isNestedIn = (inner: string, outer: string) =>
     inner.startsWith(`${outer}.`) || inner.startsWith(`${outer}[`);
   const paths = Object.keys({ ...now, ...before }).filter((path) => before[path] !== now[path]);
   const isInBoth = (path: string) => path in before && path in now;
   // If an attribute was added or removed, omit the attributes nested in it.
-  const named = paths.filter((path) => !paths.some((one) => !isInBoth(one) && isBelow(path, one)));
-  const innermost = named.filter((path) => !named.some((other) => isBelow(other, path)));
+  const reportedPaths = paths.filter(
+    (path) => !paths.some((one) => !isInBoth(one) && isNestedIn(path, one)),
+  );
+  const innermost = reportedPaths.filter(
+    (path) => !reportedPaths.some((other) => isNestedIn(other, path)),
+  );
   const names = innermost.filter((path) => !path.startsWith(".__")).map((path) => name + path);
   return `${firstOf(names, ", ") || name} changed`;
 }
@@ -98,7 +113,7 @@ const numpyKinds: Readonly<Record<string, string>> = {
 };
 
 /** The Python type of a number or text; undefined for other references. */
-function typeOf(reference: string): string | undefined {
+function referenceType(reference: string): string | undefined {
   const [, kind, bytes] = /^~.(\w)(\d+)/.exec(reference) ?? [];
   if (kind === "b") return "numpy.bool";
   if (kind) return numpyKinds[kind] && `numpy.${numpyKinds[kind]}${8 * Number(bytes)}`;

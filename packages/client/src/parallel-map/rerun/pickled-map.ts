@@ -2,7 +2,7 @@
 // an earlier release, which is needed to recognize the runs of that release.
 import type { PickledMap } from "@acme/protocol";
 import type { AnyFunction } from "../../graph/task-batch.js";
-import { searchedByKernel } from "../../python/interpreter.js";
+import { importsFromKernel } from "../../python/interpreter.js";
 import { pythonFromText } from "../../python/python-function.js";
 import type { Inputs } from "../inputs/inputs.js";
 import { labelledInputs } from "../inputs/labelled-inputs.js";
@@ -19,16 +19,16 @@ export function pickledFunction(map: PickledMap): AnyFunction {
   const { name, imports, pickled, count, former } = map;
   const text = imports.map((module) => `import ${module}\n`).join("");
   const fn = pythonFromText({ text, filename: "<pickled function>", name, pickled });
-  if (map.searched !== undefined) searchedByKernel.set(pickled, map.searched);
+  if (map.searched !== undefined) importsFromKernel.set(pickled, map.searched);
   if (former !== undefined) {
-    const all = map.arguments.map((one) => ({
+    const legacyArguments = map.arguments.map((one) => ({
       ...one,
       references: former.references[one.name] ?? [],
     }));
-    legacyMaps.set(fn, { parts: former.parts, inputs: labelledInputs(count, all) });
+    legacyMaps.set(fn, { parts: former.parts, inputs: labelledInputs(count, legacyArguments) });
   }
   return fn;
 }
 
 /** Returns the map in the format of the earlier release that started its run, or undefined if none did. */
-export const legacyMapOf = (fn: AnyFunction): LegacyMap | undefined => legacyMaps.get(fn);
+export const getLegacyMap = (fn: AnyFunction): LegacyMap | undefined => legacyMaps.get(fn);

@@ -8,14 +8,14 @@ import {
   type RunFile,
   taskIdAt,
 } from "@acme/runs";
-import { counted, spellingFor } from "@acme/runtime/text";
+import { pluralize, spellingFor } from "@acme/runtime/text";
 import { commandSpec } from "../../command/command.js";
-import { pythonInfoOf } from "../../python/python-function.js";
+import { getPythonInfo } from "../../python/python-function.js";
 import { batchIdiomWarnings } from "./batch-habits.js";
 import { displayPath } from "./call-files.js";
 import type { Comparison } from "./compare-run.js";
 import { grownLists } from "./grown-lists.js";
-import { gapsText, predatesObservation, unobservableReason } from "./observation.js";
+import { observationGapsText, predatesObservation, unobservableReason } from "./observation.js";
 import type { MapInFolder } from "./run-files.js";
 
 /** What an update of a run would do; returned by {@link ParallelMap.plan}. */
@@ -53,18 +53,18 @@ export interface PlanReport {
 }
 
 /** @param run - supplies the ignore patterns */
-export function planReport(map: MapInFolder, compared: Comparison, run: RunFile): PlanReport {
-  const { kept, added, outdated, unfinished, removed, pending } = compared.plan;
-  const habits = pending.length === 0 ? [] : batchIdiomWarnings(map, compared.codeFiles);
-  const warnings = [...compared.calls.warnings, ...compared.plan.warnings, ...habits];
-  const gaps = gapsOf(map, compared);
-  const watched = watchedBy(map, compared);
-  const notWatched = unwatchedFiles(map, compared, run, gaps);
+export function planReport(map: MapInFolder, comparison: Comparison, run: RunFile): PlanReport {
+  const { kept, added, outdated, unfinished, removed, pending } = comparison.plan;
+  const idiomWarnings = pending.length === 0 ? [] : batchIdiomWarnings(map, comparison.codeFiles);
+  const warnings = [...comparison.calls.warnings, ...comparison.plan.warnings, ...idiomWarnings];
+  const gaps = observationGaps(map, comparison);
+  const watched = describeWatched(map, comparison);
+  const notWatched = describeUnwatched(map, comparison, run, gaps);
   const reasons = [...outdated].map(([reason, calls]) => ({ reason, calls }));
-  const needs = spellingFor(map.options.advice)("needs");
-  const counts = planText(compared.plan);
-  const checked = `checked for changes: ${watched.join(", ")}`;
-  const unchecked = `not checked: ${notWatched.join(", ")} (declare more files with ${needs})`;
+  const needsOption = spellingFor(map.options.advice)("needs");
+  const counts = planText(comparison.plan);
+  const checkedText = `checked for changes: ${watched.join(", ")}`;
+  const uncheckedText = `not checked: ${notWatched.join(", ")} (declare more files with ${needsOption})`;
   // If an update finds no change, the user may have changed something that is not checked.
   const isUnchanged = added + outdated.size + removed + unfinished === 0;
   const showsUnchecked = isUnchanged || (gaps !== undefined && kept > 0);
@@ -79,37 +79,37 @@ export function planReport(map: MapInFolder, compared: Comparison, run: RunFile)
       watched,
       notWatched,
       ...(commandSpec(map.fn)?.script && {
-        scriptCalls: scriptCallsOf(compared),
-        grown: grownListsOf(map, compared),
+        scriptCalls: scriptCallStates(comparison),
+        grown: findGrownLists(map, comparison),
       }),
     },
-    lines: [counts, checked, unchecked],
+    lines: [counts, checkedText, uncheckedText],
     inUpdate: {
       shown: [
         counts,
-        ...(isUnchanged ? [] : compared.calls.warnings),
-        ...(showsUnchecked ? [unchecked] : []),
+        ...(isUnchanged ? [] : comparison.calls.warnings),
+        ...(showsUnchecked ? [uncheckedText] : []),
       ],
-      details: [checked, ...(showsUnchecked ? [] : [unchecked])],
+      details: [checkedText, ...(showsUnchecked ? [] : [uncheckedText])],
     },
   };
 }
 
-function grownListsOf({ cwd }: MapInFolder, compared: Comparison): UpdatePlan["grown"] {
-  const outdated = [...compared.plan.outdated.values()].flat();
-  const revisions = new Set(outdated.flatMap((id) => compared.results.get(id)?.revision ?? []));
-  const grown = grownLists(compared.codeFiles.data, compared.files.fileState, revisions);
-  const pendingWithout = (lists: string[]) => new Set(compared.planWithout(lists).pending);
+function findGrownLists({ cwd }: MapInFolder, comparison: Comparison): UpdatePlan["grown"] {
+  const outdated = [...comparison.plan.outdated.values()].flat();
+  const revisions = new Set(outdated.flatMap((id) => comparison.results.get(id)?.revision ?? []));
+  const grown = grownLists(comparison.codeFiles.data, comparison.files.fileState, revisions);
+  const pendingWithout = (lists: string[]) => new Set(comparison.planWithout(lists).pending);
   if (grown.length === 0) return undefined;
-  const others = pendingWithout(grown);
+  const stillPending = pendingWithout(grown);
   // A file to which the calls append has grown too, but it outdates nothing.
   const isReason = (path: string) =>
-    pendingWithout(grown.filter((one) => one !== path)).size > others.size;
+    pendingWithout(grown.filter((one) => one !== path)).size > stillPending.size;
   const lists = grown.filter(isReason).map((path) => displayPath(path, cwd));
-  return { lists, calls: outdated.filter((id) => !others.has(id)) };
+  return { lists, calls: outdated.filter((id) => !stillPending.has(id)) };
 }
 
-function scriptCallsOf({ plan, calls }: Comparison): NonNullable<UpdatePlan["scriptCalls"]> {
+function scriptCallStates({ plan, calls }: Comparison): NonNullable<UpdatePlan["scriptCalls"]> {
   const pending = new Set(plan.pending);
   return Array.from({ length: plan.kept + pending.size }, (_, at) => {
     const id = taskIdAt(calls, at);
@@ -119,62 +119,68 @@ function scriptCallsOf({ plan, calls }: Comparison): NonNullable<UpdatePlan["scr
 
 /** Whether the map's function is Python's, and the files that it opens are recorded. On Dask's workers they are not. */
 const isObservedPython = ({ fn, options }: MapInFolder): boolean =>
-  pythonInfoOf(fn) !== undefined && typeof options.python === "string";
+  getPythonInfo(fn) !== undefined && typeof options.python === "string";
 
 /** Returns why files that programs or compiled libraries open may be unknown. Undefined if they are all known. */
-function gapsOf(map: MapInFolder, { plan, files, calls, results, record }: Comparison) {
+function observationGaps(map: MapInFolder, { plan, files, calls, results, record }: Comparison) {
   if (!isObservedPython(map) && commandSpec(map.fn) === undefined) return undefined;
   const { observations } = files.fileState;
   const pending = new Set(plan.pending);
-  let earlier = 0;
+  let legacyResultCount = 0;
   for (let at = 0; at < plan.kept + pending.size; at++) {
     const id = taskIdAt(calls, at);
     const endedMs = pending.has(id) ? undefined : results.get(id)?.endedMs;
-    if (endedMs !== undefined && predatesObservation(endedMs, record.watched)) earlier += 1;
+    if (endedMs !== undefined && predatesObservation(endedMs, record.watched))
+      legacyResultCount += 1;
   }
-  const kept = { observations, revisions: plan.keptRevisions, earlier };
-  return gapsText(kept, plan.pending.length > 0 ? unobservableReason(map.options) : undefined);
+  const kept = { observations, revisions: plan.keptRevisions, earlier: legacyResultCount };
+  return observationGapsText(
+    kept,
+    plan.pending.length > 0 ? unobservableReason(map.options) : undefined,
+  );
 }
 
-function watchedBy(map: MapInFolder, { codeFiles, files }: Comparison): string[] {
+function describeWatched(map: MapInFolder, { codeFiles, files }: Comparison): string[] {
   const { observations } = files.fileState;
   const groups = [...files.dependencies.uses.keys()];
-  const filesOf = (kind: FileGroup["kind"]) =>
+  const countFiles = (kind: FileGroup["kind"]) =>
     new Set(groups.flatMap((group) => (group.kind === kind ? group.files : []))).size;
   const { scripts, data, modules } = codeFiles;
-  const ofCode = new Set([...scripts, ...data, ...modules, ...observations.modulePaths()]).size;
-  const opened = new Set(Array.from(observations.reads(), ([path]) => path)).size;
+  const codeFileCount = new Set([...scripts, ...data, ...modules, ...observations.modulePaths()])
+    .size;
+  const openedCount = new Set(Array.from(observations.reads(), ([path]) => path)).size;
   const spec = commandSpec(map.fn);
-  const isObservedProgram = spec !== undefined && (opened > 0 || !unobservableReason(map.options));
-  const ownCode = spec === undefined || spec.script ? "code" : "the command line";
-  const countIfAny = (count: number, what: string) => (count === 0 ? [] : [counted(count, what)]);
+  const isObservedProgram =
+    spec !== undefined && (openedCount > 0 || !unobservableReason(map.options));
+  const codeLabel = spec === undefined || spec.script ? "code" : "the command line";
+  const countIfAny = (count: number, what: string) => (count === 0 ? [] : [pluralize(count, what)]);
   return [
     "arguments",
-    ofCode === 0 ? ownCode : `code with ${counted(ofCode, "file")}`,
-    ...countIfAny(filesOf("named"), "input file"),
+    codeFileCount === 0 ? codeLabel : `code with ${pluralize(codeFileCount, "file")}`,
+    ...countIfAny(countFiles("named"), "input file"),
     ...countIfAny(groups.filter(({ kind }) => kind === "folder").length, "input folder"),
-    ...countIfAny(filesOf("needed"), "needed file"),
-    ...(isObservedPython(map) ? [`files that Python opens (${opened} so far)`] : []),
-    ...(isObservedProgram ? [`files that the program opens (${opened} so far)`] : []),
+    ...countIfAny(countFiles("needed"), "needed file"),
+    ...(isObservedPython(map) ? [`files that Python opens (${openedCount} so far)`] : []),
+    ...(isObservedProgram ? [`files that the program opens (${openedCount} so far)`] : []),
   ];
 }
 
-function unwatchedFiles(
+function describeUnwatched(
   map: MapInFolder,
-  compared: Comparison,
+  comparison: Comparison,
   run: RunFile,
   gaps: string | undefined,
 ): string[] {
-  const { files, plan, codeFiles } = compared;
+  const { files, plan, codeFiles } = comparison;
   const { ignore = [] } = run;
   const hasOlder = [...plan.keptRevisions].some((revision) => isOlderRevision(run, revision));
   const isProgram = commandSpec(map.fn) !== undefined;
   const isPython = isObservedPython(map);
   const readers = isProgram ? "programs" : "programs or compiled libraries";
-  const shown = (folders: ReadonlySet<string>) =>
+  const displayPaths = (folders: ReadonlySet<string>) =>
     [...folders].map((one) => displayPath(one, map.cwd));
-  const large = shown(files.dependencies.largeFolders);
-  const temporary = shown(files.dependencies.temporaryFolders);
+  const largePaths = displayPaths(files.dependencies.largeFolders);
+  const temporaryPaths = displayPaths(files.dependencies.temporaryFolders);
   const lacksCode =
     isProgram &&
     gaps !== undefined &&
@@ -185,8 +191,12 @@ function unwatchedFiles(
     ...(isProgram || isPython ? [] : ["other files that the function opens"]),
     ...(gaps === undefined ? [] : [`files of ${readers} that were not observed (${gaps})`]),
     ...(hasOlder && isPython ? ["files opened for the results of an earlier version"] : []),
-    ...(large.length === 0 ? [] : [`folders with too many files (${firstOf(large, ", ")})`]),
-    ...(temporary.length === 0 ? [] : [`temporary folders (${firstOf(temporary, ", ")})`]),
+    ...(largePaths.length === 0
+      ? []
+      : [`folders with too many files (${firstOf(largePaths, ", ")})`]),
+    ...(temporaryPaths.length === 0
+      ? []
+      : [`temporary folders (${firstOf(temporaryPaths, ", ")})`]),
     ...(ignore.length === 0 ? [] : [`ignored files (${firstOf(ignore, ", ")})`]),
     "new files in folders that calls list by themselves",
     "installed packages",

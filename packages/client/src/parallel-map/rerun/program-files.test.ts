@@ -6,7 +6,7 @@ import { scriptLimits } from "@acme/calls";
 import { expect, test } from "vitest";
 import { command } from "../../command/command.js";
 import { temporaryFolder } from "../fixtures/temporary-folder.js";
-import { commandFilesOf } from "./code-files.js";
+import { commandCodeFiles } from "./code-files.js";
 
 function filesOf([program = "", ...args]: string[], files: Record<string, string>, log?: string) {
   const cwd = temporaryFolder();
@@ -14,7 +14,7 @@ function filesOf([program = "", ...args]: string[], files: Record<string, string
     mkdirSync(dirname(join(cwd, name)), { recursive: true });
     writeFileSync(join(cwd, name), text);
   }
-  const { scripts, sourced, data } = commandFilesOf(command(program, args, { cwd, log }));
+  const { scripts, sourced, data } = commandCodeFiles(command(program, args, { cwd, log }));
   const shown = (paths: readonly string[]) => paths.map((path) => relative(cwd, path)).sort();
   const direct = shown(scripts.filter((path) => !sourced.includes(path)));
   return { direct, sourced: shown(sourced), data: shown(data) };
@@ -143,7 +143,7 @@ test("calls do not wait for a script that the program writes", () => {
   const cwd = temporaryFolder();
   writeFileSync(join(cwd, "fit.sh"), 'sed -i s/a/b/ "$0"');
   writeFileSync(join(cwd, "job.sh"), "");
-  const { scripts, rewritten } = commandFilesOf(
+  const { scripts, rewritten } = commandCodeFiles(
     command("sh", ["-c", "echo 'echo {0}' > job.sh; sh job.sh; sh fit.sh"], { cwd }),
   );
   expect([scripts.length, rewritten]).toEqual([2, scripts]);

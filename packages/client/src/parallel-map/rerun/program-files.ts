@@ -11,30 +11,40 @@ export function programFiles(spec: CommandSpec) {
   const scripts = named.filter(isScriptOrProgram);
   // Find the scripts that the command names directly, and their Python imports. After an edit to these, the
   // run refuses to resume by default, as in earlier releases. Edits to other scripts only cause a warning.
-  const imports = new ScriptFollower(folder, libraries, ({ action }) => action === "imports");
-  const direct = imports.follow(scripts.filter((path) => path.endsWith(".py"))).found;
-  for (const path of scripts) direct.add(path);
+  const importFollower = new ScriptFollower(
+    folder,
+    libraries,
+    ({ action }) => action === "imports",
+  );
+  const directScripts = importFollower.follow(scripts.filter((path) => path.endsWith(".py"))).found;
+  for (const path of scripts) directScripts.add(path);
   const { found, written } = new ScriptFollower(folder, libraries).follow(scripts, shellTexts);
   // An indirectly referenced script that the program writes is an output, not code.
-  const sourced = [...found].filter((path) => !direct.has(path) && !written.has(path));
-  const code = [...direct, ...sourced];
-  const { scripts: ofBatch = [], named: inBatch = [], globs, mentioned } = spec.script?.files ?? {};
-  code.push(...ofBatch.filter((path) => isFile(path) && !code.includes(path)));
+  const sourced = [...found].filter((path) => !directScripts.has(path) && !written.has(path));
+  const code = [...directScripts, ...sourced];
+  const {
+    scripts: batchScripts = [],
+    named: batchNamedPaths = [],
+    globs,
+    mentioned,
+  } = spec.script?.files ?? {};
+  code.push(...batchScripts.filter((path) => isFile(path) && !code.includes(path)));
   return {
     globs,
     mentioned,
     scripts: code,
     sourced,
     rewritten: code.filter((path) => written.has(path)),
-    data: [...new Set([...named, ...inBatch.filter(isFile)])].filter(
+    data: [...new Set([...named, ...batchNamedPaths.filter(isFile)])].filter(
       (path) => !code.includes(path),
     ),
-    folders: [...new Set([...namedFolders, ...inBatch.filter(isFolder)])],
+    folders: [...new Set([...namedFolders, ...batchNamedPaths.filter(isFolder)])],
     modules: [],
   };
 }
 
-const isFixed = (template: Template): boolean => template.every((part) => typeof part === "string");
+const isConstant = (template: Template): boolean =>
+  template.every((part) => typeof part === "string");
 
 /**
  * Replaces placeholders with the marker for text known only at run time. A word that contains the marker is
@@ -45,28 +55,30 @@ const maskPlaceholders = (template: Template): string =>
 
 function commandFiles({ program, args, env, cwd, defaultCwd, log }: CommandSpec) {
   // If each call has its own working directory, relative paths name per-call files, not code.
-  const folder = resolve(defaultCwd, cwd !== null && isFixed(cwd) ? cwd.join("") : "");
-  const isOwnFolder = cwd !== null && !isFixed(cwd);
+  const folder = resolve(defaultCwd, cwd !== null && isConstant(cwd) ? cwd.join("") : "");
+  const hasPerCallCwd = cwd !== null && !isConstant(cwd);
   const words = [...args, ...env.map(([, value]) => value)].map(maskPlaceholders);
-  const pathsOf = (all: readonly string[]) =>
+  const resolvePaths = (all: readonly string[]) =>
     pathsIn(maskPlaceholders(program), all)
-      .filter((path) => !isOwnFolder || path[0] === "/")
+      .filter((path) => !hasPerCallCwd || path[0] === "/")
       .map((path) => resolve(folder, path));
   const logPath = resolve(folder, maskPlaceholders(log ?? []));
-  const files = pathsOf(words).filter((path) => isFile(path) && path !== logPath);
+  const files = resolvePaths(words).filter((path) => isFile(path) && path !== logPath);
   // Use only constant arguments. Folders with placeholders are watched per call, and environment variables
   // usually name library or scratch folders.
-  const namedFolders = pathsOf(args.filter(isFixed).map(maskPlaceholders)).filter(
+  const namedFolders = resolvePaths(args.filter(isConstant).map(maskPlaceholders)).filter(
     (path) => isFolder(path) && !isInstalled(`${path}/`, folder),
   );
-  const variable = env.find(([name]) => name === "PYTHONPATH")?.[1];
+  const pythonPathTemplate = env.find(([name]) => name === "PYTHONPATH")?.[1];
   const pythonPath =
-    variable === undefined ? (process.env.PYTHONPATH ?? "") : maskPlaceholders(variable);
+    pythonPathTemplate === undefined
+      ? (process.env.PYTHONPATH ?? "")
+      : maskPlaceholders(pythonPathTemplate);
   const folders = ["", ...pythonPath.split(delimiter)].map((one) => resolve(folder, one));
   const name = basename(maskPlaceholders(program));
   const isModule = name.startsWith("python") && words.includes("-m");
   const module = isModule ? moduleFiles(`${words[words.indexOf("-m") + 1]}.__main__`, folders) : [];
-  const line = [name, ...args.map(maskPlaceholders)].map(
+  const quotedWords = [name, ...args.map(maskPlaceholders)].map(
     (word) => `'${word.replaceAll("'", `'"'"'`)}'`,
   );
   return {
@@ -74,6 +86,6 @@ function commandFiles({ program, args, env, cwd, defaultCwd, log }: CommandSpec)
     namedFolders: [...new Set(namedFolders)],
     named: [...new Set([...files, ...module])],
     libraries: [...files.filter((path) => path.endsWith(".py")).map(dirname), ...folders],
-    shellTexts: isOwnFolder ? [] : [line.join(" ")],
+    shellTexts: hasPerCallCwd ? [] : [quotedWords.join(" ")],
   };
 }

@@ -4,11 +4,11 @@
 import { delimiter, dirname, resolve } from "node:path";
 import type { PythonTarget } from "../../python/function-info.js";
 import {
-  modulesOf,
-  pickledOf,
-  pythonInfoOf,
+  getPickled,
+  getPythonInfo,
+  modulesByTarget,
   sourceFile,
-  type UsersModule,
+  type UserModule,
 } from "../../python/python-function.js";
 import type { MapDefinition } from "../options/compute-options.js";
 import { ScriptFollower } from "./follow-scripts.js";
@@ -21,36 +21,39 @@ import { isRestored } from "./stored-code.js";
  * resume by default; other edits only cause a warning.
  */
 export function pythonCodeFiles(target: PythonTarget): Record<"scripts" | "modules", string[]> {
-  const found = modulesOf.get(target) ?? neighboursByText(target);
-  const scripts = found.flatMap(({ path, isNeighbour }) => (isNeighbour ? path : []));
+  const userModules = modulesByTarget.get(target) ?? findImportsInSource(target);
+  const scripts = userModules.flatMap(({ path, isNeighbour }) => (isNeighbour ? path : []));
   // The kernel's other modules are stored in case a call imports them, but count as code only if that
   // happens.
-  const loaded = target.type === "source" ? target.source.pickled?.modules : undefined;
-  const others = Object.values(loaded ?? {}).map((path) => resolve(path));
-  return { scripts, modules: [...new Set([...found.map(({ path }) => path), ...others])] };
+  const kernelModules = target.type === "source" ? target.source.pickled?.modules : undefined;
+  const kernelPaths = Object.values(kernelModules ?? {}).map((path) => resolve(path));
+  return {
+    scripts,
+    modules: [...new Set([...userModules.map(({ path }) => path), ...kernelPaths])],
+  };
 }
 
 /**
  * Finds imports by reading the source. Used if this machine has no Python interpreter, as may happen with
  * Dask's workers.
  */
-function neighboursByText(target: PythonTarget): UsersModule[] {
+function findImportsInSource(target: PythonTarget): UserModule[] {
   const mainFile = sourceFile(target);
-  const searched = ["", ...(process.env.PYTHONPATH ?? "").split(delimiter)].map((one) =>
+  const searchPath = ["", ...(process.env.PYTHONPATH ?? "").split(delimiter)].map((one) =>
     resolve(one),
   );
-  const folders = mainFile === undefined ? searched : [dirname(mainFile), ...searched];
+  const folders = mainFile === undefined ? searchPath : [dirname(mainFile), ...searchPath];
   const files =
     target.type === "module" ? moduleFiles(target.module, folders) : [mainFile ?? []].flat();
   const follower = new ScriptFollower(process.cwd(), folders, ({ action }) => action === "imports");
-  const others = [...follower.follow(files).found].filter((path) => path !== mainFile);
-  return others.map((path) => ({ path, isNeighbour: true }));
+  const importedPaths = [...follower.follow(files).found].filter((path) => path !== mainFile);
+  return importedPaths.map((path) => ({ path, isNeighbour: true }));
 }
 
 /** Whether a pickled or `module:name` function resumes with the module sources stored in its run. */
 export function runsStoredModules({ fn, options }: Pick<MapDefinition, "fn" | "options">): boolean {
   const { update, plan, acceptNewCode } = options.resume ?? {};
-  const takesFiles = update || plan || acceptNewCode;
-  const hasModules = pythonInfoOf(fn)?.target.type === "module" || pickledOf(fn) !== undefined;
-  return hasModules && isRestored(fn) && !takesFiles;
+  const usesCurrentFiles = update || plan || acceptNewCode;
+  const hasModules = getPythonInfo(fn)?.target.type === "module" || getPickled(fn) !== undefined;
+  return hasModules && isRestored(fn) && !usesCurrentFiles;
 }

@@ -16,11 +16,11 @@ import {
   workingFolder,
 } from "@acme/runs";
 import { decodeValue, FunctionShipError, useStoredModules } from "@acme/serialize";
-import type { All } from "../../known-options.js";
+import type { AllOptions } from "../../known-options.js";
 import { type Inputs, makeInputs } from "../inputs/inputs.js";
 import type { ComputeMapOptions } from "../options/compute-options.js";
 import { earlierOptions } from "../options/earlier-options.js";
-import { type Code, restoreFunction, storedModulesOf } from "./stored-code.js";
+import { type Code, getStoredModules, restoreFunction } from "./stored-code.js";
 import { storedRequests } from "./stored-requests.js";
 
 /** Selects a run, and the version of its function to resume with. */
@@ -41,7 +41,7 @@ export const whichMapNames = Object.keys({
   fn: true,
   reload: true,
   interactive: true,
-} satisfies All<WhichMap>);
+} satisfies AllOptions<WhichMap>);
 
 /** A map and where its results go. */
 export interface RestoredMap {
@@ -53,7 +53,7 @@ export interface RestoredMap {
   readonly options: ComputeMapOptions;
 }
 
-async function storedFunction(
+async function loadStoredFunction(
   storedRun: StoredRun,
   options: Parameters<typeof restoreFunction>[1],
 ): Promise<RestoredMap["fn"]> {
@@ -74,16 +74,17 @@ async function storedFunction(
 export async function restoreRun(
   dir: string,
   which: WhichMap,
-  reading: InputsReading = {},
+  readOptions: InputsReading = {},
 ): Promise<RestoredMap> {
   const storedRun = await findRun(dir, which);
   const cwd = workingFolder(storedRun.run.place, storedRun.paths.folder);
   const move = moveBetween(storedRun.run.place?.cwd, cwd);
   const inputs = {
-    ...(await restoreInputs(storedRun, { ...reading, move })),
+    ...(await restoreInputs(storedRun, { ...readOptions, move })),
     requests: storedRequests(storedRun),
   };
-  const fn = which.fn ?? (await storedFunction(storedRun, { move, reload: which.reload ?? false }));
+  const fn =
+    which.fn ?? (await loadStoredFunction(storedRun, { move, reload: which.reload ?? false }));
   const { layout, dtype, kind } = storedRun.rules;
   const shape = layout?.slot.slice() as (number | null)[] | undefined;
   const options = {
@@ -102,8 +103,11 @@ export async function restoreRun(
  */
 export async function restoreSubmitted(dir: string, which: WhichRun): Promise<RestoredMap> {
   const storedRun = await findRun(dir, which);
-  const stored = storedModulesOf(storedRun.paths, await FileRecord.read(storedRun, process.cwd()));
-  if (stored !== undefined) useStoredModules(stored);
+  const storedModules = getStoredModules(
+    storedRun.paths,
+    await FileRecord.read(storedRun, process.cwd()),
+  );
+  if (storedModules !== undefined) useStoredModules(storedModules);
   return restoreRun(dir, which);
 }
 
@@ -134,8 +138,8 @@ export async function restoreInputs(
   options: InputsReading = {},
 ): Promise<Inputs> {
   const { columns, ...rest } = await readInputs(storedRun, { ...options, from: import.meta.url });
-  const named = columns.map(({ values }, at) => ({ name: `argument ${at + 1}`, values }));
-  return makeInputs({ ...rest, columns: named });
+  const namedColumns = columns.map(({ values }, at) => ({ name: `argument ${at + 1}`, values }));
+  return makeInputs({ ...rest, columns: namedColumns });
 }
 
 /**

@@ -28,13 +28,13 @@ import { existsNow } from "@acme/runtime/files";
 import { spellingFor } from "@acme/runtime/text";
 import picomatch from "picomatch";
 import { commandSpec } from "../../command/command.js";
-import { pythonInfoOf } from "../../python/python-function.js";
+import { getPythonInfo } from "../../python/python-function.js";
 import type { MapDefinition } from "../options/compute-options.js";
-import { arrayIndicesOf, callsNameFor } from "../report/call-names.js";
+import { makeCallsFormatter, scriptArrayIndices } from "../report/call-names.js";
 import { displayPath, type NeededFiles } from "./call-files.js";
 import type { CodeFiles } from "./code-files.js";
 import { Dependencies } from "./dependencies.js";
-import { fullyObservedIn } from "./observation.js";
+import { makeFullyObservedTest } from "./observation.js";
 
 export type MapInFolder = MapDefinition & { readonly cwd: string };
 
@@ -42,7 +42,7 @@ export type MapInFolder = MapDefinition & { readonly cwd: string };
  * Reads the file accesses that calls recorded. Paths from another working directory are translated if the
  * file exists at the new location.
  */
-export function observationsOf({ paths }: StoredRun, cwd: string): Promise<Observations> {
+export function loadObservations({ paths }: StoredRun, cwd: string): Promise<Observations> {
   const moves = new Map<string, Move | undefined>();
   return readObservations(paths, (from) => {
     if (!moves.has(from)) {
@@ -85,12 +85,12 @@ export interface RunFiles {
 
 export async function inspectFiles(request: FilesRequest): Promise<RunFiles> {
   const { map, storedRun, calls, results, record, observations, code, activeUntilMs } = request;
-  const named = callsNameFor(arrayIndicesOf(map), calls);
+  const formatCalls = makeCallsFormatter(scriptArrayIndices(map), calls);
   const survey = new FileSurvey(record.table);
   const inspection = { record, survey, observations, code };
   const dependencies = new Dependencies(map, inspection);
-  const needed = await dependencies.inspectCallFiles(storedRun, calls);
-  const unrecorded = request.hasUnwatchedCalls ? unwatchedLines(request, dependencies) : [];
+  const neededFiles = await dependencies.inspectCallFiles(storedRun, calls);
+  const unrecorded = request.hasUnwatchedCalls ? classifyUnwatched(request, dependencies) : [];
   for (const line of unrecorded) observations.add(line);
   let count = 0;
   for (const [path, version] of observations.reads()) {
@@ -101,12 +101,12 @@ export async function inspectFiles(request: FilesRequest): Promise<RunFiles> {
   }
   for (const [path, version] of observations.namedReads()) record.table.withHash(path, version);
   for (const path of observations.modulePaths()) survey.hashOf(path);
-  const products = productsOfReturning(request, dependencies, survey);
+  const products = inspectReaddedOutputs(request, dependencies, survey);
   await survey.hashDoubtful(request.hashOnWorkers);
   const hasResult = (at: number) => results.has(taskIdAt(calls, at));
   const isIgnored = ignoreMatcher(map.options.ignore ?? storedRun.run.ignore, map.cwd);
   const spell = spellingFor(map.options.advice);
-  const options = {
+  const optionSpellings = {
     needs: spell("needs", "--needs"),
     ignore: spell("ignore", "--ignore"),
     update: spell("resume: { update: true }", "--update"),
@@ -114,13 +114,13 @@ export async function inspectFiles(request: FilesRequest): Promise<RunFiles> {
   return {
     survey,
     dependencies,
-    needed,
+    needed: neededFiles,
     unrecorded,
     fileState: {
       ...{ table: record.table, observations, present: survey.present, activeUntilMs, isIgnored },
       code: new Set([...code.scripts, ...code.data]),
       ...(commandSpec(map.fn) && {
-        isFullyObserved: fullyObservedIn(observations, record.watched),
+        isFullyObserved: makeFullyObservedTest(observations, record.watched),
       }),
     },
     ofMap: {
@@ -131,8 +131,8 @@ export async function inspectFiles(request: FilesRequest): Promise<RunFiles> {
       ]),
       products,
       shown: (path) => displayPath(path, map.cwd),
-      spell: (option) => options[option],
-      named,
+      spell: (option) => optionSpellings[option],
+      named: formatCalls,
     },
   };
 }
@@ -145,16 +145,16 @@ function lostOutputs(
   { map, calls, results, observations }: FilesRequest,
   isIgnored: FileStates["isIgnored"],
 ): Map<number, string> {
-  const lost = new Map<number, string>();
+  const messages = new Map<number, string>();
   for (let at = 0; map.options.resume?.needsOutputs && at < map.inputs.count; at++) {
     const id = taskIdAt(calls, at);
     const { files = [] } = observations.of(id, results.get(id)?.revision ?? -1) ?? {};
     const callFiles = files.filter((path) => !observations.commonOutputs.has(path));
-    const first = callFiles.find((path) => !isIgnored(path));
-    if (first === undefined || callFiles.some(existsNow)) continue;
-    lost.set(at, `${displayPath(first, map.cwd)} is missing`);
+    const firstOutput = callFiles.find((path) => !isIgnored(path));
+    if (firstOutput === undefined || callFiles.some(existsNow)) continue;
+    messages.set(at, `${displayPath(firstOutput, map.cwd)} is missing`);
   }
-  return lost;
+  return messages;
 }
 
 /**
@@ -162,19 +162,19 @@ function lostOutputs(
  * changed that most calls could have written one, or if they also changed during an earlier revision of the
  * run.
  */
-function unwatchedLines(request: FilesRequest, dependencies: Dependencies): FilesLine[] {
+function classifyUnwatched(request: FilesRequest, dependencies: Dependencies): FilesLine[] {
   const { map, storedRun, activeUntilMs, results, observations } = request;
   const revision = storedRun.run.revision ?? 0;
-  const calls = [...results.values()].filter((result) => result.revision === revision).length;
+  const callCount = [...results.values()].filter((result) => result.revision === revision).length;
   const { watched } = request.record;
-  const isObservable = commandSpec(map.fn) !== undefined || pythonInfoOf(map.fn) !== undefined;
+  const isObservable = commandSpec(map.fn) !== undefined || getPythonInfo(map.fn) !== undefined;
   const isObserved =
     isObservable && watched?.observedSinceMs !== undefined && !observations.gaps.has(revision);
   const hasAllAttempts = watched?.countsAttempts && !observations.hasLostAttempts(revision);
   const writes = !isObserved ? "unknown" : hasAllAttempts ? "known" : "known unless killed";
   const { appeared = [], changed = [] } = dependencies.unwatchedChanges({
     untilMs: activeUntilMs,
-    calls,
+    calls: callCount,
     writes,
   });
   const isFirstChange = (path: string) => {
@@ -182,10 +182,10 @@ function unwatchedLines(request: FilesRequest, dependencies: Dependencies): File
     if (seen === undefined) return !observations.appeared.has(path);
     return seen.size === 1 && seen.get(anyEditor) === revision;
   };
-  const first = changed.filter(isFirstChange);
+  const firstTimeChanges = changed.filter(isFirstChange);
   // Earlier versions did not record which files their calls wrote.
-  const areEdits = 2 * first.length <= calls && watched !== undefined;
-  const edited = new Set(areEdits ? first : []);
+  const areEdits = 2 * firstTimeChanges.length <= callCount && watched !== undefined;
+  const edited = new Set(areEdits ? firstTimeChanges : []);
   const line = { state: "failed", revision, cwd: map.cwd } as const;
   return [
     { ...line, i: anyCall, appeared, changed: changed.filter((path) => !edited.has(path)) },
@@ -197,7 +197,7 @@ function unwatchedLines(request: FilesRequest, dependencies: Dependencies): File
  * Inspects the outputs of calls that were removed and then added again, since other calls may have
  * overwritten them.
  */
-function productsOfReturning(
+function inspectReaddedOutputs(
   { map, calls, results, observations }: FilesRequest,
   dependencies: Dependencies,
   survey: FileSurvey,
@@ -219,10 +219,10 @@ function productsOfReturning(
 
 /** As in `.gitignore`, a pattern without a slash matches at any depth, and a folder matches all below it. */
 function ignoreMatcher(
-  given: string | readonly string[] | undefined,
+  ignore: string | readonly string[] | undefined,
   cwd: string,
 ): FileStates["isIgnored"] {
-  const patterns = [given ?? []].flat().map((pattern) => pattern.replace(/\/+$/, ""));
+  const patterns = [ignore ?? []].flat().map((pattern) => pattern.replace(/\/+$/, ""));
   if (patterns.length === 0) return () => false;
   const globs = patterns
     .map((pattern) => (pattern.includes("/") ? pattern.replace(/^\.\//, "") : `**/${pattern}`))

@@ -17,32 +17,32 @@ interface Language {
 /** Finds references in source text from which comments have been removed. */
 type Rule = (text: string) => Mention[];
 
-const literal = /"((?:\\.|[^"\\\n])*)"|'((?:\\.|[^'\\\n])*)'/g;
+const stringLiteral = /"((?:\\.|[^"\\\n])*)"|'((?:\\.|[^'\\\n])*)'/g;
 
 /** Splits the arguments that begin at `start`, up to the closing parenthesis or the end of the statement. */
 function argumentsAt(text: string, start: number, isEnclosed: boolean): string[] {
-  const found = [""];
+  const parsedArgs = [""];
   let depth = 0;
   const rest = text.slice(start, start + scriptLimits.argumentChars);
-  for (const [part] of rest.matchAll(new RegExp(`${literal.source}|[^]`, "g"))) {
+  for (const [part] of rest.matchAll(new RegExp(`${stringLiteral.source}|[^]`, "g"))) {
     if (/^[([]$/.test(part)) depth += 1;
     if (/^[)\]]$/.test(part)) depth -= 1;
     if (depth < 0 || (depth === 0 && !isEnclosed && /^[;\n]$/.test(part))) break;
-    if (depth === 0 && part === ",") found.push("");
-    else found[found.length - 1] += part;
+    if (depth === 0 && part === ",") parsedArgs.push("");
+    else parsedArgs[parsedArgs.length - 1] += part;
   }
-  return found.map((one) => one.trim());
+  return parsedArgs.map((one) => one.trim());
 }
 
-const literalsIn = (expression: string): string[] =>
-  Array.from(expression.matchAll(literal), ([, double, single]) =>
+const extractLiterals = (expression: string): string[] =>
+  Array.from(expression.matchAll(stringLiteral), ([, double, single]) =>
     (double ?? single ?? "").replaceAll(/[$#]\{[^}]*\}|\$\([^)]*\)|\$[\w:]+/g, runtimeMarker),
   );
 
 /** Derives a path from an expression such as `file.path(dir, "R", "fit.R")`. */
-function nameOf(expression: string): string {
+function pathFromExpression(expression: string): string {
   if (/^(?:__file__|__FILE__|@__FILE__|__filename|\$0)$/.test(expression)) return scriptSelf;
-  const parts = literalsIn(expression);
+  const parts = extractLiterals(expression);
   if (parts.length === 0) return "";
   const name = parts.join(/\b(?:paste0|strcat)\(/.test(expression) ? "" : "/");
   const startsLiteral = /^(?:\w+\s*=\s*)?(?:[\w.:]+\(\s*)*["']/.test(expression);
@@ -53,7 +53,7 @@ function nameOf(expression: string): string {
  * Returns the arguments of each call that matches `start`. The pattern must include the opening
  * parenthesis, if there is one.
  */
-const callsOf = (start: RegExp, text: string): string[][] =>
+const findCallArguments = (start: RegExp, text: string): string[][] =>
   Array.from(text.matchAll(new RegExp(`(?<![\\w.$])(?:${start.source})`, "gm")), (match) =>
     argumentsAt(text, match.index + match[0].length, match[0].endsWith("(")),
   );
@@ -66,15 +66,18 @@ const fileArgument = (args: readonly string[]): string | undefined =>
 const pathRule =
   (action: "loads" | "enters", start: RegExp): Rule =>
   (text) =>
-    callsOf(start, text).map((args) => {
-      return { action, name: nameOf(fileArgument(args) ?? args[0] ?? "") };
+    findCallArguments(start, text).map((args) => {
+      return { action, name: pathFromExpression(fileArgument(args) ?? args[0] ?? "") };
     });
 
 /** Creates a rule for functions that write a file. `target` selects the argument that names it. */
 const writeRule =
   (start: RegExp, target: (args: readonly string[]) => string | undefined): Rule =>
   (text) =>
-    callsOf(start, text).map((args) => ({ action: "writes", name: nameOf(target(args) ?? "") }));
+    findCallArguments(start, text).map((args) => ({
+      action: "writes",
+      name: pathFromExpression(target(args) ?? ""),
+    }));
 
 /** The rule for `open(name, "w")` and similar calls. */
 const openRule = writeRule(/(?:File\.)?f?open\s*\(/, ([name, mode = ""]) =>
@@ -85,19 +88,19 @@ const openRule = writeRule(/(?:File\.)?f?open\s*\(/, ([name, mode = ""]) =>
 const commandRule =
   (start: RegExp): Rule =>
   (text) =>
-    callsOf(start, text).map((args) => {
+    findCallArguments(start, text).map((args) => {
       const command = args.join(" ").replace("sys.executable", '"python"');
-      return { action: "evaluates", text: literalsIn(command).join(" "), language: "shell" };
+      return { action: "evaluates", text: extractLiterals(command).join(" "), language: "shell" };
     });
 
 /** Creates a rule that passes the first capture group of each match to `mention`. */
 const regexRule =
-  (statement: RegExp, mention: (found: string) => Mention): Rule =>
+  (statement: RegExp, mention: (capture: string) => Mention): Rule =>
   (text) =>
-    Array.from(text.matchAll(statement), ([, found = ""]) => mention(found));
+    Array.from(text.matchAll(statement), ([, capture = ""]) => mention(capture));
 
-const loads = (name: string): Mention => ({ action: "loads", name });
-const inShell = (text: string): Mention => ({ action: "evaluates", text, language: "shell" });
+const loadMention = (name: string): Mention => ({ action: "loads", name });
+const shellMention = (text: string): Mention => ({ action: "evaluates", text, language: "shell" });
 
 const importStatements =
   /(?:^|[;:])[ \t]*(?:from[ \t]+(\.*)([\w.]*)[ \t]+)?import[ \t]*(\([^)]*\)|[ \t][^\n;#]+)/gm;
@@ -112,11 +115,11 @@ const pythonImports: Rule = (text) =>
   });
 
 /** The rule for `addpath("a", genpath("b"))` and its command form, `addpath a b`. */
-const matlabPath: Rule = (text) => [
-  ...callsOf(/addpath\s*\(/, text)
+const addpathRule: Rule = (text) => [
+  ...findCallArguments(/addpath\s*\(/, text)
     .flat()
     .map((one): Mention => {
-      const name = /\bpwd\s*\)*$/.test(one) ? "." : nameOf(one);
+      const name = /\bpwd\s*\)*$/.test(one) ? "." : pathFromExpression(one);
       return { action: "enters", name, withSubfolders: /\bgenpath\b/.test(one) };
     }),
   ...Array.from(text.matchAll(/(?:^|[;,])[ \t]*addpath[ \t]+([^(;,\n][^;,\n]*)/gm))
@@ -163,7 +166,7 @@ export const languages: Readonly<Record<LanguageName, Language>> = {
     extension: /\.jl$/i,
     comment: /#=[\s\S]*?=#|#.*/,
     isRelativeToScript: true,
-    rules: [pathRule("loads", /includet?\s*\(/), regexRule(/`([^`\n]+)`/g, inShell), openRule],
+    rules: [pathRule("loads", /includet?\s*\(/), regexRule(/`([^`\n]+)`/g, shellMention), openRule],
   },
   matlab: {
     extension: /\.m$/i,
@@ -171,10 +174,10 @@ export const languages: Readonly<Record<LanguageName, Language>> = {
     endings: [".m"],
     rules: [
       pathRule("enters", /cd\s*\(/),
-      matlabPath,
+      addpathRule,
       matlabCalls,
       pathRule("loads", /(?:run|source)\s*\(/),
-      regexRule(/(?:^|[;,])[ \t]*(?:run|source)[ \t]+["']?([\w./-]+)/gm, loads),
+      regexRule(/(?:^|[;,])[ \t]*(?:run|source)[ \t]+["']?([\w./-]+)/gm, loadMention),
       commandRule(/system\s*\(/),
       openRule,
     ],
@@ -186,7 +189,7 @@ export const languages: Readonly<Record<LanguageName, Language>> = {
       pathRule("enters", /use\s+lib\s+/),
       pathRule("loads", /(?:require|do)\s*(?:\(|(?=["']))/),
       regexRule(/\b(?:use|require)\s+([A-Z][\w:]*)/g, (name) => {
-        return loads(`${name.replaceAll("::", "/")}.pm`);
+        return loadMention(`${name.replaceAll("::", "/")}.pm`);
       }),
       commandRule(/system\s*\(/),
     ],
@@ -197,7 +200,7 @@ export const languages: Readonly<Record<LanguageName, Language>> = {
     endings: [".rb"],
     rules: [
       regexRule(/\brequire_relative[\s(]*["']([^"'\n]+)/g, (name) =>
-        loads(`${runtimeMarker}/${name}`),
+        loadMention(`${runtimeMarker}/${name}`),
       ),
       pathRule("loads", /(?:require|load)(?:\s*\(|[ \t]+)/),
       commandRule(/system\s*\(/),
@@ -210,9 +213,9 @@ export const languages: Readonly<Record<LanguageName, Language>> = {
     endings: [".js", ".ts", ".mjs", ".cjs", "/index.js", "/index.ts"],
     isRelativeToScript: true,
     rules: [
-      regexRule(/\b(?:from|import|require)[\s(]*["'`](\.{0,2}\/[^"'`\n]+)/g, loads),
+      regexRule(/\b(?:from|import|require)[\s(]*["'`](\.{0,2}\/[^"'`\n]+)/g, loadMention),
       // TypeScript lets `./x.js` mean x.ts.
-      regexRule(/\bfrom\s*["'](\.{1,2}\/[^"'\n]+)\.js["']/g, loads),
+      regexRule(/\bfrom\s*["'](\.{1,2}\/[^"'\n]+)\.js["']/g, loadMention),
       commandRule(/(?:\w+\.)?(?:exec|execFile|spawn)(?:Sync)?\s*\(/),
     ],
   },
@@ -222,14 +225,16 @@ export const languages: Readonly<Record<LanguageName, Language>> = {
     endings: [".do"],
     rules: [
       regexRule(/^[ \t]*(?:\w+:?[ \t]+)*?(?:do|run|include)[ \t]+("[^"\n]+"|[^\s,]+)/gm, (word) => {
-        return loads(word.replaceAll('"', "").replaceAll(/\$\{?\w+\}?|`\w+'/g, runtimeMarker));
+        return loadMention(
+          word.replaceAll('"', "").replaceAll(/\$\{?\w+\}?|`\w+'/g, runtimeMarker),
+        );
       }),
     ],
   },
 };
 
 /** Returns a script's references to other files, in the order in which they must be processed. */
-export function mentionsIn(text: string, language: LanguageName): Mention[] {
+export function findMentions(text: string, language: LanguageName): Mention[] {
   const code = withoutComments(text, language);
   return languages[language].rules.flatMap((rule) => rule(code));
 }
@@ -237,6 +242,8 @@ export function mentionsIn(text: string, language: LanguageName): Mention[] {
 export function withoutComments(text: string, language: LanguageName): string {
   const { comment } = languages[language];
   // Match string literals too, so that comment markers inside them are ignored.
-  const parts = new RegExp(`${literal.source}|(${comment.source})`, "gm");
-  return text.replace(parts, (part, _double, _single, found) => (found ? " " : part));
+  const literalOrComment = new RegExp(`${stringLiteral.source}|(${comment.source})`, "gm");
+  return text.replace(literalOrComment, (part, _double, _single, commentText) =>
+    commentText ? " " : part,
+  );
 }

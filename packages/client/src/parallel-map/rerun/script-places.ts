@@ -38,7 +38,7 @@ export interface SearchFolders {
 }
 
 /** The absolute paths that a name may stand for, the likeliest first. */
-export function pathsOf(name: string, { folder, folders }: SearchFolders): string[] {
+export function candidatePaths(name: string, { folder, folders }: SearchFolders): string[] {
   const isRelativeToScript = name.startsWith(`${runtimeMarker}/`);
   const rest = isRelativeToScript ? name.slice(2) : name.replace(/^~(?=\/)/, homedir());
   if (rest === "" || rest.includes(runtimeMarker)) return [];
@@ -66,9 +66,9 @@ export function moduleFiles(name: string, folders: readonly string[]): string[] 
   return [];
 }
 
-const ofPackages =
+const packagePathPattern =
   /\/(?:node_modules|(?:site|dist)-packages|renv|profile\.d)\/|\/bin\/(?:de)?activate$/;
-const ofSystem = /^\/(?:etc|usr|opt|s?bin|lib(?:64)?|dev|proc|sys)\//;
+const systemPathPattern = /^\/(?:etc|usr|opt|s?bin|lib(?:64)?|dev|proc|sys)\//;
 
 /**
  * Whether a file belongs to the system or an environment, as `~/.bashrc` and `venv/bin/activate` do.
@@ -76,7 +76,7 @@ const ofSystem = /^\/(?:etc|usr|opt|s?bin|lib(?:64)?|dev|proc|sys)\//;
  * @param cwd - the project folder, which may itself be inside a system folder
  */
 export function isInstalled(path: string, cwd: string): boolean {
-  if (ofPackages.test(path)) return true;
+  if (packagePathPattern.test(path)) return true;
   if (dirname(path) === homedir() && basename(path).startsWith(".")) return true;
-  return ofSystem.test(path) && !path.startsWith(`${cwd}/`);
+  return systemPathPattern.test(path) && !path.startsWith(`${cwd}/`);
 }

@@ -3,7 +3,7 @@ import { basename } from "node:path";
 import { type LanguageName, type Mention, runtimeMarker } from "./script-places.js";
 
 /** The known interpreters, with their language and the option that introduces inline code. */
-const interpreters: readonly (readonly [name: RegExp, LanguageName, inline: RegExp])[] = [
+const interpreters: readonly (readonly [name: RegExp, LanguageName, inlineFlag: RegExp])[] = [
   [/^(?:ba|da|z|k)?sh$/, "shell", /^-[a-z]*c$/],
   [/^(?:Rscript|R)$/, "r", /^-e$/],
   [/^i?python[\d.]*$/, "python", /^-c$/],
@@ -15,11 +15,11 @@ const interpreters: readonly (readonly [name: RegExp, LanguageName, inline: RegE
   [/^x?stata(?:-[ms][pe])?$/, "stata", /^$/],
 ];
 
-export const interpreterNamed = (word: string) =>
+export const findInterpreter = (word: string) =>
   interpreters.find(([name]) => name.test(basename(word)));
 
 /** Words after which a command begins. */
-const keywords = /^(?:if|then|elif|else|while|until|do|!|\{|export|local|readonly|declare)$/;
+const keywordPattern = /^(?:if|then|elif|else|while|until|do|!|\{|export|local|readonly|declare)$/;
 
 /** Programs that run the command among their arguments. */
 const launchers = new Set([
@@ -37,8 +37,8 @@ interface ShellReader {
   onCommand(words: readonly string[]): void;
 }
 
-const tokens = /(?:"[^"]*"|'[^']*'|\\.|[^\s;&|()<>"'\\])+|>+[|&]?|[;&|()\n]/g;
-const hereDocuments = /<<-?[ \t]*(["']?)(\w+)\1(.*)\n([\s\S]*?)\n\t*\2$/gm;
+const tokenPattern = /(?:"[^"]*"|'[^']*'|\\.|[^\s;&|()<>"'\\])+|>+[|&]?|[;&|()\n]/g;
+const hereDocumentPattern = /<<-?[ \t]*(["']?)(\w+)\1(.*)\n([\s\S]*?)\n\t*\2$/gm;
 
 /** Returns the file references in a shell script whose comments have been removed. */
 export function shellMentions(script: string, reader?: ShellReader): Mention[] {
@@ -54,7 +54,7 @@ export function shellMentions(script: string, reader?: ShellReader): Mention[] {
   let words: string[] = [];
   let isRedirected = false;
   const text = withoutSubstitutions(withoutHereDocuments(script, mentions));
-  for (const [token] of `${text.replaceAll(/\\\r?\n/g, " ")}\n`.matchAll(tokens)) {
+  for (const [token] of `${text.replaceAll(/\\\r?\n/g, " ")}\n`.matchAll(tokenPattern)) {
     if (/^[;&|()\n]$/.test(token)) {
       reader?.onCommand(words);
       mentions.push(...commandMentions(words));
@@ -64,7 +64,7 @@ export function shellMentions(script: string, reader?: ShellReader): Mention[] {
       const [, variable, value = ""] = (words.length === 0 && /^(\w+)=(.*)/s.exec(word)) || [];
       if (isRedirected) mentions.push({ action: "writes", name: word });
       else if (variable !== undefined) variables.set(variable, value);
-      else if (words.length > 0 || !keywords.test(word)) words.push(word);
+      else if (words.length > 0 || !keywordPattern.test(word)) words.push(word);
     }
     isRedirected = token.startsWith(">");
   }
@@ -74,11 +74,11 @@ export function shellMentions(script: string, reader?: ShellReader): Mention[] {
 
 /** Removes here-documents. Those passed to an interpreter are added to `mentions` as code. */
 function withoutHereDocuments(script: string, mentions: Mention[]): string {
-  return script.replace(hereDocuments, (...match: string[]) => {
+  return script.replace(hereDocumentPattern, (...match: string[]) => {
     const [, , , rest = "", text = ""] = match;
     const start = Number(match[5]);
     const line = script.slice(script.lastIndexOf("\n", start) + 1, start);
-    const language = line.split(/\s+/).map(interpreterNamed).find(Boolean)?.[1];
+    const language = line.split(/\s+/).map(findInterpreter).find(Boolean)?.[1];
     if (language !== undefined) mentions.push({ action: "evaluates", text, language });
     return rest;
   });
@@ -89,19 +89,19 @@ function withoutHereDocuments(script: string, mentions: Mention[]): string {
  * by `x`.
  */
 function withoutSubstitutions(script: string): string {
-  const inner: string[] = [];
+  const innerCommands: string[] = [];
   const replace = (_: string, inParentheses?: string, inBackticks?: string) => {
     const command = inParentheses ?? inBackticks ?? "";
     const path = /^\s*(?:cd|realpath|readlink)\s+(?:-\S*\s+)*([^\s;&]+)/.exec(command)?.[1];
     if (path !== undefined) return path.replaceAll('"', "");
-    inner.push(command);
+    innerCommands.push(command);
     return command.trim() === "pwd" ? "." : runtimeMarker;
   };
-  let before = "";
+  let previousText = "";
   let text = script;
-  while (text !== before)
-    [before, text] = [text, text.replace(/\$\(([^()]*)\)|`([^`\n]*)`/g, replace)];
-  return [text, ...inner].join("\n");
+  while (text !== previousText)
+    [previousText, text] = [text, text.replace(/\$\(([^()]*)\)|`([^`\n]*)`/g, replace)];
+  return [text, ...innerCommands].join("\n");
 }
 
 function expandVariables(token: string, variables: ReadonlyMap<string, string>): string {
@@ -121,24 +121,22 @@ function commandMentions([program, ...args]: readonly string[]): Mention[] {
   if (program === "cd" || program === "pushd") return [{ action: "enters", name: first }];
   // A variable such as $PYTHON is also treated as a launcher.
   if (launchers.has(basename(program)) || program === runtimeMarker) {
-    const at = args.findIndex(
-      (word) => interpreterNamed(word) || /^[^-=]*(?:\/|\.\w+$)/.test(word),
-    );
+    const at = args.findIndex((word) => findInterpreter(word) || /^[^-=]*(?:\/|\.\w+$)/.test(word));
     const isImage = /\.(?:sif|simg)$/.test(args[at] ?? "");
     if (isImage) return commandMentions([program, ...args.slice(at + 1)]);
     const [word = "", ...rest] = at < 0 ? [] : args.slice(at);
-    return interpreterNamed(word)
+    return findInterpreter(word)
       ? commandMentions([word, ...rest])
       : [{ action: "runs", name: word }];
   }
-  const interpreter = interpreterNamed(program);
+  const interpreter = findInterpreter(program);
   if (interpreter !== undefined) {
     // `R CMD BATCH fit.R fit.out` writes its last argument.
     const [, output] = args[1] === "BATCH" ? args.slice(2).filter((word) => word[0] !== "-") : [];
-    const written = output === undefined ? [] : [{ action: "writes", name: output } as const];
-    return [...findInterpretedScript(args, interpreter[1], interpreter[2]), ...written];
+    const writeMentions = output === undefined ? [] : [{ action: "writes", name: output } as const];
+    return [...findInterpretedScript(args, interpreter[1], interpreter[2]), ...writeMentions];
   }
-  const written = writtenBy(program, args).map((name) => ({ action: "writes", name }) as const);
+  const written = writtenFiles(program, args).map((name) => ({ action: "writes", name }) as const);
   if (/^g?awk$/.test(program) && first === "-f") return [{ action: "loads", name: args[1] ?? "" }];
   return program.includes("/") ? [{ action: "runs", name: program }] : written;
 }
@@ -147,11 +145,11 @@ function commandMentions([program, ...args]: readonly string[]): Mention[] {
 function findInterpretedScript(
   args: readonly string[],
   language: LanguageName,
-  inline: RegExp,
+  inlineFlag: RegExp,
 ): Mention[] {
   for (const [at, word] of args.entries()) {
     const next = args[at + 1] ?? "";
-    if (inline.test(word)) return [{ action: "evaluates", text: next, language }];
+    if (inlineFlag.test(word)) return [{ action: "evaluates", text: next, language }];
     if (language === "python" && word === "-m") {
       return [{ action: "imports", name: `${next}.__main__`, dots: 0 }];
     }
@@ -163,7 +161,7 @@ function findInterpretedScript(
   return [];
 }
 
-function writtenBy(program: string, args: readonly string[]): readonly string[] {
+function writtenFiles(program: string, args: readonly string[]): readonly string[] {
   if (program === "tee") return args;
   if (program === "sed") return args.some((word) => /^(?:-i|--in-place)/.test(word)) ? args : [];
   return /^(?:cp|mv|ln|install|rsync)$/.test(program) ? args.slice(-1) : [];

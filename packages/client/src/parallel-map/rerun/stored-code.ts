@@ -27,14 +27,14 @@ import {
   type StoredModules,
   withCurrentModules,
 } from "@acme/serialize";
-import { commandOf, commandSpec } from "../../command/command.js";
+import { commandSpec, createCommandFunction } from "../../command/command.js";
 import { changedVariables } from "../../command/program-calls.js";
 import type { AnyFunction } from "../../graph/task-batch.js";
 import type { PythonFunctionInfo } from "../../python/function-info.js";
-import { python, pythonFromText, pythonInfoOf } from "../../python/python-function.js";
+import { getPythonInfo, python, pythonFromText } from "../../python/python-function.js";
 import { namedArgumentsMarker } from "../../python/shell-inputs.js";
-import { changedParts, partlyCompared } from "./pickled-changes.js";
-import { legacyMapOf } from "./pickled-map.js";
+import { changedParts, partialCompareWarning } from "./pickled-changes.js";
+import { getLegacyMap } from "./pickled-map.js";
 
 type Frames = readonly Uint8Array[];
 
@@ -67,37 +67,37 @@ export const runsAsStored = (fn: AnyFunction): boolean =>
  * @param snapshot - the variables that it had captured when the session was requested
  * @throws FunctionShipError if the function cannot be serialized
  */
-export async function storedCodeOf(fn: AnyFunction, snapshot?: Snapshot): Promise<Code> {
-  const known = restoredCode.get(fn);
-  if (known !== undefined) return known;
+export async function serializeCode(fn: AnyFunction, snapshot?: Snapshot): Promise<Code> {
+  const cachedCode = restoredCode.get(fn);
+  if (cachedCode !== undefined) return cachedCode;
   const spec = commandSpec(fn);
   if (spec !== undefined) return commandCode(spec);
-  const info = pythonInfoOf(fn);
-  if (info === undefined) return codeOf((await packFunction(fn, { snapshot })).frames);
+  const info = getPythonInfo(fn);
+  if (info === undefined) return framesToCode((await packFunction(fn, { snapshot })).frames);
   const code = await pythonCode(info);
-  const formerParts = legacyMapOf(fn)?.parts;
+  const formerParts = getLegacyMap(fn)?.parts;
   if (formerParts === undefined) return code;
   return { ...code, formerParts, formerHash: codeHash((await encodeParts(formerParts)).frames) };
 }
 
 async function pythonCode({ target, keywords }: PythonFunctionInfo): Promise<Code> {
-  const { [namedArgumentsMarker]: _, ...hashed } = keywords;
+  const { [namedArgumentsMarker]: _, ...hashedKeywords } = keywords;
   const stored = await encodeValue({ target, keywords }, { refOf });
   // Hash the fingerprints, since the pickle of a function differs between processes.
-  const parts = pickledIn({ target })?.parts;
+  const parts = getPickledFunction({ target })?.parts;
   const identity = await (parts
     ? encodeParts(parts)
-    : encodeValue({ target, keywords: hashed }, { refOf }));
-  return { ...codeOf(identity.frames), frames: stored.frames };
+    : encodeValue({ target, keywords: hashedKeywords }, { refOf }));
+  return { ...framesToCode(identity.frames), frames: stored.frames };
 }
 
 const encodeParts = (parts: PickledFunction["parts"]) =>
   encodeValue(Object.entries(parts).sort(), { refOf });
 
-const pickledIn = ({ target }: Partial<PythonFunctionInfo> = {}) =>
+const getPickledFunction = ({ target }: Partial<PythonFunctionInfo> = {}) =>
   target?.type === "source" ? target.source.pickled : undefined;
 
-const codeOf = (frames: Frames): Code => ({
+const framesToCode = (frames: Frames): Code => ({
   hash: codeHash(frames),
   formerHash: olderCodeHash(frames),
   frames,
@@ -105,10 +105,10 @@ const codeOf = (frames: Frames): Code => ({
 
 /** Serializes a command. Its declared files are stored but not hashed, since they do not affect results. */
 async function commandCode(command: CommandSpec): Promise<Code> {
-  const { files: _, ...others } = command;
-  const rest = { ...others, script: command.script?.identity };
+  const { files: _, ...specWithoutFiles } = command;
+  const hashedSpec = { ...specWithoutFiles, script: command.script?.identity };
   const { frames } = await encodeValue({ command });
-  return { hash: createHash("sha256").update(JSON.stringify(rest)).digest("hex"), frames };
+  return { hash: createHash("sha256").update(JSON.stringify(hashedSpec)).digest("hex"), frames };
 }
 
 /** Reads the latest version of a run's function. `command` is set if it is a command. */
@@ -117,23 +117,25 @@ async function readCode(
   move: Move | undefined,
 ): Promise<Code & { readonly command?: CommandSpec }> {
   const { sha256 = "", stored = sha256 } = run.code.at(-1) ?? {};
-  const read = readFrames(codePath(paths, stored));
-  const frames = relocate(read, import.meta.url, move);
-  const bound = olderCommandFrames(frames);
+  const rawFrames = readFrames(codePath(paths, stored));
+  const frames = relocate(rawFrames, import.meta.url, move);
+  const legacyFrames = olderCommandFrames(frames);
   // Decode only data, since comparing a map with a stored run must not execute that run's code.
-  const data = await dataIn(bound ?? frames);
-  const command = bound ? (data as CommandSpec | undefined) : data?.command;
+  const data = await decodeData(legacyFrames ?? frames);
+  const command = legacyFrames ? (data as CommandSpec | undefined) : data?.command;
   if (command !== undefined) return { ...(await commandCode(command)), command };
-  const isMarked =
-    data?.keywords?.[namedArgumentsMarker] !== undefined || pickledIn(data) !== undefined;
-  return isMarked ? { ...(await pythonCode(data as PythonFunctionInfo)), frames } : codeOf(frames);
+  const isMarkedPython =
+    data?.keywords?.[namedArgumentsMarker] !== undefined || getPickledFunction(data) !== undefined;
+  return isMarkedPython
+    ? { ...(await pythonCode(data as PythonFunctionInfo)), frames }
+    : framesToCode(frames);
 }
 
 /** The keyword arguments of a run's Python function; none for any other function. */
 export async function storedKeywords(
   storedRun: StoredRun,
 ): Promise<PythonFunctionInfo["keywords"]> {
-  return (await dataIn((await readCode(storedRun, undefined)).frames))?.keywords ?? {};
+  return (await decodeData((await readCode(storedRun, undefined)).frames))?.keywords ?? {};
 }
 
 /** Returns the pickle files that a run's function and inputs need, or undefined if the function is not pickled. */
@@ -141,13 +143,15 @@ export async function storedObjectFiles(
   storedRun: StoredRun,
 ): Promise<readonly string[] | undefined> {
   if (!existsSync(storedRun.paths.objects)) return undefined;
-  return pickledIn(await dataIn((await readCode(storedRun, undefined)).frames))?.files;
+  return getPickledFunction(await decodeData((await readCode(storedRun, undefined)).frames))?.files;
 }
 
 /** Returns the run's pickled function, or undefined if it has none or the record is unreadable. */
-export async function storedPickled(storedRun: StoredRun): Promise<PickledFunction | undefined> {
+export async function readPickledFunction(
+  storedRun: StoredRun,
+): Promise<PickledFunction | undefined> {
   const code = await readCode(storedRun, undefined).catch(() => undefined);
-  return code && pickledIn(await dataIn(code.frames));
+  return code && getPickledFunction(await decodeData(code.frames));
 }
 
 /** Returns the command of a run, or undefined if it has a function. */
@@ -156,7 +160,7 @@ export const storedCommand = async (storedRun: StoredRun): Promise<CommandSpec |
 
 type StoredData = Partial<PythonFunctionInfo> & { readonly command?: CommandSpec };
 
-async function dataIn(frames: Frames): Promise<StoredData | undefined> {
+async function decodeData(frames: Frames): Promise<StoredData | undefined> {
   try {
     return (await decodeValue(frames, { onlyData: true })) as StoredData;
   } catch {
@@ -176,34 +180,36 @@ export async function codeDifferences(
 ): Promise<readonly string[]> {
   const { sha256, stored = sha256 } = storedRun.run.code.at(-1) ?? {};
   if (stored === undefined || stored === code.hash || stored === code.formerHash) return [];
-  const unknown = ["the function or something it uses changed"];
+  const genericChange = ["the function or something it uses changed"];
   try {
     if ((await readCode(storedRun, undefined)).hash === code.hash) return [];
-    const before = await readCode(storedRun, move);
-    if (before.hash === code.hash) return [];
-    const variables = before.command ? changedVariables(before.command) : [];
+    const storedCode = await readCode(storedRun, move);
+    if (storedCode.hash === code.hash) return [];
+    const variables = storedCode.command ? changedVariables(storedCode.command) : [];
     if (variables.length > 0) return variables.map((name) => `the variable ${name} changed`);
-    if (before.command?.script)
+    if (storedCode.command?.script)
       return ["the script, or an argument, variable or range that it uses, changed"];
-    if (before.command !== undefined) return ["the command, its options or its directory changed"];
-    const changes = (await pickledChanges(before, code)) ?? codeChanges(before.frames, code.frames);
-    return changes.length === 0 ? unknown : changes;
+    if (storedCode.command !== undefined)
+      return ["the command, its options or its directory changed"];
+    const changes =
+      (await pickledChanges(storedCode, code)) ?? codeChanges(storedCode.frames, code.frames);
+    return changes.length === 0 ? genericChange : changes;
   } catch {
     // The old version is unreadable, but the hashes show that the code has changed.
-    return unknown;
+    return genericChange;
   }
 }
 
 /** Describes the changes between two pickled functions. Returns undefined if either is not pickled. */
 async function pickledChanges(stored: Code, code: Code): Promise<string[] | undefined> {
-  const before = pickledIn(await dataIn(stored.frames));
-  const now = pickledIn(await dataIn(code.frames));
+  const before = getPickledFunction(await decodeData(stored.frames));
+  const now = getPickledFunction(await decodeData(code.frames));
   if (before === undefined || now === undefined) return undefined;
   if (before.format === now.format) return changedParts({ before, now });
   if (code.formerParts) return changedParts({ before, now: { ...now, parts: code.formerParts } });
   // The parts cannot be compared, but those that the earlier format cannot express are the likely cause.
   return Object.keys(now.parts).flatMap(
-    (name) => partlyCompared(name, name, { before, now }) ?? [],
+    (name) => partialCompareWarning(name, name, { before, now }) ?? [],
   );
 }
 
@@ -214,7 +220,7 @@ async function hasStoredModules(storedRun: StoredRun): Promise<boolean> {
 }
 
 /** The JavaScript modules of a run's last accepted plan; undefined if it has none. */
-export function storedModulesOf(paths: RunPaths, record: FileRecord): StoredModules | undefined {
+export function getStoredModules(paths: RunPaths, record: FileRecord): StoredModules | undefined {
   const modules = record.watched?.sources.filter(([path]) => isStorableModule(path)) ?? [];
   return modules.length === 0 ? undefined : { folder: paths.sources, modules };
 }
@@ -239,9 +245,10 @@ export async function restoreFunction(
   storedRun: StoredRun,
   { move, reload }: RestoreOptions,
 ): Promise<AnyFunction> {
-  const { command, ...read } = await readCode(storedRun, move);
-  if (command !== undefined) return commandOf(command, storedRun.run.function) as AnyFunction;
-  const code = reload ? codeOf(withCurrentModules(read.frames)) : read;
+  const { command, ...storedCode } = await readCode(storedRun, move);
+  if (command !== undefined)
+    return createCommandFunction(command, storedRun.run.function) as AnyFunction;
+  const code = reload ? framesToCode(withCurrentModules(storedCode.frames)) : storedCode;
   const stored = await decodeValue(code.frames);
   if (typeof stored === "function") {
     restoredCode.set(stored, code);
@@ -250,9 +257,10 @@ export async function restoreFunction(
   }
   const { target, keywords } = stored as PythonFunctionInfo;
   if (target.type === "module") {
-    const named = python(`${target.module}:${target.name}`).with(keywords);
-    if (!reload && (await hasStoredModules(storedRun))) restoredCode.set(named, read);
-    return named;
+    const moduleFunction = python(`${target.module}:${target.name}`).with(keywords);
+    if (!reload && (await hasStoredModules(storedRun)))
+      restoredCode.set(moduleFunction, storedCode);
+    return moduleFunction;
   }
   const { text, name, filename, pickled } = target.source;
   if (pickled !== undefined) {
@@ -261,13 +269,13 @@ export async function restoreFunction(
       ...target.source,
       pickled: { ...pickled, folder: storedRun.paths.objects },
     });
-    if (!reload) restoredCode.set(fn, read);
+    if (!reload) restoredCode.set(fn, storedCode);
     return fn;
   }
   const { pythonFile = "" } = storedRun.run;
   const path = move?.(pythonFile) ?? pythonFile;
   if (reload && existsSync(path)) return python(`${path}:${name}`).with(keywords);
   const fn = pythonFromText({ text, name, filename }, path || undefined).with(keywords);
-  restoredCode.set(fn, read);
+  restoredCode.set(fn, storedCode);
   return fn;
 }

@@ -4,7 +4,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { publishBytes } from "@acme/hdf5";
-import { type CallsName, NoRunError, type Ownership, type StoredRun } from "@acme/runs";
+import { type CallNamer, NoRunError, type Ownership, type StoredRun } from "@acme/runs";
 import { existsNow, removeFileSync } from "@acme/runtime/files";
 import type { Frontend } from "@acme/runtime/text";
 import { orElse } from "@acme/runtime/values";
@@ -19,7 +19,7 @@ interface StoredRequests {
   readonly requests: CallRequests;
 }
 
-const pathOf = ({ paths }: StoredRun): string => join(paths.records, "requests.json");
+const requestsPath = ({ paths }: StoredRun): string => join(paths.records, "requests.json");
 
 /** Replaces the requests of the previous session, or removes them if `requests` is undefined. */
 export async function storeRequests(
@@ -28,9 +28,11 @@ export async function storeRequests(
   requests?: CallRequests,
 ): Promise<void> {
   owner.refuseUnlessHeld();
-  if (requests === undefined) return removeFileSync(pathOf(storedRun));
+  if (requests === undefined) return removeFileSync(requestsPath(storedRun));
   const stored: StoredRequests = { inputs: storedRun.run.inputs.sha256, requests };
-  await publishBytes(pathOf(storedRun), [Buffer.from(JSON.stringify(stored))], { replace: true });
+  await publishBytes(requestsPath(storedRun), [Buffer.from(JSON.stringify(stored))], {
+    replace: true,
+  });
 }
 
 /**
@@ -40,13 +42,13 @@ export async function storeRequests(
  * @throws NoRunError if the record is damaged
  */
 export function storedRequests(storedRun: StoredRun): CallRequests | undefined {
-  if (!existsNow(pathOf(storedRun))) return undefined;
+  if (!existsNow(requestsPath(storedRun))) return undefined;
   try {
-    const stored: StoredRequests = JSON.parse(readFileSync(pathOf(storedRun), "utf8"));
+    const stored: StoredRequests = JSON.parse(readFileSync(requestsPath(storedRun), "utf8"));
     return stored.inputs === storedRun.run.inputs.sha256 ? stored.requests : undefined;
   } catch (cause) {
     const reason = "the resources of its calls cannot be read; run the map's own command again";
-    throw new NoRunError(pathOf(storedRun), reason, cause);
+    throw new NoRunError(requestsPath(storedRun), reason, cause);
   }
 }
 
@@ -55,15 +57,15 @@ export async function storedAdvice(
   usages: CallUsages,
   storedRun: StoredRun,
   frontend: Frontend,
-  named: CallsName,
+  formatCalls: CallNamer,
 ) {
   const requests = orElse(() => storedRequests(storedRun), undefined);
   // The recorded options may still contain an earlier session's single value for all calls.
-  const replaced = requests?.cpusPerCall && { cpusPerCall: undefined, slots: undefined };
+  const clearedOptions = requests?.cpusPerCall && { cpusPerCall: undefined, slots: undefined };
   const options = {
     ...(await earlierOptions(storedRun.paths)),
-    ...replaced,
+    ...clearedOptions,
     advice: frontend,
   } as const;
-  return requestAdvice(usages, options, requests, { calls: storedRun.calls, named });
+  return requestAdvice(usages, options, requests, { calls: storedRun.calls, named: formatCalls });
 }

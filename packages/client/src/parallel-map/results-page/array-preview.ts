@@ -4,9 +4,13 @@ import type { NumericArray } from "@acme/runs";
 import { reportLimits } from "./limits.js";
 
 /** Creates the preview of an array. For more than two dimensions, only the first slice is shown. */
-export function previewOf(call: number, { name, shape, data }: NumericArray): ArrayPreview {
+export function createArrayPreview(
+  call: number,
+  { name, shape, data }: NumericArray,
+): ArrayPreview {
   const [width = 1, height] = shape.filter((size) => size > 1).reverse();
-  const reduced = height === undefined ? curveOf(data) : imageOf(data, height, width);
+  const reduced =
+    height === undefined ? downsampleCurve(data) : downsampleImage(data, height, width);
   return { call, name, shape, ...reduced };
 }
 
@@ -14,16 +18,16 @@ export function previewOf(call: number, { name, shape, data }: NumericArray): Ar
 const roundForPlot = (value: number): number | null =>
   Number.isFinite(value) ? Number(value.toPrecision(6)) : null;
 
-/** Splits `length` into at most `most` parts, and returns their boundaries, including the end. */
-function edges(length: number, most: number): number[] {
-  const parts = Math.min(length, most);
-  return Array.from({ length: parts + 1 }, (_, k) => Math.floor((k * length) / parts));
+/** Splits `length` into at most `maxBins` parts, and returns their boundaries, including the end. */
+function binEdges(length: number, maxBins: number): number[] {
+  const binCount = Math.min(length, maxBins);
+  return Array.from({ length: binCount + 1 }, (_, k) => Math.floor((k * length) / binCount));
 }
 
 /** Downsamples a curve, keeping the minimum and maximum of each part so that no spike is lost. */
-function curveOf(data: Float64Array): Pick<ArrayPreview, "indexes" | "values"> {
+function downsampleCurve(data: Float64Array): Pick<ArrayPreview, "indexes" | "values"> {
   const { curvePoints } = reportLimits;
-  const starts = edges(data.length, data.length > curvePoints ? curvePoints / 2 : curvePoints);
+  const starts = binEdges(data.length, data.length > curvePoints ? curvePoints / 2 : curvePoints);
   const indexes = starts.slice(1).flatMap((end, part) => {
     let low = starts[part] as number;
     let high = low;
@@ -38,15 +42,15 @@ function curveOf(data: Float64Array): Pick<ArrayPreview, "indexes" | "values"> {
 }
 
 /** Each pixel is the mean of the finite values of its block. */
-function imageOf(data: Float64Array, height: number, width: number) {
-  const tops = edges(height, reportLimits.imagePixels);
-  const lefts = edges(width, reportLimits.imagePixels);
-  const values = tops.slice(1).flatMap((bottom, y) =>
-    lefts.slice(1).map((right, x) => {
+function downsampleImage(data: Float64Array, height: number, width: number) {
+  const rowEdges = binEdges(height, reportLimits.imagePixels);
+  const columnEdges = binEdges(width, reportLimits.imagePixels);
+  const values = rowEdges.slice(1).flatMap((bottom, y) =>
+    columnEdges.slice(1).map((right, x) => {
       let [sum, count] = [0, 0];
-      for (let row = tops[y] as number; row < bottom; row++) {
+      for (let row = rowEdges[y] as number; row < bottom; row++) {
         for (const value of data.subarray(
-          row * width + (lefts[x] as number),
+          row * width + (columnEdges[x] as number),
           row * width + right,
         )) {
           if (!Number.isFinite(value)) continue;
@@ -57,5 +61,5 @@ function imageOf(data: Float64Array, height: number, width: number) {
       return roundForPlot(sum / count);
     }),
   );
-  return { width: lefts.length - 1, values };
+  return { width: columnEdges.length - 1, values };
 }

@@ -15,7 +15,7 @@ import { readJson } from "../status/records.js";
 import { reportLimits } from "./limits.js";
 import { SharedAxes } from "./shared-axes.js";
 
-const bytesOf = (value: unknown): number => Buffer.byteLength(pageJson(value));
+const jsonBytes = (value: unknown): number => Buffer.byteLength(pageJson(value));
 
 /** Reads the logs and stack traces of `rows`, which must be ordered most important first. */
 export async function readOutputs(
@@ -33,7 +33,7 @@ export async function readOutputs(
     const stack =
       typeof error?.stack === "string" ? shortenMiddle(error.stack, stackChars) : undefined;
     const log = await readLog(id).catch(({ message }: Error) => `[not readable: ${message}]`);
-    bytes += bytesOf({ log, stack });
+    bytes += jsonBytes({ log, stack });
     if (bytes > logsBytes) break;
     outputs[id] = { log, stack };
   }
@@ -49,27 +49,30 @@ export async function readOutputs(
 export async function readPreviews(state: RunState, positions: readonly number[]) {
   const { previewCalls, previewArrays, previewsBytes, resultBytes, resultsBytes } = reportLimits;
   const previews: ArrayPreview[] = [];
-  const used = { read: 0, written: 0 };
+  const usedBytes = { read: 0, written: 0 };
   const axes = new SharedAxes();
-  let shown = 0;
+  let shownCount = 0;
   for (const call of await state.callsAt(positions.slice(0, previewCalls))) {
     const { bytes = Number.POSITIVE_INFINITY, apart = [] } = call.result?.written ?? {};
-    const all = apart.reduce((sum, file) => sum + sizeOfFile(call.result?.folder, file), bytes);
-    if (all > resultBytes) continue;
-    used.read += all;
+    const totalBytes = apart.reduce(
+      (sum, file) => sum + sizeOfFile(call.result?.folder, file),
+      bytes,
+    );
+    if (totalBytes > resultBytes) continue;
+    usedBytes.read += totalBytes;
     // Ignore damaged files, which the table already reports.
     const arrays = await numericArrays(state, call).catch(() => []);
-    const own = axes.preview(call.id, arrays.slice(0, previewArrays));
-    used.written += bytesOf(own);
-    if (used.written > previewsBytes) break;
-    previews.push(...own);
-    shown += 1;
-    if (used.read > resultsBytes) break;
+    const callPreviews = axes.preview(call.id, arrays.slice(0, previewArrays));
+    usedBytes.written += jsonBytes(callPreviews);
+    if (usedBytes.written > previewsBytes) break;
+    previews.push(...callPreviews);
+    shownCount += 1;
+    if (usedBytes.read > resultsBytes) break;
   }
   return {
     previews: axes.finish(previews),
-    shown,
-    isCut: shown < positions.length && (previews.length > 0 || shown === 0),
+    shown: shownCount,
+    isCut: shownCount < positions.length && (previews.length > 0 || shownCount === 0),
   };
 }
 

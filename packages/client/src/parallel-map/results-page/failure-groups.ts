@@ -8,14 +8,16 @@ import type { PageTable } from "./page-table.js";
 /** The rows of the failed calls by cause, the most frequent first. */
 export function rowsByCause(table: PageTable): number[][] {
   const [errors, inputs] = [table.standardColumn<string>("error"), table.varyingColumns("input")];
-  const failed = table
+  const failedRows = table
     .standardColumn("status")
     .flatMap((status, row) => (status === "failed" ? row : []));
-  const ownTexts = (row: number) => [
+  const callSpecificValues = (row: number) => [
     ...inputs.map(({ values }) => values[row]),
     table.standardColumn("host")[row],
   ];
-  const groups = groupBy(failed, (row) => causeOf(errors[row] ?? "", ownTexts(row)));
+  const groups = groupBy(failedRows, (row) =>
+    normalizeError(errors[row] ?? "", callSpecificValues(row)),
+  );
   return [...groups.values()].sort((a, b) => b.length - a.length);
 }
 
@@ -23,7 +25,7 @@ export function rowsByCause(table: PageTable): number[][] {
  * Removes call-specific details from an error. Keeps the first line and the last, where programs usually
  * state the problem.
  */
-function causeOf(error: string, failedValues: readonly (Cell | undefined)[]): string {
+function normalizeError(error: string, failedValues: readonly (Cell | undefined)[]): string {
   let text = error;
   for (const value of failedValues) {
     if (typeof value !== "string" || numberIn(value) !== undefined || value === "") continue;
@@ -52,20 +54,20 @@ export function describeCauses(table: PageTable, causes: readonly number[][]): F
     table.standardColumn<number>("call"),
     table.standardColumn<string>("error"),
   ];
-  const ended = table
+  const finishedRows = table
     .standardColumn("status")
     .flatMap((status, row) => (status === "missing" ? [] : row));
   const hosts = table.varyingColumns("fixed").filter(({ name }) => name === "host");
   const candidates = [...table.varyingColumns("input"), ...hosts];
   return causes.slice(0, reportLimits.causes).map((rows) => {
-    const common = rows.length < 2 ? [] : commonConditions(candidates, rows, ended);
+    const common = rows.length < 2 ? [] : commonConditions(candidates, rows, finishedRows);
     return {
       error: errors[rows[0] as number] ?? "",
       isVerbatim: rows.every((row) => errors[row] === errors[rows[0] as number]),
       count: rows.length,
       calls: rows.slice(0, reportLimits.causeCalls).map((row) => calls[row] as number),
       common: common.map(({ text }) => text),
-      matching: ended.filter((row) => common.every(({ matches }) => matches(row))).length,
+      matching: finishedRows.filter((row) => common.every(({ matches }) => matches(row))).length,
     };
   });
 }
@@ -77,55 +79,58 @@ export function describeCauses(table: PageTable, causes: readonly number[][]): F
 function commonConditions(
   columns: readonly PageColumn[],
   rows: readonly number[],
-  ended: readonly number[],
+  finishedRows: readonly number[],
 ): Condition[] {
-  const found = columns
-    .flatMap((column) => conditionOf(column, rows, ended) ?? [])
-    .map((one) => ({ ...one, count: ended.filter(one.matches).length }))
+  const conditions = columns
+    .flatMap((column) => fitCondition(column, rows, finishedRows) ?? [])
+    .map((one) => ({ ...one, count: finishedRows.filter(one.matches).length }))
     .sort((a, b) => a.count - b.count);
-  let matching = ended;
-  return found.filter(({ matches, fittedParameters, isOneValue }) => {
+  let matching = finishedRows;
+  return conditions.filter(({ matches, fittedParameters, isOneValue }) => {
     const narrowed = matching.filter(matches);
     // Estimate the probability of a coincidence, since a few calls always share some range.
-    const chance = (narrowed.length / matching.length) ** (rows.length - fittedParameters);
+    const probability = (narrowed.length / matching.length) ** (rows.length - fittedParameters);
     const isExact = narrowed.length === rows.length && fittedParameters < rows.length;
     const isSignificant =
       narrowed.length < matching.length &&
-      (isOneValue || isExact || chance < reportLimits.significanceLevel);
+      (isOneValue || isExact || probability < reportLimits.significanceLevel);
     if (isSignificant) matching = narrowed;
     return isSignificant;
   });
 }
 
-function conditionOf(
+function fitCondition(
   { name, values }: PageColumn,
   rows: readonly number[],
-  ended: readonly number[],
+  finishedRows: readonly number[],
 ): Condition | undefined {
   const failedValues = new Set(rows.map((row) => values[row]));
-  const listed = {
+  const valuesCondition = {
     text: `${name} = ${[...failedValues].slice(0, reportLimits.commonValues).map(inputText).join(" or ")}`,
     matches: (row: number) => failedValues.has(values[row]),
     fittedParameters: failedValues.size,
     isOneValue: failedValues.size === 1,
   };
-  if (failedValues.size === 1) return listed;
+  if (failedValues.size === 1) return valuesCondition;
   const numberAt = (row: number) => numberIn(values[row]) ?? Number.NaN;
-  const [least, most] = rangeOf(rows.map(numberAt));
-  const inRange = (row: number) => numberAt(row) >= least && numberAt(row) <= most;
-  const hasGaps = !(least < most) || ended.some((row) => inRange(row) && !listed.matches(row));
+  const [minFailed, maxFailed] = minMax(rows.map(numberAt));
+  const inRange = (row: number) => numberAt(row) >= minFailed && numberAt(row) <= maxFailed;
+  const hasGaps =
+    !(minFailed < maxFailed) ||
+    finishedRows.some((row) => inRange(row) && !valuesCondition.matches(row));
   if (hasGaps && failedValues.size <= reportLimits.commonValues && failedValues.size < rows.length)
-    return listed;
-  if (!(least < most)) return undefined;
-  const [lowest, highest] = rangeOf(ended.map(numberAt).filter((one) => !Number.isNaN(one)));
-  if (most === highest)
-    return { text: `${name} ≥ ${least}`, matches: inRange, fittedParameters: 1 };
-  if (least === lowest) return { text: `${name} ≤ ${most}`, matches: inRange, fittedParameters: 1 };
-  return { text: `${least} ≤ ${name} ≤ ${most}`, matches: inRange, fittedParameters: 2 };
+    return valuesCondition;
+  if (!(minFailed < maxFailed)) return undefined;
+  const [lowest, highest] = minMax(finishedRows.map(numberAt).filter((one) => !Number.isNaN(one)));
+  if (maxFailed === highest)
+    return { text: `${name} ≥ ${minFailed}`, matches: inRange, fittedParameters: 1 };
+  if (minFailed === lowest)
+    return { text: `${name} ≤ ${maxFailed}`, matches: inRange, fittedParameters: 1 };
+  return { text: `${minFailed} ≤ ${name} ≤ ${maxFailed}`, matches: inRange, fittedParameters: 2 };
 }
 
 /** Returns the minimum and maximum, which are NaN if any number is NaN. */
-const rangeOf = (numbers: readonly number[]): [number, number] => [
+const minMax = (numbers: readonly number[]): [number, number] => [
   numbers.reduce((a, b) => Math.min(a, b), Number.POSITIVE_INFINITY),
   numbers.reduce((a, b) => Math.max(a, b), Number.NEGATIVE_INFINITY),
 ];

@@ -1,7 +1,7 @@
 // The pure parts of a report: causes of failures, the sample of rows, previews, and the command line.
 import type { Cell } from "@acme/protocol/dashboard";
 import { expect, test } from "vitest";
-import { previewOf } from "./array-preview.js";
+import { createArrayPreview } from "./array-preview.js";
 import { describeCauses, rowsByCause } from "./failure-groups.js";
 import { reportLimits } from "./limits.js";
 import { PageTable } from "./page-table.js";
@@ -107,11 +107,11 @@ test("a sample of long rows is bounded in bytes, also if they are markup", () =>
 test("a curve keeps its spikes, and an image is the means of its blocks", () => {
   const data = new Float64Array(10_000).fill(1);
   data.set([Number.NaN, 1, -7, 50], 4_320);
-  const { indexes = [], values } = previewOf(0, { name: "a", shape: [1, 10_000], data });
+  const { indexes = [], values } = createArrayPreview(0, { name: "a", shape: [1, 10_000], data });
   expect([indexes[values.indexOf(-7)], indexes[values.indexOf(50)]]).toEqual([4_322, 4_323]);
   expect(values.length).toBeLessThanOrEqual(reportLimits.curvePoints);
   const rows = Float64Array.from({ length: 3 * 2 * 128 }, (_, at) => at);
-  const image = previewOf(0, { name: "b", shape: [3, 2, 128], data: rows });
+  const image = createArrayPreview(0, { name: "b", shape: [3, 2, 128], data: rows });
   expect([image.width, image.values.length, image.values[0], image.values[64]]).toEqual([
     64, 128, 0.5, 128.5,
   ]);

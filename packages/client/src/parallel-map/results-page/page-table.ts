@@ -39,9 +39,12 @@ export class PageTable {
 
 export async function readPageTable({ table }: OpenTable): Promise<PageTable> {
   const { inputColumns, resultColumns } = table;
-  const { columns: most, cellChars, errorChars } = reportLimits;
-  const leftOut = new Set([...inputColumns.slice(most), ...resultColumns.slice(most)]);
-  const roleOf = (name: string, values: readonly Cell[]): PageColumn["role"] => {
+  const { columns: maxColumns, cellChars, errorChars } = reportLimits;
+  const omittedColumns = new Set([
+    ...inputColumns.slice(maxColumns),
+    ...resultColumns.slice(maxColumns),
+  ]);
+  const columnRole = (name: string, values: readonly Cell[]): PageColumn["role"] => {
     // The row numbers of a filtered or sorted data frame are not a useful plot axis.
     if (name === "index" && table.extraInputs.includes(name) && values.every(Number.isInteger))
       return "fixed";
@@ -49,7 +52,7 @@ export async function readPageTable({ table }: OpenTable): Promise<PageTable> {
     return resultColumns.includes(name) ? "result" : "fixed";
   };
   const columns = table.columns.flatMap((name, at) =>
-    leftOut.has(name)
+    omittedColumns.has(name)
       ? []
       : {
           name,
@@ -61,24 +64,25 @@ export async function readPageTable({ table }: OpenTable): Promise<PageTable> {
   let isShortened = false;
   for await (const batch of table.read({ isExact: table.isFromPython })) {
     for (const { name, at, values, labels } of columns) {
-      const chars = name === "error" ? errorChars : cellChars;
+      const maxChars = name === "error" ? errorChars : cellChars;
       for (const cells of batch) {
-        const cell = labels ? labels.add(cells[at]) : cellOf(cells[at] ?? null);
-        const isLong = typeof cell === "string" && cell.length > chars;
+        const cell = labels ? labels.add(cells[at]) : toCell(cells[at] ?? null);
+        const isLong = typeof cell === "string" && cell.length > maxChars;
         isShortened ||= isLong && name !== "error";
-        values.push(isLong ? shortenMiddle(cell, chars) : cell);
+        values.push(isLong ? shortenMiddle(cell, maxChars) : cell);
       }
     }
   }
   const notes = [
-    leftOut.size > 0 && `Only the first ${most} columns of inputs and of results are included.`,
+    omittedColumns.size > 0 &&
+      `Only the first ${maxColumns} columns of inputs and of results are included.`,
     isShortened && `Values of more than ${cellChars} characters are shortened.`,
   ];
   return new PageTable(
     columns.map(({ name, values, labels }) => ({
       name,
-      role: roleOf(name, values),
-      values: labels?.distinct(values) ?? values,
+      role: columnRole(name, values),
+      values: labels?.disambiguate(values) ?? values,
     })),
     notes.filter((note) => note !== false),
   );
@@ -99,27 +103,28 @@ class Labels {
     if (label === undefined) return null;
     const text = pythonText(label);
     getOrInsert(this.#rows, text, () => ({ label, rows: [] })).rows.push(row);
-    return typeof label === "string" || numberIn(label) !== undefined ? cellOf(label) : text;
+    return typeof label === "string" || numberIn(label) !== undefined ? toCell(label) : text;
   }
 
   /** Rewrites the cells that look alike, such as those of 1, 1.0 and "1", or of two shortened texts. */
-  distinct(cells: Cell[]): Cell[] {
-    const alike = groupBy([...this.#rows], ([, { label, rows }]) => {
+  disambiguate(cells: Cell[]): Cell[] {
+    const groupsByCell = groupBy([...this.#rows], ([, { label, rows }]) => {
       const cell = cells[rows[0] as number];
       return typeof label === "bigint" ? cell : (numberIn(cell) ?? cell);
     });
-    for (const group of [...alike.values()].filter(({ length }) => length > 1)) {
+    for (const group of [...groupsByCell.values()].filter(({ length }) => length > 1)) {
       for (const [k, [text, { label, rows }]] of group.entries()) {
-        const short = shortenMiddle(text, reportLimits.cellChars);
-        const typed = isWholeFloat(label) ? `${text} (float)` : text;
-        for (const row of rows) cells[row] = short === text ? typed : `${short} #${k + 1}`;
+        const shortText = shortenMiddle(text, reportLimits.cellChars);
+        const typedText = isWholeFloat(label) ? `${text} (float)` : text;
+        for (const row of rows)
+          cells[row] = shortText === text ? typedText : `${shortText} #${k + 1}`;
       }
     }
     return cells;
   }
 }
 
-function cellOf(value: unknown): Cell {
+function toCell(value: unknown): Cell {
   if (value === null || typeof value === "string" || typeof value === "boolean") return value;
   if (typeof value !== "number" && !isWholeFloat(value)) return jsonText(value);
   return Number.isFinite(Number(value)) ? Number(value) : String(value);

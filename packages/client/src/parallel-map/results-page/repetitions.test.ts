@@ -2,10 +2,10 @@
 import type { Cell } from "@acme/protocol/dashboard";
 import { expect, it } from "vitest";
 import { PageTable } from "./page-table.js";
-import { repetitionsOf } from "./repetitions.js";
+import { summarizeRepetitions } from "./repetitions.js";
 
 const summaryOf = (inputs: Record<string, Cell[]>, loss: Cell[]) =>
-  repetitionsOf(
+  summarizeRepetitions(
     new PageTable([
       { name: "call", role: "fixed", values: [...loss.keys()] },
       ...Object.entries(inputs).map(([name, values]) => ({ name, role: "input" as const, values })),

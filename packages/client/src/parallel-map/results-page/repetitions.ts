@@ -4,26 +4,26 @@ import { groupBy, numberIn } from "@acme/runtime/values";
 import type { PageTable } from "./page-table.js";
 
 /** The table renames an input to `input_seed` if the function returns a `seed` too. */
-const countsRepetitions = ({ name, values }: PageColumn): boolean =>
+const isRepetitionColumn = ({ name, values }: PageColumn): boolean =>
   /^(?:input_)?(?:seed|repeat|repetition|fold)$/.test(name) &&
   values.every((cell) => Number.isInteger(numberIn(cell)));
 
 /** The mean of a boolean result is a rate. */
-const numberOf = (cell: Cell | undefined) =>
+const toNumber = (cell: Cell | undefined) =>
   typeof cell === "boolean" ? Number(cell) : numberIn(cell);
 
-export function repetitionsOf(table: PageTable): Repetitions | undefined {
-  const varying = table.varyingColumns("input");
-  const repetitionColumns = varying.filter(countsRepetitions);
-  if (repetitionColumns.length === 0 && varying.length > 0) return undefined;
-  const inputs = varying.filter((column) => !repetitionColumns.includes(column));
-  const keyOf = (row: number) => JSON.stringify(inputs.map(({ values }) => values[row]));
-  const settings = [...groupBy([...table.standardColumn("call").keys()], keyOf).values()];
+export function summarizeRepetitions(table: PageTable): Repetitions | undefined {
+  const varyingInputs = table.varyingColumns("input");
+  const repetitionColumns = varyingInputs.filter(isRepetitionColumn);
+  if (repetitionColumns.length === 0 && varyingInputs.length > 0) return undefined;
+  const inputs = varyingInputs.filter((column) => !repetitionColumns.includes(column));
+  const settingKey = (row: number) => JSON.stringify(inputs.map(({ values }) => values[row]));
+  const settings = [...groupBy([...table.standardColumn("call").keys()], settingKey).values()];
   // In a random search, each setting has a seed of its own.
   if (2 * settings.length > table.count) return undefined;
   const results = table.columns.filter(
     ({ role, values }) =>
-      role === "result" && values.every((cell) => cell === null || numberOf(cell) !== undefined),
+      role === "result" && values.every((cell) => cell === null || toNumber(cell) !== undefined),
   );
   return {
     over: repetitionColumns.map(({ name }) => name),
@@ -34,14 +34,16 @@ export function repetitionsOf(table: PageTable): Repetitions | undefined {
     calls: settings.map((rows) => rows.length),
     results: results.map(({ name, values }) => ({
       name,
-      means: settings.map((rows) => meanOf(rows.map((row) => numberOf(values[row]) ?? Number.NaN))),
+      means: settings.map((rows) =>
+        meanWithMargin(rows.map((row) => toNumber(values[row]) ?? Number.NaN)),
+      ),
     })),
   };
 }
 
-function meanOf(all: readonly number[]): Mean {
+function meanWithMargin(samples: readonly number[]): Mean {
   // Sorting makes the sum independent of the order, so that equal sets of values tie exactly.
-  const values = Float64Array.from(all.filter(Number.isFinite)).sort();
+  const values = Float64Array.from(samples.filter(Number.isFinite)).sort();
   const count = values.length;
   if (count < 2) return { mean: values[0] ?? null, margin: null, count };
   const mean = values.reduce((sum, value) => sum + value) / count;

@@ -11,29 +11,29 @@ import type { PageTable } from "./page-table.js";
  * @param causes - the rows of the failed calls, by cause
  */
 export function rowsByPriority(table: PageTable, causes: readonly (readonly number[])[]): number[] {
-  const measured = [
+  const measuredColumns = [
     ...table.varyingColumns("result").map(({ values }) => values),
     ...["seconds", "peak_bytes"].map((name) => table.standardColumn(name)),
   ];
-  const extremes = measured.map(extremeRows);
+  const extremes = measuredColumns.map(extremeRows);
   // The lowest and highest of every column come before the second lowest of any.
   const byRank = Array.from({ length: 2 * reportLimits.extremes }, (_, rank) =>
     extremes.flatMap((rows) => rows[rank] ?? []),
   );
-  const all = spreadOrder(table.count);
+  const allRows = goldenRatioOrder(table.count);
   const status = table.standardColumn("status");
-  const failed = all.filter((row) => status[row] === "failed");
+  const failedRows = allRows.filter((row) => status[row] === "failed");
   const examples = causes.slice(0, reportLimits.causes).map(([first]) => first as number);
-  const ofFailed = rowsThatFit(table, failed, reportLimits.failedShare);
-  return [...new Set([...examples, ...byRank.flat(), ...ofFailed, ...all])];
+  const failedSample = rowsThatFit(table, failedRows, reportLimits.failedShare);
+  return [...new Set([...examples, ...byRank.flat(), ...failedSample, ...allRows])];
 }
 
 /** Returns the longest prefix of `rows` that fits into the given fraction of the report's table. */
-export function rowsThatFit(table: PageTable, rows: readonly number[], share = 1): number[] {
+export function rowsThatFit(table: PageTable, rows: readonly number[], fraction = 1): number[] {
   let bytes = 0;
   const end = rows.findIndex((row, count) => {
     bytes += table.bytesAt(row);
-    return count >= share * reportLimits.rows || bytes > share * reportLimits.tableBytes;
+    return count >= fraction * reportLimits.rows || bytes > fraction * reportLimits.tableBytes;
   });
   return rows.slice(0, end < 0 ? rows.length : end);
 }
@@ -58,9 +58,9 @@ function extremeRows(values: readonly Cell[]): number[] {
  * Permutes the rows with a golden-ratio stride. A stride such as 10 might hit only one value of a grid's
  * last input.
  */
-function spreadOrder(count: number): number[] {
-  const divisor = (a: number, b: number): number => (b === 0 ? a : divisor(b, a % b));
+function goldenRatioOrder(count: number): number[] {
+  const gcd = (a: number, b: number): number => (b === 0 ? a : gcd(b, a % b));
   let step = Math.max(1, Math.round((count * (Math.sqrt(5) - 1)) / 2));
-  while (divisor(step, count) > 1) step += 1;
+  while (gcd(step, count) > 1) step += 1;
   return Array.from({ length: count }, (_, k) => (k * step) % count);
 }

@@ -3,34 +3,34 @@
 // of variables.
 import { relative } from "node:path";
 import { parseBytes, parseDurationMs } from "@acme/config";
-import type { Requested, ResultsPage } from "@acme/protocol/dashboard";
+import type { RequestedLimit, ResultsPage } from "@acme/protocol/dashboard";
 import { FileRecord, firstOf, type SessionStart, type StoredRun, sessionsIn } from "@acme/runs";
 import { shellQuote, shortenEnd } from "@acme/runtime/text";
 import { definedOnly, orElse } from "@acme/runtime/values";
 import { taskResources } from "../options/cluster-options.js";
 import { earlierOptions } from "../options/earlier-options.js";
-import { observationsOf } from "../rerun/run-files.js";
+import { loadObservations } from "../rerun/run-files.js";
 import { storedRequests } from "../rerun/stored-requests.js";
 import { reportLimits } from "./limits.js";
 
-export async function originOf(storedRun: StoredRun): Promise<ResultsPage["origin"]> {
+export async function readRunOrigin(storedRun: StoredRun): Promise<ResultsPage["origin"]> {
   const { run, paths } = storedRun;
-  const starts = (await sessionsIn(paths.provenance)) as Partial<SessionStart>[];
-  const { folder = "", git, user, host } = starts.at(-1) ?? {};
+  const sessions = (await sessionsIn(paths.provenance)) as Partial<SessionStart>[];
+  const { folder = "", git, user, host } = sessions.at(-1) ?? {};
   const cwd = run.place?.cwd ?? folder;
-  const [record, observed] = await Promise.all([
+  const [record, observations] = await Promise.all([
     FileRecord.read(storedRun, cwd),
-    observationsOf(storedRun, cwd),
+    loadObservations(storedRun, cwd),
   ]);
   const files = [run.pythonFile ?? [], ...(record.watched?.sources ?? []).map(([path]) => path)];
-  const pythons = [...observed.environments.values()].flat();
+  const pythonEnvironments = [...observations.environments.values()].flat();
   const versions = [
-    ...starts.flatMap((one) => [`acme ${one.versions?.acme}`, `Node ${one.versions?.node}`]),
-    ...pythons.flatMap(({ version, packages }) =>
+    ...sessions.flatMap((one) => [`acme ${one.versions?.acme}`, `Node ${one.versions?.node}`]),
+    ...pythonEnvironments.flatMap(({ version, packages }) =>
       Object.entries({ Python: version, ...packages }).map((pair) => pair.join(" ")),
     ),
   ];
-  const commands = starts.map(({ command = [] }) => commandLine(command.map(String)));
+  const commands = sessions.map(({ command = [] }) => commandLine(command.map(String)));
   const shownFiles = distinct(files.flat().map((path) => relative(cwd, path)));
   const details: [string, string | undefined][] = [
     ["Command", distinct(commands).slice(-reportLimits.starts).join("\n")],
@@ -61,13 +61,13 @@ export function commandLine([node = "", script = "", ...args]: readonly string[]
     if (privateFlags.test(args[at - 1] ?? "")) return "…";
     if (privateFlags.test(flag) && flag !== word) return `${flag}=…`;
     if (args[at - 1] === "--env") return `${flag}=…`;
-    const hidden = word
+    const redactedWord = word
       .replace(/^(--env=[^=]*=).*/s, "$1…")
       // Hide assignments as in `sh -c 'KEY=secret run'`. A word that is only `NAME=value` is a named input
       // and is kept.
       .replace(/(?<=[\s'"])([A-Z_][A-Z\d_]+=)\S+/g, "$1…")
       .replace(/^([A-Z_][A-Z\d_]+=)\S+(?=\s)/, "$1…");
-    return shortenEnd(hidden, reportLimits.errorChars);
+    return shortenEnd(redactedWord, reportLimits.errorChars);
   });
   const program = isAcmeCommand ? ["acme"] : [node.replace(/.*\//, ""), script];
   return [...program, ...words].filter(Boolean).map(shellQuote).join(" ");
@@ -78,24 +78,32 @@ export function commandLine([node = "", script = "", ...args]: readonly string[]
  *
  * @param rows - the positions of the calls in the report
  */
-export async function requestsOf(
+export async function readRequestedLimits(
   storedRun: StoredRun,
   rows: readonly number[],
 ): Promise<ResultsPage["requests"]> {
   const options = await earlierOptions(storedRun.paths);
   const requests = orElse(() => storedRequests(storedRun), undefined);
-  const ofRows = (values: readonly number[] | undefined, unit = 1) =>
+  const valuesForRows = (values: readonly number[] | undefined, unit = 1) =>
     values && rows.map((row) => (values[row] ?? 0) / unit);
   const { timeLimitMs, memPerWorker, walltime } = options;
-  const first = (...all: [string, Requested["amount"] | undefined][]): Requested | undefined =>
-    all.flatMap(([what, amount]) => (amount ? { what, amount } : []))[0];
+  const firstRequested = (
+    ...candidates: [string, RequestedLimit["amount"] | undefined][]
+  ): RequestedLimit | undefined =>
+    candidates.flatMap(([what, amount]) => (amount ? { what, amount } : []))[0];
   return definedOnly({
-    seconds: first(
-      ["time limit", ofRows(requests?.timeLimitMs?.values, 1_000) ?? (timeLimitMs ?? 0) / 1_000],
+    seconds: firstRequested(
+      [
+        "time limit",
+        valuesForRows(requests?.timeLimitMs?.values, 1_000) ?? (timeLimitMs ?? 0) / 1_000,
+      ],
       ["walltime of a job", walltimeSeconds(walltime)],
     ),
-    bytes: first(
-      ["requested", ofRows(requests?.memPerCall?.values) ?? taskResources(options).memoryBytes],
+    bytes: firstRequested(
+      [
+        "requested",
+        valuesForRows(requests?.memPerCall?.values) ?? taskResources(options).memoryBytes,
+      ],
       ["memory of a worker", orElse(() => (memPerWorker ? parseBytes(memPerWorker) : 0), 0)],
     ),
   }) as ResultsPage["requests"];

@@ -2,13 +2,13 @@
 // monotonic, and the same in all previewed calls.
 import type { ArrayPreview } from "@acme/protocol/dashboard";
 import type { NumericArray } from "@acme/runs";
-import { previewOf } from "./array-preview.js";
+import { createArrayPreview } from "./array-preview.js";
 
 function isMonotonic({ shape, data }: NumericArray): boolean {
   const direction = Math.sign((data[1] ?? Number.NaN) - (data[0] ?? 0));
-  const continues = (value: number, at: number) =>
+  const keepsDirection = (value: number, at: number) =>
     Number.isFinite(value) && (at === 0 || direction * (value - (data[at - 1] as number)) > 0);
-  return shape.length === 1 && data.length > 2 && data.every(continues);
+  return shape.length === 1 && data.length > 2 && data.every(keepsDirection);
 }
 
 const isSameArray = (a: NumericArray, b: NumericArray): boolean =>
@@ -19,23 +19,23 @@ const isSameArray = (a: NumericArray, b: NumericArray): boolean =>
 export class SharedAxes {
   /** The monotonic arrays that all calls so far have in common. */
   #candidates: readonly NumericArray[] | undefined;
-  #calls = 0;
+  #callCount = 0;
 
   /** Returns the previews of a call's arrays. Their axes are provisional, but take their room in the report. */
   preview(call: number, arrays: readonly NumericArray[]): ArrayPreview[] {
     const candidates = this.#candidates ?? arrays.filter(isMonotonic);
     this.#candidates = candidates.filter((one) => arrays.some((array) => isSameArray(one, array)));
-    this.#calls += 1;
-    return arrays.map((array) => this.#withAxis(previewOf(call, array)));
+    this.#callCount += 1;
+    return arrays.map((array) => this.#withAxis(createArrayPreview(call, array)));
   }
 
   /** Gives the previews their final axes, and drops the previews of the axes themselves. */
   finish(previews: readonly ArrayPreview[]): ArrayPreview[] {
     // A single call does not show whether a monotonic array is an axis or a result.
-    if (this.#calls < 2) this.#candidates = [];
-    const all = previews.map((preview) => this.#withAxis(preview));
-    const used = new Set(all.map(({ axis }) => axis?.name));
-    return all.filter(({ name }) => !used.has(name));
+    if (this.#callCount < 2) this.#candidates = [];
+    const finalPreviews = previews.map((preview) => this.#withAxis(preview));
+    const axisNames = new Set(finalPreviews.map(({ axis }) => axis?.name));
+    return finalPreviews.filter(({ name }) => !axisNames.has(name));
   }
 
   #withAxis(preview: ArrayPreview): ArrayPreview {

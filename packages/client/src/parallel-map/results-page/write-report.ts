@@ -6,7 +6,7 @@ import { createRequire } from "node:module";
 import { dirname, resolve } from "node:path";
 import { publishBytes } from "@acme/hdf5";
 import { checkOptions, expectKind } from "@acme/protocol";
-import { filledPage, pageJson, type ResultsPage } from "@acme/protocol/dashboard";
+import { fillPageTemplate, pageJson, type ResultsPage } from "@acme/protocol/dashboard";
 import {
   findRun,
   folderOf,
@@ -26,9 +26,9 @@ import { readOutputs, readPreviews } from "./call-details.js";
 import { describeCauses, rowsByCause } from "./failure-groups.js";
 import { reportLimits } from "./limits.js";
 import { type PageTable, readPageTable } from "./page-table.js";
-import { repetitionsOf } from "./repetitions.js";
+import { summarizeRepetitions } from "./repetitions.js";
 import { rowsByPriority, rowsThatFit } from "./row-priority.js";
-import { originOf, requestsOf } from "./run-origin.js";
+import { readRequestedLimits, readRunOrigin } from "./run-origin.js";
 
 const require = createRequire(import.meta.url);
 
@@ -58,20 +58,20 @@ export async function writeReport(
   const { name, file } = options;
   if (file !== undefined) expectKind(["the file of writeReport()", file], "text", '"run.html"');
   const storedRun = await findRun(folderOf(target), { name });
-  return writeReportOf(storedRun, { path: file === undefined ? undefined : resolve(file) });
+  return writeRunReport(storedRun, { path: file === undefined ? undefined : resolve(file) });
 }
 
 /** Writes the report of a stored run. `end` is the outcome of a detached run, if it has not been recorded yet. */
-export async function writeReportOf(
+export async function writeRunReport(
   storedRun: StoredRun,
   { path = storedRun.paths.report, end }: { path?: string | undefined; end?: RunEnd },
 ): Promise<string> {
   await assertOverwritable(path);
-  const page = await pageOf(storedRun, end);
+  const page = await buildResultsPage(storedRun, end);
   const template = require.resolve("@acme/dashboard/page/results.html");
   // Hide the dashboard token, which may appear in logs or in a coordinator's output.
   const data = pageJson(page).replace(/([?&]token=)[\w.~%-]+/g, "$1…");
-  const html = filledPage(await readFile(template, "utf8"), `${page.function} – acme`, data);
+  const html = fillPageTemplate(await readFile(template, "utf8"), `${page.function} – acme`, data);
   await publishBytes(path, [Buffer.from(html)], { replace: true }).catch((error: Error) => {
     throw new ReportError(path, `${error.message}. Name a file in another folder`, error);
   });
@@ -79,7 +79,7 @@ export async function writeReportOf(
 }
 
 /** Identifies a file as a report. The build puts this tag near the top of the page. */
-const mark = '<meta name="generator" content="acme results">';
+const generatorTag = '<meta name="generator" content="acme results">';
 
 async function assertOverwritable(path: string): Promise<void> {
   const [folder, existing] = [dirname(path), path].map(statOf);
@@ -91,34 +91,41 @@ async function assertOverwritable(path: string): Promise<void> {
     throw new ReportError(path, `${error.message}. Name another file`, error);
   });
   const { buffer } = await file.read().finally(() => file.close());
-  if (buffer.includes(mark)) return;
+  if (buffer.includes(generatorTag)) return;
   throw new ReportError(path, "the file exists and is not a report; delete it or name another");
 }
 
-async function pageOf(storedRun: StoredRun, end: RunEnd | undefined): Promise<ResultsPage> {
+async function buildResultsPage(
+  storedRun: StoredRun,
+  end: RunEnd | undefined,
+): Promise<ResultsPage> {
   const { folder } = storedRun.paths;
   const { name } = storedRun.run;
   const state = await RunState.load(storedRun);
   const calls = await state.calls();
-  const opened = await openTable(state, calls);
-  const { isFromPython, columns } = opened.table;
+  const openedTable = await openTable(state, calls);
+  const { isFromPython, columns } = openedTable.table;
   const reader = isFromPython ? "python" : "shell";
   const run = await describeCalls(state, calls, reader);
-  const table = await readPageTable(opened);
+  const table = await readPageTable(openedTable);
   const causes = rowsByCause(table);
-  const kept = rowsThatFit(table, rowsByPriority(table, causes));
-  const rows = kept.toSorted((a, b) => a - b);
+  const keptRows = rowsThatFit(table, rowsByPriority(table, causes));
+  const rows = keptRows.toSorted((a, b) => a - b);
   const status = table.standardColumn("status");
-  const countOf = (wanted: string) => status.filter((one) => one === wanted).length;
-  const counts = { done: countOf("done"), failed: countOf("failed"), missing: countOf("missing") };
+  const countByStatus = (wanted: string) => status.filter((one) => one === wanted).length;
+  const counts = {
+    done: countByStatus("done"),
+    failed: countByStatus("failed"),
+    missing: countByStatus("missing"),
+  };
   const arrays = await readPreviews(
     state,
-    kept.filter((row) => status[row] === "done"),
+    keptRows.filter((row) => status[row] === "done"),
   );
-  const withLogs = kept.map((at) => ({ at, hasFailed: status[at] === "failed" }));
+  const logRows = keptRows.map((at) => ({ at, hasFailed: status[at] === "failed" }));
   const cause = end?.cause ?? run.detached?.cause;
-  const repetitions = repetitionsOf(table);
-  const hasRoom = pageJson(repetitions ?? null).length <= reportLimits.repetitionsBytes;
+  const repetitions = summarizeRepetitions(table);
+  const repetitionsFit = pageJson(repetitions ?? null).length <= reportLimits.repetitionsBytes;
   const hasMoved = table.standardColumn("call").some((call, at) => call !== at);
   // In Python's data frame, `call` is the position, and `task_id` the number.
   const numberName = hasMoved && isFromPython && !columns.includes("task_id") ? "task_id" : "call";
@@ -127,21 +134,26 @@ async function pageOf(storedRun: StoredRun, end: RunEnd | undefined): Promise<Re
     function: run.function,
     folder,
     madeMs: Date.now(),
-    state: end?.state ?? stateOf(run, counts),
+    state: end?.state ?? getRunState(run, counts),
     counts,
     totalSeconds: run.totalSeconds,
     warnings: [
       ...new Set(
-        [cause ?? [], opened.warnings, lostText(run), earlierCodeText(run, isFromPython)].flat(),
+        [
+          cause ?? [],
+          openedTable.warnings,
+          lostText(run),
+          earlierCodeText(run, isFromPython),
+        ].flat(),
       ),
       ...warnedLines(run, storedRun, reader),
     ],
     advice: [run.advice, end ? undefined : waitingText(run)].flatMap((text) => text ?? []),
     notes: [
-      ...sampleNotes(table, kept, isFromPython),
+      ...sampleNotes(table, keptRows, isFromPython),
       ...table.notes,
       ...otherNotes(causes.length, arrays),
-      ...(hasRoom ? [] : ["There are too many settings to average their repetitions."]),
+      ...(repetitionsFit ? [] : ["There are too many settings to average their repetitions."]),
     ],
     columns: table.columns.map((one) => ({
       ...one,
@@ -149,18 +161,18 @@ async function pageOf(storedRun: StoredRun, end: RunEnd | undefined): Promise<Re
       values: rows.map((at) => one.values[at] ?? null),
     })),
     positions: hasMoved ? rows : undefined,
-    repetitions: hasRoom ? repetitions : undefined,
-    outputs: await readOutputs(state, withLogs),
+    repetitions: repetitionsFit ? repetitions : undefined,
+    outputs: await readOutputs(state, logRows),
     previews: arrays.previews,
     failures: describeCauses(table, causes),
-    requests: await requestsOf(storedRun, rows),
-    origin: await originOf(storedRun),
+    requests: await readRequestedLimits(storedRun, rows),
+    origin: await readRunOrigin(storedRun),
     isScript: run.fromScript,
     runWords: [folder, ...nameWords].map(shellQuote).join(" "),
   };
 }
 
-function stateOf(run: RunDescription, { failed, missing }: ResultsPage["counts"]): string {
+function getRunState(run: RunDescription, { failed, missing }: ResultsPage["counts"]): string {
   if (run.detached !== null) return run.detached.state;
   if (run.computedBy !== null) return "running";
   if (missing > 0 || run.calls === null) return "interrupted";
@@ -183,26 +195,34 @@ function waitingText({ detached }: RunDescription): string | undefined {
   return text && [`waiting for ${text}`, advice ?? []].flat().join("; ");
 }
 
-function sampleNotes(table: PageTable, kept: readonly number[], isFromPython: boolean): string[] {
-  if (kept.length === table.count) return [];
+function sampleNotes(
+  table: PageTable,
+  keptRows: readonly number[],
+  isFromPython: boolean,
+): string[] {
+  if (keptRows.length === table.count) return [];
   const status = table.standardColumn("status");
-  const failed = status.filter((one) => one === "failed").length;
-  const shown = kept.filter((row) => status[row] === "failed").length;
-  const grouped = (count: number) => count.toLocaleString("en");
-  const ofFailed = shown === failed ? "all" : `${grouped(shown)} of ${grouped(failed)}`;
+  const failedCount = status.filter((one) => one === "failed").length;
+  const shownFailedCount = keptRows.filter((row) => status[row] === "failed").length;
+  const formatCount = (count: number) => count.toLocaleString("en");
+  const failedText =
+    shownFailedCount === failedCount
+      ? "all"
+      : `${formatCount(shownFailedCount)} of ${formatCount(failedCount)}`;
   return [
-    `The table, the plots and the download have a sample of ${grouped(kept.length)} of ` +
-      `${grouped(table.count)} calls. It includes ${failed === 0 ? "" : `${ofFailed} failed calls and `}` +
+    `The table, the plots and the download have a sample of ${formatCount(keptRows.length)} of ` +
+      `${formatCount(table.count)} calls. It includes ${failedCount === 0 ? "" : `${failedText} failed calls and `}` +
       "the lowest and highest values of each result, of time and of memory. " +
       (isFromPython ? "table() returns all rows." : "acme results --table prints all rows."),
   ];
 }
 
-function otherNotes(causes: number, arrays: { shown: number; isCut: boolean }): string[] {
-  const most = reportLimits.causes;
+function otherNotes(causeCount: number, arrays: { shown: number; isCut: boolean }): string[] {
+  const maxCauses = reportLimits.causes;
   const megabytes = Math.round(reportLimits.resultBytes / 1e6);
   return [
-    causes > most && `Only the ${most} most frequent of ${causes} causes of failure are listed.`,
+    causeCount > maxCauses &&
+      `Only the ${maxCauses} most frequent of ${causeCount} causes of failure are listed.`,
     arrays.isCut && arrays.shown > 0 && `Arrays are shown for ${arrays.shown} of the calls.`,
     arrays.isCut && arrays.shown === 0 && `Results of over ${megabytes} MB have no preview.`,
   ].filter((note) => note !== false);

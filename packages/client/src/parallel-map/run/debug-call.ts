@@ -18,18 +18,18 @@ import { holdsSourceText } from "@acme/serialize";
 import { commandSpec } from "../../command/command.js";
 import type { AnyFunction } from "../../graph/task-batch.js";
 import { findInterpreter } from "../../python/interpreter.js";
-import { pickledOf, pythonInfoOf } from "../../python/python-function.js";
-import { taskOfMap } from "../dispatch/map-cluster.js";
-import { pythonSpecOf } from "../dispatch/python-route.js";
+import { getPickled, getPythonInfo } from "../../python/python-function.js";
+import { buildMapTask } from "../dispatch/map-cluster.js";
+import { buildPythonSpec } from "../dispatch/python-route.js";
 import { OtherUsersRunError } from "../errors/map-errors.js";
 import { adaptErrorToFrontend } from "../report/advice.js";
 import { stackText } from "../report/failure-text.js";
-import { shownArgumentsOf, shownArgumentsText } from "../report/shown-arguments.js";
+import { shownArgumentsText, toShownArguments } from "../report/shown-arguments.js";
 import { type RestoredMap, restoreRun } from "../rerun/restore-run.js";
-import { isRestored, storedCodeOf } from "../rerun/stored-code.js";
+import { isRestored, serializeCode } from "../rerun/stored-code.js";
 import { positionOfCall } from "../status/find-call.js";
-import { otherAuthorOf } from "../status/run-author.js";
-import { storedIndices } from "../status/script-run.js";
+import { findOtherAuthor } from "../status/run-author.js";
+import { storedArrayIndices } from "../status/script-run.js";
 
 /** Limits on the return value that `acme debug` prints: total characters, and entries per list. */
 const debugLimits = Object.freeze({ valueChars: 1_000, valueEntries: 10 });
@@ -65,22 +65,24 @@ export async function debugCall(
   const position = positionOfCall(storedRun, id);
   assertDebuggable(storedRun);
   const { tell: print } = options;
-  const indices = await storedIndices(storedRun);
-  const [call, reader] = indices
+  const indices = await storedArrayIndices(storedRun);
+  const [callLabel, frontend] = indices
     ? [`index ${indices[position]}`, "sbatch" as const]
     : [`call ${id}`, "shell" as const];
   print(
-    `${call} runs again and stores no result; if it writes files itself, it may overwrite them`,
+    `${callLabel} runs again and stores no result; if it writes files itself, it may overwrite them`,
   );
   const run = await restoreInProcess(storedRun, print);
   const row = run.inputs.row(position);
   const attempt = await lastAttempt(storedRun, position);
-  print(`${call}: ${storedRun.run.function}(${shownArgumentsText(shownArgumentsOf(run, row))})`);
-  for (const note of await differences(run)) print(note);
+  print(
+    `${callLabel}: ${storedRun.run.function}(${shownArgumentsText(toShownArguments(run, row))})`,
+  );
+  for (const note of await environmentNotes(run)) print(note);
   const fn = await attachedRunner(run, options).catch((error: unknown) => {
-    throw adaptErrorToFrontend(error, reader);
+    throw adaptErrorToFrontend(error, frontend);
   });
-  const ofTask = {
+  const taskOptions = {
     ...run.options,
     output: "memory",
     resultShape: undefined,
@@ -88,20 +90,20 @@ export async function debugCall(
     seed: storedRun.run.seed ?? 0,
     ranks: commandSpec(run.fn)?.ranks ?? run.options.ranks,
   } as const;
-  const definition = { fn, inputs: run.inputs, options: ofTask, isHere: true };
-  const { task, shared, limitsOf } = await taskOfMap(definition, undefined);
+  const definition = { fn, inputs: run.inputs, options: taskOptions, isHere: true };
+  const { task, shared, limitsOf } = await buildMapTask(definition, undefined);
   try {
-    const sent = { attempt, rows: [[id, ...row] as const], limits: limitsOf?.(position) };
-    const [value] = (await task(sent, ...(shared as never[]))).values;
-    return { state: "returned", text: pythonInfoOf(run.fn) ? String(value) : valueText(value) };
+    const batch = { attempt, rows: [[id, ...row] as const], limits: limitsOf?.(position) };
+    const [value] = (await task(batch, ...(shared as never[]))).values;
+    return { state: "returned", text: getPythonInfo(run.fn) ? String(value) : valueText(value) };
   } catch (error) {
-    return { state: "failed", text: errorText(adaptErrorToFrontend(error, reader)) };
+    return { state: "failed", text: errorText(adaptErrorToFrontend(error, frontend)) };
   }
 }
 
 function assertDebuggable(storedRun: StoredRun): void {
   const { run, paths } = storedRun;
-  const owner = otherAuthorOf(storedRun);
+  const owner = findOtherAuthor(storedRun);
   if (owner !== undefined) {
     const reason =
       "debugging a call would execute their code with your permissions. If you trust them, copy " +
@@ -140,12 +142,14 @@ async function lastAttempt(storedRun: StoredRun, position: number): Promise<numb
  * Returns notes on what may surprise the user: stored code in place of the current code, or an environment
  * that differs from the run's.
  */
-async function differences({ fn, options: { prologue = [], ranks } }: RestoredMap) {
-  const lines = [prologue].flat().join("; ");
-  const stored = `${fn.name || "the function"} runs as it was stored with the run`;
+async function environmentNotes({ fn, options: { prologue = [], ranks } }: RestoredMap) {
+  const prologueText = [prologue].flat().join("; ");
+  const storedCodeText = `${fn.name || "the function"} runs as it was stored with the run`;
   const notes = [
-    (await isStoredCode(fn)) && `${stored}; only edits of the modules that it imports count`,
-    lines !== "" && `the run's prologue is not run here; if needed, type it first: ${lines}`,
+    (await isStoredCode(fn)) &&
+      `${storedCodeText}; only edits of the modules that it imports count`,
+    prologueText !== "" &&
+      `the run's prologue is not run here; if needed, type it first: ${prologueText}`,
     ranks !== undefined && `the call has one rank here, and had ${ranks} in the run`,
   ];
   return notes.filter((note) => note !== false);
@@ -156,14 +160,14 @@ async function differences({ fn, options: { prologue = [], ranks } }: RestoredMa
  * file is gone.
  */
 async function isStoredCode(fn: AnyFunction): Promise<boolean> {
-  if (pythonInfoOf(fn) !== undefined) return pickledOf(fn) !== undefined || isRestored(fn);
-  return commandSpec(fn) === undefined && holdsSourceText((await storedCodeOf(fn)).frames);
+  if (getPythonInfo(fn) !== undefined) return getPickled(fn) !== undefined || isRestored(fn);
+  return commandSpec(fn) === undefined && holdsSourceText((await serializeCode(fn)).frames);
 }
 
 /** Returns a function that runs the call attached to the terminal. */
 async function attachedRunner(run: RestoredMap, options: DebugOptions): Promise<AnyFunction> {
   const { tell: print, handOverTerminal } = options;
-  const [pythonInfo, program] = [pythonInfoOf(run.fn), commandSpec(run.fn)];
+  const [pythonInfo, program] = [getPythonInfo(run.fn), commandSpec(run.fn)];
   if (options.inspect && (pythonInfo ?? program) !== undefined) {
     const hint = pythonInfo ? "in Python, use breakpoint()" : "a program's command line is printed";
     throw new ArgumentError(`--inspect is for JavaScript functions: leave it out; ${hint}`);
@@ -173,10 +177,10 @@ async function attachedRunner(run: RestoredMap, options: DebugOptions): Promise<
   }
   if (pythonInfo !== undefined) {
     const search = { mayBeRemote: false, needsModule: false, isStored: false, cwd: run.cwd };
-    const given = options.python ?? (run.options.python || true);
+    const interpreter = options.python ?? (run.options.python || true);
     // Without stored texts, modules are imported from their files.
-    const { executable } = await findInterpreter(given, pythonInfo, search);
-    const spec = pythonSpecOf(run, executable, []);
+    const { executable } = await findInterpreter(interpreter, pythonInfo, search);
+    const spec = buildPythonSpec(run, executable, []);
     return (...inputs: unknown[]) => callAttachedPython(spec, inputs, handOverTerminal());
   }
   if (program !== undefined) {

@@ -6,11 +6,11 @@ const exitCodes = { SIGHUP: 129, SIGINT: 130, SIGTERM: 143 } as const;
 type SignalName = keyof typeof exitCodes;
 
 /** Stops a running map, and resolves when its cleanup has finished. */
-type Interrupt = (name: SignalName) => Promise<void>;
+type InterruptHandler = (name: SignalName) => Promise<void>;
 
-const activeHandlers = new Set<Interrupt>();
+const activeHandlers = new Set<InterruptHandler>();
 
-let first: SignalName | undefined;
+let firstSignal: SignalName | undefined;
 
 let stopListening: (() => void) | undefined;
 
@@ -20,24 +20,24 @@ let stopListening: (() => void) | undefined;
  *
  * @returns a function that unregisters the map
  */
-export function handleInterrupts(interrupt: Interrupt): () => void {
+export function handleInterrupts(interrupt: InterruptHandler): () => void {
   stopListening ??= listen();
   activeHandlers.add(interrupt);
   return () => {
     activeHandlers.delete(interrupt);
-    if (activeHandlers.size > 0 || first !== undefined) return;
+    if (activeHandlers.size > 0 || firstSignal !== undefined) return;
     stopListening?.();
     stopListening = undefined;
   };
 }
 
 function listen(): () => void {
-  const isFree = (name: SignalName) => process.listenerCount(name) === 0;
-  const hasNoOtherListener = isFree("SIGINT") && isFree("SIGTERM");
+  const hasNoListener = (name: SignalName) => process.listenerCount(name) === 0;
+  const hasNoOtherListener = hasNoListener("SIGINT") && hasNoListener("SIGTERM");
   const listeners = new Map<SignalName, (name: SignalName) => void>();
   if (hasNoOtherListener) listeners.set("SIGINT", onSignal).set("SIGTERM", onSignal);
   if (isUnderNohup()) listeners.set("SIGHUP", () => {});
-  else if (hasNoOtherListener && isFree("SIGHUP")) listeners.set("SIGHUP", onSignal);
+  else if (hasNoOtherListener && hasNoListener("SIGHUP")) listeners.set("SIGHUP", onSignal);
   for (const [name, listener] of listeners) process.on(name, listener);
   return () => {
     for (const [name, listener] of listeners) process.off(name, listener);
@@ -46,9 +46,9 @@ function listen(): () => void {
 
 function onSignal(name: SignalName): void {
   // A closing terminal may send SIGHUP twice.
-  if (first !== undefined && name === "SIGHUP") return;
-  if (first !== undefined) process.exit(exitCodes[name]);
-  first = name;
-  const all = [...activeHandlers].map((interrupt) => interrupt(name));
-  void Promise.allSettled(all).then(() => process.exit(exitCodes[name]));
+  if (firstSignal !== undefined && name === "SIGHUP") return;
+  if (firstSignal !== undefined) process.exit(exitCodes[name]);
+  firstSignal = name;
+  const cleanups = [...activeHandlers].map((interrupt) => interrupt(name));
+  void Promise.allSettled(cleanups).then(() => process.exit(exitCodes[name]));
 }

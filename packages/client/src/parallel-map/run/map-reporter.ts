@@ -37,8 +37,8 @@ export class MapReporter {
   readonly #reportCommand: string | null;
   readonly #timer: NodeJS.Timeout;
   /** Failures that the scheduler has not yet acknowledged. */
-  readonly #unreported: FailedCall[] = [];
-  #reporting: Promise<void> | undefined;
+  readonly #pendingFailures: FailedCall[] = [];
+  #pendingReport: Promise<void> | undefined;
 
   /** Starts periodic reporting. A very short run is reported only once, by `end`. */
   constructor(session: Pick<Session, "call">, run: ReportedRun) {
@@ -51,13 +51,13 @@ export class MapReporter {
       : null;
     report.onFailure = (failure) => {
       if (report.failed > messageLimits.failuresWritten) return;
-      this.#unreported.push(
-        failedCall(failure, folder?.container.isPacked ? undefined : folder?.paths),
+      this.#pendingFailures.push(
+        toFailedCall(failure, folder?.container.isPacked ? undefined : folder?.paths),
       );
     };
     this.#timer = setInterval(() => {
-      this.#reporting ??= this.#report().finally(() => {
-        this.#reporting = undefined;
+      this.#pendingReport ??= this.#report().finally(() => {
+        this.#pendingReport = undefined;
       });
     }, messageLimits.newsMs).unref();
   }
@@ -65,10 +65,10 @@ export class MapReporter {
   /** Sends the final status. Waits briefly for the reply, since the client may be closed next. */
   async end(): Promise<void> {
     clearInterval(this.#timer);
-    const reported = Promise.resolve(this.#reporting).then(() => this.#report());
+    const finalReport = Promise.resolve(this.#pendingReport).then(() => this.#report());
     await new Promise((resolve) => {
       const timer = setTimeout(resolve, messageLimits.newsMs);
-      void reported.then(resolve).finally(() => clearTimeout(timer));
+      void finalReport.then(resolve).finally(() => clearTimeout(timer));
     });
   }
 
@@ -76,19 +76,19 @@ export class MapReporter {
     try {
       const longest = await this.#longestCalls();
       do {
-        const failures = this.#unreported.slice(0, messageLimits.failuresInNews);
+        const failures = this.#pendingFailures.slice(0, messageLimits.failuresInNews);
         const status = mapStatus(this.#id, this.#startedMs, this.#run);
         const msg = { ...status, reportCommand: this.#reportCommand, failures, longest };
         await this.#callScheduler({ op: "log_event", topic: "acme-map", msg });
-        this.#unreported.splice(0, failures.length);
-      } while (this.#unreported.length >= (this.#hasEnded ? 1 : messageLimits.failuresInNews));
+        this.#pendingFailures.splice(0, failures.length);
+      } while (this.#pendingFailures.length >= (this.#hasEnded ? 1 : messageLimits.failuresInNews));
     } catch {
       // If the scheduler is unreachable, the next update tries again.
     }
   }
 
   get #hasEnded(): boolean {
-    return stateOf(this.#run.report) !== "running";
+    return toDashboardState(this.#run.report) !== "running";
   }
 
   /** Asks the scheduler for the longest-running calls and adds their inputs, which only this process has. */
@@ -112,7 +112,7 @@ export class MapReporter {
 function mapStatus(id: string, startedMs: number, run: ReportedRun): Omit<MapStatus, "failures"> {
   const { name, report, folder } = run;
   const { total, done, failed, errorKinds, elapsedMs } = report;
-  const state = stateOf(report);
+  const state = toDashboardState(report);
   return {
     id,
     name,
@@ -131,13 +131,13 @@ function mapStatus(id: string, startedMs: number, run: ReportedRun): Omit<MapSta
   };
 }
 
-function stateOf({ status, failed }: MapReportBuilder): MapStatus["state"] {
+function toDashboardState({ status, failed }: MapReportBuilder): MapStatus["state"] {
   if (status === "complete") return failed > 0 ? "failed" : "done";
   return status === "waiting" ? "running" : status;
 }
 
 /** @param paths - undefined if calls have no log files */
-function failedCall(failure: MapFailure, paths: RunPaths | undefined): FailedCall {
+function toFailedCall(failure: MapFailure, paths: RunPaths | undefined): FailedCall {
   const { error, worker, logTail: output } = failure;
   const index = failure.taskId ?? failure.index;
   return {

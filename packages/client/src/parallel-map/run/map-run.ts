@@ -8,18 +8,18 @@ import { standardError } from "@acme/runtime";
 import type { Client } from "../../client.js";
 import { commandSpec, commandWarnings } from "../../command/command.js";
 import { InterruptedError } from "../../errors.js";
-import { packerOf } from "../../graph/packers.js";
-import { pythonInfoOf } from "../../python/python-function.js";
+import { getPacker } from "../../graph/packers.js";
+import { getPythonInfo } from "../../python/python-function.js";
 import type { MapEnd, MapRules } from "../core/state.js";
 import { CallDispatcher } from "../dispatch/call-dispatcher.js";
 import { jobGroups } from "../dispatch/job-groups.js";
 import { prestartWorkers, withClient } from "../dispatch/map-client.js";
 import { localRules } from "../dispatch/map-cluster.js";
-import { checkCallsPerProcess, interpreterOf } from "../dispatch/python-route.js";
-import { namingFullDisk } from "../errors/disk-full.js";
+import { checkCallsPerProcess, resolveInterpreter } from "../dispatch/python-route.js";
+import { wrapDiskFullError } from "../errors/disk-full.js";
 import { ClosedRunError, type MapFailure } from "../errors/map-errors.js";
 import { callArguments } from "../inputs/inputs.js";
-import { clusterNotes, clusterRequestOf } from "../options/cluster-options.js";
+import { clusterNotes } from "../options/cluster-options.js";
 import {
   type CallResult,
   type MapDefinition,
@@ -33,10 +33,10 @@ import {
   debugHint,
   resumeHint,
   storedFunctionText,
-  uncomparedText,
+  uncheckedInputsWarning,
   viewResultsHint,
 } from "../report/advice.js";
-import { mapError } from "../report/failure-text.js";
+import { createMapError } from "../report/failure-text.js";
 import { rejectTooManyCalls } from "../report/file-count.js";
 import { checkLogfile, LogFile, logPath } from "../report/log-file.js";
 import { RunPrinter } from "../report/run-printer.js";
@@ -48,8 +48,9 @@ import type { PlanReport, UpdatePlan } from "../rerun/plan-report.js";
 import { runsAsStored } from "../rerun/stored-code.js";
 import { previewPlan } from "../session/plan-run.js";
 import { RunSession } from "../session/run-session.js";
-import { hashLocally, hashOnWorkers } from "../session/session-files.js";
+import { hashLocally } from "../session/session-files.js";
 import { countEnded } from "../status/describe-run.js";
+import { hashOnCluster } from "./hash-on-cluster.js";
 import { handleInterrupts } from "./interrupts.js";
 import { MapReporter } from "./map-reporter.js";
 import { OutcomeQueue } from "./outcome-queue.js";
@@ -89,12 +90,12 @@ export class MapRun<R, O extends Output = "files">
   readonly #report: MapReportBuilder;
   readonly #printer: RunPrinter;
   readonly #queue = new OutcomeQueue<CallResult<R, O>>();
-  readonly #outcomes = this.#queue.read(() => this.#calls?.onConsumed());
-  readonly #abandoned = new AbortController();
+  readonly #outcomes = this.#queue.read(() => this.#dispatcher?.onConsumed());
+  readonly #closing = new AbortController();
   readonly #interrupt = new AbortController();
-  #running: Promise<void> | undefined;
+  #runPromise: Promise<void> | undefined;
   #session: RunSession | undefined;
-  #calls: CallDispatcher | undefined;
+  #dispatcher: CallDispatcher | undefined;
   /** Local workers that were started early. Cleared once they are handed to `withClient`. */
   #prestarted: ReturnType<typeof prestartWorkers> | undefined;
 
@@ -113,7 +114,7 @@ export class MapRun<R, O extends Output = "files">
       if (this.#storage.kind !== undefined) rejectTooManyCalls(inputs.count);
       // The submitting process has checked a detached map. A coordinator's job may have other variables.
       if (definition.coordinator === undefined)
-        packerOf(fn).checkMap?.({ count: inputs.count, argumentsOf, areNumbered: true });
+        getPacker(fn).checkMap?.({ count: inputs.count, argumentsOf, areNumbered: true });
     } catch (error) {
       throw adaptErrorToFrontend(error, options.advice);
     }
@@ -147,7 +148,7 @@ export class MapRun<R, O extends Output = "files">
    *   signal's reason; what `ParallelMap.compute` throws
    */
   next(): Promise<IteratorResult<CallResult<R, O>, undefined>> {
-    this.#running ??= this.#drive().then(
+    this.#runPromise ??= this.#drive().then(
       () => this.#queue.end({}),
       (error: unknown) => this.#queue.end({ error }),
     );
@@ -156,9 +157,9 @@ export class MapRun<R, O extends Output = "files">
 
   /** Cancels the unfinished calls and waits for cleanup. Leaving a `for await` loop calls this. */
   async return(): Promise<IteratorResult<CallResult<R, O>, undefined>> {
-    this.#abandoned.abort(new ClosedRunError());
-    await this.#running;
-    this.#running ??= Promise.resolve();
+    this.#closing.abort(new ClosedRunError());
+    await this.#runPromise;
+    this.#runPromise ??= Promise.resolve();
     this.#queue.end({});
     return { done: true, value: undefined };
   }
@@ -179,7 +180,7 @@ export class MapRun<R, O extends Output = "files">
   }
 
   /** @internal Builds the return value of `compute` from the results of all calls, in input order. */
-  async conclusion(results: readonly unknown[]): Promise<unknown> {
+  async buildResult(results: readonly unknown[]): Promise<unknown> {
     const { output } = this.#definition.options;
     const { layout } = this.#storage;
     if (output === "none") return undefined;
@@ -191,17 +192,18 @@ export class MapRun<R, O extends Output = "files">
   }
 
   /** @internal What an update would do. Nothing is computed or changed. */
-  async planned(): Promise<UpdatePlan> {
-    const { signal = new AbortController().signal } = this.#definition.options;
-    const withoutPython = await this.#choosePython();
-    return (await this.#planOnly(withoutPython, this.#hashOnCluster(signal))).plan;
+  async computePlan(): Promise<UpdatePlan> {
+    const pythonError = await this.#choosePython();
+    const { options } = this.#definition;
+    const { signal = new AbortController().signal } = options;
+    return (await this.#planOnly(pythonError, hashOnCluster(options, this.#printer, signal))).plan;
   }
 
   /** Computes the plan. Throws the deferred Python error if the plan has calls to run. */
-  async #planOnly(withoutPython: DeferredError, hash: HashFiles): Promise<PlanReport> {
+  async #planOnly(pythonError: DeferredError, hash: HashFiles): Promise<PlanReport> {
     const report = await previewPlan(this.#definition, hash);
     const hasCalls = report.plan.kept < this.#definition.inputs.count;
-    if (withoutPython !== undefined && hasCalls) throw withoutPython.error;
+    if (pythonError !== undefined && hasCalls) throw pythonError.error;
     return report;
   }
 
@@ -214,27 +216,30 @@ export class MapRun<R, O extends Output = "files">
     const { isHere, options } = this.#definition;
     const { signal, handleSignals } = options;
     signal?.throwIfAborted();
-    const signals = [this.#abandoned.signal, this.#interrupt.signal, ...(signal ? [signal] : [])];
+    const signals = [this.#closing.signal, this.#interrupt.signal, ...(signal ? [signal] : [])];
     const stop = AbortSignal.any(signals);
     this.#prestarted = prestartWorkers(this.#definition, stop);
-    const computing = this.#compute(stop).finally(async () => (await this.#prestarted)?.release());
+    const computation = this.#compute(stop).finally(async () =>
+      (await this.#prestarted)?.release(),
+    );
     const interrupt = async (name: string) => {
       this.#printer.printInterrupted(name);
       this.#interrupt.abort(new InterruptedError(name));
-      await computing.catch(() => {});
+      await computation.catch(() => {});
       await this.#printFinalCounts();
     };
-    const unhandle = isHere || handleSignals === false ? undefined : handleInterrupts(interrupt);
+    const removeHandler =
+      isHere || handleSignals === false ? undefined : handleInterrupts(interrupt);
     try {
-      await computing;
+      await computation;
     } catch (thrown) {
       // When calls run in this process, their errors are not converted to `DiskFullError`.
-      const named = isHere ? thrown : namingFullDisk(thrown, this.#session?.paths.folder);
-      const error = adaptErrorToFrontend(rewriteValuePath(named, this.#definition), options.advice);
+      const cause = isHere ? thrown : wrapDiskFullError(thrown, this.#session?.paths.folder);
+      const error = adaptErrorToFrontend(rewriteValuePath(cause, this.#definition), options.advice);
       this.#printer.thrown(error);
       if (!this.#interrupt.signal.aborted) throw error;
     } finally {
-      unhandle?.();
+      removeHandler?.();
       this.#printer.end();
       await this.#printer.log?.written();
     }
@@ -244,13 +249,13 @@ export class MapRun<R, O extends Output = "files">
   }
 
   async #compute(stop: AbortSignal): Promise<void> {
-    const withoutPython = await this.#choosePython();
+    const pythonError = await this.#choosePython();
     const { fn, inputs, options, isHere } = this.#definition;
     const logfile = isHere ? false : options.logfile;
     await checkLogfile(logfile);
-    const hash = isHere ? hashLocally : this.#hashOnCluster(stop);
+    const hash = isHere ? hashLocally : hashOnCluster(options, this.#printer, stop);
     if (options.resume?.plan) {
-      const { plan, lines } = await this.#planOnly(withoutPython, hash);
+      const { plan, lines } = await this.#planOnly(pythonError, hash);
       for (const line of [...plan.warnings, ...lines]) standardError.write(`acme: ${line}\n`);
       return this.#report.end("complete");
     }
@@ -258,16 +263,17 @@ export class MapRun<R, O extends Output = "files">
       this.#session = await RunSession.open(this.#definition, hash);
     else assertNeededFilesExist(this.#definition);
     this.#report.total -= this.#session?.skipped.size ?? 0;
-    const calls = this.#newCalls();
-    this.#calls = calls;
+    const calls = this.#createDispatcher();
+    this.#dispatcher = calls;
     try {
-      this.#introduce(logfile);
-      if ((this.#session?.settled.size ?? 0) === inputs.count) return await this.#deliver(calls);
-      if (withoutPython !== undefined) throw withoutPython.error;
+      this.#announceStart(logfile);
+      if ((this.#session?.settled.size ?? 0) === inputs.count)
+        return await this.#deliverStored(calls);
+      if (pythonError !== undefined) throw pythonError.error;
       if (runsAsStored(fn) && !this.#definition.coordinator)
         this.#printer.print(storedFunctionText(fn, options.advice));
       if (isHere) await this.#runCalls(calls, { origin: "this process", scheduler: "" }, stop);
-      else await this.#onCluster(calls, stop);
+      else await this.#runOnCluster(calls, stop);
     } catch (error) {
       if (this.#report.status === "waiting") this.#report.end("failed");
       // No call was sent, so leave the folder as it was before this session.
@@ -285,9 +291,9 @@ export class MapRun<R, O extends Output = "files">
     const { fn, options, coordinator } = this.#definition;
     // A coordinator skips the check: the interpreter was chosen at submission, and the files may have been
     // edited since.
-    if (pythonInfoOf(fn) === undefined || coordinator) return undefined;
+    if (getPythonInfo(fn) === undefined || coordinator) return undefined;
     try {
-      const python = await interpreterOf(this.#definition);
+      const python = await resolveInterpreter(this.#definition);
       // On Dask's workers each call is a separate task.
       if (python === undefined) this.#rules = { ...this.#rules, neverBatch: true };
       else this.#definition = { ...this.#definition, options: { ...options, python } };
@@ -297,23 +303,7 @@ export class MapRun<R, O extends Output = "files">
     }
   }
 
-  /**
-   * Returns a function that hashes files on workers. The calls are not known yet, so it starts a temporary
-   * cluster unless one already exists.
-   */
-  #hashOnCluster(signal: AbortSignal): HashFiles {
-    const { options } = this.#definition;
-    return (paths) => {
-      this.#printer.print(
-        `large files have new timestamps: workers are comparing the content of ${paths.length}`,
-      );
-      const clusterRequest = clusterRequestOf(options, paths.length, undefined);
-      const cluster = { ...options, clusterRequest, signal, stopClient: "auto" } as const;
-      return withClient(cluster, (client) => hashOnWorkers(client)(paths));
-    };
-  }
-
-  #newCalls(): CallDispatcher {
+  #createDispatcher(): CallDispatcher {
     return new CallDispatcher({
       definition: this.#definition,
       rules: this.#rules,
@@ -321,27 +311,27 @@ export class MapRun<R, O extends Output = "files">
       printer: this.#printer,
       folder: this.#session,
       // Results for a stacked array arrive as slices of that array, not as pickles.
-      isPickled: pythonInfoOf(this.#definition.fn) !== undefined && this.#storage.layout === null,
+      isPickled: getPythonInfo(this.#definition.fn) !== undefined && this.#storage.layout === null,
       onResults: (results) => this.#queue.push(results as readonly CallResult<R, O>[]),
     });
   }
 
   /** Reports the container's path, sets up the log, and prints the plan and its warnings. */
-  #introduce(logfile: MapDefinition["options"]["logfile"]): void {
+  #announceStart(logfile: MapDefinition["options"]["logfile"]): void {
     const { fn, inputs, options, onContainer } = this.#definition;
     onContainer?.(this.resultsContainer);
     const { folder, name = fileNameOf(fn) } = this.#session?.paths ?? {};
     const log = logPath({ logfile, folder, name });
     if (log !== undefined) this.#printer.log = new LogFile(log);
-    const known = this.#session?.keptCount ?? 0;
+    const keptCount = this.#session?.keptCount ?? 0;
     this.#showWarnings();
-    const habits = this.#session?.idiomWarnings ?? batchIdiomWarnings(this.#definition);
-    for (const text of habits) this.#printer.warnOfResults(text);
+    const idiomWarnings = this.#session?.idiomWarnings ?? batchIdiomWarnings(this.#definition);
+    for (const text of idiomWarnings) this.#printer.warnOfResults(text);
     const { shown = [], details = [] } = this.#session?.planLines ?? {};
     for (const line of shown) this.#printer.print(line);
-    for (const line of details) this.#printer.detail(line);
-    if (inputs.isLazy && known > 0) {
-      this.#printer.print(uncomparedText(known, options.advice), "WARNING");
+    for (const line of details) this.#printer.printDetail(line);
+    if (inputs.isLazy && keptCount > 0) {
+      this.#printer.print(uncheckedInputsWarning(keptCount, options.advice), "WARNING");
     }
   }
 
@@ -350,7 +340,7 @@ export class MapRun<R, O extends Output = "files">
   }
 
   /** Finishes without a cluster, when all results already exist or there are no calls. */
-  async #deliver(calls: CallDispatcher): Promise<void> {
+  async #deliverStored(calls: CallDispatcher): Promise<void> {
     if (this.#definition.inputs.count === 0) {
       this.#printer.print("there are no calls to make: an input list is empty");
       this.#report.end("complete");
@@ -358,23 +348,27 @@ export class MapRun<R, O extends Output = "files">
     }
     await this.#session?.accept();
     this.#report.begin();
-    let unfinished: DeferredError;
+    let closeError: DeferredError;
     try {
       calls.deliverStored();
     } finally {
       this.#report.end("complete");
-      unfinished = await this.#tryToClose("complete");
+      closeError = await this.#tryToClose("complete");
     }
-    this.#conclude(unfinished);
+    this.#reportOutcome(closeError);
   }
 
-  async #onCluster(calls: CallDispatcher, stop: AbortSignal): Promise<void> {
+  async #runOnCluster(calls: CallDispatcher, stop: AbortSignal): Promise<void> {
     const { fn, inputs, options, estimateMemory, note, coordinator } = this.#definition;
     if (note !== undefined) this.#printer.print(note);
     const estimate = inputs.isLazy ? undefined : estimateMemory;
     const storedResults = this.#session?.keptCount ?? 0;
-    const estimated = estimate && this.#printer.withEstimateMessages(estimate);
-    const [{ clusterRequest }] = jobGroups(this.#definition, this.#session?.settled, estimated);
+    const loggedEstimate = estimate && this.#printer.withEstimateMessages(estimate);
+    const [{ clusterRequest }] = jobGroups(
+      this.#definition,
+      this.#session?.settled,
+      loggedEstimate,
+    );
     const { kept, batchSystem } = coordinator ?? clusterRequest;
     const local = coordinator ? batchSystem === undefined : options.local;
     const request = { ...clusterRequest, kept, batchSystem };
@@ -392,22 +386,22 @@ export class MapRun<R, O extends Output = "files">
         ...commandWarnings(fn, inputs.count),
       ];
       await coordinator?.onBegin(client.session.dashboard);
-      const where = { location: origin, cluster: client.session, inJobs: !!handle?.batchJobs };
-      this.#printer.begin(inputs, { ...where, notes, storedResults });
+      const startInfo = { location: origin, cluster: client.session, inJobs: !!handle?.batchJobs };
+      this.#printer.begin(inputs, { ...startInfo, notes, storedResults });
       await this.#runCalls(calls, { origin, scheduler, client, release }, stop);
     });
   }
 
   async #runCalls(calls: CallDispatcher, lease: ClusterLease, stop: AbortSignal): Promise<void> {
     const { client, release, ...location } = lease;
-    const folder = this.#session;
-    const stopOrLost = folder === undefined ? stop : AbortSignal.any([stop, folder.lost]);
+    const session = this.#session;
+    const stopOrLost = session === undefined ? stop : AbortSignal.any([stop, session.lost]);
     this.#report.begin();
-    await folder?.begin(location, client);
-    const run = { name: this.#name, report: this.#report, calls, folder };
+    await session?.begin(location, client);
+    const run = { name: this.#name, report: this.#report, calls, folder: session };
     const reporter = client && new MapReporter(client.session, run);
     let end: MapEnd | undefined;
-    let unfinished: DeferredError;
+    let closeError: DeferredError;
     try {
       end = await calls.run(client, stopOrLost);
     } finally {
@@ -418,23 +412,25 @@ export class MapRun<R, O extends Output = "files">
         // Stop the workers first, so that no result arrives after the container is written. `withClient`
         // reports any error later.
         if (calls.hasAbandonedCalls) await release?.().catch(() => {});
-        unfinished = await this.#tryToClose(end);
+        closeError = await this.#tryToClose(end);
       }
     }
     if (end === "cancelled") throw stopOrLost.reason;
     // Call failures take precedence over a container error, which may have the same cause, such as a full
     // disk.
-    this.#conclude(unfinished);
+    this.#reportOutcome(closeError);
   }
 
   /** Closes the session, which finishes the container and then releases the run to other processes. */
   async #close(end: MapEnd | undefined): Promise<void> {
-    this.#printer.log?.begin();
+    this.#printer.log?.startWriting();
     const { failed, total } = this.#report;
-    const complete = failed > 0 ? "failed" : "done";
-    const continues = this.#calls?.hasAbandonedCalls === true;
+    const outcome = failed > 0 ? "failed" : "done";
+    const continues = this.#dispatcher?.hasAbandonedCalls === true;
     const count = total + (this.#session?.skipped.size ?? 0);
-    await this.#session?.close(end === "complete" ? complete : "cancelled", count, { continues });
+    await this.#session?.close(end === "complete" ? outcome : "cancelled", count, {
+      continues,
+    });
   }
 
   /** Like `#close`, but returns the error, since throwing in a `finally` block would hide an earlier error. */
@@ -445,13 +441,13 @@ export class MapRun<R, O extends Output = "files">
     );
   }
 
-  #conclude(unfinished: DeferredError): void {
-    const advice = this.#calls?.resourceAdvice;
-    if (advice !== undefined) this.#printer.resourceAdvice(advice);
-    if (this.#session !== undefined) this.#printer.links(this.#session);
+  #reportOutcome(closeError: DeferredError): void {
+    const advice = this.#dispatcher?.resourceAdvice;
+    if (advice !== undefined) this.#printer.printResourceAdvice(advice);
+    if (this.#session !== undefined) this.#printer.printLinksNote(this.#session);
     this.#showWarnings();
-    const warned = this.#calls?.warnedText;
-    if (warned !== undefined) this.#printer.print(warned, "WARNING");
+    const warnedText = this.#dispatcher?.warnedText;
+    if (warnedText !== undefined) this.#printer.print(warnedText, "WARNING");
     if (this.#report.failed > 0) {
       const run = {
         ...this.#report.failureSummary,
@@ -463,10 +459,10 @@ export class MapRun<R, O extends Output = "files">
         debugHint: (call: MapFailure) =>
           debugHint(call, this.#session, this.#definition.options.advice),
       };
-      if (this.#rules.onError !== "continue") throw mapError(run);
-      this.#printer.failures(run);
+      if (this.#rules.onError !== "continue") throw createMapError(run);
+      this.#printer.printFailures(run);
     }
-    if (unfinished !== undefined) throw unfinished.error;
+    if (closeError !== undefined) throw closeError.error;
     if (this.#session !== undefined)
       this.#printer.results(this.#session, this.#definition.options.advice);
   }
@@ -485,16 +481,20 @@ export class MapRun<R, O extends Output = "files">
    */
   async #printFinalCounts(): Promise<void> {
     const { folder, name } = this.#session?.paths ?? {};
-    const ended = folder && name ? await countEnded(folder, name) : undefined;
+    const endedCounts = folder && name ? await countEnded(folder, name) : undefined;
     // A run that had not begun has been removed, so it cannot be resumed.
-    const hint = ended === undefined ? "" : this.#resumeHint();
-    this.#printer.printFinalCounts(ended ?? this.#report, hint);
+    const hint = endedCounts === undefined ? "" : this.#resumeHint();
+    this.#printer.printFinalCounts(endedCounts ?? this.#report, hint);
   }
 }
 
 displayAs(MapRun, ({ report, resultsContainer: results = "in the program" }) => {
   const { status, done, failed, total } = report;
-  const of = Number.isFinite(total) ? ` of ${total}` : "";
+  const ofTotal = Number.isFinite(total) ? ` of ${total}` : "";
   const failures = failed === 0 ? "" : `, ${failed} failed`;
-  return { name: "MapRun", summary: `${status}, ${done}${of} done${failures}`, rows: { results } };
+  return {
+    name: "MapRun",
+    summary: `${status}, ${done}${ofTotal} done${failures}`,
+    rows: { results },
+  };
 });

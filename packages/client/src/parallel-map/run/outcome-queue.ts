@@ -4,7 +4,7 @@
 export class OutcomeQueue<T> {
   readonly #batches: (readonly T[])[] = [];
   /** Set once no more outcomes will come. An error is thrown after the last outcome. */
-  #ended: { readonly error?: unknown } | undefined;
+  #endState: { readonly error?: unknown } | undefined;
   #wake = () => {};
 
   push(batch: readonly T[]): void {
@@ -13,23 +13,23 @@ export class OutcomeQueue<T> {
   }
 
   end(outcome: { readonly error?: unknown }): void {
-    this.#ended = outcome;
+    this.#endState = outcome;
     this.#wake();
   }
 
-  /** Yields the outcomes one by one, and calls `onTaken` for each. There may be only one reader. */
-  async *read(onTaken: () => void): AsyncGenerator<T, undefined> {
+  /** Yields the outcomes one by one, and calls `onConsumed` for each. There may be only one reader. */
+  async *read(onConsumed: () => void): AsyncGenerator<T, undefined> {
     for (;;) {
       for (const outcome of this.#batches.splice(0).flat()) {
-        onTaken();
+        onConsumed();
         yield outcome;
       }
       if (this.#batches.length > 0) continue;
-      if (this.#ended !== undefined) break;
+      if (this.#endState !== undefined) break;
       await new Promise<void>((resolve) => {
         this.#wake = resolve;
       });
     }
-    if ("error" in this.#ended) throw this.#ended.error;
+    if ("error" in this.#endState) throw this.#endState.error;
   }
 }

@@ -8,8 +8,8 @@ import { fileNameOf } from "@acme/runs";
 import { askUser, hasTerminal } from "../../ask-user.js";
 import { Client } from "../../client.js";
 import type { AnyFunction } from "../../graph/task-batch.js";
-import type { All } from "../../known-options.js";
-import { interpreterOf, jobInProcess } from "../dispatch/python-route.js";
+import type { AllOptions } from "../../known-options.js";
+import { jobInProcess, resolveInterpreter } from "../dispatch/python-route.js";
 import { DryRunDeclinedError } from "../errors/map-errors.js";
 import { callArguments, zipInputs } from "../inputs/inputs.js";
 import type { CallResult, ComputeMapOptions, MapDefinition } from "../options/compute-options.js";
@@ -31,27 +31,27 @@ export interface DryRunReport {
  *
  * @throws the call's error; ArgumentError if there are no calls
  */
-export async function dryRun(definition: TriedMap): Promise<DryRunReport> {
+export async function dryRun(definition: TrialDefinition): Promise<DryRunReport> {
   const { fn, inputs } = definition;
   if (inputs.count === 0) throw new ArgumentError("there are no calls to try");
   const index = Number.isFinite(inputs.count) ? randomInt(inputs.count) : 0;
   const args = callArguments(inputs, index) as never[];
   const rules = { name: fileNameOf(fn), seed: 0, outputDir: null, logs: null, isShown: false };
   const call = new CurrentCall(rules, { index, attempt: 1, timeLimitMs: undefined });
-  const python = await inPython(definition);
+  const python = await preparePythonJob(definition);
   await call.run(() => python?.prepare?.());
-  const before = process.memoryUsage.rss();
+  const rssBefore = process.memoryUsage.rss();
   const startMs = performance.now();
   await call.run(() => awaitResult((python?.fn ?? fn)(...args)));
   const seconds = (performance.now() - startMs) / 1_000;
-  const grown = Math.max(0, process.memoryUsage.rss() - before);
-  return { index, seconds, memoryBytes: call.usage?.peakBytes ?? grown };
+  const rssGrowth = Math.max(0, process.memoryUsage.rss() - rssBefore);
+  return { index, seconds, memoryBytes: call.usage?.peakBytes ?? rssGrowth };
 }
 
-type TriedMap = Pick<MapDefinition, "fn" | "inputs" | "options" | "cwd">;
+type TrialDefinition = Pick<MapDefinition, "fn" | "inputs" | "options" | "cwd">;
 
 /** Prepares a Python function for a trial call. Returns undefined for other functions. */
-async function inPython({ fn, inputs, cwd, options: { python } }: TriedMap) {
+async function preparePythonJob({ fn, inputs, cwd, options: { python } }: TrialDefinition) {
   const definition = {
     fn,
     inputs,
@@ -59,7 +59,7 @@ async function inPython({ fn, inputs, cwd, options: { python } }: TriedMap) {
     options: { python, output: "none" },
     isHere: true,
   } as const;
-  const executable = await interpreterOf(definition);
+  const executable = await resolveInterpreter(definition);
   return executable === undefined ? undefined : jobInProcess(definition, executable);
 }
 
@@ -91,11 +91,11 @@ export interface EstimateOptions extends Pick<ComputeMapOptions, "python"> {
   readonly seconds?: number | undefined;
 }
 
-export const estimateNames = Object.keys({
+export const estimateOptionNames = Object.keys({
   sample: true,
   seconds: true,
   python: true,
-} satisfies All<EstimateOptions>);
+} satisfies AllOptions<EstimateOptions>);
 
 /** Estimated resource use of a map; returned by {@link ParallelMap.estimate}. */
 export interface MapEstimate {
@@ -111,7 +111,7 @@ export interface MapEstimate {
   readonly cut: readonly number[];
 }
 
-type Measure = Omit<DryRunReport, "index">;
+type CallMeasurement = Omit<DryRunReport, "index">;
 
 /**
  * Runs sample calls on a local worker to estimate time and memory.
@@ -119,7 +119,7 @@ type Measure = Omit<DryRunReport, "index">;
  * @throws ArgumentError for lazy inputs; the error of a sampled call
  */
 export async function estimateMap(
-  definition: TriedMap,
+  definition: TrialDefinition,
   { sample = 5, seconds = 30 }: EstimateOptions,
 ): Promise<MapEstimate> {
   const { fn, inputs } = definition;
@@ -129,9 +129,9 @@ export async function estimateMap(
     );
   }
   if (inputs.count === 0) throw new ArgumentError("there are no calls to estimate");
-  const sampled = spread(inputs.count, Math.min(sample, inputs.count));
+  const sampled = evenlySpacedIndexes(inputs.count, Math.min(sample, inputs.count));
   const rows = sampled.map((index) => callArguments(inputs, index));
-  const called = (await inPython(definition)) ?? { fn };
+  const job = (await preparePythonJob(definition)) ?? { fn };
   const cluster = await LocalCluster.start({
     nWorkers: 1,
     threadsPerWorker: 1,
@@ -143,10 +143,10 @@ export async function estimateMap(
       // Measure from outside the worker, since a call may block its thread while it waits for child
       // processes.
       const meter = new UsageMeter(await client.submit(() => process.pid, []).result()).start();
-      const measuring = measureAll(client, called, rows, seconds);
-      await measuring.catch(() => {});
+      const measurement = measureAll(client, job, rows, seconds);
+      await measurement.catch(() => {});
       const { peakBytes = 0 } = await meter.stop();
-      return summary(inputs.count, sampled, await measuring, peakBytes);
+      return summarizeEstimate(inputs.count, sampled, await measurement, peakBytes);
     } finally {
       await client.close();
     }
@@ -160,8 +160,8 @@ async function measureAll(
   { fn, prepare }: Pick<CallJob, "fn" | "prepare">,
   rows: readonly (readonly unknown[])[],
   seconds: number,
-): Promise<Measure[]> {
-  const measured = async (args: readonly unknown[]): Promise<Measure> => {
+): Promise<CallMeasurement[]> {
+  const measured = async (args: readonly unknown[]): Promise<CallMeasurement> => {
     await prepare?.();
     const startMs = performance.now();
     await (fn as (...args: readonly unknown[]) => unknown)(...args);
@@ -169,7 +169,7 @@ async function measureAll(
     const memoryBytes = process.resourceUsage().maxRSS * 1_024 + ofPrograms;
     return { seconds: (performance.now() - startMs) / 1_000, memoryBytes };
   };
-  const run = new MapRun<Measure, "memory">({
+  const run = new MapRun<CallMeasurement, "memory">({
     fn: measured as AnyFunction,
     inputs: zipInputs(measured as AnyFunction, [rows]),
     options: {
@@ -180,22 +180,25 @@ async function measureAll(
       progress: false,
     },
   });
-  const measures: Measure[] = [];
-  for await (const call of run) measures[call.index] = measureOf(call, seconds);
+  const measures: CallMeasurement[] = [];
+  for await (const call of run) measures[call.index] = toMeasurement(call, seconds);
   return measures;
 }
 
-function measureOf(call: CallResult<Measure, "memory">, seconds: number): Measure {
+function toMeasurement(
+  call: CallResult<CallMeasurement, "memory">,
+  seconds: number,
+): CallMeasurement {
   if (call.status === "done") return call.value;
   if ((call.error as { code?: unknown }).code === "CALL_TIMEOUT")
     return { seconds, memoryBytes: 0 };
   throw call.error;
 }
 
-function summary(
+function summarizeEstimate(
   count: number,
   sampled: readonly number[],
-  measures: readonly Measure[],
+  measures: readonly CallMeasurement[],
   peakBytes: number,
 ) {
   const seconds = measures.reduce((sum, each) => sum + each.seconds, 0) / measures.length;
@@ -209,7 +212,7 @@ function summary(
 }
 
 /** Picks evenly spaced positions from first to last, since inputs are often ordered by size. */
-function spread(count: number, sample: number): number[] {
+function evenlySpacedIndexes(count: number, sample: number): number[] {
   if (sample === 1) return [count - 1];
   return Array.from({ length: sample }, (_, at) => Math.round((at * (count - 1)) / (sample - 1)));
 }

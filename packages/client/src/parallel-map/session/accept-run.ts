@@ -36,16 +36,16 @@ export interface AcceptedPlan {
 }
 
 /**
- * @param next - the run as it is to be written
+ * @param nextRun - the run as it is to be written
  * @throws OutputExistsError if another process has begun a run here meanwhile; errors of the file system
  */
 export async function acceptRun(
   run: OwnedRun,
-  next: StoredRun,
+  nextRun: StoredRun,
   files: SessionFiles,
 ): Promise<AcceptedPlan> {
   const { state, calls, planned, isContainerComplete, owner } = run;
-  const journal = await Journal.open(next.paths.journal, owner);
+  const journal = await Journal.open(nextRun.paths.journal, owner);
   try {
     // A detached run's coordinator removes only broken files. Other files may belong to workers that kept
     // running after the previous coordinator exited.
@@ -58,17 +58,17 @@ export async function acceptRun(
     const keptContainer = await keepContainer(run);
     if (planned !== undefined) {
       const { code, inputs } = planned;
-      await mergeObservations(owner, next.paths, files.ownerObservations);
+      await mergeObservations(owner, nextRun.paths, files.ownerObservations);
       const records = { code, inputs, sources: files.sources, files: files.record };
-      await acceptPlan(owner, { before: state.storedRun, next, ...records });
-      await storeRequests(owner, next, planned.requests);
+      await acceptPlan(owner, { before: state.storedRun, next: nextRun, ...records });
+      await storeRequests(owner, nextRun, planned.requests);
       if (planned.objectFiles !== undefined)
-        await dropObjects(owner, next.paths, planned.objectFiles);
+        await dropObjects(owner, nextRun.paths, planned.objectFiles);
       // Not awaited: a slow home folder must not hold up the map.
-      void indexRun(next);
+      void indexRun(nextRun);
     }
-    makeSubfolder(next.paths.payload);
-    if (run.kept.size !== next.run.count) makeSubfolder(next.paths.written);
+    makeSubfolder(nextRun.paths.payload);
+    if (run.kept.size !== nextRun.run.count) makeSubfolder(nextRun.paths.written);
     return { journal, results, keptContainer };
   } catch (error) {
     await journal.close();
@@ -98,13 +98,13 @@ async function keepContainer({
  */
 export async function dropKeptContainer(
   { storedRun, owner }: OwnedRun,
-  kept: KeptContainer | undefined,
+  keptContainer: KeptContainer | undefined,
   done: ReadonlyMap<number, unknown>,
 ): Promise<string | undefined> {
-  if (kept === undefined) return undefined;
-  const isBack = new Set([...done.keys()].map((at) => taskIdAt(storedRun.calls, at)));
-  if (!kept.ids.every((id) => isBack.has(id)))
-    return `the files of some results are gone: ${basename(kept.path)} has what is left of them`;
-  await owner.delete(kept.path);
+  if (keptContainer === undefined) return undefined;
+  const recomputedIds = new Set([...done.keys()].map((at) => taskIdAt(storedRun.calls, at)));
+  if (!keptContainer.ids.every((id) => recomputedIds.has(id)))
+    return `the files of some results are gone: ${basename(keptContainer.path)} has what is left of them`;
+  await owner.delete(keptContainer.path);
   return undefined;
 }

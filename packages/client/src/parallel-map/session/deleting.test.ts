@@ -14,7 +14,6 @@ import { hostname } from "node:os";
 import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import {
-  asOwner,
   findRun,
   isOwned,
   OwnerToken,
@@ -22,15 +21,16 @@ import {
   readResults,
   runPaths,
   tidyRun,
+  withOwnership,
 } from "@acme/runs";
 import { describe, expect, it, onTestFinished, vi } from "vitest";
-import { claimIdle } from "../control/claim-idle.js";
+import { claimIdleRun } from "../control/claim-idle.js";
 import { cleanup } from "../control/cleanup.js";
 import { tidy } from "../control/upkeep.js";
 import { runHere } from "../fixtures/run-here.js";
 import { temporaryFolder } from "../fixtures/temporary-folder.js";
-import { write } from "../status/records.js";
-import { privateFolderOf } from "../status/submission.js";
+import { writeRecord } from "../status/records.js";
+import { keptClusterFor } from "../status/submission.js";
 import { makeObjectsFolder } from "./objects-folder.js";
 
 const defaultName = "ACME_20260131-142501-123456";
@@ -55,7 +55,7 @@ function contents(folder: string): Record<string, string> {
 /** Records a detached run whose supervisor is alive and which has no coordinator yet. */
 async function queue({ folder, records, name }: RunPaths) {
   const id = randomUUID();
-  const kept = privateFolderOf(id);
+  const kept = keptClusterFor(id);
   mkdirSync(kept.folder, { recursive: true });
   const supervisor = await OwnerToken.claim(kept.folder);
   onTestFinished(async () => {
@@ -63,7 +63,7 @@ async function queue({ folder, records, name }: RunPaths) {
     rmSync(kept.folder, { recursive: true, force: true });
   });
   const place = { folder, records, name, host: hostname() };
-  await write(place, "", { ...place, id, kept, batchSystem: undefined, inJob: true });
+  await writeRecord(place, "", { ...place, id, kept, batchSystem: undefined, inJob: true });
 }
 
 describe("cleanup", () => {
@@ -87,7 +87,7 @@ describe("cleanup", () => {
     const { paths, run, clean } = emptyRun(name);
     await queue(paths);
     expect(await clean()).toEqual({ removed: [], kept: [run] });
-    await write(paths, "-end", { state: "cancelled" });
+    await writeRecord(paths, "-end", { state: "cancelled" });
     expect(await clean()).toEqual({ removed: [run], kept: [] });
   });
 
@@ -109,7 +109,7 @@ describe("cleanup", () => {
 
 it("does not claim a run that was queued just after it was found idle", async () => {
   const { paths } = await findRun((await runHere([1])).folder);
-  await expect(claimIdle(paths, queue)).rejects.toMatchObject({ code: "RUN_DETACHED" });
+  await expect(claimIdleRun(paths, queue)).rejects.toMatchObject({ code: "RUN_DETACHED" });
   expect(await isOwned(paths.records)).toBe(false);
 });
 
@@ -124,7 +124,7 @@ describe("a tidy that is suspended and displaced", () => {
   ] as const)("changes nothing of an update (%s, %s)", async (output, container) => {
     const { folder } = await runHere([1, 2], { output, container });
     let updated = {};
-    const tidying = asOwner(await findRun(folder), claimIdle, async (state, owner) => {
+    const tidying = withOwnership(await findRun(folder), claimIdleRun, async (state, owner) => {
       // Read the container before the update, as a tidy does that is suspended a moment later.
       await state.held();
       silenceOwner(state.storedRun.paths);

@@ -5,7 +5,7 @@ import type { FailedEntry, Ownership, RunPaths, StoredRun } from "@acme/runs";
 import { argumentsRecord, errorFilePath, packLimits, recordLimits } from "@acme/runs";
 import { makeSubfolder } from "@acme/runtime/files";
 import type { MapFailure } from "../errors/map-errors.js";
-import { pythonTypeOf } from "../report/failure-text.js";
+import { getPythonType } from "../report/failure-text.js";
 import { readJson } from "../status/records.js";
 
 /**
@@ -18,7 +18,7 @@ export class ErrorFiles {
   readonly #owner: Ownership;
   /** Calls that have a file. */
   readonly #callsWithFile = new Set<number>();
-  #work: Promise<unknown> = Promise.resolve();
+  #pendingWrites: Promise<unknown> = Promise.resolve();
 
   constructor({ paths, rules }: StoredRun, names: readonly string[], owner: Ownership) {
     this.#owner = owner;
@@ -41,12 +41,17 @@ export class ErrorFiles {
     this.#callsWithFile.add(index);
     const { name, message, stack } = error;
     const code = "code" in error ? { code: String(error.code) } : {};
-    const pythonType = pythonTypeOf(error);
-    const failed = new Date().toISOString();
-    const what = { index, failed, name, message, ...code, pythonType, stack };
+    const pythonType = getPythonType(error);
+    const failedAt = new Date().toISOString();
+    const errorFields = { index, failed: failedAt, name, message, ...code, pythonType, stack };
     // Summarize the arguments now, since they may be large and should be freed when the call ends.
-    const record = { ...what, ...details, attempt: details.attempts, args: argumentsRecord(args) };
-    this.#then(async () => {
+    const record = {
+      ...errorFields,
+      ...details,
+      attempt: details.attempts,
+      args: argumentsRecord(args),
+    };
+    this.#enqueue(async () => {
       const text = `${JSON.stringify(record, null, 2)}\n`;
       makeSubfolder(this.#paths.errors);
       const options = { replace: true, syncsFile: false };
@@ -64,27 +69,28 @@ export class ErrorFiles {
     job = "",
     warned,
   }: FailedEntry) {
-    const [name = "Error", ...words] = text.split(": ");
-    const stored = readJson<Partial<Record<string, string>>>(this.#path(i));
-    const { code, pythonType, stack = text, logTail = "" } = stored ?? {};
+    const [name = "Error", ...messageParts] = text.split(": ");
+    const storedError = readJson<Partial<Record<string, string>>>(this.#path(i));
+    const { code, pythonType, stack = text, logTail = "" } = storedError ?? {};
     const fields = { name, stack, ...(code && { code }), ...(pythonType && { pythonType }) };
-    const error = Object.assign(new Error(words.join(": ")), fields);
+    const error = Object.assign(new Error(messageParts.join(": ")), fields);
     return { error, attempts: attempt, worker, host, jobId: job, logTail, warned };
   }
 
-  forget(index: number): void {
-    if (this.#callsWithFile.delete(index)) this.#then(() => this.#owner.delete(this.#path(index)));
+  remove(index: number): void {
+    if (this.#callsWithFile.delete(index))
+      this.#enqueue(() => this.#owner.delete(this.#path(index)));
   }
 
   /** Resolves when all pending writes have finished or failed. */
   async written(): Promise<void> {
-    await this.#work;
+    await this.#pendingWrites;
   }
 
   /** Queues a file operation. Its failure is ignored, since the call's error is also in the report. */
-  #then(act: () => Promise<unknown>): void {
-    const actIfOwner = () => (this.#owner.check() === "held" ? act() : undefined);
-    this.#work = this.#work.then(actIfOwner).catch(() => undefined);
+  #enqueue(operation: () => Promise<unknown>): void {
+    const runIfOwner = () => (this.#owner.check() === "held" ? operation() : undefined);
+    this.#pendingWrites = this.#pendingWrites.then(runIfOwner).catch(() => undefined);
   }
 
   #path(index: number): string {

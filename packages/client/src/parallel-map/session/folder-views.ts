@@ -9,7 +9,7 @@ import type { Future } from "../../future.js";
 import { FolderNotSharedError } from "../errors/map-errors.js";
 
 /** A pending check of the run folder on the workers. */
-export interface FolderViews {
+export interface FolderAccessCheck {
   /** Rejects with a `FolderNotSharedError` that names the hosts without access. */
   readonly checked: Promise<void>;
 }
@@ -19,18 +19,23 @@ export interface FolderViews {
  * answer in time passes, since its calls would report the same problem. Resolves once the check has been
  * submitted.
  */
-export async function checkFolderAccess(client: Client, sign: FolderSign): Promise<FolderViews> {
+export async function checkFolderAccess(
+  client: Client,
+  folderMarker: FolderSign,
+): Promise<FolderAccessCheck> {
   const { workers } = await client.schedulerInfo();
   // Dask's workers write no results and cannot run the check.
-  const probed = onePerHost(Object.entries(workers).filter(([, { lang }]) => lang === "js"));
-  const futures = probed.map((address) => {
-    return client.submit(viewFolder, [sign], {
+  const probedAddresses = onePerHost(
+    Object.entries(workers).filter(([, { lang }]) => lang === "js"),
+  );
+  const futures = probedAddresses.map((address) => {
+    return client.submit(viewFolder, [folderMarker], {
       workers: [address],
       priority: 1_000,
-      key: internalKey(`folder-${sign.runId}-${address}-${process.hrtime.bigint()}`),
+      key: internalKey(`folder-${folderMarker.runId}-${address}-${process.hrtime.bigint()}`),
     });
   });
-  const checked = checkViews(futures, sign);
+  const checked = checkViews(futures, folderMarker);
   // Avoid an unhandled rejection if the caller fails before it awaits `checked`.
   checked.catch(() => {});
   await Promise.all(futures.map((future) => future.whenQueued()));
@@ -38,13 +43,18 @@ export async function checkFolderAccess(client: Client, sign: FolderSign): Promi
   return { checked };
 }
 
-async function checkViews(futures: readonly Future<FolderView>[], sign: FolderSign): Promise<void> {
+async function checkViews(
+  futures: readonly Future<FolderView>[],
+  folderMarker: FolderSign,
+): Promise<void> {
   try {
-    const waiting = futures.map((future) => answer(future.result()));
-    const views = (await Promise.all(waiting)).filter((view) => view?.problem !== undefined);
-    if (views.length === 0) return;
-    const hosts = [...new Set(views.map((view) => view?.host ?? ""))].sort();
-    throw new FolderNotSharedError(sign.payload, hosts, views[0]?.problem ?? "");
+    const pendingViews = futures.map((future) => resultOrTimeout(future.result()));
+    const failedViews = (await Promise.all(pendingViews)).filter(
+      (view) => view?.problem !== undefined,
+    );
+    if (failedViews.length === 0) return;
+    const hosts = [...new Set(failedViews.map((view) => view?.host ?? ""))].sort();
+    throw new FolderNotSharedError(folderMarker.payload, hosts, failedViews[0]?.problem ?? "");
   } finally {
     for (const future of futures) future.release();
   }
@@ -56,13 +66,13 @@ function onePerHost(workers: readonly (readonly [string, Readonly<Record<string,
   return [...byHost.values()];
 }
 
-async function answer(future: PromiseLike<FolderView>): Promise<FolderView | undefined> {
+async function resultOrTimeout(future: PromiseLike<FolderView>): Promise<FolderView | undefined> {
   let timer: NodeJS.Timeout | undefined;
-  const late = new Promise<undefined>((resolve) => {
+  const timeout = new Promise<undefined>((resolve) => {
     timer = setTimeout(() => resolve(undefined), recordLimits.visibleMs);
   });
   try {
-    return await Promise.race([future, late]);
+    return await Promise.race([future, timeout]);
   } catch {
     // Losing a worker during the check must not prevent the run from starting.
     return undefined;

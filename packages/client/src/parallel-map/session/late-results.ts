@@ -4,7 +4,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { callLimits } from "@acme/calls";
 import { RunState, type StoredRun, type WrittenResult } from "@acme/runs";
 
-type Done = ReadonlyMap<number, unknown>;
+type DoneCalls = ReadonlyMap<number, unknown>;
 type OnResult = (index: number, result: WrittenResult) => void;
 
 /**
@@ -14,18 +14,18 @@ type OnResult = (index: number, result: WrittenResult) => void;
  */
 export async function collectLateResults(
   storedRun: StoredRun,
-  done: Done,
+  done: DoneCalls,
   onResult: OnResult,
 ): Promise<void> {
-  let before: number;
+  let previousCount: number;
   do {
     await sleep(callLimits.cancelledMs);
-    before = done.size;
+    previousCount = done.size;
     const state = await RunState.load(storedRun);
-    const late = state.positionsWithFiles().filter((at) => !done.has(at));
-    for (const { at, result } of await state.callsAt(late, { trustsUnsynced: true })) {
+    const latePositions = state.positionsWithFiles().filter((at) => !done.has(at));
+    for (const { at, result } of await state.callsAt(latePositions, { trustsUnsynced: true })) {
       const isLate = result?.folder === storedRun.paths.written && result.place !== "container";
       if (isLate) onResult(at as number, result.written);
     }
-  } while (done.size > before);
+  } while (done.size > previousCount);
 }

@@ -16,7 +16,7 @@ import {
   runPaths,
 } from "@acme/runs";
 import { standardError } from "@acme/runtime";
-import { cleanUp, cleanUpIfEmpty, entryAt, namesIn } from "@acme/runtime/files";
+import { cleanUp, cleanUpIfEmpty, namesIn, tryLstat } from "@acme/runtime/files";
 import { removeOldRunFolders } from "../control/cleanup.js";
 import { takeOverRun } from "../control/take-over.js";
 import { isSecondaryRunIn } from "./plan-run.js";
@@ -27,12 +27,12 @@ const prefix = ".acme-objects-";
 const leftoverAgeMs = 3_600_000;
 
 /** The runs that were claimed for their pickles and have not been opened yet, by records folder. */
-const reserved = new Map<string, Ownership>();
+const reservedOwners = new Map<string, Ownership>();
 
 /** Hands over the ownership that {@link makeObjectsFolder} took, or returns undefined if there is none. */
-export function takeReserved({ records }: RunPaths): Ownership | undefined {
-  const owner = reserved.get(records);
-  reserved.delete(records);
+export function takeReservedOwner({ records }: RunPaths): Ownership | undefined {
+  const owner = reservedOwners.get(records);
+  reservedOwners.delete(records);
   return owner;
 }
 
@@ -66,9 +66,9 @@ export async function makeObjectsFolder(request: PlaceRequest): Promise<ObjectsF
   const name = await recordedName({ name: request.function }, folder);
   const paths = runPaths(folder, { name, isGuest: await isSecondaryRunIn(folder, name) });
   refuseLinks(paths);
-  reserved.set(paths.records, await takeOverRun(paths));
+  reservedOwners.set(paths.records, await takeOverRun(paths));
   const release = async () => {
-    const owner = takeReserved(paths);
+    const owner = takeReservedOwner(paths);
     if (owner !== undefined) await releaseUnopened(owner, paths);
     await removeIfEmpty(folder);
   };
@@ -82,8 +82,8 @@ export async function makeObjectsFolder(request: PlaceRequest): Promise<ObjectsF
 /** Removes empty folders of earlier maps. On NFS these remain if a worker still had an array memory-mapped. */
 async function removeEmptyLeftovers(parent: string): Promise<void> {
   for (const name of await namesIn(parent).catch(() => [])) {
-    const found = name.startsWith(prefix) ? entryAt(join(parent, name)) : undefined;
-    if (found && Date.now() - found.mtimeMs > leftoverAgeMs)
+    const stats = name.startsWith(prefix) ? tryLstat(join(parent, name)) : undefined;
+    if (stats && Date.now() - stats.mtimeMs > leftoverAgeMs)
       await cleanUpIfEmpty(join(parent, name));
   }
 }

@@ -28,9 +28,9 @@ import {
 import { cleanUpIfEmpty } from "@acme/runtime/files";
 import { takeOverRun } from "../control/take-over.js";
 import { defaultSizeWarnings } from "./default-sizes.js";
-import { takeReserved } from "./objects-folder.js";
+import { takeReservedOwner } from "./objects-folder.js";
 import {
-  allCalls,
+  loadAllCalls,
   type MapOnDisk,
   needsRevision,
   newRun,
@@ -39,7 +39,7 @@ import {
   type ProposedPlan,
   packMap,
   planRun,
-  runPathsIn,
+  resolveRunPaths,
 } from "./plan-run.js";
 
 /** A run that this process owns. */
@@ -70,21 +70,21 @@ export interface OwnedRun {
  */
 export async function openRun(map: MapOnDisk): Promise<OwnedRun> {
   const packed = map.coordinator === undefined ? await packMap(map) : undefined;
-  const { paths, isGuest } = await runPathsIn(map);
+  const { paths, isGuest } = await resolveRunPaths(map);
   refuseLinks(paths);
-  const owner = map.coordinator?.owner ?? takeReserved(paths) ?? (await takeOverRun(paths));
+  const owner = map.coordinator?.owner ?? takeReservedOwner(paths) ?? (await takeOverRun(paths));
   try {
     await removeTemporaries(owner, paths.records);
     await removeTemporaries(owner, map.folder, [paths.container, paths.provenance]);
-    const before = await readRunFile(paths.run);
-    const run = before ?? (packed && newRun(map, packed.inputs));
+    const existingRun = await readRunFile(paths.run);
+    const run = existingRun ?? (packed && newRun(map, packed.inputs));
     if (run === undefined) throw new NoRunError(map.folder, "no longer holds the detached run");
     const storedRun = await knownRun(run, map.folder, isGuest);
-    const opened = packed
-      ? await withPlan(map, packed, storedRun)
-      : await withAcceptedPlan(map, storedRun);
-    const sizeWarnings = await defaultSizeWarnings(map, opened.state, opened.planned);
-    return { ...opened, owner, isNew: before === undefined, sizeWarnings };
+    const plannedRun = packed
+      ? await openWithNewPlan(map, packed, storedRun)
+      : await openWithAcceptedPlan(map, storedRun);
+    const sizeWarnings = await defaultSizeWarnings(map, plannedRun.state, plannedRun.planned);
+    return { ...plannedRun, owner, isNew: existingRun === undefined, sizeWarnings };
   } catch (error) {
     await releaseUnopened(owner, paths);
     throw error;
@@ -93,42 +93,50 @@ export async function openRun(map: MapOnDisk): Promise<OwnedRun> {
 
 type PlannedRun = Omit<OwnedRun, "owner" | "isNew" | "sizeWarnings">;
 
-async function withPlan(
+async function openWithNewPlan(
   map: MapOnDisk,
   packed: PackedMap,
   storedRun: StoredRun,
 ): Promise<PlannedRun> {
-  let planned = await planRun(map, packed, storedRun);
-  const { state, compared } = planned;
+  let proposal = await planRun(map, packed, storedRun);
+  const { state, compared } = proposal;
   if (compared.refusal !== undefined) throw compared.refusal;
   const isComplete = (one: ProposedPlan) =>
     !needsRevision(one) && one.compared.plan.pending.length === 0;
   const isSettled =
-    isComplete(planned) && !map.inputs.isLazy && (await isContainerCurrent(map, state));
-  if (!isSettled && copiesResults(map, storedRun, planned.calls)) {
+    isComplete(proposal) && !map.inputs.isLazy && (await isContainerCurrent(map, state));
+  if (!isSettled && copiesResults(map, storedRun, proposal.calls)) {
     // Verify every result file, so that a damaged file is not copied over a good result in the container.
-    const calls = await allCalls(state, -1);
-    planned = { ...planned, calls, compared: { ...compared, plan: compared.planFor(calls) } };
+    const calls = await loadAllCalls(state, -1);
+    proposal = { ...proposal, calls, compared: { ...compared, plan: compared.planFor(calls) } };
   }
-  const isContainerComplete = isComplete(planned) && (await holdsAllResults(state));
-  const next = nextRun(map, packed, planned, isContainerComplete);
-  const pending = new Set(planned.compared.plan.pending);
-  const newest = new Map(planned.calls.map((call) => [call.id, call.newest]));
+  const isContainerComplete = isComplete(proposal) && (await holdsAllResults(state));
+  const next = nextRun(map, packed, proposal, isContainerComplete);
+  const pending = new Set(proposal.compared.plan.pending);
+  const newestById = new Map(proposal.calls.map((call) => [call.id, call.newest]));
   const kept = new Map<number, StoredResult>();
-  for (let at = 0; newest.size > 0 && at < (next.run.count ?? state.count); at++) {
+  for (let at = 0; newestById.size > 0 && at < (next.run.count ?? state.count); at++) {
     const id = taskIdAt(next.calls, at);
-    const result = pending.has(id) ? undefined : newest.get(id);
+    const result = pending.has(id) ? undefined : newestById.get(id);
     if (result !== undefined) kept.set(at, result);
   }
-  const { calls } = planned;
-  const ofPlan = { ...packed, compared: planned.compared };
-  return { state, calls, storedRun: next, planned: ofPlan, kept, isContainerComplete, isSettled };
+  const { calls } = proposal;
+  const packedPlan = { ...packed, compared: proposal.compared };
+  return {
+    state,
+    calls,
+    storedRun: next,
+    planned: packedPlan,
+    kept,
+    isContainerComplete,
+    isSettled,
+  };
 }
 
-async function withAcceptedPlan(map: MapOnDisk, storedRun: StoredRun): Promise<PlannedRun> {
+async function openWithAcceptedPlan(map: MapOnDisk, storedRun: StoredRun): Promise<PlannedRun> {
   const state = await RunState.load(storedRun);
-  let calls = await allCalls(state, state.lastWriteMs);
-  if (copiesResults(map, storedRun, calls)) calls = await allCalls(state, -1);
+  let calls = await loadAllCalls(state, state.lastWriteMs);
+  if (copiesResults(map, storedRun, calls)) calls = await loadAllCalls(state, -1);
   const kept = new Map<number, StoredResult>();
   for (const { at, result } of calls) if (at !== undefined && result) kept.set(at, result);
   const isContainerComplete = kept.size === state.count && (await holdsAllResults(state));
@@ -159,10 +167,11 @@ function copiesResults(map: MapOnDisk, { run }: StoredRun, calls: readonly CallS
 async function isContainerCurrent(map: MapOnDisk, state: RunState): Promise<boolean> {
   const { run, paths } = state.storedRun;
   if (deletesPayload(map, run) || !(await state.held())?.isWhole) return false;
-  const earlier = await earlierAttributes(paths.attributes);
-  const ofSession = ["started", "acme_version", "node_version"];
+  const storedAttributes = await earlierAttributes(paths.attributes);
+  const sessionAttributeNames = ["started", "acme_version", "node_version"];
   return Object.entries(ownAttributes(map.fn, map.inputs, map.options)).every(
-    ([name, value]) => ofSession.includes(name) || isDeepStrictEqual(earlier[name], value),
+    ([name, value]) =>
+      sessionAttributeNames.includes(name) || isDeepStrictEqual(storedAttributes[name], value),
   );
 }
 

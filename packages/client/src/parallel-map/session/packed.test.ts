@@ -3,14 +3,14 @@
 import { cpSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { findRun, RunState, readResults, tuple, verify } from "@acme/runs";
-import { appendLog, logPacksOf, PackedResults, PickledResult } from "@acme/runs/write";
+import { appendLog, getLogPacks, PackedResults, PickledResult } from "@acme/runs/write";
 import { expect, test } from "vitest";
 import { tidy, updateContainer } from "../control/upkeep.js";
 import { runH5py } from "../fixtures/h5py.js";
 import { runHere } from "../fixtures/run-here.js";
 import { temporaryFolder } from "../fixtures/temporary-folder.js";
 import { zipInputs } from "../inputs/inputs.js";
-import { manyFilesText } from "../report/file-count.js";
+import { manyFilesWarning } from "../report/file-count.js";
 import { RunSession } from "./run-session.js";
 
 const packed = { output: "packed" } as const;
@@ -176,7 +176,11 @@ test("logs are joined by call, and tidying keeps those of the results that count
   const session = await begin(outputDir, 3);
   await session.close("cancelled", 3);
   const print = (revision: number, id: number, text: string) =>
-    appendLog(logPacksOf({ ...session.job, revision }, session.paths.logs)!, id, Buffer.from(text));
+    appendLog(
+      getLogPacks({ ...session.job, revision }, session.paths.logs)!,
+      id,
+      Buffer.from(text),
+    );
   const logs = async () => {
     const results = await readResults(outputDir);
     return Promise.all([0, 1, 2].map((call) => results.log(call)));
@@ -209,10 +213,10 @@ test("a map warns if it may create more than 50,000 files", async () => {
   const inputs = zipInputs(Math.sqrt, [Array.from({ length: 25_001 }, (_, i) => i)]);
   const options = { outputDir: temporaryFolder() };
   const folder = await RunSession.open({ fn: Math.sqrt, inputs, options });
-  expect(folder.drainWarnings()).toEqual([manyFilesText(25_001, "files", "program")]);
+  expect(folder.drainWarnings()).toEqual([manyFilesWarning(25_001, "files", "program")]);
   await folder.discard();
-  expect(manyFilesText(25_001, "single", "shell")).toMatch(/25001 files, or 50002 if .* --pack/);
-  expect(manyFilesText(60_000, "files", "program")).toMatch(/60000 files.*output: "packed"/);
-  expect(manyFilesText(25_000, "files", "shell")).toBeUndefined();
-  expect(manyFilesText(1_000_000, "packed", "shell")).toBeUndefined();
+  expect(manyFilesWarning(25_001, "single", "shell")).toMatch(/25001 files, or 50002 if .* --pack/);
+  expect(manyFilesWarning(60_000, "files", "program")).toMatch(/60000 files.*output: "packed"/);
+  expect(manyFilesWarning(25_000, "files", "shell")).toBeUndefined();
+  expect(manyFilesWarning(1_000_000, "packed", "shell")).toBeUndefined();
 });

@@ -14,9 +14,9 @@ import {
 import { labelledInputs } from "../inputs/labelled-inputs.js";
 import { compareInputs } from "../rerun/compare-inputs.js";
 import { pickledFunction } from "../rerun/pickled-map.js";
-import { storedPickled } from "../rerun/stored-code.js";
+import { readPickledFunction } from "../rerun/stored-code.js";
 
-async function runIn(request: StoredRequest): Promise<StoredRun | undefined> {
+async function findRequestedRun(request: StoredRequest): Promise<StoredRun | undefined> {
   if (!request.outputDir) return undefined;
   const folder = givenFolder(request.outputDir);
   try {
@@ -31,8 +31,8 @@ async function runIn(request: StoredRequest): Promise<StoredRun | undefined> {
 export async function storedFunctionIn(
   request: StoredRequest,
 ): Promise<PickledFunction | undefined> {
-  const storedRun = await runIn(request);
-  return storedRun && storedPickled(storedRun);
+  const storedRun = await findRequestedRun(request);
+  return storedRun && readPickledFunction(storedRun);
 }
 
 /** @internal The environment variables that workers give the calls of a map, by position. */
@@ -40,7 +40,7 @@ export async function variablesOfCalls(
   request: VariablesRequest,
 ): Promise<Record<string, string>[]> {
   const { map, count, outputDir } = request;
-  const storedRun = await runIn(request);
+  const storedRun = await findRequestedRun(request);
   let calls = storedRun?.calls;
   if (storedRun !== undefined && map !== undefined) {
     const inputs = labelledInputs(count, map.arguments);

@@ -36,13 +36,13 @@ import { storageLimits } from "@acme/runs/limits";
 import { existsNow } from "@acme/runtime/files";
 import type { Wording } from "@acme/runtime/text";
 import { ArgumentError } from "../../errors.js";
-import { pickledOf, pythonInfoOf, sourceFile } from "../../python/python-function.js";
+import { getPickled, getPythonInfo, sourceFile } from "../../python/python-function.js";
 import { InputsChangedError } from "../errors/map-errors.js";
 import { type MapDefinition, storageRules } from "../options/compute-options.js";
 import { type Comparison, type ComparisonInput, compareRun } from "../rerun/compare-run.js";
 import { type PlanReport, planReport } from "../rerun/plan-report.js";
 import type { MapInFolder } from "../rerun/run-files.js";
-import { storedCodeOf } from "../rerun/stored-code.js";
+import { serializeCode } from "../rerun/stored-code.js";
 
 /** A map that stores its results in files, with their location. */
 export interface MapOnDisk extends MapInFolder {
@@ -70,7 +70,7 @@ export interface ProposedPlan {
   readonly storage: Partial<RunFile>;
 }
 
-export async function mapOnDisk(
+export async function toMapOnDisk(
   definition: MapDefinition,
   hashOnWorkers: HashFiles,
 ): Promise<Omit<MapOnDisk, "folder">> {
@@ -82,8 +82,8 @@ export async function mapOnDisk(
 }
 
 export async function packMap({ fn, inputs }: MapOnDisk): Promise<PackedMap> {
-  const code = await storedCodeOf(fn, inputs.snapshot);
-  const objectFiles = pickledOf(fn)?.files;
+  const code = await serializeCode(fn, inputs.snapshot);
+  const objectFiles = getPickled(fn)?.files;
   return { code, inputs: await encodeInputs(inputs), requests: inputs.requests, objectFiles };
 }
 
@@ -94,12 +94,12 @@ export async function previewPlan(
 ): Promise<PlanReport> {
   // Without `outputDir` there is no run to compare with, so use a folder that does not exist.
   const folder = givenFolder(definition.options.outputDir ?? `ACME_${randomUUID()}`);
-  const map = { ...(await mapOnDisk(definition, hashOnWorkers)), folder };
+  const map = { ...(await toMapOnDisk(definition, hashOnWorkers)), folder };
   const packed = await packMap(map);
-  const { paths, isGuest } = await runPathsIn(map);
+  const { paths, isGuest } = await resolveRunPaths(map);
   const run = (await readRunFile(paths.run)) ?? newRun(map, packed.inputs);
   const { compared } = await planRun(map, packed, await knownRun(run, folder, isGuest));
-  return planReport(map, compared, { ...run, ignore: ignoredBy(map, run) });
+  return planReport(map, compared, { ...run, ignore: ignorePatterns(map, run) });
 }
 
 /**
@@ -108,27 +108,27 @@ export async function previewPlan(
  *
  * @throws OutputExistsError
  */
-export async function runPathsIn({ rules: { kind }, folder, name }: MapOnDisk) {
+export async function resolveRunPaths({ rules: { kind }, folder, name }: MapOnDisk) {
   const isGuest = await isSecondaryRunIn(folder, name);
   const paths = runPaths(folder, { name, kind, isGuest });
   if ((await readRunFile(paths.run)) !== undefined) return { paths, isGuest };
   // Refuse to overwrite existing files that belong to no recorded run.
-  const places =
+  const outputPaths =
     kind === "serialized" ? await resultFilesIn(paths) : [paths.payload, paths.container];
-  for (const path of places) if (existsNow(path)) throw new OutputExistsError(path);
+  for (const path of outputPaths) if (existsNow(path)) throw new OutputExistsError(path);
   return { paths, isGuest };
 }
 
 /** Whether another function has used the run folder first. */
 export async function isSecondaryRunIn(folder: string, name: string): Promise<boolean> {
-  const first = await readRunFile(runPaths(folder, { name }).run);
-  return first !== undefined && first.name !== name;
+  const primaryRun = await readRunFile(runPaths(folder, { name }).run);
+  return primaryRun !== undefined && primaryRun.name !== name;
 }
 
 async function resultFilesIn({ payload, name }: RunPaths): Promise<string[]> {
   const listing = await ResultListing.read(payload, name, storageLimits.callsOnDisk);
-  const last = listing.fileOf(listing.end - 1);
-  return last === undefined ? [] : [join(payload, last)];
+  const lastFile = listing.fileOf(listing.end - 1);
+  return lastFile === undefined ? [] : [join(payload, lastFile)];
 }
 
 /** Creates the record of a new run. Its code version is added later, in the same way as after a code change. */
@@ -156,7 +156,7 @@ export async function planRun(
   storedRun: StoredRun,
 ): Promise<ProposedPlan> {
   const state = await RunState.load(storedRun);
-  const calls = await allCalls(state, state.lastWriteMs);
+  const calls = await loadAllCalls(state, state.lastWriteMs);
   const storage = changedStorageOptions(map, storedRun, calls);
   const redoesAll = Object.keys(storage).length > 0;
   const { hashOnWorkers } = map;
@@ -164,7 +164,7 @@ export async function planRun(
   return { state, calls, compared, storage };
 }
 
-export async function allCalls(state: RunState, checksSinceMs: number): Promise<CallState[]> {
+export async function loadAllCalls(state: RunState, checksSinceMs: number): Promise<CallState[]> {
   // A new run has no stored calls.
   if (state.storedRun.run.code.length === 0) return [];
   const checks = { checksSinceMs };
@@ -183,14 +183,15 @@ function changedStorageOptions(
   calls: readonly CallState[],
 ): Partial<RunFile> {
   const { resultShape, resultDtype, output = "files", seed = 0 } = run;
-  const now = storedRules(rulesAsBegun(rules, run));
-  const isSame = JSON.stringify(now) === JSON.stringify({ resultShape, resultDtype, output });
+  const requestedRules = storedRules(rulesAsBegun(rules, run));
+  const isSame =
+    JSON.stringify(requestedRules) === JSON.stringify({ resultShape, resultDtype, output });
   if (isSame && (options.seed ?? seed) === seed) return {};
-  const hasSamePlaces = (now.output === "serialized") === (output === "serialized");
-  if (hasSamePlaces && calls.every(({ newest, entry }) => !newest && !entry)) {
+  const hasSameFileLayout = (requestedRules.output === "serialized") === (output === "serialized");
+  if (hasSameFileLayout && calls.every(({ newest, entry }) => !newest && !entry)) {
     return { ...storedRules(rules), seed: options.seed ?? seed };
   }
-  if ((now.output === "packed") !== (output === "packed")) {
+  if ((requestedRules.output === "packed") !== (output === "packed")) {
     const [preposition, step] = output === "packed" ? ["with", "add"] : ["without", "leave out"];
     throw new ArgumentError(
       (spell) =>
@@ -205,7 +206,7 @@ function changedStorageOptions(
   throw new InputsChangedError(paths.folder, reason);
 }
 
-const ignoredBy = ({ options }: MapOnDisk, run: RunFile): readonly string[] | undefined =>
+const ignorePatterns = ({ options }: MapOnDisk, run: RunFile): readonly string[] | undefined =>
   options.ignore === undefined ? run.ignore : [options.ignore].flat();
 
 /** Whether accepting the plan must increase the run's revision, the number that tells new results from old. */
@@ -224,37 +225,37 @@ export function needsRevision({ state, calls, compared }: ProposedPlan): boolean
 /**
  * Returns the run as it will be once the plan is accepted.
  *
- * @param staysInside - true if the container holds all results and will not be replaced
+ * @param keepsContainer - true if the container holds all results and will not be replaced
  */
 export function nextRun(
   map: MapOnDisk,
   packed: PackedMap,
-  planned: ProposedPlan,
-  staysInside: boolean,
+  proposal: ProposedPlan,
+  keepsContainer: boolean,
 ): StoredRun {
-  const { state, compared, storage } = planned;
-  const { run: before, paths, calls: callsBefore } = state.storedRun;
-  const { tidied, ...migrated } = migratedRun(before);
-  const isRevised = needsRevision(planned);
-  const revision = (before.revision ?? 0) + Number(isRevised);
-  const target = pythonInfoOf(map.fn)?.target;
-  const count = map.inputs.isLazy ? before.count : map.inputs.count;
+  const { state, compared, storage } = proposal;
+  const { run: storedRunFile, paths, calls: callsBefore } = state.storedRun;
+  const { tidied, ...migrated } = migratedRun(storedRunFile);
+  const isRevised = needsRevision(proposal);
+  const revision = (storedRunFile.revision ?? 0) + Number(isRevised);
+  const target = getPythonInfo(map.fn)?.target;
+  const count = map.inputs.isLazy ? storedRunFile.count : map.inputs.count;
   const run: RunFile = {
     ...migrated,
     ...storage,
-    schema: schemaFor(storage.output ?? before.output),
+    schema: schemaFor(storage.output ?? storedRunFile.output),
     ...(isRevised && { revision, count, inputs: packed.inputs.facts }),
-    ...(staysInside && tidied && { tidied }),
-    fsync: before.fsync && (map.options.fsync ?? true),
+    ...(keepsContainer && tidied && { tidied }),
+    fsync: storedRunFile.fsync && (map.options.fsync ?? true),
     place: placeOf(map.cwd, paths.folder),
     ...(target && { pythonFile: sourceFile(target) }),
     code: compared.code.versions(revision),
-    ignore: ignoredBy(map, before),
+    ignore: ignorePatterns(map, storedRunFile),
   };
   const { ids, keys, removed } = compared.calls;
   const { pending, forced } = compared.plan;
-  const isNew = before.code.length === 0;
-  const revised = { ids, keys, removed, ...(isRevised && { pending, forced }) };
+  const isNew = storedRunFile.code.length === 0;
+  const revisedCalls = { ids, keys, removed, ...(isRevised && { pending, forced }) };
   const isGuest = paths.records !== mainRecords(paths.folder);
-  return describedRun(run, paths.folder, isGuest, isNew || isRevised ? revised : callsBefore);
+  return describedRun(run, paths.folder, isGuest, isNew || isRevised ? revisedCalls : callsBefore);
 }

@@ -15,7 +15,7 @@ import { temporaryFolder } from "../fixtures/temporary-folder.js";
 import { zipInputs } from "../inputs/inputs.js";
 import { range } from "../inputs/ranges.js";
 import { restoreRun } from "../rerun/restore-run.js";
-import { storedCodeOf } from "../rerun/stored-code.js";
+import { serializeCode } from "../rerun/stored-code.js";
 import { describeRun } from "../status/describe-run.js";
 import { RunSession } from "./run-session.js";
 
@@ -187,7 +187,7 @@ test("a run with the former code hash resumes, and records the current hash", as
   await first.end();
   const path = join(outputDir, ".acme/run.json");
   const run = () => JSON.parse(readFileSync(path, "utf8"));
-  const { hash, formerHash } = await storedCodeOf(usesModules);
+  const { hash, formerHash } = await serializeCode(usesModules);
   expect(formerHash).not.toBe(hash);
   writeFileSync(path, JSON.stringify({ ...run(), code: [{ sha256: formerHash, since: "" }] }));
   await (await begin(outputDir, usesModules)).end();

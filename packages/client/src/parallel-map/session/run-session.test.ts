@@ -70,7 +70,7 @@ test("a run whose files were named by an earlier version keeps them", async () =
   };
   const map = { fn, inputs, options, rules, ...place };
   const run = await openRun(map);
-  const { journal } = await acceptRun(run, run.storedRun, await SessionFiles.of(map, run));
+  const { journal } = await acceptRun(run, run.storedRun, await SessionFiles.create(map, run));
   await journal.close();
   await run.owner.release();
   const again = await RunSession.open({ fn, inputs, options });

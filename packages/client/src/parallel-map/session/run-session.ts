@@ -14,7 +14,6 @@ import {
   dropCopied,
   FolderWatch,
   gitAttributes,
-  gitStateOf,
   givenFolder,
   type HashFiles,
   holdsSeveral,
@@ -24,6 +23,7 @@ import {
   promote,
   type ResultOrigin,
   type RunPaths,
+  readGitState,
   recordColumns,
   removeIfEmpty,
   removeTemporaries,
@@ -54,11 +54,11 @@ import { checkFolderAccess } from "./folder-views.js";
 import { collectLateResults } from "./late-results.js";
 import { settledCalls, skippedCalls } from "./left-out-calls.js";
 import { discardRun, type OwnedRun, openRun } from "./open-run.js";
-import { mapOnDisk } from "./plan-run.js";
+import { toMapOnDisk } from "./plan-run.js";
 import { damageWarnings, fileCountWarnings, RunFileWriter } from "./run-warnings.js";
 import { SessionContainer } from "./session-container.js";
 import { hashLocally, type SessionFiles } from "./session-files.js";
-import { doneEntry, failedEntry, Provenance } from "./session-records.js";
+import { doneEntry, failedEntry, ProvenanceWriter } from "./session-records.js";
 import { readSessionSetup, type SessionSetup } from "./session-setup.js";
 
 /** How a session ended. With `done` and `recordFailure`, every call has finished. */
@@ -87,7 +87,7 @@ export class RunSession {
   readonly settled: ReturnType<typeof settledCalls>;
   readonly #setup: SessionSetup;
   readonly #watch: FolderWatch;
-  readonly #provenance: Provenance;
+  readonly #provenance: ProvenanceWriter;
   readonly #errors: ErrorFiles;
   readonly #runFile: RunFileWriter;
   readonly #shownWarnings: Set<string>;
@@ -97,7 +97,7 @@ export class RunSession {
   /** The arguments of all calls, where they are known in advance. */
   readonly #columns: ContainerContent["inputs"];
   /** The arguments read so far, if the inputs are lazy. */
-  readonly #taken: TakenArguments | undefined;
+  readonly #arguments: TakenArguments | undefined;
 
   private constructor(setup: SessionSetup) {
     const { map, run, attributes } = setup;
@@ -114,7 +114,7 @@ export class RunSession {
     this.#runFile = new RunFileWriter(storedRun, setup.warnings, run.owner);
     this.#shownWarnings = new Set(map.options.inputWarnings);
     this.#watch = new FolderWatch(run.owner);
-    this.#provenance = new Provenance(setup);
+    this.#provenance = new ProvenanceWriter(setup);
     this.#errors = new ErrorFiles(storedRun, setup.errorFiles, run.owner);
     this.usages.kills = state.journal.kills;
     for (const [at, { written, entry }] of kept) {
@@ -127,7 +127,7 @@ export class RunSession {
     const taken = inputs === undefined ? new TakenArguments(map.inputs, setup.taken) : undefined;
     const { usages, done } = this;
     this.#columns = inputs;
-    this.#taken = taken;
+    this.#arguments = taken;
     this.container = new SessionContainer(map, run, { attributes, usages, done, taken, inputs });
   }
 
@@ -143,31 +143,31 @@ export class RunSession {
     hashOnWorkers: HashFiles = hashLocally,
   ): Promise<RunSession> {
     const { outputDir, cleanupThresholdDays, advice } = definition.options;
-    const named = await mapOnDisk(definition, hashOnWorkers);
-    const runAttributes = ownAttributes(definition.fn, definition.inputs, definition.options);
+    const partialMap = await toMapOnDisk(definition, hashOnWorkers);
+    const own = ownAttributes(definition.fn, definition.inputs, definition.options);
     const notes =
       outputDir === undefined ? await removeOldRunFolders(cleanupThresholdDays, advice) : [];
     // A coordinator's folder exists, unless the user has just moved or deleted it.
     const isExisting = definition.coordinator !== undefined && outputDir !== undefined;
     const location = isExisting ? givenFolder(outputDir) : await makeRunFolder(outputDir);
-    const map = { ...named, folder: location };
+    const map = { ...partialMap, folder: location };
     const start = sessionStart(definition.coordinator?.command);
-    const git = gitStateOf(start.folder);
+    const git = readGitState(start.folder);
     let run: OwnedRun | undefined;
-    let folder: RunSession | undefined;
+    let session: RunSession | undefined;
     try {
       run = await openRun(map);
-      folder = new RunSession(await readSessionSetup(map, run, { start, git, own: runAttributes }));
-      folder.notes = notes;
+      session = new RunSession(await readSessionSetup(map, run, { start, git, own: own }));
+      session.notes = notes;
       // Store a new run at once: it has no results to lose, and can then be inspected while it waits for a
       // cluster.
-      if (run.isNew) await folder.accept();
-      if (holdsSeveral(location)) folder.nameInFolder = folder.paths.name;
-      return folder;
+      if (run.isNew) await session.accept();
+      if (holdsSeveral(location)) session.nameInFolder = session.paths.name;
+      return session;
     } catch (error) {
       // If the run could not be opened, leave its files alone, since another process may own them.
       if (run === undefined) await removeIfEmpty(location);
-      else await (folder?.discard() ?? discardRun(run, { withContainer: false }));
+      else await (session?.discard() ?? discardRun(run, { withContainer: false }));
       throw error;
     }
   }
@@ -178,8 +178,8 @@ export class RunSession {
     await this.#run.owner.refresh();
     const { storedRun } = this.#run;
     const { frames } = await encodeValue(this.#setup.attributes);
-    const after = this.#acceptRun();
-    await writeFrames(storedRun.paths.attributes, frames, { replace: true, after });
+    const acceptance = this.#acceptRun();
+    await writeFrames(storedRun.paths.attributes, frames, { replace: true, after: acceptance });
     if (this.#columns) await recordColumns(storedRun, this.#columns);
   }
 
@@ -224,8 +224,8 @@ export class RunSession {
   /** Returns the warnings about results, files and resources that have not been shown yet. */
   drainWarnings(): string[] {
     const notes = [...damageWarnings(this.#run), ...fileCountWarnings(this.#setup.map, this.#run)];
-    const all = [...warningsOf(this.#runFile.run), ...notes, ...this.#run.sizeWarnings];
-    return all.filter((text) => !this.#shownWarnings.has(text) && this.#shownWarnings.add(text));
+    const texts = [...warningsOf(this.#runFile.run), ...notes, ...this.#run.sizeWarnings];
+    return texts.filter((text) => !this.#shownWarnings.has(text) && this.#shownWarnings.add(text));
   }
 
   /** Warnings about habits from batch scripts in the code. */
@@ -240,7 +240,7 @@ export class RunSession {
   }
 
   /** Stores why calls are waiting or have stopped, replacing any earlier reason. The next plan clears it. */
-  explain(text: string | undefined): void {
+  setWaitReason(text: string | undefined): void {
     if (text !== undefined) this.#shownWarnings.add(text);
     this.#runFile.replaceWarnings("session", text === undefined ? [] : [text]);
   }
@@ -292,26 +292,26 @@ export class RunSession {
     this.#location = location;
     // A tidied run has no payload folder until the plan is accepted.
     const payload = existsSync(paths.payload) ? paths.payload : paths.folder;
-    const sign = { run: paths.run, runId: this.origin.runId, payload };
+    const marker = { run: paths.run, runId: this.origin.runId, payload };
     // Skip the check after a takeover: the workers passed it under an earlier coordinator, and are busy.
     const isTakeOver = session > (this.#setup.map.coordinator?.session ?? session) + 1;
-    const views = client && !isTakeOver ? await checkFolderAccess(client, sign) : undefined;
+    const accessCheck = client && !isTakeOver ? await checkFolderAccess(client, marker) : undefined;
     // Change an existing run only after the check has passed. A new run need not wait, since it can be
     // discarded.
-    if (!isNew) await views?.checked;
+    if (!isNew) await accessCheck?.checked;
     // The cluster may have taken hours to start, and the folder may hold another run by now.
     await this.#run.owner.refresh();
     await this.accept();
     await this.files.save();
     this.files.begin(client);
     this.#journal.add({ state: "began", t: Date.now(), session, code: this.origin.codeHash });
-    const recorded = Promise.all([this.#journal.sync(), this.#provenance.begin(this.#progress)]);
-    const all = await Promise.allSettled([
-      recorded,
-      views?.checked,
-      this.container.begin(recorded),
+    const written = Promise.all([this.#journal.sync(), this.#provenance.begin(this.#progress)]);
+    const outcomes = await Promise.allSettled([
+      written,
+      accessCheck?.checked,
+      this.container.begin(written),
     ]);
-    for (const one of all) if (one.status === "rejected") throw one.reason;
+    for (const one of outcomes) if (one.status === "rejected") throw one.reason;
   }
 
   /** Records a successful call. The journal is buffered, so this does no I/O unless the result file must be moved. */
@@ -324,7 +324,7 @@ export class RunSession {
     if (paths.written === paths.payload) this.#journal.add(entry);
     else promote(paths, this.#journal, { folder: paths.written, entry, olderParts });
     this.usages.set(i, entry);
-    this.#errors.forget(i);
+    this.#errors.remove(i);
     done.set(index, this.container.add(index, written));
   }
 
@@ -350,9 +350,9 @@ export class RunSession {
 
   /** Returns a call's failure or larger job size under an earlier coordinator. Such failures are not retried. */
   earlierFailure(index: number) {
-    const since = this.#setup.map.coordinator?.session ?? Number.POSITIVE_INFINITY;
+    const firstSession = this.#setup.map.coordinator?.session ?? Number.POSITIVE_INFINITY;
     const entry = this.#run.state.journal.setbacks.get(taskIdAt(this.calls, index));
-    if (entry === undefined || entry.session < since) return undefined;
+    if (entry === undefined || entry.session < firstSession) return undefined;
     if (entry.state === "failed") return this.#errors.restoreFailure(entry);
     return { attempts: entry.attempt, size: entry.size };
   }
@@ -363,11 +363,11 @@ export class RunSession {
    * @throws InputsChangedError if the call has a result that was computed from other arguments
    */
   recordArguments(index: number, args: () => readonly unknown[]): void {
-    if (this.done.has(index) && this.#taken?.differs(index, args())) {
+    if (this.done.has(index) && this.#arguments?.differs(index, args())) {
       throw new InputsChangedError(this.paths.folder, `call ${index} has other arguments`, index);
     }
     // Keep the recorded arguments of a result from an earlier session.
-    if (!this.done.has(index) || !this.#taken?.has(index)) this.#taken?.add(index, args());
+    if (!this.done.has(index) || !this.#arguments?.has(index)) this.#arguments?.add(index, args());
   }
 
   /** Path of one result. */
@@ -404,8 +404,8 @@ export class RunSession {
         await this.#reviewFiles({ waits: outcome !== "cancelled" });
         // Do not build the single file for a cancelled run: it would be incomplete, and the per-call files
         // have the results.
-        const isCut = outcome === "cancelled" && kind === "single";
-        if (!isCut) isComplete = await this.#writeResults(count);
+        const skipsContainer = outcome === "cancelled" && kind === "single";
+        if (!skipsContainer) isComplete = await this.#writeResults(count);
       }
     } finally {
       const dropsFiles = outcome !== "cancelled" && this.container.replacesFiles && isComplete;
@@ -434,11 +434,11 @@ export class RunSession {
 
   /** @returns whether the container has the results of all calls, so that their files are not needed */
   async #writeResults(count: number): Promise<boolean> {
-    const calls = Number.isFinite(count) ? count : callsIn(this.done);
-    const isComplete = await this.container.finish(calls, gitAttributes(await this.#setup.git));
+    const callCount = Number.isFinite(count) ? count : callsIn(this.done);
+    const isComplete = await this.container.finish(callCount, gitAttributes(await this.#setup.git));
     const isRewritten = !this.#run.isContainerComplete && !this.#run.isSettled;
     if (isRewritten && isComplete && this.container.replacesFiles) await this.#runFile.markTidied();
-    await this.#failures.write(this.#run, calls, this.skipped);
+    await this.#failures.write(this.#run, callCount, this.skipped);
     return isComplete;
   }
 
@@ -464,8 +464,8 @@ export class RunSession {
         await removeTemporaries(owner, paths.written);
         await cleanUpIfEmpty(paths.written);
       }
-      if (this.#taken !== undefined) {
-        const { frames } = await encodeValue(this.#taken.taken);
+      if (this.#arguments !== undefined) {
+        const { frames } = await encodeValue(this.#arguments.taken);
         // Ignore errors such as a full disk, so that the journal is still written. The next session rereads
         // the arguments.
         await writeFrames(paths.taken, frames, { replace: true }).catch(() => undefined);

@@ -13,7 +13,7 @@ import { runHere } from "../fixtures/run-here.js";
 import { temporaryFolder } from "../fixtures/temporary-folder.js";
 import { debugCall } from "../run/debug-call.js";
 import { describeRun } from "../status/describe-run.js";
-import { privateFolderOf } from "../status/submission.js";
+import { keptClusterFor } from "../status/submission.js";
 
 let top: string;
 let out: string;
@@ -32,7 +32,7 @@ function put(path: string, value: unknown): void {
 function died(request: object = {}) {
   const id = randomUUID();
   const place = { folder: out, records: join(out, ".acme"), name: "f" };
-  const run = { id, kept: privateFolderOf(id), ...place, inJob: false, host: hostname() };
+  const run = { id, kept: keptClusterFor(id), ...place, inJob: false, host: hostname() };
   put(record("detached.json"), run);
   put(join(run.kept.folder, "request.json"), { ...run, cwd: top, env: {}, ...request });
   return run;

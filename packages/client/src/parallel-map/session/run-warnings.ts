@@ -16,33 +16,35 @@ import {
 import { isSameFile } from "@acme/runtime/files";
 import { spellingFor } from "@acme/runtime/text";
 import { earlierOptions } from "../options/earlier-options.js";
-import { manyFilesText } from "../report/file-count.js";
+import { manyFilesWarning } from "../report/file-count.js";
 import type { OwnedRun } from "./open-run.js";
 import type { MapOnDisk } from "./plan-run.js";
 
 /** Returns the warnings that the run will have once its plan is accepted. */
 export async function warningsOfPlan(map: MapOnDisk, run: OwnedRun): Promise<RunWarning[]> {
   const { storedRun, planned, state } = run;
-  const stored = Array.isArray(state.storedRun.run.warnings) ? state.storedRun.run.warnings : [];
-  if (planned === undefined) return stored;
+  const storedWarnings = Array.isArray(state.storedRun.run.warnings)
+    ? state.storedRun.run.warnings
+    : [];
+  if (planned === undefined) return storedWarnings;
   const { warnings, keptRevisions } = planned.compared.plan;
   const { inputWarnings } = map.options;
   const revision = storedRun.run.revision ?? 0;
   // With lazy inputs the plan does not list the kept results, so keep all warnings.
-  const isAboutKept = (one: RunWarning) =>
+  const concernsKeptResult = (one: RunWarning) =>
     map.inputs.isLazy || keptRevisions.has(one.revision as number);
-  const all: RunWarning[] = [
+  const planWarnings: RunWarning[] = [
     ...(inputWarnings?.map((text) => ({ of: "inputs", text }) as const) ??
-      stored.filter((one) => one?.of === "inputs")),
-    ...stored.filter((one) => one?.of === "calls" && isAboutKept(one)),
+      storedWarnings.filter((one) => one?.of === "inputs")),
+    ...storedWarnings.filter((one) => one?.of === "calls" && concernsKeptResult(one)),
     ...warnings.map((text) => ({ of: "files", text }) as const),
   ];
-  const mixed = await changedInterpreterWarning(map, run);
-  if (mixed === undefined) return all;
+  const interpreterWarning = await changedInterpreterWarning(map, run);
+  if (interpreterWarning === undefined) return planWarnings;
   // Attach the warning to the oldest kept revision, so that it lasts as long as those results.
-  return withWarning(all, {
+  return withWarning(planWarnings, {
     of: "calls",
-    text: mixed,
+    text: interpreterWarning,
     revision: Math.min(revision, ...keptRevisions),
   });
 }
@@ -51,13 +53,14 @@ async function changedInterpreterWarning(
   map: MapOnDisk,
   run: OwnedRun,
 ): Promise<string | undefined> {
-  const { python: now, advice } = map.options;
+  const { python: later, advice } = map.options;
   const isMixed = run.kept.size > 0 && run.kept.size < map.inputs.count;
-  if (typeof now !== "string" || !isMixed) return undefined;
-  const { python: before } = await earlierOptions(run.storedRun.paths);
-  if (typeof before !== "string" || isSameInterpreter(before, now)) return undefined;
+  if (typeof later !== "string" || !isMixed) return undefined;
+  const { python: earlier } = await earlierOptions(run.storedRun.paths);
+  if (typeof earlier !== "string" || isSameInterpreter(earlier, later)) return undefined;
   const option = spellingFor(advice)("python");
-  return `earlier results were computed by the interpreter ${before}, and later ones by ${now}; ${option} chooses one`;
+  const mixture = `earlier results were computed by the interpreter ${earlier}, and later ones by ${later}`;
+  return `${mixture}; ${option} chooses one`;
 }
 
 /**
@@ -75,9 +78,9 @@ function withWarning(warnings: RunWarning[], warning: RunWarning): RunWarning[] 
 
 /** Returns messages about the damaged result files found when the run was opened, and how they are replaced. */
 export function damageWarnings({ calls }: OwnedRun): string[] {
-  const note = (isKept: boolean, what: string) => {
+  const note = (isKept: boolean, consequence: string) => {
     const damaged = damagedFiles(calls.filter(({ newest }) => (newest !== undefined) === isKept));
-    return damaged.length === 0 ? [] : [`${damagedText(damaged)}: ${what}`];
+    return damaged.length === 0 ? [] : [`${damagedText(damaged)}: ${consequence}`];
   };
   return [...note(false, "computed again"), ...note(true, "restored from the container")];
 }
@@ -87,8 +90,8 @@ export function fileCountWarnings(
   { inputs, rules, options }: MapOnDisk,
   { calls }: OwnedRun,
 ): string[] {
-  const withFiles = calls.filter(({ newest }) => newest?.place === "payload").length;
-  const text = manyFilesText(inputs.count - withFiles, rules.kind, options.advice);
+  const resultFileCount = calls.filter(({ newest }) => newest?.place === "payload").length;
+  const text = manyFilesWarning(inputs.count - resultFileCount, rules.kind, options.advice);
   return text === undefined ? [] : [text];
 }
 
@@ -98,7 +101,7 @@ export class RunFileWriter {
   #warnings: RunWarning[];
   readonly #path: string;
   readonly #owner: Ownership;
-  #writing: Promise<unknown> = Promise.resolve();
+  #pendingWrite: Promise<unknown> = Promise.resolve();
 
   constructor({ run, paths }: StoredRun, warnings: RunWarning[], owner: Ownership) {
     this.#owner = owner;
@@ -117,17 +120,17 @@ export class RunFileWriter {
 
   warn(text: string): void {
     const revision = this.#run.revision ?? 0;
-    this.#change(withWarning(this.#warnings, { of: "calls", text, revision }));
+    this.#setWarnings(withWarning(this.#warnings, { of: "calls", text, revision }));
   }
 
   /** Replaces all warnings of one kind. */
   replaceWarnings(kind: "files" | "session", texts: readonly string[]): void {
     if (texts.length === 0 && !this.#warnings.some(({ of }) => of === kind)) return;
     const others = this.#warnings.filter(({ of }) => of !== kind);
-    this.#change([...others, ...texts.map((text) => ({ of: kind, text }))]);
+    this.#setWarnings([...others, ...texts.map((text) => ({ of: kind, text }))]);
   }
 
-  #change(warnings: RunWarning[]): void {
+  #setWarnings(warnings: RunWarning[]): void {
     if (isDeepStrictEqual(warnings, this.#warnings)) return;
     this.#warnings = warnings;
     // Ignore write errors: warnings are also printed, and a full disk is reported when a result cannot be
@@ -146,12 +149,12 @@ export class RunFileWriter {
     const options = { replace: true, guard: this.#owner.refuseUnlessHeld };
     const write = () =>
       this.#owner.check() === "held" && writeRunFile(this.#path, this.run, options);
-    const writing = this.#writing.then(write);
-    this.#writing = writing.catch(() => undefined);
+    const writing = this.#pendingWrite.then(write);
+    this.#pendingWrite = writing.catch(() => undefined);
     return writing;
   }
 
   async written(): Promise<void> {
-    await this.#writing;
+    await this.#pendingWrite;
   }
 }

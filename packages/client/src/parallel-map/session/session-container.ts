@@ -25,7 +25,7 @@ import { deletesPayload, type OwnedRun } from "./open-run.js";
 import type { MapOnDisk } from "./plan-run.js";
 
 /** What a container is made from, besides the run. */
-interface Contents {
+interface ContainerSources {
   readonly attributes: Attributes;
   readonly usages: CallUsages;
   /** The results by position; it grows while calls run. */
@@ -45,13 +45,13 @@ export class SessionContainer {
   /** Whether the per-call files are deleted once the container holds all results. */
   readonly replacesFiles: boolean;
   readonly #run: OwnedRun;
-  readonly #done: Contents["done"];
-  readonly #consumedArguments: Contents["taken"];
+  readonly #done: ContainerSources["done"];
+  readonly #consumedArguments: ContainerSources["taken"];
   #content: ContainerContent;
-  #elementsKept = 0;
+  #keptElementCount = 0;
   #isEmptyResult: (result: WrittenResult) => boolean = () => false;
 
-  constructor(map: MapOnDisk, run: OwnedRun, contents: Contents) {
+  constructor(map: MapOnDisk, run: OwnedRun, contents: ContainerSources) {
     const { attributes, usages, inputs } = contents;
     const { paths, rules, calls } = run.storedRun;
     const { layout, kind = "files" } = rules;
@@ -97,21 +97,21 @@ export class SessionContainer {
   }
 
   /**
-   * @param recorded - resolves when the session's records are on disk, which must happen before the
+   * @param startRecorded - resolves when the session's records are on disk, which must happen before the
    *   container changes
    */
-  async begin(recorded: Promise<unknown>): Promise<void> {
+  async begin(startRecorded: Promise<unknown>): Promise<void> {
     if (this.#content.kind !== "files" || this.#run.isContainerComplete) return;
     if (!this.#run.isNew) {
-      await recorded;
-      return linkResults(this.#contentOf(this.#content.count || callsIn(this.#done)));
+      await startRecorded;
+      return linkResults(this.#currentContent(this.#content.count || callsIn(this.#done)));
     }
-    await beginContainer(this.#content, recorded);
+    await beginContainer(this.#content, startRecorded);
     this.wasCreatedHere = true;
   }
 
   /** Returns the content with the current results, the call count, and any lazy inputs read so far. */
-  #contentOf(count: number): ContainerContent {
+  #currentContent(count: number): ContainerContent {
     const attributes = { ...this.#content.attributes, n_inputs: BigInt(count) };
     const inputs = this.#consumedArguments
       ? takenColumns(this.#consumedArguments.taken, count)
@@ -129,19 +129,22 @@ export class SessionContainer {
     this.#content.earlyFields?.add(index, withoutValues, content);
     if (small === undefined) return withoutValues;
     if (this.#content.early?.add(index, written) === true) return withoutValues;
-    for (const { values } of small.arrays) this.#elementsKept += values.length;
-    return this.#elementsKept <= storageLimits.elementsKept ? written : withoutValues;
+    for (const { values } of small.arrays) this.#keptElementCount += values.length;
+    return this.#keptElementCount <= storageLimits.elementsKept ? written : withoutValues;
   }
 
   /**
    * Finishes the container. Returns true if it holds all results, so that the per-call files are not needed.
    *
-   * @param late - attributes that were not known when the session began
+   * @param lateAttributes - attributes that were not known when the session began
    */
-  async finish(count: number, late: Attributes): Promise<boolean> {
-    this.#content = { ...this.#content, attributes: { ...this.#content.attributes, ...late } };
+  async finish(count: number, lateAttributes: Attributes): Promise<boolean> {
+    this.#content = {
+      ...this.#content,
+      attributes: { ...this.#content.attributes, ...lateAttributes },
+    };
     const { isContainerComplete, isSettled, kept } = this.#run;
-    const { early, results, ...content } = this.#contentOf(count);
+    const { early, results, ...content } = this.#currentContent(count);
     const { paths } = content;
     this.#content = content;
     // Return true for a container that was already complete too, since an earlier session may have been
@@ -151,9 +154,9 @@ export class SessionContainer {
       await syncFolder(paths.payload);
       if (content.kind !== "serialized") {
         const holds = this.replacesFiles;
-        const ended = await endContainer({ ...content, results, early }, { holds });
-        isWhole = ended.isWhole;
-        this.linkReason = ended.linkedBecause;
+        const endResult = await endContainer({ ...content, results, early }, { holds });
+        isWhole = endResult.isWhole;
+        this.linkReason = endResult.linkedBecause;
       }
     }
     this.#isEmptyResult = await holdsNothing();
@@ -163,10 +166,10 @@ export class SessionContainer {
 
   /** The result files that fell back to `.msgpack` or `.pickle`. After `finish`, empty results are excluded. */
   get fallbacks(): readonly string[] {
-    const usual = this.#content.kind === "serialized" ? ".msgpack" : ".h5";
+    const defaultExtension = this.#content.kind === "serialized" ? ".msgpack" : ".h5";
     return this.results.flatMap((result) => {
       if (result === undefined || this.#isEmptyResult(result)) return [];
-      return result.file.endsWith(usual) ? (result.apart ?? []) : [result.file];
+      return result.file.endsWith(defaultExtension) ? (result.apart ?? []) : [result.file];
     });
   }
 

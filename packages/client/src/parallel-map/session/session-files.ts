@@ -24,12 +24,12 @@ import {
 } from "@acme/runs";
 import type { Client } from "../../client.js";
 import { commandSpec } from "../../command/command.js";
-import { pythonInfoOf } from "../../python/python-function.js";
+import { getPythonInfo } from "../../python/python-function.js";
 import { displayPath } from "../rerun/call-files.js";
-import { commandFilesOf } from "../rerun/code-files.js";
+import { commandCodeFiles } from "../rerun/code-files.js";
 import { pathsPerCall, unobservableReason } from "../rerun/observation.js";
 import { runsStoredModules } from "../rerun/python-files.js";
-import { inspectFiles, observationsOf, type RunFiles } from "../rerun/run-files.js";
+import { inspectFiles, loadObservations, type RunFiles } from "../rerun/run-files.js";
 import type { OwnedRun } from "./open-run.js";
 import type { MapOnDisk } from "./plan-run.js";
 
@@ -62,9 +62,9 @@ export class SessionFiles {
   readonly #map: MapOnDisk;
   readonly #run: OwnedRun;
   /** Hashes the small files while the cluster starts, and resolves to the paths of the large files. */
-  readonly #hashedSmall: Promise<readonly string[]>;
+  readonly #smallFileHashing: Promise<readonly string[]>;
   /** The hashing of large files. Undefined until calls are about to be sent. */
-  #hashing: Promise<void> | undefined;
+  #largeFileHashing: Promise<void> | undefined;
 
   private constructor(
     map: MapOnDisk,
@@ -77,12 +77,12 @@ export class SessionFiles {
     this.record = record;
     this.sources = sources;
     const { survey } = run.planned?.compared.files ?? {};
-    const counts = (path: string) => record.table.latest(path) !== undefined;
-    this.#hashedSmall = survey?.hashRest(counts) ?? Promise.resolve([]);
+    const isTracked = (path: string) => record.table.latest(path) !== undefined;
+    this.#smallFileHashing = survey?.hashRest(isTracked) ?? Promise.resolve([]);
   }
 
   /** Nothing is written before {@link save}. @throws NoRunError if a coordinator lacks a stored module */
-  static async of(map: MapOnDisk, run: OwnedRun): Promise<SessionFiles> {
+  static async create(map: MapOnDisk, run: OwnedRun): Promise<SessionFiles> {
     const { storedRun, planned } = run;
     if (planned === undefined) {
       const record = await FileRecord.read(storedRun, map.cwd);
@@ -90,7 +90,7 @@ export class SessionFiles {
     }
     const { record, files, codeFiles, plan, lookedMs } = planned.compared;
     const { survey, dependencies, fileState } = files;
-    const enter = (path: string) =>
+    const acceptVersion = (path: string) =>
       record.table.accept(
         path,
         {
@@ -99,28 +99,29 @@ export class SessionFiles {
         },
         storedRun.run.revision ?? 0,
       );
-    for (const path of plan.newVersions) enter(path);
+    for (const path of plan.newVersions) acceptVersion(path);
     for (const path of codeFiles.scripts) {
       const latest = record.table.latest(path);
       const now = survey.present.get(path);
-      if (now !== undefined && !(latest && hasSameContent(latest, now))) enter(path);
+      if (now !== undefined && !(latest && hasSameContent(latest, now))) acceptVersion(path);
     }
     const modules = new Set([...codeFiles.modules, ...fileState.observations.modulePaths()]);
     const sources = runsStoredModules(map)
       ? storedSources(storedRun, record)
       : [...modules].flatMap((path) => readSource(path) ?? []);
-    const isOnDask = pythonInfoOf(map.fn) !== undefined && typeof map.options.python !== "string";
-    const ofProgram = commandSpec(map.fn) === undefined ? [] : codeFiles.scripts;
-    const scripts = ofProgram.filter((path) => !codeFiles.rewritten?.includes(path));
+    const isOnDask = getPythonInfo(map.fn) !== undefined && typeof map.options.python !== "string";
+    const programScripts = commandSpec(map.fn) === undefined ? [] : codeFiles.scripts;
+    const scripts = programScripts.filter((path) => !codeFiles.rewritten?.includes(path));
     const hasCalls = plan.pending.length > 0 || map.inputs.isLazy;
-    const isObservable = !isOnDask && (commandSpec(map.fn) ?? pythonInfoOf(map.fn)) !== undefined;
+    const isObservable = !isOnDask && (commandSpec(map.fn) ?? getPythonInfo(map.fn)) !== undefined;
     // Compile the library here, because the nodes may have no compiler.
-    const isOff = isObservable && hasCalls && unobservableReason(map.options) === observationOff;
+    const isObservationOff =
+      isObservable && hasCalls && unobservableReason(map.options) === observationOff;
     record.watched = isOnDask
       ? undefined
       : {
           ...(isObservable && { observedSinceMs: record.watched?.observedSinceMs ?? lookedMs }),
-          ...(isOff && { isObservingOff: true }),
+          ...(isObservationOff && { isObservingOff: true }),
           ...dependencies.perCall,
           lookedMs: hasCalls ? lookedMs : (record.watched?.lookedMs ?? lookedMs),
           scripts: scripts.map((path) => [path, survey.present.get(path) as FileStamp]),
@@ -173,7 +174,7 @@ export class SessionFiles {
   /** Writes the record, with the hashes of all small files. */
   async save(): Promise<void> {
     const { run, paths } = this.#run.storedRun;
-    await this.#hashedSmall;
+    await this.#smallFileHashing;
     if (!isOlderRun(run) && this.#run.owner.check() === "held") await this.record.save(paths.files);
   }
 
@@ -183,10 +184,12 @@ export class SessionFiles {
    */
   begin(client: Client | undefined): void {
     const hash = client === undefined ? hashLocally : hashOnWorkers(client);
-    this.#hashing = (async () => {
+    this.#largeFileHashing = (async () => {
       const { survey } = await this.#recheckFiles(this.#run.kept, undefined, this.#run.planned);
-      const large = await survey.hashRest((path) => this.record.table.latest(path) !== undefined);
-      await survey.hashOnWorkers(large, hash);
+      const largePaths = await survey.hashRest(
+        (path) => this.record.table.latest(path) !== undefined,
+      );
+      await survey.hashOnWorkers(largePaths, hash);
       await this.save();
       // Ignore errors. A file without a hash counts as changed if its timestamp changes, which is wasteful
       // but safe.
@@ -207,21 +210,22 @@ export class SessionFiles {
     const { storedRun } = this.#run;
     // A detached run's coordinator checks even if it sent no call, since earlier coordinators may have run
     // them all.
-    const hadCalls = this.#hashing !== undefined || this.#run.planned === undefined;
+    const hadCalls = this.#largeFileHashing !== undefined || this.#run.planned === undefined;
     if (!hadCalls || isOlderRun(storedRun.run)) return undefined;
-    if (waits) await this.#hashing;
-    const observations = await observationsOf(storedRun, this.#map.cwd);
+    if (waits) await this.#largeFileHashing;
+    const observations = await loadObservations(storedRun, this.#map.cwd);
     const files = await this.#recheckFiles(results, observations, undefined);
     const { survey, dependencies, fileState, ofMap, unrecorded } = files;
-    const read = new Set(
+    const readPaths = new Set(
       [...observations.reads(), ...observations.namedReads()].map(([path]) => path),
     );
     // Skip hashing after Ctrl-C. The next plan hashes the files that are still unchanged.
-    if (waits) await survey.hashRest((path) => read.has(path));
+    if (waits) await survey.hashRest((path) => readPaths.has(path));
     const outputs = [...dependencies.products].flatMap(([at, all]) => (results.has(at) ? all : []));
     for (const pattern of new Map(outputs.map((one) => [one.path, one])).values()) {
-      const found = filesOf(pattern) ?? [];
-      if (found[0] !== pattern.path) this.record.products.set(pattern.path, found.length);
+      const matchedFiles = filesOf(pattern) ?? [];
+      if (matchedFiles[0] !== pattern.path)
+        this.record.products.set(pattern.path, matchedFiles.length);
     }
     // Ignore write errors, since a full disk is reported when a result cannot be written.
     await mergeObservations(this.#run.owner, storedRun.paths, unrecorded).catch(() => undefined);
@@ -233,12 +237,12 @@ export class SessionFiles {
       hasNoFileTable: false,
     };
     const { warnings } = plan(
-      { ...state, results: this.#byId(results), files: fileState },
+      { ...state, results: this.#keyByTaskId(results), files: fileState },
       {
         ...ofMap,
         missingProducts: new Map(),
         count: this.#map.inputs.isLazy ? 0 : this.#map.inputs.count,
-        calls: this.#matchCalls,
+        calls: this.#unchangedCalls,
         code: { version, change: undefined, doubt },
         update: false,
         acceptsNewCode: false,
@@ -246,18 +250,18 @@ export class SessionFiles {
         redo: new Set(),
       },
     );
-    return [...this.#mixedScripts(files), ...warnings];
+    return [...this.#changedScriptWarnings(files), ...warnings];
   }
 
   /**
    * Warns about scripts that changed without pausing the calls. That happens if the program writes the
    * script, or if calls run in this process.
    */
-  #mixedScripts({ survey }: RunFiles): string[] {
+  #changedScriptWarnings({ survey }: RunFiles): string[] {
     const { fn, isHere, cwd } = this.#map;
-    const waitedFor = new Map(isHere ? [] : this.record.watched?.scripts);
-    return commandFilesOf(fn).scripts.flatMap((path) => {
-      if (waitedFor.has(path)) return [];
+    const watchedScripts = new Map(isHere ? [] : this.record.watched?.scripts);
+    return commandCodeFiles(fn).scripts.flatMap((path) => {
+      if (watchedScripts.has(path)) return [];
       survey.hashOf(path);
       const before = this.record.table.latest(path);
       const now = survey.present.get(path);
@@ -266,12 +270,16 @@ export class SessionFiles {
     });
   }
 
-  get #matchCalls(): MatchedCalls {
-    const none = { added: new Set<number>(), returned: new Map<number, number>(), dropped: [] };
-    return { ...this.#run.storedRun.calls, ...none, firstChanged: undefined };
+  get #unchangedCalls(): MatchedCalls {
+    const noChanges = {
+      added: new Set<number>(),
+      returned: new Map<number, number>(),
+      dropped: [],
+    };
+    return { ...this.#run.storedRun.calls, ...noChanges, firstChanged: undefined };
   }
 
-  #byId(results: ReadonlyMap<number, ResultInfo>): Map<number, ResultInfo> {
+  #keyByTaskId(results: ReadonlyMap<number, ResultInfo>): Map<number, ResultInfo> {
     const { calls } = this.#run.storedRun;
     return new Map([...results].map(([at, result]) => [taskIdAt(calls, at), result]));
   }
@@ -287,16 +295,16 @@ export class SessionFiles {
     observations: Observations | undefined,
     planned: OwnedRun["planned"],
   ): Promise<RunFiles> {
-    await this.#hashedSmall;
+    await this.#smallFileHashing;
     if (planned !== undefined) return planned.compared.files;
     const map = this.#map;
     const { storedRun } = this.#run;
-    const code = this.#run.planned?.compared.codeFiles ?? commandFilesOf(map.fn);
+    const code = this.#run.planned?.compared.codeFiles ?? commandCodeFiles(map.fn);
     return inspectFiles({
       map,
       storedRun,
-      calls: this.#matchCalls,
-      results: this.#byId(results),
+      calls: this.#unchangedCalls,
+      results: this.#keyByTaskId(results),
       record: this.record,
       observations: observations ?? new Observations(),
       code,

@@ -34,11 +34,11 @@ type ProvenanceRecord = Parameters<typeof writeProvenance>[1];
 type SessionProgress = Omit<ProvenanceRecord, "start" | "options">;
 
 /** Writes a session's entry in `provenance.json`. Calls do not wait for git, which is slow in a large checkout. */
-export class Provenance {
+export class ProvenanceWriter {
   readonly #gitState: Promise<GitState | undefined>;
   readonly #setup: SessionSetup;
   #git: GitState | undefined;
-  #amended: Promise<void> | undefined;
+  #pendingAmend: Promise<void> | undefined;
 
   constructor(setup: SessionSetup) {
     this.#setup = setup;
@@ -47,19 +47,20 @@ export class Provenance {
 
   /** Records the start. If git has not answered yet, the entry is amended while the calls run. */
   async begin(progress: SessionProgress): Promise<void> {
-    const recorded = this.#git;
+    const recordedGit = this.#git;
     await this.write(progress);
     const amend = async (git: GitState | undefined) => {
-      if (git !== recorded && this.#setup.run.owner.check() === "held") await this.write(progress);
+      if (git !== recordedGit && this.#setup.run.owner.check() === "held")
+        await this.write(progress);
     };
     // Ignore errors such as a full disk, since the entry is written again at the end.
-    this.#amended = this.#gitState.then(amend).catch(() => {});
+    this.#pendingAmend = this.#gitState.then(amend).catch(() => {});
   }
 
   /** Resolves when git has answered and nothing is being written. Await it before `write` or leaving the run. */
   async whenIdle(): Promise<void> {
     await this.#gitState;
-    await this.#amended;
+    await this.#pendingAmend;
   }
 
   /** @param after - the file gets its final name only once this promise has resolved */

@@ -43,14 +43,18 @@ export async function readSessionSetup(
   { start, git, own }: Pick<SessionSetup, "start" | "git"> & { readonly own: Attributes },
 ): Promise<SessionSetup> {
   const { paths } = run.storedRun;
-  const earlier = run.isNew ? {} : await earlierAttributes(paths.attributes);
-  const { inputs_revision: _, ...kept } = earlier;
-  const attributes = { ...kept, ...provenanceAttributes(run.storedRun.run, start), ...own };
+  const storedAttributes = run.isNew ? {} : await earlierAttributes(paths.attributes);
+  const { inputs_revision: _, ...keptAttributes } = storedAttributes;
+  const attributes = {
+    ...keptAttributes,
+    ...provenanceAttributes(run.storedRun.run, start),
+    ...own,
+  };
   // Validate the attributes now, before the user has waited for a cluster.
   encodeFile(file({ attributes }));
   const errorFiles = await namesIn(paths.errors);
   const taken = await readTaken(paths);
-  const files = await SessionFiles.of(map, run);
+  const files = await SessionFiles.create(map, run);
   const warnings = await warningsOfPlan(map, run);
   const { codeFiles } = run.planned?.compared ?? {};
   const idiomWarnings =

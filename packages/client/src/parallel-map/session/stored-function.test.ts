@@ -2,7 +2,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { python, pythonInfoOf } from "../../python/python-function.js";
+import { getPythonInfo, python } from "../../python/python-function.js";
 import { temporaryFolder } from "../fixtures/temporary-folder.js";
 import { zipInputs } from "../inputs/inputs.js";
 import { restoreRun } from "../rerun/restore-run.js";
@@ -29,7 +29,7 @@ test.each([
   const first = await RunSession.open({ fn: given, inputs, options });
   await first.close("cancelled", 3);
   const { fn, ...found } = await restoreRun(outputDir, {});
-  expect(pythonInfoOf(fn)).toEqual(pythonInfoOf(given));
+  expect(getPythonInfo(fn)).toEqual(getPythonInfo(given));
   expect(fn.name).toBe(given.name);
   for (const same of [fn, make()]) {
     const next = await RunSession.open({ fn: same, inputs: found.inputs, options });

@@ -2,7 +2,7 @@
 import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { CurrentCall } from "@acme/calls";
-import { appendLog, logPacksOf } from "@acme/runs/write";
+import { appendLog, getLogPacks } from "@acme/runs/write";
 import { expect, test } from "vitest";
 import { runHere } from "../fixtures/run-here.js";
 import { temporaryFolder } from "../fixtures/temporary-folder.js";
@@ -48,7 +48,7 @@ test("following waits for the new attempt of a call that had failed, and splits 
   await runHere([1, new Error("first")], options);
   const session = await begin(options);
   const print = (bytes: Buffer) =>
-    appendLog(logPacksOf(session.job, session.paths.logs)!, 1, bytes);
+    appendLog(getLogPacks(session.job, session.paths.logs)!, 1, bytes);
   const { pieces, outcome } = reading(options.outputDir, 1, true);
   await expect.poll(() => pieces).toEqual(["…"]);
   print(Buffer.from("aé").subarray(0, 2));
@@ -80,7 +80,7 @@ test.for(["files", "packed"] as const)(
     mkdirSync(logs, { recursive: true });
     for (const [at, attempt] of [1, 2, 1].entries()) {
       // A thread has one pack for each path, so these are three packs, as of three workers.
-      const packs = logPacksOf({ ...session.job, revision: at }, logs + "/.".repeat(at));
+      const packs = getLogPacks({ ...session.job, revision: at }, logs + "/.".repeat(at));
       const rules = { name, seed: 0, outputDir, logs, logPacks: packs, isShown: false };
       const call = new CurrentCall(rules, { index: 0, attempt, timeLimitMs: undefined });
       call.log("early");

@@ -17,9 +17,9 @@ import { detachLimits } from "../core/detach-limits.js";
 import { type FailureRecord, stackText } from "../report/failure-text.js";
 import { positionOfCall } from "./find-call.js";
 import { followLimits } from "./limits.js";
-import { type Request, read, readJson, requestPath } from "./records.js";
-import { hasEnded, statusOf } from "./status.js";
-import { submissionIn } from "./submission.js";
+import { type DetachRequest, readJson, readRecord, requestPath } from "./records.js";
+import { getDetachedStatus, hasEnded } from "./status.js";
+import { findSubmission } from "./submission.js";
 
 /** @internal */
 export interface CallLogOptions extends WhichRun {
@@ -49,26 +49,26 @@ export async function readCallLog(
   { name, follow = false, onOutput, onWaiting }: CallLogOptions,
 ): Promise<CallOutcome> {
   let storedRun = await findRun(folder, { name });
-  const isInProgress = runWatch();
-  let shown = "";
-  for (let polls = 1; ; polls++) {
+  const isInProgress = makeRunActiveCheck();
+  let shownText = "";
+  for (let pollCount = 1; ; pollCount++) {
     const startMs = performance.now();
     // Read the run's state, then the call's state, then the log. In this order no output is missed if the
     // run or the call ends in between.
-    const mayGoOn = await isInProgress(storedRun);
+    const isRunActive = await isInProgress(storedRun);
     const state = await RunState.load(storedRun);
     const [call] = (await state.callsAt([positionOfCall(storedRun, id)])) as [CallState];
-    const hasCallEnded = call.result !== undefined || hasFailedForGood(state, id);
-    const isLast = !follow || !mayGoOn || hasCallEnded;
+    const hasCallEnded = call.result !== undefined || hasFailedFinally(state, id);
+    const isLast = !follow || !isRunActive || hasCallEnded;
     const fullLog = await logReader(storedRun)(id);
     // Hold back a multi-byte character that is only partly written.
     const text = isLast ? fullLog : fullLog.replace(/\ufffd$/, "");
     // The log may have shrunk, since tidying a packed run drops the output of earlier revisions.
-    const added = text.startsWith(shown) ? text.slice(shown.length) : text;
-    if (added !== "") onOutput(added);
-    shown = text;
-    if (isLast) return outcomeOf(storedRun, call, mayGoOn);
-    if (polls === 1 && text === "") onWaiting();
+    const newText = text.startsWith(shownText) ? text.slice(shownText.length) : text;
+    if (newText !== "") onOutput(newText);
+    shownText = text;
+    if (isLast) return toCallOutcome(storedRun, call, isRunActive);
+    if (pollCount === 1 && text === "") onWaiting();
     const { pollMs, pollShare } = followLimits;
     await sleep(Math.max(pollMs, (performance.now() - startMs) / pollShare));
     storedRun = await findRun(storedRun.paths.folder, { name: storedRun.paths.name });
@@ -79,18 +79,18 @@ export async function readCallLog(
  * Returns a function that checks whether a run is still in progress. Queries to the batch system are
  * rate-limited.
  */
-function runWatch(): (storedRun: StoredRun) => Promise<boolean> {
+function makeRunActiveCheck(): (storedRun: StoredRun) => Promise<boolean> {
   const startMs = performance.now();
-  let askAtMs = 0;
+  let nextQueryMs = 0;
   return async ({ paths }) => {
-    const submission = submissionIn(paths);
+    const submission = findSubmission(paths);
     if (submission === undefined) return isOwned(paths.records, { mayWrite: false });
-    if (read(submission, "-end") !== undefined) return false;
+    if (readRecord(submission, "-end") !== undefined) return false;
     const nowMs = performance.now();
-    if (nowMs < askAtMs) return true;
+    if (nowMs < nextQueryMs) return true;
     const { minQueryMs, queueMs } = detachLimits;
-    askAtMs = nowMs + Math.min(queueMs, Math.max(minQueryMs, nowMs - startMs));
-    return !hasEnded(await statusOf(submission));
+    nextQueryMs = nowMs + Math.min(queueMs, Math.max(minQueryMs, nowMs - startMs));
+    return !hasEnded(await getDetachedStatus(submission));
   };
 }
 
@@ -98,25 +98,25 @@ function runWatch(): (storedRun: StoredRun) => Promise<boolean> {
  * Whether a call has failed and will not be retried. A resume retries earlier failures, but a new
  * coordinator does not.
  */
-function hasFailedForGood({ journal, storedRun }: RunState, id: number): boolean {
-  const setback = journal.setbacks.get(id);
-  if (setback?.state !== "failed") return false;
-  const submission = submissionIn(storedRun.paths);
-  const request = submission && readJson<Request>(requestPath(submission.kept.folder));
-  if (request !== undefined) return setback.session >= request.session;
-  return journal.isOpen && setback.session === journal.sessions;
+function hasFailedFinally({ journal, storedRun }: RunState, id: number): boolean {
+  const failureEntry = journal.setbacks.get(id);
+  if (failureEntry?.state !== "failed") return false;
+  const submission = findSubmission(storedRun.paths);
+  const request = submission && readJson<DetachRequest>(requestPath(submission.kept.folder));
+  if (request !== undefined) return failureEntry.session >= request.session;
+  return journal.isOpen && failureEntry.session === journal.sessions;
 }
 
-function outcomeOf(
+function toCallOutcome(
   storedRun: StoredRun,
   { result, failure }: CallState,
-  mayGoOn: boolean,
+  isRunActive: boolean,
 ): CallOutcome {
   const { host, attempt } = failure ?? result?.entry ?? {};
   if (result !== undefined) return { state: "done", host, attempt };
   if (failure !== undefined)
-    return { state: "failed", error: errorOf(storedRun, failure), host, attempt };
-  return { state: mayGoOn ? "pending" : "missing" };
+    return { state: "failed", error: findErrorStack(storedRun, failure), host, attempt };
+  return { state: isRunActive ? "pending" : "missing" };
 }
 
 type StoredError = Pick<FailureRecord["error"], "name" | "message" | "stack">;
@@ -126,13 +126,13 @@ type StoredError = Pick<FailureRecord["error"], "name" | "message" | "stack">;
  * the first failures have, then `failures.json`, which is written when a session ends. Either may describe
  * an older failure.
  */
-function errorOf({ paths }: StoredRun, { i: id, error: text }: FailedEntry): string {
+function findErrorStack({ paths }: StoredRun, { i: id, error: text }: FailedEntry): string {
   const isSame = (error?: StoredError) => `${error?.name}: ${error?.message}` === text;
   const storedError = orElse(() => readJson<StoredError>(errorFilePath(paths, id)), undefined);
   if (isSame(storedError)) return stackText(storedError as StoredError, Number.POSITIVE_INFINITY);
-  const listed = orElse(() => {
-    const all = readJson<{ failures: FailureRecord[] }>(paths.failures)?.failures;
-    return all?.find(({ index, taskId = index }) => taskId === id)?.error;
+  const listedError = orElse(() => {
+    const failureRecords = readJson<{ failures: FailureRecord[] }>(paths.failures)?.failures;
+    return failureRecords?.find(({ index, taskId = index }) => taskId === id)?.error;
   }, undefined);
-  return listed && isSame(listed) ? listed.stack : text;
+  return listedError && isSame(listedError) ? listedError.stack : text;
 }

@@ -25,14 +25,14 @@ import {
 } from "@acme/runs";
 import type { Frontend } from "@acme/runtime/text";
 import { warningsLogHint } from "../report/advice.js";
-import { callsNameFor } from "../report/call-names.js";
+import { makeCallsFormatter } from "../report/call-names.js";
 import { CallUsages } from "../report/call-usages.js";
-import { categoriesIn, WarnedCalls } from "../report/warned-calls.js";
+import { parseCategories, WarnedCalls } from "../report/warned-calls.js";
 import { storedAdvice } from "../rerun/stored-requests.js";
-import { otherAuthorOf } from "./run-author.js";
-import { storedIndices } from "./script-run.js";
-import { type DetachedStatus, statusOf } from "./status.js";
-import { submissionIn } from "./submission.js";
+import { findOtherAuthor } from "./run-author.js";
+import { storedArrayIndices } from "./script-run.js";
+import { type DetachedStatus, getDetachedStatus } from "./status.js";
+import { findSubmission } from "./submission.js";
 
 /** The state of a run as recorded on disk; returned by {@link describeRun}. */
 export interface RunDescription {
@@ -138,30 +138,32 @@ export async function describeRun(
 /** Like {@link describeRun}, for a caller that has already loaded the state and its calls. */
 export async function describeCalls(
   state: RunState,
-  all: readonly CallState[],
+  callStates: readonly CallState[],
   frontend: Frontend = "shell",
 ): Promise<RunDescription> {
   const { storedRun } = state;
   const { run, paths } = storedRun;
   const { name, count: calls, created, output = "files" } = run;
-  const results = all.flatMap(({ result }) => result ?? []);
-  const inFiles = results.filter(({ place }) => place !== "container");
-  const indices = await storedIndices(storedRun);
-  const callAt = callsOf(storedRun, indices);
-  const failures = all.flatMap(({ failure }, at) =>
-    failure ? { ...callAt(at), error: failure.error } : [],
+  const results = callStates.flatMap(({ result }) => result ?? []);
+  const fileResults = results.filter(({ place }) => place !== "container");
+  const indices = await storedArrayIndices(storedRun);
+  const identifyCall = makeCallIdentifier(storedRun, indices);
+  const failures = callStates.flatMap(({ failure }, at) =>
+    failure ? { ...identifyCall(at), error: failure.error } : [],
   );
-  const ended = results.length + failures.length;
-  const warned = warnedCalls(all, storedRun);
+  const endedCount = results.length + failures.length;
+  const warned = warnedCalls(callStates, storedRun);
   const counts = { warned, calls, done: results.length, failed: failures.length };
-  const submitted = submissionIn(paths);
-  const owner = submitted ? submitted.otherOwner : otherAuthorOf(storedRun);
+  const submission = findSubmission(paths);
+  const owner = submission ? submission.otherOwner : findOtherAuthor(storedRun);
   const contents = await inspectFile(paths.container, ["result_0"]);
   const { count } = state;
-  const given = await givenArguments(storedRun, count);
-  const lost = all.filter(({ entry, newest }) => entry !== undefined && newest === undefined);
+  const argumentColumns = await givenArguments(storedRun, count);
+  const lostCalls = callStates.filter(
+    ({ entry, newest }) => entry !== undefined && newest === undefined,
+  );
   const isEmpty = await holdsNothing();
-  const objects = inFiles.filter(
+  const nonHdf5Results = fileResults.filter(
     ({ written }) => !written.file.endsWith(".h5") && !isEmpty(written),
   );
   return {
@@ -172,30 +174,35 @@ export async function describeCalls(
     owner: owner ?? null,
     output,
     ...counts,
-    missing: calls === null ? null : calls - ended,
+    missing: calls === null ? null : calls - endedCount,
     ofEarlierCode: countOfEarlierCode(results, storedRun),
-    ...timesOf(all, callAt),
-    notHdf5: output === "files" || output === "packed" ? objects.length : 0,
+    ...summarizeDurations(callStates, identifyCall),
+    notHdf5: output === "files" || output === "packed" ? nonHdf5Results.length : 0,
     fields: fieldsIn(contents) ?? null,
     // Checking an owner on another machine needs write access, so this may fail in a read-only folder.
     computedBy: (await ownerOf(paths.records, { mayWrite: !owner }).catch(() => undefined)) ?? null,
-    detached: submitted
-      ? await statusOf(submitted, { ended, missing: (calls ?? 0) - ended })
+    detached: submission
+      ? await getDetachedStatus(submission, {
+          ended: endedCount,
+          missing: (calls ?? 0) - endedCount,
+        })
       : null,
-    advice: await adviceOf(state, all, indices, frontend),
-    bytes: inFiles.reduce((sum, { written }) => sum + written.bytes, contents?.bytes ?? 0),
+    advice: await resourceAdvice(state, callStates, indices, frontend),
+    bytes: fileResults.reduce((sum, { written }) => sum + written.bytes, contents?.bytes ?? 0),
     container: contents === undefined ? null : paths.container,
     holdsResults: contents === undefined ? null : !refersToFiles(contents),
-    lost: contents && refersToFiles(contents) ? lost.length : 0,
+    lost: contents && refersToFiles(contents) ? lostCalls.length : 0,
     shape: contents?.datasets.find((one) => one.name === "result_0")?.shape ?? null,
     failures,
     failuresFile: existsSync(paths.failures) ? paths.failures : null,
-    inputs: given
-      ? Object.fromEntries(given.map((column) => [column.name, plainEntries(column, count)]))
+    inputs: argumentColumns
+      ? Object.fromEntries(
+          argumentColumns.map((column) => [column.name, plainEntries(column, count)]),
+        )
       : null,
-    ...(given?.[0]?.isLabel && { fromPython: true }),
+    ...(argumentColumns?.[0]?.isLabel && { fromPython: true }),
     ...(indices && { fromScript: true }),
-    paths: inFiles.map(({ folder, written }) =>
+    paths: fileResults.map(({ folder, written }) =>
       written.packed ? paths.container : join(folder, written.file),
     ),
     warnings: [...warningsOf(run), ...warnedLines(counts, storedRun, frontend)],
@@ -203,7 +210,7 @@ export async function describeCalls(
 }
 
 /** Returns a function that gives the fields which identify the call at a position. */
-const callsOf =
+const makeCallIdentifier =
   ({ calls }: StoredRun, indices: readonly number[] | undefined) =>
   (index: number) => ({
     index,
@@ -211,22 +218,27 @@ const callsOf =
     ...(indices && { arrayIndex: indices[index] as number }),
   });
 
-async function adviceOf(
+async function resourceAdvice(
   { journal, storedRun }: RunState,
-  all: readonly CallState[],
+  callStates: readonly CallState[],
   indices: readonly number[] | undefined,
   frontend: Frontend,
 ): Promise<string | null> {
   const usages = new CallUsages();
   usages.kills = journal.kills;
-  for (const { id, result } of all) if (result) usages.set(id, result.entry);
-  const named = callsNameFor(indices, storedRun.calls);
-  return (await storedAdvice(usages, storedRun, indices ? "sbatch" : frontend, named)) ?? null;
+  for (const { id, result } of callStates) if (result) usages.set(id, result.entry);
+  const formatCalls = makeCallsFormatter(indices, storedRun.calls);
+  return (
+    (await storedAdvice(usages, storedRun, indices ? "sbatch" : frontend, formatCalls)) ?? null
+  );
 }
 
-function warnedCalls(all: readonly CallState[], { calls }: StoredRun): RunDescription["warned"] {
-  return all.flatMap(({ result, failure }, index) => {
-    const categories = categoriesIn((result?.entry ?? failure)?.warned);
+function warnedCalls(
+  callStates: readonly CallState[],
+  { calls }: StoredRun,
+): RunDescription["warned"] {
+  return callStates.flatMap(({ result, failure }, index) => {
+    const categories = parseCategories((result?.entry ?? failure)?.warned);
     return categories.length === 0 ? [] : { index, ...otherTaskId(calls, index), categories };
   });
 }
@@ -238,30 +250,30 @@ export function warnedLines(
   frontend: Frontend,
 ): string[] {
   if (warned.length === 0) return [];
-  const all = new WarnedCalls();
-  for (const call of warned) all.add(call);
+  const warnedSummary = new WarnedCalls();
+  for (const call of warned) warnedSummary.add(call);
   const name = holdsSeveral(paths.folder) ? paths.name : undefined;
   const readHint = (id: number) => warningsLogHint(id, paths.folder, frontend, name);
-  return [all.text(calls ?? done + failed, readHint, frontend === "python") ?? []].flat();
+  return [warnedSummary.text(calls ?? done + failed, readHint, frontend === "python") ?? []].flat();
 }
 
 function countOfEarlierCode(results: readonly StoredResult[], { run }: StoredRun): number {
-  const earlier = new Set(run.code.map(({ sha256 }) => sha256));
-  earlier.delete(run.code.at(-1)?.sha256 ?? "");
-  return results.filter(({ codeHash }) => earlier.has(codeHash)).length;
+  const earlierHashes = new Set(run.code.map(({ sha256 }) => sha256));
+  earlierHashes.delete(run.code.at(-1)?.sha256 ?? "");
+  return results.filter(({ codeHash }) => earlierHashes.has(codeHash)).length;
 }
 
-function timesOf(
+function summarizeDurations(
   calls: readonly CallState[],
-  callAt: ReturnType<typeof callsOf>,
+  identifyCall: ReturnType<typeof makeCallIdentifier>,
 ): Pick<RunDescription, "totalSeconds" | "slowest"> {
   const times = calls.map(({ result, failure }) => (result?.entry ?? failure)?.ms ?? 0);
-  const longest = times.reduce((a, b) => Math.max(a, b), 0);
-  const index = times.indexOf(longest);
+  const longestMs = times.reduce((a, b) => Math.max(a, b), 0);
+  const index = times.indexOf(longestMs);
   const seconds = (ms: number) => Math.round(ms * 1e3) / 1e6;
   return {
     totalSeconds: seconds(times.reduce((a, b) => a + b, 0)),
-    slowest: longest > 0 ? { ...callAt(index), seconds: seconds(longest) } : null,
+    slowest: longestMs > 0 ? { ...identifyCall(index), seconds: seconds(longestMs) } : null,
   };
 }
 

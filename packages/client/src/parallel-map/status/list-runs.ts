@@ -15,10 +15,10 @@ import {
 } from "@acme/runs";
 import { withSharedQueries } from "@acme/runtime";
 import { runListLimits } from "./limits.js";
-import { read } from "./records.js";
+import { readRecord } from "./records.js";
 import { type IndexedRun, indexedRuns } from "./run-index.js";
-import { type DetachedStatus, statusOf } from "./status.js";
-import { submissionIn } from "./submission.js";
+import { type DetachedStatus, getDetachedStatus } from "./status.js";
+import { findSubmission } from "./submission.js";
 
 /** One run in the list of {@link listRuns}. */
 export interface ListedRun {
@@ -75,23 +75,23 @@ export async function listRuns(options: ListRunsOptions = {}): Promise<ListedRun
     );
   }
   const entries = await indexedRuns();
-  return withSharedQueries(() => newestOf(entries, limit));
+  return withSharedQueries(() => loadNewestRuns(entries, limit));
 }
 
-async function newestOf(entries: IndexedRun[], limit: number): Promise<ListedRun[]> {
+async function loadNewestRuns(entries: IndexedRun[], limit: number): Promise<ListedRun[]> {
   const runs: ListedRun[] = [];
   while (entries.length > 0 && runs.length < limit) {
-    const next = entries.splice(0, Math.min(runListLimits.readAtOnce, limit - runs.length));
-    runs.push(...(await Promise.all(next.map(listedRun))).filter((run) => run !== undefined));
+    const batch = entries.splice(0, Math.min(runListLimits.readAtOnce, limit - runs.length));
+    runs.push(...(await Promise.all(batch.map(toListedRun))).filter((run) => run !== undefined));
   }
   return runs;
 }
 
-async function listedRun(entry: IndexedRun): Promise<ListedRun | undefined> {
+async function toListedRun(entry: IndexedRun): Promise<ListedRun | undefined> {
   const { folder, name, started } = entry;
   const location = { folder, function: entry.function, name };
   try {
-    const storedRun = await runOf(entry);
+    const storedRun = await loadIndexedRun(entry);
     return storedRun && { ...location, ...(await inspectRun(storedRun)), started };
   } catch (error) {
     const counts = { calls: null, done: null, failed: null };
@@ -104,7 +104,11 @@ async function listedRun(entry: IndexedRun): Promise<ListedRun | undefined> {
  * Loads an indexed run. Returns undefined if it is no longer in its folder, and throws if the folder is
  * unreadable.
  */
-export async function runOf({ folder, name, runId }: IndexedRun): Promise<StoredRun | undefined> {
+export async function loadIndexedRun({
+  folder,
+  name,
+  runId,
+}: IndexedRun): Promise<StoredRun | undefined> {
   for (const isGuest of [true, false]) {
     const run = await readRunFile(runPaths(folder, { name, isGuest }).run);
     if (run?.runId === runId) return knownRun(run, folder, isGuest);
@@ -121,7 +125,7 @@ export interface SessionRecord {
   readonly calls?: { readonly computed?: number; readonly failed?: number };
 }
 
-export const sessionsOf = ({ paths }: StoredRun): Promise<SessionRecord[]> =>
+export const readSessions = ({ paths }: StoredRun): Promise<SessionRecord[]> =>
   sessionsIn(paths.provenance) as Promise<SessionRecord[]>;
 
 async function inspectRun(storedRun: StoredRun) {
@@ -129,19 +133,20 @@ async function inspectRun(storedRun: StoredRun) {
   // Check the owner before reading the sessions, since an owner records its outcome before it releases the
   // run.
   const isOwned = (await ownerOf(paths.records)) !== undefined;
-  const sessions = await sessionsOf(storedRun);
+  const sessions = await readSessions(storedRun);
   const session = sessions.at(-1);
   const counts =
-    (isOwned ? undefined : summaryOf(sessions, run.count)) ?? (await countsOf(storedRun));
-  const submitted = submissionIn(paths);
-  const details = { cause: null, isDetached: submitted !== undefined, ...counts };
-  if (submitted === undefined)
+    (isOwned ? undefined : countsFromSessions(sessions, run.count)) ??
+    (await countsFromJournal(storedRun));
+  const submission = findSubmission(paths);
+  const details = { cause: null, isDetached: submission !== undefined, ...counts };
+  if (submission === undefined)
     return { state: attachedState(isOwned, session, counts), ...details };
   // A live coordinator means that the run is running, so the batch system need not be queried.
-  if (isOwned && read(submitted, "-end") === undefined)
+  if (isOwned && readRecord(submission, "-end") === undefined)
     return { state: "running", ...details } as const;
   const ended = counts.done + counts.failed;
-  const { state, cause = null } = await statusOf(submitted, {
+  const { state, cause = null } = await getDetachedStatus(submission, {
     ended,
     missing: (counts.calls ?? ended) - ended,
   });
@@ -159,8 +164,8 @@ function attachedState(
   session: SessionRecord | undefined,
   { calls, done, failed }: Counts,
 ): ListedRun["state"] {
-  const isOpen = session !== undefined && session.outcome === undefined;
-  if (isOwned) return isOpen ? "running" : "waiting";
+  const isSessionOpen = session !== undefined && session.outcome === undefined;
+  if (isOwned) return isSessionOpen ? "running" : "waiting";
   if (done === calls) return "done";
   return done + failed === calls ? "failed" : "interrupted";
 }
@@ -169,7 +174,10 @@ function attachedState(
  * Returns the counts recorded by the last session, which avoids reading the journal. Undefined if they are
  * incomplete.
  */
-function summaryOf(sessions: readonly SessionRecord[], calls: number | null): Counts | undefined {
+function countsFromSessions(
+  sessions: readonly SessionRecord[],
+  calls: number | null,
+): Counts | undefined {
   const { outcome, found = 0, calls: { computed = 0, failed = 0 } = {} } = sessions.at(-1) ?? {};
   const done = found + computed;
   if (outcome === "done" || outcome === "failed") {
@@ -184,15 +192,16 @@ function summaryOf(sessions: readonly SessionRecord[], calls: number | null): Co
 }
 
 /** Counts calls from the journal alone. Checking every result file would take minutes for a large run on NFS. */
-async function countsOf(storedRun: StoredRun): Promise<Counts> {
+async function countsFromJournal(storedRun: StoredRun): Promise<Counts> {
   const { journal, count } = await RunState.load(storedRun);
   const { revision = 0, count: calls } = storedRun.run;
-  const accepted = { revision, pending: new Set(storedRun.calls.pending) };
-  const older = revisionOfOlderLines(storedRun.run);
+  const acceptedPlan = { revision, pending: new Set(storedRun.calls.pending) };
+  const legacyRevision = revisionOfOlderLines(storedRun.run);
   const ids = Array.from({ length: count }, (_, at) => taskIdAt(storedRun.calls, at));
   const counts = { calls, done: 0, failed: 0 };
   for (const [at, { done, failed }] of journal.entriesOf(ids).entries()) {
-    if (done && countsUnder(accepted, ids[at] as number, done.revision ?? older)) counts.done += 1;
+    if (done && countsUnder(acceptedPlan, ids[at] as number, done.revision ?? legacyRevision))
+      counts.done += 1;
     else if (failed) counts.failed += 1;
   }
   return counts;

@@ -18,16 +18,16 @@ export async function previewRun(folder: string, which: WhichRun): Promise<RunPr
   const state = await RunState.load(await findRun(folderOf(folder), which));
   const calls = await state.calls();
   const run = await describeCalls(state, calls);
-  const first = calls
+  const previewedCalls = calls
     .filter(({ result }) => result && result.written.bytes <= previewLimits.resultBytes)
     .slice(0, previewLimits.rows);
-  const { table } = await openTable(state, first);
+  const { table } = await openTable(state, previewedCalls);
   const { columns, inputColumns, resultColumns } = table;
-  const rowOf = (cells: unknown[]) =>
+  const toRow = (cells: unknown[]) =>
     Object.fromEntries(columns.map((name, at) => [name, cells[at]]));
   const rows: Record<string, unknown>[] = [];
   try {
-    for await (const batch of table.read()) rows.push(...batch.map(rowOf));
+    for await (const batch of table.read()) rows.push(...batch.map(toRow));
   } catch (error) {
     // A live run may move its files meanwhile. The summary is still useful without rows.
     if (!(error instanceof NoResultError)) throw error;

@@ -10,9 +10,9 @@ import {
   statOf,
   type WhichRun,
 } from "@acme/runs";
-import { counted } from "@acme/runtime/text";
+import { pluralize } from "@acme/runtime/text";
 import { OtherUsersRunError } from "../errors/map-errors.js";
-import { otherAuthorOf, otherOwnerOf } from "./run-author.js";
+import { findOtherAuthor, findOtherOwner } from "./run-author.js";
 
 interface OpenedRun {
   readonly storedRun: StoredRun;
@@ -21,7 +21,7 @@ interface OpenedRun {
   readonly author: string | undefined;
 }
 
-interface WhichResults extends WhichRun {
+interface ResultsSelector extends WhichRun {
   readonly folder: string;
   /** Whether other users' pickles may be read. */
   readonly trust?: boolean | undefined;
@@ -31,19 +31,19 @@ interface WhichResults extends WhichRun {
 
 /** @internal */
 export class PythonReader {
-  #last: OpenedRun | undefined;
+  #cachedRun: OpenedRun | undefined;
 
   /**
    * Returns a token that identifies the run's current function and inputs.
    *
    * @throws NoRunError
    */
-  async version({ folder, name }: WhichResults): Promise<string> {
-    return versionOf(await findRun(folder, { name }));
+  async version({ folder, name }: ResultsSelector): Promise<string> {
+    return versionToken(await findRun(folder, { name }));
   }
 
   /** The number of calls. @throws NoRunError */
-  async count(which: WhichResults): Promise<number> {
+  async count(which: ResultsSelector): Promise<number> {
     return (await this.#open(which)).values.count;
   }
 
@@ -54,16 +54,16 @@ export class PythonReader {
    * @throws for the first position only: NoRunError, NoResultError, OtherUsersRunError; ArgumentError if
    *   there is no such position
    */
-  async *read(which: WhichResults, positions: Iterable<number>) {
-    let opened = await this.#open(which);
+  async *read(which: ResultsSelector, positions: Iterable<number>) {
+    let openedRun = await this.#open(which);
     let isFirst = true;
     for (const position of positions) {
-      const value = await this.#readOne(which, opened, position).catch(async () => {
+      const value = await this.#readOne(which, openedRun, position).catch(async () => {
         if (!isFirst) return undefined;
         // Drop the cache, since a worker may store the result before the journal changes.
-        this.#last = undefined;
-        opened = await this.#open(which);
-        return this.#readOne(which, opened, position);
+        this.#cachedRun = undefined;
+        openedRun = await this.#open(which);
+        return this.#readOne(which, openedRun, position);
       });
       if (value === undefined) return;
       isFirst = false;
@@ -71,14 +71,14 @@ export class PythonReader {
     }
   }
 
-  async #readOne(which: WhichResults, { values, author }: OpenedRun, position: number) {
+  async #readOne(which: ResultsSelector, { values, author }: OpenedRun, position: number) {
     if (!Number.isInteger(position) || position < 0 || position >= values.count) {
       throw new ArgumentError(
-        `the run has ${counted(values.count, "call")}, and none at position ${position}`,
+        `the run has ${pluralize(values.count, "call")}, and none at position ${position}`,
       );
     }
     const { executes, recipe, pickle } = await values.at(position);
-    const owner = which.trust ? undefined : (author ?? otherOwnerOf([executes ?? []].flat()));
+    const owner = which.trust ? undefined : (author ?? findOtherOwner([executes ?? []].flat()));
     if (owner !== undefined && executes !== undefined) {
       const reason =
         "reading this result executes their code; if you trust them, open it with trust=True";
@@ -87,9 +87,10 @@ export class PythonReader {
     return { pickle: await pickle(), recipe, isTrusted: owner === undefined };
   }
 
-  async #open(which: WhichResults): Promise<OpenedRun> {
-    const opened = await this.#load(which);
-    if (which.version === undefined || which.version === versionOf(opened.storedRun)) return opened;
+  async #open(which: ResultsSelector): Promise<OpenedRun> {
+    const openedRun = await this.#load(which);
+    if (which.version === undefined || which.version === versionToken(openedRun.storedRun))
+      return openedRun;
     throw new NoRunError(
       which.folder,
       "another map has since updated this folder with its own function or inputs: use that map or " +
@@ -97,23 +98,24 @@ export class PythonReader {
     );
   }
 
-  async #load({ folder, name }: WhichResults): Promise<OpenedRun> {
-    const last = this.#last;
-    const isSame = last?.storedRun.paths.folder === folder && last.storedRun.paths.name === name;
-    if (isSame && last.stamp === stampOf(last.storedRun)) return last;
+  async #load({ folder, name }: ResultsSelector): Promise<OpenedRun> {
+    const cachedRun = this.#cachedRun;
+    const isSame =
+      cachedRun?.storedRun.paths.folder === folder && cachedRun.storedRun.paths.name === name;
+    if (isSame && cachedRun.stamp === cacheKey(cachedRun.storedRun)) return cachedRun;
     const storedRun = await findRun(folder, { name });
-    const stamp = stampOf(storedRun);
+    const stamp = cacheKey(storedRun);
     const values = await PythonValues.load(storedRun);
-    this.#last = { storedRun, stamp, values, author: otherAuthorOf(storedRun) };
-    return this.#last;
+    this.#cachedRun = { storedRun, stamp, values, author: findOtherAuthor(storedRun) };
+    return this.#cachedRun;
   }
 }
 
-const versionOf = ({ run }: StoredRun): string =>
+const versionToken = ({ run }: StoredRun): string =>
   `${run.runId} ${run.code.at(-1)?.sha256} ${run.inputs.sha256}`;
 
 /** Returns a cache key that changes when calls finish, and when the run is updated or tidied. */
-function stampOf({ paths }: StoredRun): string {
+function cacheKey({ paths }: StoredRun): string {
   const files = [paths.run, paths.journal, paths.container, paths.payload].map(statOf);
   return files.map((one) => `${one?.ino} ${one?.size} ${one?.mtimeMs}`).join();
 }

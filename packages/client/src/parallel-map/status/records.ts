@@ -37,7 +37,7 @@ export interface Submission {
 }
 
 /** `request.json` in the private folder. */
-export interface Request extends Submission {
+export interface DetachRequest extends Submission {
   readonly options: ComputeMapOptions;
   readonly coordinatorOptions: string | readonly string[] | undefined;
   readonly thenCommand: string | undefined;
@@ -95,7 +95,7 @@ export interface RunEnd {
   readonly cause?: string | undefined;
 }
 
-interface Contents {
+interface RecordTypes {
   readonly "": Submission;
   readonly "-state": CoordinatorState;
   readonly "-end": RunEnd;
@@ -107,10 +107,11 @@ interface Contents {
 
 type RecordsLocation = Pick<Submission, "records">;
 
-export const pathOf = ({ records }: RecordsLocation, part: keyof Contents) =>
+export const recordPath = ({ records }: RecordsLocation, part: keyof RecordTypes) =>
   join(records, `detached${part}.json`);
 
-export const logOf = ({ records }: RecordsLocation): string => join(records, "coordinator.log");
+export const coordinatorLogPath = ({ records }: RecordsLocation): string =>
+  join(records, "coordinator.log");
 
 /** Undefined if there is no such file. */
 export function readJson<T>(path: string): T | undefined {
@@ -136,14 +137,14 @@ export async function writeJson(path: string, value: unknown, replace = true): P
 
 /**
  * Reads a record, or returns undefined if it is missing or damaged. The content is not validated: see
- * `submissionIn`.
+ * `findSubmission`.
  */
-export function read<P extends keyof Contents>(
+export function readRecord<P extends keyof RecordTypes>(
   location: RecordsLocation,
   part: P,
-): Contents[P] | undefined {
+): RecordTypes[P] | undefined {
   try {
-    return readJson<Contents[P]>(pathOf(location, part)) ?? undefined;
+    return readJson<RecordTypes[P]>(recordPath(location, part)) ?? undefined;
   } catch (error) {
     if (error instanceof SyntaxError) return undefined;
     throw error;
@@ -151,11 +152,11 @@ export function read<P extends keyof Contents>(
 }
 
 /** Writes a record. Only `-state` is overwritten; for other records, returns false if the file already exists. */
-export const write = <P extends keyof Contents>(
+export const writeRecord = <P extends keyof RecordTypes>(
   location: RecordsLocation,
   part: P,
-  value: Contents[P],
-) => writeJson(pathOf(location, part), value, part === "-state");
+  value: RecordTypes[P],
+) => writeJson(recordPath(location, part), value, part === "-state");
 
 const reservePath = ({ records }: RecordsLocation): string => join(records, "detached-reserve");
 
@@ -176,13 +177,16 @@ export const earlierEndPath = ({ records }: RecordsLocation, outcomeJob: string)
   join(records, `outcome-${Number.parseInt(outcomeJob, 10)}.json`);
 
 /** Removes the records of a finished detached submission, so that the run can be continued. */
-export async function forgetDetached(owner: Ownership, location: RecordsLocation): Promise<void> {
-  const [job, end] = [read(location, "")?.outcomeJob, read(location, "-end")];
+export async function removeDetachedRecords(
+  owner: Ownership,
+  location: RecordsLocation,
+): Promise<void> {
+  const [job, end] = [readRecord(location, "")?.outcomeJob, readRecord(location, "-end")];
   // The job may still be in the queue.
   if (job !== undefined && end !== undefined) await writeJson(earlierEndPath(location, job), end);
   for (const part of ["", "-state", "-end", "-cancel", "-then"] as const) {
     owner.refuseUnlessHeld();
-    removeFileSync(pathOf(location, part));
+    removeFileSync(recordPath(location, part));
   }
   await owner.delete(reservePath(location));
 }
@@ -194,7 +198,7 @@ export const progressPath = ({ kept }: Submission): string => join(kept.folder, 
 /** The file in which the supervisor records why it cannot submit jobs. */
 export const obstaclePath = ({ kept }: Submission): string => join(kept.folder, "obstacle.json");
 
-export const progressOf = (run: Submission): RunProgress =>
+export const readProgress = (run: Submission): RunProgress =>
   readJson(progressPath(run)) ?? { calls: 0, done: 0, failed: 0, demands: {} };
 
 /** Returns the path of the coordinator program. This is the compiled bundle, even if the package runs from source. */

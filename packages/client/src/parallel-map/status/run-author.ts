@@ -4,7 +4,7 @@
 import { execFileSync } from "node:child_process";
 import { codePath, recordLimits, type StoredRun } from "@acme/runs";
 import { standardError } from "@acme/runtime";
-import { entryAt } from "@acme/runtime/files";
+import { tryLstat } from "@acme/runtime/files";
 import { askUser, hasTerminal } from "../../ask-user.js";
 import { OtherUsersRunError } from "../errors/map-errors.js";
 import { messageLimits } from "../report/limits.js";
@@ -13,11 +13,11 @@ import { messageLimits } from "../report/limits.js";
  * Returns the name of the first other user who owns one of these files. Uses file ownership, since records
  * can be forged.
  */
-export function otherOwnerOf(files: readonly string[]): string | undefined {
+export function findOtherOwner(files: readonly string[]): string | undefined {
   const currentUid = process.getuid?.();
   if (currentUid === undefined) return undefined;
   const uid = files
-    .map((file) => entryAt(file)?.uid ?? currentUid)
+    .map((file) => tryLstat(file)?.uid ?? currentUid)
     .find((one) => one !== currentUid);
   if (uid === undefined) return undefined;
   try {
@@ -30,9 +30,9 @@ export function otherOwnerOf(files: readonly string[]): string | undefined {
 }
 
 /** Returns the other user, if any, who owns the files that a resume would execute: function, inputs or options. */
-export function otherAuthorOf({ run, paths }: StoredRun): string | undefined {
+export function findOtherAuthor({ run, paths }: StoredRun): string | undefined {
   const { sha256 = "", stored = sha256 } = run.code.at(-1) ?? {};
-  return otherOwnerOf([paths.run, codePath(paths, stored), paths.inputs, paths.provenance]);
+  return findOtherOwner([paths.run, codePath(paths, stored), paths.inputs, paths.provenance]);
 }
 
 /**
@@ -51,7 +51,7 @@ export async function confirmOtherUsersCode(
   isInteractive: boolean,
 ): Promise<void> {
   const { folder, records } = storedRun.paths;
-  const owner = otherAuthorOf(storedRun);
+  const owner = findOtherAuthor(storedRun);
   if (owner === undefined || confirmedRuns.has(`${owner} ${records}`)) return;
   standardError.write(
     `acme: WARNING: the run in ${folder} belongs to ${owner}: resuming it executes their code ` +

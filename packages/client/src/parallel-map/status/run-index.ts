@@ -54,11 +54,13 @@ async function dropOldest(index: string): Promise<void> {
   const files: { path: string; changedMs: number }[] = [];
   await forEachFile(names, async (name) => {
     const path = join(index, name);
-    const found = statCached(path);
-    if (found !== undefined) files.push({ path, changedMs: found.mtimeMs });
+    const stats = statCached(path);
+    if (stats !== undefined) files.push({ path, changedMs: stats.mtimeMs });
   });
-  const old = files.sort((a, b) => b.changedMs - a.changedMs).slice(runListLimits.maxIndexedRuns);
-  await forEachFile(old, ({ path }) => removeFile(path));
+  const oldestFiles = files
+    .sort((a, b) => b.changedMs - a.changedMs)
+    .slice(runListLimits.maxIndexedRuns);
+  await forEachFile(oldestFiles, ({ path }) => removeFile(path));
 }
 
 /** Returns the indexed runs, newest first, skipping damaged entries. File system errors are thrown. */
@@ -66,8 +68,8 @@ export async function indexedRuns(): Promise<IndexedRun[]> {
   const index = indexFolder();
   const names = await namesIn(index);
   const entries: IndexedRun[] = [];
-  const published = names.filter((name) => /^[0-9a-f]+\.json$/.test(name));
-  await forEachFile(published, async (name) => {
+  const entryNames = names.filter((name) => /^[0-9a-f]+\.json$/.test(name));
+  await forEachFile(entryNames, async (name) => {
     const entry: unknown = await readFile(join(index, name), "utf8")
       .then(JSON.parse)
       .catch(() => undefined);
@@ -77,7 +79,9 @@ export async function indexedRuns(): Promise<IndexedRun[]> {
 }
 
 function isEntry(value: unknown): value is IndexedRun {
-  const { runId, folder, function: title, name, started } = Object(value);
-  const areTexts = [runId, folder, title, name, started].every((one) => typeof one === "string");
-  return areTexts && isAbsolute(folder) && Number.isFinite(Date.parse(started));
+  const { runId, folder, function: functionName, name, started } = Object(value);
+  const areStrings = [runId, folder, functionName, name, started].every(
+    (one) => typeof one === "string",
+  );
+  return areStrings && isAbsolute(folder) && Number.isFinite(Date.parse(started));
 }

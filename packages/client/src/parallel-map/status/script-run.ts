@@ -1,16 +1,18 @@
 // Reads what the commands need to know about a run of `acme sbatch`. No stored code is executed.
 import { findRun, type StoredRun, sessionsIn, taskIdAt, type WhichRun } from "@acme/runs";
-import { indicesIn } from "../report/call-names.js";
+import { getArrayIndices } from "../report/call-names.js";
 import { restoreInputs } from "../rerun/restore-run.js";
 import { storedCommand } from "../rerun/stored-code.js";
 
 /** Returns the array index of each call, by position. Undefined for other runs, and for unreadable records. */
-export async function storedIndices(storedRun: StoredRun): Promise<readonly number[] | undefined> {
+export async function storedArrayIndices(
+  storedRun: StoredRun,
+): Promise<readonly number[] | undefined> {
   // Scripts are always packed, which spares most other runs the reading of their code.
   if (storedRun.run.output !== "packed") return undefined;
   try {
     if ((await storedCommand(storedRun))?.script === undefined) return undefined;
-    return indicesIn(await restoreInputs(storedRun, { skipsCode: true }));
+    return getArrayIndices(await restoreInputs(storedRun, { skipsCode: true }));
   } catch {
     return undefined;
   }
@@ -19,7 +21,7 @@ export async function storedIndices(storedRun: StoredRun): Promise<readonly numb
 /** @internal Returns the number and array index of each call, or undefined for other runs. @throws NoRunError */
 export async function scriptCalls(folder: string, which: WhichRun = {}) {
   const storedRun = await findRun(folder, which);
-  const indices = await storedIndices(storedRun);
+  const indices = await storedArrayIndices(storedRun);
   return indices?.map((index, at) => ({ id: taskIdAt(storedRun.calls, at), index }));
 }
 
@@ -27,6 +29,6 @@ export async function scriptCalls(folder: string, which: WhichRun = {}) {
 export async function firstCommand(folder: string) {
   const storedRun = await findRun(folder).catch(() => undefined);
   if (storedRun === undefined) return undefined;
-  const [first] = await sessionsIn(storedRun.paths.provenance);
-  return { name: storedRun.run.function, words: (first?.command ?? []).map(String) };
+  const [firstSession] = await sessionsIn(storedRun.paths.provenance);
+  return { name: storedRun.run.function, words: (firstSession?.command ?? []).map(String) };
 }

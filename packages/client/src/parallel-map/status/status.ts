@@ -1,27 +1,27 @@
 // Determines the status of a detached run from its records and the batch system.
 import { readFile } from "node:fs/promises";
 import { isOwned } from "@acme/runs";
-import { heartbeatOf } from "@acme/runs/heartbeat";
-import { providerNamed } from "../../cluster-provider.js";
+import { readHeartbeat } from "@acme/runs/heartbeat";
+import { findProvider } from "../../cluster-provider.js";
 import { NoClusterError } from "../../errors.js";
 import type { RunJob, RunJobs, SubmitObstacle } from "../../kept-cluster.js";
 import { detachLimits } from "../core/detach-limits.js";
-import { causeOfDeath, isAlive } from "../core/run-jobs.js";
+import { isAlive, stopReason } from "../core/run-jobs.js";
 import {
   type CoordinatorState,
+  coordinatorLogPath,
   dashboardPath,
-  logOf,
   obstaclePath,
-  progressOf,
   type RunEnd,
   type RunProgress,
-  read,
   readJson,
+  readProgress,
+  readRecord,
   type Submission,
 } from "./records.js";
 import type { VerifiedSubmission } from "./submission.js";
-import { type RunWait, waitOf } from "./wait-reason.js";
-import { waitingFor } from "./waiting-submissions.js";
+import { explainWait, type RunWait } from "./wait-reason.js";
+import { listWaiting } from "./waiting-submissions.js";
 
 /** The status of a detached run, as reported by {@link describeRun}. */
 export interface DetachedStatus {
@@ -61,34 +61,34 @@ export const hasEnded = ({ state }: DetachedStatus): boolean =>
  *
  * @throws NoClusterError if that batch system is not registered in this process
  */
-export function jobsOf({ batchSystem, kept }: Submission): RunJobs | undefined {
+export function getRunJobs({ batchSystem, kept }: Submission): RunJobs | undefined {
   if (batchSystem === undefined) return undefined;
-  const jobs = providerNamed(batchSystem)?.detaching?.jobsOf(kept);
+  const jobs = findProvider(batchSystem)?.detaching?.jobsOf(kept);
   if (jobs !== undefined) return jobs;
   throw new NoClusterError(`this run has jobs of ${batchSystem}: import @acme/acme to reach them`);
 }
 
 /** @param counts - the numbers of finished and unfinished calls */
-export async function statusOf(
+export async function getDetachedStatus(
   run: VerifiedSubmission,
   counts = { ended: 0, missing: 0 },
 ): Promise<DetachedStatus> {
-  const log = logOf(run);
+  const log = coordinatorLogPath(run);
   try {
-    const found =
-      read(run, "-end") ??
+    const status =
+      readRecord(run, "-end") ??
       (await inspectRun(run, run.leftOut ? countsWithoutSkipped(run) : counts));
     // Read the outcome again, since the run may have ended normally during the query.
-    const queued = waitingFor(run).map(({ text }) => text);
+    const queued = listWaiting(run).map(({ text }) => text);
     const { leftOut } = run;
-    const more = { ...(queued.length > 0 && { queued }), ...(leftOut && { leftOut }) };
-    return { ...(read(run, "-end") ?? found), ...more, log };
+    const optionalFields = { ...(queued.length > 0 && { queued }), ...(leftOut && { leftOut }) };
+    return { ...(readRecord(run, "-end") ?? status), ...optionalFields, log };
   } catch (error) {
     return { state: "unknown", cause: (error as Error).message, log };
   }
 }
 
-export const movedEnd = (folder: string): RunEnd => ({
+export const movedFolderEnd = (folder: string): RunEnd => ({
   state: "cancelled",
   cause: `its folder ${folder} was moved or deleted while it ran`,
 });
@@ -100,7 +100,7 @@ interface Counts {
 
 /** Counts without the calls that are left out, which the run's records do not tell from the others. */
 function countsWithoutSkipped(run: Submission): Counts {
-  const { calls, done, failed } = progressOf(run);
+  const { calls, done, failed } = readProgress(run);
   return { ended: done + failed, missing: calls - done - failed };
 }
 
@@ -112,33 +112,44 @@ async function inspectRun(
     const cause = `it has not recorded an end, and only ${run.otherOwner} can ask about its jobs`;
     return { state: "unknown", cause };
   }
-  if (run.movedFrom !== undefined) return movedEnd(run.movedFrom);
-  const all = (await jobsOf(run)?.list()) ?? [];
-  const state = read(run, "-state") ?? {};
-  const isProcess = !run.inJob || state.cannotSubmit !== undefined;
-  const able = isProcess ? [] : all.filter((job) => run.inAnyJob || job.mayCoordinate);
+  if (run.movedFrom !== undefined) return movedFolderEnd(run.movedFrom);
+  const allJobs = (await getRunJobs(run)?.list()) ?? [];
+  const state = readRecord(run, "-state") ?? {};
+  const isBackgroundProcess = !run.inJob || state.cannotSubmit !== undefined;
+  const coordinatorCandidates = isBackgroundProcess
+    ? []
+    : allJobs.filter((job) => run.inAnyJob || job.mayCoordinate);
   // Ask in this order, because the submitter releases the folder only after the supervisor has started.
   const hasOwner = await isOwned(run.records, { mayWrite: false });
   const isSupervised = await hasSupervisor(run);
-  const isRunning = isProcess ? isSupervised || hasOwner : able.some(isAtWork);
-  const verdict = isProcess ? undefined : causeOfDeath(able);
-  if (!isRunning && !able.some(isAlive) && (verdict !== undefined || !isSupervised)) {
-    if (read(run, "-cancel")) return { state: "cancelled" };
-    const cause = verdict ?? (await causeOf(run, state, isProcess ? undefined : able));
+  const isRunning = isBackgroundProcess
+    ? isSupervised || hasOwner
+    : coordinatorCandidates.some(isJobRunning);
+  const deathCause = isBackgroundProcess ? undefined : stopReason(coordinatorCandidates);
+  if (
+    !isRunning &&
+    !coordinatorCandidates.some(isAlive) &&
+    (deathCause !== undefined || !isSupervised)
+  ) {
+    if (readRecord(run, "-cancel")) return { state: "cancelled" };
+    const cause =
+      deathCause ??
+      (await explainDeath(run, state, isBackgroundProcess ? undefined : coordinatorCandidates));
     return state.ending ?? { state: "died", cause };
   }
-  const beat = hasOwner ? await heartbeatOf(run.records) : undefined;
+  const heartbeat = hasOwner ? await readHeartbeat(run.records) : undefined;
   // Check the heartbeat too, since the queue shows a job as running for minutes after its node was lost.
-  const isSilent = Date.now() - (beat?.atMs ?? 0) > detachLimits.heartbeatGapMs;
-  const coordinatorJob = isSilent
+  const isHeartbeatStale = Date.now() - (heartbeat?.atMs ?? 0) > detachLimits.heartbeatGapMs;
+  const coordinatorJob = isHeartbeatStale
     ? undefined
-    : able.find((job) => job.name === state.job && isAtWork(job));
+    : coordinatorCandidates.find((job) => job.name === state.job && isJobRunning(job));
   // Version 0.2.0 did not record which job coordinates.
-  const hasCoordinator = isProcess || coordinatorJob !== undefined || (isRunning && !run.inAnyJob);
-  const progress = progressOf(run);
-  const obstacle = obstacleOf(run, hasCoordinator ? progress : undefined);
+  const hasCoordinator =
+    isBackgroundProcess || coordinatorJob !== undefined || (isRunning && !run.inAnyJob);
+  const progress = readProgress(run);
+  const obstacle = findSubmitObstacle(run, hasCoordinator ? progress : undefined);
   const details = {
-    jobs: all,
+    jobs: allJobs,
     hasCoordinator,
     isIdle: Object.values(progress.demands).every(({ working }) => working === 0),
     obstacle,
@@ -146,24 +157,30 @@ async function inspectRun(
     nowMs: Date.now(),
   };
   const isFinishing = hasCoordinator && counts.missing === 0;
-  const wait = run.batchSystem === undefined || isFinishing ? undefined : waitOf(details);
-  const workers = all.filter((job) => job.cluster !== undefined && job.state !== "ended");
-  const isStandby = ({ after }: RunJob) => all.some((job) => job.name === after && isAlive(job));
+  const wait = run.batchSystem === undefined || isFinishing ? undefined : explainWait(details);
+  const workerJobs = allJobs.filter((job) => job.cluster !== undefined && job.state !== "ended");
+  const isStandby = ({ after }: RunJob) =>
+    allJobs.some((job) => job.name === after && isAlive(job));
   return {
     state: isRunning ? "running" : "waiting",
     waitingFor: wait,
-    coordinator: isProcess
+    coordinator: isBackgroundProcess
       ? processText(run, state)
-      : jobText(run, run.inAnyJob ? coordinatorJob : able.find(isAlive), state, progress),
-    jobs: workers.map((job) => (isStandby(job) ? `${job.text}, as a standby` : job.text)),
-    secondsLeft: wait ? undefined : secondsLeftOf(progress, counts, workers),
+      : jobText(
+          run,
+          run.inAnyJob ? coordinatorJob : coordinatorCandidates.find(isAlive),
+          state,
+          progress,
+        ),
+    jobs: workerJobs.map((job) => (isStandby(job) ? `${job.text}, as a standby` : job.text)),
+    secondsLeft: wait ? undefined : estimateSecondsLeft(progress, counts, workerJobs),
     dashboard: hasCoordinator
       ? readJson<DetachedStatus["dashboard"]>(dashboardPath(run))
       : undefined,
   };
 }
 
-const isAtWork = ({ state }: RunJob): boolean => state === "running";
+const isJobRunning = ({ state }: RunJob): boolean => state === "running";
 
 async function hasSupervisor({ kept, keptElsewhere }: VerifiedSubmission): Promise<boolean> {
   if (await isOwned(kept.folder)) return true;
@@ -175,7 +192,7 @@ async function hasSupervisor({ kept, keptElsewhere }: VerifiedSubmission): Promi
  * Returns why jobs cannot be submitted. The supervisor's reason takes precedence, since it submits when the
  * coordinator cannot.
  */
-function obstacleOf(
+function findSubmitObstacle(
   run: Submission,
   progress: RunProgress | undefined,
 ): SubmitObstacle | null | undefined {
@@ -187,8 +204,8 @@ function obstacleOf(
 }
 
 function processText({ host }: Submission, { cannotSubmit }: CoordinatorState): string {
-  const since = cannotSubmit === undefined ? "" : ", since compute nodes may not submit jobs";
-  return `background process on ${host}${since}`;
+  const reasonText = cannotSubmit === undefined ? "" : ", since compute nodes may not submit jobs";
+  return `background process on ${host}${reasonText}`;
 }
 
 function jobText(
@@ -200,24 +217,26 @@ function jobText(
   if (job !== undefined && !run.inAnyJob) return `job ${job.name}, ${job.text}`;
   if (job === undefined) return "the next job that runs";
   const isRefused = Object.values(demands).some(({ obstacle }) => obstacle?.kind === "refused");
-  const help = isRefused
+  const submitterNote = isRefused
     ? `; it may not submit jobs, so a background process on ${run.host} does`
     : "";
-  return `job ${job.name} on ${state.host}${help}`;
+  return `job ${job.name} on ${state.host}${submitterNote}`;
 }
 
 /**
  * Estimates the time left. Returns undefined if the running jobs end before then, since queue times are
  * unpredictable.
  */
-function secondsLeftOf(
+function estimateSecondsLeft(
   { pace }: RunProgress,
   { ended, missing }: Counts,
-  workers: readonly RunJob[],
+  workerJobs: readonly RunJob[],
 ): number | undefined {
   if (pace === undefined || ended <= pace.ended) return undefined;
   const leftMs = (missing * (Date.now() - pace.sinceMs)) / (ended - pace.ended);
-  const ends = workers.filter(isAtWork).map(({ endMs }) => endMs ?? Number.POSITIVE_INFINITY);
+  const ends = workerJobs
+    .filter(isJobRunning)
+    .map(({ endMs }) => endMs ?? Number.POSITIVE_INFINITY);
   return ends.length > 0 && Date.now() + leftMs > Math.max(...ends)
     ? undefined
     : Math.round(leftMs / 1_000);
@@ -228,15 +247,18 @@ function secondsLeftOf(
  *
  * @param jobs - the listed jobs that could coordinate, or undefined if a background process coordinated
  */
-async function causeOf(run: Submission, state: CoordinatorState, jobs: RunJob[] | undefined) {
-  const last = jobs?.toSorted((a, b) => (a.submittedMs ?? 0) - (b.submittedMs ?? 0)).at(-1);
-  const process = `its background process on ${run.host} is gone`;
-  const lastJobText = last
-    ? `its last job, ${last.name}, is ${last.text}`
+async function explainDeath(run: Submission, state: CoordinatorState, jobs: RunJob[] | undefined) {
+  const lastJob = jobs?.toSorted((a, b) => (a.submittedMs ?? 0) - (b.submittedMs ?? 0)).at(-1);
+  const processGoneText = `its background process on ${run.host} is gone`;
+  const lastJobText = lastJob
+    ? `its last job, ${lastJob.name}, is ${lastJob.text}`
     : "its jobs have left the queue";
-  const unseen = state.host === undefined && last !== undefined && /FAILED/.test(last.text);
-  const advice = unseen ? ": compute nodes must see Node, the run folder and ACME_HOME" : "";
-  return `${jobs ? `${lastJobText}, and ` : ""}${process}${advice}${await lastErrorOutput(run, state)}`;
+  const failedBeforeStart =
+    state.host === undefined && lastJob !== undefined && /FAILED/.test(lastJob.text);
+  const advice = failedBeforeStart
+    ? ": compute nodes must see Node, the run folder and ACME_HOME"
+    : "";
+  return `${jobs ? `${lastJobText}, and ` : ""}${processGoneText}${advice}${await lastErrorOutput(run, state)}`;
 }
 
 /** The coordinator's last error, or else the end of its output. */
@@ -244,7 +266,7 @@ export async function lastErrorOutput(
   run: Submission,
   { error }: CoordinatorState,
 ): Promise<string> {
-  const output = await readFile(logOf(run), "utf8").catch(() => "");
-  const words = error ?? output.trimEnd().split("\n").slice(-detachLimits.logLines).join("\n");
-  return words === "" ? "" : `; its last output:\n${words}`;
+  const output = await readFile(coordinatorLogPath(run), "utf8").catch(() => "");
+  const lastOutput = error ?? output.trimEnd().split("\n").slice(-detachLimits.logLines).join("\n");
+  return lastOutput === "" ? "" : `; its last output:\n${lastOutput}`;
 }

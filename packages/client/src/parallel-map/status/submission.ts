@@ -6,8 +6,15 @@ import { join, resolve } from "node:path";
 import { clustersFolder } from "@acme/credentials";
 import type { RunPaths } from "@acme/runs";
 import type { KeptCluster } from "../../kept-cluster.js";
-import { pathOf, type Request, read, readJson, requestPath, type Submission } from "./records.js";
-import { otherOwnerOf } from "./run-author.js";
+import {
+  type DetachRequest,
+  readJson,
+  readRecord,
+  recordPath,
+  requestPath,
+  type Submission,
+} from "./records.js";
+import { findOtherOwner } from "./run-author.js";
 
 /** A submission whose paths are safe to write to and to delete. */
 export interface VerifiedSubmission extends Submission {
@@ -20,12 +27,12 @@ export interface VerifiedSubmission extends Submission {
 }
 
 /** Returns the parent of the private folders of this user's detached runs. */
-export const privateFolders = (): string => resolve(clustersFolder(), "..", "detached");
+export const privateFoldersRoot = (): string => resolve(clustersFolder(), "..", "detached");
 
 /** The name and private folder of the run with this UUID. */
-export function privateFolderOf(id: string): KeptCluster {
+export function keptClusterFor(id: string): KeptCluster {
   const name = `run-${id.slice(0, 13)}`;
-  return { name, folder: join(privateFolders(), name) };
+  return { name, folder: join(privateFoldersRoot(), name) };
 }
 
 const isUuid = (id: unknown): boolean =>
@@ -35,30 +42,33 @@ const isUuid = (id: unknown): boolean =>
  * Returns the folder's detached run. Undefined if the run was not detached, or the folder is a copy of an
  * unfinished run.
  */
-export function submissionIn(paths: RunPaths): VerifiedSubmission | undefined {
+export function findSubmission(paths: RunPaths): VerifiedSubmission | undefined {
   const { folder, records, name } = paths;
-  const stored = read(paths, "");
-  if (stored === undefined || !isUuid(stored.id)) return undefined;
-  const kept = privateFolderOf(stored.id);
-  const request = readJson<Request>(requestPath(kept.folder));
+  const publicRecord = readRecord(paths, "");
+  if (publicRecord === undefined || !isUuid(publicRecord.id)) return undefined;
+  const kept = keptClusterFor(publicRecord.id);
+  const request = readJson<DetachRequest>(requestPath(kept.folder));
   // Prefer the private record, or a forged folder could claim the jobs and files of another of this user's
   // runs.
-  const { id, batchSystem, inJob, inAnyJob, host, records: location } = request ?? stored;
-  const isHere = isSamePath(location, records);
-  const { outcomeJob, startsWaiting, leftOut } = request ?? stored;
+  const { id, batchSystem, inJob, inAnyJob, host, records: location } = request ?? publicRecord;
+  const isSameFolder = isSamePath(location, records);
+  const { outcomeJob, startsWaiting, leftOut } = request ?? publicRecord;
   const details = { batchSystem, inJob, inAnyJob, host, outcomeJob, startsWaiting, leftOut };
   const run = { id, kept, folder, records, name, ...details };
-  if (!isHere && request !== undefined) {
+  if (!isSameFolder && request !== undefined) {
     // If the original still exists, this folder is a copy. Otherwise the run was moved.
-    return read(request, "")?.id === id ? undefined : { ...run, movedFrom: request.folder };
+    return readRecord(request, "")?.id === id ? undefined : { ...run, movedFrom: request.folder };
   }
-  if (!isHere && read(paths, "-end") === undefined) return undefined;
+  if (!isSameFolder && readRecord(paths, "-end") === undefined) return undefined;
   // A private record proves that the run is this user's, even on file systems that report the wrong file
   // owner.
   if (request !== undefined) return run;
-  const named: unknown = stored.kept?.folder;
-  const keptElsewhere = typeof named === "string" && named !== kept.folder ? named : undefined;
-  return { ...run, keptElsewhere, otherOwner: otherOwnerOf([pathOf(paths, "")]) };
+  const recordedFolder: unknown = publicRecord.kept?.folder;
+  const keptElsewhere =
+    typeof recordedFolder === "string" && recordedFolder !== kept.folder
+      ? recordedFolder
+      : undefined;
+  return { ...run, keptElsewhere, otherOwner: findOtherOwner([recordPath(paths, "")]) };
 }
 
 function isSamePath(one: string, other: string): boolean {

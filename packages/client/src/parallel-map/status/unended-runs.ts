@@ -2,8 +2,8 @@
 
 import { join } from "node:path";
 import { entriesIn } from "@acme/runtime/files";
-import { type Request, readJson, requestPath } from "./records.js";
-import { privateFolders } from "./submission.js";
+import { type DetachRequest, readJson, requestPath } from "./records.js";
+import { privateFoldersRoot } from "./submission.js";
 
 /** @internal A detached run that has not ended. */
 export interface UnendedRun {
@@ -15,9 +15,9 @@ export interface UnendedRun {
 
 /** @internal File system errors are thrown, not ignored, since the jobs of an overlooked run might be cancelled. */
 export function unendedRuns(): UnendedRun[] {
-  return privateNames().flatMap((cluster): UnendedRun[] => {
+  return listPrivateFolders().flatMap((cluster): UnendedRun[] => {
     try {
-      const request = readJson<Request>(requestPath(join(privateFolders(), cluster)));
+      const request = readJson<DetachRequest>(requestPath(join(privateFoldersRoot(), cluster)));
       return request === undefined ? [] : [{ cluster, folder: request.folder }];
     } catch {
       return [{ cluster, folder: null }];
@@ -25,7 +25,7 @@ export function unendedRuns(): UnendedRun[] {
   });
 }
 
-function privateNames(): string[] {
-  const entries = entriesIn(privateFolders());
+function listPrivateFolders(): string[] {
+  const entries = entriesIn(privateFoldersRoot());
   return entries.filter((entry) => entry.isDirectory()).map(({ name }) => name);
 }

@@ -1,8 +1,8 @@
 // The reason that a detached run reports for waiting, and when its jobs must not be resubmitted.
 import { expect, it } from "vitest";
 import type { RunJob } from "../../kept-cluster.js";
-import { causeOfDeath } from "../core/run-jobs.js";
-import { type WaitReasonInput, waitOf } from "./wait-reason.js";
+import { stopReason } from "../core/run-jobs.js";
+import { explainWait, type WaitReasonInput } from "./wait-reason.js";
 
 const job = (input: Partial<RunJob>): RunJob => ({
   name: "1_0",
@@ -19,7 +19,7 @@ const job = (input: Partial<RunJob>): RunJob => ({
 });
 
 const waitFor = (input: Partial<WaitReasonInput>) =>
-  waitOf({
+  explainWait({
     jobs: [],
     hasCoordinator: false,
     obstacle: null,
@@ -84,9 +84,9 @@ it("names a full quota, and the next attempt", () => {
 it("dies if the user has cancelled its newest job and no other is left", () => {
   const cancelled = job({ state: "ended", cancelledBy: "user", text: "CANCELLED" });
   const failed = job({ name: "2_0", state: "ended", submittedMs: 2_000, text: "FAILED" });
-  expect(causeOfDeath([cancelled])).toMatch(/not with acme cancel: job 1_0 is CANCELLED/);
-  expect(causeOfDeath([cancelled, failed])).toBeUndefined();
-  expect(causeOfDeath([cancelled, { ...failed, cancelledBy: "run" }])).toMatch(/job 1_0/);
-  expect(causeOfDeath([cancelled, job({})])).toBeUndefined();
-  expect(causeOfDeath([job({ isHopeless: true })])).toMatch(/can never run/);
+  expect(stopReason([cancelled])).toMatch(/not with acme cancel: job 1_0 is CANCELLED/);
+  expect(stopReason([cancelled, failed])).toBeUndefined();
+  expect(stopReason([cancelled, { ...failed, cancelledBy: "run" }])).toMatch(/job 1_0/);
+  expect(stopReason([cancelled, job({})])).toBeUndefined();
+  expect(stopReason([job({ isHopeless: true })])).toMatch(/can never run/);
 });

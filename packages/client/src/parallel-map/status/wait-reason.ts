@@ -1,5 +1,5 @@
 // Explains what a detached run is waiting for and what the user can do, based on its jobs and records.
-import { counted, formatClock } from "@acme/runtime/text";
+import { formatClock, pluralize } from "@acme/runtime/text";
 import type { RunJob, SubmitObstacle } from "../../kept-cluster.js";
 
 /** What a detached run is waiting for while none of its calls can run. */
@@ -31,32 +31,32 @@ export interface WaitReasonInput {
 }
 
 /** @returns undefined while calls can run */
-export function waitOf(input: WaitReasonInput): RunWait | undefined {
+export function explainWait(input: WaitReasonInput): RunWait | undefined {
   const { jobs, hasCoordinator, obstacle, workedMs } = input;
-  const workers = jobs.filter((job) => job.state !== "ended" && job.cluster !== undefined);
-  if (workers.some(({ state }) => state === "running")) {
+  const workerJobs = jobs.filter((job) => job.state !== "ended" && job.cluster !== undefined);
+  if (workerJobs.some(({ state }) => state === "running")) {
     if (hasCoordinator)
-      return input.isIdle && obstacle ? waitForObstacle(obstacle, input.nowMs) : undefined;
+      return input.isIdle && obstacle ? obstacleWait(obstacle, input.nowMs) : undefined;
     const advice = "nothing: that takes seconds, or two minutes if the last one fell silent";
     return {
       reason: "coordinator",
       text: "a coordinator to start in one of its jobs",
-      since: iso(workedMs),
+      since: toIsoTime(workedMs),
       advice,
     };
   }
-  if (workers.length > 0) return queueWait(workers, workedMs);
-  if (obstacle) return waitForObstacle(obstacle, input.nowMs);
+  if (workerJobs.length > 0) return queueWait(workerJobs, workedMs);
+  if (obstacle) return obstacleWait(obstacle, input.nowMs);
   const advice = "nothing: new jobs are submitted within a minute";
   return {
     reason: "retry",
     text: "new jobs, since its last ones have ended",
-    since: iso(workedMs),
+    since: toIsoTime(workedMs),
     advice,
   };
 }
 
-const iso = (ms: number | undefined): string | null =>
+const toIsoTime = (ms: number | undefined): string | null =>
   ms === undefined || !Number.isFinite(ms) ? null : new Date(ms).toISOString();
 
 const resubmitHint = "cancel the run and resume it with";
@@ -105,38 +105,35 @@ const queueAdvice: readonly (readonly [RegExp, string])[] = [
 function queueWait(jobs: readonly RunJob[], workedMs: number | undefined): RunWait {
   const states = [...new Set(jobs.map(({ text }) => text))].join(", ");
   const submittedMs = Math.min(...jobs.map((job) => job.submittedMs ?? Number.POSITIVE_INFINITY));
-  const [, known = busyAdvice] = queueAdvice.find(([reason]) => reason.test(states)) ?? [];
-  const advice = jobs.some(({ isBlocked }) => isBlocked) ? impossibleAdvice : known;
-  const text = `${counted(jobs.length, "job")} to start: ${states}`;
-  return { reason: "queue", text, since: iso(Math.max(submittedMs, workedMs ?? 0)), advice };
+  const [, reasonAdvice = busyAdvice] = queueAdvice.find(([reason]) => reason.test(states)) ?? [];
+  const advice = jobs.some(({ isBlocked }) => isBlocked) ? impossibleAdvice : reasonAdvice;
+  const text = `${pluralize(jobs.length, "job")} to start: ${states}`;
+  return { reason: "queue", text, since: toIsoTime(Math.max(submittedMs, workedMs ?? 0)), advice };
 }
 
-function waitForObstacle(
-  { kind, text, sinceMs, retryAtMs }: SubmitObstacle,
-  nowMs: number,
-): RunWait {
+function obstacleWait({ kind, text, sinceMs, retryAtMs }: SubmitObstacle, nowMs: number): RunWait {
   const seconds = Math.max(0, Math.round(((retryAtMs ?? 0) - nowMs) / 1_000));
   const retryText = retryAtMs === null ? "" : `, trying again in ${formatClock(seconds)}`;
-  const wait = (reason: RunWait["reason"], what: string, advice: string): RunWait => {
-    return { reason, text: `${what}${retryText}: ${text}`, since: iso(sinceMs), advice };
+  const makeWait = (reason: RunWait["reason"], what: string, advice: string): RunWait => {
+    return { reason, text: `${what}${retryText}: ${text}`, since: toIsoTime(sinceMs), advice };
   };
   switch (kind) {
     case "quota":
-      return wait(
+      return makeWait(
         "quota",
         "room for a job in your quota",
         "wait for your other jobs to end, or cancel some",
       );
     case "unanswered":
-      return wait("batch-system", "the batch system to answer", "nothing: it is busy or down");
+      return makeWait("batch-system", "the batch system to answer", "nothing: it is busy or down");
     case "refused":
-      return wait(
+      return makeWait(
         "batch-system",
         "the batch system to accept a job",
         `if the refusal stays, ${resubmitHint} other options`,
       );
     default:
-      return wait(
+      return makeWait(
         "retry",
         "new jobs, since the last ones failed",
         "remove the cause, which the output of the jobs shows",

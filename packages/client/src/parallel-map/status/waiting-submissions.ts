@@ -5,11 +5,17 @@ import { hash, randomUUID } from "node:crypto";
 import { realpathSync } from "node:fs";
 import { mkdir, writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { cleanUp, cleanUpIfEmpty, namesInSync, statNow, systemCodeOf } from "@acme/runtime/files";
+import {
+  cleanUp,
+  cleanUpIfEmpty,
+  namesInSync,
+  statNow,
+  systemErrorCode,
+} from "@acme/runtime/files";
 import { orElse } from "@acme/runtime/values";
 import { detachLimits } from "../core/detach-limits.js";
 import { readJson, type Submission, writeJson } from "./records.js";
-import { privateFolders } from "./submission.js";
+import { privateFoldersRoot } from "./submission.js";
 
 /** @internal A command that submits more calls to a run. */
 export interface WaitingSubmission {
@@ -24,33 +30,33 @@ export interface WaitingSubmission {
   readonly outcomeJob: string | undefined;
 }
 
-export interface StoredWaiting extends WaitingSubmission {
+export interface StoredWaitingSubmission extends WaitingSubmission {
   readonly path: string;
 }
 
 type RecordsLocation = Pick<Submission, "records">;
 
 /** Exists while the file's command runs. A renamed file could be missed by a process that is listing them. */
-const claimOf = (path: string): string => `${path}.started`;
+const claimPath = (path: string): string => `${path}.started`;
 
-function folderOf({ records }: RecordsLocation): string {
+function waitingFolder({ records }: RecordsLocation): string {
   const path = orElse(() => realpathSync(records), records);
-  return join(privateFolders(), "..", "waiting", hash("sha256", path).slice(0, 16));
+  return join(privateFoldersRoot(), "..", "waiting", hash("sha256", path).slice(0, 16));
 }
 
 export async function addWaiting(
   run: RecordsLocation,
   submission: WaitingSubmission,
 ): Promise<void> {
-  await mkdir(folderOf(run), { recursive: true, mode: 0o700 });
-  await writeJson(join(folderOf(run), `${Date.now()}-${randomUUID()}.json`), submission);
+  await mkdir(waitingFolder(run), { recursive: true, mode: 0o700 });
+  await writeJson(join(waitingFolder(run), `${Date.now()}-${randomUUID()}.json`), submission);
 }
 
 /** Lists the oldest first. One that is being started counts, unless the process that took it seems to be dead. */
-export function waitingFor(run: RecordsLocation): StoredWaiting[] {
-  const folder = folderOf(run);
+export function listWaiting(run: RecordsLocation): StoredWaitingSubmission[] {
+  const folder = waitingFolder(run);
   const isAbandoned = (path: string) =>
-    Date.now() - (statNow(claimOf(path))?.mtimeMs ?? Date.now()) > detachLimits.submitMs;
+    Date.now() - (statNow(claimPath(path))?.mtimeMs ?? Date.now()) > detachLimits.submitMs;
   return namesInSync(folder)
     .filter((name) => /^\d.*\.json$/.test(name))
     .sort()
@@ -62,25 +68,31 @@ export function waitingFor(run: RecordsLocation): StoredWaiting[] {
 }
 
 /** Takes the oldest submission. Returns undefined if there is none, or if another process has taken it. */
-export async function claimOldestWaiting(run: RecordsLocation): Promise<StoredWaiting | undefined> {
-  const [first] = waitingFor(run);
-  if (first === undefined) return undefined;
+export async function claimOldestWaiting(
+  run: RecordsLocation,
+): Promise<StoredWaitingSubmission | undefined> {
+  const [oldest] = listWaiting(run);
+  if (oldest === undefined) return undefined;
   try {
-    await writeFile(claimOf(first.path), "", { flag: "wx" });
+    await writeFile(claimPath(oldest.path), "", { flag: "wx" });
   } catch (error) {
-    if (/^E(?:EXIST|NOENT)$/.test(systemCodeOf(error) ?? "")) return undefined;
+    if (/^E(?:EXIST|NOENT)$/.test(systemErrorCode(error) ?? "")) return undefined;
     throw error;
   }
   // Another process may have run it and removed its claim since it was listed.
-  if (statNow(first.path) !== undefined) return first;
-  await removeWaiting(run, first);
+  if (statNow(oldest.path) !== undefined) return oldest;
+  await removeWaiting(run, oldest);
   return undefined;
 }
 
-export async function removeWaiting(run: RecordsLocation, { path }: StoredWaiting): Promise<void> {
+export async function removeWaiting(
+  run: RecordsLocation,
+  { path }: StoredWaitingSubmission,
+): Promise<void> {
   await cleanUp(path);
-  await cleanUp(claimOf(path));
-  await cleanUpIfEmpty(folderOf(run));
+  await cleanUp(claimPath(path));
+  await cleanUpIfEmpty(waitingFolder(run));
 }
 
-export const removeAllWaiting = (run: RecordsLocation): Promise<boolean> => cleanUp(folderOf(run));
+export const removeAllWaiting = (run: RecordsLocation): Promise<boolean> =>
+  cleanUp(waitingFolder(run));

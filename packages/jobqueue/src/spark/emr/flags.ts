@@ -32,17 +32,17 @@ const bucketRules: readonly (readonly [RegExp, string])[] = [
 ];
 
 /** S3 keys are limited to 1,024 bytes, and our own file names need part of that. */
-const prefixBytes = 900;
+const maxPrefixBytes = 900;
 
 /** @throws ArgumentError */
 export function checkEmrFlags(flags: EmrFlags): void {
   const { bucket, prefix, key, subnet, release, masterType, coreType, coreNodes, region } = flags;
-  const broken = bucketRules.find(([rule]) => !rule.test(bucket));
-  if (broken !== undefined)
-    throwInvalidFlag("bucket", bucket, `a name that S3 accepts: it ${broken[1]}`);
+  const brokenRule = bucketRules.find(([rule]) => !rule.test(bucket));
+  if (brokenRule !== undefined)
+    throwInvalidFlag("bucket", bucket, `a name that S3 accepts: it ${brokenRule[1]}`);
   const parts = prefix.split("/");
   const isPath = parts.every((part) => part !== "" && part !== "." && part !== "..");
-  if (!isPath || isControl.test(prefix) || Buffer.byteLength(prefix) > prefixBytes) {
+  if (!isPath || controlCharPattern.test(prefix) || Buffer.byteLength(prefix) > maxPrefixBytes) {
     throwInvalidFlag("prefix", prefix, "a folder in the bucket, as projects/acme");
   }
   if (key !== undefined && !/^(?! )[ -~]{1,255}(?<! )$/.test(key)) {
@@ -59,7 +59,7 @@ export function checkEmrFlags(flags: EmrFlags): void {
     );
   }
   for (const [name, type] of Object.entries({ "master-type": masterType, "core-type": coreType })) {
-    if (!instanceType.test(type))
+    if (!instanceTypePattern.test(type))
       throwInvalidFlag(name, type, "a type of EC2 instances, as m5.xlarge");
   }
   if (isArm(masterType) !== isArm(coreType)) {
@@ -74,13 +74,13 @@ export function checkEmrFlags(flags: EmrFlags): void {
   }
 }
 
-const instanceType = /^[a-z][a-z0-9-]*\.[a-z0-9-]+$/;
+const instanceTypePattern = /^[a-z][a-z0-9-]*\.[a-z0-9-]+$/;
 /** Matches control characters, which would be invisible. */
-const isControl = /\p{Cc}/u;
+const controlCharPattern = /\p{Cc}/u;
 
 /** Graviton instance families have a "g" after their generation number, as in `m7g`. */
 const isArm = (type: string): boolean => /^[a-z]+\d+[a-z]*g[a-z]*\./.test(type);
 
-function throwInvalidFlag(name: string, given: string, wanted: string): never {
-  throw new ArgumentError(`--${name} ${JSON.stringify(given)}: give ${wanted}`);
+function throwInvalidFlag(name: string, value: string, expected: string): never {
+  throw new ArgumentError(`--${name} ${JSON.stringify(value)}: give ${expected}`);
 }

@@ -42,10 +42,10 @@ export function emrRender(
     return;
   }
   mkdirSync(output, { recursive: true });
-  const other = readdirSync(output).find((name) => scripts.has(name));
-  if (other !== undefined) {
+  const existingScript = readdirSync(output).find((name) => scripts.has(name));
+  if (existingScript !== undefined) {
     throw new ArgumentError(
-      `--output ${output}: ${other} already exists and may belong to a running cluster`,
+      `--output ${output}: ${existingScript} already exists and may belong to a running cluster`,
     );
   }
   for (const [name, text] of scripts) writeFileSync(join(output, name), text, { mode: 0o755 });

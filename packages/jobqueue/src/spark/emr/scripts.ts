@@ -32,7 +32,7 @@ export function emrScripts(plan: EmrPlan): ReadonlyMap<string, string> {
   ]);
 }
 
-const head = (...comment: readonly string[]): string[] => [
+const scriptHeader = (...comment: readonly string[]): string[] => [
   "#!/usr/bin/env bash",
   ...comment.map((line) => `# ${line}`),
   "set -euo pipefail",
@@ -45,35 +45,37 @@ const cdToScriptFolder = [
   "export AWS_PAGER=",
 ];
 
-const lines = (...all: readonly string[]): string => `${all.join("\n")}\n`;
+const joinLines = (...all: readonly string[]): string => `${all.join("\n")}\n`;
 
 /** Returns an S3 URL under the user's prefix. */
-const at = ({ bucket, prefix }: EmrPlan, name: string) => `s3://${bucket}/${prefix}/${name}`;
+const s3Url = ({ bucket, prefix }: EmrPlan, name: string) => `s3://${bucket}/${prefix}/${name}`;
 
 /** A shell expression for the id of the cluster that `start.sh` started. */
 const clusterId = '"$cluster"';
-const findCluster = [
+const readClusterIdLines = [
   '[ -s cluster-id ] || { echo "There is no cluster: ./start.sh starts one" >&2; exit 1; }',
   "cluster=$(cat cluster-id)",
 ];
 
 /** Builds an AWS CLI command, quoting all words except {@link clusterId}. */
 function aws({ region }: EmrPlan, ...words: readonly string[]): string {
-  const all = region === undefined ? words : [...words, "--region", region];
-  return ["aws", ...all.map((word) => (word === clusterId ? word : shellQuote(word)))].join(" ");
+  const allWords = region === undefined ? words : [...words, "--region", region];
+  return ["aws", ...allWords.map((word) => (word === clusterId ? word : shellQuote(word)))].join(
+    " ",
+  );
 }
 
 /** Without `--exact-timestamps`, AWS's command keeps an older local file of the same size. */
-const download = (plan: EmrPlan, ...words: readonly string[]): string =>
+const syncCommand = (plan: EmrPlan, ...words: readonly string[]): string =>
   aws(plan, "s3", "sync", "--exact-timestamps", ...words);
 
 const json = (value: unknown): string => JSON.stringify(value);
 
 function bootstrapScript(plan: EmrPlan): string {
-  const archive = at(plan, "acme-node.tar.gz");
-  const program = at(plan, "program");
-  return lines(
-    ...head(
+  const archive = s3Url(plan, "acme-node.tar.gz");
+  const program = s3Url(plan, "program");
+  return joinLines(
+    ...scriptHeader(
       "Runs on each node before Spark is installed. Node and all packages come from the",
       "bucket, so no package manager is needed.",
     ),
@@ -92,7 +94,7 @@ function bootstrapScript(plan: EmrPlan): string {
     `cat >${fetchProgram} <<'END'`,
     "#!/bin/sh",
     "umask 000",
-    `exec ${download(plan, "--only-show-errors", program, `${installFolder}/program`)} "$@"`,
+    `exec ${syncCommand(plan, "--only-show-errors", program, `${installFolder}/program`)} "$@"`,
     "END",
     `chmod 755 ${fetchProgram}`,
   );
@@ -100,14 +102,16 @@ function bootstrapScript(plan: EmrPlan): string {
 
 function startScript(plan: EmrPlan): string {
   const { bucket, archive } = plan;
-  return lines(
-    ...head("Uploads Node and the packages, and starts a cluster that terminates when idle."),
+  return joinLines(
+    ...scriptHeader(
+      "Uploads Node and the packages, and starts a cluster that terminates when idle.",
+    ),
     ...cdToScriptFolder,
     `if ! ${aws(plan, "s3api", "head-bucket", "--bucket", bucket)} >/dev/null 2>&1; then`,
     `  ${aws(plan, "s3", "mb", `s3://${bucket}`)}`,
     "fi",
-    aws(plan, "s3", "cp", archive, at(plan, "acme-node.tar.gz")),
-    aws(plan, "s3", "cp", "bootstrap.sh", at(plan, "bootstrap.sh")),
+    aws(plan, "s3", "cp", archive, s3Url(plan, "acme-node.tar.gz")),
+    aws(plan, "s3", "cp", "bootstrap.sh", s3Url(plan, "bootstrap.sh")),
     `cluster=$(${createCluster(plan)})`,
     'echo "$cluster" >cluster-id',
     'echo "The cluster $cluster starts. The program: ./run.sh"',
@@ -126,15 +130,15 @@ function createCluster(plan: EmrPlan): string {
     ["--release-label", release],
     ["--applications", "Name=Spark"],
     ["--instance-groups", json(groups)],
-    ["--bootstrap-actions", json([{ Name: "acme", Path: at(plan, "bootstrap.sh") }])],
+    ["--bootstrap-actions", json([{ Name: "acme", Path: s3Url(plan, "bootstrap.sh") }])],
     ["--auto-termination-policy", json({ IdleTimeout: idleSeconds })],
-    ["--log-uri", at(plan, "logs/")],
+    ["--log-uri", s3Url(plan, "logs/")],
     ["--use-default-roles"],
     ...(attributes === "{}" ? [] : [["--ec2-attributes", attributes]]),
     ["--query", "ClusterId", "--output", "text"],
   ];
-  const written = options.map((words) => `  ${words.map(shellQuote).join(" ")}`);
-  return `${aws(plan, "emr", "create-cluster")} \\\n${written.join(" \\\n")}`;
+  const optionLines = options.map((words) => `  ${words.map(shellQuote).join(" ")}`);
+  return `${aws(plan, "emr", "create-cluster")} \\\n${optionLines.join(" \\\n")}`;
 }
 
 function runScript(plan: EmrPlan): string {
@@ -142,14 +146,14 @@ function runScript(plan: EmrPlan): string {
   // Exclude packages (they are in the archive), results (they are only downloaded) and hidden files (they
   // may hold secrets). The CLI walks excluded folders too, so it must not follow the cyclic links between
   // packages.
-  const left = ["*node_modules/*", "results/*", ".*", "*/.*", "*.tar.gz", "*.tgz"];
-  if (scripts !== null) left.push(`${scripts.replaceAll(/[[*?]/g, "[$&]")}/*`);
-  const excludes = left.flatMap((pattern) => ["--exclude", pattern]);
-  const files = ["--no-follow-symlinks", folder, at(plan, "program"), ...excludes];
-  return lines(
-    ...head("Uploads the current program and runs it on the cluster."),
+  const excludedPatterns = ["*node_modules/*", "results/*", ".*", "*/.*", "*.tar.gz", "*.tgz"];
+  if (scripts !== null) excludedPatterns.push(`${scripts.replaceAll(/[[*?]/g, "[$&]")}/*`);
+  const excludes = excludedPatterns.flatMap((pattern) => ["--exclude", pattern]);
+  const files = ["--no-follow-symlinks", folder, s3Url(plan, "program"), ...excludes];
+  return joinLines(
+    ...scriptHeader("Uploads the current program and runs it on the cluster."),
     ...cdToScriptFolder,
-    ...findCluster,
+    ...readClusterIdLines,
     "# sync alone would skip a file that was replaced by an older one of the same size.",
     aws(plan, "s3", "cp", "--recursive", ...files),
     aws(plan, "s3", "sync", "--delete", ...files),
@@ -178,7 +182,7 @@ function steps(plan: EmrPlan) {
     "s3",
     "sync",
     `${installFolder}/program/results`,
-    at(plan, "results"),
+    s3Url(plan, "results"),
     ...region,
   ];
   return [
@@ -204,29 +208,29 @@ function steps(plan: EmrPlan) {
 function statusScript(plan: EmrPlan): string {
   const { folder } = plan;
   const cluster = ["--cluster-id", clusterId];
-  const state = "Cluster.Status.[State, StateChangeReason.Message]";
-  const step = "Steps[].[Name, Status.State]";
-  return lines(
-    ...head("Shows the cluster's state, and downloads the results and logs so far."),
+  const stateQuery = "Cluster.Status.[State, StateChangeReason.Message]";
+  const stepsQuery = "Steps[].[Name, Status.State]";
+  return joinLines(
+    ...scriptHeader("Shows the cluster's state, and downloads the results and logs so far."),
     ...cdToScriptFolder,
-    ...findCluster,
-    aws(plan, "emr", "describe-cluster", ...cluster, "--query", state, "--output", "text"),
-    aws(plan, "emr", "list-steps", ...cluster, "--query", step, "--output", "table"),
-    download(plan, at(plan, "results"), `${folder}/results`),
-    download(plan, "--only-show-errors", at(plan, "logs"), "logs"),
+    ...readClusterIdLines,
+    aws(plan, "emr", "describe-cluster", ...cluster, "--query", stateQuery, "--output", "text"),
+    aws(plan, "emr", "list-steps", ...cluster, "--query", stepsQuery, "--output", "table"),
+    syncCommand(plan, s3Url(plan, "results"), `${folder}/results`),
+    syncCommand(plan, "--only-show-errors", s3Url(plan, "logs"), "logs"),
     'echo "Logs are in $PWD/logs"',
   );
 }
 
 function endScript(plan: EmrPlan): string {
-  return lines(
-    ...head("Terminates the cluster. The files in the bucket are kept."),
+  return joinLines(
+    ...scriptHeader("Terminates the cluster. The files in the bucket are kept."),
     ...cdToScriptFolder,
-    ...findCluster,
+    ...readClusterIdLines,
     aws(plan, "emr", "terminate-clusters", "--cluster-ids", clusterId),
     `cat <<'END'`,
     "The cluster is terminating. To delete its files in the bucket, including results and logs:",
-    `  ${aws(plan, "s3", "rm", "--recursive", at(plan, ""))}`,
+    `  ${aws(plan, "s3", "rm", "--recursive", s3Url(plan, ""))}`,
     "END",
   );
 }

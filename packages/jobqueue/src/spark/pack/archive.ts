@@ -18,7 +18,12 @@ import { commandText } from "@acme/runtime";
 import { cleanUp, isOutOfSpace } from "@acme/runtime/files";
 import { type Pack, pack } from "tar-stream";
 import { PackError } from "../errors.js";
-import { modulesWith, type PackedEntry, packedModules, programModules } from "./packed-modules.js";
+import {
+  findModulesFolder,
+  type PackedEntry,
+  packedModules,
+  programModules,
+} from "./packed-modules.js";
 import { type PackedNode, withNode } from "./packed-node.js";
 
 export interface SparkPackFlags {
@@ -29,17 +34,17 @@ export interface SparkPackFlags {
 /** @throws PackError */
 export async function sparkPack(
   archive: string,
-  { from, node: wanted }: SparkPackFlags,
+  { from, node: nodeSpec }: SparkPackFlags,
   print: (text: string) => void,
 ): Promise<void> {
   checkTarget(archive);
   const folder = resolve(from);
   const modules = findModules(folder);
   const program = programModules(realpathSync(folder));
-  await withNode(wanted, async (node) => {
-    const entries = [...packedModules(modules, packagesOfAcme(modules)), ...program];
-    await write(archive, [{ path: "node/bin/node", file: node.file }, ...entries]);
-    print(report(archive, modules, node, entries));
+  await withNode(nodeSpec, async (node) => {
+    const entries = [...packedModules(modules, locateAcmePackages(modules)), ...program];
+    await writeArchive(archive, [{ path: "node/bin/node", file: node.file }, ...entries]);
+    print(summaryText(archive, modules, node, entries));
   });
 }
 
@@ -57,43 +62,43 @@ function checkTarget(archive: string): void {
 }
 
 function findModules(folder: string): string {
-  const modules = modulesWith("@acme/acme", folder);
+  const modules = findModulesFolder("@acme/acme", folder);
   if (modules !== null) return modules;
-  const found = existsSync(join(folder, "node_modules"))
+  const problem = existsSync(join(folder, "node_modules"))
     ? `acme is not among the packages in ${join(folder, "node_modules")}`
     : `there is no node_modules in ${folder}`;
   throw new PackError(
-    `${found}: install acme there as in your program's folder, or name that with --from FOLDER`,
+    `${problem}: install acme there as in your program's folder, or name that with --from FOLDER`,
   );
 }
 
 /** Locates the worker and launcher packages. Their paths vary by package manager, but are fixed in the archive. */
-function packagesOfAcme(modules: string): Map<string, string> {
+function locateAcmePackages(modules: string): Map<string, string> {
   const outer = join(modules, "@acme/acme");
   // An installation from the Git URL nests all packages inside one.
   const inner = join(outer, "dist/node_modules/@acme/acme");
   let manifest = join(existsSync(inner) ? inner : outer, "package.json");
-  const found = new Map<string, string>();
+  const packageFolders = new Map<string, string>();
   for (const name of ["@acme/jobqueue", "@acme/worker"]) {
     manifest = createRequire(manifest).resolve(`${name}/package.json`);
-    found.set(name, dirname(manifest));
+    packageFolders.set(name, dirname(manifest));
   }
-  return found;
+  return packageFolders;
 }
 
-async function write(archive: string, entries: readonly PackedEntry[]): Promise<void> {
+async function writeArchive(archive: string, entries: readonly PackedEntry[]): Promise<void> {
   // Write to a temporary name, so that a partial archive is never mistaken for a complete one.
-  const part = `${archive}.part`;
-  const files = pack();
+  const partialPath = `${archive}.part`;
+  const tar = pack();
   const gzip = createGzip({ level: constants.Z_DEFAULT_COMPRESSION });
   try {
     await Promise.all([
-      pipeline(files, gzip, createWriteStream(part)),
-      addAll(files, entries).catch((error) => files.destroy(error)),
+      pipeline(tar, gzip, createWriteStream(partialPath)),
+      addAll(tar, entries).catch((error) => tar.destroy(error)),
     ]);
-    await rename(part, archive);
+    await rename(partialPath, archive);
   } catch (cause) {
-    await cleanUp(part);
+    await cleanUp(partialPath);
     const { message } = cause as Error;
     const reason = isOutOfSpace(cause)
       ? `the disk or quota of ${dirname(resolve(archive))} is full`
@@ -102,31 +107,31 @@ async function write(archive: string, entries: readonly PackedEntry[]): Promise<
   }
 }
 
-async function addAll(files: Pack, entries: readonly PackedEntry[]): Promise<void> {
+async function addAll(tar: Pack, entries: readonly PackedEntry[]): Promise<void> {
   for (const entry of entries) {
-    if (files.destroyed) return;
+    if (tar.destroyed) return;
     if ("linkTo" in entry) {
-      files.entry({ name: entry.path, type: "symlink", linkname: entry.linkTo });
-    } else await addFile(files, entry.path, entry.file);
+      tar.entry({ name: entry.path, type: "symlink", linkname: entry.linkTo });
+    } else await addFile(tar, entry.path, entry.file);
   }
-  files.finalize();
+  tar.finalize();
 }
 
 /** Files larger than this are streamed. */
 const streamAboveBytes = 2 ** 20;
 
-async function addFile(files: Pack, name: string, file: string): Promise<void> {
+async function addFile(tar: Pack, name: string, file: string): Promise<void> {
   const { size, mode, mtime } = statSync(file);
   // Make files world-readable: Spark may unpack the archive as one user and run it as another.
   const header = { name, size, mtime, mode: (mode & 0o755) | 0o444 };
-  if (size > streamAboveBytes) await pipeline(createReadStream(file), files.entry(header));
+  if (size > streamAboveBytes) await pipeline(createReadStream(file), tar.entry(header));
   else
     await new Promise<void>((done, fail) => {
-      files.entry(header, readFileSync(file), (error) => (error ? fail(error) : done()));
+      tar.entry(header, readFileSync(file), (error) => (error ? fail(error) : done()));
     });
 }
 
-function report(
+function summaryText(
   archive: string,
   modules: string,
   { description, warning, isAbiCompatible }: PackedNode,
@@ -134,12 +139,14 @@ function report(
 ): string {
   const size = Math.ceil(statSync(archive).size / 2 ** 20);
   const name = basename(archive);
-  const native = isAbiCompatible ? undefined : entries.find(({ path }) => path.endsWith(".node"));
+  const nativeAddon = isAbiCompatible
+    ? undefined
+    : entries.find(({ path }) => path.endsWith(".node"));
   const warnings = [
     warning,
-    native === undefined
+    nativeAddon === undefined
       ? null
-      : `${native.path} was built for this machine, not for the cluster's`,
+      : `${nativeAddon.path} was built for this machine, not for the cluster's`,
   ];
   return [
     `${archive}: ${size} MiB, with ${description}, what is in ${modules}, and your modules`,

@@ -4,7 +4,7 @@ import { cpSync, mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } fr
 import { tmpdir } from "node:os";
 import { dirname, join } from "node:path";
 import { afterEach, beforeEach, expect, it } from "vitest";
-import { modulesWith, packedModules, programModules } from "./packed-modules.js";
+import { findModulesFolder, packedModules, programModules } from "./packed-modules.js";
 import { checkNode } from "./packed-node.js";
 
 let home: string;
@@ -109,8 +109,8 @@ it("omits only files that programs never load", () => {
 it("finds packages above the program's folder, as node does", () => {
   install("node_modules/@acme/acme", "acme");
   mkdirSync(join(home, "deep/node_modules"), { recursive: true });
-  expect(modulesWith("@acme/acme", join(home, "deep"))).toBe(join(home, "node_modules"));
-  expect(modulesWith("@acme/other", home)).toBeNull();
+  expect(findModulesFolder("@acme/acme", join(home, "deep"))).toBe(join(home, "node_modules"));
+  expect(findModulesFolder("@acme/other", home)).toBeNull();
 });
 
 it("detects whether a Node binary runs on other machines", () => {

@@ -11,10 +11,10 @@ export type PackedEntry =
   | { readonly path: string; readonly file: string }
   | { readonly path: string; readonly linkTo: string };
 
-const modules = "node_modules";
-const between = `${sep}${modules}${sep}`;
+const modulesFolder = "node_modules";
+const modulesSegment = `${sep}${modulesFolder}${sep}`;
 /** The archive folder for link targets outside the program's `node_modules`. */
-const externalFolder = `${modules}/.elsewhere`;
+const externalFolder = `${modulesFolder}/.elsewhere`;
 
 /**
  * Files that are not needed at run time. Folders such as `doc` or `test` are not excluded by name, because
@@ -30,7 +30,7 @@ const excludedFiles = new RegExp(
 );
 
 /** Extensions that Node can import. Data files are not packed. */
-const isModule = /\.(?:[cm]?[jt]s|[jt]sx|json|wasm)$/;
+const moduleExtension = /\.(?:[cm]?[jt]s|[jt]sx|json|wasm)$/;
 
 /**
  * Lists the program's own modules under their absolute paths, which is how workers look them up.
@@ -38,62 +38,67 @@ const isModule = /\.(?:[cm]?[jt]s|[jt]sx|json|wasm)$/;
  * @throws PackError if there are too many, which suggests the wrong folder
  */
 export function programModules(folder: string): PackedEntry[] {
-  const found: PackedEntry[] = [];
+  const entries: PackedEntry[] = [];
   const folders = [folder];
   // Subfolders are appended during the iteration.
-  for (const each of folders) {
-    for (const entry of readdirSync(each, { withFileTypes: true })) {
-      if (entry.name === modules || entry.name.startsWith(".") || excludedFiles.test(entry.name))
+  for (const currentFolder of folders) {
+    for (const entry of readdirSync(currentFolder, { withFileTypes: true })) {
+      if (
+        entry.name === modulesFolder ||
+        entry.name.startsWith(".") ||
+        excludedFiles.test(entry.name)
+      )
         continue;
-      const file = join(each, entry.name);
+      const file = join(currentFolder, entry.name);
       if (entry.isDirectory()) folders.push(file);
-      else if (entry.isFile() && isModule.test(entry.name) && isSmall(file)) {
-        found.push({ path: `program${file.split(sep).join("/")}`, file });
+      else if (entry.isFile() && moduleExtension.test(entry.name) && isSmall(file)) {
+        entries.push({ path: `program${file.split(sep).join("/")}`, file });
       }
     }
-    if (found.length <= sparkLimits.programModules) continue;
+    if (entries.length <= sparkLimits.programModules) continue;
     throw new PackError(
       `${folder} has more than ${sparkLimits.programModules} modules: name the program's own folder ` +
         "with --from FOLDER",
     );
   }
-  return found;
+  return entries;
 }
 
 const isSmall = (file: string): boolean => statSync(file).size <= sparkLimits.programModuleBytes;
 
 /** Searches upwards from a folder for a `node_modules` that contains a package. Returns null if there is none. */
-export function modulesWith(name: string, folder: string): string | null {
-  const found = join(folder, modules);
-  if (existsSync(join(found, name))) return found;
-  const above = dirname(folder);
-  return above === folder ? null : modulesWith(name, above);
+export function findModulesFolder(name: string, folder: string): string | null {
+  const candidate = join(folder, modulesFolder);
+  if (existsSync(join(candidate, name))) return candidate;
+  const parentFolder = dirname(folder);
+  return parentFolder === folder ? null : findModulesFolder(name, parentFolder);
 }
 
 /**
  * Yields the archive entries for a `node_modules` folder and the targets of its links.
  *
- * @param visible - the names and folders of packages to link at the top level of the archive's
+ * @param topLevelPackages - the names and folders of packages to link at the top level of the archive's
  *   `node_modules`
  */
 export function* packedModules(
   folder: string,
-  visible: ReadonlyMap<string, string>,
+  topLevelPackages: ReadonlyMap<string, string>,
 ): Generator<PackedEntry> {
-  const places = new ArchivePaths(realpathSync(folder));
-  for (const [name, target] of visible) {
+  const archivePaths = new ArchivePaths(realpathSync(folder));
+  for (const [name, target] of topLevelPackages) {
     if (existsSync(join(folder, name))) continue;
-    const path = `${modules}/${name}`;
-    yield { path, linkTo: posix.relative(posix.dirname(path), places.of(target)) };
+    const path = `${modulesFolder}/${name}`;
+    yield { path, linkTo: posix.relative(posix.dirname(path), archivePaths.resolvePath(target)) };
   }
   // Following links adds more roots during the iteration.
-  for (const [root, archivePath] of places.roots) yield* entriesOf(root, archivePath, places);
+  for (const [root, archivePath] of archivePaths.roots)
+    yield* folderEntries(root, archivePath, archivePaths);
 }
 
-function* entriesOf(
+function* folderEntries(
   folder: string,
   archivePath: string,
-  places: ArchivePaths,
+  archivePaths: ArchivePaths,
 ): Generator<PackedEntry> {
   for (const entry of readdirSync(folder, { withFileTypes: true })) {
     if (excludedFiles.test(entry.name)) continue;
@@ -101,13 +106,13 @@ function* entriesOf(
     const path = `${archivePath}/${entry.name}`;
     if (entry.isSymbolicLink()) {
       if (!existsSync(file)) continue;
-      const target = places.of(realpathSync(file));
+      const target = archivePaths.resolvePath(realpathSync(file));
       yield { path, linkTo: posix.relative(archivePath, target) };
     } else if (entry.isFile()) yield { path, file };
     else if (entry.isDirectory()) {
-      const other = places.roots.get(file);
-      if (other === undefined) yield* entriesOf(file, path, places);
-      else yield { path, linkTo: posix.relative(archivePath, other) };
+      const existingPath = archivePaths.roots.get(file);
+      if (existingPath === undefined) yield* folderEntries(file, path, archivePaths);
+      else yield { path, linkTo: posix.relative(archivePath, existingPath) };
     }
   }
 }
@@ -119,22 +124,22 @@ class ArchivePaths {
   private readonly parents: string[] = [];
 
   constructor(folder: string) {
-    this.roots = new Map([[folder, modules]]);
+    this.roots = new Map([[folder, modulesFolder]]);
   }
 
   /** Returns the archive path of a file or folder, adding its root folder to the archive if necessary. */
-  of(target: string): string {
+  resolvePath(target: string): string {
     const roots = [...this.roots].filter(([root]) => `${target}${sep}`.startsWith(`${root}${sep}`));
     const nearest = roots.sort(([one], [other]) => other.length - one.length)[0];
     if (nearest !== undefined) {
       const [root, archivePath] = nearest;
       return posix.join(archivePath, relative(root, target).split(sep).join("/"));
     }
-    const root = rootOf(target);
+    const root = packRoot(target);
     const parent = dirname(root);
     if (!this.parents.includes(parent)) this.parents.push(parent);
     this.roots.set(root, `${externalFolder}/${this.parents.indexOf(parent)}/${basename(root)}`);
-    return this.of(target);
+    return this.resolvePath(target);
   }
 }
 
@@ -142,9 +147,9 @@ class ArchivePaths {
  * Returns the folder to pack for a link target. That is its whole enclosing `node_modules`, through which
  * packages find each other, or just the package if it is a development checkout.
  */
-function rootOf(target: string): string {
-  const at = target.lastIndexOf(between);
-  if (at >= 0) return target.slice(0, at + between.length - 1);
+function packRoot(target: string): string {
+  const at = target.lastIndexOf(modulesSegment);
+  if (at >= 0) return target.slice(0, at + modulesSegment.length - 1);
   const start = statSync(target).isDirectory() ? target : dirname(target);
   for (let folder = start; dirname(folder) !== folder; folder = dirname(folder)) {
     if (existsSync(join(folder, "package.json"))) return folder;

@@ -40,17 +40,17 @@ console.log(JSON.stringify({ version, platform, arch, glibc: header.glibcVersion
 /**
  * Obtains a Node binary and passes it to `use`. A temporary copy is removed afterwards.
  *
- * @param wanted - the path of a binary or archive, or a version; default: this process's binary
+ * @param nodeSpec - the path of a binary or archive, or a version; default: this process's binary
  * @throws PackError
  */
 export async function withNode<T>(
-  wanted: string | undefined,
+  nodeSpec: string | undefined,
   use: (node: PackedNode) => Promise<T>,
 ): Promise<T> {
-  if (wanted === undefined) return use(await currentNode());
+  if (nodeSpec === undefined) return use(await currentNode());
   const folder = mkdtempSync(join(tmpdir(), "acme-node-"));
   try {
-    return await use(await describeNode(await findNode(wanted, folder)));
+    return await use(await describeNode(await findNode(nodeSpec, folder)));
   } finally {
     cleanUpSync(folder);
   }
@@ -64,15 +64,17 @@ async function currentNode(): Promise<PackedNode> {
   );
 }
 
-async function findNode(wanted: string, folder: string): Promise<string> {
-  const stats = statSync(wanted, { throwIfNoEntry: false });
+async function findNode(nodeSpec: string, folder: string): Promise<string> {
+  const stats = statSync(nodeSpec, { throwIfNoEntry: false });
   if (stats?.isFile()) {
-    return /\.(tar(\.\w+)?|tgz|txz)$/.test(wanted) ? unpackNode(resolve(wanted), folder) : wanted;
+    return /\.(tar(\.\w+)?|tgz|txz)$/.test(nodeSpec)
+      ? unpackNode(resolve(nodeSpec), folder)
+      : nodeSpec;
   }
-  if (stats === undefined && /^v?\d+(\.\d+){0,2}$/.test(wanted)) {
-    return downloadNode(wanted.replace("v", ""), folder);
+  if (stats === undefined && /^v?\d+(\.\d+){0,2}$/.test(nodeSpec)) {
+    return downloadNode(nodeSpec.replace("v", ""), folder);
   }
-  throw new PackError(`--node ${wanted}: it is neither a file nor a version. ${otherNodeHint}`);
+  throw new PackError(`--node ${nodeSpec}: it is neither a file nor a version. ${otherNodeHint}`);
 }
 
 /** Downloads Node from the platform-specific packages behind npm's `node` package. */
@@ -81,7 +83,7 @@ async function downloadNode(version: string, folder: string): Promise<string> {
   try {
     await execa("npm", ["pack", name, "--pack-destination", folder]);
   } catch (cause) {
-    throw new PackError(`npm cannot get ${name}: ${errorLineOf(cause)}`, { cause });
+    throw new PackError(`npm cannot get ${name}: ${firstErrorLine(cause)}`, { cause });
   }
   const [archive = ""] = readdirSync(folder);
   return unpackNode(join(folder, archive), folder);
@@ -96,12 +98,12 @@ async function unpackNode(archive: string, folder: string): Promise<string> {
     return join(folder, path);
   } catch (cause) {
     if (cause instanceof PackError) throw cause;
-    throw new PackError(`tar cannot read ${archive}: ${errorLineOf(cause)}`, { cause });
+    throw new PackError(`tar cannot read ${archive}: ${firstErrorLine(cause)}`, { cause });
   }
 }
 
 /** Returns the first line of a failed command's error output, skipping npm's error code. */
-function errorLineOf(error: unknown): string {
+function firstErrorLine(error: unknown): string {
   const { stderr = "", message } = error as Error & { readonly stderr?: string };
   return stderr.split("\n").find((line) => !/^$|^npm err\S* code /i.test(line)) ?? message;
 }
@@ -111,17 +113,18 @@ async function describeNode(file: string): Promise<PackedNode> {
     const { stdout } = await execa(file, ["-e", nodeInfoProgram], { extendEnv: false, env: {} });
     return checkNode(file, JSON.parse(stdout));
   } catch (cause) {
-    const arch = archOf(file);
+    const arch = readElfArch(file);
     if (arch !== null && arch !== process.arch) {
       const description = `a node for ${arch} machines, which cannot be tried here`;
       return { file, description, warning: null, isAbiCompatible: false };
     }
-    throw new PackError(`${file} does not run as node: ${errorLineOf(cause)}`, { cause });
+    throw new PackError(`${file} does not run as node: ${firstErrorLine(cause)}`, { cause });
   }
 }
 
 /** Libraries that every glibc-based Linux has. */
-const everywhere = /^(?:linux-vdso|ld-linux.*|lib(?:atomic|c|dl|gcc_s|m|pthread|rt|stdc\+\+))\.so/;
+const standardLibraries =
+  /^(?:linux-vdso|ld-linux.*|lib(?:atomic|c|dl|gcc_s|m|pthread|rt|stdc\+\+))\.so/;
 
 /** Determines where a Node binary can run from the properties that it reports. */
 export function checkNode(file: string, details: NodeInfo): PackedNode {
@@ -132,19 +135,24 @@ export function checkNode(file: string, details: NodeInfo): PackedNode {
     throw new PackError(`${file} is for ${platform}, and Spark nodes run Linux. ${otherNodeHint}`);
   }
   const names = libraries.map((path) => path.slice(path.lastIndexOf("/") + 1));
-  const special = names.filter((each) => !everywhere.test(each));
+  const extraLibraries = names.filter((each) => !standardLibraries.test(each));
   const warning =
     glibc === undefined
       ? "it needs a Linux with musl instead of glibc, such as Alpine"
-      : special.length > 0
-        ? `it needs ${special.join(", ")}, which came with it`
+      : extraLibraries.length > 0
+        ? `it needs ${extraLibraries.join(", ")}, which came with it`
         : null;
-  const location = glibc === undefined ? "" : ` with glibc ${glibc} or newer`;
-  return { file, description: `${name} for ${arch} machines${location}`, warning, isAbiCompatible };
+  const glibcText = glibc === undefined ? "" : ` with glibc ${glibc} or newer`;
+  return {
+    file,
+    description: `${name} for ${arch} machines${glibcText}`,
+    warning,
+    isAbiCompatible,
+  };
 }
 
 /** Reads the architecture from an ELF header. Returns null if the file is not an ELF binary. */
-function archOf(file: string): string | null {
+function readElfArch(file: string): string | null {
   const header = Buffer.alloc(20);
   const descriptor = openSync(file, "r");
   readSync(descriptor, header, 0, header.length, null);

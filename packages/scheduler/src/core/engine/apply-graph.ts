@@ -8,30 +8,30 @@ import { coreLimits } from "../limits.js";
 import { policyLimits } from "../policy/limits.js";
 import { withItem } from "./collections.js";
 import { createTask, dropTask, GroupFinder, internConstraint } from "./create-task.js";
-import { desire, report, resume } from "./desires.js";
+import { desire, reportTaskState, restorePriority } from "./desires.js";
 import { badGraphError } from "./errors.js";
-import { disownResult } from "./former-runs.js";
+import { discardFormerResult } from "./former-runs.js";
 import { lostTasks, staticOrder } from "./graph-order.js";
-import { BadGraph, cutGraph, partOf, planNative, submittedBy } from "./graph-plan.js";
+import { BadGraph, planForPart, planNative, splitGraph, submittedBy } from "./graph-plan.js";
 import {
   ClientState,
   type ClientWork,
   type Constraint,
   flag,
   type GraphPlan,
+  hasFlag,
   isNative,
-  isSet,
   type Task,
 } from "./model.js";
 import { attachRecovered, findTask, isRecovered, restoreFailure } from "./recovery.js";
 import type { EngineState } from "./state.js";
 import { isNeeded, recommend, recommendRelease } from "./task-states.js";
 import { runTransitions } from "./transitions.js";
-import { log, stimulate, type Turn, toClient } from "./turn.js";
+import { log, newStimulusId, sendToClient, type Turn } from "./turn.js";
 
 /** Handles a graph update. A Dask client's graph is first sent to Python to be materialized. */
 export function receiveGraph(turn: Turn, client: ClientState, message: UpdateGraph): void {
-  stimulate(turn, "update-graph");
+  newStimulusId(turn, "update-graph");
   if (message.refused !== undefined) {
     if (message.sequence !== undefined) {
       client.sequenceDone = message.sequence;
@@ -53,17 +53,17 @@ export function receiveGraph(turn: Turn, client: ClientState, message: UpdateGra
   acknowledge(turn, client, sequence);
   const { graph, submitting_task, again = false } = message;
   // Only tasks that an earlier scheduler had can have failed already.
-  const failed = again ? message.failed : undefined;
+  const failures = again ? message.failed : undefined;
   client.isOfTask = submitting_task != null;
   applyPlan(turn, client, graph.keys, () => {
     const plan = planNative(turn.state, graph);
-    const fillFailed: GraphPlan["fill"] = (task, index) => {
+    const fillWithFailure: GraphPlan["fill"] = (task, index) => {
       plan.fill(task, index);
-      const failure = failed?.get(index);
+      const failure = failures?.get(index);
       if (failure !== undefined && task.state === "released") restoreFailure(task, failure);
     };
     if (!again && submitting_task === undefined) return plan;
-    const fill = failed === undefined ? plan.fill : fillFailed;
+    const fill = failures === undefined ? plan.fill : fillWithFailure;
     return { ...plan, fill, isResubmitted: again, ...submittedBy(submitting_task) };
   });
 }
@@ -71,34 +71,39 @@ export function receiveGraph(turn: Turn, client: ClientState, message: UpdateGra
 /**
  * Applies a plan. A large plan is split into parts, which later steps apply.
  *
- * @param wanted - the keys to report as failed if the graph is rejected
+ * @param desiredKeys - the keys to report as failed if the graph is rejected
  */
 export function applyPlan(
   turn: Turn,
   client: ClientState,
-  wanted: UpdateGraph["keys"],
+  desiredKeys: UpdateGraph["keys"],
   makePlan: () => GraphPlan,
 ): void {
   try {
     const plan = makePlan();
-    const most = Math.ceil(turn.state.settings.keysPerStep / plan.keysPerTask);
-    const cut = plan.keys.length > most ? cutGraph(plan) : null;
-    if (cut === null) {
-      apply(turn, client, plan);
+    const maxPartSize = Math.ceil(turn.state.settings.keysPerStep / plan.keysPerTask);
+    const split = plan.keys.length > maxPartSize ? splitGraph(plan) : null;
+    if (split === null) {
+      applyTasks(turn, client, plan);
       for (const slab of plan.slabs) slab.seal();
       return;
     }
     // Splitting the graph has used up this step's budget.
     turn.keysLeft = 0;
     const parts: ClientWork[] = [];
-    for (let from = 0; from < cut.order.length; from += most) {
-      parts.push({ type: "part", cut, from, to: Math.min(from + most, cut.order.length) });
+    for (let from = 0; from < split.order.length; from += maxPartSize) {
+      parts.push({
+        type: "part",
+        cut: split,
+        from,
+        to: Math.min(from + maxPartSize, split.order.length),
+      });
     }
     client.pending = [...parts, ...client.pending];
     turn.state.backlog.add(client);
   } catch (error) {
     if (!(error instanceof BadGraph)) throw error;
-    rejectGraph(turn, client, wanted, error.message);
+    rejectGraph(turn, client, desiredKeys, error.message);
   }
 }
 
@@ -113,7 +118,7 @@ export function applyPart(
   client: ClientState,
   { cut, from, to }: Extract<ClientWork, { type: "part" }>,
 ): ClientState | null {
-  stimulate(turn, "update-graph");
+  newStimulusId(turn, "update-graph");
   if (from === 0) {
     client.hold = new ClientState(client.id);
     for (const key of cut.externals) {
@@ -121,7 +126,7 @@ export function applyPart(
       if (task !== undefined) desire(client.hold, task);
     }
   }
-  apply(turn, client, partOf(cut, from, to));
+  applyTasks(turn, client, planForPart(cut, from, to));
   if (to < cut.order.length) return null;
   for (const slab of cut.plan.slabs) slab.seal();
   const { hold } = client;
@@ -130,18 +135,18 @@ export function applyPart(
 }
 
 function acknowledge(turn: Turn, client: ClientState, sequence: number): void {
-  if (client.acme > 0) toClient(turn, client, { op: "graph-received", sequence });
+  if (client.acme > 0) sendToClient(turn, client, { op: "graph-received", sequence });
 }
 
-function apply(turn: Turn, client: ClientState, plan: GraphPlan): void {
+function applyTasks(turn: Turn, client: ClientState, plan: GraphPlan): void {
   const inputs = plan.externals.map((key) => findTask(turn, key));
   const exists = (key: TaskKey) =>
     turn.state.tasks.get(key) !== undefined ||
     (plan.isResubmitted === true && isRecovered(turn, key));
   const lost = lostTasks(plan, exists);
   const { tasks, isNew } = createTasks(turn, plan, lost);
-  connect(turn, plan, tasks, isNew);
-  start(turn, client, plan, tasks);
+  linkDependencies(turn, plan, tasks, isNew);
+  startDesiredTasks(turn, client, plan, tasks);
   dropUnneeded(turn, inputs);
   if (lost !== null) cancelLost(turn, client, plan, lost);
 }
@@ -164,14 +169,14 @@ export function rejectGraph(
   log(turn, { level: "warn", event: "graph-refused", text, client: client.id });
   const exception = badGraphError(text);
   for (const key of keys) {
-    toClient(turn, client, { op: "task-erred", key, exception, traceback: null });
+    sendToClient(turn, client, { op: "task-erred", key, exception, traceback: null });
   }
 }
 
 function cancelLost(turn: Turn, client: ClientState, plan: GraphPlan, lost: Uint8Array): void {
   const keys = plan.keys.filter((_, i) => lost[i] === 1).map(wireKey);
   if (keys.length === 0) return;
-  toClient(turn, client, { op: "cancelled-keys", keys, reason: lostInputsReason });
+  sendToClient(turn, client, { op: "cancelled-keys", keys, reason: lostInputsReason });
 }
 
 interface CreatedTasks {
@@ -196,16 +201,16 @@ function createTasks(turn: Turn, plan: GraphPlan, lost: Uint8Array | null): Crea
   const created: Task[] = [];
   const isNew = new Uint8Array(keys.length);
   const parent = plan.submittedBy == null ? undefined : state.tasks.get(plan.submittedBy);
-  const first = parent === undefined ? null : nestedOrder(parent, plan);
+  const firstNestedOrder = parent === undefined ? null : nestedOrder(parent, plan);
   const total = plan.part?.of ?? keys.length;
   for (let i = 0; i < keys.length; i++) {
     if (lost !== null && lost[i] === 1) continue;
     const key = keys[i] as TaskKey;
-    const known = state.tasks.get(key);
-    tasks[i] = known ?? null;
-    if (known !== undefined) {
-      if (known.order >= base) rejectDuplicateKey(state, created, key);
-      if (known.spec === null && rowLength(plan, i) === 0) plan.fill(known, i);
+    const existing = state.tasks.get(key);
+    tasks[i] = existing ?? null;
+    if (existing !== undefined) {
+      if (existing.order >= base) rejectDuplicateKey(state, created, key);
+      if (existing.spec === null && rowLength(plan, i) === 0) plan.fill(existing, i);
       continue;
     }
     const spec = plan.constraintOf(i);
@@ -215,14 +220,16 @@ function createTasks(turn: Turn, plan: GraphPlan, lost: Uint8Array | null): Crea
       constraints.set(spec, constraint);
     }
     const ownedKey = isSmall ? ownKey(key) : key;
-    const task = createTask(state, ownedKey, finder.groupOf(ownedKey), constraint);
+    const task = createTask(state, ownedKey, finder.findGroup(ownedKey), constraint);
     const position = rank[i] as number;
-    task.order = first === null ? base + position : first + position * nestedStep(total);
+    task.order =
+      firstNestedOrder === null ? base + position : firstNestedOrder + position * nestedStep(total);
     plan.fill(task, i);
-    if (parent !== undefined) nest(task, parent);
+    if (parent !== undefined) markNested(task, parent);
     if (state.recovery.recovered.size > 0) attachRecovered(turn, task, plan.isResubmitted === true);
-    if (state.formerRuns.size > 0 && plan.isResubmitted !== true) disownResult(turn, task.key);
-    if (isSet(task, flag.actor)) state.actors.set(task, null);
+    if (state.formerRuns.size > 0 && plan.isResubmitted !== true)
+      discardFormerResult(turn, task.key);
+    if (hasFlag(task, flag.actor)) state.actors.set(task, null);
     created.push(task);
     isNew[i] = 1;
     tasks[i] = task;
@@ -247,9 +254,9 @@ function nestedOrder(parent: Task, { keys, part }: GraphPlan): number {
  * Marks a task as submitted by another task. Unlike in Dask, it also inherits its parent's priority.
  * Otherwise all other high-priority parents would start before any of their subtasks.
  */
-function nest(task: Task, parent: Task): void {
+function markNested(task: Task, parent: Task): void {
   task.flags |= flag.nested;
-  if (isNative(task) && !isSet(parent, flag.postponed)) task.userPriority += parent.userPriority;
+  if (isNative(task) && !hasFlag(parent, flag.postponed)) task.userPriority += parent.userPriority;
 }
 
 const nestedStep = (count: number): number => 1 / (coreLimits.nestedPerOrder * count);
@@ -264,7 +271,7 @@ function rejectDuplicateKey(state: EngineState, created: readonly Task[], key: T
 }
 
 /** Links new tasks to their dependencies. An existing task keeps its own dependencies. */
-function connect(
+function linkDependencies(
   turn: Turn,
   plan: GraphPlan,
   tasks: readonly (Task | null)[],
@@ -287,7 +294,7 @@ function connect(
       }
       task.dependencies = withItem(task.dependencies, dependency);
       dependency.dependents = withItem(dependency.dependents, task);
-      if (isSet(dependency, flag.postponed)) resume(dependency);
+      if (hasFlag(dependency, flag.postponed)) restorePriority(dependency);
       const groups = task.group.dependencies;
       if (groups.size < policyLimits.rootDependencies) groups.add(dependency.group);
     }
@@ -303,29 +310,29 @@ function restoreFailures(turn: Turn, tasks: readonly (Task | null)[]): void {
 }
 
 /** Starts the desired tasks, and forgets those that are not desired and have no dependents. */
-function start(
+function startDesiredTasks(
   turn: Turn,
   client: ClientState,
   plan: GraphPlan,
   tasks: readonly (Task | null)[],
 ): void {
-  const wanted: Task[] = [];
+  const desiredTasks: Task[] = [];
   for (const index of plan.desired === "all" ? tasks.keys() : plan.desired) {
     const task = tasks[index];
     if (task === null || task === undefined) continue;
     desire(client, task);
-    wanted.push(task);
+    desiredTasks.push(task);
   }
   for (const listener of turn.state.features.tasksDesired)
-    listener(turn, wanted, plan.submittedBy ?? null);
-  const held = plan.part?.held.flatMap((index) => tasks[index] ?? []) ?? [];
-  if (client.hold !== null) for (const task of held) desire(client.hold, task);
+    listener(turn, desiredTasks, plan.submittedBy ?? null);
+  const heldTasks = plan.part?.held.flatMap((index) => tasks[index] ?? []) ?? [];
+  if (client.hold !== null) for (const task of heldTasks) desire(client.hold, task);
   if (plan.isResubmitted === true) restoreFailures(turn, tasks);
-  for (const task of held) if (task.state === "released") recommend(turn, task, "waiting");
-  for (let i = wanted.length - 1; i >= 0; i--) {
-    const task = wanted[i] as Task;
+  for (const task of heldTasks) if (task.state === "released") recommend(turn, task, "waiting");
+  for (let i = desiredTasks.length - 1; i >= 0; i--) {
+    const task = desiredTasks[i] as Task;
     if (task.state === "released") recommend(turn, task, "waiting");
-    else report(turn, client, task);
+    else reportTaskState(turn, client, task);
   }
   runTransitions(turn);
   if (plan.isResubmitted === true) dropUnneeded(turn, tasks);

@@ -1,7 +1,5 @@
 // Registers and removes clients, and handles their stream messages, like Dask's add_client and client
-// handlers. Each scheduler step (one batch of events) has a budget of keys, so that releasing a million
-// tasks does not block other clients. The rest is queued in order per client, for steps that follow
-// immediately.
+// handlers. Work beyond a step's budget of keys waits in the queues of client-backlog.ts.
 
 import {
   acmeProtocol,
@@ -19,14 +17,30 @@ import type { RequestId, SchedulerEvent } from "../events.js";
 import { coreLimits } from "../limits.js";
 import { send } from "../outbox.js";
 import { applyPart, receiveGraph } from "./apply-graph.js";
-import { copyOf, has, sizeOf } from "./collections.js";
-import { desire, dropIfIdle, fireAndForget, postponeKeys, report, undesire } from "./desires.js";
-import { ClientState, type ClientWork, type Task } from "./model.js";
-import { beginSettling, findTask, isSettling } from "./recovery.js";
+import { admitOrEnqueue, dequeuePending, requeueClients } from "./client-backlog.js";
+import { copyItems, has, sizeOf } from "./collections.js";
+import {
+  desire,
+  dropIdlePseudoClient,
+  fireAndForget,
+  postponeKeys,
+  reportTaskState,
+  undesire,
+} from "./desires.js";
+import { ClientState, type Task } from "./model.js";
+import { findTask, isSettling } from "./recovery.js";
 import { recommend } from "./task-states.js";
 import { runTransitions } from "./transitions.js";
-import { announce, log, reply, stimulate, type Turn, toClient, wakeBy } from "./turn.js";
-import { clientWarning, packageWarning, refusal, versionsIn } from "./versions.js";
+import {
+  log,
+  newStimulusId,
+  publishEvent,
+  reply,
+  sendToClient,
+  type Turn,
+  wakeBy,
+} from "./turn.js";
+import { clientWarning, packageWarning, parsePeerVersions, versionRefusal } from "./versions.js";
 import { heartbeatIntervalS } from "./workers.js";
 
 type RegisteredEvent = Extract<SchedulerEvent, { type: "client-registered" }>;
@@ -41,11 +55,11 @@ export function registerClient(turn: Turn, event: Registration): void {
     else reply(turn, event.requestId, [start]);
   };
   const acme = event.acme ?? 0;
-  const versions = versionsIn(event.versions);
-  const refused = refusal(state, "client", { acme, versions });
-  if (refused !== null) {
-    answer({ op: "stream-start", error: refused });
-    turn.out.close.push({ link: event.link, reason: refused });
+  const versions = parsePeerVersions(event.versions);
+  const refusalReason = versionRefusal(state, "client", { acme, versions });
+  if (refusalReason !== null) {
+    answer({ op: "stream-start", error: refusalReason });
+    turn.out.close.push({ link: event.link, reason: refusalReason });
     return;
   }
   let client = state.clients.get(event.client);
@@ -73,7 +87,7 @@ export function registerClient(turn: Turn, event: Registration): void {
   });
   const text = `client ${event.client} connected`;
   log(turn, { level: "info", event: "client-registered", text, client: event.client });
-  announce(turn, ["all", event.client], "add-client", { client: event.client });
+  publishEvent(turn, ["all", event.client], "add-client", { client: event.client });
 }
 
 /** Handles a lost connection. An acme client gets some time to reconnect before it is removed. */
@@ -106,13 +120,13 @@ function removeClient(turn: Turn, client: ClientState, reason: string): void {
   client.pending = [];
   const text = `client ${client.id} is gone: ${reason}`;
   log(turn, { level: "info", event: "client-removed", text, client: client.id });
-  announce(turn, ["all", client.id], "remove-client", { client: client.id });
-  if (client.hold !== null) depart(turn, client.hold);
+  publishEvent(turn, ["all", client.id], "remove-client", { client: client.id });
+  if (client.hold !== null) beginRemoval(turn, client.hold);
   client.hold = null;
-  depart(turn, client);
+  beginRemoval(turn, client);
 }
 
-function depart(turn: Turn, client: ClientState): void {
+function beginRemoval(turn: Turn, client: ClientState): void {
   client.isRemoved = true;
   turn.state.backlog.add(client);
   releaseWithinBudget(turn, client);
@@ -120,7 +134,7 @@ function depart(turn: Turn, client: ClientState): void {
 
 /** Releases as many of a removed client's keys as this step's budget allows. */
 function releaseWithinBudget(turn: Turn, client: ClientState): void {
-  stimulate(turn, "remove-client");
+  newStimulusId(turn, "remove-client");
   for (const task of client.wants) {
     if (turn.keysLeft <= 0) break;
     turn.keysLeft -= 1;
@@ -141,21 +155,21 @@ export function processBacklog(turn: Turn): void {
     if (turn.keysLeft <= 0) break;
     served.push(client);
     if (client.isRemoved) releaseWithinBudget(turn, client);
-    else advance(turn, client);
+    else processPending(turn, client);
   }
   requeueClients(turn, served);
 }
 
-function advance(turn: Turn, client: ClientState): void {
+function processPending(turn: Turn, client: ClientState): void {
   for (
     let next = dequeuePending(turn, client);
     next !== null;
     next = dequeuePending(turn, client)
   ) {
-    if (next.type === "message") handle(turn, client, next.message);
+    if (next.type === "message") handleMessage(turn, client, next.message);
     else if (next.type === "part") {
       const hold = applyPart(turn, client, next);
-      if (hold !== null) depart(turn, hold);
+      if (hold !== null) beginRemoval(turn, hold);
     }
     if (client.isRemoved) return;
   }
@@ -179,8 +193,8 @@ export function removeExpiredClients(turn: Turn): void {
 }
 
 /** Handles a client's message now, or queues it for a later step. */
-export function clientMessage(turn: Turn, client: ClientState, message: ClientToScheduler): void {
-  if (mayHandle(turn, client, message)) handle(turn, client, message);
+export function onClientMessage(turn: Turn, client: ClientState, message: ClientToScheduler): void {
+  if (admitOrEnqueue(turn, client, message)) handleMessage(turn, client, message);
 }
 
 type Message<Op extends ClientToScheduler["op"]> = Extract<ClientToScheduler, { op: Op }>;
@@ -200,11 +214,11 @@ const handlers: { [Op in ClientToScheduler["op"]]?: Handler<Op> } = {
   "report-key": reportKey,
   "heartbeat-client"(turn, client) {
     const interval = heartbeatIntervalS(turn.state.clients.size) * 10;
-    toClient(turn, client, { op: "adjust-heartbeat-interval", interval });
+    sendToClient(turn, client, { op: "adjust-heartbeat-interval", interval });
   },
   "close-client"(turn, client, { keep }) {
     const { link } = client;
-    toClient(turn, client, { op: "stream-closed", ...(keep ? { kept: true } : {}) });
+    sendToClient(turn, client, { op: "stream-closed", ...(keep ? { kept: true } : {}) });
     if (link >= 0 && !keep) turn.out.close.push({ link, reason: "the client closed" });
     removeClient(turn, client, "it closed");
   },
@@ -213,7 +227,7 @@ const handlers: { [Op in ClientToScheduler["op"]]?: Handler<Op> } = {
   "close-stream": () => {},
 };
 
-function handle(turn: Turn, client: ClientState, message: ClientToScheduler): void {
+function handleMessage(turn: Turn, client: ClientState, message: ClientToScheduler): void {
   const handler = handlers[message.op] ?? turn.state.features.clientMessage;
   handler(turn, client, message as never);
 }
@@ -222,12 +236,12 @@ function handle(turn: Turn, client: ClientState, message: ClientToScheduler): vo
 // keys before they exist, and expects no reply.
 function desireKeys(turn: Turn, client: ClientState, message: Message<"client-desires-keys">) {
   const { keys } = message;
-  if (fire(turn, message.client as ClientId, keys.map(taskKey))) return;
+  if (handleFireAndForget(turn, message.client as ClientId, keys.map(taskKey))) return;
   if (message.all === true) {
     client.hasSentKeys = true;
     releaseUnlistedKeys(turn, client, keys);
   }
-  stimulate(turn, "client-desires-keys");
+  newStimulusId(turn, "client-desires-keys");
   const unknown: WireKey[] = [];
   for (const wire of keys) {
     const task = findTask(turn, taskKey(wire));
@@ -237,27 +251,31 @@ function desireKeys(turn: Turn, client: ClientState, message: Message<"client-de
     }
     desire(client, task);
     if (task.state === "released") recommend(turn, task, "waiting");
-    else report(turn, client, task);
+    else reportTaskState(turn, client, task);
   }
   runTransitions(turn);
   if (unknown.length > 0 && client.acme > 0) {
-    toClient(turn, client, { op: "cancelled-keys", keys: unknown, reason: unknownKeyReason });
+    sendToClient(turn, client, {
+      op: "cancelled-keys",
+      keys: unknown,
+      reason: unknownKeyReason,
+    });
   }
 }
 
 /** Releases the client's unlisted keys, whose release messages were lost with the connection. */
 function releaseUnlistedKeys(turn: Turn, client: ClientState, keys: readonly WireKey[]): void {
-  const named = new Set(keys.map((wire) => taskKey(wire)));
-  for (const task of [...client.wants]) if (!named.has(task.key)) undesire(turn, client, task);
+  const listedKeys = new Set(keys.map((wire) => taskKey(wire)));
+  for (const task of [...client.wants]) if (!listedKeys.has(task.key)) undesire(turn, client, task);
 }
 
 function reportKey(turn: Turn, client: ClientState, { key: wire }: Message<"report-key">): void {
   const task = turn.state.tasks.get(taskKey(wire));
   if (task !== undefined) {
-    report(turn, client, task);
+    reportTaskState(turn, client, task);
     return;
   }
-  toClient(turn, client, { op: "cancelled-keys", keys: [wire], reason: unknownKeyReason });
+  sendToClient(turn, client, { op: "cancelled-keys", keys: [wire], reason: unknownKeyReason });
 }
 
 function releaseKeys(
@@ -265,7 +283,7 @@ function releaseKeys(
   client: ClientState,
   { keys }: Message<"client-releases-keys">,
 ): void {
-  stimulate(turn, "client-releases-keys");
+  newStimulusId(turn, "client-releases-keys");
   for (const wire of keys) {
     const task = turn.state.tasks.get(taskKey(wire));
     if (task === undefined || client.rescattered?.has(task.key)) continue;
@@ -289,9 +307,9 @@ type CancelKeys = Message<"cancel-keys">;
  * released along with their dependents, even if they are running.
  */
 function cancelKeys(turn: Turn, client: ClientState, message: CancelKeys): void {
-  stimulate(turn, "cancel-keys");
+  newStimulusId(turn, "cancel-keys");
   const force = message.force ?? false;
-  announce(turn, [client.id], "cancel", { count: message.keys.length, force });
+  publishEvent(turn, [client.id], "cancel", { count: message.keys.length, force });
   const perClient = new Map<ClientState, WireKey[]>([[client, []]]);
   const stack: Task[] = [];
   for (const wire of message.keys) {
@@ -304,15 +322,16 @@ function cancelKeys(turn: Turn, client: ClientState, message: CancelKeys): void 
     if (seen.has(task)) continue;
     seen.add(task);
     const isOnlyClient = sizeOf(task.whoWants) === 1 && has(task.whoWants, client);
-    const dies = force || isOnlyClient || task.whoWants === null;
-    if (dies) for (const dependent of copyOf(task.dependents)) stack.push(dependent);
-    for (const wanter of force ? copyOf(task.whoWants) : [client]) {
-      if (!has(task.whoWants, wanter)) continue;
-      addTo(perClient, wanter, task.wire);
+    const cancelsDependents = force || isOnlyClient || task.whoWants === null;
+    if (cancelsDependents)
+      for (const dependent of copyItems(task.dependents)) stack.push(dependent);
+    for (const holder of force ? copyItems(task.whoWants) : [client]) {
+      if (!has(task.whoWants, holder)) continue;
+      addTo(perClient, holder, task.wire);
     }
   }
   turn.aborts = true;
-  for (const [wanter, keys] of perClient) releaseAndReport(turn, wanter, keys, message, client);
+  for (const [holder, keys] of perClient) releaseAndReport(turn, holder, keys, message, client);
   turn.aborts = false;
 }
 
@@ -321,7 +340,7 @@ function releaseAndReport(
   client: ClientState,
   keys: readonly WireKey[],
   { reason, msg, keys: requested }: CancelKeys,
-  byWhom: ClientState,
+  requester: ClientState,
 ): void {
   if (keys.length === 0) return;
   for (const wire of keys) {
@@ -331,110 +350,17 @@ function releaseAndReport(
   runTransitions(turn);
   // A Dask client cancels its futures before it sends the request. Echoing those keys would cancel any
   // futures that it has since created for them, because a pure function gets the same key each time.
-  const known = new Set(client === byWhom && client.acme === 0 ? requested.map(taskKey) : []);
-  const unknownKeys = keys.filter((wire) => !known.has(taskKey(wire)));
-  if (unknownKeys.length === 0) return;
-  toClient(turn, client, {
+  const cancelled = new Set(
+    client === requester && client.acme === 0 ? requested.map(taskKey) : [],
+  );
+  const keysToReport = keys.filter((wire) => !cancelled.has(taskKey(wire)));
+  if (keysToReport.length === 0) return;
+  sendToClient(turn, client, {
     op: "cancelled-keys",
-    keys: unknownKeys,
+    keys: keysToReport,
     ...(reason === undefined ? {} : { reason }),
     ...(msg === undefined ? {} : { msg }),
   });
-}
-
-/** Returns a message's cost against the step's budget of keys. */
-function keysOf(message: ClientToScheduler): number {
-  switch (message.op) {
-    case "update-graph":
-      return message.graph === undefined ? 0 : message.graph.keys.length;
-    case "client-desires-keys":
-    case "client-releases-keys":
-    case "cancel-keys":
-    case "postpone-keys":
-      return message.keys.length;
-    default:
-      return 0;
-  }
-}
-
-const costOf = (pending: ClientWork): number => {
-  if (pending.type === "message") return keysOf(pending.message);
-  return pending.type === "part" ? (pending.to - pending.from) * pending.cut.plan.keysPerTask : 0;
-};
-
-/** Checks whether a new client's message refers to tasks of an earlier scheduler. */
-function isOfEarlierTime({ state }: Turn, message: ClientToScheduler): boolean {
-  if ("again" in message && message.again === true) return true;
-  if (message.op !== "client-desires-keys" || message.all !== true) return false;
-  return message.keys.some((wire) => state.tasks.get(taskKey(wire)) === undefined);
-}
-
-/** Returns true if the message can be handled now. Otherwise queues it, and returns false. */
-function mayHandle(turn: Turn, client: ClientState, message: ClientToScheduler): boolean {
-  const cost = keysOf(message);
-  if (!client.hasSentKeys && isOfEarlierTime(turn, message)) beginSettling(turn);
-  if (client.pending.length === 0 && cost <= turn.keysLeft && !isSettling(turn)) {
-    turn.keysLeft -= cost;
-    return true;
-  }
-  for (const part of partsOf(message, turn.state.settings.keysPerStep)) {
-    wait(turn, client, { type: "message", message: part });
-  }
-  if (client.pending.length > coreLimits.messagesPending) {
-    turn.out.close.push({ link: client.link, reason: "too many messages behind a graph update" });
-  }
-  return false;
-}
-
-/** Appends work to the client's queue. */
-function wait(turn: Turn, client: ClientState, pending: ClientWork): void {
-  client.pending.push(pending);
-  if (client.pending[0]?.type !== "blocked") turn.state.backlog.add(client);
-}
-
-/**
- * Splits a long list of keys into several messages. (Graphs are split later, when they are applied.)
- * Cancellations are handled last part first. The first tasks are the running ones, and cancelling them
- * first would let the waiting tasks start.
- */
-function partsOf(message: ClientToScheduler, most: number): ClientToScheduler[] {
-  const isCancel = message.op === "cancel-keys";
-  const isList =
-    message.op === "client-desires-keys" ||
-    message.op === "client-releases-keys" ||
-    message.op === "postpone-keys";
-  // A message with `all` must not be split, because it releases every key that it omits.
-  if (!(isCancel || isList) || message.keys.length <= most || "all" in message) return [message];
-  const parts: ClientToScheduler[] = [];
-  for (let start = 0; start < message.keys.length; start += most) {
-    parts.push({ ...message, keys: message.keys.slice(start, start + most) });
-  }
-  return isCancel ? parts.reverse() : parts;
-}
-
-/**
- * Dequeues the client's next item if it fits this step's budget, or returns null. An item larger than the
- * whole budget gets a step to itself.
- */
-function dequeuePending(turn: Turn, client: ClientState): ClientWork | null {
-  const next = client.pending[0];
-  if (next === undefined || next.type === "blocked") {
-    turn.state.backlog.delete(client);
-    return null;
-  }
-  const cost = costOf(next);
-  const isFresh = turn.keysLeft === turn.state.settings.keysPerStep;
-  if (cost > turn.keysLeft && !isFresh) return null;
-  turn.keysLeft -= cost;
-  client.pending.shift();
-  return next;
-}
-
-/** Moves the served clients to the end of the backlog, and requests another step if work remains. */
-function requeueClients(turn: Turn, served: Iterable<ClientState>): void {
-  const { backlog } = turn.state;
-  for (const client of served) if (backlog.delete(client)) backlog.add(client);
-  if (backlog.size > 0) wakeBy(turn, turn.nowMs);
 }
 
 /** Keeps a task alive on behalf of a pseudo-client, such as a variable or queue. */
@@ -447,17 +373,17 @@ export function retainFor(turn: Turn, name: string, task: Task): void {
 export function releaseFor(turn: Turn, name: string, keys: Iterable<TaskKey>): void {
   const client = turn.state.clients.get(clientId(name));
   if (client === undefined) return;
-  stimulate(turn, "client-releases-keys");
+  newStimulusId(turn, "client-releases-keys");
   for (const key of keys) {
     const task = turn.state.tasks.get(key);
     if (task !== undefined) undesire(turn, client, task);
   }
   runTransitions(turn);
-  dropIfIdle(turn.state, client);
+  dropIdlePseudoClient(turn.state, client);
 }
 
 function addDesire(turn: Turn, client: ClientState, task: Task): void {
-  stimulate(turn, "client-desires-keys");
+  newStimulusId(turn, "client-desires-keys");
   desire(client, task);
   if (task.state === "released") recommend(turn, task, "waiting");
   runTransitions(turn);
@@ -468,11 +394,11 @@ export function transferToClient(turn: Turn, client: ClientState, key: TaskKey):
   const task = turn.state.tasks.get(key);
   if (task === undefined) return;
   addDesire(turn, client, task);
-  report(turn, client, task);
+  reportTaskState(turn, client, task);
 }
 
 /** Keeps fire-and-forget tasks alive until they have run. Returns false for any other client id. */
-function fire(turn: Turn, client: ClientId, keys: Iterable<TaskKey>): boolean {
+function handleFireAndForget(turn: Turn, client: ClientId, keys: Iterable<TaskKey>): boolean {
   if (client !== fireAndForget) return false;
   for (const key of keys) {
     const task = turn.state.tasks.get(key);

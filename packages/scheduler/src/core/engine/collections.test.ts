@@ -2,8 +2,8 @@
 import fc from "fast-check";
 import { describe, expect, it } from "vitest";
 import {
-  copyOf,
-  firstOf,
+  copyItems,
+  firstItem,
   has,
   type Relation,
   sampleFrom,
@@ -28,8 +28,8 @@ describe("relations", () => {
           expect(has(relation, item)).toBe(add);
           expect(sizeOf(relation)).toBe(model.size);
         }
-        expect(new Set(copyOf(relation))).toEqual(model);
-        expect(firstOf(relation) !== null).toBe(model.size > 0);
+        expect(new Set(copyItems(relation))).toEqual(model);
+        expect(firstItem(relation) !== null).toBe(model.size > 0);
       }),
     );
   });

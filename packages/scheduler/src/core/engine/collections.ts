@@ -3,10 +3,10 @@
 // sharded, because resizing a Map or Set with millions of entries blocks for a second.
 import type { TaskKey } from "@acme/protocol";
 
-/** null, one item, a small array, or a Set above {@link arrayMax}; items are never arrays. */
+/** null, one item, a small array, or a Set above {@link maxArrayLength}; items are never arrays. */
 export type Relation<T extends object> = null | T | T[] | Set<T>;
 
-const arrayMax = 16;
+const maxArrayLength = 16;
 
 const noItems: readonly never[] = Object.freeze([]);
 
@@ -16,7 +16,7 @@ export function withItem<T extends object>(relation: Relation<T>, item: T): Rela
   if (relation instanceof Set) return relation.add(item);
   if (!Array.isArray(relation)) return relation === item ? relation : [relation, item];
   if (relation.includes(item)) return relation;
-  if (relation.length >= arrayMax) return new Set(relation).add(item);
+  if (relation.length >= maxArrayLength) return new Set(relation).add(item);
   relation.push(item);
   return relation;
 }
@@ -48,7 +48,7 @@ export function sizeOf<T extends object>(relation: Relation<T>): number {
   return Array.isArray(relation) ? relation.length : 1;
 }
 
-export function firstOf<T extends object>(relation: Relation<T>): T | null {
+export function firstItem<T extends object>(relation: Relation<T>): T | null {
   if (relation === null) return null;
   if (relation instanceof Set) return relation.values().next().value ?? null;
   return Array.isArray(relation) ? (relation[0] as T) : relation;
@@ -58,14 +58,14 @@ export function firstOf<T extends object>(relation: Relation<T>): T | null {
  * Sets up to this size are copied to arrays for iteration. A loop that sees both Sets and arrays is slow,
  * because V8 then allocates an object per item.
  */
-const copiedMax = 1_000;
+const maxCopiedSetSize = 1_000;
 
-/** The items to loop over. The relation must not change meanwhile: see {@link copyOf}. */
+/** The items to loop over. The relation must not change meanwhile: see {@link copyItems}. */
 export function itemsOf<T extends object>(relation: Relation<T>): Iterable<T> & object {
   if (relation === null) return noItems;
   if (Array.isArray(relation)) return relation;
   if (!(relation instanceof Set)) return [relation];
-  return relation.size > copiedMax ? relation : [...relation];
+  return relation.size > maxCopiedSetSize ? relation : [...relation];
 }
 
 /** Returns up to `count` consecutive items, starting at index `from` and wrapping around. */
@@ -74,13 +74,13 @@ export function sampleFrom<T extends object>(
   from: number,
   count: number,
 ): T[] {
-  const items = copyOf(relation);
+  const items = copyItems(relation);
   if (items.length <= count) return items;
   return Array.from({ length: count }, (_, i) => items[(from + i) % items.length] as T);
 }
 
 /** Copies the items into a new array, for loops that modify the relation. */
-export function copyOf<T extends object>(relation: Relation<T>): T[] {
+export function copyItems<T extends object>(relation: Relation<T>): T[] {
   if (relation === null) return [];
   return relation instanceof Set || Array.isArray(relation) ? [...relation] : [relation];
 }
@@ -136,16 +136,16 @@ export class TaskTable<Task extends { readonly key: TaskKey }> {
   size = 0;
 
   get(key: TaskKey): Task | undefined {
-    return (this.shards[shardOf(key)] as Map<TaskKey, Task>).get(key);
+    return (this.shards[shardIndex(key)] as Map<TaskKey, Task>).get(key);
   }
 
   add(task: Task): void {
-    (this.shards[shardOf(task.key)] as Map<TaskKey, Task>).set(task.key, task);
+    (this.shards[shardIndex(task.key)] as Map<TaskKey, Task>).set(task.key, task);
     this.size += 1;
   }
 
   delete(task: Task): void {
-    if ((this.shards[shardOf(task.key)] as Map<TaskKey, Task>).delete(task.key)) this.size -= 1;
+    if ((this.shards[shardIndex(task.key)] as Map<TaskKey, Task>).delete(task.key)) this.size -= 1;
   }
 
   *keys(): IterableIterator<TaskKey> {
@@ -158,7 +158,7 @@ export class TaskTable<Task extends { readonly key: TaskKey }> {
 }
 
 // The last characters differ most between the keys of one map.
-function shardOf(key: string): number {
+function shardIndex(key: string): number {
   const end = key.length;
   const a = end > 0 ? key.charCodeAt(end - 1) : 0;
   const b = end > 1 ? key.charCodeAt(end - 2) : 0;
@@ -179,23 +179,23 @@ export class TaskSet<Task extends { readonly order: number }> {
   }
 
   add(task: Task): void {
-    const number = task.order >> shardBits;
-    let shard = this.shards.get(number);
+    const shardNumber = task.order >> shardBits;
+    let shard = this.shards.get(shardNumber);
     if (shard === undefined) {
       shard = new Set();
-      this.shards.set(number, shard);
+      this.shards.set(shardNumber, shard);
     }
-    const before = shard.size;
+    const previousSize = shard.size;
     shard.add(task);
-    this.size += shard.size - before;
+    this.size += shard.size - previousSize;
   }
 
   delete(task: Task): boolean {
-    const number = task.order >> shardBits;
-    const shard = this.shards.get(number);
+    const shardNumber = task.order >> shardBits;
+    const shard = this.shards.get(shardNumber);
     if (shard === undefined || !shard.delete(task)) return false;
     this.size -= 1;
-    if (shard.size === 0) this.shards.delete(number);
+    if (shard.size === 0) this.shards.delete(shardNumber);
     return true;
   }
 
@@ -205,13 +205,13 @@ export class TaskSet<Task extends { readonly order: number }> {
 }
 
 /** Returns the first members of a set and moves them to its end, for round-robin iteration. */
-export function rotate<T>(set: Set<T>, most: number): T[] {
-  const taken: T[] = [];
-  for (const one of set) {
-    if (taken.length >= most) break;
-    taken.push(one);
-    set.delete(one);
+export function rotate<T>(set: Set<T>, maxCount: number): T[] {
+  const rotated: T[] = [];
+  for (const member of set) {
+    if (rotated.length >= maxCount) break;
+    rotated.push(member);
+    set.delete(member);
   }
-  for (const one of taken) set.add(one);
-  return taken;
+  for (const member of rotated) set.add(member);
+  return rotated;
 }

@@ -5,12 +5,12 @@
 import { type ConstraintSpec, keySplit, ownKey, type TaskKey, wireKey } from "@acme/protocol";
 import { getOrInsert } from "@acme/runtime/values";
 import { coreLimits } from "../limits.js";
-import { openOf } from "../policy/open-workers.js";
+import { ensureOpenWorkers } from "../policy/open-workers.js";
 import {
   Constraint,
-  codeOf,
   flag,
-  isSet,
+  hasFlag,
+  stateCode,
   Task,
   TaskGroup,
   TaskPrefix,
@@ -18,7 +18,7 @@ import {
 } from "./model.js";
 import { Slab, Template } from "./run-specs.js";
 import type { EngineState } from "./state.js";
-import { changeState, count, touch } from "./task-states.js";
+import { adjustStateCounts, changeState, markTouched } from "./task-states.js";
 import type { Turn } from "./turn.js";
 
 /** Returns the shared constraint for a spec, creating it if necessary. */
@@ -32,7 +32,7 @@ export function internConstraint(state: EngineState, spec: Constraint["spec"]): 
   return getOrInsert(
     state.constraints,
     id,
-    () => new Constraint(id, spec, openOf(state, spec.lang ?? "")),
+    () => new Constraint(id, spec, ensureOpenWorkers(state, spec.lang ?? "")),
   );
 }
 
@@ -44,7 +44,7 @@ export function createTask(
 ): Task {
   const task = new Task(key, group, constraint);
   state.tasks.add(task);
-  joinGroup(state, group);
+  addToGroup(state, group);
   // An unused constraint may have been removed since the caller looked it up.
   if (constraint.size === 0) state.constraints.set(constraint.id, constraint);
   constraint.size += 1;
@@ -52,22 +52,22 @@ export function createTask(
 }
 
 /** Creates a task for a value that is already in memory, such as scattered data. */
-export function bornInMemory(turn: Turn, key: TaskKey): Task {
+export function createInMemoryTask(turn: Turn, key: TaskKey): Task {
   const { state } = turn;
   const ownedKey = ownKey(key);
-  const group = new GroupFinder(state).groupOf(ownedKey);
+  const group = new GroupFinder(state).findGroup(ownedKey);
   const task = createTask(state, ownedKey, group, internConstraint(state, {}));
   task.order = state.nextOrder;
   state.nextOrder += 1;
   changeState(state, task, "memory");
-  touch(turn, task);
+  markTouched(turn, task);
   return task;
 }
 
 /** Removes a task, and any group, constraint or function template that no other task uses. */
 export function dropTask(state: EngineState, task: Task): void {
   state.tasks.delete(task);
-  if (isSet(task, flag.actor)) state.actors.delete(task);
+  if (hasFlag(task, flag.actor)) state.actors.delete(task);
   removeFromGroup(state, task.group, task.state);
   task.constraint.size -= 1;
   if (task.constraint.size === 0) state.constraints.delete(task.constraint.id);
@@ -97,7 +97,7 @@ export class GroupFinder {
     this.#state = state;
   }
 
-  groupOf(key: TaskKey): TaskGroup {
+  findGroup(key: TaskKey): TaskGroup {
     const stem = numberedStem(key);
     if (stem !== "" && stem === this.#stem && this.#group !== null) return this.#group;
     const group = this.#find(key);
@@ -110,7 +110,7 @@ export class GroupFinder {
     const wire = wireKey(key);
     const prefix = keySplit(key);
     const head = Array.isArray(wire) ? wire[0] : null;
-    return groupNamed(this.#state, typeof head === "string" ? head : prefix, prefix);
+    return getOrCreateGroup(this.#state, typeof head === "string" ? head : prefix, prefix);
   }
 }
 
@@ -142,24 +142,28 @@ function constraintId(spec: ConstraintSpec): string {
 }
 
 /** Returns the prefix with this name, creating it if necessary. */
-function prefixNamed(state: EngineState, name: string): TaskPrefix {
-  const known = state.prefixes.get(name);
-  if (known !== undefined) return known;
+function getOrCreatePrefix(state: EngineState, name: string): TaskPrefix {
+  const existing = state.prefixes.get(name);
+  if (existing !== undefined) return existing;
   if (state.prefixes.size >= coreLimits.prefixes) dropUnusedPrefixes(state);
   const prefix = new TaskPrefix(name, state.settings.unknownDurationMs);
-  const given = state.settings.defaultDurationsMs.get(name);
-  if (given !== undefined) prefix.durationUs = Math.round(given * 1000);
+  const defaultMs = state.settings.defaultDurationsMs.get(name);
+  if (defaultMs !== undefined) prefix.durationUs = Math.round(defaultMs * 1000);
   state.prefixes.set(name, prefix);
   return prefix;
 }
 
 /** Returns the group with this name, creating it if necessary. */
-function groupNamed(state: EngineState, name: string, prefix: string): TaskGroup {
-  return getOrInsert(state.groups, name, () => new TaskGroup(name, prefixNamed(state, prefix)));
+function getOrCreateGroup(state: EngineState, name: string, prefix: string): TaskGroup {
+  return getOrInsert(
+    state.groups,
+    name,
+    () => new TaskGroup(name, getOrCreatePrefix(state, prefix)),
+  );
 }
 
 /** Counts a new, released task in its group and prefix. */
-function joinGroup(state: EngineState, group: TaskGroup): void {
+function addToGroup(state: EngineState, group: TaskGroup): void {
   const { prefix } = group;
   // An empty group or prefix may have been removed since the caller looked it up.
   if (group.size === 0) state.groups.set(group.name, group);
@@ -167,15 +171,15 @@ function joinGroup(state: EngineState, group: TaskGroup): void {
   group.size += 1;
   prefix.size += 1;
   prefix.created += 1;
-  count(state, prefix, codeOf("released"), 1);
+  adjustStateCounts(state, prefix, stateCode("released"), 1);
 }
 
-/** Subtracts a task in state `last` from the counts, and removes its group if that is now empty. */
-function removeFromGroup(state: EngineState, group: TaskGroup, last: TaskStateName): void {
+/** Subtracts a task in state `lastState` from the counts, and removes its group if that is now empty. */
+function removeFromGroup(state: EngineState, group: TaskGroup, lastState: TaskStateName): void {
   const { prefix } = group;
   group.size -= 1;
   prefix.size -= 1;
-  count(state, prefix, codeOf(last), -1);
+  adjustStateCounts(state, prefix, stateCode(lastState), -1);
   if (prefix.size === 0) prefix.created = prefix.failed = 0;
   if (group.size > 0) return;
   state.groups.delete(group.name);

@@ -4,17 +4,17 @@
 import { clientId, type SchedulerToClient, taskKey, type WireKey } from "@acme/protocol";
 import { coreLimits } from "../limits.js";
 import { reorder } from "../policy/ready-queue.js";
-import { copyOf, has, sizeOf, withItem, withoutItem } from "./collections.js";
+import { copyItems, has, sizeOf, withItem, withoutItem } from "./collections.js";
 import { erredMessage } from "./errors.js";
-import { type ClientState, extrasOf, flag, isSet, type Task } from "./model.js";
+import { type ClientState, ensureExtras, flag, hasFlag, type Task } from "./model.js";
 import type { EngineState } from "./state.js";
 import { recommend, recommendRelease } from "./task-states.js";
-import { type Turn, toClient } from "./turn.js";
+import { sendToClient, type Turn } from "./turn.js";
 
 export function desire(client: ClientState, task: Task): void {
   task.whoWants = withItem(task.whoWants, client);
   client.wants.add(task);
-  if (isSet(task, flag.postponed)) resume(task);
+  if (hasFlag(task, flag.postponed)) restorePriority(task);
 }
 
 /** Removes a client's interest in a task, and releases the task if nothing else needs it. */
@@ -27,9 +27,9 @@ export function undesire(turn: Turn, client: ClientState, task: Task): void {
 }
 
 /** Reports a task's state to a client, if the task has finished or failed. */
-export function report(turn: Turn, client: ClientState, task: Task): void {
-  if (task.state === "memory") toClient(turn, client, inMemoryMessage(task, client));
-  else if (task.state === "erred") toClient(turn, client, erredMessage(task, client));
+export function reportTaskState(turn: Turn, client: ClientState, task: Task): void {
+  if (task.state === "memory") sendToClient(turn, client, inMemoryMessage(task, client));
+  else if (task.state === "erred") sendToClient(turn, client, erredMessage(task, client));
 }
 
 type KeyInMemory = Extract<SchedulerToClient, { op: "key-in-memory" }>;
@@ -50,7 +50,7 @@ export function postponeKeys(
   for (const wire of keys) {
     const task = state.tasks.get(taskKey(wire));
     if (task === undefined) continue;
-    if (!postponed) resume(task);
+    if (!postponed) restorePriority(task);
     else if (sizeOf(task.whoWants) === 1 && has(task.whoWants, client)) postpone(task);
   }
 }
@@ -60,26 +60,26 @@ function postpone(root: Task): void {
   if (sizeOf(root.dependents) > 0) return;
   const stack = [root];
   for (let task = stack.pop(); task !== undefined; task = stack.pop()) {
-    if (isSet(task, flag.postponed) || !isUnfinished(task)) continue;
+    if (hasFlag(task, flag.postponed) || !isUnfinished(task)) continue;
     task.flags |= flag.postponed;
-    extrasOf(task).userPriority = task.userPriority;
+    ensureExtras(task).userPriority = task.userPriority;
     task.userPriority = coreLimits.postponedPriority;
     reorder(task);
-    for (const input of copyOf(task.dependencies)) {
+    for (const input of copyItems(task.dependencies)) {
       if (input.whoWants === null && sizeOf(input.dependents) === 1) stack.push(input);
     }
   }
 }
 
 /** Restores the priority of a postponed task and its dependencies. */
-export function resume(root: Task): void {
+export function restorePriority(root: Task): void {
   const stack = [root];
   for (let task = stack.pop(); task !== undefined; task = stack.pop()) {
-    if (!isSet(task, flag.postponed)) continue;
+    if (!hasFlag(task, flag.postponed)) continue;
     task.flags &= ~flag.postponed;
-    task.userPriority = extrasOf(task).userPriority;
+    task.userPriority = ensureExtras(task).userPriority;
     reorder(task);
-    for (const input of copyOf(task.dependencies)) stack.push(input);
+    for (const input of copyItems(task.dependencies)) stack.push(input);
   }
 }
 
@@ -89,17 +89,17 @@ const isUnfinished = ({ state }: Task): boolean =>
 export const fireAndForget = clientId("fire-and-forget");
 
 /** Checks for a pseudo-client, such as a variable's, which has no connection and expects none. */
-export const isPseudo = ({ link, reconnectDeadlineMs }: ClientState): boolean =>
+export const isPseudoClient = ({ link, reconnectDeadlineMs }: ClientState): boolean =>
   link < 0 && reconnectDeadlineMs === Number.POSITIVE_INFINITY;
 
-export function dropIfIdle(state: EngineState, client: ClientState): void {
-  if (isPseudo(client) && client.wants.size === 0) state.clients.delete(client.id);
+export function dropIdlePseudoClient(state: EngineState, client: ClientState): void {
+  if (isPseudoClient(client) && client.wants.size === 0) state.clients.delete(client.id);
 }
 
 /** Releases the fire-and-forget reference to a task that has ended. */
-export function forgetFired(turn: Turn, task: Task): void {
+export function releaseFireAndForget(turn: Turn, task: Task): void {
   const client = turn.state.clients.get(fireAndForget);
   if (client === undefined || !client.wants.has(task)) return;
   undesire(turn, client, task);
-  dropIfIdle(turn.state, client);
+  dropIdlePseudoClient(turn.state, client);
 }

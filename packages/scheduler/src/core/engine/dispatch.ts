@@ -9,15 +9,15 @@ import {
   type WireKey,
 } from "@acme/protocol";
 import { coreLimits } from "../limits.js";
-import { loadChanged } from "../policy/open-workers.js";
+import { onLoadChanged } from "../policy/open-workers.js";
 import { dequeue } from "../policy/ready-queue.js";
 import { has, itemsOf, sampleFrom } from "./collections.js";
 import { adoptRun } from "./former-runs.js";
-import { flag, isNative, isSet, type Task, templateOf, type WorkerState } from "./model.js";
+import { flag, hasFlag, isNative, type Task, templateOf, type WorkerState } from "./model.js";
 import { beginProcessing, unreserve } from "./processing.js";
 import { Slab, type Template } from "./run-specs.js";
-import { enter } from "./task-states.js";
-import { type Turn, toWorker } from "./turn.js";
+import { enterState } from "./task-states.js";
+import { sendToWorker, type Turn } from "./turn.js";
 
 type ComputeTask = Extract<SchedulerToWorker, { op: "compute-task" }>;
 
@@ -28,13 +28,13 @@ const noDependencies = new Map<WireKey, never>();
 export function dispatch(turn: Turn, task: Task, worker: WorkerState): void {
   if (task.state === "no-worker") task.constraint.unrunnable.delete(task);
   else if (task.state === "queued") leaveQueue(turn, task);
-  enter(turn, task, "processing");
-  sendCompute(turn, task, worker);
+  enterState(turn, task, "processing");
+  assignAndSend(turn, task, worker);
 }
 
 /** Adds a task to a worker's load and sends it there, at dispatch or after a steal. */
-export function sendCompute(turn: Turn, task: Task, worker: WorkerState): void {
-  const isSuspect = isSet(task, flag.suspect);
+export function assignAndSend(turn: Turn, task: Task, worker: WorkerState): void {
+  const isSuspect = hasFlag(task, flag.suspect);
   const isolated = isSuspect && canIsolate(task, worker);
   if (isSuspect && !isolated) worker.reservedFor = task;
   beginProcessing(turn, task, worker, isolated);
@@ -46,7 +46,7 @@ export function sendComputeTask(turn: Turn, task: Task, worker: WorkerState): vo
   const { state } = turn;
   state.runs += 1;
   task.runId = adoptRun(turn, task.key, worker) ?? runId(state.settings.incarnation, state.runs);
-  toWorker(turn, worker, computeMessage(turn, task, worker));
+  sendToWorker(turn, worker, computeMessage(turn, task, worker));
 }
 
 /** Only acme workers can run a task in a separate process. */
@@ -60,39 +60,39 @@ function computeMessage(turn: Turn, task: Task, worker: WorkerState): ComputeTas
     run_id: task.runId,
     priority: [-task.userPriority, task.order],
     stimulus_id: turn.stimulus,
-    who_has: hasDependencies ? holders(turn, task, worker) : noDependencies,
-    nbytes: hasDependencies ? sizes(task) : noDependencies,
+    who_has: hasDependencies ? dependencyHolders(turn, task, worker) : noDependencies,
+    nbytes: hasDependencies ? dependencySizes(task) : noDependencies,
     run_spec: runSpec(turn, task, worker),
     resource_restrictions: task.constraint.spec.resources ?? null,
-    actor: isSet(task, flag.actor),
+    actor: hasFlag(task, flag.actor),
     annotations: task.extras?.annotations ?? task.constraint.annotations,
     span_id: null,
   };
   return message;
 }
 
-function holders(turn: Turn, task: Task, worker: WorkerState): Map<WireKey, string[]> {
-  const found = new Map<WireKey, string[]>();
+function dependencyHolders(turn: Turn, task: Task, worker: WorkerState): Map<WireKey, string[]> {
+  const whoHas = new Map<WireKey, string[]>();
   for (const dependency of itemsOf(task.dependencies)) {
-    found.set(dependency.wire, addresses(dependency, worker, turn.state.runs));
+    whoHas.set(dependency.wire, holderAddresses(dependency, worker, turn.state.runs));
   }
-  return found;
+  return whoHas;
 }
 
 // Returns the addresses from which a worker can get an input: its own if it has the value, and otherwise
 // those of a few holders. The worker asks again if they all fail. The selection rotates, so that no single
 // holder serves every request.
-function addresses(input: Task, reader: WorkerState, from: number): string[] {
+function holderAddresses(input: Task, reader: WorkerState, from: number): string[] {
   if (has(input.whoHas, reader)) return [reader.address];
   return sampleFrom(input.whoHas, from, coreLimits.listedReplicas).map(({ address }) => address);
 }
 
-function sizes(task: Task): Map<WireKey, number> {
-  const found = new Map<WireKey, number>();
+function dependencySizes(task: Task): Map<WireKey, number> {
+  const bytesByKey = new Map<WireKey, number>();
   for (const dependency of itemsOf(task.dependencies)) {
-    found.set(dependency.wire, Math.max(0, dependency.nbytes));
+    bytesByKey.set(dependency.wire, Math.max(0, dependency.nbytes));
   }
-  return found;
+  return bytesByKey;
 }
 
 function runSpec(turn: Turn, task: Task, worker: WorkerState): ComputeTask["run_spec"] {
@@ -119,25 +119,25 @@ function sendTemplate(turn: Turn, worker: WorkerState, template: Template): void
   const { id, name, body, bytes } = template;
   template.sent += 1;
   const templates = worker.templates;
-  const known = templates.get(id);
-  if (known !== undefined) {
-    known.inFlight += 1;
+  const cached = templates.get(id);
+  if (cached !== undefined) {
+    cached.inFlight += 1;
     if (templates.size > 1) {
       templates.delete(id);
-      templates.set(id, known);
+      templates.set(id, cached);
     }
     return;
   }
-  if (templates.size >= coreLimits.templatesPerWorker) forgetOldest(turn, worker);
-  forgetLarge(turn, worker, bytes);
+  if (templates.size >= coreLimits.templatesPerWorker) evictOldestTemplate(turn, worker);
+  evictLargeTemplates(turn, worker, bytes);
   templates.set(id, { inFlight: 1, bytes });
-  toWorker(turn, worker, { op: "task-template", id, name, body });
+  sendToWorker(turn, worker, { op: "task-template", id, name, body });
 }
 
-function forgetOldest(turn: Turn, worker: WorkerState): void {
-  for (const [id, known] of worker.templates) {
-    if (known.inFlight > 0) continue;
-    forget(turn, worker, id);
+function evictOldestTemplate(turn: Turn, worker: WorkerState): void {
+  for (const [id, cached] of worker.templates) {
+    if (cached.inFlight > 0) continue;
+    evictTemplate(turn, worker, id);
     return;
   }
 }
@@ -147,49 +147,50 @@ function forgetOldest(turn: Turn, worker: WorkerState): void {
  * a loop can produce a large one per iteration. Those still needed by other tasks are kept, to avoid
  * resending them.
  */
-function forgetLarge(turn: Turn, worker: WorkerState, comingBytes: number): void {
+function evictLargeTemplates(turn: Turn, worker: WorkerState, incomingBytes: number): void {
   // The worker stores the bytes once, and each thread stores a decoded copy.
   const limitBytes = worker.memoryLimitBytes || coreLimits.unlimitedWorkerBytes;
-  const mostBytes = (coreLimits.templatesShare * limitBytes) / (worker.nthreads + 1);
+  const maxBytes = (coreLimits.templatesShare * limitBytes) / (worker.nthreads + 1);
   // Smaller templates are sufficiently bounded by the limit on their number.
-  const largeBytes = mostBytes / coreLimits.templatesPerWorker;
-  if (comingBytes < largeBytes) return;
-  let allBytes = comingBytes;
-  for (const { bytes } of worker.templates.values()) allBytes += bytes;
+  const largeBytes = maxBytes / coreLimits.templatesPerWorker;
+  if (incomingBytes < largeBytes) return;
+  let totalBytes = incomingBytes;
+  for (const { bytes } of worker.templates.values()) totalBytes += bytes;
   for (const [id, { inFlight, bytes }] of worker.templates) {
-    if (allBytes <= mostBytes) return;
-    const live = turn.state.templates.get(id);
-    const isNeeded = inFlight > 0 || (live !== undefined && live.sent < live.tasks);
+    if (totalBytes <= maxBytes) return;
+    const liveTemplate = turn.state.templates.get(id);
+    const isNeeded =
+      inFlight > 0 || (liveTemplate !== undefined && liveTemplate.sent < liveTemplate.tasks);
     if (isNeeded || bytes < largeBytes) continue;
-    forget(turn, worker, id);
-    allBytes -= bytes;
+    evictTemplate(turn, worker, id);
+    totalBytes -= bytes;
   }
 }
 
-function forget(turn: Turn, worker: WorkerState, id: string): void {
+function evictTemplate(turn: Turn, worker: WorkerState, id: string): void {
   worker.templates.delete(id);
-  toWorker(turn, worker, { op: "forget-template", id });
+  sendToWorker(turn, worker, { op: "forget-template", id });
 }
 
 /** Assembles a task's pickle. The client has split it so that plain concatenation works. */
 function joinedPickle({ body }: Template, item: Uint8Array, buffers: Serialized | null): Pickled {
-  const [head, tail, ...common] = body.frames as readonly [Uint8Array, Uint8Array];
+  const [head, tail, ...sharedFrames] = body.frames as readonly [Uint8Array, Uint8Array];
   const pickle = new Uint8Array(head.length + item.length + tail.length);
   pickle.set(head, 0);
   pickle.set(item, head.length);
   pickle.set(tail, head.length + item.length);
-  return Pickled.of(pickle, buffers === null ? common : [...common, ...buffers.frames]);
+  return Pickled.of(pickle, buffers === null ? sharedFrames : [...sharedFrames, ...buffers.frames]);
 }
 
 /** Removes a task from its queue. The caller must change its state immediately afterwards. */
 export function leaveQueue(turn: Turn, task: Task): void {
-  if (isSet(task, flag.alone)) {
+  if (hasFlag(task, flag.alone)) {
     task.flags &= ~flag.alone;
     turn.state.isolationQueue.delete(task);
     for (const worker of turn.state.workers.values()) {
       if (worker.reservedFor !== task) continue;
       unreserve(turn, worker);
-      loadChanged(turn.state, worker);
+      onLoadChanged(turn.state, worker);
     }
     return;
   }

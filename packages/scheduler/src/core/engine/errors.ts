@@ -1,7 +1,7 @@
 // Builds the payloads of errors that the scheduler itself detects. Their fields are in the header, so no
 // value codec is needed to write or read them. They can later be converted to pickles for Python clients.
 import { type Death, plainErrorOf, Serialized } from "@acme/protocol";
-import { firstOf } from "./collections.js";
+import { firstItem } from "./collections.js";
 import type { ClientState, Task, TaskExtras, WorkerState } from "./model.js";
 
 type SchedulerErrorCode =
@@ -23,33 +23,40 @@ export interface LastDeath {
 export function killedWorker(
   task: Task,
   { address: worker, memoryLimitBytes }: WorkerState,
-  deaths: number,
-  { death = "gone", message: words }: LastDeath,
+  deathCount: number,
+  { death = "gone", message: lastOutput }: LastDeath,
 ): Serialized {
   const advice = "Look for memory use or a crash in native code; see the worker's log.";
   const message =
-    `Task ${show(task)} was abandoned: ${deaths} worker processes or threads died while ` +
-    `running it, the last on ${worker}. ${words ? `Last output: ${words}` : advice}`;
+    `Task ${formatKey(task)} was abandoned: ${deathCount} worker processes or threads died while ` +
+    `running it, the last on ${worker}. ${lastOutput ? `Last output: ${lastOutput}` : advice}`;
   const memory = memoryLimitBytes === null ? {} : { memory_limit: memoryLimitBytes };
-  const fields = { key: show(task), wire: task.wire, worker, deaths, death, ...memory };
+  const fields = {
+    key: formatKey(task),
+    wire: task.wire,
+    worker,
+    deaths: deathCount,
+    death,
+    ...memory,
+  };
   return schedulerError("KILLED_WORKER", message, fields);
 }
 
 /** No worker is eligible to run the task (Dask's NoValidWorkerError and NoWorkerError). */
-export function noValidWorker(task: Task, waitedMs: number, wanted: string): Serialized {
+export function noValidWorker(task: Task, waitedMs: number, requirement: string): Serialized {
   const message =
-    `No worker may run task ${show(task)}: it waited ${Math.round(waitedMs / 1000)} s for ` +
-    `${wanted}. Start such a worker, or loosen the task's restrictions.`;
+    `No worker may run task ${formatKey(task)}: it waited ${Math.round(waitedMs / 1000)} s for ` +
+    `${requirement}. Start such a worker, or loosen the task's restrictions.`;
   const { workers = [], resources = new Map() } = task.constraint.spec;
   const timeout = waitedMs / 1000;
-  const fields = { key: show(task), wire: task.wire, workers, resources, timeout };
+  const fields = { key: formatKey(task), wire: task.wire, workers, resources, timeout };
   return schedulerError("NO_VALID_WORKER", message, fields);
 }
 
 /** dask's "Worker holding Actor was lost". */
 export function actorLost(task: Task): Serialized {
-  const message = `The worker that held actor ${show(task)} was lost, and its state with it.`;
-  return schedulerError("ACTOR_LOST", message, { key: show(task) });
+  const message = `The worker that held actor ${formatKey(task)} was lost, and its state with it.`;
+  return schedulerError("ACTOR_LOST", message, { key: formatKey(task) });
 }
 
 /** A dependency cannot be transferred to a worker that may run the task. */
@@ -59,16 +66,19 @@ export function transferFailed(
   to: WorkerState,
   reason: string,
 ): Serialized {
-  const from = firstOf(input.whoHas)?.address;
+  const from = firstItem(input.whoHas)?.address;
   const message =
-    `Task ${show(task)} cannot run: its input ${show(input)} could not be sent from ${from} to ` +
+    `Task ${formatKey(task)} cannot run: its input ${formatKey(input)} could not be sent from ${from} to ` +
     `${to.address}: ${reason}. Return a value that can be serialized and check that the workers ` +
     "reach each other (see their logs), or make and use the value on one worker (`workers`).";
-  return schedulerError("TRANSFER_FAILED", message, { key: show(task), input: show(input) });
+  return schedulerError("TRANSFER_FAILED", message, {
+    key: formatKey(task),
+    input: formatKey(input),
+  });
 }
 
 /** Wraps the text of a JavaScript error, for clients that cannot decode its payload. */
-function thrownInJs({ exceptionText, tracebackText }: TaskExtras): Serialized {
+function jsErrorAsText({ exceptionText, tracebackText }: TaskExtras): Serialized {
   return schedulerError("JS_ERROR", exceptionText, { stack: tracebackText });
 }
 
@@ -77,12 +87,12 @@ export function badGraphError(message: string): Serialized {
   return schedulerError("BAD_GRAPH", message);
 }
 
-function show(task: Task): string {
+function formatKey(task: Task): string {
   const key = task.wire;
-  return typeof key === "string" ? key : JSON.stringify(key, (_, v) => readable(v));
+  return typeof key === "string" ? key : JSON.stringify(key, (_, v) => toJsonValue(v));
 }
 
-function readable(value: unknown): unknown {
+function toJsonValue(value: unknown): unknown {
   if (typeof value === "bigint") return String(value);
   return value instanceof Uint8Array ? Array.from(value) : value;
 }
@@ -91,12 +101,12 @@ function readable(value: unknown): unknown {
 export function erredMessage(task: Task, { acme }: ClientState) {
   const { extras } = task.extras?.blame ?? task;
   const exception = extras?.exception ?? new Uint8Array(0);
-  const isClosed = acme === 0 && exception instanceof Serialized && exception.isAcme;
+  const needsTextError = acme === 0 && exception instanceof Serialized && exception.isAcme;
   return {
     op: "task-erred" as const,
     key: task.wire,
-    exception: isClosed ? thrownInJs(extras as TaskExtras) : exception,
-    traceback: isClosed ? null : (extras?.traceback ?? null),
+    exception: needsTextError ? jsErrorAsText(extras as TaskExtras) : exception,
+    traceback: needsTextError ? null : (extras?.traceback ?? null),
     // Our clients hand these back after a reconnect, for the dashboard and for Python clients.
     ...(acme > 0 && extras?.exceptionText ? { exception_text: extras.exceptionText } : {}),
     ...(acme > 0 && extras?.tracebackText ? { traceback_text: extras.tracebackText } : {}),

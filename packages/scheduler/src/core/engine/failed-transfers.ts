@@ -4,7 +4,14 @@
 import { coreLimits } from "../limits.js";
 import { has, itemsOf, sizeOf } from "./collections.js";
 import { transferFailed } from "./errors.js";
-import { extrasOf, flag, isSet, type Processing, type Task, type WorkerState } from "./model.js";
+import {
+  ensureExtras,
+  flag,
+  hasFlag,
+  type Processing,
+  type Task,
+  type WorkerState,
+} from "./model.js";
 import type { EngineState } from "./state.js";
 import { recommend } from "./task-states.js";
 import { freeKey, log, type Turn } from "./turn.js";
@@ -13,18 +20,18 @@ import { isRunning, mayRunOn } from "./valid-workers.js";
 /** Checks whether the transfer of one of the task's dependencies has failed. */
 export function hasPinnedInput(task: Task): boolean {
   if (task.dependencies === null) return false;
-  for (const input of itemsOf(task.dependencies)) if (isSet(input, flag.pinned)) return true;
+  for (const input of itemsOf(task.dependencies)) if (hasFlag(input, flag.pinned)) return true;
   return false;
 }
 
 /** Returns an eligible worker with all pinned inputs. Null if none exists or no input is pinned. */
 export function pinnedWorker(state: EngineState, task: Task): WorkerState | null {
   if (!hasPinnedInput(task)) return null;
-  const pinned = [...itemsOf(task.dependencies)].filter((input) => isSet(input, flag.pinned));
+  const pinned = [...itemsOf(task.dependencies)].filter((input) => hasFlag(input, flag.pinned));
   for (const worker of itemsOf((pinned[0] as Task).whoHas)) {
-    const isOpen = isRunning(worker) && worker.reservedFor === null;
+    const isAvailable = isRunning(worker) && worker.reservedFor === null;
     const hasAll = pinned.every((input) => has(input.whoHas, worker));
-    if (isOpen && hasAll && mayRunOn(state, task, worker)) return worker;
+    if (isAvailable && hasAll && mayRunOn(state, task, worker)) return worker;
   }
   return null;
 }
@@ -33,14 +40,19 @@ export function pinnedWorker(state: EngineState, task: Task): WorkerState | null
  * Handles a Python worker's report that a transfer raised an exception. The worker blames every value in
  * the batch, so a first report never fails a task.
  */
-export function transferRaised(turn: Turn, worker: WorkerState, input: Task, reason: string): void {
+export function onTransferError(
+  turn: Turn,
+  worker: WorkerState,
+  input: Task,
+  reason: string,
+): void {
   // Ignore a follow-up error. After an unreadable reply, Python reuses the connection while the holder
   // still expects an acknowledgement, so the next request always fails.
-  const counts = !reason.startsWith("AssertionError({'op': 'get_data'");
-  const isFinal = counts && isSet(input, flag.pinned);
-  for (const task of waitingFor(input, worker)) {
-    if (counts) input.flags |= flag.pinned;
-    if (isFinal && pinnedWorker(turn.state, task) === null) fail(turn, task, input, reason);
+  const isRealFailure = !reason.startsWith("AssertionError({'op': 'get_data'");
+  const isFinal = isRealFailure && hasFlag(input, flag.pinned);
+  for (const task of tasksWaitingFor(input, worker)) {
+    if (isRealFailure) input.flags |= flag.pinned;
+    if (isFinal && pinnedWorker(turn.state, task) === null) failTask(turn, task, input, reason);
     else reassign(turn, task);
   }
 }
@@ -50,34 +62,36 @@ export function transferRaised(turn: Turn, worker: WorkerState, input: Task, rea
  * temporary network fault, or a dead or blocked holder. So only time during which the holders send
  * heartbeats counts, and the task fails only after `worker-ttl`.
  */
-export function transferMissed(turn: Turn, worker: WorkerState, input: Task): void {
+export function onTransferMissed(turn: Turn, worker: WorkerState, input: Task): void {
   const { state, nowMs } = turn;
-  for (const task of waitingFor(input, worker)) {
+  for (const task of tasksWaitingFor(input, worker)) {
     const processing = task.processing as Processing;
     const { missingInput } = processing;
-    const isOpen = missingInput !== null && !has(missingInput.input.whoHas, worker);
-    if (isOpen && missingInput.input !== input) continue;
-    const heardMs = Math.min(...Array.from(itemsOf(input.whoHas), (holder) => holder.lastSeenMs));
-    if (!isOpen || nowMs - heardMs >= coreLimits.probeAfterMs) {
+    const isStillMissing = missingInput !== null && !has(missingInput.input.whoHas, worker);
+    if (isStillMissing && missingInput.input !== input) continue;
+    const lastSeenMs = Math.min(
+      ...Array.from(itemsOf(input.whoHas), (holder) => holder.lastSeenMs),
+    );
+    if (!isStillMissing || nowMs - lastSeenMs >= coreLimits.probeAfterMs) {
       processing.missingInput = { input, sinceMs: nowMs };
       continue;
     }
-    const lastedMs = heardMs - missingInput.sinceMs;
-    if (lastedMs < coreLimits.probeAfterMs) continue;
+    const elapsedMs = lastSeenMs - missingInput.sinceMs;
+    if (elapsedMs < coreLimits.probeAfterMs) continue;
     input.flags |= flag.pinned;
     if (pinnedWorker(state, task) !== null) reassign(turn, task);
-    else if (lastedMs >= (state.settings.workerTtlMs ?? Number.POSITIVE_INFINITY)) {
-      fail(turn, task, input, `every attempt in ${Math.round(lastedMs / 1000)} s has failed`);
+    else if (elapsedMs >= (state.settings.workerTtlMs ?? Number.POSITIVE_INFINITY)) {
+      failTask(turn, task, input, `every attempt in ${Math.round(elapsedMs / 1000)} s has failed`);
     }
   }
 }
 
 /** The tasks on a worker that lack this input. */
-function waitingFor(input: Task, worker: WorkerState): Task[] {
+function tasksWaitingFor(input: Task, worker: WorkerState): Task[] {
   if (input.state !== "memory" || input.whoHas === null || has(input.whoHas, worker)) return [];
   // Iterate over the smaller collection, since either may hold a million tasks.
-  const hasFewer = sizeOf(input.dependents) < worker.processing.size;
-  return [...(hasFewer ? itemsOf(input.dependents) : worker.processing)].filter(
+  const hasFewerDependents = sizeOf(input.dependents) < worker.processing.size;
+  return [...(hasFewerDependents ? itemsOf(input.dependents) : worker.processing)].filter(
     (task) => task.processing?.worker === worker && has(task.dependencies, input),
   );
 }
@@ -89,14 +103,14 @@ function reassign(turn: Turn, task: Task): void {
   recommend(turn, task, "released");
 }
 
-function fail(turn: Turn, task: Task, input: Task, reason: string): void {
+function failTask(turn: Turn, task: Task, input: Task, reason: string): void {
   const { worker } = task.processing as Processing;
-  const rare = extrasOf(task);
-  rare.blame = task;
-  rare.exception = transferFailed(task, input, worker, reason);
-  rare.exceptionText = String(rare.exception.header.get("message"));
+  const extras = ensureExtras(task);
+  extras.blame = task;
+  extras.exception = transferFailed(task, input, worker, reason);
+  extras.exceptionText = String(extras.exception.header.get("message"));
   task.flags &= ~flag.suspect;
-  log(turn, { level: "warn", event: "transfer-failed", text: rare.exceptionText, key: task.key });
+  log(turn, { level: "warn", event: "transfer-failed", text: extras.exceptionText, key: task.key });
   freeKey(turn, worker, task.key);
   recommend(turn, task, "erred");
 }

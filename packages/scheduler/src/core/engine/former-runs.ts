@@ -5,10 +5,10 @@ import { type RunId, type TaskKey, taskKey } from "@acme/protocol";
 import type { WorkerRegistration } from "../events.js";
 import { coreLimits } from "../limits.js";
 import { has } from "./collections.js";
-import { flag, isSet, type Task, type WorkerState } from "./model.js";
+import { flag, hasFlag, type Task, type WorkerState } from "./model.js";
 import type { EngineState, FormerRun } from "./state.js";
 import { flushFreed, freeKey, type Turn, wakeBy } from "./turn.js";
-import { isNamed, isRunning, meetsRestrictions, validWorkers } from "./valid-workers.js";
+import { isRunning, matchesWorkerNames, meetsRestrictions, validWorkers } from "./valid-workers.js";
 
 export function adoptRunningTasks(
   turn: Turn,
@@ -19,11 +19,11 @@ export function adoptRunningTasks(
   const untilMs = turn.nowMs + coreLimits.formerRunsMs;
   for (const [wire, runId] of running) {
     const key = taskKey(wire);
-    forget(turn, key);
-    const known = { worker, untilMs, runId: runId as RunId, resumes };
-    const run = { ...known, hasEnded: false, isDropped: false };
+    forgetRun(turn, key);
+    const runFields = { worker, untilMs, runId: runId as RunId, resumes };
+    const run = { ...runFields, hasEnded: false, isDropped: false };
     formerRuns.set(key, run);
-    if (isAssignedElsewhere(turn, turn.state.tasks.get(key))) drop(turn, key, run);
+    if (isAssignedElsewhere(turn, turn.state.tasks.get(key))) dropRun(turn, key, run);
     worker.runningAtRegistration.push(key);
   }
   flushFreed(turn);
@@ -40,17 +40,17 @@ function isAssignedElsewhere({ state }: Turn, task: Task | undefined): boolean {
  * Frees a run on its worker, where it continues without reporting. If the key is assigned again before the
  * run ends, the worker resumes it, so callers must flush the freed keys before any reassignment.
  */
-function drop(turn: Turn, key: TaskKey, run: FormerRun): void {
+function dropRun(turn: Turn, key: TaskKey, run: FormerRun): void {
   if (run.isDropped) return;
   run.isDropped = true;
-  const isCopy = has(turn.state.tasks.get(key)?.whoHas ?? null, run.worker);
-  if (!isCopy) freeKey(turn, run.worker, key);
+  const holdsReplica = has(turn.state.tasks.get(key)?.whoHas ?? null, run.worker);
+  if (!holdsReplica) freeKey(turn, run.worker, key);
 }
 
-function forget(turn: Turn, key: TaskKey): void {
+function forgetRun(turn: Turn, key: TaskKey): void {
   const run = turn.state.formerRuns.get(key);
   if (run === undefined) return;
-  drop(turn, key, run);
+  dropRun(turn, key, run);
   turn.state.formerRuns.delete(key);
 }
 
@@ -60,10 +60,10 @@ export function formerWorker({ state }: Turn, task: Task): WorkerState | null {
   // A worker that is not ready yet gets its tasks later, in `assignRunningTasks`.
   if (worker === undefined || worker.runningAtRegistration.length > 0) return null;
   if (worker.link < 0 || !mayContinue(state, worker)) return null;
-  if (worker.reservedFor !== null || isSet(task, flag.suspect | flag.actor)) return null;
+  if (worker.reservedFor !== null || hasFlag(task, flag.suspect | flag.actor)) return null;
   const { constraint } = task;
   if (isRunning(worker)) return validWorkers(state, constraint).has(worker) ? worker : null;
-  return meetsRestrictions(constraint.spec, worker) && isNamed(constraint.spec, worker)
+  return meetsRestrictions(constraint.spec, worker) && matchesWorkerNames(constraint.spec, worker)
     ? worker
     : null;
 }
@@ -90,7 +90,7 @@ export function adoptRun(turn: Turn, key: TaskKey, worker: WorkerState): RunId |
   if (run === undefined) return null;
   // Workers of older releases cannot resume a run without `free-keys`, so drop it first. That is not needed
   // if the run has ended, since they then answer `compute-task` with the stored result.
-  if (run.worker !== worker || !(run.resumes || run.hasEnded)) drop(turn, key, run);
+  if (run.worker !== worker || !(run.resumes || run.hasEnded)) dropRun(turn, key, run);
   if (run.isDropped) flushFreed(turn);
   // Keep the record if its worker is not ready yet, because that worker may still steal the task back.
   if (run.worker === worker || run.worker.runningAtRegistration.length === 0)
@@ -111,21 +111,21 @@ export function onFormerRunFinished(turn: Turn, key: TaskKey, worker: WorkerStat
 }
 
 /** Discards a finished former run when a new graph reuses its key for a different task. */
-export function disownResult(turn: Turn, key: TaskKey): void {
+export function discardFormerResult(turn: Turn, key: TaskKey): void {
   if (turn.state.formerRuns.get(key)?.hasEnded !== true) return;
-  forget(turn, key);
+  forgetRun(turn, key);
   flushFreed(turn);
 }
 
 /** Frees a former run that failed before its task was assigned, so that the worker drops the error. */
 export function onFormerRunFailed(turn: Turn, key: TaskKey, worker: WorkerState): void {
   if (turn.state.formerRuns.get(key)?.worker !== worker) return;
-  forget(turn, key);
+  forgetRun(turn, key);
   flushFreed(turn);
 }
 
 /** Drops the former runs that no client has requested in time. */
-export function dropFormerRuns(turn: Turn): void {
+export function dropExpiredFormerRuns(turn: Turn): void {
   const { formerRuns } = turn.state;
   if (formerRuns.size === 0) return;
   for (const [key, { untilMs }] of formerRuns) {
@@ -133,7 +133,7 @@ export function dropFormerRuns(turn: Turn): void {
       wakeBy(turn, untilMs);
       break;
     }
-    forget(turn, key);
+    forgetRun(turn, key);
   }
   flushFreed(turn);
 }

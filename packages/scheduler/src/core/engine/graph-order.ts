@@ -18,8 +18,8 @@ export function staticOrder(size: number, rows: DependencyRows | null): Uint32Ar
     for (let i = 0; i < size; i++) rank[i] = i;
     return rank;
   }
-  const inner = sortedInner(size, rows);
-  return inner === null ? null : walk(size, inner, rank);
+  const edges = sortInnerEdges(size, rows);
+  return edges === null ? null : rankDepthFirst(size, edges, rank);
 }
 
 function hasInnerEdge(size: number, rows: DependencyRows): boolean {
@@ -27,140 +27,150 @@ function hasInnerEdge(size: number, rows: DependencyRows): boolean {
   return false;
 }
 
-interface Inner extends DependencyRows {
+interface InnerEdges extends DependencyRows {
   /** Tasks without dependents, sorted by the lowest index among them and their ancestors. */
   outputs: Uint32Array;
 }
 
 /** Returns the edges within the graph, heaviest dependency first, or null if there is a cycle. */
-function sortedInner(size: number, rows: DependencyRows): Inner | null {
+function sortInnerEdges(size: number, rows: DependencyRows): InnerEdges | null {
   const { offsets, indices } = rows;
-  const dependents = new Uint32Array(size + 1);
-  const missing = new Uint32Array(size);
+  const dependentCounts = new Uint32Array(size + 1);
+  const unmetCounts = new Uint32Array(size);
   for (let i = 0; i < size; i++) {
     for (let at = offsets[i] as number; at < (offsets[i + 1] as number); at++) {
       const dependency = indices[at] as number;
       if (dependency >= size) continue;
-      dependents[dependency + 1] = (dependents[dependency + 1] as number) + 1;
-      missing[i] = (missing[i] as number) + 1;
+      dependentCounts[dependency + 1] = (dependentCounts[dependency + 1] as number) + 1;
+      unmetCounts[i] = (unmetCounts[i] as number) + 1;
     }
   }
-  return sortRows(size, rows, dependents, missing);
+  return sortRows(size, rows, dependentCounts, unmetCounts);
 }
 
 function sortRows(
   size: number,
   { offsets, indices }: DependencyRows,
-  counts: Uint32Array,
-  missing: Uint32Array,
-): Inner | null {
-  const reversed = transpose(size, { offsets, indices }, counts);
-  const need = new Uint32Array(size);
+  dependentCounts: Uint32Array,
+  unmetCounts: Uint32Array,
+): InnerEdges | null {
+  const reversed = transpose(size, { offsets, indices }, dependentCounts);
+  const peakValues = new Uint32Array(size);
   const earliest = new Uint32Array(size);
   const innerOffsets = new Uint32Array(size + 1);
   const order: number[] = [];
   for (let i = 0; i < size; i++) {
-    if (missing[i] === 0) order.push(i);
-    innerOffsets[i + 1] = (innerOffsets[i] as number) + (missing[i] as number);
+    if (unmetCounts[i] === 0) order.push(i);
+    innerOffsets[i + 1] = (innerOffsets[i] as number) + (unmetCounts[i] as number);
   }
   const innerIndices = new Uint32Array(innerOffsets[size] as number);
   for (let next = 0; next < order.length; next++) {
     const task = order[next] as number;
     const start = innerOffsets[task] as number;
     let end = start;
-    let first = task;
+    let earliestIndex = task;
     for (let at = offsets[task] as number; at < (offsets[task + 1] as number); at++) {
       const dependency = indices[at] as number;
       if (dependency >= size) continue;
       innerIndices[end++] = dependency;
-      if ((earliest[dependency] as number) < first) first = earliest[dependency] as number;
+      if ((earliest[dependency] as number) < earliestIndex)
+        earliestIndex = earliest[dependency] as number;
     }
-    earliest[task] = first;
-    need[task] = sortByNeed(innerIndices.subarray(start, end), need);
+    earliest[task] = earliestIndex;
+    peakValues[task] = sortHeaviestFirst(innerIndices.subarray(start, end), peakValues);
     for (
       let at = reversed.offsets[task] as number;
       at < (reversed.offsets[task + 1] as number);
       at++
     ) {
       const dependent = reversed.indices[at] as number;
-      missing[dependent] = (missing[dependent] as number) - 1;
-      if (missing[dependent] === 0) order.push(dependent);
+      unmetCounts[dependent] = (unmetCounts[dependent] as number) - 1;
+      if (unmetCounts[dependent] === 0) order.push(dependent);
     }
   }
   if (order.length < size) return null;
   return {
     offsets: innerOffsets,
     indices: innerIndices,
-    outputs: outputsByEarliest(size, counts, earliest),
+    outputs: outputsByEarliest(size, dependentCounts, earliest),
   };
 }
 
 // Orders outputs so that work submitted first starts first, and is completed even if its dependents were
 // submitted last. Uses a counting sort, because a comparison sort would dominate the total cost.
-function outputsByEarliest(size: number, counts: Uint32Array, earliest: Uint32Array): Uint32Array {
-  const places = new Uint32Array(size + 1);
+function outputsByEarliest(
+  size: number,
+  dependentCounts: Uint32Array,
+  earliest: Uint32Array,
+): Uint32Array {
+  const positions = new Uint32Array(size + 1);
   for (let i = 0; i < size; i++) {
-    if (counts[i + 1] !== 0) continue;
+    if (dependentCounts[i + 1] !== 0) continue;
     const next = (earliest[i] as number) + 1;
-    places[next] = (places[next] as number) + 1;
+    positions[next] = (positions[next] as number) + 1;
   }
   for (let i = 0; i < size; i++) {
-    places[i + 1] = (places[i + 1] as number) + (places[i] as number);
+    positions[i + 1] = (positions[i + 1] as number) + (positions[i] as number);
   }
-  const outputs = new Uint32Array(places[size] as number);
+  const outputs = new Uint32Array(positions[size] as number);
   for (let i = 0; i < size; i++) {
-    if (counts[i + 1] !== 0) continue;
-    const first = earliest[i] as number;
-    const position = places[first] as number;
+    if (dependentCounts[i + 1] !== 0) continue;
+    const earliestIndex = earliest[i] as number;
+    const position = positions[earliestIndex] as number;
     outputs[position] = i;
-    places[first] = position + 1;
+    positions[earliestIndex] = position + 1;
   }
   return outputs;
 }
 
 /** Sorts a task's dependencies heaviest first. Returns the peak number of values held to compute it. */
-function sortByNeed(row: Uint32Array, need: Uint32Array): number {
+function sortHeaviestFirst(row: Uint32Array, peakValues: Uint32Array): number {
   if (row.length === 0) return 1;
-  if (row.length > 1) row.sort((a, b) => (need[b] as number) - (need[a] as number) || a - b);
-  let most = row.length;
+  if (row.length > 1)
+    row.sort((a, b) => (peakValues[b] as number) - (peakValues[a] as number) || a - b);
+  let peak = row.length;
   for (let i = 0; i < row.length; i++)
-    most = Math.max(most, (need[row[i] as number] as number) + i);
-  return most;
+    peak = Math.max(peak, (peakValues[row[i] as number] as number) + i);
+  return peak;
 }
 
 /**
  * Reverses the edges, so that each row lists a task's dependents.
  *
- * @param counts - at `i + 1`, the number of dependents of `i`. Indices beyond its end are omitted.
+ * @param dependentCounts - at `i + 1`, the number of dependents of `i`. Indices beyond its end are omitted.
  */
-function transpose(size: number, rows: DependencyRows, counts: Uint32Array): DependencyRows {
-  const needed = counts.length - 1;
-  const offsets = new Uint32Array(needed + 1);
-  for (let i = 0; i < needed; i++) {
-    offsets[i + 1] = (offsets[i] as number) + (counts[i + 1] as number);
+function transpose(
+  size: number,
+  rows: DependencyRows,
+  dependentCounts: Uint32Array,
+): DependencyRows {
+  const rowCount = dependentCounts.length - 1;
+  const offsets = new Uint32Array(rowCount + 1);
+  for (let i = 0; i < rowCount; i++) {
+    offsets[i + 1] = (offsets[i] as number) + (dependentCounts[i + 1] as number);
   }
-  const indices = new Uint32Array(offsets[needed] as number);
-  const next = offsets.slice();
+  const indices = new Uint32Array(offsets[rowCount] as number);
+  const nextPositions = offsets.slice();
   for (let i = 0; i < size; i++) {
     for (let at = rows.offsets[i] as number; at < (rows.offsets[i + 1] as number); at++) {
       const dependency = rows.indices[at] as number;
-      if (dependency >= needed) continue;
-      const position = next[dependency] as number;
+      if (dependency >= rowCount) continue;
+      const position = nextPositions[dependency] as number;
       indices[position] = i;
-      next[dependency] = position + 1;
+      nextPositions[dependency] = position + 1;
     }
   }
   return { offsets, indices };
 }
 
 /** Ranks tasks depth first from the outputs, each after all its dependencies. */
-function walk(size: number, inner: Inner, rank: Uint32Array): Uint32Array {
-  const { offsets, indices } = inner;
+function rankDepthFirst(size: number, edges: InnerEdges, rank: Uint32Array): Uint32Array {
+  const { offsets, indices } = edges;
   const cursor = offsets.slice(0, size);
   const done = new Uint8Array(size);
   const stack: number[] = [];
-  let next = 0;
-  for (const output of inner.outputs) {
+  let nextRank = 0;
+  for (const output of edges.outputs) {
     stack.push(output);
     while (stack.length > 0) {
       const task = stack[stack.length - 1] as number;
@@ -175,7 +185,7 @@ function walk(size: number, inner: Inner, rank: Uint32Array): Uint32Array {
       stack.pop();
       if (done[task] === 1) continue;
       done[task] = 1;
-      rank[task] = next++;
+      rank[task] = nextRank++;
     }
   }
   return rank;
@@ -202,9 +212,10 @@ export function lostTasks(plan: Plan, isKnown: (key: TaskKey) => boolean): Uint8
     if (!isKnown(key)) missing.push(n + i);
   });
   if (missing.length === 0) return null;
-  const counts = new Uint32Array(n + externals.length + 1);
-  for (const index of rows.indices) counts[index + 1] = (counts[index + 1] as number) + 1;
-  const reversed = transpose(n, rows, counts);
+  const dependentCounts = new Uint32Array(n + externals.length + 1);
+  for (const index of rows.indices)
+    dependentCounts[index + 1] = (dependentCounts[index + 1] as number) + 1;
+  const reversed = transpose(n, rows, dependentCounts);
   const lost = new Uint8Array(n);
   for (let index = missing.pop(); index !== undefined; index = missing.pop()) {
     for (

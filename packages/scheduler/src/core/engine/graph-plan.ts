@@ -13,7 +13,7 @@ import {
   type WireKey,
 } from "@acme/protocol";
 import { ownedBytes } from "@acme/runtime/values";
-import type { GraphCut, GraphPlan } from "./model.js";
+import type { GraphPlan, GraphSplit } from "./model.js";
 import { Slab, Template } from "./run-specs.js";
 import type { EngineState } from "./state.js";
 
@@ -31,7 +31,7 @@ const nativeLang: Spec = { lang: "js" };
 export function planNative(state: EngineState, graph: NativeGraph): GraphPlan {
   const keys = graph.keys.map((key) => taskKey(key));
   const externals = graph.external.map((key) => taskKey(key));
-  const templates = graph.templates.map((one) => internTemplate(state, one));
+  const templates = graph.templates.map((entry) => internTemplate(state, entry));
   const slabs = makeSlabs(graph, templates);
   const rows = dependencyRows(graph, keys.length + externals.length);
   const specs = graph.constraints.map((spec) => ({ ...nativeLang, ...spec }));
@@ -71,14 +71,17 @@ function check(condition: boolean, message: string): asserts condition {
 
 function internTemplate(
   state: EngineState,
-  one: NativeGraph["templates"][number],
+  entry: NativeGraph["templates"][number],
 ): { template: Template; dependencies: readonly number[] } {
-  const known = state.templates.get(one.id);
-  if (known !== undefined) return { template: known, dependencies: one.dependencies };
-  check(one.body !== null, `the template ${one.name} is no longer stored: it must be sent again`);
-  const template = new Template(one.id, one.name, one.body);
-  check(!template.isPickle || one.body.frames.length >= 2, "a Python template lacks frames");
-  return { template, dependencies: one.dependencies };
+  const existing = state.templates.get(entry.id);
+  if (existing !== undefined) return { template: existing, dependencies: entry.dependencies };
+  check(
+    entry.body !== null,
+    `the template ${entry.name} is no longer stored: it must be sent again`,
+  );
+  const template = new Template(entry.id, entry.name, entry.body);
+  check(!template.isPickle || entry.body.frames.length >= 2, "a Python template lacks frames");
+  return { template, dependencies: entry.dependencies };
 }
 
 /** Registers a slab's templates when its first task is created. */
@@ -92,46 +95,52 @@ function registerTemplates(state: EngineState, slab: Slab): void {
 
 function makeSlabs(graph: NativeGraph, templates: { template: Template }[]): Slab[] {
   const n = graph.keys.length;
-  const per = graph.slab_tasks;
-  check(per > 0, "slab_tasks must be positive");
+  const tasksPerSlab = graph.slab_tasks;
+  check(tasksPerSlab > 0, "slab_tasks must be positive");
   const { frames } = graph.items;
-  const count = Math.ceil(n / per);
+  const count = Math.ceil(n / tasksPerSlab);
   check(frames.length === 2 * count, `items has ${frames.length} frames, expected ${2 * count}`);
-  const { template_of: of } = graph;
-  check(typeof of === "number" || of.length === n, "template_of has another length than keys");
-  const pick = (index: number): Template => {
-    const found = templates[index];
-    check(found !== undefined, `there is no template ${index}`);
-    return found.template;
+  const { template_of: templateIndices } = graph;
+  check(
+    typeof templateIndices === "number" || templateIndices.length === n,
+    "template_of has another length than keys",
+  );
+  const templateAt = (index: number): Template => {
+    const entry = templates[index];
+    check(entry !== undefined, `there is no template ${index}`);
+    return entry.template;
   };
   const slabs: Slab[] = [];
   for (let i = 0; i < count; i++) {
-    const tasks = Math.min(per, n - i * per);
+    const tasks = Math.min(tasksPerSlab, n - i * tasksPerSlab);
     const offsets = asUint32Array(frames[2 * i] as Uint8Array);
     const bytes = ownedBytes(frames[2 * i + 1] as Uint8Array);
     checkOffsets(offsets, tasks + 1, bytes.byteLength);
-    const own = typeof of === "number" ? pick(of) : of.slice(i * per, i * per + tasks).map(pick);
-    const buffers = buffersOf(graph, i);
+    const slabTemplates =
+      typeof templateIndices === "number"
+        ? templateAt(templateIndices)
+        : templateIndices.slice(i * tasksPerSlab, i * tasksPerSlab + tasks).map(templateAt);
+    const buffers = slabBuffers(graph, i);
     const header = buffers === null ? undefined : graph.buffers?.header;
-    slabs.push(new Slab({ offsets, bytes, references: null, buffers }, own, header));
+    slabs.push(new Slab({ offsets, bytes, references: null, buffers }, slabTemplates, header));
   }
   return slabs;
 }
 
-function buffersOf(graph: NativeGraph, slab: number): Map<number, Uint8Array[]> | null {
+function slabBuffers(graph: NativeGraph, slab: number): Map<number, Uint8Array[]> | null {
   if (graph.buffers === null || graph.buffer_of.size === 0) return null;
-  const found = new Map<number, Uint8Array[]>();
-  const first = slab * graph.slab_tasks;
-  for (const [index, wanted] of graph.buffer_of) {
-    if (index < first || index >= first + graph.slab_tasks) continue;
-    const frames = wanted.map((at) => {
+  const framesByItem = new Map<number, Uint8Array[]>();
+  const firstIndex = slab * graph.slab_tasks;
+  for (const [index, bufferIndices] of graph.buffer_of) {
+    if (index < firstIndex || index >= firstIndex + graph.slab_tasks) continue;
+    const frames = bufferIndices.map((at) => {
       const frame = graph.buffers?.frames[at];
       check(frame !== undefined, `there is no buffer ${at}`);
       return frame;
     });
-    found.set(index - first, frames);
+    framesByItem.set(index - firstIndex, frames);
   }
-  return found;
+  return framesByItem;
 }
 
 /** Checks that the offsets never decrease, and stay within the data. */
@@ -151,13 +160,13 @@ function asUint32Array(frame: Uint8Array): Uint32Array {
 }
 
 function dependencyRows(graph: NativeGraph, limit: number): DependencyRows | null {
-  const own = graph.dependencies === null ? null : nativeRows(graph, limit);
-  const shared = graph.templates.some((one) => one.dependencies.length > 0);
-  if (!shared) return own;
-  for (const one of graph.templates) {
-    for (const index of one.dependencies) check(index < limit, "a template needs an unknown key");
+  const taskRows = graph.dependencies === null ? null : nativeRows(graph, limit);
+  const hasSharedDependencies = graph.templates.some((entry) => entry.dependencies.length > 0);
+  if (!hasSharedDependencies) return taskRows;
+  for (const entry of graph.templates) {
+    for (const index of entry.dependencies) check(index < limit, "a template needs an unknown key");
   }
-  return withShared(graph, own);
+  return addSharedDependencies(graph, taskRows);
 }
 
 function nativeRows(graph: NativeGraph, limit: number): DependencyRows {
@@ -171,41 +180,47 @@ function nativeRows(graph: NativeGraph, limit: number): DependencyRows {
 }
 
 /** Rows with the dependencies of each task's template added. */
-function withShared(graph: NativeGraph, own: DependencyRows | null): DependencyRows {
+function addSharedDependencies(
+  graph: NativeGraph,
+  taskRows: DependencyRows | null,
+): DependencyRows {
   const n = graph.keys.length;
   const offsets = new Uint32Array(n + 1);
   const indices: number[] = [];
   for (let i = 0; i < n; i++) {
-    if (own !== null) {
-      for (let at = own.offsets[i] as number; at < (own.offsets[i + 1] as number); at++) {
-        indices.push(own.indices[at] as number);
+    if (taskRows !== null) {
+      for (let at = taskRows.offsets[i] as number; at < (taskRows.offsets[i + 1] as number); at++) {
+        indices.push(taskRows.indices[at] as number);
       }
     }
-    const of = typeof graph.template_of === "number" ? graph.template_of : graph.template_of[i];
-    for (const index of graph.templates[of as number]?.dependencies ?? []) indices.push(index);
+    const templateIndex =
+      typeof graph.template_of === "number" ? graph.template_of : graph.template_of[i];
+    for (const index of graph.templates[templateIndex as number]?.dependencies ?? [])
+      indices.push(index);
     offsets[i + 1] = indices.length;
   }
   return { offsets, indices: Uint32Array.from(indices) };
 }
 
-const nowhere = 0xffffffff;
+const noPosition = 0xffffffff;
 
 /** Prepares to split a plan. Returns null if keys or ranks repeat, or a task precedes a dependency. */
-export function cutGraph(plan: GraphPlan): GraphCut | null {
+export function splitGraph(plan: GraphPlan): GraphSplit | null {
   const { keys, ranks } = plan;
   const n = keys.length;
   // A plan with ranks is already known to have unique keys.
   if (ranks === null && new Set(keys).size < n) return null;
-  const all = ranks === null ? null : inverse(ranks, n);
-  if (ranks !== null && all === null) return null;
+  const indexByRank = ranks === null ? null : invertRanks(ranks, n);
+  if (ranks !== null && indexByRank === null) return null;
   const isDesired = new Uint8Array(n);
   if (plan.desired === "all") isDesired.fill(1);
   else for (const index of plan.desired) isDesired[index] = 1;
-  const indexAt = (position: number) => (all === null ? position : (all[position] as number));
-  const isNeeded = neededFor(plan, isDesired, indexAt);
+  const indexAt = (position: number) =>
+    indexByRank === null ? position : (indexByRank[position] as number);
+  const isNeeded = markNeeded(plan, isDesired, indexAt);
   if (isNeeded === null) return null;
   const inOrder = new Uint32Array(n);
-  const positionOf = new Uint32Array(n).fill(nowhere);
+  const positionOf = new Uint32Array(n).fill(noPosition);
   let count = 0;
   for (let position = 0; position < n; position++) {
     const index = indexAt(position);
@@ -227,7 +242,7 @@ export function cutGraph(plan: GraphPlan): GraphCut | null {
 }
 
 /** Marks with 1 each task and external that a desired key needs. Null if a task precedes a dependency. */
-function neededFor(
+function markNeeded(
   { keys, externals, rows, ranks }: GraphPlan,
   isDesired: Uint8Array,
   indexAt: (position: number) => number,
@@ -240,24 +255,27 @@ function neededFor(
     const index = indexAt(position);
     if (isNeeded[index] === 0) continue;
     for (let at = rows.offsets[index] as number; at < (rows.offsets[index + 1] as number); at++) {
-      const needed = rows.indices[at] as number;
-      if (needed < n && (ranks === null ? needed : (ranks[needed] as number)) >= position)
+      const dependency = rows.indices[at] as number;
+      if (
+        dependency < n &&
+        (ranks === null ? dependency : (ranks[dependency] as number)) >= position
+      )
         return null;
-      isNeeded[needed] = 1;
+      isNeeded[dependency] = 1;
     }
   }
   return isNeeded;
 }
 
 /** Returns the task index for each rank, or null if a rank is repeated or out of range. */
-function inverse(ranks: ArrayLike<number>, n: number): Uint32Array | null {
-  const found = new Uint32Array(n).fill(nowhere);
+function invertRanks(ranks: ArrayLike<number>, n: number): Uint32Array | null {
+  const inverted = new Uint32Array(n).fill(noPosition);
   for (let index = 0; index < n; index++) {
     const rank = ranks[index] as number;
-    if (rank >= n || found[rank] !== nowhere) return null;
-    found[rank] = index;
+    if (rank >= n || inverted[rank] !== noPosition) return null;
+    inverted[rank] = index;
   }
-  return found;
+  return inverted;
 }
 
 function lastUses(
@@ -271,16 +289,16 @@ function lastUses(
   for (let position = 0; position < order.length; position++) {
     const index = order[position] as number;
     for (let at = rows.offsets[index] as number; at < (rows.offsets[index + 1] as number); at++) {
-      const needed = positionOf[rows.indices[at] as number];
-      if (needed !== undefined) last[needed] = position;
+      const dependencyPosition = positionOf[rows.indices[at] as number];
+      if (dependencyPosition !== undefined) last[dependencyPosition] = position;
     }
   }
   return last;
 }
 
 /** Returns the plan for positions `from` to `to`. Tasks of earlier parts become external keys. */
-export function partOf(cut: GraphCut, from: number, to: number): GraphPlan {
-  const { plan, order, isDesired, lastUse } = cut;
+export function planForPart(split: GraphSplit, from: number, to: number): GraphPlan {
+  const { plan, order, isDesired, lastUse } = split;
   const indexAt = (position: number) => order[from + position] as number;
   const keys = Array.from({ length: to - from }, (_, at) => plan.keys[indexAt(at)] as TaskKey);
   const desired: number[] = [];
@@ -291,7 +309,7 @@ export function partOf(cut: GraphCut, from: number, to: number): GraphPlan {
   }
   return {
     ...plan,
-    ...rowsOf(cut, from, to),
+    ...rowsForPart(split, from, to),
     keys,
     desired,
     ranks: plan.ranks === null ? null : keys.map((_, at) => at),
@@ -301,32 +319,34 @@ export function partOf(cut: GraphCut, from: number, to: number): GraphPlan {
   };
 }
 
-function rowsOf(
-  { plan: { keys, externals: all, rows }, order, positionOf }: GraphCut,
+function rowsForPart(
+  { plan: { keys, externals: allExternals, rows }, order, positionOf }: GraphSplit,
   from: number,
   to: number,
 ): Pick<GraphPlan, "externals" | "rows"> {
   if (rows === null) return { externals: [], rows };
   const externals: TaskKey[] = [];
-  const known = new Map<number, number>();
-  const outside = (index: number): number => {
-    let found = known.get(index);
-    if (found === undefined) {
-      const key = index < keys.length ? keys[index] : all[index - keys.length];
-      found = to - from + externals.push(key as TaskKey) - 1;
-      known.set(index, found);
+  const externalIndices = new Map<number, number>();
+  const toExternalIndex = (index: number): number => {
+    let externalIndex = externalIndices.get(index);
+    if (externalIndex === undefined) {
+      const key = index < keys.length ? keys[index] : allExternals[index - keys.length];
+      externalIndex = to - from + externals.push(key as TaskKey) - 1;
+      externalIndices.set(index, externalIndex);
     }
-    return found;
+    return externalIndex;
   };
   const offsets = new Uint32Array(to - from + 1);
   const indices: number[] = [];
   for (let position = from; position < to; position++) {
     const index = order[position] as number;
     for (let at = rows.offsets[index] as number; at < (rows.offsets[index + 1] as number); at++) {
-      const needed = rows.indices[at] as number;
-      const neededPosition = positionOf[needed] ?? nowhere;
+      const dependency = rows.indices[at] as number;
+      const dependencyPosition = positionOf[dependency] ?? noPosition;
       indices.push(
-        neededPosition >= from && neededPosition < to ? neededPosition - from : outside(needed),
+        dependencyPosition >= from && dependencyPosition < to
+          ? dependencyPosition - from
+          : toExternalIndex(dependency),
       );
     }
     offsets[position - from + 1] = indices.length;

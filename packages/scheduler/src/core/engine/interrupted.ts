@@ -2,13 +2,13 @@
 // alone, because a crash can only be blamed on a task that was alone in its process. A worker that
 // reconnects continues its running tasks, so that hours of work are not repeated elsewhere.
 import { coreLimits } from "../limits.js";
-import { loadChanged } from "../policy/open-workers.js";
+import { onLoadChanged } from "../policy/open-workers.js";
 import { dispatch } from "./dispatch.js";
 import { killedWorker, type LastDeath } from "./errors.js";
 import { formerWorker, mayContinue } from "./former-runs.js";
-import { byPriority, extrasOf, flag, isSet, type Task, type WorkerState } from "./model.js";
+import { byPriority, ensureExtras, flag, hasFlag, type Task, type WorkerState } from "./model.js";
 import { requestSteal } from "./steal-requests.js";
-import { enter, recommend } from "./task-states.js";
+import { enterState, recommend } from "./task-states.js";
 import { log, type Turn } from "./turn.js";
 import { validWorkers } from "./valid-workers.js";
 
@@ -17,20 +17,20 @@ import { validWorkers } from "./valid-workers.js";
  *
  * @param wasAlone - true if the worker had no other task
  */
-export function workerDied(turn: Turn, task: Task, worker: WorkerState, wasAlone: boolean): void {
-  const rare = extrasOf(task);
-  const seceded = isSet(task, flag.suspect) && task.processing?.longRunning === true;
+export function onWorkerDied(turn: Turn, task: Task, worker: WorkerState, wasAlone: boolean): void {
+  const extras = ensureExtras(task);
+  const seceded = hasFlag(task, flag.suspect) && task.processing?.longRunning === true;
   if (task.processing?.isolated === true || seceded) {
     // The task ran in its own process or beside other tasks, so it is probably not the cause. Give up only
     // if this keeps happening.
-    rare.losses += 1;
-    if (rare.losses > coreLimits.isolatedLosses) {
+    extras.losses += 1;
+    if (extras.losses > coreLimits.isolatedLosses) {
       failSuspect(turn, task, worker);
       return;
     }
   } else if (worker.reservedFor === task || (wasAlone && worker.acme === 0)) {
-    rare.deaths += 1;
-    if (rare.deaths > turn.state.settings.allowedFailures) {
+    extras.deaths += 1;
+    if (extras.deaths > turn.state.settings.allowedFailures) {
       failSuspect(turn, task, worker);
       return;
     }
@@ -40,13 +40,18 @@ export function workerDied(turn: Turn, task: Task, worker: WorkerState, wasAlone
 }
 
 /** Retries or fails a task whose executor died while the worker survived. */
-export function executorDied(turn: Turn, task: Task, worker: WorkerState, last: LastDeath): void {
-  const rare = extrasOf(task);
-  rare.deaths += 1;
-  if (rare.deaths > turn.state.settings.allowedFailures) {
+export function onExecutorDied(
+  turn: Turn,
+  task: Task,
+  worker: WorkerState,
+  lastDeath: LastDeath,
+): void {
+  const extras = ensureExtras(task);
+  extras.deaths += 1;
+  if (extras.deaths > turn.state.settings.allowedFailures) {
     // The worker keeps the error until the key is freed there.
-    rare.erredOn = [...(rare.erredOn ?? []), worker.address];
-    failSuspect(turn, task, worker, last);
+    extras.erredOn = [...(extras.erredOn ?? []), worker.address];
+    failSuspect(turn, task, worker, lastDeath);
     return;
   }
   task.flags |= flag.suspect;
@@ -57,21 +62,21 @@ function failSuspect(
   turn: Turn,
   task: Task,
   worker: WorkerState,
-  last: LastDeath = { death: "gone" },
+  lastDeath: LastDeath = { death: "gone" },
 ): void {
-  const rare = extrasOf(task);
-  const deaths = rare.deaths + rare.losses;
-  rare.blame = task;
-  rare.exception = killedWorker(task, worker, deaths, last);
-  rare.exceptionText = String(rare.exception.header.get("message"));
+  const extras = ensureExtras(task);
+  const deaths = extras.deaths + extras.losses;
+  extras.blame = task;
+  extras.exception = killedWorker(task, worker, deaths, lastDeath);
+  extras.exceptionText = String(extras.exception.header.get("message"));
   task.flags &= ~flag.suspect;
-  log(turn, { level: "warn", event: "killed-worker", text: rare.exceptionText, key: task.key });
+  log(turn, { level: "warn", event: "killed-worker", text: extras.exceptionText, key: task.key });
   recommend(turn, task, "erred");
 }
 
 /** A suspect that cannot be isolated gets a worker to itself. */
 export function queueForOwnWorker(turn: Turn, task: Task): void {
-  enter(turn, task, "queued");
+  enterState(turn, task, "queued");
   task.flags |= flag.alone;
   turn.state.isolationQueue.add(task);
 }
@@ -83,7 +88,7 @@ export function placeSuspects(turn: Turn): void {
     const worker = dedicatedWorker(turn, task);
     if (worker === null) continue;
     worker.reservedFor = task;
-    loadChanged(state, worker);
+    onLoadChanged(state, worker);
     // Do not wait for seceded tasks, because they may be waiting for this task.
     if (worker.busySlots === 0) dispatch(turn, task, worker);
   }

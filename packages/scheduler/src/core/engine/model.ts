@@ -21,7 +21,7 @@ import type { Link } from "../events.js";
 import type { PeerVersions } from "../limits.js";
 import { policyLimits } from "../policy/limits.js";
 import { PriorityHeap, type Relation, TaskSet } from "./collections.js";
-import { type Items, type PickledSpecs, Slab, type Template } from "./run-specs.js";
+import { type PickledSpecs, type RunSpecStore, Slab, type Template } from "./run-specs.js";
 
 export const stateNames = [
   "released",
@@ -34,12 +34,12 @@ export const stateNames = [
   "forgotten",
 ] as const;
 
-const codes = Object.fromEntries(stateNames.map((name, code) => [name, code])) as Readonly<
+const stateCodes = Object.fromEntries(stateNames.map((name, code) => [name, code])) as Readonly<
   Record<TaskStateName, number>
 >;
 
-export function codeOf(name: TaskStateName): number {
-  return codes[name];
+export function stateCode(name: TaskStateName): number {
+  return stateCodes[name];
 }
 
 export type TaskStateName = (typeof stateNames)[number];
@@ -185,10 +185,10 @@ export class Task {
   }
 }
 
-export const isSet = (task: Task, bit: number): boolean => (task.flags & bit) !== 0;
+export const hasFlag = (task: Task, bit: number): boolean => (task.flags & bit) !== 0;
 
 /** Returns a task's rarely used fields, allocating them on first use. */
-export function extrasOf(task: Task): TaskExtras {
+export function ensureExtras(task: Task): TaskExtras {
   task.extras ??= new TaskExtras();
   return task.extras;
 }
@@ -242,7 +242,7 @@ export class WorkerState {
   /** True if, at the last heartbeat, a thread was idle while an input was long overdue. */
   stalled = false;
   /** The index of this language's workers that have room for tasks. */
-  readonly open!: Buckets;
+  readonly open!: WorkerBuckets;
   /** The worker's bucket in `open`, or −1 if it is not listed there. */
   bucket = -1;
   /** The templates cached on the worker, by content id, least recently used first. */
@@ -301,14 +301,14 @@ export interface GraphPlan {
     readonly before: number;
   };
   /** The slabs that hold the tasks' run specs. */
-  readonly slabs: readonly Items[];
+  readonly slabs: readonly RunSpecStore[];
   constraintOf(index: number): ConstraintSpec;
   /** Sets a new task's own fields, such as its run spec and priority. */
   fill(task: Task, index: number): void;
 }
 
 /** A large graph that is applied part by part. */
-export interface GraphCut {
+export interface GraphSplit {
   readonly plan: GraphPlan;
   /** 1 for each task index that the client desires. */
   readonly isDesired: Uint8Array;
@@ -326,7 +326,7 @@ export interface GraphCut {
 export type ClientWork =
   | { readonly type: "message"; readonly message: ClientToScheduler }
   /** One part of a large graph, as a range of positions. */
-  | { readonly type: "part"; readonly cut: GraphCut; readonly from: number; readonly to: number }
+  | { readonly type: "part"; readonly cut: GraphSplit; readonly from: number; readonly to: number }
   /** Blocks the queue until the feature that added this item removes it. */
   | { readonly type: "blocked"; readonly by: number };
 
@@ -420,7 +420,7 @@ export class Constraint {
   validList: WorkerState[] | null = null;
   version = -1;
   /** The index of this language's workers that have room for tasks. */
-  readonly open: Buckets;
+  readonly open: WorkerBuckets;
   /** Live tasks. */
   size = 0;
   readonly queue: ReadyQueue = new ReadyQueue(this, null);
@@ -429,40 +429,40 @@ export class Constraint {
   /** When the queue was left without an eligible worker, or Infinity if it has one. */
   starvedSinceMs = Number.POSITIVE_INFINITY;
 
-  constructor(id: string, spec: ConstraintSpec, open: Buckets) {
-    this.open = open;
+  constructor(id: string, spec: ConstraintSpec, openWorkers: WorkerBuckets) {
+    this.open = openWorkers;
     this.id = id;
     this.spec = spec;
-    this.annotations = annotationsOf(spec);
+    this.annotations = buildAnnotations(spec);
     this.restricted = Object.keys(spec).some((name) => name !== "lang");
   }
 }
 
-function annotationsOf(spec: ConstraintSpec): Map<string, unknown> {
+function buildAnnotations(spec: ConstraintSpec): Map<string, unknown> {
   const annotations = new Map<string, unknown>();
   if (spec.executor !== undefined) annotations.set("executor", spec.executor);
   if (spec.slots !== undefined && spec.slots > 1) annotations.set("slots", spec.slots);
   return annotations;
 }
 
-export class Buckets {
-  sets: Set<WorkerState>[] = Array.from({ length: sixteenths + 1 }, () => new Set());
+export class WorkerBuckets {
+  sets: Set<WorkerState>[] = Array.from({ length: loadBuckets + 1 }, () => new Set());
   size = 0;
   /** The last worker to finish a task; it may be busy again. Cleared if a task leaves it unfinished. */
   recent: WorkerState | null = null;
 }
 
-export const sixteenths = 16;
+export const loadBuckets = 16;
 
-export interface Level {
+export interface PriorityLevel {
   userPriority: number;
   heap: PriorityHeap<Task>;
 }
 
 export class ReadyQueue {
   /** One level per user priority, highest first. It is a heap because every task may have a different priority. */
-  levels = new PriorityHeap<Level>();
-  levelOf: Map<number, Level> = new Map();
+  levels = new PriorityHeap<PriorityLevel>();
+  levelOf: Map<number, PriorityLevel> = new Map();
   /** The number of queued tasks, excluding stale entries. */
   size = 0;
   /** Entries, stale ones included. */

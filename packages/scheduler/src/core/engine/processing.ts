@@ -1,8 +1,8 @@
 // Accounts for a task in its worker's load while it is `processing`. Exactly the amounts that are added at
 // dispatch are subtracted later.
 import { assert } from "@acme/protocol";
-import { loadChanged } from "../policy/open-workers.js";
-import { addDemand, demandOf } from "../policy/window.js";
+import { onLoadChanged } from "../policy/open-workers.js";
+import { addDemand, estimateDemand } from "../policy/window.js";
 import { type Task, templateOf, type WorkerState } from "./model.js";
 import type { Turn } from "./turn.js";
 
@@ -13,7 +13,7 @@ export function beginProcessing(
   worker: WorkerState,
   isolated: boolean,
 ): void {
-  const demand = demandOf(turn.state, task, worker);
+  const demand = estimateDemand(turn.state, task, worker);
   task.processing = {
     worker,
     sentAtMs: turn.nowMs,
@@ -29,7 +29,7 @@ export function beginProcessing(
   if (formerRuns.size > 0 && formerRuns.get(task.key)?.worker === worker) addFirst(worker, task);
   else worker.processing.add(task);
   addDemand(worker.load, demand, 1);
-  loadChanged(turn.state, worker);
+  onLoadChanged(turn.state, worker);
   recordChainStart(turn, task);
 }
 
@@ -57,13 +57,13 @@ export function endProcessing(turn: Turn, task: Task): WorkerState {
   if (worker.reservedFor === task) unreserve(turn, worker);
   const template = templateOf(task);
   if (template !== null) {
-    const known = worker.templates.get(template.id);
-    if (known !== undefined) known.inFlight -= 1;
+    const cached = worker.templates.get(template.id);
+    if (cached !== undefined) cached.inFlight -= 1;
   }
   task.processing = null;
   // Prefer other workers for now. If the task has finished, `toMemory` sets this again.
   if (worker.open.recent === worker) worker.open.recent = null;
-  loadChanged(turn.state, worker);
+  onLoadChanged(turn.state, worker);
   return worker;
 }
 
@@ -86,5 +86,5 @@ export function secede(turn: Turn, task: Task): void {
   addDemand(worker.load, processing.demand, -1);
   processing.demand = { ...processing.demand, slots: 0 };
   addDemand(worker.load, processing.demand, 1);
-  loadChanged(turn.state, worker);
+  onLoadChanged(turn.state, worker);
 }

@@ -6,14 +6,15 @@ import { Serialized, type TaskKey, taskKey, type WireKey } from "@acme/protocol"
 import { getOrInsert } from "@acme/runtime/values";
 import type { UpdateGraph, WorkerRegistration } from "../events.js";
 import { coreLimits } from "../limits.js";
-import { bornInMemory } from "./create-task.js";
-import { extrasOf, type Task, type WorkerState } from "./model.js";
+import { createInMemoryTask } from "./create-task.js";
+import { ensureExtras, type Task, type WorkerState } from "./model.js";
 import { addReplica, setBytes } from "./replicas.js";
 import type { EngineState, RecoveredValue, Recovery } from "./state.js";
-import { changeState, touch } from "./task-states.js";
+import { changeState, markTouched } from "./task-states.js";
 import { freeKey, type Turn, wakeBy } from "./turn.js";
 
-const endMs = ({ state }: Turn): number => state.settings.startedMs + coreLimits.recoveredValuesMs;
+const recoveryDeadlineMs = ({ state }: Turn): number =>
+  state.settings.startedMs + coreLimits.recoveredValuesMs;
 
 /**
  * Starts settling when a peer of an earlier scheduler connects. Does nothing if settling has started
@@ -21,7 +22,8 @@ const endMs = ({ state }: Turn): number => state.settings.startedMs + coreLimits
  */
 export function beginSettling(turn: Turn): void {
   const { recovery, counters } = turn.state;
-  if (recovery.settledAtMs > 0 || counters.finished > 0 || turn.nowMs >= endMs(turn)) return;
+  if (recovery.settledAtMs > 0 || counters.finished > 0 || turn.nowMs >= recoveryDeadlineMs(turn))
+    return;
   recovery.settledAtMs = turn.nowMs + coreLimits.settleMs;
 }
 
@@ -38,9 +40,12 @@ export function isSettling(turn: Turn): boolean {
   const { recovery, workers } = turn.state;
   const { seenWorkers, workersBefore } = recovery;
   if (!isHoldingClients(turn.state)) return false;
-  const areHere = workersBefore > 0 && seenWorkers.size >= workersBefore;
+  const allReconnected = workersBefore > 0 && seenWorkers.size >= workersBefore;
   // Also wait for workers that have registered but cannot resume their tasks yet.
-  if (areHere && ![...workers.values()].some((worker) => worker.runningAtRegistration.length > 0)) {
+  if (
+    allReconnected &&
+    ![...workers.values()].some((worker) => worker.runningAtRegistration.length > 0)
+  ) {
     recovery.settledAtMs = turn.nowMs;
     return false;
   }
@@ -59,23 +64,23 @@ export function recordRecovered(
   { held = new Map(), running = new Map(), workers = 0 }: WorkerRegistration,
 ): WireKey[] {
   const { recovery, tasks } = turn.state;
-  if (turn.nowMs >= endMs(turn)) return [...held.keys()];
+  if (turn.nowMs >= recoveryDeadlineMs(turn)) return [...held.keys()];
   const server = worker.serverId ?? worker.address;
   const isNew = !recovery.seenWorkers.has(server);
   recovery.seenWorkers.add(server);
   if (isNew && workers > recovery.workersBefore) recovery.workersBefore = workers;
   if (isNew && held.size + running.size + workers > 0) beginSettling(turn);
-  const others: WireKey[] = [];
+  const otherKeys: WireKey[] = [];
   for (const [wire, nbytes] of held) {
     const key = taskKey(wire);
     const isStray = !isNew && !recovery.recovered.has(key);
-    if (tasks.get(key) !== undefined || isStray) others.push(wire);
-    else remember(recovery, key, worker, nbytes);
+    if (tasks.get(key) !== undefined || isStray) otherKeys.push(wire);
+    else addRecovered(recovery, key, worker, nbytes);
   }
-  return others;
+  return otherKeys;
 }
 
-function remember(
+function addRecovered(
   { recovered }: Recovery,
   key: TaskKey,
   worker: WorkerState,
@@ -90,8 +95,8 @@ function remember(
 export function dropRecovered(turn: Turn): void {
   const { recovery, tasks } = turn.state;
   if (recovery.recovered.size === 0) return;
-  if (turn.nowMs < endMs(turn)) {
-    wakeBy(turn, endMs(turn));
+  if (turn.nowMs < recoveryDeadlineMs(turn)) {
+    wakeBy(turn, recoveryDeadlineMs(turn));
     return;
   }
   for (const [key, { workers }] of recovery.recovered) {
@@ -110,35 +115,35 @@ const isConnected = ({ link }: WorkerState): boolean => link >= 0;
 
 function takeRecovered(turn: Turn, key: TaskKey): RecoveredValue | null {
   const { recovered } = turn.state.recovery;
-  const found = recovered.get(key);
+  const recoveredValue = recovered.get(key);
   recovered.delete(key);
-  const workers = new Set([...(found?.workers ?? [])].filter(isConnected));
-  return found === undefined || workers.size === 0 ? null : { ...found, workers };
+  const workers = new Set([...(recoveredValue?.workers ?? [])].filter(isConnected));
+  return recoveredValue === undefined || workers.size === 0 ? null : { ...recoveredValue, workers };
 }
 
 /** Attaches a recovered result to a resubmitted task. Frees it if a new graph merely reuses the key. */
 export function attachRecovered(turn: Turn, task: Task, isResubmitted: boolean): void {
-  const found = takeRecovered(turn, task.key);
-  if (found === null) return;
+  const recoveredValue = takeRecovered(turn, task.key);
+  if (recoveredValue === null) return;
   if (isResubmitted && task.state === "released" && task.extras?.blame == null) {
     changeState(turn.state, task, "memory");
-    touch(turn, task);
-    hold(turn, task, found);
-  } else for (const worker of found.workers) freeKey(turn, worker, task.key);
+    markTouched(turn, task);
+    addRecoveredReplicas(turn, task, recoveredValue);
+  } else for (const worker of recoveredValue.workers) freeKey(turn, worker, task.key);
 }
 
 /** Looks up a task, creating it if a worker holds a recovered result for its key. */
 export function findTask(turn: Turn, key: TaskKey): Task | undefined {
-  const known = turn.state.tasks.get(key);
-  if (known !== undefined || turn.state.recovery.recovered.size === 0) return known;
-  const found = takeRecovered(turn, key);
-  if (found === null) return undefined;
-  const task = bornInMemory(turn, key);
-  hold(turn, task, found);
+  const existing = turn.state.tasks.get(key);
+  if (existing !== undefined || turn.state.recovery.recovered.size === 0) return existing;
+  const recoveredValue = takeRecovered(turn, key);
+  if (recoveredValue === null) return undefined;
+  const task = createInMemoryTask(turn, key);
+  addRecoveredReplicas(turn, task, recoveredValue);
   return task;
 }
 
-function hold(turn: Turn, task: Task, { workers, nbytes }: RecoveredValue): void {
+function addRecoveredReplicas(turn: Turn, task: Task, { workers, nbytes }: RecoveredValue): void {
   setBytes(task, nbytes);
   for (const worker of workers) addReplica(turn, task, worker);
 }
@@ -148,12 +153,12 @@ type Failure = NonNullable<UpdateGraph["failed"]> extends ReadonlyMap<number, in
 /** Restores a failure reported by the client, so that the task does not run again. */
 export function restoreFailure(task: Task, failure: Failure): void {
   const { exception, traceback, exception_text, traceback_text } = failure;
-  const rare = extrasOf(task);
-  rare.blame = task;
-  rare.exception = exception;
-  rare.traceback = traceback;
+  const extras = ensureExtras(task);
+  extras.blame = task;
+  extras.exception = exception;
+  extras.traceback = traceback;
   // Clients up to 0.2.0 send no text, but the scheduler's own errors have it in their header.
   const text = exception instanceof Serialized ? exception.header.get("message") : undefined;
-  rare.exceptionText = exception_text ?? (typeof text === "string" ? text : "");
-  rare.tracebackText = traceback_text ?? "";
+  extras.exceptionText = exception_text ?? (typeof text === "string" ? text : "");
+  extras.tracebackText = traceback_text ?? "";
 }

@@ -1,10 +1,18 @@
 // Tracks which workers hold which results, and the bytes stored per worker. Also maintains the list of
 // results that must be copied off retiring workers.
 import { taskKey, type WireKey } from "@acme/protocol";
-import { bytesOf } from "../policy/estimates.js";
-import { copyOf, firstOf, has, itemsOf, sizeOf, withItem, withoutItem } from "./collections.js";
+import { resultSizeBytes } from "../policy/estimates.js";
+import {
+  copyItems,
+  firstItem,
+  has,
+  itemsOf,
+  sizeOf,
+  withItem,
+  withoutItem,
+} from "./collections.js";
 import { onFormerRunFinished } from "./former-runs.js";
-import { flag, isSet, type Task, type WorkerState } from "./model.js";
+import { flag, hasFlag, type Task, type WorkerState } from "./model.js";
 import type { EngineState } from "./state.js";
 import { recommend } from "./task-states.js";
 import { freeKey, type Turn } from "./turn.js";
@@ -15,14 +23,14 @@ export function addReplica(turn: Turn, task: Task, worker: WorkerState): void {
   task.whoHas = withItem(task.whoHas, worker);
   task.flags &= ~flag.pinned;
   worker.hasWhat.add(task);
-  worker.heldBytes += bytesOf(task);
+  worker.heldBytes += resultSizeBytes(task);
   recordReplicated(turn, task, worker);
-  if (turn.state.retiring.size > 0) recordRescue(turn, task);
+  if (turn.state.retiring.size > 0) updateRetirementCopies(turn, task);
 }
 
 /** Checks whether the task is an actor hosted by this worker. Other workers only hold handles. */
 const isActorOn = (state: EngineState, task: Task, worker: WorkerState): boolean =>
-  isSet(task, flag.actor) && state.actors.get(task) === worker;
+  hasFlag(task, flag.actor) && state.actors.get(task) === worker;
 
 /**
  * Checks whether a worker runs the language (Python or JavaScript) in which a value was created. Other
@@ -35,22 +43,22 @@ export function removeReplica(turn: Turn, task: Task, worker: WorkerState): void
   if (!has(task.whoHas, worker)) return;
   task.whoHas = withoutItem(task.whoHas, worker);
   worker.hasWhat.delete(task);
-  worker.heldBytes -= bytesOf(task);
+  worker.heldBytes -= resultSizeBytes(task);
   if (turn.state.replicated.size > 0 && sizeOf(task.whoHas) < 2) turn.state.replicated.delete(task);
   if (isActorOn(turn.state, task, worker)) turn.state.actors.set(task, null);
   turn.state.retiring.get(worker)?.rescues.delete(task);
-  if (turn.state.retiring.size > 0) recordRescue(turn, task);
+  if (turn.state.retiring.size > 0) updateRetirementCopies(turn, task);
 }
 
 export function removeAllReplicas(turn: Turn, task: Task): void {
-  for (const worker of copyOf(task.whoHas)) removeReplica(turn, task, worker);
+  for (const worker of copyItems(task.whoHas)) removeReplica(turn, task, worker);
 }
 
 /** Sets the size of a result, and updates the totals of the workers that hold it. */
 export function setBytes(task: Task, bytes: number): void {
-  const before = bytesOf(task);
+  const previousBytes = resultSizeBytes(task);
   task.nbytes = bytes;
-  const change = bytesOf(task) - before;
+  const change = resultSizeBytes(task) - previousBytes;
   if (change !== 0) for (const worker of itemsOf(task.whoHas)) worker.heldBytes += change;
 }
 
@@ -59,18 +67,18 @@ export function setBytes(task: Task, bytes: number): void {
  * workers manage their own copies. With the second replica, either holder may be a Python worker. After
  * that, the earlier holders have already been checked.
  */
-function recordReplicated(turn: Turn, task: Task, latest: WorkerState): void {
-  const copies = sizeOf(task.whoHas);
-  if (copies < 2) return;
-  const other = copies === 2 ? firstOf(task.whoHas) : latest;
-  if (latest.acme === 0 || other?.acme === 0) turn.state.replicated.add(task);
+function recordReplicated(turn: Turn, task: Task, newHolder: WorkerState): void {
+  const replicaCount = sizeOf(task.whoHas);
+  if (replicaCount < 2) return;
+  const other = replicaCount === 2 ? firstItem(task.whoHas) : newHolder;
+  if (newHolder.acme === 0 || other?.acme === 0) turn.state.replicated.add(task);
 }
 
-function recordRescue(turn: Turn, task: Task): void {
+function updateRetirementCopies(turn: Turn, task: Task): void {
   const retiring = turn.state.retiring;
-  let safe = false;
-  for (const worker of itemsOf(task.whoHas)) if (!retiring.has(worker)) safe = true;
-  const holder = safe || sizeOf(task.whoHas) === 0 ? null : firstOf(task.whoHas);
+  let hasSafeReplica = false;
+  for (const worker of itemsOf(task.whoHas)) if (!retiring.has(worker)) hasSafeReplica = true;
+  const holder = hasSafeReplica || sizeOf(task.whoHas) === 0 ? null : firstItem(task.whoHas);
   for (const [worker, retirement] of retiring) {
     if (worker !== holder) retirement.rescues.delete(task);
     else if (!retirement.rescues.has(task)) {
@@ -87,7 +95,7 @@ export function dropReplica(turn: Turn, task: Task, worker: WorkerState): void {
   recommend(turn, task, task.spec === null ? "forgotten" : "released");
 }
 
-const isToRunOn = ({ state }: Turn, task: Task, worker: WorkerState): boolean =>
+const isAssignedTo = ({ state }: Turn, task: Task, worker: WorkerState): boolean =>
   task.processing?.worker === worker || state.sentAhead.get(task) === worker;
 
 /** Registers replicas that a worker has fetched, and frees any that are no longer needed. */
@@ -99,6 +107,6 @@ export function addKeys(turn: Turn, worker: WorkerState, keys: readonly WireKey[
     else if (task === undefined && turn.state.recovery.recordHolder(key, worker, true)) continue;
     else if (onFormerRunFinished(turn, key, worker)) continue;
     else if (task === undefined && turn.state.features.isAwaited(turn, key, worker)) continue;
-    else if (task === undefined || !isToRunOn(turn, task, worker)) freeKey(turn, worker, key);
+    else if (task === undefined || !isAssignedTo(turn, task, worker)) freeKey(turn, worker, key);
   }
 }

@@ -26,10 +26,10 @@ export function recordRunningJobs(turn: Turn, { jobs, job, started = [] }: Runni
 export function reserveIfUnresponsive(
   turn: Turn,
   worker: WorkerState,
-  started: readonly Task[],
+  startedTasks: readonly Task[],
 ): void {
   if (turn.nowMs - worker.lastSeenMs < coreLimits.probeAfterMs) return;
-  const keys = started.map(({ key }) => key);
+  const keys = startedTasks.map(({ key }) => key);
   reserve(turn, jobOfWorker(String(worker.name)), keys);
 }
 

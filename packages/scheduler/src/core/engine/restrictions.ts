@@ -8,11 +8,11 @@ import { queuedTasks } from "../policy/ready-queue.js";
 import { itemsOf } from "./collections.js";
 import { internConstraint } from "./create-task.js";
 import { noValidWorker } from "./errors.js";
-import { type ClientState, type Constraint, extrasOf, flag, type Task } from "./model.js";
+import { type ClientState, type Constraint, ensureExtras, flag, type Task } from "./model.js";
 import type { EngineState, ExpectedWorkers } from "./state.js";
 import { recommend } from "./task-states.js";
 import { runTransitions } from "./transitions.js";
-import { log, stimulate, type Turn, toClient, wakeBy } from "./turn.js";
+import { log, newStimulusId, sendToClient, type Turn, wakeBy } from "./turn.js";
 import { resolveWorkers, validWorkers } from "./valid-workers.js";
 import { invalidateValidWorkers } from "./workers.js";
 
@@ -32,18 +32,18 @@ export function setRestrictions(
   turn: Turn,
   restrictions: ReadonlyMap<WireKey, string | readonly string[] | null>,
 ): void {
-  stimulate(turn, "set-restrictions");
+  newStimulusId(turn, "set-restrictions");
   for (const [wire, workers] of restrictions) {
     const task = turn.state.tasks.get(taskKey(wire));
     if (task === undefined) continue;
     if (task.state === "queued" || task.state === "no-worker") recommend(turn, task, "released");
     // This applies the release first, so that the task leaves its queue before its constraint changes.
-    changeWorkers(turn, task, typeof workers === "string" ? [workers] : workers);
+    setAllowedWorkers(turn, task, typeof workers === "string" ? [workers] : workers);
   }
   runTransitions(turn);
 }
 
-function changeWorkers(turn: Turn, task: Task, workers: readonly string[] | null): void {
+function setAllowedWorkers(turn: Turn, task: Task, workers: readonly string[] | null): void {
   runTransitions(turn);
   const { workers: _, ...spec } = task.constraint.spec;
   const next = internConstraint(
@@ -52,12 +52,12 @@ function changeWorkers(turn: Turn, task: Task, workers: readonly string[] | null
   );
   // Make the restriction strict, because a shuffle's output task can run only where its partition is.
   task.flags &= ~flag.loose;
-  const before = task.constraint;
-  if (next === before) return;
+  const previous = task.constraint;
+  if (next === previous) return;
   task.constraint = next;
   next.size += 1;
-  before.size -= 1;
-  if (before.size === 0) turn.state.constraints.delete(before.id);
+  previous.size -= 1;
+  if (previous.size === 0) turn.state.constraints.delete(previous.id);
 }
 
 /**
@@ -100,28 +100,32 @@ export function watchUnsatisfied({ state, nowMs }: Turn, constraint: Constraint)
 function warnClients(
   turn: Turn,
   constraint: Constraint,
-  informed: Set<ClientState>,
+  alreadyWarned: Set<ClientState>,
   reason: string | null,
 ): void {
   const { workers } = turn.state;
   const { lang } = constraint.spec;
   for (const worker of workers.values()) if (worker.lang === lang) return;
   const [name, hint] = startWorkerHints[lang ?? ""] ?? [String(lang), "start one"];
-  let examined = 0;
+  let examinedCount = 0;
   for (const tasks of [constraint.unrunnable.keys(), queuedTasks(constraint.queue)]) {
     for (const task of tasks) {
-      examined += 1;
-      if (examined > coreLimits.noWorkerWarningTasks) return;
-      for (const client of clientsOf(task)) {
-        if (informed.has(client)) continue;
-        informed.add(client);
+      examinedCount += 1;
+      if (examinedCount > coreLimits.noWorkerWarningTasks) return;
+      for (const client of interestedClients(task)) {
+        if (alreadyWarned.has(client)) continue;
+        alreadyWarned.add(client);
         const text =
           reason !== null
             ? `${task.key} waits for a worker, and none will come: ${reason}`
             : `${task.key} waits for a ${name} worker, but none is connected: ${hint}`;
         log(turn, { level: "info", event: "no-worker", text, client: client.id });
         // Both Dask and acme clients print the events of the topic "warn".
-        toClient(turn, client, { op: "event", topic: "warn", event: [turn.nowMs / 1000, text] });
+        sendToClient(turn, client, {
+          op: "event",
+          topic: "warn",
+          event: [turn.nowMs / 1000, text],
+        });
       }
     }
   }
@@ -141,13 +145,13 @@ const startWorkerHints: Readonly<Record<string, readonly [name: string, hint: st
 };
 
 /** Returns the clients that desire a task, or else those of its nearest desired dependent. */
-function clientsOf(task: Task): Set<ClientState> {
+function interestedClients(task: Task): Set<ClientState> {
   const clients = new Set<ClientState>();
   const seen = new Set([task]);
-  for (const one of seen) {
-    for (const client of itemsOf(one.whoWants)) clients.add(client);
+  for (const current of seen) {
+    for (const client of itemsOf(current.whoWants)) clients.add(client);
     if (clients.size > 0 || seen.size > coreLimits.noWorkerWarningTasks) break;
-    for (const dependent of itemsOf(one.dependents)) seen.add(dependent);
+    for (const dependent of itemsOf(current.dependents)) seen.add(dependent);
   }
   return clients;
 }
@@ -155,14 +159,14 @@ function clientsOf(task: Task): Set<ClientState> {
 export function failUnrunnable(turn: Turn): void {
   const timeoutMs = turn.state.settings.noWorkersTimeoutMs;
   if (timeoutMs === null) return;
-  stimulate(turn, "no-workers-timeout");
+  newStimulusId(turn, "no-workers-timeout");
   for (const constraint of turn.state.constraints.values()) {
     for (const [task, sinceMs] of constraint.unrunnable) {
       if (sinceMs + timeoutMs > turn.nowMs) {
         wakeBy(turn, sinceMs + timeoutMs);
         break;
       }
-      fail(turn, task, turn.nowMs - sinceMs);
+      failNoValidWorker(turn, task, turn.nowMs - sinceMs);
     }
     failStarved(turn, constraint, timeoutMs);
   }
@@ -181,14 +185,15 @@ function failStarved(turn: Turn, constraint: Constraint, timeoutMs: number): voi
     wakeBy(turn, constraint.starvedSinceMs + timeoutMs);
     return;
   }
-  for (const task of new Set(queuedTasks(constraint.queue))) fail(turn, task, waitedMs);
+  for (const task of new Set(queuedTasks(constraint.queue)))
+    failNoValidWorker(turn, task, waitedMs);
 }
 
-function fail(turn: Turn, task: Task, waitedMs: number): void {
-  const rare = extrasOf(task);
-  rare.blame = task;
-  rare.exception = noValidWorker(task, waitedMs, describeConstraint(task.constraint));
-  rare.exceptionText = String(rare.exception.header.get("message"));
+function failNoValidWorker(turn: Turn, task: Task, waitedMs: number): void {
+  const extras = ensureExtras(task);
+  extras.blame = task;
+  extras.exception = noValidWorker(task, waitedMs, describeConstraint(task.constraint));
+  extras.exceptionText = String(extras.exception.header.get("message"));
   recommend(turn, task, "erred");
 }
 
@@ -206,9 +211,9 @@ export function describeConstraint({ spec }: Constraint): string {
   return [`${lang} worker`, ...parts].join(" ");
 }
 
-type Expect = Extract<CoreRequest, { op: "expect_workers" }>;
+type ExpectWorkersRequest = Extract<CoreRequest, { op: "expect_workers" }>;
 
-export function expectWorkers(state: EngineState, request: Expect): void {
+export function expectWorkers(state: EngineState, request: ExpectWorkersRequest): void {
   const { cluster, coming, why = "", never = false } = request;
   state.expected.delete(cluster);
   if (coming === 0 && !never) return;
@@ -222,11 +227,11 @@ export function expectWorkers(state: EngineState, request: Expect): void {
 /** Combines the reports of all cluster managers. Returns null if there are none. */
 export function expectedWorkers({ expected }: EngineState): ExpectedWorkers | null {
   if (expected.size === 0) return null;
-  const all = [...expected.values()];
+  const reports = [...expected.values()];
   return {
-    coming: all.reduce((sum, { coming }) => sum + coming, 0),
-    why: all.flatMap(({ why }) => (why === "" ? [] : [why])).join("; "),
-    never: all.some(({ never }) => never),
+    coming: reports.reduce((sum, { coming }) => sum + coming, 0),
+    why: reports.flatMap(({ why }) => (why === "" ? [] : [why])).join("; "),
+    never: reports.some(({ never }) => never),
   };
 }
 

@@ -42,7 +42,7 @@ export class Template {
  * a few live tasks do not retain all of it. This matters when a loop resends the same data or keeps one
  * future per map.
  */
-export abstract class Items {
+export abstract class RunSpecStore {
   /** Tasks that are not forgotten. */
   live = 0;
   #offsets: Uint32Array;
@@ -63,14 +63,14 @@ export abstract class Items {
     this.#buffers = buffers === null ? null : new Map(buffers);
     this.#retainedBytes = bytes.length;
     if (buffers !== null)
-      for (const frames of buffers.values()) this.#retainedBytes += bytesOf(frames);
+      for (const frames of buffers.values()) this.#retainedBytes += totalBytes(frames);
     const isSmall = this.#retainedBytes < coreLimits.compactedBytes;
     this.#isUsed = isSmall ? null : new Uint8Array(offsets.length - 1);
   }
 
   bytesAt(item: number): Uint8Array {
     const references = this.#references;
-    if (references === null) return this.#bytesOf(item);
+    if (references === null) return this.#rawBytesAt(item);
     return patchedBytes({ offsets: this.#offsets, bytes: this.#bytes, references }, item);
   }
 
@@ -79,9 +79,9 @@ export abstract class Items {
   }
 
   sizeAt(item: number): number {
-    const small = (this.#offsets[item + 1] as number) - (this.#offsets[item] as number);
+    const inlineBytes = (this.#offsets[item + 1] as number) - (this.#offsets[item] as number);
     const frames = this.buffersAt(item);
-    return frames === undefined ? small : small + bytesOf(frames);
+    return frames === undefined ? inlineBytes : inlineBytes + totalBytes(frames);
   }
 
   /** Marks an item as used by a task. */
@@ -111,7 +111,7 @@ export abstract class Items {
     if (this.#isSealed) this.#compactIfSparse(this.#isUsed);
   }
 
-  #bytesOf(item: number): Uint8Array {
+  #rawBytesAt(item: number): Uint8Array {
     return this.#bytes.subarray(this.#offsets[item], this.#offsets[item + 1]);
   }
 
@@ -120,18 +120,18 @@ export abstract class Items {
     if (this.live === 0 || this.#retainedBytes < coreLimits.compactedBytes) return;
     if (this.#usedBytes > this.#retainedBytes * coreLimits.compactedShare) return;
     this.#retainedBytes = this.#usedBytes;
-    const stays = isUsed.slice();
-    this.#references?.forEach((whole, item) => {
-      if (isUsed[item]) stays[whole] = 1;
+    const isKept = isUsed.slice();
+    this.#references?.forEach((baseItem, item) => {
+      if (isUsed[item]) isKept[baseItem] = 1;
     });
     const offsets = new Uint32Array(this.#offsets.length);
-    for (let item = 0; item < stays.length; item++) {
+    for (let item = 0; item < isKept.length; item++) {
       offsets[item + 1] =
-        (offsets[item] as number) + (stays[item] ? this.#bytesOf(item).length : 0);
+        (offsets[item] as number) + (isKept[item] ? this.#rawBytesAt(item).length : 0);
     }
-    const bytes = new Uint8Array(offsets[stays.length] as number);
-    for (let item = 0; item < stays.length; item++) {
-      if (stays[item]) bytes.set(this.#bytesOf(item), offsets[item]);
+    const bytes = new Uint8Array(offsets[isKept.length] as number);
+    for (let item = 0; item < isKept.length; item++) {
+      if (isKept[item]) bytes.set(this.#rawBytesAt(item), offsets[item]);
     }
     this.#offsets = offsets;
     this.#bytes = bytes;
@@ -139,28 +139,29 @@ export abstract class Items {
   }
 }
 
-const bytesOf = (frames: readonly Uint8Array[]): number =>
+const totalBytes = (frames: readonly Uint8Array[]): number =>
   frames.reduce((sum, { length }) => sum + length, 0);
 
 /** Copies small views, so that they do not retain the whole message. Shared frames stay shared. */
 function copySparseViews(buffers: Map<number, readonly Uint8Array[]>): void {
-  const positionOf = ({ byteOffset, length }: Uint8Array) => `${byteOffset}+${length}`;
-  const viewsOf = new Map<ArrayBufferLike, Map<string, Uint8Array>>();
+  const viewKey = ({ byteOffset, length }: Uint8Array) => `${byteOffset}+${length}`;
+  const viewsByBuffer = new Map<ArrayBufferLike, Map<string, Uint8Array>>();
   for (const frame of [...buffers.values()].flat()) {
-    const views = viewsOf.get(frame.buffer) ?? new Map<string, Uint8Array>();
-    viewsOf.set(frame.buffer, views.set(positionOf(frame), frame));
+    const views = viewsByBuffer.get(frame.buffer) ?? new Map<string, Uint8Array>();
+    viewsByBuffer.set(frame.buffer, views.set(viewKey(frame), frame));
   }
-  for (const [{ byteLength }, views] of viewsOf) {
-    const most = Math.min(byteLength * coreLimits.compactedShare, coreLimits.copiedViewsBytes);
-    if (bytesOf([...views.values()]) > most) continue;
+  for (const [{ byteLength }, views] of viewsByBuffer) {
+    const maxBytes = Math.min(byteLength * coreLimits.compactedShare, coreLimits.copiedViewsBytes);
+    if (totalBytes([...views.values()]) > maxBytes) continue;
     for (const [position, view] of views) views.set(position, new Uint8Array(view));
   }
-  const kept = (frame: Uint8Array) => viewsOf.get(frame.buffer)?.get(positionOf(frame)) ?? frame;
-  for (const [item, frames] of buffers) buffers.set(item, frames.map(kept));
+  const replacementFrame = (frame: Uint8Array) =>
+    viewsByBuffer.get(frame.buffer)?.get(viewKey(frame)) ?? frame;
+  for (const [item, frames] of buffers) buffers.set(item, frames.map(replacementFrame));
 }
 
 /** Run specs from an acme client. Each item holds the arguments of one call. */
-export class Slab extends Items {
+export class Slab extends RunSpecStore {
   /** One for all items, or one per item. */
   readonly templates: Template | readonly Template[];
   readonly #buffersHeader: PayloadHeader | undefined;
@@ -184,7 +185,7 @@ export class Slab extends Items {
 }
 
 /** Run specs from a Python client. Each item is a payload header, which is sent without copying. */
-export class PickledSpecs extends Items {
+export class PickledSpecs extends RunSpecStore {
   payload(item: number): Pickled {
     return new Pickled(this.bytesAt(item), this.buffersAt(item) ?? []);
   }

@@ -8,7 +8,6 @@ import type { LogEntry } from "../outbox.js";
 import { policyLimits } from "../policy/limits.js";
 import { TaskTable } from "./collections.js";
 import {
-  type Buckets,
   type ClientState,
   type Constraint,
   type ReadyQueue,
@@ -17,12 +16,13 @@ import {
   type TaskGroup,
   type TaskPrefix,
   type TaskStateName,
+  type WorkerBuckets,
   type WorkerState,
 } from "./model.js";
 import type { Template } from "./run-specs.js";
 
 /** Options with their defaults filled in. */
-type Settings = ReturnType<typeof settingsOf>;
+type Settings = ReturnType<typeof resolveSettings>;
 
 export class EngineState {
   settings: Settings;
@@ -47,7 +47,7 @@ export class EngineState {
   constraints: Map<string, Constraint> = new Map();
   templates: Map<string, Template> = new Map();
   /** Workers with room, by how full they are, per language. */
-  open: Map<string, Buckets> = new Map();
+  open: Map<string, WorkerBuckets> = new Map();
   /** The constraints (sets of task restrictions) whose queues hold tasks. */
   queued: Set<Constraint> = new Set();
   /** Constraints without an eligible worker, with the next check time and the clients already warned. */
@@ -102,14 +102,14 @@ export class EngineState {
   nextProbeMs = 0;
 
   constructor(options: SchedulerOptions) {
-    this.settings = settingsOf(options);
+    this.settings = resolveSettings(options);
     this.nowMs = this.settings.startedMs;
     this.workerPlugins = new Map(options.workerPlugins ?? []);
     this.random = this.settings.seed >>> 0 || 1;
   }
 }
 
-function settingsOf(options: SchedulerOptions) {
+function resolveSettings(options: SchedulerOptions) {
   return {
     id: options.id,
     incarnation: options.incarnation ?? 0,
@@ -145,12 +145,12 @@ class Counters {
 
   /** Live tasks by the name of their state. */
   get states(): Readonly<Record<TaskStateName, number>> {
-    return byName(this.tasks);
+    return countsByStateName(this.tasks);
   }
 }
 
 /** Converts counts indexed by state code to an object keyed by state name. */
-export function byName(counts: readonly number[]): Record<TaskStateName, number> {
+export function countsByStateName(counts: readonly number[]): Record<TaskStateName, number> {
   const entries = stateNames.map((name, code) => [name, counts[code]]);
   return Object.fromEntries(entries) as Record<TaskStateName, number>;
 }
@@ -172,15 +172,20 @@ interface StoryEntry {
   atMs: number;
 }
 
-/** Writes the first half of a story entry without allocating. {@link recordCause} must follow. */
-export function recordAt(story: Story, key: TaskKey, from: TaskStateName, to: TaskStateName): void {
+/** Writes the first half of a story entry without allocating. {@link recordStimulus} must follow. */
+export function recordTransition(
+  story: Story,
+  key: TaskKey,
+  from: TaskStateName,
+  to: TaskStateName,
+): void {
   const at = story.next;
   story.keys[at] = key;
   story.from[at] = from;
   story.to[at] = to;
 }
 
-export function recordCause(story: Story, stimulusId: string, atMs: number): void {
+export function recordStimulus(story: Story, stimulusId: string, atMs: number): void {
   const at = story.next;
   story.stimuli[at] = stimulusId;
   story.atMs[at] = atMs;
@@ -188,22 +193,22 @@ export function recordCause(story: Story, stimulusId: string, atMs: number): voi
 }
 
 /** Returns the time of the latest transition, or null if there was none. */
-export function latestMs(story: Story): number | null {
+export function lastTransitionMs(story: Story): number | null {
   const { length } = story.atMs;
   return length === 0 ? null : (story.atMs[(story.next + length - 1) % length] as number);
 }
 
 /** Returns the entries for the wanted keys or stimuli (all if null), oldest first. */
-export function storyOf(story: Story, wanted: ReadonlySet<string> | null): StoryEntry[] {
-  const found: StoryEntry[] = [];
+export function storyEntries(story: Story, filter: ReadonlySet<string> | null): StoryEntry[] {
+  const matches: StoryEntry[] = [];
   const length = story.keys.length;
   const start = length < coreLimits.storyLength ? 0 : story.next;
   for (let i = 0; i < length; i++) {
     const at = (start + i) % length;
     const key = story.keys[at] as TaskKey;
     const stimulusId = story.stimuli[at] as string;
-    if (wanted?.has(key) === false && !wanted.has(stimulusId)) continue;
-    found.push({
+    if (filter?.has(key) === false && !filter.has(stimulusId)) continue;
+    matches.push({
       key,
       from: story.from[at] as TaskStateName,
       to: story.to[at] as TaskStateName,
@@ -211,7 +216,7 @@ export function storyOf(story: Story, wanted: ReadonlySet<string> | null): Story
       atMs: story.atMs[at] as number,
     });
   }
-  return found;
+  return matches;
 }
 
 export interface Notice {
@@ -271,9 +276,9 @@ export class Recovery {
   workersBefore = 0;
 
   /** Records that a worker has or has dropped a recovered result. Returns false for any other key. */
-  recordHolder(key: TaskKey, worker: WorkerState, hasIt: boolean): boolean {
+  recordHolder(key: TaskKey, worker: WorkerState, holdsResult: boolean): boolean {
     const workers = this.recovered.get(key)?.workers;
-    if (hasIt) workers?.add(worker);
+    if (holdsResult) workers?.add(worker);
     else workers?.delete(worker);
     return workers !== undefined;
   }

@@ -12,27 +12,27 @@ import { sendAhead } from "../policy/chains.js";
 import { place } from "../policy/place.js";
 import { steal } from "../policy/steal.js";
 import {
-  clientMessage,
   dropClient,
+  onClientMessage,
   processBacklog,
   registerClient,
   removeExpiredClients,
 } from "./clients.js";
-import { dropFormerRuns } from "./former-runs.js";
+import { dropExpiredFormerRuns } from "./former-runs.js";
 import { flag } from "./model.js";
 import { dropRecovered } from "./recovery.js";
 import { releaseReserved } from "./reserved-tasks.js";
 import { failUnrunnable, warnOfMissingLanguages } from "./restrictions.js";
-import { type FullState, flushFreed, stimulate, Turn } from "./turn.js";
+import { type FullState, flushFreed, newStimulusId, Turn } from "./turn.js";
 import { validateTouched } from "./validate.js";
 import {
-  missingData,
+  onMissingData,
+  onProbeFailed,
+  onWorkerMessage,
   probeUnresponsive,
   removeUnresponsive,
-  unreachable,
-  workerMessage,
 } from "./worker-messages.js";
-import { registerWorker, removeWorker, retire } from "./workers.js";
+import { advanceRetirements, registerWorker, removeWorker } from "./workers.js";
 
 /**
  * Applies a batch of events, then places and steals tasks.
@@ -52,10 +52,10 @@ export function step(
   const turn = new Turn(state, out, state.nowMs);
   if (state.settings.validate) turn.touched = [];
   processBacklog(turn);
-  for (const event of events) handle(turn, event);
-  passTime(turn);
+  for (const event of events) handleEvent(turn, event);
+  processDeadlines(turn);
   flushFreed(turn);
-  stimulate(turn, "place");
+  newStimulusId(turn, "place");
   place(turn);
   warnOfMissingLanguages(turn);
   flushFreed(turn);
@@ -65,20 +65,20 @@ export function step(
   if (turn.touched !== null) checkTouched(turn);
 }
 
-function handle(turn: Turn, event: SchedulerEvent): void {
+function handleEvent(turn: Turn, event: SchedulerEvent): void {
   const state = turn.state;
   switch (event.type) {
     case "worker-messages": {
       const worker = state.workerOfLink.get(event.link);
       if (worker === undefined) return;
       worker.lastSeenMs = turn.nowMs;
-      for (const message of event.messages) workerMessage(turn, worker, message);
+      for (const message of event.messages) onWorkerMessage(turn, worker, message);
       return;
     }
     case "client-messages": {
       for (const message of event.messages) {
         const client = state.clientOfLink.get(event.link);
-        if (client !== undefined) clientMessage(turn, client, message);
+        if (client !== undefined) onClientMessage(turn, client, message);
         else if (message.op === "register-client")
           registerClient(turn, { ...message, link: event.link, client: clientId(message.client) });
       }
@@ -94,7 +94,7 @@ function handle(turn: Turn, event: SchedulerEvent): void {
       return;
     }
     case "worker-unreachable":
-      unreachable(turn, event.link, event.reason);
+      onProbeFailed(turn, event.link, event.reason);
       return;
     case "client-registered":
       registerClient(turn, event);
@@ -110,7 +110,7 @@ function handle(turn: Turn, event: SchedulerEvent): void {
       return;
     }
     case "missing-data":
-      missingData(turn, event.address, event.keys);
+      onMissingData(turn, event.address, event.keys);
       return;
     case "request":
       state.features.request(turn, event.requestId, event.request);
@@ -120,17 +120,17 @@ function handle(turn: Turn, event: SchedulerEvent): void {
   }
 }
 
-function passTime(turn: Turn): void {
+function processDeadlines(turn: Turn): void {
   const { features } = turn.state;
   for (const listener of features.timePassed) listener(turn);
   processBacklog(turn);
   removeExpiredClients(turn);
   dropRecovered(turn);
-  dropFormerRuns(turn);
+  dropExpiredFormerRuns(turn);
   probeUnresponsive(turn);
   removeUnresponsive(turn);
   releaseReserved(turn);
-  retire(turn);
+  advanceRetirements(turn);
   failUnrunnable(turn);
   for (const listener of features.beforePlacing) listener(turn);
 }

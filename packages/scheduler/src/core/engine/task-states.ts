@@ -4,15 +4,15 @@
 import { assert } from "@acme/protocol";
 import { itemsOf } from "./collections.js";
 import {
-  codeOf,
   flag,
   recommendationShift,
+  stateCode,
   stateNames,
   type Task,
   type TaskPrefix,
   type TaskStateName,
 } from "./model.js";
-import { type EngineState, recordAt, recordCause } from "./state.js";
+import { type EngineState, recordStimulus, recordTransition } from "./state.js";
 import type { Turn } from "./turn.js";
 
 /** The allowed transitions from each task state. */
@@ -31,16 +31,16 @@ const allowedTransitions: boolean[] = [];
 
 for (const from of stateNames) {
   for (const to of stateNames)
-    allowedTransitions[edge(from, to)] = transitionTable[from].includes(to);
+    allowedTransitions[transitionIndex(from, to)] = transitionTable[from].includes(to);
 }
 
 /** Returns the index of a transition in lookup tables and counters. */
-export function edge(from: TaskStateName, to: TaskStateName): number {
-  return codeOf(from) * 8 + codeOf(to);
+export function transitionIndex(from: TaskStateName, to: TaskStateName): number {
+  return stateCode(from) * 8 + stateCode(to);
 }
 
-/** Whether a number made by {@link edge} stands for an edge of the table. */
-export const isEdge = (number: number): boolean => allowedTransitions[number] === true;
+/** Whether a number made by {@link transitionIndex} stands for an edge of the table. */
+export const isAllowedTransition = (index: number): boolean => allowedTransitions[index] === true;
 
 export const recommendationMask = 15 << recommendationShift;
 
@@ -50,7 +50,8 @@ export const releaseCode = 9;
 /** Recommends a state for a task, replacing any earlier recommendation. */
 export function recommend(turn: Turn, task: Task, target: TaskStateName): void {
   if ((task.flags & recommendationMask) === 0) turn.recommended.push(task);
-  task.flags = (task.flags & ~recommendationMask) | ((codeOf(target) + 1) << recommendationShift);
+  task.flags =
+    (task.flags & ~recommendationMask) | ((stateCode(target) + 1) << recommendationShift);
 }
 
 /**
@@ -65,32 +66,32 @@ export function recommendRelease(turn: Turn, task: Task): void {
 
 /** Checks whether the task has a pending recommendation for `waiting`. */
 export const isRecommendedWaiting = (task: Task): boolean =>
-  (task.flags & recommendationMask) >> recommendationShift === codeOf("waiting") + 1;
+  (task.flags & recommendationMask) >> recommendationShift === stateCode("waiting") + 1;
 
 /** Performs a state transition: checks it, records it, and notifies the features. */
-export function enter(turn: Turn, task: Task, to: TaskStateName): void {
+export function enterState(turn: Turn, task: Task, to: TaskStateName): void {
   const from = task.state;
   const { counters, story } = turn.state;
-  const number = edge(from, to);
-  if (!isEdge(number)) assert(false, `no edge from ${from} to ${to}`);
-  counters.edges[number] = (counters.edges[number] as number) + 1;
+  const index = transitionIndex(from, to);
+  if (!isAllowedTransition(index)) assert(false, `no edge from ${from} to ${to}`);
+  counters.edges[index] = (counters.edges[index] as number) + 1;
   counters.transitions += 1;
-  recordAt(story, task.key, from, to);
-  recordCause(story, turn.stimulus, turn.nowMs);
+  recordTransition(story, task.key, from, to);
+  recordStimulus(story, turn.stimulus, turn.nowMs);
   changeState(turn.state, task, to);
-  touch(turn, task);
+  markTouched(turn, task);
   for (const listener of turn.state.features.taskMoved) listener(turn, task, from);
 }
 
 /** Marks a task as changed in this step. */
-export function touch(turn: Turn, task: Task): void {
+export function markTouched(turn: Turn, task: Task): void {
   if (turn.touched === null || (task.flags & flag.touched) !== 0) return;
   task.flags |= flag.touched;
   turn.touched.push(task);
 }
 
 /** Lists a waiting task whose dependencies are all in memory. */
-export function listReady(turn: Turn, task: Task): void {
+export function markReady(turn: Turn, task: Task): void {
   if ((task.flags & flag.inReady) !== 0) return;
   task.flags |= flag.inReady;
   turn.state.ready.push(task);
@@ -105,7 +106,7 @@ export const isUnplaced = (state: TaskStateName): boolean =>
 export const isNeeded = (task: Task): boolean => task.waiters > 0 || task.whoWants !== null;
 
 /** Removes a task from its dependencies' waiter counts. Call this after changing its state. */
-export function stopWaiting(turn: Turn, task: Task): void {
+export function removeFromWaiters(turn: Turn, task: Task): void {
   task.waitingOn = 0;
   for (const dependency of itemsOf(task.dependencies)) {
     dependency.waiters -= 1;
@@ -116,8 +117,8 @@ export function stopWaiting(turn: Turn, task: Task): void {
 /** Sets a task's state, and updates the counters. */
 export function changeState(state: EngineState, task: Task, to: TaskStateName): void {
   const { prefix } = task.group;
-  count(state, prefix, codeOf(task.state), -1);
-  count(state, prefix, codeOf(to), 1);
+  adjustStateCounts(state, prefix, stateCode(task.state), -1);
+  adjustStateCounts(state, prefix, stateCode(to), 1);
   if (to === "erred") prefix.failed += 1;
   if (isUnplaced(to) !== isUnplaced(task.state)) {
     const { lang } = task.constraint.spec;
@@ -126,8 +127,13 @@ export function changeState(state: EngineState, task: Task, to: TaskStateName): 
   task.state = to;
 }
 
-export function count(state: EngineState, prefix: TaskPrefix, code: number, by: 1 | -1): void {
+export function adjustStateCounts(
+  state: EngineState,
+  prefix: TaskPrefix,
+  code: number,
+  delta: 1 | -1,
+): void {
   const { tasks } = state.counters;
-  tasks[code] = (tasks[code] as number) + by;
-  prefix.states[code] = (prefix.states[code] as number) + by;
+  tasks[code] = (tasks[code] as number) + delta;
+  prefix.states[code] = (prefix.states[code] as number) + delta;
 }

@@ -2,18 +2,18 @@
 // recommend states for others. There is one function per target state, like Dask's _transition_* functions.
 import { assert, lostInputsReason, type WorkerToScheduler } from "@acme/protocol";
 import { coreLimits } from "../limits.js";
-import { recall, recallAfter, recordFollower, startSentAhead } from "../policy/chains.js";
+import { recall, recallDependents, recordNewDependent, startSentAhead } from "../policy/chains.js";
 import { updateDuration, updateResultEstimate } from "../policy/estimates.js";
-import { copyOf, itemsOf, withoutItem } from "./collections.js";
+import { copyItems, itemsOf, withoutItem } from "./collections.js";
 import { dropTask } from "./create-task.js";
-import { forgetFired, inMemoryMessage } from "./desires.js";
+import { inMemoryMessage, releaseFireAndForget } from "./desires.js";
 import { leaveQueue } from "./dispatch.js";
 import { actorLost, erredMessage } from "./errors.js";
 import {
   type ClientState,
-  extrasOf,
+  ensureExtras,
   flag,
-  isSet,
+  hasFlag,
   recommendationShift,
   stateNames,
   type Task,
@@ -23,20 +23,20 @@ import {
 import { endProcessing } from "./processing.js";
 import { addReplica, removeAllReplicas, setBytes } from "./replicas.js";
 import {
-  edge,
-  enter,
+  enterState,
   isActive,
-  isEdge,
+  isAllowedTransition,
   isNeeded,
   isRecommendedWaiting,
-  listReady,
+  markReady,
   recommend,
   recommendationMask,
   recommendRelease,
   releaseCode,
-  stopWaiting,
+  removeFromWaiters,
+  transitionIndex,
 } from "./task-states.js";
-import { abort, freeKey, type Turn, toClient } from "./turn.js";
+import { abortTask, freeKey, sendToClient, type Turn } from "./turn.js";
 
 function takeRecommendation(task: Task): TaskStateName | null {
   const code = (task.flags & recommendationMask) >> recommendationShift;
@@ -52,8 +52,8 @@ function takeRecommendation(task: Task): TaskStateName | null {
 
 /** Applies all pending recommendations. */
 export function runTransitions(turn: Turn): void {
-  const list = turn.recommended;
-  for (let task = list.pop(); task !== undefined; task = list.pop()) {
+  const recommendedTasks = turn.recommended;
+  for (let task = recommendedTasks.pop(); task !== undefined; task = recommendedTasks.pop()) {
     const target = takeRecommendation(task);
     if (target !== null) transition(turn, task, target);
   }
@@ -64,21 +64,21 @@ export function transition(turn: Turn, task: Task, target: TaskStateName): void 
   const start = task.state;
   if (start === target || start === "forgotten") return;
   if (start === "waiting" && target === "processing") {
-    listReady(turn, task);
+    markReady(turn, task);
     return;
   }
-  if (isEdge(edge(start, target))) {
-    follow(turn, task, target);
+  if (isAllowedTransition(transitionIndex(start, target))) {
+    applyTransition(turn, task, target);
     return;
   }
   assert(start !== "released" && target !== "released", `no way from ${start} to ${target}`);
-  follow(turn, task, "released");
+  applyTransition(turn, task, "released");
   // A recommendation made by the release takes precedence over the caller's target.
   const next = takeRecommendation(task) ?? target;
   if (next !== "released") transition(turn, task, next);
 }
 
-function follow(turn: Turn, task: Task, target: TaskStateName): void {
+function applyTransition(turn: Turn, task: Task, target: TaskStateName): void {
   switch (target) {
     case "released":
       toReleased(turn, task);
@@ -100,36 +100,36 @@ function follow(turn: Turn, task: Task, target: TaskStateName): void {
 function toWaiting(turn: Turn, task: Task): void {
   // The dependents or clients that needed the task may be gone. A new one would recommend it again.
   if (!isNeeded(task)) return;
-  if (isSet(task, flag.lostDependencies) || task.spec === null) {
+  if (hasFlag(task, flag.lostDependencies) || task.spec === null) {
     recommend(turn, task, "forgotten");
     return;
   }
   for (const dependency of itemsOf(task.dependencies)) {
-    if (dependency.state !== "erred" || isStale(dependency)) continue;
-    extrasOf(task).blame = dependency.extras?.blame ?? dependency;
+    if (dependency.state !== "erred" || hasStaleError(dependency)) continue;
+    ensureExtras(task).blame = dependency.extras?.blame ?? dependency;
     recommend(turn, task, "erred");
     return;
   }
-  enter(turn, task, "waiting");
+  enterState(turn, task, "waiting");
   task.waitingOn = 0;
   for (const dependency of itemsOf(task.dependencies)) {
     dependency.waiters += 1;
     // Test the state, not `whoHas`. A dependency that has just lost its last replica is still in `memory`,
-    // and `fromMemory` will increment `waitingOn` when it is released.
+    // and `releaseFromMemory` will increment `waitingOn` when it is released.
     if (dependency.state === "memory") continue;
     task.waitingOn += 1;
     if (dependency.state === "released" || dependency.state === "erred") {
       recommend(turn, dependency, "waiting");
-    } else recordFollower(turn, dependency);
+    } else recordNewDependent(turn, dependency);
   }
-  if (task.waitingOn === 0) listReady(turn, task);
+  if (task.waitingOn === 0) markReady(turn, task);
 }
 
 /**
  * Checks whether a task's error is out of date, so that dependents should wait instead of failing. That is
  * so if its cause is being retried, or was retried and has since failed for another reason.
  */
-const isStale = (task: Task): boolean => {
+const hasStaleError = (task: Task): boolean => {
   const blame = task.extras?.blame ?? task;
   return isRecommendedWaiting(task) || blame.state !== "erred" || blame.extras?.blame !== blame;
 };
@@ -141,22 +141,22 @@ export function toMemory(turn: Turn, task: Task, worker: WorkerState, message: T
   updateDuration(task, message.startstops);
   endProcessing(turn, task);
   worker.open.recent = worker;
-  if (hasContent(message.metadata)) extrasOf(task).metadata = message.metadata;
+  if (hasContent(message.metadata)) ensureExtras(task).metadata = message.metadata;
   task.flags &= ~flag.suspect;
   turn.state.counters.finished += 1;
-  enter(turn, task, "memory");
+  enterState(turn, task, "memory");
   setBytes(task, message.nbytes);
   updateResultEstimate(turn.state, task, worker, message.typename);
   addReplica(turn, task, worker);
-  if (isSet(task, flag.actor)) turn.state.actors.set(task, worker);
-  stopWaiting(turn, task);
+  if (hasFlag(task, flag.actor)) turn.state.actors.set(task, worker);
+  removeFromWaiters(turn, task);
   wakeDependents(turn, task);
   if (!isNeeded(task)) {
     recommendRelease(turn, task);
     return;
   }
   if (task.whoWants !== null) reportInMemory(turn, task, worker, message);
-  forgetFired(turn, task);
+  releaseFireAndForget(turn, task);
 }
 
 /** Workers send empty metadata with every task. Storing that Map would double a task's size. */
@@ -169,7 +169,7 @@ function wakeDependents(turn: Turn, task: Task): void {
   for (const dependent of itemsOf(task.dependents)) {
     if (dependent.state !== "waiting") continue;
     dependent.waitingOn -= 1;
-    if (dependent.waitingOn === 0 && !startSentAhead(turn, dependent)) listReady(turn, dependent);
+    if (dependent.waitingOn === 0 && !startSentAhead(turn, dependent)) markReady(turn, dependent);
   }
 }
 
@@ -188,31 +188,31 @@ function reportInMemory(
     if (type !== null) message.type = type;
     if (nbytes >= coreLimits.locatedBytes) message.workers = [worker.address];
     if (result !== undefined && acceptsInline(turn, client, result.nbytes)) message.result = result;
-    toClient(turn, client, message);
+    sendToClient(turn, client, message);
   }
 }
 
 function acceptsInline(turn: Turn, client: ClientState, bytes: number): boolean {
   if (client.acme === 0 || client.link < 0) return false;
-  const given = turn.inlined.get(client) ?? 0;
-  if (client.backlogBytes + given > coreLimits.inlineBacklogBytes) return false;
-  turn.inlined.set(client, given + bytes);
+  const inlinedBytes = turn.inlined.get(client) ?? 0;
+  if (client.backlogBytes + inlinedBytes > coreLimits.inlineBacklogBytes) return false;
+  turn.inlined.set(client, inlinedBytes + bytes);
   return true;
 }
 
 function toReleased(turn: Turn, task: Task): void {
   switch (task.state) {
     case "memory":
-      fromMemory(turn, task);
+      releaseFromMemory(turn, task);
       return;
     case "erred":
-      fromErred(turn, task);
+      releaseFromErred(turn, task);
       return;
     case "processing": {
       const worker = endProcessing(turn, task);
-      if (turn.aborts) abort(turn, worker, task);
+      if (turn.aborts) abortTask(turn, worker, task);
       freeKey(turn, worker, task.key);
-      recallAfter(turn, task);
+      recallDependents(turn, task);
       break;
     }
     case "waiting":
@@ -226,9 +226,9 @@ function toReleased(turn: Turn, task: Task): void {
       break;
     default:
   }
-  enter(turn, task, "released");
-  stopWaiting(turn, task);
-  if (isSet(task, flag.lostDependencies)) recommend(turn, task, "forgotten");
+  enterState(turn, task, "released");
+  removeFromWaiters(turn, task);
+  if (hasFlag(task, flag.lostDependencies)) recommend(turn, task, "forgotten");
   else if (!isNeeded(task)) forgetIfUnused(turn, task);
   else if (task.extras === null || task.extras.blame === null) recommend(turn, task, "waiting");
 }
@@ -238,21 +238,21 @@ function forgetIfUnused(turn: Turn, task: Task): void {
   if (task.whoWants === null && task.dependents === null) recommend(turn, task, "forgotten");
 }
 
-function fromMemory(turn: Turn, task: Task): void {
-  if (isSet(task, flag.actor) && task.whoWants !== null) {
-    const rare = extrasOf(task);
-    rare.blame = task;
-    rare.exception = actorLost(task);
-    rare.exceptionText = String(rare.exception.header.get("message"));
+function releaseFromMemory(turn: Turn, task: Task): void {
+  if (hasFlag(task, flag.actor) && task.whoWants !== null) {
+    const extras = ensureExtras(task);
+    extras.blame = task;
+    extras.exception = actorLost(task);
+    extras.exceptionText = String(extras.exception.header.get("message"));
     recommend(turn, task, "erred");
     return;
   }
   for (const worker of itemsOf(task.whoHas)) freeKey(turn, worker, task.key);
   removeAllReplicas(turn, task);
-  enter(turn, task, "released");
+  enterState(turn, task, "released");
   if (task.whoWants !== null) {
     const message = { op: "lost-data" as const, key: task.wire };
-    for (const client of itemsOf(task.whoWants)) toClient(turn, client, message);
+    for (const client of itemsOf(task.whoWants)) sendToClient(turn, client, message);
   }
   recommendAfterLoss(turn, task);
   if (task.waiters === 0) return;
@@ -267,7 +267,7 @@ function fromMemory(turn: Turn, task: Task): void {
 }
 
 function recommendAfterLoss(turn: Turn, task: Task): void {
-  if (task.spec === null || isSet(task, flag.lostDependencies)) {
+  if (task.spec === null || hasFlag(task, flag.lostDependencies)) {
     recommend(turn, task, "forgotten");
     return;
   }
@@ -275,68 +275,70 @@ function recommendAfterLoss(turn: Turn, task: Task): void {
   else forgetIfUnused(turn, task);
 }
 
-function fromErred(turn: Turn, task: Task): void {
-  const rare = extrasOf(task);
-  const { blame } = rare;
-  rare.blame = null;
-  rare.exception = null;
-  rare.traceback = null;
-  rare.exceptionText = "";
-  rare.tracebackText = "";
+function releaseFromErred(turn: Turn, task: Task): void {
+  const extras = ensureExtras(task);
+  const { blame } = extras;
+  extras.blame = null;
+  extras.exception = null;
+  extras.traceback = null;
+  extras.exceptionText = "";
+  extras.tracebackText = "";
   // Only retry dependents with the same cause. Others would fail again, once per path through the graph.
-  for (const dependent of copyOf(task.dependents)) {
+  for (const dependent of copyItems(task.dependents)) {
     if (dependent.state !== "erred" || dependent.extras?.blame !== blame) continue;
     recommend(turn, dependent, "waiting");
   }
-  for (const address of rare.erredOn ?? []) {
+  for (const address of extras.erredOn ?? []) {
     const worker = turn.state.workers.get(address as never);
     if (worker !== undefined) freeKey(turn, worker, task.key);
   }
-  rare.erredOn = null;
-  enter(turn, task, "released");
+  extras.erredOn = null;
+  enterState(turn, task, "released");
   // The task may have been retried for a dependent that has just been forgotten.
   forgetIfUnused(turn, task);
   if (task.whoWants === null) return;
   const message = { op: "task-retried" as const, key: task.wire };
-  for (const client of itemsOf(task.whoWants)) toClient(turn, client, message);
+  for (const client of itemsOf(task.whoWants)) sendToClient(turn, client, message);
 }
 
 function toErred(turn: Turn, task: Task): void {
   const from = task.state;
   if (from === "processing") {
     endProcessing(turn, task);
-    recallAfter(turn, task);
+    recallDependents(turn, task);
   } else if (from === "queued") leaveQueue(turn, task);
   else if (from === "no-worker") task.constraint.unrunnable.delete(task);
   else if (from === "memory") {
     for (const worker of itemsOf(task.whoHas)) freeKey(turn, worker, task.key);
     removeAllReplicas(turn, task);
   }
-  enter(turn, task, "erred");
+  enterState(turn, task, "erred");
   turn.state.counters.erred += 1;
-  const blame = extrasOf(task).blame ?? task;
-  extrasOf(task).blame = blame;
-  for (const dependent of copyOf(task.dependents)) {
-    const inherits = isActive(dependent.state) || dependent.state === "released";
-    if (!inherits || dependent.whoHas !== null) continue;
-    extrasOf(dependent).blame = blame;
+  const blame = ensureExtras(task).blame ?? task;
+  ensureExtras(task).blame = blame;
+  for (const dependent of copyItems(task.dependents)) {
+    const inheritsError = isActive(dependent.state) || dependent.state === "released";
+    if (!inheritsError || dependent.whoHas !== null) continue;
+    ensureExtras(dependent).blame = blame;
     recommend(turn, dependent, "erred");
   }
-  if (isActive(from)) stopWaiting(turn, task);
+  if (isActive(from)) removeFromWaiters(turn, task);
   if (task.whoWants === null) {
     forgetIfUnused(turn, task);
     return;
   }
-  for (const client of itemsOf(task.whoWants)) toClient(turn, client, erredMessage(task, client));
-  forgetFired(turn, task);
+  for (const client of itemsOf(task.whoWants))
+    sendToClient(turn, client, erredMessage(task, client));
+  releaseFireAndForget(turn, task);
 }
 
 function toForgotten(turn: Turn, task: Task): void {
   const wasInMemory = task.state === "memory";
   for (const worker of itemsOf(task.whoHas)) freeKey(turn, worker, task.key);
   removeAllReplicas(turn, task);
-  enter(turn, task, "forgotten");
-  for (const dependent of itemsOf(task.dependents)) forgetFor(turn, dependent, task, wasInMemory);
+  enterState(turn, task, "forgotten");
+  for (const dependent of itemsOf(task.dependents))
+    detachDependent(turn, dependent, task, wasInMemory);
   task.dependents = null;
   for (const dependency of itemsOf(task.dependencies)) {
     dependency.dependents = withoutItem(dependency.dependents, task);
@@ -351,14 +353,14 @@ function toForgotten(turn: Turn, task: Task): void {
     const message = { op: "cancelled-keys" as const, keys: [task.wire], reason };
     for (const client of itemsOf(task.whoWants)) {
       client.wants.delete(task);
-      toClient(turn, client, message);
+      sendToClient(turn, client, message);
     }
     task.whoWants = null;
   }
   dropTask(turn.state, task);
 }
 
-function forgetFor(turn: Turn, dependent: Task, task: Task, wasInMemory: boolean): void {
+function detachDependent(turn: Turn, dependent: Task, task: Task, wasInMemory: boolean): void {
   dependent.flags |= flag.lostDependencies;
   dependent.dependencies = withoutItem(dependent.dependencies, task);
   if (dependent.state === "waiting" && !wasInMemory) dependent.waitingOn -= 1;
@@ -369,8 +371,8 @@ function forgetFor(turn: Turn, dependent: Task, task: Task, wasInMemory: boolean
 }
 
 /** Retries failed tasks and their failed dependencies, and returns all of them. */
-export function retry(turn: Turn, failed: readonly Task[]): Set<Task> {
-  const stack = [...failed];
+export function retry(turn: Turn, failedTasks: readonly Task[]): Set<Task> {
+  const stack = [...failedTasks];
   const seen = new Set<Task>();
   const roots: Task[] = [];
   for (let task = stack.pop(); task !== undefined; task = stack.pop()) {

@@ -43,8 +43,8 @@ export interface Features {
   readonly workerAdded: Listeners<[worker: WorkerState]>;
   readonly workerBeat: Listeners<[worker: WorkerState, heartbeat: Heartbeat]>;
   readonly workerRemoved: Listeners<[worker: WorkerState]>;
-  /** Called when a retirement completes, or with `inGoodOrder` false when it is abandoned. */
-  readonly workerRetired: Listeners<[worker: WorkerState, inGoodOrder: boolean]>;
+  /** Called when a retirement completes, or with `isCompleted` false when it is abandoned. */
+  readonly workerRetired: Listeners<[worker: WorkerState, isCompleted: boolean]>;
   readonly clientRemoved: Listeners<[client: ClientState]>;
   /** Called after a step's events and before queued client work, to check waiters and deadlines. */
   readonly timePassed: Listeners<[]>;
@@ -104,13 +104,13 @@ export class Turn<State extends FullState = FullState> {
 }
 
 /** Creates a stimulus id, and makes it the current one. */
-export function stimulate(turn: Turn, cause: string): StimulusId {
+export function newStimulusId(turn: Turn, cause: string): StimulusId {
   turn.state.stimuli += 1;
   turn.stimulus = `${cause}-${turn.state.settings.incarnation}.${turn.state.stimuli}` as StimulusId;
   return turn.stimulus;
 }
 
-export function toWorker(turn: Turn, worker: WorkerState, message: SchedulerToWorker): void {
+export function sendToWorker(turn: Turn, worker: WorkerState, message: SchedulerToWorker): void {
   if (worker.link >= 0) send(turn.out, worker.link, message);
 }
 
@@ -124,19 +124,19 @@ export function flushFreed(turn: Turn): void {
   if (turn.freed.size === 0) return;
   for (const [worker, keys] of turn.freed) {
     const stimulus_id = turn.stimulus;
-    toWorker(turn, worker, { op: "free-keys", keys: keys.map(wireKey), stimulus_id });
+    sendToWorker(turn, worker, { op: "free-keys", keys: keys.map(wireKey), stimulus_id });
   }
   turn.freed.clear();
 }
 
 /** Aborts a task even if it is running. Only acme workers support this. */
-export function abort(turn: Turn, worker: WorkerState, task: Task): void {
+export function abortTask(turn: Turn, worker: WorkerState, task: Task): void {
   if (worker.acme === 0) return;
   const stimulus_id = turn.stimulus;
-  toWorker(turn, worker, { op: "cancel-compute", key: task.wire, stimulus_id, abort: true });
+  sendToWorker(turn, worker, { op: "cancel-compute", key: task.wire, stimulus_id, abort: true });
 }
 
-export function toClient(turn: Turn, client: ClientState, message: SchedulerToClient): void {
+export function sendToClient(turn: Turn, client: ClientState, message: SchedulerToClient): void {
   if (client.link >= 0) send(turn.out, client.link, message);
 }
 
@@ -165,7 +165,7 @@ export function wakeBy(turn: Turn, atMs: number): void {
 }
 
 /** Queues an RPC request to a peer. Returns the call id that will identify the reply. */
-export function call(
+export function callPeer(
   turn: Turn,
   address: string,
   request: Call["request"],
@@ -177,7 +177,7 @@ export function call(
 }
 
 /** Publishes a scheduler event. As in Dask, the topics are "all" and the client or worker concerned. */
-export function announce(
+export function publishEvent(
   turn: Turn,
   topics: readonly string[],
   action: string,

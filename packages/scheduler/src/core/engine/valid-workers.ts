@@ -1,7 +1,7 @@
 // Determines which workers may run a task, by language, size, resources and name, regardless of load.
 // Corresponds to Dask's valid_workers.
 import type { ConstraintSpec } from "@acme/protocol";
-import { type Constraint, flag, isSet, type Task, type WorkerState } from "./model.js";
+import { type Constraint, flag, hasFlag, type Task, type WorkerState } from "./model.js";
 import type { EngineState } from "./state.js";
 
 export const isRunning = (worker: WorkerState): boolean =>
@@ -12,13 +12,13 @@ export function validWorkers(state: EngineState, constraint: Constraint): Readon
   if (constraint.version === state.workersVersion) return constraint.valid;
   const { spec } = constraint;
   const valid = new Set<WorkerState>();
-  const others = new Set<WorkerState>();
+  const unnamedWorkers = new Set<WorkerState>();
   for (const worker of state.workers.values()) {
     if (!isRunning(worker) || !meetsRestrictions(spec, worker)) continue;
-    (isNamed(spec, worker) ? valid : others).add(worker);
+    (matchesWorkerNames(spec, worker) ? valid : unnamedWorkers).add(worker);
   }
-  const useOthers = valid.size === 0 && spec.allow_other_workers === true;
-  constraint.valid = useOthers ? others : valid;
+  const useUnnamed = valid.size === 0 && spec.allow_other_workers === true;
+  constraint.valid = useUnnamed ? unnamedWorkers : valid;
   constraint.validList = null;
   constraint.version = state.workersVersion;
   return constraint.valid;
@@ -26,7 +26,7 @@ export function validWorkers(state: EngineState, constraint: Constraint): Readon
 
 /** Checks whether a task may move to a worker. Loose restrictions also allow unnamed workers. */
 export const mayRunOn = (state: EngineState, task: Task, worker: WorkerState): boolean =>
-  isSet(task, flag.loose)
+  hasFlag(task, flag.loose)
     ? meetsRestrictions(task.constraint.spec, worker)
     : validWorkers(state, task.constraint).has(worker);
 
@@ -44,22 +44,22 @@ export function meetsRestrictions(spec: ConstraintSpec, worker: WorkerState): bo
   if (spec.resources !== undefined) {
     for (const [name, amount] of spec.resources) {
       // The worker must declare the resource even for an amount of 0, or it fails (in Python, fatally).
-      const supplied = worker.resources.get(name);
-      if (supplied === undefined || supplied < amount) return false;
+      const availableAmount = worker.resources.get(name);
+      if (availableAmount === undefined || availableAmount < amount) return false;
     }
   }
   return true;
 }
 
 /** Whether `workers` (addresses, names, hosts) names this worker. */
-export function isNamed(spec: ConstraintSpec, worker: WorkerState): boolean {
-  const named = spec.workers;
-  if (named === undefined) return true;
+export function matchesWorkerNames(spec: ConstraintSpec, worker: WorkerState): boolean {
+  const allowedNames = spec.workers;
+  if (allowedNames === undefined) return true;
   return (
-    named.includes(worker.address) ||
-    named.includes(worker.host) ||
-    named.includes(String(worker.name)) ||
-    named.includes(hostAndPort(worker))
+    allowedNames.includes(worker.address) ||
+    allowedNames.includes(worker.host) ||
+    allowedNames.includes(String(worker.name)) ||
+    allowedNames.includes(hostAndPort(worker))
   );
 }
 
@@ -71,17 +71,17 @@ export function resolveWorkers(
   state: EngineState,
   names: readonly (string | number)[],
 ): WorkerState[] {
-  const found = new Set<WorkerState>();
+  const workers = new Set<WorkerState>();
   const hosts = new Set<string>();
   for (const name of names) {
     const text = String(name);
     const worker = state.workers.get(text as WorkerState["address"]) ?? state.aliases.get(text);
-    if (worker !== undefined) found.add(worker);
+    if (worker !== undefined) workers.add(worker);
     else hosts.add(text);
   }
-  if (hosts.size === 0) return [...found];
-  for (const one of state.workers.values()) {
-    if (hosts.has(one.host) || hosts.has(hostAndPort(one))) found.add(one);
+  if (hosts.size === 0) return [...workers];
+  for (const candidate of state.workers.values()) {
+    if (hosts.has(candidate.host) || hosts.has(hostAndPort(candidate))) workers.add(candidate);
   }
-  return [...found];
+  return [...workers];
 }

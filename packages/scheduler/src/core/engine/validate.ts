@@ -1,17 +1,17 @@
 // Checks the state's cross-references in both directions, either for the whole state (in tests) or for the
 // tasks that one step changed. A violation is a ProgramError.
 import { assert } from "@acme/protocol";
-import { bytesOf } from "../policy/estimates.js";
-import { bucketOf } from "../policy/open-workers.js";
+import { resultSizeBytes } from "../policy/estimates.js";
+import { loadBucket } from "../policy/open-workers.js";
 import { queuedTasks } from "../policy/ready-queue.js";
 import { addDemand, isOversubscribed } from "../policy/window.js";
 import { has, itemsOf } from "./collections.js";
 import {
-  codeOf,
   flag,
-  isSet,
+  hasFlag,
   Load,
   recommendationShift,
+  stateCode,
   stateNames,
   type Task,
   type TaskPrefix,
@@ -30,24 +30,25 @@ export function validate(state: FullState): void {
   validateClients(state);
   validateQueues(state);
   validateTotals(state);
-  for (const [actor, home] of state.actors) {
-    const isKnown = state.tasks.get(actor.key) === actor && isSet(actor, flag.actor);
+  for (const [actor, host] of state.actors) {
+    const isKnown = state.tasks.get(actor.key) === actor && hasFlag(actor, flag.actor);
     assert(isKnown, `${actor.key} counts as an actor`);
-    const isHome = home === null ? actor.state !== "memory" : has(actor.whoHas, home);
-    assert(isHome, `${actor.key} does not live where it is said to`);
+    const isOnHost = host === null ? actor.state !== "memory" : has(actor.whoHas, host);
+    assert(isOnHost, `${actor.key} does not live where it is said to`);
   }
   for (const check of state.features.validate) check(state);
-  for (const [task, worker] of state.sentAhead) validateAhead(state, task, worker);
+  for (const [task, worker] of state.sentAhead) validateSentAhead(state, task, worker);
   assert(state.ready.length === 0, "tasks are ready between steps");
 }
 
-function validateAhead(state: EngineState, task: Task, worker: WorkerState): void {
+function validateSentAhead(state: EngineState, task: Task, worker: WorkerState): void {
   const name = `${task.key}, which was sent ahead to ${worker.address}`;
   assert(task.state === "waiting" && state.tasks.get(task.key) === task, `${name}, does not wait`);
   assert(state.workers.get(worker.address) === worker, `${name}, which is gone`);
   for (const input of itemsOf(task.dependencies)) {
-    const comes = input.processing?.worker === worker || state.sentAhead.get(input) === worker;
-    assert(comes || input.whoHas !== null, `${name}, will not get ${input.key} there`);
+    const isComputedThere =
+      input.processing?.worker === worker || state.sentAhead.get(input) === worker;
+    assert(isComputedThere || input.whoHas !== null, `${name}, will not get ${input.key} there`);
   }
 }
 
@@ -62,15 +63,15 @@ export function validateTouched(state: EngineState, tasks: readonly Task[]): voi
 
 function validateForgotten(state: EngineState, task: Task): void {
   assert(state.tasks.get(task.key) !== task, `${task.key} is forgotten and in the table`);
-  const bare = task.dependencies === null && task.dependents === null && task.whoHas === null;
-  assert(bare && task.whoWants === null, `${task.key} is forgotten and still linked`);
+  const isUnlinked = task.dependencies === null && task.dependents === null && task.whoHas === null;
+  assert(isUnlinked && task.whoWants === null, `${task.key} is forgotten and still linked`);
 }
 
 function validateTask(state: EngineState, task: Task): void {
   const name = `${task.key} (${task.state})`;
   assert(state.tasks.get(task.key) === task, `${name} is not in the table`);
   assert(task.flags >> recommendationShift === 0, `${name} has an open recommendation`);
-  assert(!isSet(task, flag.inReady), `${name} is listed as ready between steps`);
+  assert(!hasFlag(task, flag.inReady), `${name} is listed as ready between steps`);
   validateRelations(task, name);
   validateState(state, task, name);
   assert(state.groups.get(task.group.name) === task.group, `${name}: its group is unknown`);
@@ -121,10 +122,10 @@ function validateState(state: EngineState, task: Task, name: string): void {
   const unrunnable = constraint.unrunnable.has(task);
   assert((task.state === "no-worker") === unrunnable, `${name}: unrunnable list is off`);
   assert(
-    state.isolationQueue.has(task) === isSet(task, flag.alone),
+    state.isolationQueue.has(task) === hasFlag(task, flag.alone),
     `${name}: waiting for a worker of its own is off`,
   );
-  const isInQueue = task.state === "queued" && !isSet(task, flag.alone);
+  const isInQueue = task.state === "queued" && !hasFlag(task, flag.alone);
   assert(task.queue?.constraint === (isInQueue ? constraint : undefined), `${name}: queue is off`);
   if (task.state === "erred") {
     assert(task.extras?.blame != null, `${name} has nobody to blame`);
@@ -135,19 +136,21 @@ function validateState(state: EngineState, task: Task, name: string): void {
 function validateWorker(state: EngineState, worker: WorkerState): void {
   const name = worker.address;
   const load = new Load();
-  let long = 0;
-  let held = 0;
+  let longRunningCount = 0;
+  let heldBytes = 0;
   for (const task of worker.processing) {
     assert(task.processing?.worker === worker, `${name} processes ${task.key}, which is elsewhere`);
     addDemand(load, task.processing.demand, 1);
-    if (task.processing.longRunning) long += 1;
+    if (task.processing.longRunning) longRunningCount += 1;
   }
   for (const task of worker.hasWhat) {
     assert(has(task.whoHas, worker), `${name} holds ${task.key}, which does not know`);
-    held += bytesOf(task);
+    heldBytes += resultSizeBytes(task);
   }
-  const [booked, summed] = [worker.load, load].map(({ threads }) => JSON.stringify(threads));
-  assert(booked === summed, `${name}: load is ${booked}, not ${summed}`);
+  const [recordedLoad, actualLoad] = [worker.load, load].map(({ threads }) =>
+    JSON.stringify(threads),
+  );
+  assert(recordedLoad === actualLoad, `${name}: load is ${recordedLoad}, not ${actualLoad}`);
   const { resources } = worker.load;
   assert(
     load.resources.size === resources.size,
@@ -156,17 +159,20 @@ function validateWorker(state: EngineState, worker: WorkerState): void {
   for (const [resource, { tasks }] of resources) {
     assert(tasks === load.resources.get(resource)?.tasks, `${name}: claims of ${resource} are off`);
   }
-  assert(long === worker.longRunning, `${name}: long-running is off`);
-  assert(held === worker.heldBytes, `${name} holds ${held} bytes, not ${worker.heldBytes}`);
-  assert(worker.bucket === bucketOf(worker), `${name} is in the wrong bucket`);
+  assert(longRunningCount === worker.longRunning, `${name}: long-running is off`);
+  assert(
+    heldBytes === worker.heldBytes,
+    `${name} holds ${heldBytes} bytes, not ${worker.heldBytes}`,
+  );
+  assert(worker.bucket === loadBucket(worker), `${name} is in the wrong bucket`);
   assert(state.workerOfLink.get(worker.link) === worker, `${name}: its link is another's`);
   assert(
     state.oversubscribed.has(worker) === isOversubscribed(worker),
     `${name} is listed wrongly`,
   );
   const buckets = state.open.get(worker.lang);
-  const filed = worker.bucket < 0 || buckets?.sets[worker.bucket]?.has(worker) === true;
-  assert(filed, `${name} is not in its bucket`);
+  const isInBucket = worker.bucket < 0 || buckets?.sets[worker.bucket]?.has(worker) === true;
+  assert(isInBucket, `${name} is not in its bucket`);
 }
 
 function validateClients(state: EngineState): void {
@@ -182,18 +188,18 @@ function validateClients(state: EngineState): void {
 
 function validateQueues(state: EngineState): void {
   const sizes = new Map<unknown, number>();
-  let alone = 0;
+  let isolatedCount = 0;
   for (const task of state.tasks.values()) {
     if (task.state !== "queued") continue;
-    if (isSet(task, flag.alone)) alone += 1;
+    if (hasFlag(task, flag.alone)) isolatedCount += 1;
     else sizes.set(task.queue, (sizes.get(task.queue) ?? 0) + 1);
   }
   assert(
-    alone === state.isolationQueue.size,
+    isolatedCount === state.isolationQueue.size,
     "the number of tasks that wait for a worker of their own is off",
   );
-  const shared = Array.from(state.constraints.values(), ({ queue }) => queue);
-  for (const queue of [...shared, ...state.localQueues]) {
+  const sharedQueues = Array.from(state.constraints.values(), ({ queue }) => queue);
+  for (const queue of [...sharedQueues, ...state.localQueues]) {
     const { constraint, worker } = queue;
     const size = sizes.get(queue) ?? 0;
     const name = `queue of ${constraint.id} at ${worker?.address ?? "no worker"}`;
@@ -208,35 +214,35 @@ function validateQueues(state: EngineState): void {
 
 function validateCounts(state: EngineState): void {
   const total = stateNames.map(() => 0);
-  const ofPrefix = new Map<TaskPrefix, number[]>();
+  const countsByPrefix = new Map<TaskPrefix, number[]>();
   for (const task of state.tasks.values()) {
     const { prefix } = task.group;
     assert(state.prefixes.get(prefix.name) === prefix, `${task.key}: its prefix is unknown`);
-    const counts = ofPrefix.get(prefix) ?? stateNames.map(() => 0);
-    ofPrefix.set(prefix, counts);
-    const code = codeOf(task.state);
+    const counts = countsByPrefix.get(prefix) ?? stateNames.map(() => 0);
+    countsByPrefix.set(prefix, counts);
+    const code = stateCode(task.state);
     counts[code] = (counts[code] as number) + 1;
     total[code] = (total[code] as number) + 1;
   }
   for (const [code, name] of stateNames.entries()) {
     assert(total[code] === state.counters.states[name], `counter of ${name} is off`);
     for (const prefix of state.prefixes.values()) {
-      const count = ofPrefix.get(prefix)?.[code] ?? 0;
+      const count = countsByPrefix.get(prefix)?.[code] ?? 0;
       assert(count === prefix.states[code], `${prefix.name}: its counter of ${name} is off`);
     }
   }
 }
 
 function validateUnplaced(state: EngineState): void {
-  const left = new Map(
+  const remaining = new Map(
     Array.from(state.prefixes.values(), (one) => [one, new Map(one.unassigned)]),
   );
   for (const { group, constraint, state: name } of state.tasks.values()) {
     if (!isUnplaced(name)) continue;
-    const counts = left.get(group.prefix);
+    const counts = remaining.get(group.prefix);
     counts?.set(constraint.spec.lang, (counts.get(constraint.spec.lang) ?? 0) - 1);
   }
-  for (const [{ name }, counts] of left) {
+  for (const [{ name }, counts] of remaining) {
     for (const count of counts.values()) assert(count === 0, `${name}: its unplaced tasks are off`);
   }
 }

@@ -8,13 +8,13 @@ import type { EngineState } from "./state.js";
 import { log, type Turn } from "./turn.js";
 
 /** Extracts the versions from Dask's format, `{ host: { node }, packages: { acme } }`. */
-export function versionsIn(versions: unknown): PeerVersions {
-  const packageOf = (name: string) => textAt(versions, "packages", name);
-  const dask = packageOf("dask");
+export function parsePeerVersions(versions: unknown): PeerVersions {
+  const packageVersion = (name: string) => textAt(versions, "packages", name);
+  const dask = packageVersion("dask");
   const packages: unknown = versions instanceof Map ? versions.get("packages") : null;
   return {
     node: textAt(versions, "host", "node"),
-    acme: packageOf("acme"),
+    acme: packageVersion("acme"),
     dask,
     packages: dask !== null && packages instanceof Map ? packages : null,
   };
@@ -30,29 +30,30 @@ function textAt(versions: unknown, group: string, name: string): string | null {
  * Returns the reason for rejecting a peer, or null if it may register. `peer.acme` is its version of acme's
  * protocol, or 0 for a Dask peer.
  */
-export function refusal(
+export function versionRefusal(
   state: EngineState,
   role: "worker" | "client",
   peer: { readonly acme: number; readonly versions: PeerVersions },
 ): string | null {
-  if (peer.acme === 0) return tooOld(role, peer.versions.dask ?? null);
+  if (peer.acme === 0) return oldDaskRefusal(role, peer.versions.dask ?? null);
   if (peer.acme === acmeProtocol) return null;
-  const peerVersion = release(peer.versions.acme);
-  const localVersion = release(state.settings.versions?.acme ?? null);
+  const peerVersion = releaseSuffix(peer.versions.acme);
+  const localVersion = releaseSuffix(state.settings.versions?.acme ?? null);
   return (
     `this ${role} ${peerVersion} speaks version ${peer.acme} of acme's protocol, the scheduler ${localVersion} ` +
     `version ${acmeProtocol}: install the same release of acme for both`
   );
 }
 
-const release = (version: string | null): string => (version === null ? "" : `(acme ${version})`);
+const releaseSuffix = (version: string | null): string =>
+  version === null ? "" : `(acme ${version})`;
 
 /** Returns the version warning for a worker, or null if there is none. */
 export function workerWarning(turn: Turn, { versions, acme, name }: WorkerState): string | null {
   const local = turn.state.settings.versions;
   if (acme === 0) return packageWarning(turn.state, versions.packages, "This Worker");
   if (local === null) return null;
-  const difference = differenceOf(versions, local, "the scheduler");
+  const difference = describeDifference(versions, local, "the scheduler");
   if (difference === null) return null;
   const seen = turn.state.loggedVersions;
   if (!seen.has(difference)) {
@@ -67,36 +68,44 @@ export function workerWarning(turn: Turn, { versions, acme, name }: WorkerState)
 export function clientWarning(state: EngineState, versions: PeerVersions): string | null {
   const local = state.settings.versions;
   if (local === null) return null;
-  const found = new Map<string, number>();
+  const workerCounts = new Map<string, number>();
   for (const worker of state.workers.values()) {
     if (worker.acme === 0) continue;
-    const difference = differenceOf(versions, worker.versions, "%");
-    if (difference !== null) found.set(difference, (found.get(difference) ?? 0) + 1);
+    const difference = describeDifference(versions, worker.versions, "%");
+    if (difference !== null) workerCounts.set(difference, (workerCounts.get(difference) ?? 0) + 1);
   }
-  const ofScheduler = differenceOf(versions, local, "the scheduler");
-  const parts = ofScheduler === null ? [] : [ofScheduler];
-  for (const [text, count] of found) {
+  const schedulerDifference = describeDifference(versions, local, "the scheduler");
+  const parts = schedulerDifference === null ? [] : [schedulerDifference];
+  for (const [text, count] of workerCounts) {
     parts.push(text.replaceAll("%", count === 1 ? "a worker" : `${count} workers`));
   }
   return parts.length === 0 ? null : `this client ${parts.join("; it ")}`;
 }
 
-function differenceOf(peer: PeerVersions, other: PeerVersions, others: string): string | null {
+function describeDifference(
+  peer: PeerVersions,
+  other: PeerVersions,
+  otherLabel: string,
+): string | null {
   const parts: string[] = [];
   if (peer.acme !== null && other.acme !== null && peer.acme !== other.acme) {
-    parts.push(`runs acme ${peer.acme}, ${others} ${other.acme}`);
+    parts.push(`runs acme ${peer.acme}, ${otherLabel} ${other.acme}`);
   }
-  if (majorOf(peer.node) !== majorOf(other.node) && peer.node !== null && other.node !== null) {
-    const what = "features of the newer version fail on the older one";
-    parts.push(`runs Node ${peer.node}, ${others} ${other.node} (${what})`);
+  if (
+    majorVersion(peer.node) !== majorVersion(other.node) &&
+    peer.node !== null &&
+    other.node !== null
+  ) {
+    const consequence = "features of the newer version fail on the older one";
+    parts.push(`runs Node ${peer.node}, ${otherLabel} ${other.node} (${consequence})`);
   }
   return parts.length === 0 ? null : parts.join(" and ");
 }
 
-const majorOf = (version: string | null): string | null => version?.split(".")[0] ?? null;
+const majorVersion = (version: string | null): string | null => version?.split(".")[0] ?? null;
 
 /** Returns an error message if a peer's Dask version is too old, and null otherwise. */
-function tooOld(role: "worker" | "client", dask: string | null): string | null {
+function oldDaskRefusal(role: "worker" | "client", dask: string | null): string | null {
   if (dask === null || !isOldDask(dask)) return null;
   return (
     `this ${role} runs dask ${dask}, whose graphs this scheduler cannot read: it supports the ` +
@@ -130,22 +139,22 @@ export function packageWarning(
     if (acme === 0 && versions.packages != null) workers.push(versions.packages);
   }
   const rows: string[][] = [];
-  for (const each of [...source.keys()].sort()) {
-    const local = versionIn(source, each);
-    const peerVersion = [...new Set(workers.map((one) => versionIn(one, each)))];
-    if (peerVersion.every((one) => one === local)) continue;
+  for (const packageName of [...source.keys()].sort()) {
+    const local = versionText(source, packageName);
+    const workerVersions = [...new Set(workers.map((one) => versionText(one, packageName)))];
+    if (workerVersions.every((one) => one === local)) continue;
     const column =
-      peerVersion.length === 1
-        ? (peerVersion[0] as string)
-        : `{${peerVersion.map(quoted).join(", ")}}`;
-    rows.push([each, local, versionIn(shared, each), column]);
+      workerVersions.length === 1
+        ? (workerVersions[0] as string)
+        : `{${workerVersions.map(quoted).join(", ")}}`;
+    rows.push([packageName, local, versionText(shared, packageName), column]);
   }
   if (rows.length === 0) return null;
-  const table = tableOf(["Package", name, "Scheduler", "Workers"], rows);
+  const table = formatTable(["Package", name, "Scheduler", "Workers"], rows);
   return `Mismatched versions found\n\n${table}`;
 }
 
-function versionIn(packages: Packages, name: string): string {
+function versionText(packages: Packages, name: string): string {
   const version = packages.get(name);
   if (version === undefined) return "MISSING";
   return version === null ? "None" : String(version);
@@ -153,12 +162,12 @@ function versionIn(packages: Packages, name: string): string {
 
 const quoted = (text: string): string => `'${text}'`;
 
-function tableOf(heads: readonly string[], rows: readonly string[][]): string {
-  const widths = heads.map((head, i) =>
-    Math.max(...[heads, ...rows].map((row) => row[i]!.length), head.length),
+function formatTable(headers: readonly string[], rows: readonly string[][]): string {
+  const widths = headers.map((head, i) =>
+    Math.max(...[headers, ...rows].map((row) => row[i]!.length), head.length),
   );
-  const bar = `+-${widths.map((width) => "-".repeat(width)).join("-+-")}-+`;
-  const line = (cells: readonly string[]) =>
+  const border = `+-${widths.map((width) => "-".repeat(width)).join("-+-")}-+`;
+  const formatRow = (cells: readonly string[]) =>
     `| ${cells.map((cell, i) => cell.padEnd(widths[i]!)).join(" | ")} |`;
-  return [bar, line(heads), bar, ...rows.map(line), bar].join("\n");
+  return [border, formatRow(headers), border, ...rows.map(formatRow), border].join("\n");
 }

@@ -9,29 +9,29 @@ import type { Link, RequestId } from "../events.js";
 import { coreLimits } from "../limits.js";
 import { recall } from "../policy/chains.js";
 import { reportedUs } from "../policy/estimates.js";
-import { loadChanged } from "../policy/open-workers.js";
+import { onLoadChanged } from "../policy/open-workers.js";
 import { isStalled } from "../policy/window.js";
 import { has, itemsOf } from "./collections.js";
-import { transferMissed, transferRaised } from "./failed-transfers.js";
+import { onTransferError, onTransferMissed } from "./failed-transfers.js";
 import { onFormerRunFailed, onFormerRunFinished } from "./former-runs.js";
-import { executorDied } from "./interrupted.js";
-import { extrasOf, flag, type Task, type WorkerState } from "./model.js";
+import { onExecutorDied } from "./interrupted.js";
+import { ensureExtras, flag, type Task, type WorkerState } from "./model.js";
 import { secede } from "./processing.js";
 import { addKeys, addReplica, dropReplica } from "./replicas.js";
-import { answerSteal } from "./steal-requests.js";
-import { edge, recommend } from "./task-states.js";
+import { onStealResponse } from "./steal-requests.js";
+import { recommend, transitionIndex } from "./task-states.js";
 import { runTransitions, toMemory, transition } from "./transitions.js";
 import {
-  call,
+  callPeer,
   freeKey,
   type Heartbeat,
+  newStimulusId,
   reply,
-  stimulate,
+  sendToWorker,
   type Turn,
-  toWorker,
   wakeBy,
 } from "./turn.js";
-import { heartbeatIntervalS, markLeaving, removeWorker, statusChanged } from "./workers.js";
+import { heartbeatIntervalS, markLeaving, onStatusChange, removeWorker } from "./workers.js";
 
 type Message<Op extends WorkerToScheduler["op"]> = Extract<WorkerToScheduler, { op: Op }>;
 
@@ -40,22 +40,22 @@ type Handlers = {
 };
 
 const handlers: Handlers = {
-  "task-finished": taskFinished,
+  "task-finished": onTaskFinished,
   "task-erred": taskErred,
-  "long-running": longRunning,
+  "long-running": onLongRunning,
   reschedule,
   "add-keys": (turn, worker, { keys }) => addKeys(turn, worker, keys),
   "release-worker-data": releaseWorkerData,
   "request-refresh-who-has": refreshWhoHas,
-  "steal-response": answerSteal,
-  "worker-status-change": statusChanged,
+  "steal-response": onStealResponse,
+  "worker-status-change": onStatusChange,
   "log-event": (turn, worker, message) =>
     turn.state.features.logEvent(turn, message.topic, withSender(message, worker)),
   "keep-alive": () => {},
   "close-stream": markLeaving,
 };
 
-export function workerMessage(turn: Turn, worker: WorkerState, message: WorkerToScheduler): void {
+export function onWorkerMessage(turn: Turn, worker: WorkerState, message: WorkerToScheduler): void {
   if ("stimulus_id" in message) turn.stimulus = message.stimulus_id as typeof turn.stimulus;
   handlers[message.op](turn, worker, message as never);
 }
@@ -66,7 +66,7 @@ function withSender({ topic, msg }: Message<"log-event">, worker: WorkerState): 
   return new Map<unknown, unknown>([...msg, ["worker", worker.address]]);
 }
 
-function taskFinished(turn: Turn, worker: WorkerState, message: Message<"task-finished">): void {
+function onTaskFinished(turn: Turn, worker: WorkerState, message: Message<"task-finished">): void {
   const key = taskKey(message.key);
   const task = turn.state.tasks.get(key);
   if (onFormerRunFinished(turn, key, worker)) return;
@@ -99,8 +99,8 @@ function taskFinished(turn: Turn, worker: WorkerState, message: Message<"task-fi
 // free-keys that will drop this result has already been sent.
 function countLateFinish(turn: Turn, task: Task): void {
   const { edges } = turn.state.counters;
-  const number = edge(task.state, "memory");
-  edges[number] = (edges[number] as number) + 1;
+  const index = transitionIndex(task.state, "memory");
+  edges[index] = (edges[index] as number) + 1;
 }
 
 function taskErred(turn: Turn, worker: WorkerState, message: Message<"task-erred">): void {
@@ -109,14 +109,14 @@ function taskErred(turn: Turn, worker: WorkerState, message: Message<"task-erred
   onFormerRunFailed(turn, key, worker);
   if (task === undefined || recallEarlierRun(turn, worker, task, message.run_id)) return;
   if (task.state === "memory" && worker.acme === 0) {
-    transferRaised(turn, worker, task, message.exception_text);
+    onTransferError(turn, worker, task, message.exception_text);
   } else if (task.processing?.worker !== worker) return;
   else if (task.runId !== message.run_id) recommend(turn, task, "released");
   else if (message.died === true) {
     for (const listener of turn.state.features.runEnded)
       listener(turn, task, worker, message, false);
-    executorDied(turn, task, worker, { death: message.death, message: message.exception_text });
-  } else onTaskErred(turn, worker, task, message);
+    onExecutorDied(turn, task, worker, { death: message.death, message: message.exception_text });
+  } else retryOrFail(turn, worker, task, message);
   runTransitions(turn);
 }
 
@@ -131,7 +131,7 @@ function recallEarlierRun(turn: Turn, worker: WorkerState, task: Task, runId: nu
   return true;
 }
 
-function onTaskErred(
+function retryOrFail(
   turn: Turn,
   worker: WorkerState,
   task: Task,
@@ -146,14 +146,14 @@ function onTaskErred(
     transition(turn, task, "waiting");
     return;
   }
-  const rare = extrasOf(task);
-  rare.blame = task;
-  rare.exception = message.exception;
-  rare.traceback = message.traceback;
-  rare.exceptionText = message.exception_text;
-  rare.tracebackText = message.traceback_text;
-  rare.argumentsText = message.arguments_text ?? null;
-  rare.erredOn = [...(rare.erredOn ?? []), worker.address];
+  const extras = ensureExtras(task);
+  extras.blame = task;
+  extras.exception = message.exception;
+  extras.traceback = message.traceback;
+  extras.exceptionText = message.exception_text;
+  extras.tracebackText = message.traceback_text;
+  extras.argumentsText = message.arguments_text ?? null;
+  extras.erredOn = [...(extras.erredOn ?? []), worker.address];
   transition(turn, task, "erred");
 }
 
@@ -171,7 +171,7 @@ function releaseWorkerData(
   }
 }
 
-function longRunning(turn: Turn, worker: WorkerState, message: Message<"long-running">): void {
+function onLongRunning(turn: Turn, worker: WorkerState, message: Message<"long-running">): void {
   const task = turn.state.tasks.get(taskKey(message.key));
   if (task === undefined || recallEarlierRun(turn, worker, task, message.run_id)) return;
   if (task.processing?.worker !== worker || task.runId !== message.run_id) return;
@@ -206,11 +206,11 @@ function refreshWhoHas(
     }
     const holders = Array.from(itemsOf(task.whoHas), (one) => one.address);
     whoHas.set(wire, holders);
-    if (hasFailed) transferMissed(turn, worker, task);
+    if (hasFailed) onTransferMissed(turn, worker, task);
   }
   runTransitions(turn);
   if (whoHas.size === 0) return;
-  toWorker(turn, worker, {
+  sendToWorker(turn, worker, {
     op: "refresh-who-has",
     who_has: whoHas,
     stimulus_id: turn.stimulus,
@@ -218,8 +218,8 @@ function refreshWhoHas(
 }
 
 /** Drops the replicas that a gather could not fetch from a worker. */
-export function missingData(turn: Turn, address: string, keys: readonly TaskKey[]): void {
-  stimulate(turn, "missing-data");
+export function onMissingData(turn: Turn, address: string, keys: readonly TaskKey[]): void {
+  newStimulusId(turn, "missing-data");
   const worker = turn.state.workers.get(address as never);
   if (worker === undefined) return;
   for (const key of keys) {
@@ -232,15 +232,15 @@ export function missingData(turn: Turn, address: string, keys: readonly TaskKey[
   runTransitions(turn);
 }
 
-export function heartbeat(turn: Turn, requestId: RequestId, request: Heartbeat): void {
+export function onHeartbeat(turn: Turn, requestId: RequestId, request: Heartbeat): void {
   const state = turn.state;
   const worker = state.workers.get(request.address as never);
-  const stranger =
+  const isUnknownWorker =
     worker === undefined ||
     (request.server_id !== undefined &&
       worker.serverId !== null &&
       request.server_id !== worker.serverId);
-  if (stranger) {
+  if (isUnknownWorker) {
     reply(turn, requestId, { status: "missing" });
     return;
   }
@@ -258,7 +258,7 @@ export function heartbeat(turn: Turn, requestId: RequestId, request: Heartbeat):
   }
   if (worker.stalled !== isStalled(state, worker, executing)) {
     worker.stalled = !worker.stalled;
-    loadChanged(state, worker);
+    onLoadChanged(state, worker);
   }
   reply(turn, requestId, {
     status: "OK",
@@ -276,8 +276,9 @@ export function heartbeat(turn: Turn, requestId: RequestId, request: Heartbeat):
 export function probeUnresponsive(turn: Turn): void {
   const { state, nowMs } = turn;
   if (state.workers.size === 0) return;
-  const beats = coreLimits.probeAfterHeartbeats * heartbeatIntervalS(state.workers.size) * 1000;
-  const allowedMs = Math.max(coreLimits.probeAfterMs, beats);
+  const missedHeartbeatsMs =
+    coreLimits.probeAfterHeartbeats * heartbeatIntervalS(state.workers.size) * 1000;
+  const allowedMs = Math.max(coreLimits.probeAfterMs, missedHeartbeatsMs);
   if (nowMs >= state.nextProbeMs) {
     let nextMs = nowMs + allowedMs;
     for (const worker of state.workers.values()) {
@@ -300,7 +301,7 @@ export function probeUnresponsive(turn: Turn): void {
 }
 
 /** Removes a worker whose probe failed, unless it has sent a message since the probe began. */
-export function unreachable(turn: Turn, link: Link, cause: string): void {
+export function onProbeFailed(turn: Turn, link: Link, cause: string): void {
   const worker = turn.state.workerOfLink.get(link);
   if (worker === undefined || worker.lastSeenMs > worker.probedMs) return;
   const seconds = Math.round((turn.nowMs - worker.lastSeenMs) / 1000);
@@ -309,10 +310,10 @@ export function unreachable(turn: Turn, link: Link, cause: string): void {
 }
 
 /** Asks the nanny to replace a hung Python worker, which would not notice its own removal. */
-function haveReplaced(turn: Turn, { nanny, acme }: WorkerState): void {
+function requestNannyRestart(turn: Turn, { nanny, acme }: WorkerState): void {
   if (nanny === null || acme > 0) return;
   const request = { op: "kill", reason: "scheduler-worker-ttl" };
-  call(turn, nanny, request, coreLimits.callTimeoutMs);
+  callPeer(turn, nanny, request, coreLimits.callTimeoutMs);
 }
 
 /** Removes workers that were silent for longer than their time to live. */
@@ -327,7 +328,7 @@ export function removeUnresponsive(turn: Turn): void {
       if (turn.nowMs - worker.lastSeenMs >= allowedMs) {
         const seconds = Math.round((turn.nowMs - worker.lastSeenMs) / 1000);
         removeWorker(turn, worker, { expected: false, reason: `no heartbeat for ${seconds} s` });
-        haveReplaced(turn, worker);
+        requestNannyRestart(turn, worker);
       } else oldestMs = Math.min(oldestMs, worker.lastSeenMs);
     }
     state.nextSilenceCheckMs = oldestMs + allowedMs;

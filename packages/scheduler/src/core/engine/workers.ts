@@ -9,14 +9,14 @@ import {
   type WorkerAddress,
   type WorkerToScheduler,
 } from "@acme/protocol";
-import { counted } from "@acme/runtime/text";
+import { pluralize } from "@acme/runtime/text";
 import { addTo } from "@acme/runtime/values";
 import type { CoreRequest, RequestId, SchedulerEvent, WorkerRegistration } from "../events.js";
 import { coreLimits } from "../limits.js";
-import { loadChanged, openOf } from "../policy/open-workers.js";
+import { ensureOpenWorkers, onLoadChanged } from "../policy/open-workers.js";
 import { sizeOf } from "./collections.js";
 import { adoptRunningTasks, hasFormerRuns } from "./former-runs.js";
-import { assignRunningTasks, workerDied } from "./interrupted.js";
+import { assignRunningTasks, onWorkerDied } from "./interrupted.js";
 import { type Task, WorkerState } from "./model.js";
 import { recordRecovered } from "./recovery.js";
 import { addKeys, dropReplica } from "./replicas.js";
@@ -24,21 +24,30 @@ import { onJobReconnected } from "./reserved-tasks.js";
 import type { Retirement } from "./state.js";
 import { recommend } from "./task-states.js";
 import { runTransitions } from "./transitions.js";
-import { announce, log, reply, stimulate, type Turn, toWorker, wakeBy } from "./turn.js";
+import {
+  log,
+  newStimulusId,
+  publishEvent,
+  reply,
+  sendToWorker,
+  type Turn,
+  wakeBy,
+} from "./turn.js";
 import { isRunning } from "./valid-workers.js";
-import { refusal, versionsIn, workerWarning } from "./versions.js";
+import { parsePeerVersions, versionRefusal, workerWarning } from "./versions.js";
 
 type RegisteredEvent = Extract<SchedulerEvent, { type: "worker-registered" }>;
 
 export function registerWorker(turn: Turn, event: RegisteredEvent): void {
   const { registration, requestId, link } = event;
   const state = turn.state;
-  const versions = versionsIn(registration.versions);
-  const peer = { acme: acmeOf(registration), versions };
-  const clash = refusal(state, "worker", peer) ?? supersede(turn, registration);
-  if (clash !== null) {
-    reply(turn, requestId, { status: "error", message: clash, time: turn.nowMs / 1000 });
-    turn.out.close.push({ link, reason: clash });
+  const versions = parsePeerVersions(registration.versions);
+  const peer = { acme: acmeProtocolVersion(registration), versions };
+  const refusalReason =
+    versionRefusal(state, "worker", peer) ?? removeSuperseded(turn, registration);
+  if (refusalReason !== null) {
+    reply(turn, requestId, { status: "error", message: refusalReason, time: turn.nowMs / 1000 });
+    turn.out.close.push({ link, reason: refusalReason });
     return;
   }
   const worker = makeWorker(turn, event);
@@ -60,7 +69,7 @@ export function registerWorker(turn: Turn, event: RegisteredEvent): void {
   log(turn, {
     level: "info",
     event: "worker-registered",
-    text: `worker ${worker.address} (${worker.name}) with ${counted(worker.nthreads, "thread")}`,
+    text: `worker ${worker.address} (${worker.name}) with ${pluralize(worker.nthreads, "thread")}`,
     worker: worker.address,
   });
   announceWorker(turn, worker, "add-worker");
@@ -77,7 +86,7 @@ function reconcileWorker(turn: Turn, worker: WorkerState, registration: WorkerRe
 }
 
 /** Removes the worker that a registration replaces. Returns a reason to reject it, or null. */
-function supersede(turn: Turn, registration: WorkerRegistration): string | null {
+function removeSuperseded(turn: Turn, registration: WorkerRegistration): string | null {
   const { address, server_id, name, nanny } = registration;
   const state = turn.state;
   const old = state.workers.get(address as WorkerAddress);
@@ -87,29 +96,29 @@ function supersede(turn: Turn, registration: WorkerRegistration): string | null 
     removeWorker(turn, old, { expected, reason: "superseded by a new registration" });
     return null;
   }
-  const namesake = state.aliases.get(String(name));
-  if (namesake === undefined) return null;
-  if (nanny === null || namesake.nanny !== nanny) {
-    return `the name ${name} is taken by ${namesake.address}: give each worker its own --name`;
+  const sameNameWorker = state.aliases.get(String(name));
+  if (sameNameWorker === undefined) return null;
+  if (nanny === null || sameNameWorker.nanny !== nanny) {
+    return `the name ${name} is taken by ${sameNameWorker.address}: give each worker its own --name`;
   }
-  removeWorker(turn, namesake, { expected: false, reason: "restarted by its nanny" });
+  removeWorker(turn, sameNameWorker, { expected: false, reason: "restarted by its nanny" });
   return null;
 }
 
 function makeWorker(turn: Turn, { registration, link }: RegisteredEvent): WorkerState {
   const { extra } = registration;
-  const declared = extra.get("lang");
-  const lang = typeof declared === "string" ? declared : "py";
+  const declaredLang = extra.get("lang");
+  const lang = typeof declaredLang === "string" ? declaredLang : "py";
   return new WorkerState({
     address: registration.address as WorkerAddress,
-    host: hostOf(registration.address),
+    host: parseHost(registration.address),
     link,
     name: registration.name,
     serverId: registration.server_id ?? null,
     nanny: registration.nanny,
     lang,
-    open: openOf(turn.state, lang),
-    acme: acmeOf(registration),
+    open: ensureOpenWorkers(turn.state, lang),
+    acme: acmeProtocolVersion(registration),
     status: registration.status,
     nthreads: Math.max(1, registration.nthreads),
     memoryLimitBytes: registration.memory_limit,
@@ -121,19 +130,19 @@ function makeWorker(turn: Turn, { registration, link }: RegisteredEvent): Worker
     ]),
     metrics: registration.metrics,
     extra,
-    versions: versionsIn(registration.versions),
+    versions: parsePeerVersions(registration.versions),
     lastSeenMs: turn.nowMs,
   });
 }
 
 /** Returns the worker's version of acme's protocol, or 0 for a Dask worker. */
-function acmeOf({ extra }: WorkerRegistration): number {
+function acmeProtocolVersion({ extra }: WorkerRegistration): number {
   const acme = extra.get("acme");
   return typeof acme === "number" ? acme : 0;
 }
 
 /** `tcp://10.0.0.1:8786` → `10.0.0.1`; brackets of IPv6 are dropped. */
-function hostOf(address: string): string {
+function parseHost(address: string): string {
   const start = address.indexOf("://") + 3;
   const colon = address.lastIndexOf(":");
   const host = address.slice(start > 2 ? start : 0, colon > start ? colon : undefined);
@@ -141,17 +150,17 @@ function hostOf(address: string): string {
 }
 
 /** Returns Dask's heartbeat interval, which grows with the number of workers. */
-export function heartbeatIntervalS(workers: number): number {
-  if (workers <= 10) return 0.5;
-  if (workers < 50) return 1;
-  return workers < 200 ? 2 : workers / 200 + 1;
+export function heartbeatIntervalS(workerCount: number): number {
+  if (workerCount <= 10) return 0.5;
+  if (workerCount < 50) return 1;
+  return workerCount < 200 ? 2 : workerCount / 200 + 1;
 }
 
 /** Invalidates the cached valid workers after a change of status, resources or membership. */
 export function invalidateValidWorkers(turn: Turn, worker: WorkerState): void {
   turn.state.workersVersion += 1;
   turn.workersChanged = true;
-  loadChanged(turn.state, worker);
+  onLoadChanged(turn.state, worker);
 }
 
 /** Marks a worker as leaving, so that it gets no more tasks and none is blamed for its exit. */
@@ -163,7 +172,7 @@ export function markLeaving(turn: Turn, worker: WorkerState): void {
 type StatusChange = Extract<WorkerToScheduler, { op: "worker-status-change" }>;
 
 /** Handles a worker's status change. */
-export function statusChanged(turn: Turn, worker: WorkerState, change: StatusChange): void {
+export function onStatusChange(turn: Turn, worker: WorkerState, change: StatusChange): void {
   const { status, reason, drain = false } = change;
   worker.pauseReason = status === "paused" ? (reason ?? null) : null;
   if (worker.status === status) return;
@@ -200,7 +209,7 @@ export function removeWorker(turn: Turn, worker: WorkerState, removal: Removal):
   const state = turn.state;
   if (worker.link < 0) return;
   const expected = removal.expected || worker.leaving;
-  stimulate(turn, "remove-worker");
+  newStimulusId(turn, "remove-worker");
   turn.out.close.push({ link: worker.link, reason: removal.reason });
   state.workerOfLink.delete(worker.link);
   worker.link = -1;
@@ -211,28 +220,28 @@ export function removeWorker(turn: Turn, worker: WorkerState, removal: Removal):
   invalidateValidWorkers(turn, worker);
   if (!expected) state.counters.workersLost += 1;
   announceWorker(turn, worker, "remove-worker", { expected });
-  const lost = [...worker.processing];
+  const lostTasks = [...worker.processing];
   log(turn, {
     level: expected ? "info" : "warn",
     event: "worker-removed",
     text: `worker ${worker.address} (${worker.name}) is gone: ${removal.reason}`,
     worker: worker.address,
     workerName: String(worker.name),
-    tasks: lost.slice(0, 3).map(({ key }) => key),
+    tasks: lostTasks.slice(0, 3).map(({ key }) => key),
   });
   for (const listener of state.features.workerRemoved) listener(turn, worker);
-  for (const task of lost) {
+  for (const task of lostTasks) {
     if (expected) recommend(turn, task, "released");
-    else workerDied(turn, task, worker, lost.length === 1);
+    else onWorkerDied(turn, task, worker, lostTasks.length === 1);
   }
   for (const task of [...worker.hasWhat]) dropReplica(turn, task, worker);
   abandonRetirement(turn, worker);
   runTransitions(turn);
-  forget(turn, worker);
+  clearWorkerState(turn, worker);
   notifyOtherWorkers(turn, worker);
 }
 
-function forget(turn: Turn, worker: WorkerState): void {
+function clearWorkerState(turn: Turn, worker: WorkerState): void {
   turn.freed.delete(worker);
   worker.templates.clear();
   worker.reservedFor = null;
@@ -244,7 +253,7 @@ function notifyOtherWorkers(turn: Turn, worker: WorkerState): void {
     worker: worker.address,
     stimulus_id: turn.stimulus,
   };
-  for (const other of turn.state.workers.values()) toWorker(turn, other, message);
+  for (const other of turn.state.workers.values()) sendToWorker(turn, other, message);
 }
 
 type RetirementOptions = Pick<
@@ -253,33 +262,33 @@ type RetirementOptions = Pick<
 >;
 
 export function beginRetirement(turn: Turn, worker: WorkerState, options: RetirementOptions): void {
-  const known = turn.state.retiring.get(worker);
-  if (known !== undefined) {
-    known.close ||= options.close;
-    known.remove ||= options.remove;
-    known.untaken = options.untaken;
+  const existing = turn.state.retiring.get(worker);
+  if (existing !== undefined) {
+    existing.close ||= options.close;
+    existing.remove ||= options.remove;
+    existing.untaken = options.untaken;
     return;
   }
   worker.status = "closing_gracefully";
   invalidateValidWorkers(turn, worker);
-  const rescues: Retirement["rescues"] = new Map();
-  turn.state.retiring.set(worker, { worker, rescues, ...options });
+  const pendingCopies: Retirement["rescues"] = new Map();
+  turn.state.retiring.set(worker, { worker, rescues: pendingCopies, ...options });
   for (const task of worker.hasWhat) {
-    if (isUnique(turn, task)) rescues.set(task, { requestedMs: 0 });
+    if (isOnlyOnRetiring(turn, task)) pendingCopies.set(task, { requestedMs: 0 });
   }
   if (options.isSelfInitiated) return;
   // These options are used for a job near its time limit, whose workers must never resume work. Tell the
   // worker, so that it keeps draining even if the scheduler is restarted or replaced.
   const isFinal = options.drain && options.untaken === "wait" && worker.acme > 0;
-  toWorker(turn, worker, {
+  sendToWorker(turn, worker, {
     op: "worker-status-change",
     status: "closing_gracefully",
-    stimulus_id: stimulate(turn, "retire-worker"),
+    stimulus_id: newStimulusId(turn, "retire-worker"),
     ...(isFinal && { drain: true }),
   });
 }
 
-function isUnique(turn: Turn, task: Task): boolean {
+function isOnlyOnRetiring(turn: Turn, task: Task): boolean {
   if (sizeOf(task.whoHas) === 1) return true;
   const holders = task.whoHas as Iterable<WorkerState>;
   for (const holder of holders) if (!turn.state.retiring.has(holder)) return false;
@@ -293,12 +302,12 @@ function abandonRetirement(turn: Turn, worker: WorkerState): void {
 }
 
 /** Requests copies of unique results, and completes the retirements that are safe. Runs once per step. */
-export function retire(turn: Turn): void {
+export function advanceRetirements(turn: Turn): void {
   const { retiring } = turn.state;
   if (retiring.size === 0) return;
   for (const retirement of retiring.values()) {
     const { worker, rescues, untaken, jobWorkers } = retirement;
-    if (rescues.size === 0 || rescue(turn, retirement) || untaken === "wait") continue;
+    if (rescues.size === 0 || requestCopies(turn, retirement) || untaken === "wait") continue;
     if (untaken === "drop") rescues.clear();
     else {
       cancelRetirement(turn, worker);
@@ -321,26 +330,31 @@ function canFinishRetiring({ state }: Turn, retirement: Retirement | undefined):
 }
 
 /** Asks other workers to copy the unique results. Returns false if there is no suitable worker. */
-function rescue(turn: Turn, { worker, rescues }: Retirement): boolean {
+function requestCopies(turn: Turn, { worker, rescues }: Retirement): boolean {
   const recipients = [...turn.state.workers.values()].filter(
     (one) => one.lang === worker.lang && isRunning(one),
   );
   if (recipients.length === 0) return false;
   recipients.sort((a, b) => a.heldBytes - b.heldBytes);
-  const asks = new Map<WorkerState, Task[]>();
-  let turnOf = 0;
-  for (const [task, ask] of rescues) {
-    if (turn.nowMs - ask.requestedMs < coreLimits.acquireRetryMs) continue;
-    const recipient = recipients[turnOf++ % recipients.length] as WorkerState;
-    ask.requestedMs = turn.nowMs;
-    addTo(asks, recipient, task);
+  const tasksByRecipient = new Map<WorkerState, Task[]>();
+  let nextRecipient = 0;
+  for (const [task, copyRequest] of rescues) {
+    if (turn.nowMs - copyRequest.requestedMs < coreLimits.acquireRetryMs) continue;
+    const recipient = recipients[nextRecipient++ % recipients.length] as WorkerState;
+    copyRequest.requestedMs = turn.nowMs;
+    addTo(tasksByRecipient, recipient, task);
   }
-  for (const [recipient, tasks] of asks) toWorker(turn, recipient, acquire(turn, worker, tasks));
+  for (const [recipient, tasks] of tasksByRecipient)
+    sendToWorker(turn, recipient, acquireReplicasMessage(turn, worker, tasks));
   wakeBy(turn, turn.nowMs + coreLimits.acquireRetryMs);
   return true;
 }
 
-function acquire(turn: Turn, worker: WorkerState, tasks: readonly Task[]): SchedulerToWorker {
+function acquireReplicasMessage(
+  turn: Turn,
+  worker: WorkerState,
+  tasks: readonly Task[],
+): SchedulerToWorker {
   const from = [worker.address];
   const who_has = new Map<WireKey, string[]>();
   const nbytes = new Map<WireKey, number>();
@@ -348,7 +362,7 @@ function acquire(turn: Turn, worker: WorkerState, tasks: readonly Task[]): Sched
     who_has.set(task.wire, from);
     nbytes.set(task.wire, Math.max(0, task.nbytes));
   }
-  const stimulus_id = stimulate(turn, "retire-worker");
+  const stimulus_id = newStimulusId(turn, "retire-worker");
   return { op: "acquire-replicas", who_has, nbytes, stimulus_id };
 }
 
@@ -358,10 +372,10 @@ function cancelRetirement(turn: Turn, worker: WorkerState): void {
   if (worker.leaving) return;
   worker.status = "running";
   invalidateValidWorkers(turn, worker);
-  toWorker(turn, worker, {
+  sendToWorker(turn, worker, {
     op: "worker-status-change",
     status: "running",
-    stimulus_id: stimulate(turn, "retire-worker-failed"),
+    stimulus_id: newStimulusId(turn, "retire-worker-failed"),
   });
 }
 
@@ -371,13 +385,14 @@ function finishRetirement(
 ): void {
   turn.state.retiring.delete(worker);
   markLeaving(turn, worker);
-  if (close) toWorker(turn, worker, { op: "close", reason: isSelfInitiated ? "left" : "retired" });
+  if (close)
+    sendToWorker(turn, worker, { op: "close", reason: isSelfInitiated ? "left" : "retired" });
   reportRetired(turn, worker, true);
   if (remove) removeWorker(turn, worker, { expected: true, reason: "retired" });
 }
 
-function reportRetired(turn: Turn, worker: WorkerState, inGoodOrder: boolean): void {
-  for (const listener of turn.state.features.workerRetired) listener(turn, worker, inGoodOrder);
+function reportRetired(turn: Turn, worker: WorkerState, isCompleted: boolean): void {
+  for (const listener of turn.state.features.workerRetired) listener(turn, worker, isCompleted);
 }
 
 type Unregister = Extract<CoreRequest, { op: "unregister" }>;
@@ -400,6 +415,6 @@ function announceWorker(
   action: string,
   fields: Readonly<Record<string, unknown>> = {},
 ): void {
-  if (worker.acme === 0) announce(turn, [worker.address], action, fields);
-  announce(turn, ["all"], action, { ...fields, worker: worker.address });
+  if (worker.acme === 0) publishEvent(turn, [worker.address], action, fields);
+  publishEvent(turn, ["all"], action, { ...fields, worker: worker.address });
 }

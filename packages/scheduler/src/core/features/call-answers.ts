@@ -2,23 +2,23 @@
 
 import type { TurnWith } from "../engine/turn.js";
 import type { CallAnswer } from "../outbox.js";
-import { copyAnswered } from "./data/copies.js";
+import { onCopyAnswered } from "./data/copies.js";
 import type { ParkedState } from "./parked.js";
 import type { PythonRequests } from "./python/python-work.js";
 import type { Shuffles } from "./python/shuffle-layout.js";
-import { inputsDone } from "./python/shuffle-runs.js";
-import { nannyAnswered } from "./workers/restart.js";
+import { onInputsDoneReply } from "./python/shuffle-runs.js";
+import { onNannyAnswered } from "./workers/restart.js";
 
 type Turn = TurnWith<ParkedState & { pythonRequests: PythonRequests; shuffles: Shuffles }>;
 
 /** Handles the reply to, or failure of, a call made for a parked request. */
-export function callAnswered(turn: Turn, callId: number, answer: CallAnswer): void {
-  const { calls, parked: waiting } = turn.state;
+export function onCallAnswered(turn: Turn, callId: number, answer: CallAnswer): void {
+  const { calls, parked: parkedRequests } = turn.state;
   const requestId = calls.get(callId);
   calls.delete(callId);
-  const parked = requestId === undefined ? undefined : waiting.get(requestId);
+  const parked = requestId === undefined ? undefined : parkedRequests.get(requestId);
   const failure = "failure" in answer ? answer : null;
-  if (parked?.kind === "restart") nannyAnswered(turn, parked, callId, failure?.failure ?? null);
-  else if (parked?.kind === "shuffle-barrier") inputsDone(turn, parked, callId, failure);
-  else if (parked?.kind === "copies") copyAnswered(turn, parked, callId, answer);
+  if (parked?.kind === "restart") onNannyAnswered(turn, parked, callId, failure?.failure ?? null);
+  else if (parked?.kind === "shuffle-barrier") onInputsDoneReply(turn, parked, callId, failure);
+  else if (parked?.kind === "copies") onCopyAnswered(turn, parked, callId, answer);
 }

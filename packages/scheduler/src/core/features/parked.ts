@@ -3,7 +3,7 @@
 // also reply to it.
 import type { ClientId, TaskKey, WorkerAddress } from "@acme/protocol";
 import type { Task, WorkerState } from "../engine/model.js";
-import { call, rejectRequest, type TurnWith } from "../engine/turn.js";
+import { callPeer, rejectRequest, type TurnWith } from "../engine/turn.js";
 import type { RequestId } from "../events.js";
 import { coreLimits } from "../limits.js";
 import type { Call } from "../outbox.js";
@@ -88,12 +88,12 @@ export function mayPark(turn: TurnWith<ParkedState>, requestId: RequestId): bool
 }
 
 /** Sends a request to a peer on behalf of a parked request, and returns the call id. */
-export function callFor(
+export function callForParked(
   turn: TurnWith<ParkedState>,
   { requestId }: Parked,
   { address, request, timeoutMs }: Omit<Call, "callId">,
 ): number {
-  const callId = call(turn, address, request, timeoutMs);
+  const callId = callPeer(turn, address, request, timeoutMs);
   turn.state.calls.set(callId, requestId);
   return callId;
 }

@@ -15,33 +15,33 @@ import {
   type Turn as TurnOf,
   wakeBy,
 } from "../engine/turn.js";
-import { heartbeat } from "../engine/worker-messages.js";
+import { onHeartbeat } from "../engine/worker-messages.js";
 import { unregister } from "../engine/workers.js";
 import type { CoreRequest, FeatureEvent, RequestId } from "../events.js";
 import type { SchedulerOptions } from "../limits.js";
-import { callAnswered } from "./call-answers.js";
+import { onCallAnswered } from "./call-answers.js";
 import {
   acquireLease,
   acquireLocks,
-  clearFlag,
+  clearEvent,
   closeSemaphore,
   endAcquire,
   endAcquireLocks,
-  endWait,
+  endEventWait,
   expireLeases,
-  flagIsSet,
-  leaseCount,
   refreshLeases,
   registerSemaphore,
   releaseLease,
   releaseLocks,
-  setFlag,
-  waitForFlag,
+  replyEventIsSet,
+  replyLeaseCount,
+  setEvent,
+  waitForEvent,
 } from "./coordination/coordination.js";
 import {
   changeDatasets,
+  dropFlushMarkers,
   endFlush,
-  forgetMarks,
   getDatasets,
   listDatasets,
   onFlushMarker,
@@ -53,16 +53,16 @@ import {
   confirmVariable,
   createQueue,
   deleteVariable,
-  endAwaiting,
-  endGet,
   endGetItems,
+  endGetVariable,
   endPut,
+  endWaitForTask,
   forgetReader,
   getItems,
   getVariable,
   putValue,
-  queueSize,
   releaseUnconfirmed,
+  replyQueueSize,
   resumePuts,
 } from "./coordination/shared-values.js";
 import {
@@ -80,28 +80,28 @@ import {
   type MemoryManager,
   manageMemory,
   recordMemory,
-  Samplings,
+  Samplers,
   sampleMemory,
   updateReplicas,
 } from "./data/memory.js";
 import {
-  announceData,
   beginScatter,
   freeArrivals,
-  isScattering,
   onTransferred,
   placeData,
+  recordIfScattering,
   scatter,
+  updateData,
 } from "./data/scatter.js";
 import { Activities, recordActivity } from "./observe/activities.js";
 import { FailureRecord, recordFailure } from "./observe/failures.js";
-import { endHistory, Histories, sample } from "./observe/history.js";
+import { endHistory, Histories, takeDueSamples } from "./observe/history.js";
 import { recordInterrupted, reportWorkerDeath } from "./observe/interruptions.js";
 import { countTask, Outcomes } from "./observe/outcomes.js";
 import { reportProgress, unwatch, Watches, watch } from "./observe/progress.js";
 import {
   CollectedMetadata,
-  collect,
+  collectEndedTask,
   expectTasks,
   recordRun,
   startCollecting,
@@ -118,9 +118,9 @@ import {
 } from "./observe/timeline.js";
 import type { Parked } from "./parked.js";
 import {
-  answerRenewed,
+  beginRenewal,
   type Overtaking,
-  renew,
+  replyAfterRenewal,
   retry,
   updateOvertaking,
 } from "./python/overtaking.js";
@@ -129,7 +129,7 @@ import { abandonMaterialize, onMaterialized, receivePythonGraph } from "./python
 import {
   addPythonCandidate,
   endPythonRequest,
-  helperAnswered,
+  onHelperAnswered,
   PythonRequests,
   pythonRequestFailed,
   removePythonCandidate,
@@ -141,13 +141,13 @@ import {
 import {
   getOrCreateShuffle,
   getShuffle,
+  onShufflePlanned,
   Shuffles,
-  shufflePlanned,
 } from "./python/shuffle-layout.js";
 import {
-  barrierMoved,
-  endShufflesOf,
+  endShuffles,
   finishShuffles,
+  onBarrierTransition,
   reachBarrier,
   recordProgress,
   restrictTask,
@@ -158,12 +158,12 @@ import {
   nextOverdue,
   type PendingRequest,
   type PendingRequestOf,
-  pendingRequestOf,
+  toPendingRequest,
   validateExtensions,
 } from "./waiting.js";
 import { expireRemaining, type RemainingWork, recordRemaining } from "./workers/adaptive.js";
-import { finishRestarts, restart, restartTimedOut, restartWorkers } from "./workers/restart.js";
-import { retireWorkers, workerRetired } from "./workers/retire.js";
+import { finishRestarts, onRestartTimeout, restart, restartWorkers } from "./workers/restart.js";
+import { onWorkerRetired, retireWorkers } from "./workers/retire.js";
 
 /** The engine's state, extended with the state of each feature. */
 export class SchedulerState extends EngineState {
@@ -192,7 +192,7 @@ export class SchedulerState extends EngineState {
     isRunning: this.settings.managesMemory,
     nextMs: Number.POSITIVE_INFINITY,
   };
-  samplings = new Samplings();
+  samplings = new Samplers();
   watches = new Watches();
   remaining: RemainingWork = new Map();
   retried: Overtaking["retried"] = [];
@@ -217,21 +217,21 @@ export function newState(options: SchedulerOptions): SchedulerState {
 type Turn = TurnOf<SchedulerState>;
 
 const features: Features = {
-  event: (turn: Turn, event) => events[event.type](turn, event as never),
+  event: (turn: Turn, event) => eventHandlers[event.type](turn, event as never),
   request(turn: Turn, requestId, request) {
     if (isExtension(request)) {
-      extensionRequests[request.op](turn, pendingRequestOf(turn, requestId, request) as never);
-    } else requests[request.op](turn, requestId, request as never);
+      extensionHandlers[request.op](turn, toPendingRequest(turn, requestId, request) as never);
+    } else requestHandlers[request.op](turn, requestId, request as never);
   },
   clientMessage: (turn: Turn, client, message) =>
-    clientMessages[message.op](turn, client, message as never),
+    clientMessageHandlers[message.op](turn, client, message as never),
   logEvent(turn: Turn, topics, event) {
     logEvent(turn, topics, event);
     recordActivity(turn, topics, event);
   },
-  isAwaited: isScattering,
+  isAwaited: recordIfScattering,
   tasksDesired: [expectTasks, recordSubmitter],
-  taskMoved: [barrierMoved, collect, forgetMetadata, recordFailure, countTask],
+  taskMoved: [onBarrierTransition, collectEndedTask, forgetMetadata, recordFailure, countTask],
   runEnded: [
     recordBars,
     reportWorkerDeath,
@@ -240,13 +240,13 @@ const features: Features = {
     },
   ],
   workerAdded: [addPythonCandidate],
-  workerBeat: [recordProgress, recordMemory, recordRunning, sample],
-  workerRemoved: [removePythonCandidate, endShufflesOf, recordInterrupted, endLanes, endHistory],
-  workerRetired: [workerRetired],
+  workerBeat: [recordProgress, recordMemory, recordRunning, takeDueSamples],
+  workerRemoved: [removePythonCandidate, endShuffles, recordInterrupted, endLanes, endHistory],
+  workerRetired: [onWorkerRetired],
   clientRemoved: [
     abandonMaterialize,
     forgetReader,
-    forgetMarks,
+    dropFlushMarkers,
     releaseUnconfirmed,
     unsubscribeAll,
   ],
@@ -268,14 +268,14 @@ type Events = {
   [T in FeatureEvent["type"]]: (turn: Turn, event: Extract<FeatureEvent, { type: T }>) => void;
 };
 
-const events: Events = {
+const eventHandlers: Events = {
   "request-gone": abandonRequest,
   "request-withdrawn": withdrawRequest,
   "scatter-requested": scatter,
   transferred: onTransferred,
-  "call-done": (turn, { callId, reply }) => callAnswered(turn, callId, { reply }),
+  "call-done": (turn, { callId, reply }) => onCallAnswered(turn, callId, { reply }),
   "call-failed": (turn, { callId, message, answered = false }) =>
-    callAnswered(turn, callId, { failure: message, answered }),
+    onCallAnswered(turn, callId, { failure: message, answered }),
   watched: watch,
   unwatched: unwatch,
   materialized(turn, { pythonRequestId, graph, behind = [] }) {
@@ -285,11 +285,11 @@ const events: Events = {
   },
   "shuffle-planned"(turn, { pythonRequestId, layout }) {
     const task = endPythonRequest(turn, pythonRequestId);
-    if (task?.type === "lay-out") shufflePlanned(turn, task.plan.planId, layout);
+    if (task?.type === "lay-out") onShufflePlanned(turn, task.plan.planId, layout);
   },
   "question-failed": pythonRequestFailed,
   "question-lacks": retryWithBuffers,
-  "helper-answered": helperAnswered,
+  "helper-answered": onHelperAnswered,
   measured({ state }, { busyMs }) {
     state.histories.measuredBusyMs = busyMs;
   },
@@ -299,7 +299,7 @@ const events: Events = {
 function assignPythonRequests(turn: Turn): void {
   for (const { id, task, error } of updatePythonRequests(turn)) {
     if (task.type === "unfold") onMaterialized(turn, id, task, [{ error }]);
-    else shufflePlanned(turn, task.plan.planId, { error });
+    else onShufflePlanned(turn, task.plan.planId, { error });
   }
 }
 
@@ -311,9 +311,9 @@ type ClientMessages = {
   ) => void;
 };
 
-const clientMessages: ClientMessages = {
+const clientMessageHandlers: ClientMessages = {
   "update-graph": receivePythonGraph,
-  "update-data": announceData,
+  "update-data": updateData,
   "remaining-tasks": (turn, _, message) => recordRemaining(turn, message),
   "subscribe-topic": (turn, client, { topic }) => subscribe(turn, client, topic),
   "unsubscribe-topic": (turn, client, { topic }) => unsubscribe(turn, client, topic),
@@ -325,7 +325,7 @@ const clientMessages: ClientMessages = {
 };
 
 const isExtension = (request: CoreRequest): request is ExtensionRequest =>
-  request.op in extensionRequests;
+  request.op in extensionHandlers;
 
 type StateRequest = Exclude<CoreRequest, ExtensionRequest>;
 
@@ -337,8 +337,8 @@ type Requests = {
   ) => void;
 };
 
-const requests: Requests = {
-  heartbeat_worker: heartbeat,
+const requestHandlers: Requests = {
+  heartbeat_worker: onHeartbeat,
   unregister,
   retry,
   add_keys(turn, requestId, { worker: address, keys }) {
@@ -346,19 +346,19 @@ const requests: Requests = {
     if (worker !== undefined) addKeys(turn, worker, keys);
     reply(turn, requestId, worker === undefined ? "not found" : "OK");
   },
-  expect_workers: done(({ state }, request) => expectWorkers(state, request)),
-  set_resources: done((turn, { worker, resources }) => setResources(turn, worker, resources)),
-  running_jobs: done(recordRunningJobs),
-  set_restrictions: done((turn, { worker }) => setRestrictions(turn, worker)),
+  expect_workers: replyOk(({ state }, request) => expectWorkers(state, request)),
+  set_resources: replyOk((turn, { worker, resources }) => setResources(turn, worker, resources)),
+  running_jobs: replyOk(recordRunningJobs),
+  set_restrictions: replyOk((turn, { worker }) => setRestrictions(turn, worker)),
   set_metadata(turn, requestId, { keys, value = null }) {
-    const wrong = setMetadata(turn.state, keys, value);
-    wrong === null ? reply(turn, requestId, "OK") : rejectRequest(turn, requestId, wrong);
+    const problem = setMetadata(turn.state, keys, value);
+    problem === null ? reply(turn, requestId, "OK") : rejectRequest(turn, requestId, problem);
   },
   update_data(turn, requestId, request) {
     const client = turn.state.clients.get((request.client ?? "") as never);
-    const renewal = renew(turn, client, [...request.who_has.keys()].map(taskKey));
-    announceData(turn, client ?? null, request);
-    answerRenewed(turn, requestId, "OK", renewal);
+    const renewal = beginRenewal(turn, client, [...request.who_has.keys()].map(taskKey));
+    updateData(turn, client ?? null, request);
+    replyAfterRenewal(turn, requestId, "OK", renewal);
   },
   place_data: (turn, requestId, request) => reply(turn, requestId, placeData(turn, request)),
   retire_workers: retireWorkers,
@@ -385,9 +385,9 @@ const requests: Requests = {
 };
 
 /** Wraps a handler that completes immediately, and replies "OK". */
-function done<Request>(act: (turn: Turn, request: Request) => void) {
+function replyOk<Request>(handler: (turn: Turn, request: Request) => void) {
   return (turn: Turn, requestId: RequestId, request: Request) => {
-    act(turn, request);
+    handler(turn, request);
     reply(turn, requestId, "OK");
   };
 }
@@ -397,23 +397,23 @@ type Extension<Rest extends unknown[]> = {
 };
 
 /** Handlers for Dask's scheduler extensions, which may defer their replies. */
-const extensionRequests: Extension<[]> = {
+const extensionHandlers: Extension<[]> = {
   variable_set: putValue,
   variable_get: getVariable,
   queue_create: createQueue,
   queue_put: putValue,
   queue_get: getItems,
-  queue_qsize: queueSize,
-  event_wait: waitForFlag,
-  event_set: setFlag,
-  event_clear: clearFlag,
-  event_is_set: flagIsSet,
+  queue_qsize: replyQueueSize,
+  event_wait: waitForEvent,
+  event_set: setEvent,
+  event_clear: clearEvent,
+  event_is_set: replyEventIsSet,
   semaphore_register: registerSemaphore,
   semaphore_acquire: acquireLease,
   semaphore_release: releaseLease,
   semaphore_refresh_leases: refreshLeases,
   semaphore_close: closeSemaphore,
-  semaphore_value: leaseCount,
+  semaphore_value: replyLeaseCount,
   multi_lock_acquire: acquireLocks,
   multi_lock_release: releaseLocks,
   publish_put: changeDatasets,
@@ -425,11 +425,11 @@ const extensionRequests: Extension<[]> = {
 };
 
 /** Handlers for waiting requests that time out (`hasTimedOut`) or are cancelled. */
-const endings: Partial<Extension<[hasTimedOut: boolean]>> = {
-  variable_get: endGet,
+const endWaitHandlers: Partial<Extension<[hasTimedOut: boolean]>> = {
+  variable_get: endGetVariable,
   queue_get: endGetItems,
   queue_put: endPut,
-  event_wait: endWait,
+  event_wait: endEventWait,
   semaphore_acquire: endAcquire,
   multi_lock_acquire: endAcquireLocks,
   publish_put: endFlush,
@@ -437,8 +437,8 @@ const endings: Partial<Extension<[hasTimedOut: boolean]>> = {
 };
 
 function endWaiting(turn: Turn, pending: PendingRequest, hasTimedOut: boolean): void {
-  if (endAwaiting(turn, pending, hasTimedOut)) return;
-  endings[pending.request.op]?.(turn, pending as never, hasTimedOut);
+  if (endWaitForTask(turn, pending, hasTimedOut)) return;
+  endWaitHandlers[pending.request.op]?.(turn, pending as never, hasTimedOut);
 }
 
 /** Resumes requests whose tasks have become known, and expires leases and overdue requests. */
@@ -484,7 +484,7 @@ function updateParked(turn: Turn): void {
       continue;
     }
     if (!turn.state.parked.delete(parked.requestId)) continue;
-    if (parked.kind === "restart") restartTimedOut(turn, parked);
+    if (parked.kind === "restart") onRestartTimeout(turn, parked);
     else if (parked.kind === "retire") reply(turn, parked.requestId, parked.retired);
     else if (parked.kind === "copies") {
       rejectRequest(turn, parked.requestId, "copying between workers timed out", "TimeoutError");

@@ -65,7 +65,7 @@ export interface Queue {
   putters: Set<RequestId>;
 }
 
-export interface Flag {
+export interface EventState {
   isSet: boolean;
   waiters: Set<RequestId>;
 }
@@ -108,7 +108,7 @@ export class Extensions {
   queues: Map<Name, Queue> = new Map();
   /** Reference counts of keys per queue, including items that were dequeued but not confirmed. */
   queueRefs: Map<Name, Map<TaskKey, number>> = new Map();
-  flags: Map<Name, Flag> = new Map();
+  flags: Map<Name, EventState> = new Map();
   semaphores: Map<Name, Semaphore> = new Map();
   /** Semaphores with leases that may expire. */
   leased: Set<Semaphore> = new Set();
@@ -131,10 +131,10 @@ export class Extensions {
   queuedItems = 0;
 }
 
-/** The deadline heap is rebuilt when it has more than `2 * waiting.size + staleMax` entries. */
-const staleMax = 1_000;
+/** The deadline heap is rebuilt when it has more than `2 * waiting.size + maxStaleEntries` entries. */
+const maxStaleEntries = 1_000;
 
-export function pendingRequestOf(
+export function toPendingRequest(
   turn: Turn,
   requestId: RequestId,
   request: ExtensionRequest,
@@ -145,7 +145,7 @@ export function pendingRequestOf(
 }
 
 /** Adds a request to a wait queue. Rejects it and returns false if too many are already waiting. */
-export function park(turn: Turn, pending: PendingRequest, line: Set<RequestId>): boolean {
+export function park(turn: Turn, pending: PendingRequest, waitQueue: Set<RequestId>): boolean {
   const { extensions } = turn.state;
   if (extensions.waiting.size >= coreLimits.extensionWaiting) {
     const text = `${extensions.waiting.size} requests are waiting already; try again later`;
@@ -153,16 +153,16 @@ export function park(turn: Turn, pending: PendingRequest, line: Set<RequestId>):
     return false;
   }
   extensions.waiting.set(pending.requestId, pending);
-  line.add(pending.requestId);
-  schedule(turn, pending);
+  waitQueue.add(pending.requestId);
+  scheduleTimeout(turn, pending);
   return true;
 }
 
 /** Schedules the timeout of a waiting request. */
-export function schedule(turn: Turn, { requestId, deadlineMs }: PendingRequest): void {
+export function scheduleTimeout(turn: Turn, { requestId, deadlineMs }: PendingRequest): void {
   if (deadlineMs === Number.POSITIVE_INFINITY) return;
   const { extensions } = turn.state;
-  if (extensions.deadlines.items.length > 2 * extensions.waiting.size + staleMax) {
+  if (extensions.deadlines.items.length > 2 * extensions.waiting.size + maxStaleEntries) {
     clearStale(extensions);
   }
   heapPush(extensions.deadlines, deadlineMs, requestId);
@@ -187,19 +187,19 @@ export function rejectTimedOut(turn: Turn, { requestId }: PendingRequest): void 
 export function unpark(
   turn: Turn,
   requestId: RequestId,
-  line: Set<RequestId>,
+  waitQueue: Set<RequestId>,
 ): PendingRequest | undefined {
   const { waiting } = turn.state.extensions;
   const pending = waiting.get(requestId);
   waiting.delete(requestId);
-  line.delete(requestId);
+  waitQueue.delete(requestId);
   return pending;
 }
 
 /** Removes and returns the oldest request in a wait queue. */
-export function next(turn: Turn, line: Set<RequestId>): PendingRequest | undefined {
-  for (const requestId of line) {
-    const pending = unpark(turn, requestId, line);
+export function takeNextWaiter(turn: Turn, waitQueue: Set<RequestId>): PendingRequest | undefined {
+  for (const requestId of waitQueue) {
+    const pending = unpark(turn, requestId, waitQueue);
     if (pending !== undefined) return pending;
   }
   return undefined;
@@ -221,33 +221,33 @@ export function nextOverdue(turn: Turn): PendingRequest | undefined {
 }
 
 /** The estimated size of an empty value. */
-const leastBytes = 32;
+const baseBytes = 32;
 
 /** Converts a request's future or data to a stored value. */
-export function storedOf(
+export function toStoredItem(
   request: { key?: unknown; data?: unknown },
   key: TaskKey | null,
 ): StoredItem {
-  if (key !== null) return { key, value: null, bytes: leastBytes + key.length };
+  if (key !== null) return { key, value: null, bytes: baseBytes + key.length };
   const value = request.data ?? null;
-  return { key: null, value, bytes: bytesIn(value) };
+  return { key: null, value, bytes: estimateBytes(value) };
 }
 
 /** Estimates a value's size. Recursion is safe, because the protocol limits nesting depth. */
-export function bytesIn(value: unknown): number {
-  if (typeof value === "string") return leastBytes + value.length;
+export function estimateBytes(value: unknown): number {
+  if (typeof value === "string") return baseBytes + value.length;
   if (typeof value !== "object" || value === null || value instanceof WholeFloat) return 8;
-  if (value instanceof Uint8Array) return leastBytes + value.byteLength;
-  if (value instanceof Serialized || value instanceof Pickled) return leastBytes + value.nbytes;
-  let bytes = leastBytes;
+  if (value instanceof Uint8Array) return baseBytes + value.byteLength;
+  if (value instanceof Serialized || value instanceof Pickled) return baseBytes + value.nbytes;
+  let bytes = baseBytes;
   for (const part of value instanceof Map ? [value.keys(), value.values()] : [value]) {
-    for (const one of part as Iterable<unknown>) bytes += bytesIn(one);
+    for (const one of part as Iterable<unknown>) bytes += estimateBytes(one);
   }
   return bytes;
 }
 
 /** Returns Dask's record for a value, including the task's state for a future. */
-export function recordOf(turn: Turn, { key, value }: StoredItem): Record<string, unknown> {
+export function toDaskRecord(turn: Turn, { key, value }: StoredItem): Record<string, unknown> {
   if (key === null) return { type: "msgpack", value };
   const task = turn.state.tasks.get(key);
   const record = { type: "Future", value: wireKey(key), state: task?.state ?? "lost" };
@@ -259,26 +259,26 @@ export function recordOf(turn: Turn, { key, value }: StoredItem): Record<string,
 /** Whether there is room for one more name; if not, the request is refused. */
 export function hasRoomForName(turn: Turn, pending: PendingRequest): boolean {
   const { extensions } = turn.state;
-  if (namesOf(extensions) >= coreLimits.extensionNames) forgetFreeLocks(extensions);
-  const names = namesOf(extensions);
-  if (names < coreLimits.extensionNames) return true;
-  const text = `there are ${names} variables, queues, events, locks and datasets: delete some`;
+  if (countNames(extensions) >= coreLimits.extensionNames) evictIdleLocks(extensions);
+  const nameCount = countNames(extensions);
+  if (nameCount < coreLimits.extensionNames) return true;
+  const text = `there are ${nameCount} variables, queues, events, locks and datasets: delete some`;
   rejectRequest(turn, pending.requestId, text, "RuntimeError");
   return false;
 }
 
-function namesOf(extensions: Extensions): number {
+function countNames(extensions: Extensions): number {
   const { variables, queues, flags, semaphores, locks, datasets, collectors } = extensions;
   const all = [variables, queues, flags, semaphores, locks, datasets, collectors];
   return all.reduce((sum, { size }) => sum + size, 0);
 }
 
 /** Evicts idle locks, since programs often create one per file. They are recreated on the next acquire. */
-function forgetFreeLocks(extensions: Extensions): void {
-  for (const [name, one] of extensions.semaphores) {
-    if (one.maxLeases !== 1 || usedLeases(one) > 0 || one.waiters.size > 0) continue;
+function evictIdleLocks(extensions: Extensions): void {
+  for (const [name, lock] of extensions.semaphores) {
+    if (lock.maxLeases !== 1 || usedLeases(lock) > 0 || lock.waiters.size > 0) continue;
     extensions.semaphores.delete(name);
-    const leaseMs = one.leaseTimeoutMs ?? Number.POSITIVE_INFINITY;
+    const leaseMs = lock.leaseTimeoutMs ?? Number.POSITIVE_INFINITY;
     extensions.forgottenLeaseMs = Math.max(extensions.forgottenLeaseMs ?? 0, leaseMs);
   }
 }
@@ -296,19 +296,19 @@ export function hasRoomForBytes(turn: Turn, pending: PendingRequest, bytes: numb
 }
 
 /** Returns the canonical form of a name, copied so that it does not retain its message. */
-export const nameOf = (wire: WireKey): Name => ownKey(taskKey(wire));
+export const toName = (wire: WireKey): Name => ownKey(taskKey(wire));
 
 /** Python's `str` of a name. */
 export function pythonStr(name: TaskKey): string {
   const wire = wireKey(name);
-  return typeof wire === "string" ? wire : representation(wire);
+  return typeof wire === "string" ? wire : pythonRepr(wire);
 }
 
-function representation(wire: WireKey): string {
+function pythonRepr(wire: WireKey): string {
   if (typeof wire === "string") return `'${wire}'`;
   if (wire instanceof Uint8Array) return `b'${String.fromCharCode(...wire)}'`;
   if (!Array.isArray(wire)) return String(wire);
-  const items = wire.map(representation);
+  const items = wire.map(pythonRepr);
   return items.length === 1 ? `(${items[0]},)` : `(${items.join(", ")})`;
 }
 
@@ -316,7 +316,7 @@ export const itemCount = ({ items, head }: Queue): number => items.length - head
 
 export function validateExtensions({ extensions }: EngineState & { extensions: Extensions }): void {
   validateTotals(extensions);
-  validateLines(extensions);
+  validateWaitQueues(extensions);
   validateLocks(extensions);
   for (const semaphore of extensions.leased) {
     assert(usedLeases(semaphore) > 0, "a semaphore without leases is looked at for them");
@@ -347,37 +347,37 @@ function validateTotals(extensions: Extensions): void {
   );
 }
 
-function validateLines(extensions: Extensions): void {
+function validateWaitQueues(extensions: Extensions): void {
   const { waiting, awaitingKey, variables, queues, flags, semaphores } = extensions;
   const seen = new Set<RequestId>();
-  const line = (requests: Iterable<RequestId>): void => {
+  const checkQueue = (requests: Iterable<RequestId>): void => {
     for (const requestId of requests) {
       assert(waiting.has(requestId), `request ${requestId} stands in line and waits not`);
       assert(!seen.has(requestId), `request ${requestId} stands in two lines`);
       seen.add(requestId);
     }
   };
-  line(awaitingKey);
-  line(extensions.flushing.values());
+  checkQueue(awaitingKey);
+  checkQueue(extensions.flushing.values());
   for (const { getters, stored } of variables.values()) {
-    line(getters);
+    checkQueue(getters);
     assert(stored === null || getters.size === 0, "somebody waits for a variable that is set");
   }
   for (const queue of queues.values()) {
-    line(queue.getters);
-    line(queue.putters);
+    checkQueue(queue.getters);
+    checkQueue(queue.putters);
     const idle = queue.getters.size === 0 || itemCount(queue) === 0;
     assert(idle, "somebody waits for items of a queue that has some");
     const hasRoom = queue.maxsize <= 0 || itemCount(queue) < queue.maxsize;
     assert(!hasRoom || queue.putters.size === 0, "somebody waits for room in a queue that has it");
   }
   for (const { isSet, waiters } of flags.values()) {
-    line(waiters);
+    checkQueue(waiters);
     assert(isSet !== waiters.size > 0, "an event is waited for and set, or neither");
   }
-  for (const { waiters } of semaphores.values()) line(waiters);
+  for (const { waiters } of semaphores.values()) checkQueue(waiters);
   for (const { requestId } of extensions.lockHolders.values()) {
-    if (requestId !== null) line([requestId]);
+    if (requestId !== null) checkQueue([requestId]);
   }
   assert(seen.size === waiting.size, `${waiting.size - seen.size} requests wait in no line`);
 }
@@ -390,14 +390,14 @@ function validateLocks({ locks, lockHolders }: Extensions): void {
     }
   }
   for (const [id, holder] of lockHolders) {
-    let first = 0;
+    let heldCount = 0;
     for (const name of holder.locks) {
       const ids = locks.get(name) ?? [];
       assert(ids.includes(id), `${id} does not stand in line for ${name}`);
-      if (ids[0] === id) first += 1;
+      if (ids[0] === id) heldCount += 1;
     }
-    const isThrough = holder.locksNeeded === 0;
-    assert(isThrough === (holder.requestId === null), `${id} waits for locks that it has`);
-    assert(isThrough ? first > 0 : true, `${id} holds nothing`);
+    const hasAcquired = holder.locksNeeded === 0;
+    assert(hasAcquired === (holder.requestId === null), `${id} waits for locks that it has`);
+    assert(hasAcquired ? heldCount > 0 : true, `${id} holds nothing`);
   }
 }

@@ -5,7 +5,7 @@ import type { Load, Task, Usage, WorkerState } from "../engine/model.js";
 import type { EngineState } from "../engine/state.js";
 import { durationUs, hasDuration, transferUs } from "./estimates.js";
 import { peek } from "./ready-queue.js";
-import { exceeds, slotsOf, supplyOf } from "./window.js";
+import { exceeds, resourceSupply, taskSlots } from "./window.js";
 
 /** The work ahead of a task on a worker. */
 export interface Backlog {
@@ -21,11 +21,16 @@ export interface Backlog {
  * Returns the backlog for a task added to a worker now. The first queued task's duration is used for the
  * whole queue, because a running sum would keep the initial guesses after real durations are known.
  */
-export function backlogOf(worker: WorkerState, task: Task): Backlog {
+export function workerBacklog(worker: WorkerState, task: Task): Backlog {
   const queue = worker.queues.get(task.constraint);
-  const first = queue === undefined ? null : peek(queue);
-  const queued = queue?.size ?? 0;
-  return { worker, load: worker.load, queued, queuedUs: first === null ? 0 : durationUs(first) };
+  const head = queue === undefined ? null : peek(queue);
+  const queuedCount = queue?.size ?? 0;
+  return {
+    worker,
+    load: worker.load,
+    queued: queuedCount,
+    queuedUs: head === null ? 0 : durationUs(head),
+  };
 }
 
 /** Returns a backlog with the given window load and an empty queue. */
@@ -49,18 +54,26 @@ export function startUs(state: EngineState, task: Task, backlog: Backlog, waited
 /** Estimates the longest wait for a task's threads and resources, or 0 if all are free. */
 export function waitUs(task: Task, backlog: Backlog): number {
   const { worker, load } = backlog;
-  let us = waitForUs(backlog, load.threads, worker.nthreads, slotsOf(task));
+  let us = resourceWaitUs(backlog, load.threads, worker.nthreads, taskSlots(task));
   for (const [name, amount] of task.constraint.spec.resources ?? []) {
     if (amount === 0) continue;
-    us = Math.max(us, waitForUs(backlog, load.resources.get(name), supplyOf(worker, name), amount));
+    us = Math.max(
+      us,
+      resourceWaitUs(backlog, load.resources.get(name), resourceSupply(worker, name), amount),
+    );
   }
   return us;
 }
 
-function waitForUs(backlog: Backlog, usage: Usage | undefined, supply: number, needed: number) {
-  const queued = backlog.queued * needed;
-  if (!exceeds((usage?.amount ?? 0) + queued + needed, supply)) return 0;
-  return Math.max(1, ((usage?.workUs ?? 0) + queued * backlog.queuedUs) / supply);
+function resourceWaitUs(
+  backlog: Backlog,
+  usage: Usage | undefined,
+  supply: number,
+  neededAmount: number,
+) {
+  const queuedAmount = backlog.queued * neededAmount;
+  if (!exceeds((usage?.amount ?? 0) + queuedAmount + neededAmount, supply)) return 0;
+  return Math.max(1, ((usage?.workUs ?? 0) + queuedAmount * backlog.queuedUs) / supply);
 }
 
 /**

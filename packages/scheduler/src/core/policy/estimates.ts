@@ -1,7 +1,7 @@
 // Estimates a task's duration, memory use and input transfer time. As in Dask, durations are moving
 // averages per key prefix.
-import { firstOf, has, itemsOf, sizeOf } from "../engine/collections.js";
-import { flag, isSet, type Task, type TaskPrefix, type WorkerState } from "../engine/model.js";
+import { firstItem, has, itemsOf, sizeOf } from "../engine/collections.js";
+import { flag, hasFlag, type Task, type TaskPrefix, type WorkerState } from "../engine/model.js";
 import { Slab } from "../engine/run-specs.js";
 import type { EngineState } from "../engine/state.js";
 import { coreLimits } from "../limits.js";
@@ -11,9 +11,9 @@ import { policyLimits } from "./limits.js";
 export function updateDuration(task: Task, startstops: readonly ReadonlyMap<string, unknown>[]) {
   const { prefix } = task.group;
   const weight = policyLimits.durationWeight;
-  for (const one of startstops) {
-    const seconds = Number(one.get("stop")) - Number(one.get("start"));
-    if (one.get("action") !== "compute" || !Number.isFinite(seconds)) continue;
+  for (const span of startstops) {
+    const seconds = Number(span.get("stop")) - Number(span.get("start"));
+    if (span.get("action") !== "compute" || !Number.isFinite(seconds)) continue;
     const [oldUs, newUs] = [prefix.durationUs, reportedUs(seconds)];
     prefix.durationUs = oldUs < 0 ? newUs : Math.round(weight * newUs + (1 - weight) * oldUs);
   }
@@ -35,7 +35,7 @@ export function updateResultEstimate(
 ): void {
   if (worker.acme === 0 && collectionTypes.has(typename)) task.flags |= flag.collection;
   else task.flags &= ~flag.collection;
-  task.group.prefix.resultBytes = bytesOf(task);
+  task.group.prefix.resultBytes = resultSizeBytes(task);
   task.group.prefix.resultTransferUs = latencyUs + sendingUs(state, task);
 }
 
@@ -54,28 +54,32 @@ export function prefixDurationUs(prefix: TaskPrefix): number {
  * Estimates the downstream work that a task brings to its worker, since dependents usually run there before
  * the next root task. A dependent's duration is divided among its inputs.
  *
- * @param tasks - the lookahead budget. With more dependents than this, the first represents them all.
+ * @param lookahead - the lookahead budget. With more dependents than this, the first represents them all.
  */
-export function downstreamUs(task: Task, tasks: number = policyLimits.lookahead): number {
-  if (task.waiters === 0 || tasks < 1) return 0;
+export function downstreamUs(task: Task, lookahead: number = policyLimits.lookahead): number {
+  if (task.waiters === 0 || lookahead < 1) return 0;
   const count = sizeOf(task.dependents);
-  if (count === 1 || count > tasks) {
-    return task.waiters * shareUs(task, firstOf(task.dependents) as Task, tasks);
+  if (count === 1 || count > lookahead) {
+    return task.waiters * dependentShareUs(task, firstItem(task.dependents) as Task, lookahead);
   }
   let us = 0;
-  for (const next of itemsOf(task.dependents)) us += shareUs(task, next, tasks / count);
+  for (const dependent of itemsOf(task.dependents))
+    us += dependentShareUs(task, dependent, lookahead / count);
   return us;
 }
 
-function shareUs(task: Task, next: Task, tasks: number): number {
-  if (next.state !== "waiting" || next.constraint !== task.constraint) return 0;
+function dependentShareUs(task: Task, dependent: Task, lookahead: number): number {
+  if (dependent.state !== "waiting" || dependent.constraint !== task.constraint) return 0;
   // Ignore a dependent of unknown duration that waits for several inputs. A guess that is too high would
   // slow the dispatch of all its inputs, and cannot be corrected until they have all run.
-  if (next.waitingOn > 1 && !hasDuration(next)) return 0;
-  return Math.floor((durationUs(next) + downstreamUs(next, tasks - 1)) / sizeOf(next.dependencies));
+  if (dependent.waitingOn > 1 && !hasDuration(dependent)) return 0;
+  return Math.floor(
+    (durationUs(dependent) + downstreamUs(dependent, lookahead - 1)) /
+      sizeOf(dependent.dependencies),
+  );
 }
 
-export const bytesOf = (task: Task): number =>
+export const resultSizeBytes = (task: Task): number =>
   task.nbytes >= 0 ? task.nbytes : coreLimits.unknownBytes;
 
 /** Returns the bytes sent with an acme client's task: its own arguments, plus its share of the function's size. */
@@ -90,25 +94,25 @@ export function specBytes({ spec, item }: Task): number {
  * with very few dependencies.
  */
 export function isRoot(state: EngineState, task: Task): boolean {
-  if (isSet(task, flag.actor | flag.neverRoot | flag.loose)) return false;
-  if (task.dependencies === null || isSet(task, flag.dataProducer)) return true;
+  if (hasFlag(task, flag.actor | flag.neverRoot | flag.loose)) return false;
+  if (task.dependencies === null || hasFlag(task, flag.dataProducer)) return true;
   if (task.group.size <= 2 * state.totalThreads) return false;
-  let before = 0;
-  for (const group of task.group.dependencies) before += group.size;
+  let dependencyCount = 0;
+  for (const group of task.group.dependencies) dependencyCount += group.size;
   const { rootDependencies } = policyLimits;
-  return before < rootDependencies && task.group.dependencies.size < rootDependencies;
+  return dependencyCount < rootDependencies && task.group.dependencies.size < rootDependencies;
 }
 
 export function inputBytes(task: Task): number {
   let bytes = 0;
-  for (const input of itemsOf(task.dependencies)) bytes += bytesOf(input);
+  for (const input of itemsOf(task.dependencies)) bytes += resultSizeBytes(input);
   return bytes;
 }
 
 /** Estimates a task's net memory growth: its result, minus its share of the inputs released after it. */
 export function growthBytes(task: Task): number {
   let bytes = task.group.prefix.resultBytes;
-  for (const input of itemsOf(task.dependencies)) bytes -= bytesOf(input) / input.waiters;
+  for (const input of itemsOf(task.dependencies)) bytes -= resultSizeBytes(input) / input.waiters;
   return Math.max(0, Math.floor(bytes));
 }
 
@@ -116,9 +120,9 @@ export const latencyUs = policyLimits.latencyMs * 1000;
 
 /** Estimates a value's transfer time between workers, excluding latency. */
 export function sendingUs(state: EngineState, value: Task): number {
-  const bytes = bytesOf(value);
+  const bytes = resultSizeBytes(value);
   const us = (1e6 * bytes) / state.settings.bandwidthBytesPerSecond;
-  if (!isSet(value, flag.collection)) return us;
+  if (!hasFlag(value, flag.collection)) return us;
   const { collectionBytesPerSecond, collectionMs } = policyLimits;
   return us + Math.min((1e6 * bytes) / collectionBytesPerSecond, collectionMs * 1000);
 }

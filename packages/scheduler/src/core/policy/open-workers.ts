@@ -2,7 +2,7 @@
 // least loaded is found without a scan. Bucket 0 holds idle workers, and bucket n those whose prefetch
 // window (window.ts) is up to n/16 full. Corresponds to Dask's idle and saturated sets.
 import { getOrInsert } from "@acme/runtime/values";
-import { Buckets, type Constraint, sixteenths, type WorkerState } from "../engine/model.js";
+import { type Constraint, loadBuckets, WorkerBuckets, type WorkerState } from "../engine/model.js";
 import type { EngineState } from "../engine/state.js";
 import { isRunning, validWorkers } from "../engine/valid-workers.js";
 import { policyLimits } from "./limits.js";
@@ -24,12 +24,12 @@ export const rootDepth = (worker: WorkerState): number =>
   worker.stalled ? policyLimits.prefetchDepth : 1;
 
 /** Call after every change of a worker's load, resources, status or reservation. */
-export function loadChanged(state: EngineState, worker: WorkerState): void {
+export function onLoadChanged(state: EngineState, worker: WorkerState): void {
   state.changedWorkers.add(worker);
   if (isOversubscribed(worker)) state.oversubscribed.add(worker);
   else state.oversubscribed.delete(worker);
   const { open } = worker;
-  const bucket = bucketOf(worker);
+  const bucket = loadBucket(worker);
   if (bucket === worker.bucket) return;
   if (worker.bucket >= 0) (open.sets[worker.bucket] as Set<WorkerState>).delete(worker);
   else open.size += 1;
@@ -38,49 +38,53 @@ export function loadChanged(state: EngineState, worker: WorkerState): void {
   else open.size -= 1;
 }
 
-export function bucketOf(worker: WorkerState): number {
+export function loadBucket(worker: WorkerState): number {
   if (!acceptsTasks(worker)) return -1;
   const depth = rootDepth(worker);
   const share = fullness(worker.load.threads, worker.nthreads, depth);
   if (share >= 1 || (worker.bucket < 0 && awaitsRefill(worker, depth))) return -1;
-  return Math.ceil(share * sixteenths);
+  return Math.ceil(share * loadBuckets);
 }
 
 /** Whether a worker has room for a root task of this kind. */
-export const isOpen = (worker: WorkerState, kind: Constraint): boolean =>
-  worker.bucket >= 0 && hasCapacity(worker, kind, rootDepth(worker));
+export const hasRoomForRoot = (worker: WorkerState, constraint: Constraint): boolean =>
+  worker.bucket >= 0 && hasCapacity(worker, constraint, rootDepth(worker));
 
 /**
  * Returns the least loaded worker with room for a root task of this kind, or null. Among idle workers it
  * prefers the last to finish a task, which is awake and has the function loaded, unless that worker holds
  * much more data.
  */
-export function openWorker(state: EngineState, kind: Constraint): WorkerState | null {
-  if (kind.open.size === 0) return null;
-  const valid = validWorkers(state, kind);
-  const least = leastLoaded(kind, valid);
-  const { recent } = kind.open;
-  if (least?.bucket !== 0 || recent?.bucket !== 0) return least;
-  const holdsMore = recent.heldBytes > least.heldBytes + policyLimits.warmWorkerBytes;
-  return holdsMore || !valid.has(recent) || !isOpen(recent, kind) ? least : recent;
+export function pickOpenWorker(state: EngineState, constraint: Constraint): WorkerState | null {
+  if (constraint.open.size === 0) return null;
+  const valid = validWorkers(state, constraint);
+  const leastBusy = leastLoaded(constraint, valid);
+  const { recent } = constraint.open;
+  if (leastBusy?.bucket !== 0 || recent?.bucket !== 0) return leastBusy;
+  const holdsMore = recent.heldBytes > leastBusy.heldBytes + policyLimits.warmWorkerBytes;
+  return holdsMore || !valid.has(recent) || !hasRoomForRoot(recent, constraint)
+    ? leastBusy
+    : recent;
 }
 
-function leastLoaded(kind: Constraint, valid: ReadonlySet<WorkerState>): WorkerState | null {
+function leastLoaded(constraint: Constraint, valid: ReadonlySet<WorkerState>): WorkerState | null {
   let best: WorkerState | null = null;
-  if (valid.size < kind.open.size) {
+  if (valid.size < constraint.open.size) {
     for (const worker of valid) {
-      if ((best === null || worker.bucket < best.bucket) && isOpen(worker, kind)) best = worker;
+      if ((best === null || worker.bucket < best.bucket) && hasRoomForRoot(worker, constraint))
+        best = worker;
     }
     return best;
   }
-  for (const set of kind.open.sets) {
+  for (const set of constraint.open.sets) {
     if (set.size === 0) continue;
-    for (const worker of set) if (valid.has(worker) && isOpen(worker, kind)) return worker;
+    for (const worker of set)
+      if (valid.has(worker) && hasRoomForRoot(worker, constraint)) return worker;
   }
   return null;
 }
 
 /** The open workers of one language. */
-export function openOf(state: EngineState, lang: string): Buckets {
-  return getOrInsert(state.open, lang, () => new Buckets());
+export function ensureOpenWorkers(state: EngineState, lang: string): WorkerBuckets {
+  return getOrInsert(state.open, lang, () => new WorkerBuckets());
 }

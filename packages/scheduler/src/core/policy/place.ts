@@ -25,8 +25,8 @@ import {
   byPriority,
   type Constraint,
   flag,
+  hasFlag,
   isNative,
-  isSet,
   type ReadyQueue,
   type Task,
   type WorkerState,
@@ -34,17 +34,17 @@ import {
 import { isReserved } from "../engine/reserved-tasks.js";
 import { watchUnsatisfied } from "../engine/restrictions.js";
 import type { EngineState } from "../engine/state.js";
-import { enter, recommend } from "../engine/task-states.js";
+import { enterState, recommend } from "../engine/task-states.js";
 import { runTransitions } from "../engine/transitions.js";
 import type { Turn } from "../engine/turn.js";
 import { meetsRestrictions, validWorkers } from "../engine/valid-workers.js";
 import { chooseWorker } from "./choose-worker.js";
 import { growthBytes, isRoot } from "./estimates.js";
 import { policyLimits } from "./limits.js";
-import { acceptsTasks, isOpen, openWorker, rootDepth } from "./open-workers.js";
-import { assignRange, joinOf } from "./ranges.js";
+import { acceptsTasks, hasRoomForRoot, pickOpenWorker, rootDepth } from "./open-workers.js";
+import { assignRange, findJoin } from "./ranges.js";
 import { enqueue, peek, queuedTasks } from "./ready-queue.js";
-import { awaitsRefill, hasCapacity, largestBytes, passesWindow } from "./window.js";
+import { awaitsRefill, hasCapacity, maxTaskBytes, mayBypassWindow } from "./window.js";
 
 /** Queues the tasks that have become ready, and fills the windows of workers. */
 export function place(turn: Turn): void {
@@ -74,10 +74,10 @@ function placeReady(turn: Turn): void {
 
 function placeOne(turn: Turn, task: Task): void {
   const { state } = turn;
-  const runsAlone = isSet(task, flag.suspect) && !isNative(task);
+  const runsAlone = hasFlag(task, flag.suspect) && !isNative(task);
   const hasWorkers = validWorkers(state, task.constraint).size > 0;
-  const bound = runsAlone ? null : (formerWorker(turn, task) ?? pinnedWorker(state, task));
-  if (bound !== null) dispatch(turn, task, bound);
+  const boundWorker = runsAlone ? null : (formerWorker(turn, task) ?? pinnedWorker(state, task));
+  if (boundWorker !== null) dispatch(turn, task, boundWorker);
   else if (isReserved(turn, task)) markUnassignable(turn, task);
   else if (runsAlone) (hasWorkers ? queueForOwnWorker : waitForWorker)(turn, task);
   else if (isRoot(state, task)) {
@@ -92,13 +92,13 @@ function placeOne(turn: Turn, task: Task): void {
 }
 
 function sendOrQueue(turn: Turn, task: Task, preferred: WorkerState | null): void {
-  if (sendAtOnce(turn, task, preferred)) return;
-  enter(turn, task, "queued");
+  if (trySendDirectly(turn, task, preferred)) return;
+  enterState(turn, task, "queued");
   enqueue(turn.state, task, preferred);
 }
 
 function markUnassignable(turn: Turn, task: Task): void {
-  enter(turn, task, "no-worker");
+  enterState(turn, task, "no-worker");
   task.constraint.unrunnable.set(task, turn.nowMs);
 }
 
@@ -112,16 +112,16 @@ function waitForWorker(turn: Turn, task: Task): void {
  *
  * @param preferred - the chosen worker, or null for a root task
  */
-function sendAtOnce(turn: Turn, task: Task, preferred: WorkerState | null): boolean {
+function trySendDirectly(turn: Turn, task: Task, preferred: WorkerState | null): boolean {
   const { state } = turn;
   const { constraint } = task;
   let worker = preferred;
   if (worker === null) {
     if (constraint.queue.size > 0 || turn.placementsLeft <= 0) return false;
-    worker = joinOf(state, task) === null ? openWorker(state, constraint) : null;
+    worker = findJoin(state, task) === null ? pickOpenWorker(state, constraint) : null;
     if (worker === null || worker.queues.size > 0) return false;
     turn.placementsLeft -= 1;
-  } else if (!isSet(task, flag.actor)) {
+  } else if (!hasFlag(task, flag.actor)) {
     if (worker.queues.has(constraint) || !acceptsLocalTask(state, worker, task)) return false;
   }
   dispatch(turn, task, worker);
@@ -134,8 +134,8 @@ function sendAtOnce(turn: Turn, task: Task, preferred: WorkerState | null): bool
  * while an input is overdue) gets all its consumers, because the scheduler cannot tell which of them can
  * run.
  */
-function depthOf(state: EngineState, worker: WorkerState, task: Task): number {
-  if (isRoot(state, task) || growthBytes(task) >= largestBytes) return rootDepth(worker);
+function windowDepth(state: EngineState, worker: WorkerState, task: Task): number {
+  if (isRoot(state, task) || growthBytes(task) >= maxTaskBytes) return rootDepth(worker);
   return worker.stalled ? Number.POSITIVE_INFINITY : policyLimits.prefetchDepth;
 }
 
@@ -145,13 +145,13 @@ function depthOf(state: EngineState, worker: WorkerState, task: Task): number {
  */
 function acceptsLocalTask(state: EngineState, worker: WorkerState, task: Task): boolean {
   const { constraint } = task;
-  const depth = depthOf(state, worker, task);
-  if (!hasCapacity(worker, constraint, depth) && !passesWindow(worker, task)) return false;
+  const depth = windowDepth(state, worker, task);
+  if (!hasCapacity(worker, constraint, depth) && !mayBypassWindow(worker, task)) return false;
   const root = peek(constraint.queue);
   if (root === null || root.userPriority < task.userPriority) return true;
   const isUrgent =
     root.userPriority > task.userPriority ||
-    (isSet(root, flag.nested) && !isSet(task, flag.nested));
+    (hasFlag(root, flag.nested) && !hasFlag(task, flag.nested));
   return !isUrgent || !validWorkers(state, constraint).has(worker);
 }
 
@@ -159,8 +159,11 @@ function acceptsLocalTask(state: EngineState, worker: WorkerState, task: Task): 
 export function sendLocal(turn: Turn, worker: WorkerState): void {
   const { state } = turn;
   for (let sent = 0; worker.queues.size > 0 && acceptsTasks(worker); sent++) {
-    const task = bestOf(worker.queues.values(), (first) => acceptsLocalTask(state, worker, first));
-    if (task === null || (sent === 0 && awaitsRefill(worker, depthOf(state, worker, task)))) return;
+    const task = bestHeadTask(worker.queues.values(), (first) =>
+      acceptsLocalTask(state, worker, first),
+    );
+    if (task === null || (sent === 0 && awaitsRefill(worker, windowDepth(state, worker, task))))
+      return;
     (task.queue as ReadyQueue).servedAtMs = turn.nowMs;
     dispatch(turn, task, pinnedWorker(state, task) ?? worker);
   }
@@ -170,13 +173,15 @@ export function sendLocal(turn: Turn, worker: WorkerState): void {
 function sendShared(turn: Turn): void {
   const { state } = turn;
   let queues = Array.from(state.queued, ({ queue }) => queue);
-  for (let task = bestOf(queues); task !== null; task = bestOf(queues)) {
+  for (let task = bestHeadTask(queues); task !== null; task = bestHeadTask(queues)) {
     if (turn.placementsLeft <= 0) return;
-    const worker = openWorker(state, task.constraint);
+    const worker = pickOpenWorker(state, task.constraint);
     if (worker !== null) sendBatch(turn, task.constraint, worker, queues.length === 1);
     // Drop all blocked queues in one pass, because there may be a separate constraint for every task.
     else
-      queues = queues.filter((one) => one.size > 0 && openWorker(state, one.constraint) !== null);
+      queues = queues.filter(
+        (one) => one.size > 0 && pickOpenWorker(state, one.constraint) !== null,
+      );
   }
 }
 
@@ -185,33 +190,48 @@ function sendShared(turn: Turn): void {
  *
  * @param isOnlyQueue - if false, sends one task, because the next in priority may be in another queue
  */
-function sendBatch(turn: Turn, kind: Constraint, worker: WorkerState, isOnlyQueue: boolean): void {
+function sendBatch(
+  turn: Turn,
+  queueConstraint: Constraint,
+  worker: WorkerState,
+  isOnlyQueue: boolean,
+): void {
   const { state } = turn;
-  let left = isOnlyQueue ? Math.floor(kind.queue.size / validWorkers(state, kind).size) : 1;
+  let remaining = isOnlyQueue
+    ? Math.floor(queueConstraint.queue.size / validWorkers(state, queueConstraint).size)
+    : 1;
   do {
-    const task = peek(kind.queue) as Task;
+    const task = peek(queueConstraint.queue) as Task;
     assignRange(state, task, worker);
     turn.placementsLeft -= 1;
     dispatch(turn, task, pinnedWorker(state, task) ?? worker);
     sendLocal(turn, worker);
-  } while (--left > 0 && kind.queue.size > 0 && turn.placementsLeft > 0 && isOpen(worker, kind));
+  } while (
+    --remaining > 0 &&
+    queueConstraint.queue.size > 0 &&
+    turn.placementsLeft > 0 &&
+    hasRoomForRoot(worker, queueConstraint)
+  );
 }
 
 /** Sends queued subtasks to workers with full windows, if they would run next there. */
 function sendNested(turn: Turn): void {
   const { state } = turn;
   for (const { queue } of state.queued) {
-    if (!isSet(peek(queue) as Task, flag.nested)) continue;
+    if (!hasFlag(peek(queue) as Task, flag.nested)) continue;
     for (const worker of rotate(state.oversubscribed, policyLimits.sampleSize)) {
       const task = peek(queue);
-      if (task === null || !acceptsTasks(worker) || !passesWindow(worker, task)) continue;
+      if (task === null || !acceptsTasks(worker) || !mayBypassWindow(worker, task)) continue;
       if (validWorkers(state, task.constraint).has(worker)) dispatch(turn, task, worker);
     }
   }
 }
 
 /** Returns the highest-priority accepted task at the head of any of these queues. */
-function bestOf(queues: Iterable<ReadyQueue>, accepts = (_: Task): boolean => true): Task | null {
+function bestHeadTask(
+  queues: Iterable<ReadyQueue>,
+  accepts = (_: Task): boolean => true,
+): Task | null {
   let best: Task | null = null;
   for (const queue of queues) {
     const task = peek(queue);
@@ -227,8 +247,9 @@ function placeUnassigned(turn: Turn): void {
   for (const queue of state.localQueues) {
     const worker = queue.worker as WorkerState;
     // A paused worker keeps its queues. It usually resumes soon, and idle workers can steal meanwhile.
-    const stays = !worker.leaving && (worker.status === "running" || worker.status === "paused");
-    if (stays && meetsRestrictions(queue.constraint.spec, worker)) continue;
+    const keepsQueues =
+      !worker.leaving && (worker.status === "running" || worker.status === "paused");
+    if (keepsQueues && meetsRestrictions(queue.constraint.spec, worker)) continue;
     for (const task of queuedTasks(queue)) recommend(turn, task, "released");
   }
   for (const constraint of state.constraints.values()) {
@@ -237,8 +258,8 @@ function placeUnassigned(turn: Turn): void {
       if (isReserved(turn, task)) continue;
       const isShared = isRoot(state, task);
       const worker = isShared ? null : chooseWorker(state, task);
-      const maySend = !isSet(task, flag.suspect) && (isShared || worker !== null);
-      if (!maySend || !sendAtOnce(turn, task, worker)) recommend(turn, task, "released");
+      const maySend = !hasFlag(task, flag.suspect) && (isShared || worker !== null);
+      if (!maySend || !trySendDirectly(turn, task, worker)) recommend(turn, task, "released");
     }
   }
   runTransitions(turn);

@@ -1,13 +1,13 @@
 // Assigns a "range" to a single worker: root tasks that are adjacent in the graph's order, and whose
 // results feed the same later task (their join). This avoids transferring the results. Dask calls it
 // co-assignment.
-import { firstOf, itemsOf, sizeOf } from "../engine/collections.js";
-import { codeOf, type Task, type WorkerState } from "../engine/model.js";
+import { firstItem, itemsOf, sizeOf } from "../engine/collections.js";
+import { stateCode, type Task, type WorkerState } from "../engine/model.js";
 import type { EngineState } from "../engine/state.js";
 import { validWorkers } from "../engine/valid-workers.js";
 import { durationUs, hasDuration } from "./estimates.js";
 import { policyLimits } from "./limits.js";
-import { moveTo } from "./ready-queue.js";
+import { moveToLocalQueue } from "./ready-queue.js";
 
 /**
  * Moves the rest of a task's range to the local queue of its worker. At most the worker's fair share is
@@ -17,13 +17,13 @@ export function assignRange(state: EngineState, task: Task, worker: WorkerState)
   const { constraint, group } = task;
   // With several user priorities, other workers would run lower-priority tasks while the range waits.
   if (constraint.queue.levelOf.size > 1) return;
-  const queued = group.prefix.states[codeOf("queued")] as number;
-  let left = Math.ceil(queued / validWorkers(state, constraint).size) - 1;
-  for (const input of itemsOf(joinOf(state, task)?.dependencies ?? null)) {
+  const queued = group.prefix.states[stateCode("queued")] as number;
+  let remaining = Math.ceil(queued / validWorkers(state, constraint).size) - 1;
+  for (const input of itemsOf(findJoin(state, task)?.dependencies ?? null)) {
     const other = startOfChain(input);
-    const isAlike = other.queue === constraint.queue;
-    if (other !== task && isAlike && isCostlyToMove(other) && left-- > 0)
-      moveTo(state, other, worker);
+    const isInSharedQueue = other.queue === constraint.queue;
+    if (other !== task && isInSharedQueue && isCostlyToMove(other) && remaining-- > 0)
+      moveToLocalQueue(state, other, worker);
   }
 }
 
@@ -33,18 +33,18 @@ const isCostlyToMove = (task: Task): boolean =>
   task.group.prefix.resultTransferUs >= policyLimits.rangeTransferShare * durationUs(task);
 
 /** Returns the task that combines the results of this task's range, or null if it has no range. */
-export function joinOf(state: EngineState, task: Task): Task | null {
+export function findJoin(state: EngineState, task: Task): Task | null {
   // Without work stealing, a range would stay with a busy worker while others are idle.
   if (task.dependents === null || !state.settings.workStealing || !isCostlyToMove(task))
     return null;
-  let link: Task | null = task;
-  for (let steps = 0; link !== null && steps < policyLimits.lookahead; steps++) {
-    if (sizeOf(link.dependents) >= policyLimits.lookahead) return null;
-    for (const dependent of itemsOf(link.dependents)) {
-      const inputs = sizeOf(dependent.dependencies);
-      if (inputs > 1) return inputs <= policyLimits.fanIn ? dependent : null;
+  let current: Task | null = task;
+  for (let steps = 0; current !== null && steps < policyLimits.lookahead; steps++) {
+    if (sizeOf(current.dependents) >= policyLimits.lookahead) return null;
+    for (const dependent of itemsOf(current.dependents)) {
+      const inputCount = sizeOf(dependent.dependencies);
+      if (inputCount > 1) return inputCount <= policyLimits.fanIn ? dependent : null;
     }
-    link = firstOf(link.dependents);
+    current = firstItem(current.dependents);
   }
   return null;
 }
@@ -53,7 +53,7 @@ function startOfChain(end: Task): Task {
   let task = end;
   for (let steps = 1; steps < policyLimits.lookahead; steps++) {
     if (task.state !== "waiting" || sizeOf(task.dependencies) !== 1) break;
-    task = firstOf(task.dependencies) as Task;
+    task = firstItem(task.dependencies) as Task;
   }
   return task;
 }

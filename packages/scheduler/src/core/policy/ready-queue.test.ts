@@ -2,7 +2,14 @@
 import type { TaskKey } from "@acme/protocol";
 import fc from "fast-check";
 import { expect, it } from "vitest";
-import { Buckets, byPriority, Constraint, Task, TaskGroup, TaskPrefix } from "../engine/model.js";
+import {
+  byPriority,
+  Constraint,
+  Task,
+  TaskGroup,
+  TaskPrefix,
+  WorkerBuckets,
+} from "../engine/model.js";
 import { EngineState } from "../engine/state.js";
 import { dequeue, enqueue, peek, reorder, sortedTasks } from "./ready-queue.js";
 
@@ -16,7 +23,7 @@ it("orders by user priority, then by order, and skips removed tasks", () => {
   });
   fc.assert(
     fc.property(fc.array(edit, { maxLength: 300, size: "max" }), (edits) => {
-      const constraint = new Constraint("c", {}, new Buckets());
+      const constraint = new Constraint("c", {}, new WorkerBuckets());
       const { queue } = constraint;
       const tasks = Array.from({ length: 20 }, (_, i) => {
         const task = new Task(`t${i}` as TaskKey, group, constraint);
@@ -48,7 +55,7 @@ it("orders by user priority, then by order, and skips removed tasks", () => {
 
 // A list of levels takes more than a minute for this.
 it("handles very many distinct priorities", () => {
-  const constraint = new Constraint("c", {}, new Buckets());
+  const constraint = new Constraint("c", {}, new WorkerBuckets());
   const count = 300_000;
   for (let i = 0; i < count; i++) {
     const task = new Task(`t${i}` as TaskKey, group, constraint);

@@ -4,7 +4,7 @@
 import { heapPop, heapPush, PriorityHeap } from "../engine/collections.js";
 import {
   byPriority,
-  type Level,
+  type PriorityLevel,
   ReadyQueue,
   type Task,
   type WorkerState,
@@ -12,7 +12,7 @@ import {
 import type { EngineState } from "../engine/state.js";
 
 // A task that was given another priority leaves its old entry behind.
-const isLive = (queue: ReadyQueue, level: Level, task: Task): boolean =>
+const isLive = (queue: ReadyQueue, level: PriorityLevel, task: Task): boolean =>
   task.queue === queue && task.userPriority === level.userPriority;
 
 /** Adds a task to a worker's local queue, or to the shared queue if `worker` is null. */
@@ -49,7 +49,7 @@ export function dequeue(state: EngineState, task: Task): void {
 }
 
 /** Moves a queued task into the local queue of a worker. */
-export function moveTo(state: EngineState, task: Task, worker: WorkerState): void {
+export function moveToLocalQueue(state: EngineState, task: Task, worker: WorkerState): void {
   dequeue(state, task);
   enqueue(state, task, worker);
 }
@@ -62,7 +62,7 @@ export function reorder(task: Task): void {
 /** Returns the highest-priority task without removing it. */
 export function peek(queue: ReadyQueue): Task | null {
   while (queue.levels.items.length > 0) {
-    const level = queue.levels.items[0] as Level;
+    const level = queue.levels.items[0] as PriorityLevel;
     const task = level.heap.items[0];
     if (task === undefined) queue.levelOf.delete(heapPop(queue.levels).userPriority);
     else if (isLive(queue, level, task)) return task;
@@ -97,9 +97,9 @@ function addEntry(queue: ReadyQueue, task: Task): void {
 }
 
 function rebuild(queue: ReadyQueue): void {
-  const live = sortedTasks(queue);
+  const liveTasks = sortedTasks(queue);
   queue.levels = new PriorityHeap();
   queue.levelOf.clear();
   queue.entries = 0;
-  for (const task of live) addEntry(queue, task);
+  for (const task of liveTasks) addEntry(queue, task);
 }

@@ -6,7 +6,7 @@ import { rotate } from "../engine/collections.js";
 import { hasPinnedInput } from "../engine/failed-transfers.js";
 import {
   flag,
-  isSet,
+  hasFlag,
   Load,
   type Processing,
   type ReadyQueue,
@@ -19,18 +19,18 @@ import { type Turn, wakeBy } from "../engine/turn.js";
 import { mayRunOn } from "../engine/valid-workers.js";
 import {
   type Backlog,
-  backlogOf,
   startUs,
   staysWithInputs,
   waitUs,
   windowBacklog,
+  workerBacklog,
 } from "./cost.js";
 import { durationUs, latencyUs } from "./estimates.js";
 import { policyLimits } from "./limits.js";
 import { acceptsTasks, hasIdleThread } from "./open-workers.js";
 import { sendLocal } from "./place.js";
-import { moveTo, peek, sortedTasks } from "./ready-queue.js";
-import { addDemand, copyOfLoad, demandOf, hasCapacity } from "./window.js";
+import { moveToLocalQueue, peek, sortedTasks } from "./ready-queue.js";
+import { addDemand, copyLoad, estimateDemand, hasCapacity } from "./window.js";
 
 /** A source of tasks to steal: a local queue, or the unstarted tasks in a worker's window. */
 interface Victim {
@@ -38,8 +38,8 @@ interface Victim {
   readonly size: number;
   /** Returns the movable tasks in execution order. Thieves remove stolen tasks from this array. */
   tasks(thief: WorkerState): Task[];
-  /** Estimates when a task would start on the victim, with `before` tasks ahead of it. */
-  startUs(task: Task, before: number): number;
+  /** Estimates when a task would start on the victim, with `backlogAhead` tasks ahead of it. */
+  startUs(task: Task, aheadCount: number): number;
 }
 
 /** Moves tasks to idle workers; called once at the end of a step. */
@@ -50,21 +50,21 @@ export function steal(turn: Turn): void {
     wakeBy(turn, nowMs);
     return;
   }
-  const changed = [...state.changedWorkers];
+  const changedWorkers = [...state.changedWorkers];
   state.changedWorkers.clear();
   const hasVictims = state.oversubscribed.size + state.localQueues.size > 0;
   if (!hasVictims || !state.settings.workStealing) return;
   if (![...state.open.values()].some(({ size }) => size > 0)) return;
   const isDue = nowMs >= state.nextStealMs;
-  const thieves = (isDue ? [...state.workers.values()] : changed).filter(
+  const thieves = (isDue ? [...state.workers.values()] : changedWorkers).filter(
     (worker) => acceptsTasks(worker) && hasIdleThread(worker),
   );
   const victims = thieves.length === 0 ? [] : sampleVictims(state);
   for (const thief of thieves) stealFor(turn, thief, victims, thieves.length);
   for (const thief of thieves) sendLocal(turn, thief);
   // Check again sooner after a steal, because a stolen task may be behind another long task.
-  const quietMs = Math.max(nowMs - state.stolenAtMs, policyLimits.latencyMs);
-  const nextMs = nowMs + Math.min(quietMs, policyLimits.stealIntervalMs);
+  const sinceStealMs = Math.max(nowMs - state.stolenAtMs, policyLimits.latencyMs);
+  const nextMs = nowMs + Math.min(sinceStealMs, policyLimits.stealIntervalMs);
   state.nextStealMs = isDue ? nextMs : Math.min(state.nextStealMs, nextMs);
   wakeBy(turn, state.nextStealMs);
 }
@@ -73,35 +73,40 @@ function stealFor(
   turn: Turn,
   thief: WorkerState,
   victims: readonly Victim[],
-  thieves: number,
+  thiefCount: number,
 ): void {
   // The thief's current load, to which each stolen task is added.
-  const backlog = windowBacklog(thief, copyOfLoad(thief));
+  const backlog = windowBacklog(thief, copyLoad(thief));
   for (const victim of victims) {
     if (victim.worker === thief || victim.worker.lang !== thief.lang) continue;
     // Limit each thief to an equal share, since wrong estimates can make every task look worth moving.
-    const share = Math.ceil(victim.size / (thieves + 1));
+    const share = Math.ceil(victim.size / (thiefCount + 1));
     for (const task of stealFromEnd(turn.state, victim, backlog, share)) {
       turn.state.stolenAtMs = turn.nowMs;
       if (task.queue === null) requestSteal(turn, task, thief);
-      else moveTo(turn.state, task, thief);
+      else moveToLocalQueue(turn.state, task, thief);
     }
     if (backlog.load.threads.amount >= thief.nthreads) return;
   }
 }
 
 /** Takes tasks from the end of a victim that would start sooner on the thief, and adds them to `backlog`. */
-function stealFromEnd(state: EngineState, victim: Victim, backlog: Backlog, most: number): Task[] {
+function stealFromEnd(
+  state: EngineState,
+  victim: Victim,
+  backlog: Backlog,
+  maxCount: number,
+): Task[] {
   const { worker: thief, load } = backlog;
   const tasks = victim.tasks(thief);
   const stolen: Task[] = [];
-  let misses = policyLimits.sampleSize as number;
-  for (let at = tasks.length - 1; at >= 0 && stolen.length < most && misses > 0; at--) {
+  let missesLeft = policyLimits.sampleSize as number;
+  for (let at = tasks.length - 1; at >= 0 && stolen.length < maxCount && missesLeft > 0; at--) {
     const task = tasks[at] as Task;
     if (costAtThiefUs(state, task, backlog) < victim.startUs(task, at)) {
-      addDemand(load, demandOf(state, task, thief), 1);
+      addDemand(load, estimateDemand(state, task, thief), 1);
       stolen.push(...tasks.splice(at, 1));
-    } else misses -= 1;
+    } else missesLeft -= 1;
   }
   return stolen.reverse();
 }
@@ -110,7 +115,8 @@ function stealFromEnd(state: EngineState, victim: Victim, backlog: Backlog, most
 function costAtThiefUs(state: EngineState, task: Task, backlog: Backlog): number {
   const { worker: thief, load } = backlog;
   // Require the task's threads and resources to be free now, since estimates for those waits are rough.
-  if (!mayRunOn(state, task, thief) || waitUs(task, backlogOf(thief, task)) > 0) return Infinity;
+  if (!mayRunOn(state, task, thief) || waitUs(task, workerBacklog(thief, task)) > 0)
+    return Infinity;
   if (task.queue !== null) return startUs(state, task, backlog);
   const fits = hasCapacity(thief, task.constraint, 1, load);
   return fits ? latencyUs + startUs(state, task, backlog) : Infinity;
@@ -142,33 +148,33 @@ function queueVictim(state: EngineState, queue: ReadyQueue): Victim {
       return sorted;
     },
     startUs: (task, queued) =>
-      startUs(state, task, { ...backlogOf(worker, task), queued }, waitedMs),
+      startUs(state, task, { ...workerBacklog(worker, task), queued }, waitedMs),
   };
 }
 
 /** Uses current duration estimates, which may be better than those made at dispatch. */
 function windowVictim(state: EngineState, worker: WorkerState): Victim {
-  const before = windowBacklog(worker, new Load());
-  const starts = new Map<Task, number>();
+  const backlogAhead = windowBacklog(worker, new Load());
+  const startTimesUs = new Map<Task, number>();
   for (const task of worker.processing) {
     const { demand, longRunning, started, sentAtMs, steal } = task.processing as Processing;
     const waitedMs = state.nowMs - sentAtMs;
-    const stays = longRunning || started || steal !== null || isSet(task, flag.suspect);
-    if (!stays && waitUs(task, before) > 0 && mayMove(task, worker, waitedMs)) {
-      starts.set(task, startUs(state, task, before, waitedMs));
+    const isUnmovable = longRunning || started || steal !== null || hasFlag(task, flag.suspect);
+    if (!isUnmovable && waitUs(task, backlogAhead) > 0 && mayMove(task, worker, waitedMs)) {
+      startTimesUs.set(task, startUs(state, task, backlogAhead, waitedMs));
     }
-    addDemand(before.load, { ...demand, workUs: durationUs(task) }, 1);
+    addDemand(backlogAhead.load, { ...demand, workUs: durationUs(task) }, 1);
   }
-  const tasks = [...starts.keys()];
+  const tasks = [...startTimesUs.keys()];
   return {
     worker,
     size: tasks.length,
     tasks: () => tasks,
-    startUs: (task) => starts.get(task) ?? 0,
+    startUs: (task) => startTimesUs.get(task) ?? 0,
   };
 }
 
 function mayMove(task: Task, worker: WorkerState, waitedMs: number): boolean {
-  if (isSet(task, flag.actor) || hasPinnedInput(task)) return false;
+  if (hasFlag(task, flag.actor) || hasPinnedInput(task)) return false;
   return waitedMs >= policyLimits.stealIntervalMs || !staysWithInputs(task, worker);
 }

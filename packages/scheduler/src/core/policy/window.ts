@@ -6,7 +6,7 @@ import {
   type Constraint,
   type Demand,
   flag,
-  isSet,
+  hasFlag,
   Load,
   type Processing,
   type Task,
@@ -29,18 +29,18 @@ import { policyLimits } from "./limits.js";
 const prefetchUs = policyLimits.prefetchMs * 1000;
 
 /** The cap on the bytes counted for one task, so that a thread always has room for a second task. */
-export const largestBytes = policyLimits.prefetchBytes / 2;
+export const maxTaskBytes = policyLimits.prefetchBytes / 2;
 
 /** Compares with a tolerance for rounding, so that ten times 0.1 equals 1. */
 export const exceeds = (one: number, other: number): boolean => one > other * (1 + 1e-9);
 
-export const supplyOf = (worker: WorkerState, name: string): number =>
+export const resourceSupply = (worker: WorkerState, name: string): number =>
   worker.resources.get(name) ?? 0;
 
-export const slotsOf = (task: Task): number => task.constraint.spec.slots ?? 1;
+export const taskSlots = (task: Task): number => task.constraint.spec.slots ?? 1;
 
 /** Copies a worker's load, for simulating additional tasks. */
-export function copyOfLoad({ load }: WorkerState): Load {
+export function copyLoad({ load }: WorkerState): Load {
   const copy = new Load();
   Object.assign(copy.threads, load.threads);
   for (const [name, usage] of load.resources) copy.resources.set(name, { ...usage });
@@ -52,26 +52,26 @@ export function copyOfLoad({ load }: WorkerState): Load {
  * never takes more than the share of the threads it uses, so a worker with an idle thread always has room.
  * A long task, or one of unknown duration, takes that whole share.
  */
-export function demandOf(state: EngineState, task: Task, worker: WorkerState): Demand {
+export function estimateDemand(state: EngineState, task: Task, worker: WorkerState): Demand {
   const runUs = durationUs(task);
   const isShort = hasDuration(task) && runUs < policyLimits.shortTaskMs * 1000;
-  const bytes = Math.min(specBytes(task) + growthBytes(task), largestBytes);
+  const bytes = Math.min(specBytes(task) + growthBytes(task), maxTaskBytes);
   return {
-    slots: slotsOf(task),
+    slots: taskSlots(task),
     resources: task.constraint.spec.resources,
     workUs: runUs + transferUs(state, task, worker),
     timeUs: isShort ? Math.min(runUs + downstreamUs(task), prefetchUs / 2) : prefetchUs,
     bytes,
-    inputBytes: isRoot(state, task) ? 0 : Math.min(inputBytes(task), largestBytes - bytes),
+    inputBytes: isRoot(state, task) ? 0 : Math.min(inputBytes(task), maxTaskBytes - bytes),
   };
 }
 
 /** Adds a task's demand to a load if `sign` is 1, and subtracts it if `sign` is -1. */
 export function addDemand(load: Load, demand: Demand, sign: 1 | -1): void {
-  add(load.threads, demand, sign * demand.slots);
+  addUsage(load.threads, demand, sign * demand.slots);
   for (const [name, amount] of demand.resources ?? []) {
     const usage = load.resources.get(name) ?? new Usage();
-    add(usage, demand, sign * amount);
+    addUsage(usage, demand, sign * amount);
     usage.tasks += sign;
     // Reset an unused resource, so that rounding errors do not accumulate.
     if (usage.tasks === 0) load.resources.delete(name);
@@ -79,7 +79,11 @@ export function addDemand(load: Load, demand: Demand, sign: 1 | -1): void {
   }
 }
 
-function add(usage: Usage, { workUs, timeUs, bytes, inputBytes }: Demand, amount: number): void {
+function addUsage(
+  usage: Usage,
+  { workUs, timeUs, bytes, inputBytes }: Demand,
+  amount: number,
+): void {
   usage.amount += amount;
   usage.workUs += amount * workUs;
   usage.timeUs += amount * timeUs;
@@ -94,26 +98,26 @@ function add(usage: Usage, { workUs, timeUs, bytes, inputBytes }: Demand, amount
  * @param depth - multiplies the limits on time and tasks, but not bytes, since arguments cannot be spilled
  */
 export function fullness(usage: Usage, supply: number, depth: number): number {
-  const ofTime = usage.timeUs / prefetchUs / depth;
-  const ofTasks = usage.amount / policyLimits.prefetchTasks / depth;
+  const timeShare = usage.timeUs / prefetchUs / depth;
+  const taskShare = usage.amount / policyLimits.prefetchTasks / depth;
   // Inputs that wait on the worker count only at depth 1, which is used for tasks that produce data. That
   // holds back further producers, while tasks that consume data can still be sent.
   const bytes = usage.bytes + (depth === 1 ? usage.inputBytes : 0);
-  return Math.max(ofTime, ofTasks, bytes / policyLimits.prefetchBytes) / supply;
+  return Math.max(timeShare, taskShare, bytes / policyLimits.prefetchBytes) / supply;
 }
 
 /** Whether a worker with this load takes another task of this kind. */
 export function hasCapacity(
   worker: WorkerState,
-  kind: Constraint,
+  constraint: Constraint,
   depth = 1,
   load = worker.load,
 ): boolean {
   if (fullness(load.threads, worker.nthreads, depth) >= 1) return false;
-  for (const [name, amount] of kind.spec.resources ?? []) {
+  for (const [name, amount] of constraint.spec.resources ?? []) {
     const usage = load.resources.get(name);
     if (usage === undefined || amount === 0) continue;
-    if (!exceeds(1, fullness(usage, supplyOf(worker, name), depth))) return false;
+    if (!exceeds(1, fullness(usage, resourceSupply(worker, name), depth))) return false;
   }
   return true;
 }
@@ -122,8 +126,8 @@ export function hasCapacity(
  * Checks whether a subtask may enter a full window, because it would get a thread before the tasks there.
  * This prevents a deadlock when those tasks need a resource that the subtask's parent holds.
  */
-export function passesWindow(worker: WorkerState, task: Task): boolean {
-  if (worker.longRunning === 0 || !isSet(task, flag.nested)) return false;
+export function mayBypassWindow(worker: WorkerState, task: Task): boolean {
+  if (worker.longRunning === 0 || !hasFlag(task, flag.nested)) return false;
   let threads = worker.nthreads;
   for (const other of worker.processing) {
     if (byPriority(other, task) < 0) threads -= (other.processing as Processing).demand.slots;
@@ -144,7 +148,7 @@ export const awaitsRefill = ({ load, nthreads }: WorkerState, depth: number): bo
 export function isOversubscribed(worker: WorkerState): boolean {
   if (worker.busySlots > worker.nthreads) return true;
   for (const [name, { amount }] of worker.load.resources) {
-    if (exceeds(amount, supplyOf(worker, name))) return true;
+    if (exceeds(amount, resourceSupply(worker, name))) return true;
   }
   return false;
 }

@@ -37,14 +37,14 @@ export class JobSignals {
   signalDuring(elapsedMs: number): Promise<string | undefined> | string | undefined {
     if (elapsedMs < signalLimits.childMs && this.#localSignal === null) return undefined;
     const sinceMs = Date.now() - elapsedMs - signalLimits.spreadMs;
-    const nameOf = (signal: JobSignal | null) =>
+    const nameIfRecent = (signal: JobSignal | null) =>
       signal !== null && signal.atMs >= sinceMs ? signal.name : undefined;
-    if (nameOf(this.#localSignal) !== undefined) return nameOf(this.#localSignal);
-    const before = this.#childFaults;
+    if (nameIfRecent(this.#localSignal) !== undefined) return nameIfRecent(this.#localSignal);
+    const previousFaults = this.#childFaults;
     this.#childFaults = childFaults();
-    const hasChildEnded = this.#childFaults !== before;
+    const hasChildEnded = this.#childFaults !== previousFaults;
     if (!hasChildEnded && readProc("children") === "") return undefined;
-    return this.#query(hasChildEnded ? elapsedMs : 0).then(nameOf);
+    return this.#query(hasChildEnded ? elapsedMs : 0).then(nameIfRecent);
   }
 
   /** Asks the worker after a short wait, because the child may have been signalled before the worker. */

@@ -20,15 +20,15 @@ import { JobSignals } from "./job-signals.js";
 import {
   decodeInputs,
   encodeResult,
-  errorFor,
+  encodeTaskError,
   errorTexts,
   ForeignTaskError,
+  formatArguments,
+  getInput,
   type Input,
-  inputOf,
   isThenable,
   pythonCall,
   resolveResult,
-  textOfArguments,
   typename,
 } from "./task-values.js";
 
@@ -51,7 +51,7 @@ export interface RunnerPort {
   notify(): void;
   /** Sends reports immediately, in one message. */
   sendReports(...reports: Report[]): void;
-  /** Like `print`, but also marks the execution in `cell` as ended, unless `cell` is -1. */
+  /** Like `resolve`, but also marks the execution in `cell` as ended, unless `cell` is -1. */
   sendEnd(cell: number, ...reports: Report[]): void;
 }
 
@@ -89,7 +89,7 @@ export class TaskRunner {
   readonly #queue: Execution[] = [];
   #running: Execution | undefined;
   /** Callbacks waiting for the cluster's contact details. */
-  #waiters: ((contact: ClusterContact) => void)[] = [];
+  #contactWaiters: ((contact: ClusterContact) => void)[] = [];
   #contact: ClusterContact | undefined;
   #draining = false;
   /** Whether the executor is unusable and must start no more executions. */
@@ -97,39 +97,39 @@ export class TaskRunner {
   /** Set from when a task secedes until `rejoin`. Meanwhile the slot takes back the queued executions. */
   #isSeceded = false;
   /** The number of resources that tasks have left open, which only exiting would close. */
-  #openResources = 0;
+  #openResourceCount = 0;
   /** Processes that outlive the tasks which started them. */
   readonly #keptProcesses = new Set<{ readonly end: () => unknown; readonly ms: number }>();
-  readonly #awaitingProcesses: (() => void)[] = [];
-  #clockMs = 0;
-  #rungMs = 0;
+  readonly #processExitWaiters: (() => void)[] = [];
+  #clockOffsetMs = 0;
+  #notifiedAtMs = 0;
 
   constructor(port: RunnerPort) {
     this.#port = port;
     provideRunningTask(() => {
       const execution = this.#running;
-      if (execution !== undefined) execution.current ??= this.#currentTask(execution);
+      if (execution !== undefined) execution.current ??= this.#createRunningTask(execution);
       return execution?.current;
     });
   }
 
   /** Handles a batch of commands, and starts running tasks if the runner is idle. */
   receive(batch: Batch): void {
-    this.#clockMs = Date.now() - performance.now();
+    this.#clockOffsetMs = Date.now() - performance.now();
     const inputs: Input[] = [];
     for (const command of readBatch<Command>(batch)) this.#handleCommand(command, inputs);
     if (!this.#draining) void this.#drain();
   }
 
   /** Handles an uncaught error by failing the running task, if any, and marking the executor for replacement. */
-  uncaught(error: unknown): void {
+  onUncaught(error: unknown): void {
     const execution = this.#running;
     if (execution === undefined) {
       const { exceptionText, tracebackText } = errorTexts(error);
       this.#markUnusable({ type: "stray", text: tracebackText || exceptionText }, -1);
     } else
       this.#markUnusable(
-        this.#end(execution, this.#failure(execution, error)),
+        this.#end(execution, this.#failureReport(execution, error)),
         execution.command.cell,
       );
   }
@@ -167,7 +167,8 @@ export class TaskRunner {
       case "cluster":
         // Keep the old object if it is equal, because TLS contexts are cached by object identity.
         if (!isDeepStrictEqual(command.contact, this.#contact)) this.#contact = command.contact;
-        for (const print of this.#waiters.splice(0)) print(this.#contact as ClusterContact);
+        for (const resolve of this.#contactWaiters.splice(0))
+          resolve(this.#contact as ClusterContact);
         return;
       case "signal":
         this.signals.onAnswer(command.signal);
@@ -176,7 +177,7 @@ export class TaskRunner {
         for (const { end } of this.#keptProcesses) end();
         return;
       case "processes-ended":
-        this.#awaitingProcesses.shift()?.();
+        this.#processExitWaiters.shift()?.();
         return;
       case "rejoin":
         this.#isSeceded = false;
@@ -194,15 +195,15 @@ export class TaskRunner {
       execution = this.#queue.shift()
     ) {
       if (!this.#port.claim(execution.command.cell)) continue;
-      this.#ringBefore(execution.command, nowMs);
-      execution.startMs = this.#clockMs + nowMs;
+      this.#notifyBeforeTask(execution.command, nowMs);
+      execution.startMs = this.#clockOffsetMs + nowMs;
       this.#running = execution;
       let report: Report | undefined;
       let isReported = false;
       try {
         report = await this.#call(execution);
       } catch (error) {
-        report = this.#threw(execution, error);
+        report = this.#reportForThrow(execution, error);
         // A map's task has already detected this interruption, and counts it, so do not reschedule the task
         // here.
         isReported = isAcmeError(error, "CALL_INTERRUPTED");
@@ -225,7 +226,7 @@ export class TaskRunner {
 
   #recordEnd(report: Report, cell: number): void {
     if (!this.#isSeceded) this.#port.ended(report, cell);
-    else if (this.#openResources > 0) this.#markUnusable(report, cell);
+    else if (this.#openResourceCount > 0) this.#markUnusable(report, cell);
     // Send a message, because a result in the cell could be seen before the `seceded` report.
     else this.#port.sendEnd(cell, report);
   }
@@ -233,26 +234,26 @@ export class TaskRunner {
   // Notifies the control thread of results before starting a task, unless the task should be quick. Each
   // notification causes a message to the scheduler, which is too costly per quick task. If the task turns
   // out slow, the control thread polls.
-  #ringBefore(command: RunCommand, nowMs: number): void {
+  #notifyBeforeTask(command: RunCommand, nowMs: number): void {
     const { quickMs, ringLaterMs, shortMs } = this.#port.limits;
     const expectedMs = this.#templates.get(command.template)?.expectedMs ?? 0;
     const mayWait =
       expectedMs < quickMs
-        ? nowMs - this.#rungMs < ringLaterMs
+        ? nowMs - this.#notifiedAtMs < ringLaterMs
         : expectedMs < shortMs && this.#queue.length > 0;
     if (!mayWait) this.#notify(nowMs);
   }
 
   #notify(nowMs: number): void {
-    this.#rungMs = nowMs;
+    this.#notifiedAtMs = nowMs;
     this.#port.notify();
   }
 
   /** Converts an exception to a report. Returns undefined if the outcome has already been sent. */
-  #threw(execution: Execution, error: unknown): Report | undefined {
+  #reportForThrow(execution: Execution, error: unknown): Report | undefined {
     const isOutdated =
       isAcmeError(error, "MODULE_OUTDATED") && !execution.called && !execution.ended;
-    if (!isOutdated) return this.#failure(execution, error);
+    if (!isOutdated) return this.#failureReport(execution, error);
     const { executionId, cell } = execution.command;
     // Modules cannot be unloaded, so a new executor must run the task. Flush pending results first, or they
     // would be lost with this executor.
@@ -263,14 +264,14 @@ export class TaskRunner {
 
   async #call(execution: Execution): Promise<Report> {
     const { command, inputs } = execution;
-    const { executionId, template: number, key } = command;
+    const { executionId, template: templateNumber, key } = command;
     const values = inputs.length === 0 ? noValues : await decodeInputs(inputs);
     // Count input decoding as task time, since every task pays for it. Loading the function is a one-time
     // cost.
     const inputsMs = inputs.length === 0 ? 0 : this.#nowMs() - execution.startMs;
-    const resolveRef = (name: string) => inputOf(values, name, key);
+    const resolveRef = (name: string) => getInput(values, name, key);
     const prepared =
-      number === noTemplate
+      templateNumber === noTemplate
         ? pythonCall(command, resolveRef, (args) => {
             execution.args = args;
           })
@@ -279,13 +280,13 @@ export class TaskRunner {
     if (this.#isCancelled(execution)) throw new Error("cancelled before it began");
     execution.startMs = this.#nowMs() - inputsMs;
     execution.called = true;
-    const returned = resolveResult(call(), () => this.#isCancelled(execution));
-    const value: unknown = isThenable(returned) ? await returned : returned;
+    const result = resolveResult(call(), () => this.#isCancelled(execution));
+    const value: unknown = isThenable(result) ? await result : result;
     const encoded = encodeResult(command, value);
     const { form, frames } = isPromise(encoded) ? await encoded : encoded;
     const { startMs } = execution;
     const stopMs = this.#nowMs();
-    const template = this.#templates.get(number);
+    const template = this.#templates.get(templateNumber);
     if (template !== undefined) template.expectedMs = stopMs - startMs;
     return { type: "ok", executionId, typename: typename(value), startMs, stopMs, form, frames };
   }
@@ -307,16 +308,17 @@ export class TaskRunner {
     return isThenable(decoded) ? decoded.then(toCall) : toCall(decoded);
   }
 
-  #failure({ command, inputs, args, startMs }: Execution, error: unknown): Report {
+  #failureReport({ command, inputs, args, startMs }: Execution, error: unknown): Report {
     const { executionId } = command;
     if (isAcmeError(error, "RESCHEDULE")) return { type: "rescheduled", executionId };
     const isLost = isAcmeError(error, "EXECUTOR_LOST");
     const type = isLost ? "died" : error instanceof ForeignTaskError ? "only-python" : "error";
-    const { form, frames } = errorFor(command, error);
+    const { form, frames } = encodeTaskError(command, error);
     const stopMs = this.#nowMs();
-    const from = [command, ...inputs.map((input) => input.command)];
-    const learned = this.#templates.get(command.template);
-    const argumentsText = args && textOfArguments(args, learned ? [learned, ...from] : from);
+    const sources = [command, ...inputs.map((input) => input.command)];
+    const template = this.#templates.get(command.template);
+    const argumentsText =
+      args && formatArguments(args, template ? [template, ...sources] : sources);
     return {
       type,
       executionId,
@@ -347,7 +349,7 @@ export class TaskRunner {
   }
 
   /** Creates the task object that user code sees. */
-  #currentTask(execution: Execution): RunningTask {
+  #createRunningTask(execution: Execution): RunningTask {
     const { key, executionId, cell } = execution.command;
     const isCancelled = () => this.#isCancelled(execution);
     return {
@@ -368,7 +370,7 @@ export class TaskRunner {
       beforeExecutorEnds: (end, ms) => this.#keepProcess({ end, ms }),
       endKeptProcesses: () =>
         new Promise((resolve) => {
-          this.#awaitingProcesses.push(resolve);
+          this.#processExitWaiters.push(resolve);
           this.#port.sendReports({ type: "asks-end-processes" });
         }),
       retireWorker: () => this.#port.sendReports({ type: "asks-retire" }),
@@ -381,14 +383,15 @@ export class TaskRunner {
         this.#port.sendReports({ type: "seceded", executionId });
       },
       hold: () => {
-        this.#openResources += 1;
+        this.#openResourceCount += 1;
         return () => {
-          this.#openResources -= 1;
+          this.#openResourceCount -= 1;
         };
       },
       cluster: () =>
         new Promise((resolve) => {
-          if (this.#waiters.push(resolve) === 1) this.#port.sendReports({ type: "asks-cluster" });
+          if (this.#contactWaiters.push(resolve) === 1)
+            this.#port.sendReports({ type: "asks-cluster" });
         }),
       reschedule() {
         throw new RescheduleError(
@@ -421,7 +424,7 @@ export class TaskRunner {
   }
 
   #nowMs(): number {
-    return this.#clockMs + performance.now();
+    return this.#clockOffsetMs + performance.now();
   }
 }
 

@@ -17,12 +17,12 @@ import {
 } from "@acme/serialize";
 import { argumentLimits } from "../../limits.js";
 import {
-  type FormedValue,
+  type FramedValue,
   type InputCommand,
   noTemplate,
-  payloadOf,
   type RunCommand,
   toFrames,
+  toPayload,
   valueForms,
 } from "../messages.js";
 
@@ -33,20 +33,21 @@ export interface Input {
 }
 
 /** Encodes a result in the format of the client that submitted the task. */
-export function encodeResult({ template }: RunCommand, value: unknown): MaybePromise<FormedValue> {
+export function encodeResult({ template }: RunCommand, value: unknown): MaybePromise<FramedValue> {
   const frames = template === noTemplate ? undefined : encodePrimitive(value)?.frames;
   return frames === undefined ? encodeAny(template, value) : { form: valueForms.acme, frames };
 }
 
-async function encodeAny(template: number, value: unknown): Promise<FormedValue> {
+async function encodeAny(template: number, value: unknown): Promise<FramedValue> {
   // An opaque Python object is passed on in Python's format.
-  const isPythons = pythonModule !== undefined && value instanceof pythonModule.PythonObject;
-  if (template === noTemplate || isPythons) return toFrames((await python()).writePython(value));
+  const isPythonObject = pythonModule !== undefined && value instanceof pythonModule.PythonObject;
+  if (template === noTemplate || isPythonObject)
+    return toFrames((await loadPython()).writePython(value));
   return { form: valueForms.acme, frames: (await encodeValue(value, { isResult: true })).frames };
 }
 
 /** Encodes an error in the format of the client that submitted the task. */
-export function errorFor({ template }: RunCommand, error: unknown): FormedValue {
+export function encodeTaskError({ template }: RunCommand, error: unknown): FramedValue {
   if (template === noTemplate && pythonModule !== undefined)
     return toFrames(pythonModule.jsException(error));
   return { form: valueForms.acme, frames: encodeError(error).frames };
@@ -64,8 +65,8 @@ async function decodeInput(input: Input): Promise<unknown> {
   if (input.primitive !== undefined) return input.primitive.value;
   const { frames, form, own } = input.command;
   if (form !== valueForms.acme) {
-    const owned = frames.map(own ? ownedBytes : copyFrame);
-    return (await python()).readPython(payloadOf({ form, frames: owned }));
+    const ownedFrames = frames.map(own ? ownedBytes : copyFrame);
+    return (await loadPython()).readPython(toPayload({ form, frames: ownedFrames }));
   }
   const decoded = own
     ? decodeValue(frames.map(ownedBytes), { copyBuffers: false })
@@ -77,18 +78,18 @@ async function decodeInput(input: Input): Promise<unknown> {
 
 const copyFrame = (frame: Uint8Array): Uint8Array => frame.slice();
 
-export function inputOf(values: ReadonlyMap<string, unknown>, key: string, task: string): unknown {
+export function getInput(values: ReadonlyMap<string, unknown>, key: string, task: string): unknown {
   if (values.has(key)) return values.get(key);
   throw new Error(`task ${task} refers to ${key}, which is not among its inputs`);
 }
 
 /** Awaits a promise and collects a generator into an array. Other values are returned unchanged. */
-export function resolveResult(returned: unknown, isCancelled: () => boolean): unknown {
-  if (typeof returned !== "object" || returned === null) return returned;
-  if (isThenable(returned)) {
-    return Promise.resolve(returned).then((value) => collectGenerator(value, isCancelled));
+export function resolveResult(result: unknown, isCancelled: () => boolean): unknown {
+  if (typeof result !== "object" || result === null) return result;
+  if (isThenable(result)) {
+    return Promise.resolve(result).then((value) => collectGenerator(value, isCancelled));
   }
-  return collectGenerator(returned, isCancelled);
+  return collectGenerator(result, isCancelled);
 }
 
 export function isThenable(value: unknown): value is PromiseLike<unknown> {
@@ -126,15 +127,15 @@ export function errorTexts(error: unknown): { exceptionText: string; tracebackTe
 /**
  * Formats the arguments of a failed call for display, without running user code.
  *
- * @param from - the encoded sources of the arguments; the first frame of each gives its size without
+ * @param sources - the encoded sources of the arguments; the first frame of each gives its size without
  *   buffers
  */
-export function textOfArguments(
+export function formatArguments(
   args: readonly unknown[],
-  from: readonly { readonly frames: readonly Uint8Array[] }[],
+  sources: readonly { readonly frames: readonly Uint8Array[] }[],
 ): string {
   const { depth, items, stringLength, textLength, inspectedBytesMax } = argumentLimits;
-  const bytes = from.reduce((sum, { frames }) => sum + (frames[0]?.byteLength ?? 0), 0);
+  const bytes = sources.reduce((sum, { frames }) => sum + (frames[0]?.byteLength ?? 0), 0);
   const options: InspectOptions = {
     depth: bytes > inspectedBytesMax ? -1 : depth,
     maxArrayLength: items,
@@ -171,7 +172,7 @@ export class ForeignTaskError extends AcmeError {
 
 let pythonModule: Python | undefined;
 
-async function python(): Promise<Python> {
+async function loadPython(): Promise<Python> {
   pythonModule ??= await import("@acme/python");
   return pythonModule;
 }
@@ -187,8 +188,8 @@ export async function pythonCall(
   input: (key: TaskKey) => unknown,
   onCall: (args: readonly unknown[]) => void,
 ): Promise<() => Promise<unknown>> {
-  const { readRunSpec, evaluateSpec, readSpecValue } = await python();
-  const payload = payloadOf({ form: valueForms.pickled, frames }) as Pickled;
+  const { readRunSpec, evaluateSpec, readSpecValue } = await loadPython();
+  const payload = toPayload({ form: valueForms.pickled, frames }) as Pickled;
   const { spec, callsJs, callsPython } = readRunSpec(payload.pickle, payload.frames);
   if (callsPython !== undefined || !callsJs) {
     throw new ForeignTaskError(key, callsPython ?? "nothing but holds data of Python");

@@ -7,7 +7,7 @@ import { isMainThread } from "node:worker_threads";
 
 type Fields = Readonly<Record<string, unknown>>;
 
-interface Answer {
+interface InspectorResponse {
   readonly id: number;
   readonly result?: Fields;
   readonly error?: { readonly message: string };
@@ -16,7 +16,7 @@ interface Answer {
 /** An inspector connection to one thread. */
 export class InspectorConnection {
   readonly #send: (message: string) => void;
-  readonly #waiting = new Map<number, (answer: Answer) => void>();
+  readonly #pendingCalls = new Map<number, (response: InspectorResponse) => void>();
   #lastId = 0;
 
   constructor(send: (message: string) => void) {
@@ -28,7 +28,7 @@ export class InspectorConnection {
     this.#lastId += 1;
     const id = this.#lastId;
     return new Promise((resolve, reject) => {
-      this.#waiting.set(id, ({ result = {}, error }) => {
+      this.#pendingCalls.set(id, ({ result = {}, error }) => {
         if (error === undefined) resolve(result);
         else reject(new Error(`${method}: ${error.message}`));
       });
@@ -37,16 +37,16 @@ export class InspectorConnection {
   }
 
   receive(message: string): void {
-    const answer = JSON.parse(message) as Answer;
-    this.#waiting.get(answer.id)?.(answer);
-    this.#waiting.delete(answer.id);
+    const response = JSON.parse(message) as InspectorResponse;
+    this.#pendingCalls.get(response.id)?.(response);
+    this.#pendingCalls.delete(response.id);
   }
 
   /** Rejects all pending calls after the thread has exited. */
   end(): void {
     const error = { message: "the thread has ended" };
-    for (const [id, answered] of this.#waiting) answered({ id, error });
-    this.#waiting.clear();
+    for (const [id, settle] of this.#pendingCalls) settle({ id, error });
+    this.#pendingCalls.clear();
   }
 }
 
@@ -61,12 +61,12 @@ export class ThreadInspector {
     this.#session = session;
     session.on("NodeWorker.attachedToWorker", ({ params }) => {
       const { sessionId, workerInfo } = params;
-      const inspected = new InspectorConnection((message) => {
+      const connection = new InspectorConnection((message) => {
         session.post("NodeWorker.sendMessageToWorker", { sessionId, message });
       });
-      this.#bySession.set(sessionId, inspected);
+      this.#bySession.set(sessionId, connection);
       // The thread id is in the title, as in `[worker 3] executor-0`.
-      this.#threads.set(Number(/\d+/.exec(workerInfo.title)?.[0]), inspected);
+      this.#threads.set(Number(/\d+/.exec(workerInfo.title)?.[0]), connection);
     });
     session.on("NodeWorker.receivedMessageFromWorker", ({ params }) => {
       this.#bySession.get(params.sessionId)?.receive(params.message);
@@ -100,19 +100,19 @@ export class ThreadInspector {
 
   close(): void {
     this.#session.disconnect();
-    for (const inspected of this.#bySession.values()) inspected.end();
+    for (const connection of this.#bySession.values()) connection.end();
   }
 }
 
 /** Connects to a child process's main thread, through the pipe to its `inspection-main` thread. */
-export function inspectedChild(pipe: Duplex): InspectorConnection {
+export function connectToChild(pipe: Duplex): InspectorConnection {
   const write = (message: string) => void (pipe.writable && pipe.write(`${message}\n`));
-  const inspected = new InspectorConnection(write);
-  onLines(pipe, (line) => inspected.receive(line));
-  pipe.on("close", () => inspected.end());
+  const connection = new InspectorConnection(write);
+  onLines(pipe, (line) => connection.receive(line));
+  pipe.on("close", () => connection.end());
   // The child's exit handler reports failures.
   pipe.on("error", () => {});
-  return inspected;
+  return connection;
 }
 
 /** Calls `onLine` for each line from the pipe. */
@@ -120,9 +120,9 @@ export function onLines(pipe: Duplex, onLine: (line: string) => void): void {
   let parts: string[] = [];
   pipe.setEncoding("utf8");
   pipe.on("data", (chunk: string) => {
-    const [first = "", ...more] = chunk.split("\n");
+    const [first = "", ...rest] = chunk.split("\n");
     parts.push(first);
-    for (const part of more) {
+    for (const part of rest) {
       onLine(parts.join(""));
       parts = [part];
     }

@@ -24,7 +24,7 @@ interface SampledExecutor {
 }
 
 /** An expression for V8's own console, since a task may have replaced the global one. */
-const threadsConsole = 'process.getBuiltinModule("node:inspector").console';
+const consoleExpression = 'process.getBuiltinModule("node:inspector").console';
 
 export class Sampler {
   readonly #executors: () => readonly Executor[];
@@ -53,21 +53,21 @@ export class Sampler {
   async tree(query: SampleQuery): Promise<CallTree> {
     const { samplingMs, firstSamplesMs } = this.#limits;
     const nowMs = Date.now();
-    const begins = this.#threads === undefined;
+    const isFirstRequest = this.#threads === undefined;
     this.#threads ??= this.#open();
     this.#endTimer?.refresh();
     this.#endTimer ??= setTimeout(() => this.end(), samplingMs).unref();
     await this.#syncExecutors();
-    const wantsNow = query.startMs < nowMs && query.stopMs > nowMs;
+    const includesNow = query.startMs < nowMs && query.stopMs > nowMs;
     const isBusy = this.#executors().some(({ executions }) => executions.size > 0);
-    if (begins && wantsNow && isBusy) await sleep(firstSamplesMs);
+    if (isFirstRequest && includesNow && isBusy) await sleep(firstSamplesMs);
     // Fetching samples pauses the task, so polling requests are throttled and may see slightly old data. A
     // request for a time range always gets the latest samples.
     const share = query.startMs > 0 ? Number.POSITIVE_INFINITY : this.#limits.samplesShare;
     const isDue = ([, { fetchedMs, durationMs }]: [Executor, SampledExecutor]) =>
       performance.now() - fetchedMs >= durationMs / share;
-    const due = [...this.#sampled].filter(isDue);
-    await this.#withTimeout(due.map((one) => this.#collect(...one)));
+    const dueExecutors = [...this.#sampled].filter(isDue);
+    await this.#withTimeout(dueExecutors.map((one) => this.#collect(...one)));
     return this.#samples.tree(query);
   }
 
@@ -75,15 +75,15 @@ export class Sampler {
     clearTimeout(this.#endTimer);
     clearInterval(this.#syncTimer);
     this.#endTimer = undefined;
-    const ended = [...this.#sampled].map(([executor, { inspector }]) => {
+    const disableCalls = [...this.#sampled].map(([executor, { inspector }]) => {
       executor.endedTasks = undefined;
       return inspector.call("Profiler.disable");
     });
     this.#sampled.clear();
-    const last = this.#threads;
+    const threadsPromise = this.#threads;
     this.#threads = undefined;
     // Wait for `Profiler.disable`, because a busy thread would miss the disconnect and keep sampling.
-    void settleAll(ended).then(async () => (await last)?.close());
+    void settleAll(disableCalls).then(async () => (await threadsPromise)?.close());
   }
 
   async #open(): Promise<ThreadInspector | null> {
@@ -101,27 +101,27 @@ export class Sampler {
 
   /** Starts sampling new executors, and forgets those that have exited. */
   async #syncExecutors(): Promise<void> {
-    const opened = this.#threads;
-    const threads = await opened;
-    if (opened !== this.#threads || threads == null) return;
+    const threadsPromise = this.#threads;
+    const threads = await threadsPromise;
+    if (threadsPromise !== this.#threads || threads == null) return;
     const executors = new Set(this.#executors());
     for (const executor of this.#sampled.keys()) {
       if (!executors.has(executor)) this.#sampled.delete(executor);
     }
-    const starting: Promise<void>[] = [];
+    const startCalls: Promise<void>[] = [];
     for (const executor of executors) {
       if (this.#sampled.has(executor)) continue;
       const inspector = executor.inspector(threads);
-      if (inspector !== undefined) starting.push(this.#begin(executor, inspector));
+      if (inspector !== undefined) startCalls.push(this.#startSampling(executor, inspector));
     }
-    await this.#withTimeout(starting);
+    await this.#withTimeout(startCalls);
   }
 
-  async #begin(executor: Executor, inspector: InspectorConnection): Promise<void> {
+  async #startSampling(executor: Executor, inspector: InspectorConnection): Promise<void> {
     const sampled = { inspector, hasPendingRequest: true, fetchedMs: 0, durationMs: 0 };
     this.#sampled.set(executor, sampled);
     executor.endedTasks = [];
-    const instructions: [string, { interval: number }?][] = [
+    const commands: [string, { interval: number }?][] = [
       ["Profiler.enable"],
       ["Profiler.setSamplingInterval", { interval: this.#limits.sampleMs * 1000 }],
       ["Profiler.start"],
@@ -129,9 +129,9 @@ export class Sampler {
     // Inlined functions appear only in code that was compiled during profiling. Briefly enabling coverage
     // makes V8 recompile everything.
     if (process.env.NODE_V8_COVERAGE === undefined) {
-      instructions.push(["Profiler.startPreciseCoverage"], ["Profiler.stopPreciseCoverage"]);
+      commands.push(["Profiler.startPreciseCoverage"], ["Profiler.stopPreciseCoverage"]);
     }
-    await settleAll(instructions.map(([method, params]) => inspector.call(method, params)));
+    await settleAll(commands.map(([method, params]) => inspector.call(method, params)));
     sampled.hasPendingRequest = false;
   }
 
@@ -139,21 +139,21 @@ export class Sampler {
     if (sampled.hasPendingRequest) return;
     sampled.hasPendingRequest = true;
     const { inspector } = sampled;
-    const askedMs = performance.now();
+    const requestedAtMs = performance.now();
     // When its last profile ends, V8 discards its code map and can no longer attribute loops that were
     // optimized while running. A second profile therefore bridges the gap between stop and start.
-    const [, answer] = await settleAll([
-      inspector.call("Runtime.evaluate", { expression: `${threadsConsole}.profile("acme")` }),
+    const [, stopReply] = await settleAll([
+      inspector.call("Runtime.evaluate", { expression: `${consoleExpression}.profile("acme")` }),
       inspector.call("Profiler.stop"),
       inspector.call("Profiler.start"),
-      inspector.call("Runtime.evaluate", { expression: `${threadsConsole}.profileEnd("acme")` }),
+      inspector.call("Runtime.evaluate", { expression: `${consoleExpression}.profileEnd("acme")` }),
     ]);
     sampled.hasPendingRequest = false;
     sampled.fetchedMs = performance.now();
-    sampled.durationMs = sampled.fetchedMs - askedMs;
-    if (answer === undefined) return;
-    const profile = answer.profile as unknown as CpuProfile;
-    await findLines(inspector, profile.nodes);
+    sampled.durationMs = sampled.fetchedMs - requestedAtMs;
+    if (stopReply === undefined) return;
+    const profile = stopReply.profile as unknown as CpuProfile;
+    await restoreLineNumbers(inspector, profile.nodes);
     if (executor.endedTasks === undefined) return;
     const current = executor.executions.first;
     this.#samples.add(profile, {
@@ -164,35 +164,40 @@ export class Sampler {
     executor.endedTasks = [];
   }
 
-  async #withTimeout(answers: readonly Promise<void>[]): Promise<void> {
-    if (answers.length === 0) return;
+  async #withTimeout(calls: readonly Promise<void>[]): Promise<void> {
+    if (calls.length === 0) return;
     const timeout = new AbortController();
     const { samplesAnswerMs } = this.#limits;
     const timer = sleep(samplesAnswerMs, undefined, { signal: timeout.signal }).catch(() => {});
-    await Promise.race([Promise.all(answers), timer]);
+    await Promise.race([Promise.all(calls), timer]);
     timeout.abort();
   }
 }
 
 /** Restores line numbers from the thread's source maps, because TypeScript loaders put a module on one line. */
-async function findLines(inspector: InspectorConnection, nodes: readonly CpuNode[]): Promise<void> {
+async function restoreLineNumbers(
+  inspector: InspectorConnection,
+  nodes: readonly CpuNode[],
+): Promise<void> {
   const frames = nodes.map(({ callFrame }) => callFrame);
-  const mapped = frames.filter(({ url, lineNumber, columnNumber }) => {
+  const framesToMap = frames.filter(({ url, lineNumber, columnNumber }) => {
     return lineNumber === 0 && columnNumber > 0 && /\.[cm]?tsx?(?:\?|$)/.test(url);
   });
-  if (mapped.length === 0) return;
-  const places = JSON.stringify(mapped.map(({ url, columnNumber }) => [url, columnNumber]));
-  const expression = `${places}.map(([url, column]) => process.getBuiltinModule("node:module")
+  if (framesToMap.length === 0) return;
+  const positionsJson = JSON.stringify(
+    framesToMap.map(({ url, columnNumber }) => [url, columnNumber]),
+  );
+  const expression = `${positionsJson}.map(([url, column]) => process.getBuiltinModule("node:module")
     .findSourceMap(url)?.findEntry(0, column)?.originalLine ?? 0)`;
   const [reply] = await settleAll([
     inspector.call("Runtime.evaluate", { expression, returnByValue: true }),
   ]);
   const { value } = (reply?.result ?? {}) as { value?: readonly number[] };
-  for (const [at, frame] of mapped.entries()) frame.lineNumber = value?.[at] ?? 0;
+  for (const [at, frame] of framesToMap.entries()) frame.lineNumber = value?.[at] ?? 0;
 }
 
 /** Waits for all answers. A failed call yields undefined, which usually means that the thread has exited. */
-async function settleAll<T>(answers: readonly Promise<T>[]): Promise<(T | undefined)[]> {
-  const settled = await Promise.allSettled(answers);
+async function settleAll<T>(calls: readonly Promise<T>[]): Promise<(T | undefined)[]> {
+  const settled = await Promise.allSettled(calls);
   return settled.map((one) => (one.status === "fulfilled" ? one.value : undefined));
 }

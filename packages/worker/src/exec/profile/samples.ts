@@ -70,20 +70,20 @@ interface Description {
 }
 
 /** A node of the call tree, shared by all samples with the same stack. */
-interface Call {
+interface CallNode {
   readonly identifier: string;
   readonly description: Description;
-  readonly caller: Call | undefined;
+  readonly caller: CallNode | undefined;
   readonly depth: number;
-  readonly calls: Map<string, Call>;
+  readonly calls: Map<string, CallNode>;
 }
 
 /** The samples of one time interval. */
-interface Stretch {
+interface Interval {
   readonly startMs: number;
   stopMs: number;
   /** Sample counts by task function and call tree node. */
-  readonly counts: Map<string, Map<Call, number>>;
+  readonly counts: Map<string, Map<CallNode, number>>;
 }
 
 type Limits = Pick<ExecLimits, "sampledMs" | "sampledCounts" | "sampledCalls" | "sampledDepth">;
@@ -93,9 +93,9 @@ export class Samples {
   #root = newCall(undefined, "", "", 0);
   #callCount = 0;
   /** Oldest first. */
-  #stretches: Stretch[] = [];
+  #intervals: Interval[] = [];
   /** The total number of counters in all intervals. */
-  #countCount = 0;
+  #counterCount = 0;
 
   constructor(limits: Limits) {
     this.#limits = limits;
@@ -103,136 +103,140 @@ export class Samples {
 
   add(profile: CpuProfile, { ended, running, clockMs }: SampledThread): void {
     const { samples = [], timeDeltas = [], startTime } = profile;
-    if (this.#callCount > this.#limits.sampledCalls) this.#forget();
-    const calls = this.#callsOf(profile);
+    if (this.#callCount > this.#limits.sampledCalls) this.#reset();
+    const calls = this.#callsByNodeId(profile);
     let atUs = startTime;
-    let next = 0;
-    let last: Call | undefined;
+    let taskIndex = 0;
+    let previousCall: CallNode | undefined;
     for (const [at, id] of samples.entries()) {
       atUs += timeDeltas[at] ?? 0;
       const atMs = clockMs + atUs / 1000;
-      while (next < ended.length && (ended[next] as EndedTask).stopMs < atMs) next += 1;
-      const found = calls.get(id);
-      if (found !== garbage) last = found;
+      while (taskIndex < ended.length && (ended[taskIndex] as EndedTask).stopMs < atMs)
+        taskIndex += 1;
+      const sampledCall = calls.get(id);
+      if (sampledCall !== gcMarker) previousCall = sampledCall;
       // V8 gives garbage collection no stack, so charge it to the previous sample.
-      const call = found === garbage ? last && this.#callOf(last, garbageName, "", 0) : found;
-      const functionName = ended[next]?.functionName ?? running;
+      const call =
+        sampledCall === gcMarker
+          ? previousCall && this.#getOrAddCall(previousCall, gcName, "", 0)
+          : sampledCall;
+      const functionName = ended[taskIndex]?.functionName ?? running;
       if (call !== undefined && functionName !== undefined) this.#count(atMs, functionName, call);
     }
-    if (this.#countCount > this.#limits.sampledCounts) this.#compact();
+    if (this.#counterCount > this.#limits.sampledCounts) this.#compact();
   }
 
-  tree({ startMs, stopMs, functionName: wanted }: SampleQuery): CallTree {
-    const counts = new Map<Call, number>();
-    for (const stretch of this.#stretches) {
-      if (stretch.stopMs <= startMs || stretch.startMs >= stopMs) continue;
-      for (const [functionName, seen] of stretch.counts) {
-        if (wanted === undefined || wanted === functionName) addAll(counts, seen);
+  tree({ startMs, stopMs, functionName: wantedName }: SampleQuery): CallTree {
+    const counts = new Map<CallNode, number>();
+    for (const interval of this.#intervals) {
+      if (interval.stopMs <= startMs || interval.startMs >= stopMs) continue;
+      for (const [functionName, callCounts] of interval.counts) {
+        if (wantedName === undefined || wantedName === functionName) addAll(counts, callCounts);
       }
     }
-    for (const [seen, count] of [...counts]) {
-      for (let call = seen.caller; call !== undefined; call = call.caller) {
+    for (const [leaf, count] of [...counts]) {
+      for (let call = leaf.caller; call !== undefined; call = call.caller) {
         counts.set(call, (counts.get(call) ?? 0) + count);
       }
     }
-    return treeOf(this.#root, counts);
+    return toCallTree(this.#root, counts);
   }
 
-  #count(atMs: number, functionName: string, call: Call): void {
-    const { counts } = this.#stretchAt(atMs);
-    const seen = getOrInsert(counts, functionName, () => new Map<Call, number>());
-    const count = seen.get(call) ?? 0;
-    if (count === 0) this.#countCount += 1;
-    seen.set(call, count + 1);
+  #count(atMs: number, functionName: string, call: CallNode): void {
+    const { counts } = this.#intervalAt(atMs);
+    const callCounts = getOrInsert(counts, functionName, () => new Map<CallNode, number>());
+    const count = callCounts.get(call) ?? 0;
+    if (count === 0) this.#counterCount += 1;
+    callCounts.set(call, count + 1);
   }
 
   /** Finds or creates the interval for a time. Times arrive out of order, because threads report in turn. */
-  #stretchAt(atMs: number): Stretch {
-    const before = this.#stretches.findLastIndex(({ startMs }) => startMs <= atMs);
-    const known = this.#stretches[before];
-    if (known !== undefined && atMs < known.stopMs) return known;
+  #intervalAt(atMs: number): Interval {
+    const index = this.#intervals.findLastIndex(({ startMs }) => startMs <= atMs);
+    const existing = this.#intervals[index];
+    if (existing !== undefined && atMs < existing.stopMs) return existing;
     const { sampledMs } = this.#limits;
-    const startMs = Math.max(Math.floor(atMs / sampledMs) * sampledMs, known?.stopMs ?? 0);
-    const stretch = { startMs, stopMs: startMs + sampledMs, counts: new Map() };
-    this.#stretches.splice(before + 1, 0, stretch);
-    return stretch;
+    const startMs = Math.max(Math.floor(atMs / sampledMs) * sampledMs, existing?.stopMs ?? 0);
+    const interval = { startMs, stopMs: startMs + sampledMs, counts: new Map() };
+    this.#intervals.splice(index + 1, 0, interval);
+    return interval;
   }
 
   /** Saves memory by merging the older half of the intervals in pairs. */
   #compact(): void {
-    const older = this.#stretches.splice(0, this.#stretches.length >> 1);
-    const joined: Stretch[] = [];
-    for (const [at, stretch] of older.entries()) {
-      const last = joined.at(-1);
-      if (at % 2 === 0 || last === undefined) {
-        joined.push(stretch);
+    const older = this.#intervals.splice(0, this.#intervals.length >> 1);
+    const merged: Interval[] = [];
+    for (const [at, interval] of older.entries()) {
+      const previous = merged.at(-1);
+      if (at % 2 === 0 || previous === undefined) {
+        merged.push(interval);
         continue;
       }
-      last.stopMs = stretch.stopMs;
-      for (const [functionName, seen] of stretch.counts) {
-        const sums = last.counts.get(functionName);
-        if (sums === undefined) last.counts.set(functionName, seen);
-        else addAll(sums, seen);
+      previous.stopMs = interval.stopMs;
+      for (const [functionName, callCounts] of interval.counts) {
+        const sums = previous.counts.get(functionName);
+        if (sums === undefined) previous.counts.set(functionName, callCounts);
+        else addAll(sums, callCounts);
       }
     }
-    this.#stretches = [...joined, ...this.#stretches];
-    const sizes = this.#stretches.flatMap(({ counts }) => [...counts.values()]);
-    this.#countCount = sizes.reduce((sum, { size }) => sum + size, 0);
+    this.#intervals = [...merged, ...this.#intervals];
+    const sizes = this.#intervals.flatMap(({ counts }) => [...counts.values()]);
+    this.#counterCount = sizes.reduce((sum, { size }) => sum + size, 0);
   }
 
-  #forget(): void {
+  #reset(): void {
     this.#root = newCall(undefined, "", "", 0);
     this.#callCount = 0;
-    this.#stretches = [];
-    this.#countCount = 0;
+    this.#intervals = [];
+    this.#counterCount = 0;
   }
 
   /** Maps V8's node ids to call tree nodes. Idle nodes have no entry. */
-  #callsOf({ nodes }: CpuProfile): Map<number, Call | typeof garbage> {
+  #callsByNodeId({ nodes }: CpuProfile): Map<number, CallNode | typeof gcMarker> {
     const byId = new Map(nodes.map((node) => [node.id, node]));
-    const calls = new Map<number, Call | typeof garbage>();
-    const visit = (node: CpuNode, caller: Call, isUsers: boolean) => {
+    const calls = new Map<number, CallNode | typeof gcMarker>();
+    const visit = (node: CpuNode, caller: CallNode, isCalledByUser: boolean) => {
       const { functionName, url, lineNumber } = node.callFrame;
-      const file = fileOf(url);
-      const whose = ownerOf(file);
+      const file = scriptPath(url);
+      const owner = classifyFile(file);
       // Show Node's own functions only where user code calls them directly.
-      const isShown = whose === "user" || (whose === "node" && isUsers);
+      const isShown = owner === "user" || (owner === "node" && isCalledByUser);
       const name = functionName || "(anonymous)";
-      const call = isShown ? this.#callOf(caller, name, file, lineNumber + 1) : caller;
-      calls.set(node.id, call === this.#root ? this.#callOf(call, workerName, "", 0) : call);
-      for (const id of node.children ?? []) visit(byId.get(id)!, call, whose === "user");
+      const call = isShown ? this.#getOrAddCall(caller, name, file, lineNumber + 1) : caller;
+      calls.set(node.id, call === this.#root ? this.#getOrAddCall(call, workerName, "", 0) : call);
+      for (const id of node.children ?? []) visit(byId.get(id)!, call, owner === "user");
     };
     for (const id of nodes[0]?.children ?? []) {
       const node = byId.get(id)!;
       const { functionName } = node.callFrame;
-      if (functionName === garbageName) calls.set(id, garbage);
+      if (functionName === gcName) calls.set(id, gcMarker);
       else if (!/^\((?:program|idle)\)$/.test(functionName)) visit(node, this.#root, false);
     }
     return calls;
   }
 
-  #callOf(caller: Call, name: string, file: string, line: number): Call {
+  #getOrAddCall(caller: CallNode, name: string, file: string, line: number): CallNode {
     if (caller.depth >= this.#limits.sampledDepth) return caller;
     const call = newCall(caller, name, file, line);
-    const known = caller.calls.get(call.identifier);
-    if (known !== undefined) return known;
+    const existing = caller.calls.get(call.identifier);
+    if (existing !== undefined) return existing;
     caller.calls.set(call.identifier, call);
     this.#callCount += 1;
     return call;
   }
 }
 
-function addAll(sums: Map<Call, number>, counts: ReadonlyMap<Call, number>): void {
+function addAll(sums: Map<CallNode, number>, counts: ReadonlyMap<CallNode, number>): void {
   for (const [call, count] of counts) sums.set(call, (sums.get(call) ?? 0) + count);
 }
 
-const garbage = "garbage";
+const gcMarker = "garbage";
 /** V8's name for garbage collection samples. */
-const garbageName = "(garbage collector)";
+const gcName = "(garbage collector)";
 /** The label for acme's overhead: decoding arguments, loading code and encoding results. */
 const workerName = "(worker)";
 
-function newCall(caller: Call | undefined, name: string, file: string, line: number): Call {
+function newCall(caller: CallNode | undefined, name: string, file: string, line: number): CallNode {
   return {
     identifier: caller === undefined ? "root" : `${name};${file};${line}`,
     description: { filename: file, name, line_number: line, line: "" },
@@ -242,16 +246,16 @@ function newCall(caller: Call | undefined, name: string, file: string, line: num
   };
 }
 
-function treeOf(call: Call, counts: ReadonlyMap<Call, number>): CallTree {
+function toCallTree(call: CallNode, counts: ReadonlyMap<CallNode, number>): CallTree {
   const { identifier, description, calls } = call;
   const children = new Map<string, CallTree>();
-  for (const [name, below] of calls)
-    if (counts.has(below)) children.set(name, treeOf(below, counts));
+  for (const [name, child] of calls)
+    if (counts.has(child)) children.set(name, toCallTree(child, counts));
   return { identifier, description, count: counts.get(call) ?? 0, children };
 }
 
 /** Returns a script's path. Functions sent by value have the path of their original file. */
-function fileOf(url: string): string {
+function scriptPath(url: string): string {
   // Remove the `/./` that the function loader inserts to prevent repeated source mapping.
   const name = url.replace("/./", "/");
   if (!name.startsWith("file:")) return name;
@@ -260,12 +264,13 @@ function fileOf(url: string): string {
 }
 
 /** The folder that contains acme's packages, in a checkout or an installation. */
-const packages = fileURLToPath(new URL("../../../", entryFiles.thread));
+const packagesFolder = fileURLToPath(new URL("../../../", entryFiles.thread));
 /** Matches other installations of acme, and its msgpack library. */
 const acmeModulePattern = /\/node_modules\/(?:@acme|msgpackr)\//;
 
-function ownerOf(file: string): "user" | "node" | "worker" {
+function classifyFile(file: string): "user" | "node" | "worker" {
   if (file === "" || file.startsWith("node:")) return "node";
-  const isAcmeFile = file.startsWith(packages) && file.includes("/dist/", packages.length);
+  const isAcmeFile =
+    file.startsWith(packagesFolder) && file.includes("/dist/", packagesFolder.length);
   return isAcmeFile || acmeModulePattern.test(file) ? "worker" : "user";
 }

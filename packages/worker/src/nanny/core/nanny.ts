@@ -129,7 +129,7 @@ export function step(
   const core: NannyCore = { state, out, nowMs };
   for (const event of events) {
     if (state.isDone) break;
-    (onEvent[event.type] as (core: NannyCore, event: NannyEvent) => void)(core, event);
+    (eventHandlers[event.type] as (core: NannyCore, event: NannyEvent) => void)(core, event);
   }
   if (!state.isDone) {
     killWhenDue(core);
@@ -139,34 +139,35 @@ export function step(
   out.wakeAtMs = state.isDone ? null : nextWakeMs(state);
 }
 
-const onEvent: {
+const eventHandlers: {
   readonly [Type in NannyEvent["type"]]: (
     core: NannyCore,
     event: Extract<NannyEvent, { type: Type }>,
   ) => void;
 } = {
-  started: (core, { pid }) => childStarted(core, pid),
+  started: (core, { pid }) => onChildStarted(core, pid),
   "start-failed": (core, { message }) => {
     log(core, "error", `The worker could not be started: ${message}`);
-    childExited(core, null, null);
+    onChildExited(core, null, null);
   },
-  exited: (core, { code, signal }) => childExited(core, code, signal),
-  registered: childRegistered,
+  exited: (core, { code, signal }) => onChildExited(core, code, signal),
+  registered: onChildRegistered,
   "cleans-up": ({ state, nowMs }, { ms }) => {
     state.cleanupUntilMs = Math.max(state.cleanupUntilMs, nowMs + ms);
   },
-  memory: (core, { treeBytes, largest }) => memoryMeasured(core, treeBytes, largest),
-  request: (core, { requestId, request }) => nannyRequested(core, requestId, request),
+  memory: (core, { treeBytes, largest }) => onMemoryMeasured(core, treeBytes, largest),
+  request: (core, { requestId, request }) => onRequest(core, requestId, request),
   leave: (core, { graceMs, clusterEnds = false }) => onLeaveRequested(core, graceMs, clusterEnds),
 };
 
-function memoryMeasured(core: NannyCore, treeBytes: number, largest?: DescendantMemory): void {
+function onMemoryMeasured(core: NannyCore, treeBytes: number, largest?: DescendantMemory): void {
   const { state } = core;
   const limitBytes = state.memoryLimitBytes;
   if (limitBytes === null || treeBytes <= limitBytes * state.limits.terminateFraction) return;
   if (state.child !== "running" && state.child !== "stopping") return;
   const excessBytes = treeBytes - limitBytes * state.limits.terminateFraction;
-  if (largest !== undefined && largest.bytes >= excessBytes && endDescendant(core, largest)) return;
+  if (largest !== undefined && largest.bytes >= excessBytes && killDescendant(core, largest))
+    return;
   if (state.child === "running") {
     log(core, "warn", "The worker is near its memory limit and is being restarted", {
       treeBytes,
@@ -181,7 +182,7 @@ function memoryMeasured(core: NannyCore, treeBytes: number, largest?: Descendant
 }
 
 /** Kills a task's own process instead of the worker. Returns false if that was already tried. */
-function endDescendant(core: NannyCore, { pid, pool = [], bytes }: DescendantMemory): boolean {
+function killDescendant(core: NannyCore, { pid, pool = [], bytes }: DescendantMemory): boolean {
   if (core.state.child !== "running" || core.state.killedDescendant === pid) return false;
   core.state.killedDescendant = pid;
   core.out.killDescendants.push(pid, ...pool);
@@ -200,19 +201,19 @@ function onLeaveRequested(core: NannyCore, graceMs: number, clusterEnds: boolean
 }
 
 function nextWakeMs(state: NannyState): number | null {
-  const due = state.awaitRegistered.map(({ deadlineMs }) => deadlineMs);
-  if (state.killAtMs !== null) due.push(state.killAtMs);
-  if (state.child === "waiting") due.push(state.startAtMs);
-  return due.length === 0 ? null : Math.min(...due);
+  const deadlines = state.awaitRegistered.map(({ deadlineMs }) => deadlineMs);
+  if (state.killAtMs !== null) deadlines.push(state.killAtMs);
+  if (state.child === "waiting") deadlines.push(state.startAtMs);
+  return deadlines.length === 0 ? null : Math.min(...deadlines);
 }
 
 /** Handles Dask's nanny operations. The shell answers read-only requests. */
-function nannyRequested(core: NannyCore, requestId: number, request: NannyRequest): void {
+function onRequest(core: NannyCore, requestId: number, request: NannyRequest): void {
   switch (request.op) {
     case "kill":
       // As in Dask, `kill` restarts the worker. Only `terminate` stops it for good.
       core.state.afterExit = "restart";
-      stopAndReply(core, requestId, graceOf(core, request.timeout));
+      stopAndReply(core, requestId, toGraceMs(core, request.timeout));
       return;
     case "terminate":
       core.state.afterExit = "leave";
@@ -223,33 +224,33 @@ function nannyRequested(core: NannyCore, requestId: number, request: NannyReques
       replyWhenRegistered(core, requestId, "running");
       return;
     case "restart":
-      restart(core, graceOf(core, request.timeout));
+      restart(core, toGraceMs(core, request.timeout));
       replyWhenRegistered(core, requestId, "OK");
       return;
     case "close_gracefully":
       // The worker will exit by itself, and must not be restarted.
       core.state.afterExit = "leave";
-      answer(core, requestId, { status: "OK" });
+      sendReply(core, requestId, { status: "OK" });
       return;
     default:
       rejectRequest(core, requestId, `${request.op} is answered without the core`);
   }
 }
 
-function answer(core: NannyCore, requestId: number, reply: unknown): void {
+function sendReply(core: NannyCore, requestId: number, reply: unknown): void {
   core.out.replies.push({ requestId, reply });
 }
 
 const rejectRequest = (core: NannyCore, requestId: number, message: string): void =>
-  answer(core, requestId, { status: "error", message });
+  sendReply(core, requestId, { status: "error", message });
 
-const graceOf = (core: NannyCore, timeoutSeconds: number | undefined): number =>
+const toGraceMs = (core: NannyCore, timeoutSeconds: number | undefined): number =>
   timeoutSeconds === undefined ? core.state.limits.killGraceMs : timeoutSeconds * 1_000;
 
 function stopAndReply(core: NannyCore, requestId: number, graceMs: number): void {
   stopChild(core, graceMs);
   if (core.state.child === "stopping") core.state.awaitExit.push(requestId);
-  else answer(core, requestId, { status: "OK" });
+  else sendReply(core, requestId, { status: "OK" });
 }
 
 function start(core: NannyCore): void {
@@ -278,7 +279,7 @@ function restart(core: NannyCore, graceMs: number): void {
 function replyWhenRegistered(core: NannyCore, requestId: number, reply: unknown): void {
   const { state } = core;
   if (state.registered && state.child === "running") {
-    answer(core, requestId, reply);
+    sendReply(core, requestId, reply);
     return;
   }
   const deadlineMs = core.nowMs + state.limits.registrationMs;
@@ -295,7 +296,7 @@ function startWhenDue(core: NannyCore): void {
   core.out.start = { attempt: state.starts };
 }
 
-function childStarted(core: NannyCore, pid: number): void {
+function onChildStarted(core: NannyCore, pid: number): void {
   const { state } = core;
   state.pid = pid;
   if (state.child === "starting") state.child = "running";
@@ -303,14 +304,14 @@ function childStarted(core: NannyCore, pid: number): void {
   else if (state.child === "stopping") core.out.signals.push("SIGTERM");
 }
 
-function childRegistered(core: NannyCore): void {
+function onChildRegistered(core: NannyCore): void {
   const { state } = core;
   if (state.child !== "running") return;
   state.registered = true;
   state.starts = 0;
   state.startsMax = state.limits.startsWithoutRegistration;
   for (const { requestId, reply } of state.awaitRegistered) {
-    answer(core, requestId, reply);
+    sendReply(core, requestId, reply);
   }
   state.awaitRegistered = [];
 }
@@ -343,7 +344,7 @@ function killWhenDue(core: NannyCore): void {
   state.killAtMs = core.nowMs + state.limits.killGraceMs;
 }
 
-function childExited(core: NannyCore, code: number | null, signal: string | null): void {
+function onChildExited(core: NannyCore, code: number | null, signal: string | null): void {
   const { state } = core;
   const wasRequested = state.child === "stopping";
   // Discard pending signals, because a new child may start in this same step.
@@ -354,7 +355,7 @@ function childExited(core: NannyCore, code: number | null, signal: string | null
   state.killAtMs = null;
   state.cleanupUntilMs = 0;
   for (const requestId of state.awaitExit) {
-    answer(core, requestId, { status: "OK" });
+    sendReply(core, requestId, { status: "OK" });
   }
   state.awaitExit = [];
   if (state.afterExit === "leave" || (code === exitCodes.asked && !wasRequested)) {
@@ -387,8 +388,9 @@ function restartChild(core: NannyCore): void {
     shutDown(core, nannyExitCodes.crashLoop);
     return;
   }
-  const late = state.starts - immediateRestarts;
-  const delayMs = late <= 0 ? 0 : Math.min(backOffMaxMs, backOffMs * 2 ** (late - 1));
+  const backOffCount = state.starts - immediateRestarts;
+  const delayMs =
+    backOffCount <= 0 ? 0 : Math.min(backOffMaxMs, backOffMs * 2 ** (backOffCount - 1));
   state.child = "waiting";
   state.startAtMs = core.nowMs + delayMs;
 }
@@ -408,8 +410,8 @@ function shutDown(core: NannyCore, code: number): void {
 /** Refuses requests whose time is up. */
 function rejectOverdue(core: NannyCore): void {
   const { state } = core;
-  const late = state.awaitRegistered.filter(({ deadlineMs }) => deadlineMs <= core.nowMs);
-  if (late.length === 0) return;
-  state.awaitRegistered = state.awaitRegistered.filter((one) => !late.includes(one));
-  for (const { requestId } of late) rejectRequest(core, requestId, registrationTimeoutText);
+  const overdue = state.awaitRegistered.filter(({ deadlineMs }) => deadlineMs <= core.nowMs);
+  if (overdue.length === 0) return;
+  state.awaitRegistered = state.awaitRegistered.filter((one) => !overdue.includes(one));
+  for (const { requestId } of overdue) rejectRequest(core, requestId, registrationTimeoutText);
 }

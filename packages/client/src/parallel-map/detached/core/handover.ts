@@ -77,9 +77,9 @@ export function shouldExit({
 }: IdleCoordinator): boolean {
   if (isFinishing) return false;
   if (idleMs >= detachLimits.idleCoordinatorMs) return true;
-  const others = (jobs ?? []).filter((one) => one.name !== job && isAlive(one));
+  const otherLiveJobs = (jobs ?? []).filter((one) => one.name !== job && isAlive(one));
   // Running jobs may be about to end too, before one of them has taken over.
-  return hadWorker && others.some(({ state }) => state !== "running" || !isLastSubmitter);
+  return hadWorker && otherLiveJobs.some(({ state }) => state !== "running" || !isLastSubmitter);
 }
 
 /** Returns the reason to abandon the run if a cluster has stopped submitting jobs and no cluster has a job left. */
@@ -90,5 +90,5 @@ export function abandonReason(demands: readonly JobDemand[]): string | undefined
   return text === undefined ? undefined : abandonedText(text);
 }
 
-export const abandonedText = (lastEnd: string): string =>
-  `its jobs kept ending without a finished call, and no more are submitted; ${lastEnd}`;
+export const abandonedText = (lastJobEndText: string): string =>
+  `its jobs kept ending without a finished call, and no more are submitted; ${lastJobEndText}`;

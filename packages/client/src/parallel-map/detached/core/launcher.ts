@@ -71,7 +71,7 @@ export function stepLauncher(
   nowMs: number,
   out: LauncherOutbox,
 ): void {
-  for (const event of events) handle(state, event, nowMs, out);
+  for (const event of events) applyEvent(state, event, nowMs, out);
   if (state.isCoordinatorRunning) return;
   if (state.isEnding) out.exit = !state.isWorkerRunning;
   else if (nowMs >= state.startAtMs) {
@@ -81,7 +81,7 @@ export function stepLauncher(
   }
 }
 
-function handle(
+function applyEvent(
   state: LauncherState,
   event: LauncherEvent,
   nowMs: number,
@@ -114,11 +114,11 @@ function handle(
       out.reportWorkerEnded = state.isCoordinatorRunning;
       return;
     case "coordinator-ended":
-      coordinatorEnded(state, event.how, nowMs, out);
+      onCoordinatorEnded(state, event.how, nowMs, out);
   }
 }
 
-function coordinatorEnded(
+function onCoordinatorEnded(
   state: LauncherState,
   exit: CoordinatorExit,
   nowMs: number,

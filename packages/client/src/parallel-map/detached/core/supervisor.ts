@@ -15,7 +15,7 @@
 // names a site limit that may be lifted.
 import type { JobDemand, RunJob, SubmitObstacle } from "../../../kept-cluster.js";
 import { detachLimits } from "../../core/detach-limits.js";
-import { causeOfDeath, isAlive } from "../../core/run-jobs.js";
+import { isAlive, stopReason } from "../../core/run-jobs.js";
 import type { RunEnd } from "../../status/records.js";
 import { abandonedText } from "./handover.js";
 
@@ -54,7 +54,7 @@ export class SupervisorOutbox {
 }
 
 /** The most recent failed submissions of one cluster. */
-interface Attempts {
+interface FailedSubmits {
   readonly obstacle: SubmitObstacle;
   /** The number of consecutive failures with the same kind of obstacle. */
   readonly count: number;
@@ -71,7 +71,7 @@ export class SupervisorState {
   isBusy = false;
   /** How many jobs of the run were alive at the last answer of the queue. */
   aliveJobs = 0;
-  readonly attempts = new Map<string, Attempts>();
+  readonly attempts = new Map<string, FailedSubmits>();
 
   constructor(nowMs: number) {
     this.changedMs = nowMs;
@@ -104,10 +104,10 @@ function onPoll(
   nowMs: number,
   out: SupervisorOutbox,
 ): void {
-  const before = state.view;
+  const previousView = state.view;
   state.view = view;
-  if (view.pendingOutcome?.state !== before.pendingOutcome?.state) state.changedMs = nowMs;
-  if (view.beat === before.beat) return;
+  if (view.pendingOutcome?.state !== previousView.pendingOutcome?.state) state.changedMs = nowMs;
+  if (view.beat === previousView.beat) return;
   state.beatMs = view.beat === null ? Number.NEGATIVE_INFINITY : nowMs;
   if (needsSupervisorSubmit(view)) return;
   state.changedMs = nowMs;
@@ -127,8 +127,11 @@ function nextQueryMs(state: SupervisorState, nowMs: number): number {
   if (nowMs - state.beatMs < overdueMs && !needsSupervisorSubmit(state.view))
     return Number.POSITIVE_INFINITY;
   const pauseMs = Math.min(Math.max((state.queriedMs - state.changedMs) / 2, minQueryMs), queueMs);
-  const retries = [...state.attempts.values()].map(({ obstacle }) => obstacle.retryAtMs ?? 0);
-  return Math.min(state.queriedMs + pauseMs, ...retries.filter((atMs) => atMs > state.queriedMs));
+  const retryTimesMs = [...state.attempts.values()].map(({ obstacle }) => obstacle.retryAtMs ?? 0);
+  return Math.min(
+    state.queriedMs + pauseMs,
+    ...retryTimesMs.filter((atMs) => atMs > state.queriedMs),
+  );
 }
 
 function onJobsListed(
@@ -138,10 +141,10 @@ function onJobsListed(
   out: SupervisorOutbox,
 ): void {
   const { pendingOutcome, demands } = state.view;
-  const alive = jobs.filter(isAlive);
-  const isAnyRunning = alive.some((job) => job.state === "running");
-  const mayHaveRoom = alive.length < state.aliveJobs;
-  state.aliveJobs = alive.length;
+  const liveJobs = jobs.filter(isAlive);
+  const isAnyRunning = liveJobs.some((job) => job.state === "running");
+  const mayHaveRoom = liveJobs.length < state.aliveJobs;
+  state.aliveJobs = liveJobs.length;
   if (pendingOutcome !== undefined) {
     // Leave this to a live coordinator, which also writes all results to the container.
     if (
@@ -152,18 +155,18 @@ function onJobsListed(
     }
     return;
   }
-  const lacking = Object.entries(demands).flatMap(([cluster, demand]) => {
-    const live = alive.filter((job) => job.cluster === cluster).length;
+  const shortfalls = Object.entries(demands).flatMap(([cluster, demand]) => {
+    const liveCount = liveJobs.filter((job) => job.cluster === cluster).length;
     const mustSubmit = !isAnyRunning || cannotSubmit(demand);
-    return mustSubmit && live < demand.wanted ? { cluster, jobs: demand.wanted } : [];
+    return mustSubmit && liveCount < demand.wanted ? { cluster, jobs: demand.wanted } : [];
   });
   // If all calls have finished, one job is still needed to write the container.
-  const [first] = Object.keys(demands);
-  if (alive.length + lacking.length === 0 && first !== undefined)
-    lacking.push({ cluster: first, jobs: 1 });
-  const causes = lacking.map(({ cluster }) => abandonReason(state.attempts.get(cluster)));
-  const cause = causeOfDeath(jobs) ?? (causes.includes(undefined) ? undefined : causes[0]);
-  if (alive.length === 0 && cause !== undefined) {
+  const [firstCluster] = Object.keys(demands);
+  if (liveJobs.length + shortfalls.length === 0 && firstCluster !== undefined)
+    shortfalls.push({ cluster: firstCluster, jobs: 1 });
+  const causes = shortfalls.map(({ cluster }) => abandonReason(state.attempts.get(cluster)));
+  const cause = stopReason(jobs) ?? (causes.includes(undefined) ? undefined : causes[0]);
+  if (liveJobs.length === 0 && cause !== undefined) {
     out.end = { state: "died", cause };
     return;
   }
@@ -171,26 +174,26 @@ function onJobsListed(
     const attempts = state.attempts.get(cluster);
     if (attempts === undefined) return true;
     const { obstacle, count, atMs } = attempts;
-    if (obstacle.kind !== "quota" || alive.length === 0)
+    if (obstacle.kind !== "quota" || liveJobs.length === 0)
       return nowMs >= (obstacle.retryAtMs ?? Number.POSITIVE_INFINITY);
     // The run continues with its current jobs, so retry slowly unless a job has ended and freed some quota.
     const pauseMs = Math.min(detachLimits.queueMs * 2 ** (count - 1), detachLimits.fullQuotaMs);
     return mayHaveRoom || nowMs >= atMs + pauseMs;
   };
-  out.replenish = lacking.find(({ cluster }) => isDue(cluster)) ?? null;
+  out.replenish = shortfalls.find(({ cluster }) => isDue(cluster)) ?? null;
   state.isBusy = out.replenish !== null;
 }
 
 /** Matches rejections due to a limit or permission. These may be lifted days later, for example after maintenance. */
-const namesLimit =
+const siteLimitPattern =
   /time limit|QOS|invalid account|partition not available|configuration is not available/i;
 
-function abandonReason(attempts: Attempts | undefined): string | undefined {
+function abandonReason(attempts: FailedSubmits | undefined): string | undefined {
   if (attempts?.obstacle.kind === "given-up") return abandonedText(attempts.obstacle.text);
   const isRefused =
     attempts?.obstacle.kind === "refused" &&
     attempts.count >= detachLimits.refusals &&
-    !namesLimit.test(attempts.obstacle.text);
+    !siteLimitPattern.test(attempts.obstacle.text);
   return isRefused
     ? `the batch system kept refusing its jobs: ${attempts.obstacle.text}`
     : undefined;
@@ -203,22 +206,23 @@ function onReplenished(
   out: SupervisorOutbox,
 ): void {
   state.isBusy = false;
-  const before = state.attempts.get(cluster);
-  const isSame = before !== undefined && before.obstacle.kind === obstacle?.kind;
-  if (!isSame) state.changedMs = nowMs;
+  const previousAttempts = state.attempts.get(cluster);
+  const isSameObstacle =
+    previousAttempts !== undefined && previousAttempts.obstacle.kind === obstacle?.kind;
+  if (!isSameObstacle) state.changedMs = nowMs;
   if (obstacle === null) {
     state.attempts.delete(cluster);
     out.obstacle = null;
     return;
   }
-  const count = isSame ? before.count + 1 : 1;
-  const longestMs = obstacle.kind === "refused" ? detachLimits.refusedMs : detachLimits.queueMs;
-  const pauseMs = Math.min(detachLimits.overdueMs * 2 ** (count - 1), longestMs);
-  const isRound = obstacle.kind === "failing" || obstacle.kind === "given-up";
+  const count = isSameObstacle ? previousAttempts.count + 1 : 1;
+  const maxPauseMs = obstacle.kind === "refused" ? detachLimits.refusedMs : detachLimits.queueMs;
+  const pauseMs = Math.min(detachLimits.overdueMs * 2 ** (count - 1), maxPauseMs);
+  const hasOwnRetryTime = obstacle.kind === "failing" || obstacle.kind === "given-up";
   out.obstacle = {
     ...obstacle,
-    sinceMs: isSame ? before.obstacle.sinceMs : nowMs,
-    retryAtMs: isRound ? obstacle.retryAtMs : nowMs + pauseMs,
+    sinceMs: isSameObstacle ? previousAttempts.obstacle.sinceMs : nowMs,
+    retryAtMs: hasOwnRetryTime ? obstacle.retryAtMs : nowMs + pauseMs,
   };
   state.attempts.set(cluster, { obstacle: out.obstacle, count, atMs: nowMs });
 }

@@ -7,98 +7,102 @@ import { hasPredecessor } from "../../engine/recovery.js";
 import { log, rejectRequest, reply, type TurnWith, wakeBy } from "../../engine/turn.js";
 import { coreLimits } from "../../limits.js";
 import {
+  type EventState,
   type Extensions,
-  type Flag,
   hasRoomForName,
   type LockHolder,
   type Name,
-  nameOf,
-  next,
   type PendingRequest,
   type PendingRequestOf,
   park,
   pythonStr,
   type Semaphore,
+  takeNextWaiter,
+  toName,
   unpark,
   usedLeases,
 } from "../waiting.js";
 
 type Turn = TurnWith<{ extensions: Extensions }>;
 
-export function setFlag(turn: Turn, pending: PendingRequestOf<"event_set">): void {
-  const flag = flagNamed(turn, pending);
-  if (flag === null) return;
-  flag.isSet = true;
+export function setEvent(turn: Turn, pending: PendingRequestOf<"event_set">): void {
+  const eventState = getOrCreateEvent(turn, pending);
+  if (eventState === null) return;
+  eventState.isSet = true;
   reply(turn, pending.requestId, null);
-  for (let one = next(turn, flag.waiters); one; one = next(turn, flag.waiters)) {
-    reply(turn, one.requestId, true);
+  for (
+    let nextWaiter = takeNextWaiter(turn, eventState.waiters);
+    nextWaiter;
+    nextWaiter = takeNextWaiter(turn, eventState.waiters)
+  ) {
+    reply(turn, nextWaiter.requestId, true);
   }
 }
 
-function flagNamed(
+function getOrCreateEvent(
   turn: Turn,
   pending: PendingRequestOf<"event_set"> | PendingRequestOf<"event_wait">,
-): Flag | null {
+): EventState | null {
   const { flags } = turn.state.extensions;
-  const name = nameOf(pending.request.name);
+  const name = toName(pending.request.name);
   if (!flags.has(name) && !hasRoomForName(turn, pending)) return null;
   return getOrInsert(flags, name, () => ({ isSet: false, waiters: new Set() }));
 }
 
-export function clearFlag(
+export function clearEvent(
   turn: Turn,
   { requestId, request }: PendingRequestOf<"event_clear">,
 ): void {
   const { flags } = turn.state.extensions;
-  const name = nameOf(request.name);
-  const flag = flags.get(name);
-  if (flag !== undefined) {
-    flag.isSet = false;
-    if (flag.waiters.size === 0) flags.delete(name);
+  const name = toName(request.name);
+  const eventState = flags.get(name);
+  if (eventState !== undefined) {
+    eventState.isSet = false;
+    if (eventState.waiters.size === 0) flags.delete(name);
   }
   reply(turn, requestId, null);
 }
 
-export function flagIsSet(
+export function replyEventIsSet(
   turn: Turn,
   { requestId, request }: PendingRequestOf<"event_is_set">,
 ): void {
-  const flag = turn.state.extensions.flags.get(nameOf(request.name));
-  reply(turn, requestId, flag?.isSet === true);
+  const eventState = turn.state.extensions.flags.get(toName(request.name));
+  reply(turn, requestId, eventState?.isSet === true);
 }
 
-export function waitForFlag(turn: Turn, pending: PendingRequestOf<"event_wait">): void {
-  const flag = flagNamed(turn, pending);
-  if (flag === null) return;
-  if (flag.isSet) reply(turn, pending.requestId, true);
-  else if (!park(turn, pending, flag.waiters)) endWait(turn, pending, false);
+export function waitForEvent(turn: Turn, pending: PendingRequestOf<"event_wait">): void {
+  const eventState = getOrCreateEvent(turn, pending);
+  if (eventState === null) return;
+  if (eventState.isSet) reply(turn, pending.requestId, true);
+  else if (!park(turn, pending, eventState.waiters)) endEventWait(turn, pending, false);
 }
 
 /** Ends an `event_wait` that was cancelled or, if `hasTimedOut`, has timed out. */
-export function endWait(
+export function endEventWait(
   turn: Turn,
   pending: PendingRequestOf<"event_wait">,
   hasTimedOut: boolean,
 ): void {
   const { flags } = turn.state.extensions;
-  const name = nameOf(pending.request.name);
-  const flag = flags.get(name);
-  if (flag !== undefined) {
-    unpark(turn, pending.requestId, flag.waiters);
-    if (flag.waiters.size === 0 && !flag.isSet) flags.delete(name);
+  const name = toName(pending.request.name);
+  const eventState = flags.get(name);
+  if (eventState !== undefined) {
+    unpark(turn, pending.requestId, eventState.waiters);
+    if (eventState.waiters.size === 0 && !eventState.isSet) flags.delete(name);
   }
   if (hasTimedOut) reply(turn, pending.requestId, false);
 }
 
-const semaphoreNamed = (turn: Turn, name: WireKey): Semaphore | undefined =>
-  turn.state.extensions.semaphores.get(nameOf(name));
+const findSemaphore = (turn: Turn, name: WireKey): Semaphore | undefined =>
+  turn.state.extensions.semaphores.get(toName(name));
 
 export function registerSemaphore(
   turn: Turn,
   pending: PendingRequestOf<"semaphore_register">,
 ): void {
   const { name, max_leases, lease_timeout } = pending.request;
-  const semaphore = semaphoreNamed(turn, name) ?? addSemaphore(turn, name, pending);
+  const semaphore = findSemaphore(turn, name) ?? addSemaphore(turn, name, pending);
   if (semaphore === undefined) return;
   if (semaphore.maxLeases === null) {
     semaphore.maxLeases = max_leases;
@@ -117,7 +121,7 @@ function addSemaphore(turn: Turn, name: WireKey, pending: PendingRequest): Semap
   if (!hasRoomForName(turn, pending)) return undefined;
   const [leases, waiters] = [new Map<string, number>(), new Set<number>()];
   const created = { maxLeases: null, leaseTimeoutMs: null, leases, reserved: 0, waiters };
-  turn.state.extensions.semaphores.set(nameOf(name), created);
+  turn.state.extensions.semaphores.set(toName(name), created);
   return created;
 }
 
@@ -125,12 +129,12 @@ function addSemaphore(turn: Turn, name: WireKey, pending: PendingRequest): Semap
 function reserveLeases(turn: Turn, semaphore: Semaphore): void {
   if (semaphore.leaseTimeoutMs === null) return;
   if (!isExpired(turn, semaphore, turn.state.settings.startedMs)) {
-    semaphore.reserved = Math.max(0, mostLeases(semaphore) - semaphore.leases.size);
+    semaphore.reserved = Math.max(0, leaseLimit(semaphore) - semaphore.leases.size);
   }
   if (usedLeases(semaphore) > 0) turn.state.extensions.leased.add(semaphore);
 }
 
-const mostLeases = ({ maxLeases }: Semaphore): number =>
+const leaseLimit = ({ maxLeases }: Semaphore): number =>
   Math.min(maxLeases ?? 0, coreLimits.leases);
 
 /** Consumes one reserved lease. Returns false if there is none. */
@@ -146,7 +150,7 @@ const isExpired = ({ nowMs }: Turn, { leaseTimeoutMs }: Semaphore, seenMs: numbe
 export function acquireLease(turn: Turn, pending: PendingRequestOf<"semaphore_acquire">): void {
   const { name, lease_id } = pending.request;
   const { forgottenLeaseMs } = turn.state.extensions;
-  let semaphore = semaphoreNamed(turn, name);
+  let semaphore = findSemaphore(turn, name);
   if (semaphore === undefined && forgottenLeaseMs !== undefined) {
     // Recreate a lock that was evicted to make room for other names. Its client will not register it again.
     semaphore = addSemaphore(turn, name, pending);
@@ -156,27 +160,28 @@ export function acquireLease(turn: Turn, pending: PendingRequestOf<"semaphore_ac
   }
   if (semaphore === undefined || semaphore.maxLeases === null)
     rejectUnknownSemaphore(turn, pending);
-  else if (semaphore.leases.has(lease_id) || hasFreeLease(semaphore))
-    grant(turn, semaphore, pending);
+  else if (semaphore.leases.has(lease_id) || canGrantNow(semaphore))
+    grantLease(turn, semaphore, pending);
   else park(turn, pending, semaphore.waiters);
 }
 
 /** Checks whether a lease can be granted now. Requests that are already waiting take precedence. */
-const hasFreeLease = (semaphore: Semaphore): boolean =>
-  semaphore.waiters.size === 0 && hasLease(semaphore);
+const canGrantNow = (semaphore: Semaphore): boolean =>
+  semaphore.waiters.size === 0 && isBelowLeaseLimit(semaphore);
 
-const hasLease = (semaphore: Semaphore): boolean => usedLeases(semaphore) < mostLeases(semaphore);
+const isBelowLeaseLimit = (semaphore: Semaphore): boolean =>
+  usedLeases(semaphore) < leaseLimit(semaphore);
 
-function grant(
+function grantLease(
   turn: Turn,
   semaphore: Semaphore,
   pending: PendingRequestOf<"semaphore_acquire">,
 ): void {
-  confirm(turn, semaphore, pending.request.lease_id);
+  recordLease(turn, semaphore, pending.request.lease_id);
   reply(turn, pending.requestId, true);
 }
 
-function confirm(turn: Turn, semaphore: Semaphore, leaseId: string): void {
+function recordLease(turn: Turn, semaphore: Semaphore, leaseId: string): void {
   semaphore.leases.set(leaseId, turn.nowMs);
   if (semaphore.leaseTimeoutMs === null) return;
   const { extensions } = turn.state;
@@ -187,7 +192,7 @@ function confirm(turn: Turn, semaphore: Semaphore, leaseId: string): void {
 }
 
 function rejectUnknownSemaphore(turn: Turn, pending: PendingRequestOf<"semaphore_acquire">): void {
-  const name = pythonStr(nameOf(pending.request.name));
+  const name = pythonStr(toName(pending.request.name));
   rejectRequest(
     turn,
     pending.requestId,
@@ -200,30 +205,30 @@ export function releaseLease(
   turn: Turn,
   { requestId, request }: PendingRequestOf<"semaphore_release">,
 ): void {
-  const semaphore = semaphoreNamed(turn, request.name);
+  const semaphore = findSemaphore(turn, request.name);
   const { lease_id } = request;
   if (semaphore !== undefined && (semaphore.leases.has(lease_id) || takeReserved(semaphore))) {
-    giveUp(turn, semaphore, lease_id);
+    removeLease(turn, semaphore, lease_id);
   } else {
-    const name = pythonStr(nameOf(request.name));
+    const name = pythonStr(toName(request.name));
     const text = `a lease of ${name} was released but is unknown: it may have expired`;
     log(turn, { level: "warn", event: "unknown-lease", text });
   }
   reply(turn, requestId, null);
 }
 
-function giveUp(turn: Turn, semaphore: Semaphore, leaseId: string): void {
+function removeLease(turn: Turn, semaphore: Semaphore, leaseId: string): void {
   semaphore.leases.delete(leaseId);
-  passOn(turn, semaphore);
+  grantToWaiters(turn, semaphore);
 }
 
 /** Grants free leases to waiting requests. */
-function passOn(turn: Turn, semaphore: Semaphore): void {
+function grantToWaiters(turn: Turn, semaphore: Semaphore): void {
   if (usedLeases(semaphore) === 0) turn.state.extensions.leased.delete(semaphore);
-  while (hasLease(semaphore)) {
-    const waiter = next(turn, semaphore.waiters);
+  while (isBelowLeaseLimit(semaphore)) {
+    const waiter = takeNextWaiter(turn, semaphore.waiters);
     if (waiter === undefined) return;
-    grant(turn, semaphore, waiter as PendingRequestOf<"semaphore_acquire">);
+    grantLease(turn, semaphore, waiter as PendingRequestOf<"semaphore_acquire">);
   }
 }
 
@@ -236,21 +241,21 @@ export function refreshLeases(
   pending: PendingRequestOf<"semaphore_refresh_leases">,
 ): void {
   const { name, lease_ids } = pending.request;
-  let semaphore = semaphoreNamed(turn, name);
+  let semaphore = findSemaphore(turn, name);
   if (semaphore === undefined && lease_ids.length > 0 && hasPredecessor(turn)) {
     semaphore = addSemaphore(turn, name, pending);
     if (semaphore === undefined) return;
   }
-  if (semaphore !== undefined) for (const id of lease_ids) refresh(turn, semaphore, name, id);
+  if (semaphore !== undefined) for (const id of lease_ids) refreshLease(turn, semaphore, name, id);
   reply(turn, pending.requestId, null);
 }
 
-function refresh(turn: Turn, semaphore: Semaphore, name: WireKey, id: string): void {
+function refreshLease(turn: Turn, semaphore: Semaphore, name: WireKey, id: string): void {
   const isKnown = semaphore.leases.has(id) || takeReserved(semaphore);
   if (!isKnown && usedLeases(semaphore) >= coreLimits.leases) return;
-  confirm(turn, semaphore, id);
+  recordLease(turn, semaphore, id);
   if (isKnown || semaphore.maxLeases === null) return;
-  const lease = `a lease of ${pythonStr(nameOf(name))}`;
+  const lease = `a lease of ${pythonStr(toName(name))}`;
   const text = `${lease} is in use after it expired: there may be too many now`;
   log(turn, { level: "warn", event: "overbooked", text });
 }
@@ -260,23 +265,27 @@ export function closeSemaphore(
   { requestId, request }: PendingRequestOf<"semaphore_close">,
 ): void {
   const { extensions } = turn.state;
-  const semaphore = semaphoreNamed(turn, request.name);
+  const semaphore = findSemaphore(turn, request.name);
   if (semaphore !== undefined) {
-    extensions.semaphores.delete(nameOf(request.name));
+    extensions.semaphores.delete(toName(request.name));
     extensions.leased.delete(semaphore);
     const { waiters } = semaphore;
-    for (let one = next(turn, waiters); one !== undefined; one = next(turn, waiters)) {
-      rejectUnknownSemaphore(turn, one as PendingRequestOf<"semaphore_acquire">);
+    for (
+      let nextWaiter = takeNextWaiter(turn, waiters);
+      nextWaiter !== undefined;
+      nextWaiter = takeNextWaiter(turn, waiters)
+    ) {
+      rejectUnknownSemaphore(turn, nextWaiter as PendingRequestOf<"semaphore_acquire">);
     }
   }
   reply(turn, requestId, null);
 }
 
-export function leaseCount(
+export function replyLeaseCount(
   turn: Turn,
   { requestId, request }: PendingRequestOf<"semaphore_value">,
 ): void {
-  const semaphore = semaphoreNamed(turn, request.name);
+  const semaphore = findSemaphore(turn, request.name);
   reply(turn, requestId, semaphore === undefined ? 0 : usedLeases(semaphore));
 }
 
@@ -286,7 +295,7 @@ export function endAcquire(
   pending: PendingRequestOf<"semaphore_acquire">,
   hasTimedOut: boolean,
 ): void {
-  const semaphore = semaphoreNamed(turn, pending.request.name);
+  const semaphore = findSemaphore(turn, pending.request.name);
   if (semaphore !== undefined) unpark(turn, pending.requestId, semaphore.waiters);
   if (hasTimedOut) reply(turn, pending.requestId, false);
 }
@@ -302,7 +311,7 @@ export function expireLeases(turn: Turn): void {
       for (const [id, seenMs] of semaphore.leases) {
         if (isExpired(turn, semaphore, seenMs)) semaphore.leases.delete(id);
       }
-      passOn(turn, semaphore);
+      grantToWaiters(turn, semaphore);
     }
   }
   if (extensions.leased.size > 0) wakeBy(turn, extensions.nextLeaseCheckMs);
@@ -311,15 +320,15 @@ export function expireLeases(turn: Turn): void {
 export function acquireLocks(turn: Turn, pending: PendingRequestOf<"multi_lock_acquire">): void {
   const { extensions } = turn.state;
   const { id, locks, num_locks } = pending.request;
-  const names = new Set(locks.map((lock) => nameOf(lock)));
-  const needed = num_locks ?? names.size;
-  const wrong = lockProblem(extensions.lockHolders.has(id), needed, names.size);
-  if (wrong !== null) {
-    rejectRequest(turn, pending.requestId, wrong, "AssertionError");
+  const names = new Set(locks.map((lock) => toName(lock)));
+  const neededCount = num_locks ?? names.size;
+  const problem = lockProblem(extensions.lockHolders.has(id), neededCount, names.size);
+  if (problem !== null) {
+    rejectRequest(turn, pending.requestId, problem, "AssertionError");
     return;
   }
   if (!hasRoomForName(turn, pending)) return;
-  const holder: LockHolder = { locks: new Set(), locksNeeded: needed, requestId: null };
+  const holder: LockHolder = { locks: new Set(), locksNeeded: neededCount, requestId: null };
   extensions.lockHolders.set(id, holder);
   if (joinLockQueues(turn, id, holder, names)) {
     reply(turn, pending.requestId, true);
@@ -329,20 +338,22 @@ export function acquireLocks(turn: Turn, pending: PendingRequestOf<"multi_lock_a
   else leaveLockQueues(turn, id);
 }
 
-function lockProblem(isKnown: boolean, needed: number, offered: number): string | null {
+function lockProblem(isKnown: boolean, neededCount: number, lockCount: number): string | null {
   if (isKnown) return "this MultiLock is already held or requested";
-  return needed > 0 && needed <= offered ? null : `cannot acquire ${needed} of ${offered} locks`;
+  return neededCount > 0 && neededCount <= lockCount
+    ? null
+    : `cannot acquire ${neededCount} of ${lockCount} locks`;
 }
 
 /** Joins the locks' queues, shortest first, until enough locks are held. Returns true if they are. */
 function joinLockQueues(turn: Turn, id: string, holder: LockHolder, names: Set<Name>): boolean {
   const { locks } = turn.state.extensions;
-  const lengthOf = (name: Name): number => locks.get(name)?.length ?? 0;
-  for (const name of [...names].sort((a, b) => lengthOf(a) - lengthOf(b))) {
-    const line = getOrInsert(locks, name, () => []);
-    line.push(id);
+  const queueLength = (name: Name): number => locks.get(name)?.length ?? 0;
+  for (const name of [...names].sort((a, b) => queueLength(a) - queueLength(b))) {
+    const waitQueue = getOrInsert(locks, name, () => []);
+    waitQueue.push(id);
     holder.locks.add(name);
-    if (line.length > 1) continue;
+    if (waitQueue.length > 1) continue;
     holder.locksNeeded -= 1;
     if (holder.locksNeeded === 0) return true;
   }
@@ -373,11 +384,11 @@ function leaveLockQueues(turn: Turn, id: string): void {
   const holder = lockHolders.get(id);
   lockHolders.delete(id);
   for (const name of holder?.locks ?? []) {
-    const line = locks.get(name) ?? [];
-    const position = line.indexOf(id);
-    line.splice(position, 1);
-    if (line.length === 0) locks.delete(name);
-    else if (position === 0) advanceLockQueues(turn, line[0] as string);
+    const waitQueue = locks.get(name) ?? [];
+    const position = waitQueue.indexOf(id);
+    waitQueue.splice(position, 1);
+    if (waitQueue.length === 0) locks.delete(name);
+    else if (position === 0) advanceLockQueues(turn, waitQueue[0] as string);
   }
 }
 

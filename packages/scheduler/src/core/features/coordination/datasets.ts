@@ -11,20 +11,20 @@ import {
   hasRoomForBytes,
   hasRoomForName,
   type Name,
-  nameOf,
   type PendingRequest,
   type PendingRequestOf,
   park,
   pythonStr,
-  schedule,
+  scheduleTimeout,
+  toName,
 } from "../waiting.js";
 
 type Turn = TurnWith<{ extensions: Extensions }>;
-type Change = PendingRequestOf<"publish_put"> | PendingRequestOf<"publish_delete">;
+type ChangeRequest = PendingRequestOf<"publish_put"> | PendingRequestOf<"publish_delete">;
 
 const datasetClient = (name: Name): string => `published-${pythonStr(name)}`;
 
-export function changeDatasets(turn: Turn, pending: Change): void {
+export function changeDatasets(turn: Turn, pending: ChangeRequest): void {
   const { extensions } = turn.state;
   const { uid } = pending.request;
   if (extensions.flushed.delete(uid)) {
@@ -55,7 +55,7 @@ export function onFlushMarker(
     extensions.flushed.set(uid, client);
     return;
   }
-  const pending = extensions.waiting.get(requestId) as Change | undefined;
+  const pending = extensions.waiting.get(requestId) as ChangeRequest | undefined;
   endChange(turn, requestId, uid);
   if (pending !== undefined) applyChange(turn, pending);
 }
@@ -65,9 +65,9 @@ function endChange(turn: Turn, requestId: number, uid: string): void {
   turn.state.extensions.waiting.delete(requestId);
 }
 
-function applyChange(turn: Turn, { requestId, request }: Change): void {
+function applyChange(turn: Turn, { requestId, request }: ChangeRequest): void {
   if (request.op === "publish_delete") {
-    for (const name of request.names) remove(turn, nameOf(name));
+    for (const name of request.names) removeDataset(turn, toName(name));
     reply(turn, requestId, null);
     return;
   }
@@ -78,7 +78,7 @@ function publish(turn: Turn, pending: PendingRequestOf<"publish_put">): void {
   const { extensions, tasks } = turn.state;
   const { names, keys, data, override } = pending.request;
   for (const [i, wire] of names.entries()) {
-    const name = nameOf(wire);
+    const name = toName(wire);
     const value = data[i];
     if (value === undefined) {
       rejectRequest(
@@ -99,23 +99,23 @@ function publish(turn: Turn, pending: PendingRequestOf<"publish_put">): void {
       return;
     }
     if (!hasRoomForName(turn, pending) || !hasRoomForBytes(turn, pending, value.nbytes)) return;
-    const needed = (keys[i] ?? []).map((key) => ownKey(taskKey(key)));
+    const datasetKeys = (keys[i] ?? []).map((key) => ownKey(taskKey(key)));
     const old = extensions.datasets.get(name);
     extensions.datasets.delete(name);
     // Keep the new keys before releasing the old, so that keys in both stay alive.
-    for (const key of needed) {
+    for (const key of datasetKeys) {
       const task = tasks.get(key);
       if (task !== undefined) retainFor(turn, datasetClient(name), task);
     }
-    extensions.datasets.set(name, { keys: needed, data: value });
+    extensions.datasets.set(name, { keys: datasetKeys, data: value });
     extensions.storedBytes += value.nbytes - (old?.data.nbytes ?? 0);
-    const kept = new Set(needed);
-    releaseFor(turn, datasetClient(name), old?.keys.filter((key) => !kept.has(key)) ?? []);
+    const keptKeys = new Set(datasetKeys);
+    releaseFor(turn, datasetClient(name), old?.keys.filter((key) => !keptKeys.has(key)) ?? []);
   }
   reply(turn, pending.requestId, null);
 }
 
-function remove(turn: Turn, name: Name): void {
+function removeDataset(turn: Turn, name: Name): void {
   const { extensions } = turn.state;
   const dataset = extensions.datasets.get(name);
   if (dataset === undefined) return;
@@ -142,21 +142,21 @@ export function getDatasets(
   { requestId, request }: PendingRequestOf<"publish_get">,
 ): void {
   const { datasets } = turn.state.extensions;
-  const found = request.names.map((name) => {
-    const dataset = datasets.get(nameOf(name));
+  const entries = request.names.map((name) => {
+    const dataset = datasets.get(toName(name));
     return dataset === undefined
       ? null
       : { data: dataset.data, keys: dataset.keys.map((key) => wireKey(key)) };
   });
-  reply(turn, requestId, found);
+  reply(turn, requestId, entries);
 }
 
 /** Ends the wait for a flush marker. A timeout is extended as long as the client is registered. */
-export function endFlush(turn: Turn, pending: Change, hasTimedOut: boolean): void {
+export function endFlush(turn: Turn, pending: ChangeRequest, hasTimedOut: boolean): void {
   const { client, uid } = pending.request;
   if (hasTimedOut && turn.state.clients.has(client as ClientId)) {
     pending.deadlineMs = turn.nowMs + coreLimits.flushMs;
-    schedule(turn, pending);
+    scheduleTimeout(turn, pending);
     return;
   }
   endChange(turn, pending.requestId, uid);
@@ -165,13 +165,13 @@ export function endFlush(turn: Turn, pending: Change, hasTimedOut: boolean): voi
 }
 
 /** Drops a removed client's flush markers, and fails its requests that wait for one. */
-export function forgetMarks(turn: Turn, { id: client }: ClientState): void {
+export function dropFlushMarkers(turn: Turn, { id: client }: ClientState): void {
   const { extensions } = turn.state;
-  for (const [uid, from] of extensions.flushed) {
-    if (from === client) extensions.flushed.delete(uid);
+  for (const [uid, sender] of extensions.flushed) {
+    if (sender === client) extensions.flushed.delete(uid);
   }
   for (const requestId of [...extensions.flushing.values()]) {
-    const pending = extensions.waiting.get(requestId) as Change | undefined;
+    const pending = extensions.waiting.get(requestId) as ChangeRequest | undefined;
     if (pending?.request.client === client) endFlush(turn, pending, true);
   }
 }

@@ -5,7 +5,7 @@ import { getOrInsert } from "@acme/runtime/values";
 import type { Task } from "../../engine/model.js";
 import type { TurnWith } from "../../engine/turn.js";
 import { coreLimits } from "../../limits.js";
-import { bytesIn } from "../waiting.js";
+import { estimateBytes } from "../waiting.js";
 
 /**
  * A dictionary indexed by canonical key names. Keys that are equal in Python (1, 1.0 and True) share an
@@ -35,96 +35,98 @@ export function setMetadata(
   path: readonly WireKey[],
   value: unknown,
 ): string | null {
-  const last = path.at(-1);
-  if (last === undefined) return "set_metadata needs at least one key";
+  const lastKey = path.at(-1);
+  if (lastKey === undefined) return "set_metadata needs at least one key";
   if (path.length > coreLimits.metadataDepth) {
     return `set_metadata takes at most ${coreLimits.metadataDepth} keys`;
   }
   let levels: unknown;
   try {
-    levels = levelsOf(value);
+    levels = toLevels(value);
   } catch (error) {
     if (!isAcmeError(error)) throw error;
     return `set_metadata cannot store this dictionary: ${error.message}`;
   }
-  const added = addedBytes(state, path, levels);
+  const byteDelta = addedBytes(state, path, levels);
   const { metadataBytes } = coreLimits;
-  if (added > 0 && state.metadataBytes + added > metadataBytes) {
+  if (byteDelta > 0 && state.metadataBytes + byteDelta > metadataBytes) {
     return (
       `the scheduler holds ${state.metadataBytes} bytes of metadata and takes at most ` +
       `${metadataBytes}: scatter large data, and set its key here`
     );
   }
-  state.metadataBytes += added;
+  state.metadataBytes += byteDelta;
   let level = state.metadata;
   for (const key of path.slice(0, -1)) {
-    const entry = entryFor(level, key);
+    const entry = getOrCreateEntry(level, key);
     if (!(entry.value instanceof Map)) entry.value = new Map();
     level = entry.value as MetadataLevel;
   }
-  entryFor(level, last).value = levels;
+  getOrCreateEntry(level, lastKey).value = levels;
   return null;
 }
 
-function entryFor(level: MetadataLevel, key: unknown): MetadataEntry {
-  const name = nameOf(key);
+function getOrCreateEntry(level: MetadataLevel, key: unknown): MetadataEntry {
+  const name = canonicalName(key);
   return getOrInsert(level, name, () => ({ key, value: null }));
 }
 
 /** Converts nested dictionaries to levels, so that paths can address their entries. */
-function levelsOf(value: unknown): unknown {
+function toLevels(value: unknown): unknown {
   if (!(value instanceof Map)) return value;
   const level: MetadataLevel = new Map();
-  for (const [key, item] of value) entryFor(level, key).value = levelsOf(item);
+  for (const [key, item] of value) getOrCreateEntry(level, key).value = toLevels(item);
   return level;
 }
 
 /** Returns a key's canonical name. Like `taskKey`, but also supports None. */
-function nameOf(key: unknown): string {
+function canonicalName(key: unknown): string {
   if (key === null) return "\0-";
   if (!Array.isArray(key)) return taskKey(key);
-  return `\0[${key.map(nameOf).map((name) => `${name.length}:${name}`)}]`;
+  return `\0[${key.map(canonicalName).map((name) => `${name.length}:${name}`)}]`;
 }
 
 /** The value under a path of keys as it was given; undefined if there is none. */
 export function getMetadata(state: Metadata, path: readonly WireKey[]): unknown {
-  return onWire(valueAt(state, path));
+  return toWireValue(valueAt(state, path));
 }
 
-function onWire(value: unknown): unknown {
+function toWireValue(value: unknown): unknown {
   if (!(value instanceof Map)) return value;
   const level = value as MetadataLevel;
-  return new Map(Array.from(level.values(), ({ key, value }) => [key, onWire(value)]));
+  return new Map(Array.from(level.values(), ({ key, value }) => [key, toWireValue(value)]));
 }
 
 /** Removes the metadata stored under a task's key when the task is forgotten. */
 export function forgetMetadata({ state }: TurnWith<Metadata>, task: Task): void {
   if (state.metadata.size === 0 || task.state !== "forgotten") return;
-  const name = nameOf(task.wire);
+  const name = canonicalName(task.wire);
   const entry = state.metadata.get(name);
   if (entry === undefined) return;
   state.metadata.delete(name);
-  state.metadataBytes -= entryBytes + bytesIn(entry.key) + bytesOf(entry.value);
+  state.metadataBytes -= entryBytes + estimateBytes(entry.key) + metadataSize(entry.value);
 }
 
 /** Returns the change in stored bytes that setting this path would cause. */
 function addedBytes(state: Metadata, path: readonly WireKey[], value: unknown): number {
-  let bytes = bytesOf(value);
+  let bytes = metadataSize(value);
   let level: unknown = state.metadata;
   for (const [at, key] of path.entries()) {
-    const entry = level instanceof Map ? (level as MetadataLevel).get(nameOf(key)) : undefined;
-    if (entry === undefined) bytes += entryBytes + bytesIn(key);
-    else if (at === path.length - 1 || !(entry.value instanceof Map)) bytes -= bytesOf(entry.value);
+    const entry =
+      level instanceof Map ? (level as MetadataLevel).get(canonicalName(key)) : undefined;
+    if (entry === undefined) bytes += entryBytes + estimateBytes(key);
+    else if (at === path.length - 1 || !(entry.value instanceof Map))
+      bytes -= metadataSize(entry.value);
     level = entry?.value;
   }
   return bytes;
 }
 
-function bytesOf(value: unknown): number {
-  if (!(value instanceof Map)) return bytesIn(value);
+function metadataSize(value: unknown): number {
+  if (!(value instanceof Map)) return estimateBytes(value);
   let bytes = 0;
   for (const entry of (value as MetadataLevel).values()) {
-    bytes += entryBytes + bytesIn(entry.key) + bytesOf(entry.value);
+    bytes += entryBytes + estimateBytes(entry.key) + metadataSize(entry.value);
   }
   return bytes;
 }
@@ -132,7 +134,7 @@ function bytesOf(value: unknown): number {
 function valueAt(state: Metadata, path: readonly WireKey[]): unknown {
   let value: unknown = state.metadata;
   for (const key of path) {
-    if (value instanceof Map) value = (value as MetadataLevel).get(nameOf(key))?.value;
+    if (value instanceof Map) value = (value as MetadataLevel).get(canonicalName(key))?.value;
     // As in Python, a number indexes into a tuple.
     else value = Array.isArray(value) && typeof key === "number" ? value.at(key) : undefined;
   }

@@ -4,7 +4,7 @@
 import { type ClientId, type TaskKey, taskKey, type WireKey, wireKey } from "@acme/protocol";
 import { getOrInsert } from "@acme/runtime/values";
 import { releaseFor, retainFor, transferToClient } from "../../engine/clients.js";
-import { isPseudo } from "../../engine/desires.js";
+import { isPseudoClient } from "../../engine/desires.js";
 import type { ClientState } from "../../engine/model.js";
 import { rejectRequest, reply, type TurnWith } from "../../engine/turn.js";
 import { coreLimits } from "../../limits.js";
@@ -14,17 +14,17 @@ import {
   hasRoomForName,
   itemCount,
   type Name,
-  nameOf,
-  next,
   type PendingRequest,
   type PendingRequestOf,
   park,
   pythonStr,
   type Queue,
-  recordOf,
   rejectTimedOut,
   type StoredItem,
-  storedOf,
+  takeNextWaiter,
+  toDaskRecord,
+  toName,
+  toStoredItem,
   unpark,
   type Variable,
 } from "../waiting.js";
@@ -62,7 +62,7 @@ export function resumePuts(turn: Turn): void {
 }
 
 /** Ends a request's wait for its task, on cancellation or timeout. Returns false if it was not waiting. */
-export function endAwaiting(turn: Turn, pending: PendingRequest, hasTimedOut: boolean): boolean {
+export function endWaitForTask(turn: Turn, pending: PendingRequest, hasTimedOut: boolean): boolean {
   const { awaitingKey } = turn.state.extensions;
   if (!awaitingKey.has(pending.requestId)) return false;
   unpark(turn, pending.requestId, awaitingKey);
@@ -76,28 +76,33 @@ function setVariable(
   key: TaskKey | null,
 ): void {
   const { extensions, tasks } = turn.state;
-  const name = nameOf(pending.request.name);
-  const variable = variableNamed(turn, pending, name);
+  const name = toName(pending.request.name);
+  const variable = getOrCreateVariable(turn, pending, name);
   if (variable === null) return;
-  const stored = storedOf(pending.request, key);
+  const stored = toStoredItem(pending.request, key);
   const old = variable.stored;
-  const added = stored.bytes - (old?.bytes ?? 0);
-  if (!hasRoomForBytes(turn, pending, added)) {
+  const byteDelta = stored.bytes - (old?.bytes ?? 0);
+  if (!hasRoomForBytes(turn, pending, byteDelta)) {
     dropIfUnused(turn, name, variable);
     return;
   }
   const task = key === null ? undefined : tasks.get(key);
   if (task !== undefined) retainFor(turn, variableClient(name), task);
-  extensions.storedBytes += added;
+  extensions.storedBytes += byteDelta;
   variable.stored = stored;
-  if (old !== null && old.key !== null && old.key !== key) retire(turn, name, variable, old.key);
+  if (old !== null && old.key !== null && old.key !== key)
+    releaseIfUnused(turn, name, variable, old.key);
   reply(turn, pending.requestId, null);
-  for (let one = next(turn, variable.getters); one; one = next(turn, variable.getters)) {
-    replyWithVariable(turn, one as PendingRequestOf<"variable_get">, variable);
+  for (
+    let waiter = takeNextWaiter(turn, variable.getters);
+    waiter;
+    waiter = takeNextWaiter(turn, variable.getters)
+  ) {
+    replyWithVariable(turn, waiter as PendingRequestOf<"variable_get">, variable);
   }
 }
 
-function variableNamed(turn: Turn, pending: PendingRequest, name: Name): Variable | null {
+function getOrCreateVariable(turn: Turn, pending: PendingRequest, name: Name): Variable | null {
   const { variables } = turn.state.extensions;
   if (!variables.has(name) && !hasRoomForName(turn, pending)) return null;
   const make = (): Variable => ({ stored: null, getters: new Set(), unconfirmedReads: new Map() });
@@ -110,8 +115,8 @@ function dropIfUnused(turn: Turn, name: Name, variable: Variable): void {
 }
 
 export function getVariable(turn: Turn, pending: PendingRequestOf<"variable_get">): void {
-  const name = nameOf(pending.request.name);
-  const variable = variableNamed(turn, pending, name);
+  const name = toName(pending.request.name);
+  const variable = getOrCreateVariable(turn, pending, name);
   if (variable === null) return;
   if (variable.stored !== null) replyWithVariable(turn, pending, variable);
   else park(turn, pending, variable.getters);
@@ -125,7 +130,7 @@ function replyWithVariable(
 ): void {
   const { stored } = variable;
   if (stored === null) return;
-  const record = recordOf(turn, stored);
+  const record = toDaskRecord(turn, stored);
   if (stored.key === null) {
     reply(turn, requestId, record);
     return;
@@ -143,12 +148,12 @@ function replyWithVariable(
 }
 
 /** Ends a `variable_get` that was cancelled or, if `hasTimedOut`, has timed out. */
-export function endGet(
+export function endGetVariable(
   turn: Turn,
   pending: PendingRequestOf<"variable_get">,
   hasTimedOut: boolean,
 ): void {
-  const name = nameOf(pending.request.name);
+  const name = toName(pending.request.name);
   const variable = turn.state.extensions.variables.get(name);
   if (variable !== undefined) {
     unpark(turn, pending.requestId, variable.getters);
@@ -167,15 +172,15 @@ interface Confirmation {
 export function confirmVariable(turn: Turn, client: ClientState, message: Confirmation): void {
   const key = taskKey(message.key);
   transferToClient(turn, client, key);
-  const name = nameOf(message.name);
+  const name = toName(message.name);
   const variable = turn.state.extensions.variables.get(name);
   if (variable?.unconfirmedReads.get(key)?.delete(message.token) !== true) return;
-  retire(turn, name, variable, key);
+  releaseIfUnused(turn, name, variable, key);
   dropIfUnused(turn, name, variable);
 }
 
 /** Releases a key, unless it is the variable's value or a reader has yet to confirm it. */
-function retire(turn: Turn, name: Name, variable: Variable, key: TaskKey): void {
+function releaseIfUnused(turn: Turn, name: Name, variable: Variable, key: TaskKey): void {
   const tokens = variable.unconfirmedReads.get(key);
   if (tokens !== undefined && tokens.size > 0) return;
   variable.unconfirmedReads.delete(key);
@@ -184,13 +189,13 @@ function retire(turn: Turn, name: Name, variable: Variable, key: TaskKey): void 
 
 export function deleteVariable(turn: Turn, wire: WireKey): void {
   const { extensions } = turn.state;
-  const name = nameOf(wire);
+  const name = toName(wire);
   const variable = extensions.variables.get(name);
   const stored = variable?.stored;
   if (variable === undefined || stored == null) return;
   extensions.storedBytes -= stored.bytes;
   variable.stored = null;
-  if (stored.key !== null) retire(turn, name, variable, stored.key);
+  if (stored.key !== null) releaseIfUnused(turn, name, variable, stored.key);
   dropIfUnused(turn, name, variable);
 }
 
@@ -198,8 +203,8 @@ export function deleteVariable(turn: Turn, wire: WireKey): void {
 export function forgetReader(turn: Turn, { id: client }: ClientState): void {
   for (const [name, variable] of turn.state.extensions.variables) {
     for (const [key, tokens] of variable.unconfirmedReads) {
-      for (const [token, taker] of tokens) if (taker === client) tokens.delete(token);
-      retire(turn, name, variable, key);
+      for (const [token, reader] of tokens) if (reader === client) tokens.delete(token);
+      releaseIfUnused(turn, name, variable, key);
     }
     dropIfUnused(turn, name, variable);
   }
@@ -209,9 +214,9 @@ const queueClient = (name: Name): string => `queue-${pythonStr(name)}`;
 
 export function createQueue(turn: Turn, pending: PendingRequestOf<"queue_create">): void {
   const { queues } = turn.state.extensions;
-  const name = nameOf(pending.request.name);
-  const known = queues.get(name);
-  if (known !== undefined) known.users += 1;
+  const name = toName(pending.request.name);
+  const existing = queues.get(name);
+  if (existing !== undefined) existing.users += 1;
   else {
     if (!hasRoomForName(turn, pending)) return;
     const maxsize = pending.request.maxsize ?? 0;
@@ -224,25 +229,30 @@ export function createQueue(turn: Turn, pending: PendingRequestOf<"queue_create"
 /** Releases one user of a queue. After the last, deletes the queue and fails its pending requests. */
 export function closeQueue(turn: Turn, wire: WireKey): void {
   const { extensions } = turn.state;
-  const name = nameOf(wire);
+  const name = toName(wire);
   const queue = extensions.queues.get(name);
   if (queue === undefined) return;
   queue.users -= 1;
   if (queue.users > 0) return;
   extensions.queues.delete(name);
   for (let item = dequeueItem(turn, queue); item !== null; item = dequeueItem(turn, queue)) {
-    if (item.key !== null) unrefer(turn, name, item.key);
+    if (item.key !== null) removeQueueRef(turn, name, item.key);
   }
-  for (const line of [queue.getters, queue.putters]) {
-    for (let one = next(turn, line); one !== undefined; one = next(turn, line)) {
-      if (one.request.op === "queue_put") forgetPut(turn, one as PendingRequestOf<"queue_put">);
-      for (const { key } of one.taken) if (key !== null) unrefer(turn, name, key);
-      unknown(turn, one.requestId, name);
+  for (const waitQueue of [queue.getters, queue.putters]) {
+    for (
+      let waiter = takeNextWaiter(turn, waitQueue);
+      waiter !== undefined;
+      waiter = takeNextWaiter(turn, waitQueue)
+    ) {
+      if (waiter.request.op === "queue_put")
+        discardPut(turn, waiter as PendingRequestOf<"queue_put">);
+      for (const { key } of waiter.taken) if (key !== null) removeQueueRef(turn, name, key);
+      rejectUnknownQueue(turn, waiter.requestId, name);
     }
   }
 }
 
-function unknown(turn: Turn, requestId: number, name: Name): void {
+function rejectUnknownQueue(turn: Turn, requestId: number, name: Name): void {
   rejectRequest(
     turn,
     requestId,
@@ -253,29 +263,29 @@ function unknown(turn: Turn, requestId: number, name: Name): void {
 
 function putItem(turn: Turn, pending: PendingRequestOf<"queue_put">, key: TaskKey | null): void {
   const { extensions, tasks } = turn.state;
-  const name = nameOf(pending.request.name);
+  const name = toName(pending.request.name);
   const queue = extensions.queues.get(name);
   if (queue === undefined) {
-    unknown(turn, pending.requestId, name);
+    rejectUnknownQueue(turn, pending.requestId, name);
     return;
   }
-  const stored = storedOf(pending.request, key);
+  const stored = toStoredItem(pending.request, key);
   if (!hasRoomForBytes(turn, pending, stored.bytes)) return;
   const task = key === null ? undefined : tasks.get(key);
   if (key !== null && task !== undefined) {
-    refer(turn, name, key);
+    addQueueRef(turn, name, key);
     retainFor(turn, queueClient(name), task);
   }
   pending.taken.push(stored);
   extensions.queuedItems += 1;
   extensions.storedBytes += stored.bytes;
   if (queue.maxsize <= 0 || itemCount(queue) < queue.maxsize) {
-    admit(turn, queue, pending);
-    serve(turn, queue);
-  } else if (!park(turn, pending, queue.putters)) forgetPut(turn, pending);
+    admitPut(turn, queue, pending);
+    serveQueue(turn, queue);
+  } else if (!park(turn, pending, queue.putters)) discardPut(turn, pending);
 }
 
-function admit(turn: Turn, queue: Queue, pending: PendingRequest): void {
+function admitPut(turn: Turn, queue: Queue, pending: PendingRequest): void {
   // `putItem` has already counted these items.
   queue.items.push(...pending.taken);
   pending.taken = [];
@@ -283,27 +293,27 @@ function admit(turn: Turn, queue: Queue, pending: PendingRequest): void {
 }
 
 /** Serves waiting getters, and admits waiting putters as room becomes available. */
-function serve(turn: Turn, queue: Queue): void {
+function serveQueue(turn: Turn, queue: Queue): void {
   for (;;) {
     while (queue.maxsize <= 0 || itemCount(queue) < queue.maxsize) {
-      const putter = next(turn, queue.putters);
+      const putter = takeNextWaiter(turn, queue.putters);
       if (putter === undefined) break;
-      admit(turn, queue, putter);
+      admitPut(turn, queue, putter);
     }
     const [requestId] = queue.getters;
     if (requestId === undefined || itemCount(queue) === 0) return;
     const getter = turn.state.extensions.waiting.get(requestId) as PendingRequestOf<"queue_get">;
-    if (!fill(turn, queue, getter)) return;
+    if (!fillGetter(turn, queue, getter)) return;
     unpark(turn, requestId, queue.getters);
-    answer(turn, getter);
+    replyWithItems(turn, getter);
   }
 }
 
 /** Moves items to a getter, and returns whether it now has as many as it requested. */
-function fill(turn: Turn, queue: Queue, getter: PendingRequestOf<"queue_get">): boolean {
+function fillGetter(turn: Turn, queue: Queue, getter: PendingRequestOf<"queue_get">): boolean {
   const { batch } = getter.request;
-  const wanted = typeof batch === "number" && batch > 0 ? batch : 1;
-  while (getter.taken.length < wanted) {
+  const batchSize = typeof batch === "number" && batch > 0 ? batch : 1;
+  while (getter.taken.length < batchSize) {
     const item = dequeueItem(turn, queue);
     if (item === null) return false;
     getter.taken.push(item);
@@ -311,18 +321,21 @@ function fill(turn: Turn, queue: Queue, getter: PendingRequestOf<"queue_get">): 
   return true;
 }
 
-function answer(turn: Turn, { requestId, request, taken }: PendingRequestOf<"queue_get">): void {
-  const records = taken.map((stored) => recordOf(turn, stored));
+function replyWithItems(
+  turn: Turn,
+  { requestId, request, taken }: PendingRequestOf<"queue_get">,
+): void {
+  const records = taken.map((stored) => toDaskRecord(turn, stored));
   const { batch } = request;
   const isBatch = typeof batch === "number" ? batch !== 0 : batch === true;
   reply(turn, requestId, isBatch ? records : records[0]);
 }
 
 export function getItems(turn: Turn, pending: PendingRequestOf<"queue_get">): void {
-  const name = nameOf(pending.request.name);
+  const name = toName(pending.request.name);
   const queue = turn.state.extensions.queues.get(name);
   if (queue === undefined) {
-    unknown(turn, pending.requestId, name);
+    rejectUnknownQueue(turn, pending.requestId, name);
     return;
   }
   const { batch, timeout } = pending.request;
@@ -330,14 +343,15 @@ export function getItems(turn: Turn, pending: PendingRequestOf<"queue_get">): vo
     for (let item = dequeueItem(turn, queue); item !== null; item = dequeueItem(turn, queue)) {
       pending.taken.push(item);
     }
-    answer(turn, pending);
+    replyWithItems(turn, pending);
   } else if (typeof batch === "number" && batch > 0 && timeout !== undefined) {
     const text = "Dask queues don't support simultaneous use of integer batch sizes and timeouts";
     rejectRequest(turn, pending.requestId, text, "NotImplementedError");
     return;
-  } else if (queue.getters.size === 0 && fill(turn, queue, pending)) answer(turn, pending);
+  } else if (queue.getters.size === 0 && fillGetter(turn, queue, pending))
+    replyWithItems(turn, pending);
   else if (!park(turn, pending, queue.getters)) requeueItems(turn, queue, pending.taken);
-  serve(turn, queue);
+  serveQueue(turn, queue);
 }
 
 /** Ends a cancelled or timed-out `queue_get`, and returns its collected items to the queue. */
@@ -346,12 +360,12 @@ export function endGetItems(
   pending: PendingRequestOf<"queue_get">,
   hasTimedOut: boolean,
 ): void {
-  const name = nameOf(pending.request.name);
+  const name = toName(pending.request.name);
   const queue = turn.state.extensions.queues.get(name);
   if (queue !== undefined) {
     unpark(turn, pending.requestId, queue.getters);
     requeueItems(turn, queue, pending.taken);
-    serve(turn, queue);
+    serveQueue(turn, queue);
   }
   if (hasTimedOut) rejectTimedOut(turn, pending);
 }
@@ -361,31 +375,31 @@ export function endPut(
   pending: PendingRequestOf<"queue_put">,
   hasTimedOut: boolean,
 ): void {
-  const name = nameOf(pending.request.name);
+  const name = toName(pending.request.name);
   const queue = turn.state.extensions.queues.get(name);
   if (queue !== undefined) unpark(turn, pending.requestId, queue.putters);
-  forgetPut(turn, pending);
+  discardPut(turn, pending);
   if (hasTimedOut) rejectTimedOut(turn, pending);
 }
 
 /** Discards the items of a `queue_put` that did not complete. */
-function forgetPut(turn: Turn, pending: PendingRequestOf<"queue_put">): void {
+function discardPut(turn: Turn, pending: PendingRequestOf<"queue_put">): void {
   const { extensions } = turn.state;
   for (const { key, bytes } of pending.taken) {
     extensions.queuedItems -= 1;
     extensions.storedBytes -= bytes;
-    if (key !== null) unrefer(turn, nameOf(pending.request.name), key);
+    if (key !== null) removeQueueRef(turn, toName(pending.request.name), key);
   }
   pending.taken = [];
 }
 
-export function queueSize(
+export function replyQueueSize(
   turn: Turn,
   { requestId, request }: PendingRequestOf<"queue_qsize">,
 ): void {
-  const name = nameOf(request.name);
+  const name = toName(request.name);
   const queue = turn.state.extensions.queues.get(name);
-  if (queue === undefined) unknown(turn, requestId, name);
+  if (queue === undefined) rejectUnknownQueue(turn, requestId, name);
   else reply(turn, requestId, itemCount(queue));
 }
 
@@ -397,41 +411,41 @@ export function confirmItem(
 ): void {
   const key = taskKey(message.key);
   transferToClient(turn, client, key);
-  unrefer(turn, nameOf(message.name), key);
+  removeQueueRef(turn, toName(message.name), key);
 }
 
 /** Checks whether only pseudo-clients remain. */
-function isLast({ state }: Turn): boolean {
+function hasOnlyPseudoClients({ state }: Turn): boolean {
   if (state.clientOfLink.size > 0) return false;
-  for (const client of state.clients.values()) if (!isPseudo(client)) return false;
+  for (const client of state.clients.values()) if (!isPseudoClient(client)) return false;
   return true;
 }
 
 /** Once the last client has left, releases the futures that were dequeued but never confirmed. */
 export function releaseUnconfirmed(turn: Turn): void {
   const { queueRefs, queues, waiting } = turn.state.extensions;
-  if (queueRefs.size === 0 || !isLast(turn)) return;
+  if (queueRefs.size === 0 || !hasOnlyPseudoClients(turn)) return;
   for (const [name, refs] of queueRefs) {
     const queue = queues.get(name);
-    const lying = new Map<TaskKey, number>();
+    const queuedCounts = new Map<TaskKey, number>();
     const pending = [...(queue?.putters ?? []), ...(queue?.getters ?? [])];
-    const held = pending.flatMap((requestId) => waiting.get(requestId)?.taken ?? []);
-    for (const { key } of [...(queue?.items.slice(queue.head) ?? []), ...held]) {
-      if (key !== null) lying.set(key, (lying.get(key) ?? 0) + 1);
+    const pendingItems = pending.flatMap((requestId) => waiting.get(requestId)?.taken ?? []);
+    for (const { key } of [...(queue?.items.slice(queue.head) ?? []), ...pendingItems]) {
+      if (key !== null) queuedCounts.set(key, (queuedCounts.get(key) ?? 0) + 1);
     }
     for (const [key, count] of [...refs]) {
-      for (let i = lying.get(key) ?? 0; i < count; i++) unrefer(turn, name, key);
+      for (let i = queuedCounts.get(key) ?? 0; i < count; i++) removeQueueRef(turn, name, key);
     }
   }
 }
 
-function refer(turn: Turn, name: Name, key: TaskKey): void {
+function addQueueRef(turn: Turn, name: Name, key: TaskKey): void {
   const { queueRefs } = turn.state.extensions;
   const refs = getOrInsert(queueRefs, name, () => new Map());
   refs.set(key, (refs.get(key) ?? 0) + 1);
 }
 
-function unrefer(turn: Turn, name: Name, key: TaskKey): void {
+function removeQueueRef(turn: Turn, name: Name, key: TaskKey): void {
   const { queueRefs } = turn.state.extensions;
   const refs = queueRefs.get(name);
   const count = refs?.get(key);
@@ -460,13 +474,13 @@ function dequeueItem(turn: Turn, queue: Queue): StoredItem | null {
 }
 
 /** Returns undelivered items to the front of the queue. */
-function requeueItems(turn: Turn, queue: Queue, taken: StoredItem[]): void {
-  if (taken.length === 0) return;
+function requeueItems(turn: Turn, queue: Queue, undelivered: StoredItem[]): void {
+  if (undelivered.length === 0) return;
   const { extensions } = turn.state;
-  for (const { bytes } of taken) {
+  for (const { bytes } of undelivered) {
     extensions.queuedItems += 1;
     extensions.storedBytes += bytes;
   }
-  queue.items = [...taken.splice(0), ...queue.items.slice(queue.head)];
+  queue.items = [...undelivered.splice(0), ...queue.items.slice(queue.head)];
   queue.head = 0;
 }

@@ -2,7 +2,7 @@
 // are forwarded unchanged to subscribed clients. The history of each topic is bounded.
 import { Pickled, Serialized, WholeFloat } from "@acme/protocol";
 import type { ClientState } from "../../engine/model.js";
-import { log, rejectRequest, reply, type TurnWith, toClient } from "../../engine/turn.js";
+import { log, rejectRequest, reply, sendToClient, type TurnWith } from "../../engine/turn.js";
 import type { CoreRequest, RequestId } from "../../events.js";
 import { coreLimits } from "../../limits.js";
 
@@ -11,7 +11,7 @@ type Turn = TurnWith<{ topics: TopicEvents }>;
 export class TopicEvents {
   events: Map<string, [number, unknown][]> = new Map();
   subscribers: Map<string, Set<ClientState>> = new Map();
-  /** The number of stored events. `values` is their total size, as measured by `valuesIn`. */
+  /** The number of stored events. `values` is their total size, as measured by `countValues`. */
   eventCount = 0;
   values = 0;
 }
@@ -19,62 +19,62 @@ export class TopicEvents {
 export function logEvent(turn: Turn, topics: string | readonly string[], msg: unknown): void {
   const store = turn.state.topics;
   const event: [number, unknown] = [turn.nowMs / 1000, msg];
-  const size = sizeOf(event);
+  const size = eventSize(event);
   for (const topic of typeof topics === "string" ? [topics] : topics) {
-    let kept = store.events.get(topic);
-    if (kept === undefined) {
-      if (store.events.size >= coreLimits.topics) dropOldest(store);
-      kept = [];
+    let history = store.events.get(topic);
+    if (history === undefined) {
+      if (store.events.size >= coreLimits.topics) dropOldestTopic(store);
+      history = [];
     } else store.events.delete(topic);
     // Reinsert the topic at the end, so that the least recently used topic is evicted first.
-    store.events.set(topic, kept);
-    if (size < coreLimits.eventValues) storeEvent(store, kept, event, size);
+    store.events.set(topic, history);
+    if (size < coreLimits.eventValues) storeEvent(store, history, event, size);
     const message = { op: "event" as const, topic, event };
-    for (const client of store.subscribers.get(topic) ?? []) toClient(turn, client, message);
+    for (const client of store.subscribers.get(topic) ?? []) sendToClient(turn, client, message);
   }
 }
 
 function storeEvent(
   store: TopicEvents,
-  kept: [number, unknown][],
+  history: [number, unknown][],
   event: [number, unknown],
   size: number,
 ): void {
-  kept.push(event);
+  history.push(event);
   store.eventCount += 1;
   store.values += size;
-  if (kept.length > 2 * coreLimits.eventsPerTopic) {
-    forget(store, kept.splice(0, kept.length - coreLimits.eventsPerTopic));
+  if (history.length > 2 * coreLimits.eventsPerTopic) {
+    subtractEvents(store, history.splice(0, history.length - coreLimits.eventsPerTopic));
   }
   const isFull = () =>
     store.eventCount > coreLimits.events || store.values > coreLimits.allEventValues;
-  while (isFull() && store.events.size > 1) dropOldest(store);
-  if (isFull()) forget(store, kept.splice(0, Math.ceil(kept.length / 2)));
+  while (isFull() && store.events.size > 1) dropOldestTopic(store);
+  if (isFull()) subtractEvents(store, history.splice(0, Math.ceil(history.length / 2)));
 }
 
-function dropOldest(store: TopicEvents): void {
+function dropOldestTopic(store: TopicEvents): void {
   const oldest = store.events.keys().next().value as string;
-  forget(store, store.events.get(oldest) ?? []);
+  subtractEvents(store, store.events.get(oldest) ?? []);
   store.events.delete(oldest);
 }
 
-function forget(store: TopicEvents, events: readonly [number, unknown][]): void {
+function subtractEvents(store: TopicEvents, events: readonly [number, unknown][]): void {
   store.eventCount -= events.length;
-  for (const event of events) store.values -= sizeOf(event);
+  for (const event of events) store.values -= eventSize(event);
 }
 
 /** Returns an error message if an event is too large to store, and null otherwise. */
-function tooLarge(msg: unknown): string | null {
+function sizeProblem(msg: unknown): string | null {
   const { eventValues } = coreLimits;
-  if (valuesIn(msg, eventValues) < eventValues) return null;
+  if (countValues(msg, eventValues) < eventValues) return null;
   return `an event holds at most ${eventValues} values or as many KiB: log less, or scatter the data`;
 }
 
-const sizeOf = ([, msg]: readonly [number, unknown]): number =>
-  valuesIn(msg, coreLimits.eventValues);
+const eventSize = ([, msg]: readonly [number, unknown]): number =>
+  countValues(msg, coreLimits.eventValues);
 
 /** Measures an event as its number of values plus its KiB of data. Stops counting at `limit`. */
-function valuesIn(value: unknown, limit: number): number {
+function countValues(value: unknown, limit: number): number {
   if (typeof value === "string") return 1 + Math.floor(value.length / 1024);
   if (value instanceof Uint8Array) return 1 + Math.floor(value.byteLength / 1024);
   if (typeof value !== "object" || value === null || value instanceof WholeFloat) return 1;
@@ -82,17 +82,17 @@ function valuesIn(value: unknown, limit: number): number {
     return 1 + Math.floor(value.nbytes / 1024);
   }
   let count = 1;
-  for (const one of value instanceof Map ? value.entries() : (value as Iterable<unknown>)) {
+  for (const item of value instanceof Map ? value.entries() : (value as Iterable<unknown>)) {
     if (count >= limit) break;
-    count += valuesIn(one, limit - count);
+    count += countValues(item, limit - count);
   }
   return count;
 }
 
 export function subscribe(turn: Turn, client: ClientState, topic: string): void {
   const subscribers = turn.state.topics.subscribers;
-  const known = subscribers.get(topic);
-  if (known !== undefined) known.add(client);
+  const clients = subscribers.get(topic);
+  if (clients !== undefined) clients.add(client);
   else if (subscribers.size < coreLimits.topics) subscribers.set(topic, new Set([client]));
   else {
     const text = `client ${client.id} may not subscribe: there are ${subscribers.size} topics`;
@@ -102,10 +102,10 @@ export function subscribe(turn: Turn, client: ClientState, topic: string): void 
 
 export function unsubscribe(turn: Turn, client: ClientState, topic: string): void {
   const subscribers = turn.state.topics.subscribers;
-  const known = subscribers.get(topic);
-  if (known === undefined) return;
-  known.delete(client);
-  if (known.size === 0) subscribers.delete(topic);
+  const clients = subscribers.get(topic);
+  if (clients === undefined) return;
+  clients.delete(client);
+  if (clients.size === 0) subscribers.delete(topic);
 }
 
 /** Removes the subscriptions of a client that has disconnected. */
@@ -116,7 +116,7 @@ export function unsubscribeAll(turn: Turn, client: ClientState): void {
 type LogEvent = Extract<CoreRequest, { op: "log_event" }>;
 
 export function handleLogEvent(turn: Turn, requestId: RequestId, { topic, msg }: LogEvent): void {
-  const problem = tooLarge(msg);
+  const problem = sizeProblem(msg);
   if (problem !== null) {
     rejectRequest(turn, requestId, problem, "ValueError");
     return;

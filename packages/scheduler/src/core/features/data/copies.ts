@@ -10,14 +10,20 @@ import type { Task, WorkerState } from "../../engine/model.js";
 import { addReplica, isOriginal, removeReplica } from "../../engine/replicas.js";
 import { type EngineState, randomBelow } from "../../engine/state.js";
 import { runTransitions } from "../../engine/transitions.js";
-import { announce, rejectRequest, reply, stimulate, type TurnWith } from "../../engine/turn.js";
+import {
+  newStimulusId,
+  publishEvent,
+  rejectRequest,
+  reply,
+  type TurnWith,
+} from "../../engine/turn.js";
 import { isRunning, resolveWorkers } from "../../engine/valid-workers.js";
 import type { CoreRequest, RequestId } from "../../events.js";
 import { coreLimits } from "../../limits.js";
 import type { CallAnswer } from "../../outbox.js";
 import {
   type CopyCall,
-  callFor,
+  callForParked,
   type Move,
   mayPark,
   type ParkedCopies,
@@ -55,7 +61,7 @@ function callForCopies(
     );
   }
   const request = { op: "gather", who_has };
-  const callId = callFor(turn, parked, { address: to.address, request, timeoutMs });
+  const callId = callForParked(turn, parked, { address: to.address, request, timeoutMs });
   const keys = tasks.map(({ key }) => key);
   parked.calls.set(callId, { type: "copy", worker: to.address, keys });
 }
@@ -67,51 +73,51 @@ function callToDrop(
   from: WorkerState,
   tasks: readonly Task[],
 ): void {
-  const spare = tasks.filter((task) => sizeOf(task.whoHas) > 1 && has(task.whoHas, from));
-  if (spare.length === 0) return;
-  for (const task of spare) removeReplica(turn, task, from);
-  const keys = spare.map(({ key }) => key);
-  const stimulus_id = stimulate(turn, "delete-data");
+  const droppable = tasks.filter((task) => sizeOf(task.whoHas) > 1 && has(task.whoHas, from));
+  if (droppable.length === 0) return;
+  for (const task of droppable) removeReplica(turn, task, from);
+  const keys = droppable.map(({ key }) => key);
+  const stimulus_id = newStimulusId(turn, "delete-data");
   const request = { op: "free_keys", keys: keys.map(wireKey), stimulus_id };
-  const callId = callFor(turn, parked, { address: from.address, request, timeoutMs });
+  const callId = callForParked(turn, parked, { address: from.address, request, timeoutMs });
   parked.calls.set(callId, { type: "drop", worker: from.address, keys });
 }
 
 /** Registers the replicas that a worker fetched, and returns the keys that it could not fetch. */
-function recordCopies(turn: Turn, what: CopyCall, answer: CallAnswer): Set<string> {
-  if (what.type === "drop") return new Set();
-  const failed = failedOf(what, answer);
-  const worker = turn.state.workers.get(what.worker);
-  if (worker === undefined) return new Set(what.keys);
-  for (const key of what.keys) {
+function recordCopies(turn: Turn, copyCall: CopyCall, answer: CallAnswer): Set<string> {
+  if (copyCall.type === "drop") return new Set();
+  const failed = failedKeys(copyCall, answer);
+  const worker = turn.state.workers.get(copyCall.worker);
+  if (worker === undefined) return new Set(copyCall.keys);
+  for (const key of copyCall.keys) {
     const task = turn.state.tasks.get(key);
     if (!failed.has(key) && task?.state === "memory") addReplica(turn, task, worker);
   }
   return failed;
 }
 
-function failedOf(what: CopyCall, answer: CallAnswer): Set<string> {
-  const all = new Set<string>(what.keys);
-  if (!("reply" in answer)) return all;
-  const status = fieldOf(answer.reply, "status");
+function failedKeys(copyCall: CopyCall, answer: CallAnswer): Set<string> {
+  const allKeys = new Set<string>(copyCall.keys);
+  if (!("reply" in answer)) return allKeys;
+  const status = readField(answer.reply, "status");
   if (status === "OK") return new Set();
-  const keys = fieldOf(answer.reply, "keys");
-  if (status !== "partial-fail" || !(Array.isArray(keys) || keys instanceof Set)) return all;
+  const keys = readField(answer.reply, "keys");
+  if (status !== "partial-fail" || !(Array.isArray(keys) || keys instanceof Set)) return allKeys;
   const failed = new Set<string>();
   for (const key of keys as Iterable<unknown>) {
-    const one = keyOf(key);
-    if (one === null) return all;
-    failed.add(one);
+    const parsedKey = parseKey(key);
+    if (parsedKey === null) return allKeys;
+    failed.add(parsedKey);
   }
   return failed;
 }
 
 /** Converts a key from a worker's unvalidated reply. Returns null if it is not a valid key. */
-function keyOf(value: unknown): string | null {
+function parseKey(value: unknown): string | null {
   return orElse(() => taskKey(value as WireKey), null);
 }
 
-function fieldOf(reply: unknown, name: string): unknown {
+function readField(reply: unknown, name: string): unknown {
   if (reply instanceof Map) return reply.get(name);
   return typeof reply === "object" && reply !== null
     ? (reply as Record<string, unknown>)[name]
@@ -136,15 +142,15 @@ type Replicate = Extract<CoreRequest, { op: "replicate" }>;
 
 export function replicate(turn: Turn, requestId: RequestId, request: Replicate): void {
   const { state } = turn;
-  stimulate(turn, "replicate");
-  const all =
+  newStimulusId(turn, "replicate");
+  const candidates =
     request.workers === undefined ? state.workers.values() : resolveWorkers(state, request.workers);
-  const workers = [...all].filter(isRunning);
-  const copies = Math.min(request.n ?? workers.length, workers.length);
+  const workers = [...candidates].filter(isRunning);
+  const replicaCount = Math.min(request.n ?? workers.length, workers.length);
   const branching = request.branching_factor ?? 2;
-  if (copies <= 0 || branching <= 0) {
-    const wrong = branching <= 0 ? "branching_factor must be positive" : noDelete;
-    rejectRequest(turn, requestId, wrong, "ValueError");
+  if (replicaCount <= 0 || branching <= 0) {
+    const problem = branching <= 0 ? "branching_factor must be positive" : noDeleteError;
+    rejectRequest(turn, requestId, problem, "ValueError");
     return;
   }
   const tasks = tasksInMemory(turn, requestId, request.keys);
@@ -153,7 +159,7 @@ export function replicate(turn: Turn, requestId: RequestId, request: Replicate):
     type: "replicate",
     keys: new Set(tasks.map(({ key }) => key)),
     workers: workers.map(({ address }) => address),
-    copies,
+    copies: replicaCount,
     branching,
     roundsLeft: coreLimits.replicateRounds,
     untranslatable: new Set(),
@@ -161,10 +167,10 @@ export function replicate(turn: Turn, requestId: RequestId, request: Replicate):
   const parked = parkCopies(turn, requestId, job);
   if (parked === null) return;
   if (request.delete !== false) dropExtraReplicas(turn, parked, job, tasks);
-  if (parked.calls.size === 0) nextRound(turn, parked, job);
+  if (parked.calls.size === 0) advanceReplicate(turn, parked, job);
 }
 
-const noDelete = "Can not use replicate to delete data";
+const noDeleteError = "Can not use replicate to delete data";
 
 function dropExtraReplicas(
   turn: Turn,
@@ -172,51 +178,55 @@ function dropExtraReplicas(
   job: ReplicateJob,
   tasks: readonly Task[],
 ): void {
-  const dropping = new Map<WorkerState, Task[]>();
+  const dropsByWorker = new Map<WorkerState, Task[]>();
   for (const task of tasks) {
-    const holders = eligible(turn.state, job, task).filter((one) => has(task.whoHas, one));
-    const isTranslation = (one: WorkerState) => !isOriginal(task, one);
+    const holders = eligibleWorkers(turn.state, job, task).filter((one) => has(task.whoHas, one));
+    const isConvertedCopy = (one: WorkerState) => !isOriginal(task, one);
     const surplus = holders.length - job.copies;
-    for (const worker of sample(turn.state, holders, surplus, isTranslation)) {
-      addTo(dropping, worker, task);
+    for (const worker of sample(turn.state, holders, surplus, isConvertedCopy)) {
+      addTo(dropsByWorker, worker, task);
     }
   }
-  for (const [worker, surplus] of dropping) callToDrop(turn, parked, worker, surplus);
+  for (const [worker, surplus] of dropsByWorker) callToDrop(turn, parked, worker, surplus);
 }
 
 /** Requests the next round of copies, or replies if none are missing or no rounds are left. */
-function nextRound(turn: Turn, parked: ParkedCopies, job: ReplicateJob): void {
+function advanceReplicate(turn: Turn, parked: ParkedCopies, job: ReplicateJob): void {
   const { state } = turn;
-  const asks = new Map<WorkerState, Task[]>();
+  const tasksByRecipient = new Map<WorkerState, Task[]>();
   for (const key of job.keys) {
     const task = state.tasks.get(key);
     if (task === undefined || task.whoHas === null) {
       job.keys.delete(key);
       continue;
     }
-    const workers = eligible(state, job, task);
-    const without = workers.filter((one) => !has(task.whoHas, one));
-    const held = workers.length - without.length;
-    const absent = Math.min(job.copies, workers.length) - held;
-    if (absent <= 0) job.keys.delete(key);
-    const sources = sizeOf(task.whoHas) * job.branching;
-    const count = Math.min(absent, sources);
-    const langs = langsOf(task);
-    const isOwn = (one: WorkerState) => langs.has(one.lang) && isOriginal(task, one);
-    for (const to of sample(state, without, count, isOwn)) addTo(asks, to, task);
+    const workers = eligibleWorkers(state, job, task);
+    const nonHolders = workers.filter((one) => !has(task.whoHas, one));
+    const holderCount = workers.length - nonHolders.length;
+    const missingCount = Math.min(job.copies, workers.length) - holderCount;
+    if (missingCount <= 0) job.keys.delete(key);
+    const maxNewCopies = sizeOf(task.whoHas) * job.branching;
+    const count = Math.min(missingCount, maxNewCopies);
+    const langs = holderLangs(task);
+    const isNativeHolder = (one: WorkerState) => langs.has(one.lang) && isOriginal(task, one);
+    for (const to of sample(state, nonHolders, count, isNativeHolder))
+      addTo(tasksByRecipient, to, task);
   }
-  if (asks.size > 0 && job.roundsLeft > 0) {
+  if (tasksByRecipient.size > 0 && job.roundsLeft > 0) {
     job.roundsLeft -= 1;
-    for (const [worker, tasks] of asks) callForCopies(turn, parked, worker, tasks);
+    for (const [worker, tasks] of tasksByRecipient) callForCopies(turn, parked, worker, tasks);
     return;
   }
   state.parked.delete(parked.requestId);
-  announce(turn, ["all"], "replicate", { workers: job.workers, "branching-factor": job.branching });
-  if (asks.size === 0) reply(turn, parked.requestId, null);
-  else rejectRequest(turn, parked.requestId, tooOften(job.keys), "RuntimeError");
+  publishEvent(turn, ["all"], "replicate", {
+    workers: job.workers,
+    "branching-factor": job.branching,
+  });
+  if (tasksByRecipient.size === 0) reply(turn, parked.requestId, null);
+  else rejectRequest(turn, parked.requestId, copyFailureText(job.keys), "RuntimeError");
 }
 
-const tooOften = (keys: ReadonlySet<TaskKey>): string =>
+const copyFailureText = (keys: ReadonlySet<TaskKey>): string =>
   `${keys.size} values could not be copied as often as wanted: their holders or the workers that ` +
   "were to take them did not answer. See their logs, and try again.";
 
@@ -225,59 +235,59 @@ function recordFailedCopy(turn: Turn, job: ReplicateJob, key: TaskKey, address: 
   const task = turn.state.tasks.get(key);
   const worker = turn.state.workers.get(address as WorkerAddress);
   if (task === undefined || worker === undefined) return;
-  if (!langsOf(task).has(worker.lang)) job.untranslatable.add(key);
+  if (!holderLangs(task).has(worker.lang)) job.untranslatable.add(key);
 }
 
-const langsOf = (task: Task): Set<string> =>
+const holderLangs = (task: Task): Set<string> =>
   new Set(Array.from(itemsOf(task.whoHas), ({ lang }) => lang));
 
 /** Workers that may hold the value. */
-function eligible(state: EngineState, job: ReplicateJob, task: Task): WorkerState[] {
-  const langs = langsOf(task);
-  const isAny = !job.untranslatable.has(task.key);
+function eligibleWorkers(state: EngineState, job: ReplicateJob, task: Task): WorkerState[] {
+  const langs = holderLangs(task);
+  const allowsAnyLang = !job.untranslatable.has(task.key);
   return job.workers.flatMap((address) => {
     const worker = state.workers.get(address);
     if (worker === undefined || !isRunning(worker)) return [];
-    return isAny || langs.has(worker.lang) ? [worker] : [];
+    return allowsAnyLang || langs.has(worker.lang) ? [worker] : [];
   });
 }
 
-/** Picks `count` items at random, preferring those that satisfy `isBetter`. */
+/** Picks `count` items at random, preferring those that satisfy `isPreferred`. */
 function sample<T>(
   state: EngineState,
   items: readonly T[],
   count: number,
-  isBetter: (item: T) => boolean,
+  isPreferred: (item: T) => boolean,
 ): T[] {
   const chosen: T[] = [];
-  for (const left of [items.filter(isBetter), items.filter((item) => !isBetter(item))]) {
-    while (chosen.length < count && left.length > 0) {
-      chosen.push(...left.splice(randomBelow(state, left.length), 1));
+  for (const pool of [items.filter(isPreferred), items.filter((item) => !isPreferred(item))]) {
+    while (chosen.length < count && pool.length > 0) {
+      chosen.push(...pool.splice(randomBelow(state, pool.length), 1));
     }
   }
   return chosen;
 }
 
 /** Handles a worker's reply in a replicate or rebalance job. */
-export function copyAnswered(
+export function onCopyAnswered(
   turn: Turn,
   parked: ParkedCopies,
   callId: number,
   answer: CallAnswer,
 ): void {
-  const what = parked.calls.get(callId);
-  if (what === undefined) return;
+  const copyCall = parked.calls.get(callId);
+  if (copyCall === undefined) return;
   parked.calls.delete(callId);
-  const failed = recordCopies(turn, what, answer);
+  const failed = recordCopies(turn, copyCall, answer);
   const { job } = parked;
   for (const key of failed) {
     if (job.type === "rebalance") job.failed.add(key);
-    else recordFailedCopy(turn, job, key as TaskKey, what.worker);
+    else recordFailedCopy(turn, job, key as TaskKey, copyCall.worker);
   }
   runTransitions(turn);
   if (parked.calls.size > 0) return;
-  if (job.type === "rebalance") nextOfRebalance(turn, parked, job);
-  else nextRound(turn, parked, job);
+  if (job.type === "rebalance") advanceRebalance(turn, parked, job);
+  else advanceReplicate(turn, parked, job);
 }
 
 type Rebalance = Extract<CoreRequest, { op: "rebalance" }>;
@@ -286,14 +296,14 @@ const ok = { status: "OK" } as const;
 
 export function rebalance(turn: Turn, requestId: RequestId, request: Rebalance): void {
   const { state } = turn;
-  stimulate(turn, "rebalance");
-  let only: Set<Task> | null = null;
+  newStimulusId(turn, "rebalance");
+  let movableTasks: Set<Task> | null = null;
   if (request.keys !== undefined) {
     const tasks = tasksInMemory(turn, requestId, request.keys);
     if (tasks === null) return;
-    only = new Set(tasks);
+    movableTasks = new Set(tasks);
   }
-  const moves = only?.size === 0 ? [] : planned(state, request.workers, only);
+  const moves = movableTasks?.size === 0 ? [] : planRebalance(state, request.workers, movableTasks);
   if (moves.length === 0) {
     reply(turn, requestId, ok);
     return;
@@ -313,18 +323,22 @@ export function rebalance(turn: Turn, requestId: RequestId, request: Rebalance):
 }
 
 /** Plans the moves, separately for acme workers and Python workers. */
-function planned(
+function planRebalance(
   state: EngineState,
   workers: readonly string[] | undefined,
-  only: ReadonlySet<Task> | null,
+  movableTasks: ReadonlySet<Task> | null,
 ): Move[] {
-  const all = workers === undefined ? [...state.workers.values()] : resolveWorkers(state, workers);
-  const kinds = [all.filter(({ acme }) => acme > 0), all.filter(({ acme }) => acme === 0)];
-  return kinds.flatMap((kind) => (kind.length === 0 ? [] : planMoves(kind, only)));
+  const candidates =
+    workers === undefined ? [...state.workers.values()] : resolveWorkers(state, workers);
+  const kinds = [
+    candidates.filter(({ acme }) => acme > 0),
+    candidates.filter(({ acme }) => acme === 0),
+  ];
+  return kinds.flatMap((kind) => (kind.length === 0 ? [] : planMoves(kind, movableTasks)));
 }
 
 /** Advances a rebalance after a round: first drops the originals of copied values, then replies. */
-function nextOfRebalance(turn: Turn, parked: ParkedCopies, job: RebalanceJob): void {
+function advanceRebalance(turn: Turn, parked: ParkedCopies, job: RebalanceJob): void {
   const { state } = turn;
   if (!job.isDropping) {
     job.isDropping = true;
@@ -337,13 +351,13 @@ function nextOfRebalance(turn: Turn, parked: ParkedCopies, job: RebalanceJob): v
     if (parked.calls.size > 0) return;
   }
   state.parked.delete(parked.requestId);
-  announce(turn, ["all"], "rebalance", { moved_keys: job.moves.length });
+  publishEvent(turn, ["all"], "rebalance", { moved_keys: job.moves.length });
   const keys = Array.from(job.failed, (key) => wireKey(key as TaskKey));
   const isReported = job.isNamed && keys.length > 0;
   reply(turn, parked.requestId, isReported ? { status: "partial-fail", keys } : ok);
 }
 
-interface Side {
+interface Imbalance {
   worker: WorkerState;
   /** The worker's distance from the mean memory use. */
   imbalanceBytes: number;
@@ -351,7 +365,7 @@ interface Side {
   leastBytes: number;
 }
 
-interface Sender extends Side {
+interface Sender extends Imbalance {
   tasks: Iterator<Task>;
 }
 
@@ -359,15 +373,18 @@ interface Sender extends Side {
  * Plans moves from workers above the mean memory use to workers below it.
  *
  * @param workers - the possible senders and recipients; must not be empty
- * @param only - the tasks that may move, or null for all
+ * @param movableTasks - the tasks that may move, or null for all
  */
-function planMoves(workers: readonly WorkerState[], only: ReadonlySet<Task> | null): Move[] {
-  const { senders, recipients } = sidesOf(workers);
+function planMoves(
+  workers: readonly WorkerState[],
+  movableTasks: ReadonlySet<Task> | null,
+): Move[] {
+  const { senders, recipients } = sendersAndRecipients(workers);
   const moves: Move[] = [];
   // Both heaps yield the worker farthest from the mean first.
   while (senders.items.length > 0 && recipients.items.length > 0) {
     const sender = heapPop(senders);
-    const move = nextMove(sender, recipients, only);
+    const move = nextMove(sender, recipients, movableTasks);
     if (move === null) continue;
     moves.push(move);
     const bytes = movedBytes(move.task);
@@ -381,40 +398,40 @@ function planMoves(workers: readonly WorkerState[], only: ReadonlySet<Task> | nu
 /** Returns a move for the sender's next value that some recipient can take, or null if none is left. */
 function nextMove(
   sender: Sender,
-  recipients: PriorityHeap<Side>,
-  only: ReadonlySet<Task> | null,
+  recipients: PriorityHeap<Imbalance>,
+  movableTasks: ReadonlySet<Task> | null,
 ): Move | null {
   for (let next = sender.tasks.next(); !next.done; next = sender.tasks.next()) {
     const task = next.value;
     // Skip a value whose removal would put the sender below the mean.
-    if (only?.has(task) === false || movedBytes(task) > sender.imbalanceBytes) continue;
+    if (movableTasks?.has(task) === false || movedBytes(task) > sender.imbalanceBytes) continue;
     const to = takeRecipient(recipients, task);
     if (to !== null) return { task, from: sender.worker, to };
   }
   return null;
 }
 
-function takeRecipient(recipients: PriorityHeap<Side>, task: Task): WorkerState | null {
+function takeRecipient(recipients: PriorityHeap<Imbalance>, task: Task): WorkerState | null {
   const bytes = movedBytes(task);
-  const skipped: Side[] = [];
-  let found: Side | null = null;
-  while (found === null && recipients.items.length > 0) {
-    if (bytes > (recipients.items[0] as Side).imbalanceBytes) break;
-    const side = heapPop(recipients);
-    if (side.worker.hasWhat.has(task)) skipped.push(side);
-    else found = side;
+  const skipped: Imbalance[] = [];
+  let selected: Imbalance | null = null;
+  while (selected === null && recipients.items.length > 0) {
+    if (bytes > (recipients.items[0] as Imbalance).imbalanceBytes) break;
+    const recipient = heapPop(recipients);
+    if (recipient.worker.hasWhat.has(task)) skipped.push(recipient);
+    else selected = recipient;
   }
-  for (const side of skipped) heapPush(recipients, -side.imbalanceBytes, side);
-  if (found === null) return null;
-  found.imbalanceBytes -= bytes;
-  found.leastBytes -= bytes;
-  if (found.leastBytes > 0) heapPush(recipients, -found.imbalanceBytes, found);
-  return found.worker;
+  for (const recipient of skipped) heapPush(recipients, -recipient.imbalanceBytes, recipient);
+  if (selected === null) return null;
+  selected.imbalanceBytes -= bytes;
+  selected.leastBytes -= bytes;
+  if (selected.leastBytes > 0) heapPush(recipients, -selected.imbalanceBytes, selected);
+  return selected.worker;
 }
 
-function sidesOf(workers: readonly WorkerState[]) {
+function sendersAndRecipients(workers: readonly WorkerState[]) {
   const senders = new PriorityHeap<Sender>();
-  const recipients = new PriorityHeap<Side>();
+  const recipients = new PriorityHeap<Imbalance>();
   const memory = new Map(workers.map((worker) => [worker, optimisticBytes(worker)]));
   let totalBytes = 0;
   for (const bytes of memory.values()) totalBytes += bytes;
@@ -423,9 +440,9 @@ function sidesOf(workers: readonly WorkerState[]) {
   for (const [worker, bytes] of memory) {
     const limit = worker.memoryLimitBytes ?? 0;
     const halfGap = Math.floor(rebalanceHalfGap * limit);
-    const most = limit === 0 ? Number.POSITIVE_INFINITY : rebalanceRecipientMax * limit;
-    const isFull = bytes >= mean + halfGap && bytes >= rebalanceSenderMin * limit;
-    if (worker.hasWhat.size > 0 && isFull) {
+    const maxBytes = limit === 0 ? Number.POSITIVE_INFINITY : rebalanceRecipientMax * limit;
+    const isAboveMean = bytes >= mean + halfGap && bytes >= rebalanceSenderMin * limit;
+    if (worker.hasWhat.size > 0 && isAboveMean) {
       const tasks = worker.hasWhat.values();
       const imbalanceBytes = bytes - mean;
       heapPush(senders, -imbalanceBytes, {
@@ -434,7 +451,7 @@ function sidesOf(workers: readonly WorkerState[]) {
         leastBytes: imbalanceBytes - halfGap,
         tasks,
       });
-    } else if (bytes < mean - halfGap && bytes < most) {
+    } else if (bytes < mean - halfGap && bytes < maxBytes) {
       const imbalanceBytes = mean - bytes;
       heapPush(recipients, -imbalanceBytes, {
         worker,

@@ -7,7 +7,7 @@ import { addTo, getOrInsert } from "@acme/runtime/values";
 import { itemsOf, sizeOf } from "../../engine/collections.js";
 import {
   flag,
-  isSet,
+  hasFlag,
   type Task,
   type UnmanagedMemory,
   type WorkerState,
@@ -16,39 +16,43 @@ import { isOriginal, removeReplica } from "../../engine/replicas.js";
 import type { EngineState } from "../../engine/state.js";
 import { isActive } from "../../engine/task-states.js";
 import {
+  newStimulusId,
   rejectRequest,
   reply,
-  stimulate,
+  sendToWorker,
   type TurnWith,
-  toWorker,
   wakeBy,
 } from "../../engine/turn.js";
 import { isRunning } from "../../engine/valid-workers.js";
 import type { CoreRequest, RequestId } from "../../events.js";
 import { coreLimits } from "../../limits.js";
 
-type Turn = TurnWith<{ samplings: Samplings; memoryManager: MemoryManager }>;
+type Turn = TurnWith<{ samplings: Samplers; memoryManager: MemoryManager }>;
 
 /** Reads a byte count from a worker's unvalidated metrics. Invalid values count as 0. */
-function bytesIn(map: unknown, name: string): number {
+function readBytes(map: unknown, name: string): number {
   const value = map instanceof Map ? (map.get(name) as unknown) : 0;
   return typeof value === "number" && value > 0 && Number.isFinite(value) ? value : 0;
 }
 
 const spilledFromMemory = (worker: WorkerState): number =>
-  bytesIn(worker.metrics.get("spilled_bytes"), "memory");
+  readBytes(worker.metrics.get("spilled_bytes"), "memory");
 
 /** Records a worker's unmanaged memory at a heartbeat. */
 export function recordMemory({ nowMs }: Turn, worker: WorkerState): void {
-  const process = bytesIn(worker.metrics, "memory");
+  const process = readBytes(worker.metrics, "memory");
   const bytes = Math.max(0, process - worker.heldBytes + spilledFromMemory(worker));
   const history = worker.unmanaged;
   history.push({ atMs: nowMs, bytes });
   const oldestMs = nowMs - coreLimits.recentMemoryMs;
-  let old = 0;
-  while (old < history.length - 1 && (history[old] as UnmanagedMemory).atMs < oldestMs) old += 1;
-  old = Math.max(old, history.length - coreLimits.memoryReadings);
-  if (old > 0) history.splice(0, old);
+  let staleCount = 0;
+  while (
+    staleCount < history.length - 1 &&
+    (history[staleCount] as UnmanagedMemory).atMs < oldestMs
+  )
+    staleCount += 1;
+  staleCount = Math.max(staleCount, history.length - coreLimits.memoryReadings);
+  if (staleCount > 0) history.splice(0, staleCount);
 }
 
 /** dask's `optimistic` measure. */
@@ -70,12 +74,12 @@ const noMemory = Object.freeze({
 export function processMemory(worker: WorkerState): {
   -readonly [K in keyof typeof noMemory]: number;
 } {
-  const process = bytesIn(worker.metrics, "memory");
+  const process = readBytes(worker.metrics, "memory");
   const managed = Math.min(process, Math.max(0, worker.heldBytes - spilledFromMemory(worker)));
-  let least = worker.unmanaged.length === 0 ? 0 : Number.POSITIVE_INFINITY;
-  for (const { bytes } of worker.unmanaged) least = Math.min(least, bytes);
-  const unmanaged_old = Math.min(least, process - managed);
-  const spilled = bytesIn(worker.metrics.get("spilled_bytes"), "disk");
+  let minUnmanaged = worker.unmanaged.length === 0 ? 0 : Number.POSITIVE_INFINITY;
+  for (const { bytes } of worker.unmanaged) minUnmanaged = Math.min(minUnmanaged, bytes);
+  const unmanaged_old = Math.min(minUnmanaged, process - managed);
+  const spilled = readBytes(worker.metrics.get("spilled_bytes"), "disk");
   return {
     process,
     managed,
@@ -89,7 +93,7 @@ export function processMemory(worker: WorkerState): {
 }
 
 /** Memory of all workers. */
-function memoryOfAll({ workers }: EngineState): ReturnType<typeof processMemory> {
+function totalMemory({ workers }: EngineState): ReturnType<typeof processMemory> {
   const total = { ...noMemory };
   for (const worker of workers.values()) {
     for (const [name, bytes] of Object.entries(processMemory(worker))) {
@@ -99,26 +103,26 @@ function memoryOfAll({ workers }: EngineState): ReturnType<typeof processMemory>
   return total;
 }
 
-type Start = Extract<CoreRequest, { op: "memory_sampler_start" }>;
-type Stop = Extract<CoreRequest, { op: "memory_sampler_stop" }>;
+type StartRequest = Extract<CoreRequest, { op: "memory_sampler_start" }>;
+type StopRequest = Extract<CoreRequest, { op: "memory_sampler_stop" }>;
 
-interface Sampling {
+interface Sampler {
   readonly client: ClientId;
-  readonly measure: Start["measure"];
+  readonly measure: StartRequest["measure"];
   readonly everyMs: number;
   nextMs: number;
   /** [seconds since the epoch, bytes] */
   readonly samples: [number, number][];
 }
 
-export class Samplings {
+export class Samplers {
   /** The active samplers, by name. */
-  open: Map<string, Sampling> = new Map();
+  open: Map<string, Sampler> = new Map();
   begun = 0;
   nextMs = Number.POSITIVE_INFINITY;
 }
 
-export function beginSampling(turn: Turn, requestId: RequestId, request: Start): void {
+export function beginSampling(turn: Turn, requestId: RequestId, request: StartRequest): void {
   const { samplings } = turn.state;
   if (samplings.open.size >= coreLimits.memorySamplings) {
     const reason = "too many memory samplers are running";
@@ -141,7 +145,7 @@ export function beginSampling(turn: Turn, requestId: RequestId, request: Start):
   reply(turn, requestId, name);
 }
 
-export function endSampling(turn: Turn, requestId: RequestId, { key: name }: Stop): void {
+export function endSampling(turn: Turn, requestId: RequestId, { key: name }: StopRequest): void {
   const { open } = turn.state.samplings;
   const sampling = open.get(name);
   if (sampling === undefined) {
@@ -159,7 +163,7 @@ export function sampleMemory(turn: Turn): void {
   if (open.size === 0) return;
   if (samplings.nextMs <= turn.nowMs) {
     samplings.nextMs = Number.POSITIVE_INFINITY;
-    const memory = memoryOfAll(turn.state);
+    const memory = totalMemory(turn.state);
     for (const [name, sampling] of open) {
       const { client, measure, everyMs, samples } = sampling;
       if (!clients.has(client) || samples.length >= coreLimits.memorySamples) {
@@ -182,10 +186,10 @@ export interface MemoryManager {
   nextMs: number;
 }
 
-type Manage = Extract<CoreRequest, { op: "amm_handler" }>;
+type AmmRequest = Extract<CoreRequest, { op: "amm_handler" }>;
 
 /** Handles the requests of Dask's `client.amm`. */
-export function manageMemory(turn: Turn, requestId: RequestId, { method }: Manage): void {
+export function manageMemory(turn: Turn, requestId: RequestId, { method }: AmmRequest): void {
   const { memoryManager } = turn.state;
   if (method === "run_once") reduceReplicas(turn);
   else if (method !== "running") memoryManager.isRunning = method === "start";
@@ -211,21 +215,21 @@ export function updateReplicas(turn: Turn): void {
 
 function reduceReplicas(turn: Turn): void {
   const memory = new Map<WorkerState, number>();
-  const dropping = new Map<WorkerState, Task[]>();
+  const dropsByWorker = new Map<WorkerState, Task[]>();
   for (const task of [...turn.state.replicated]) {
-    let surplus = sizeOf(task.whoHas) - Math.max(1, copiesInUse(task));
+    let surplus = sizeOf(task.whoHas) - Math.max(1, neededReplicaCount(task));
     for (; surplus > 0; surplus--) {
-      const worker = chooseDropper(task, memory);
+      const worker = chooseWorkerToDrop(task, memory);
       if (worker === null) break;
-      memory.set(worker, Math.max(0, memoryOf(memory, worker) - Math.max(0, task.nbytes)));
+      memory.set(worker, Math.max(0, cachedMemoryBytes(memory, worker) - Math.max(0, task.nbytes)));
       removeReplica(turn, task, worker);
-      addTo(dropping, worker, task);
+      addTo(dropsByWorker, worker, task);
     }
   }
-  if (dropping.size === 0) return;
-  const stimulus_id = stimulate(turn, "active_memory_manager");
-  for (const [worker, tasks] of dropping) {
-    toWorker(turn, worker, {
+  if (dropsByWorker.size === 0) return;
+  const stimulus_id = newStimulusId(turn, "active_memory_manager");
+  for (const [worker, tasks] of dropsByWorker) {
+    sendToWorker(turn, worker, {
       op: "remove-replicas",
       keys: tasks.map((task) => task.wire),
       stimulus_id,
@@ -234,7 +238,7 @@ function reduceReplicas(turn: Turn): void {
 }
 
 /** Counts the replicas needed: one per unassigned dependent, and one per worker running dependents. */
-function copiesInUse(task: Task): number {
+function neededReplicaCount(task: Task): number {
   if (task.waiters <= 1 || task.waiters >= coreLimits.waitersCounted) return task.waiters;
   const users = new Set<object>();
   for (const dependent of itemsOf(task.dependents)) {
@@ -247,16 +251,16 @@ function copiesInUse(task: Task): number {
  * Chooses the worker that drops its replica. Prefers a copy converted from another language, then a worker
  * that is not running, then the worker that uses the most memory.
  */
-function chooseDropper(task: Task, memory: Map<WorkerState, number>): WorkerState | null {
-  if (sizeOf(task.whoHas) < 2 || isSet(task, flag.actor)) return null;
+function chooseWorkerToDrop(task: Task, memory: Map<WorkerState, number>): WorkerState | null {
+  if (sizeOf(task.whoHas) < 2 || hasFlag(task, flag.actor)) return null;
   const busy = new Set<WorkerState>();
   for (const dependent of itemsOf(task.dependents)) {
     if (dependent.processing !== null) busy.add(dependent.processing.worker);
   }
-  let originals = 0;
-  for (const holder of itemsOf(task.whoHas)) if (isOriginal(task, holder)) originals += 1;
+  let originalCount = 0;
+  for (const holder of itemsOf(task.whoHas)) if (isOriginal(task, holder)) originalCount += 1;
   let best: WorkerState | null = null;
-  let candidates = 0;
+  let candidateCount = 0;
   let busyHolders = 0;
   let runningBusy = 0;
   for (const holder of itemsOf(task.whoHas)) {
@@ -265,26 +269,26 @@ function chooseDropper(task: Task, memory: Map<WorkerState, number>): WorkerStat
       if (isRunning(holder)) runningBusy += 1;
       continue;
     }
-    candidates += 1;
-    if (originals === 1 && isOriginal(task, holder)) continue;
-    if (best === null || isBetter(task, holder, best, memory)) best = holder;
+    candidateCount += 1;
+    if (originalCount === 1 && isOriginal(task, holder)) continue;
+    if (best === null || isBetterToDrop(task, holder, best, memory)) best = holder;
   }
   // If all other holders are leaving or paused, keep this copy.
-  const isOnlyGoodOne = candidates === 1 && busyHolders > 0 && runningBusy === 0;
-  return best !== null && isOnlyGoodOne && isRunning(best) ? null : best;
+  const isLastUsableCopy = candidateCount === 1 && busyHolders > 0 && runningBusy === 0;
+  return best !== null && isLastUsableCopy && isRunning(best) ? null : best;
 }
 
-function isBetter(
+function isBetterToDrop(
   task: Task,
-  one: WorkerState,
+  candidate: WorkerState,
   other: WorkerState,
   memory: Map<WorkerState, number>,
 ): boolean {
-  if (isOriginal(task, one) !== isOriginal(task, other)) return isOriginal(task, other);
-  if (isRunning(one) !== isRunning(other)) return isRunning(other);
-  return memoryOf(memory, one) > memoryOf(memory, other);
+  if (isOriginal(task, candidate) !== isOriginal(task, other)) return isOriginal(task, other);
+  if (isRunning(candidate) !== isRunning(other)) return isRunning(other);
+  return cachedMemoryBytes(memory, candidate) > cachedMemoryBytes(memory, other);
 }
 
-function memoryOf(memory: Map<WorkerState, number>, worker: WorkerState): number {
+function cachedMemoryBytes(memory: Map<WorkerState, number>, worker: WorkerState): number {
   return getOrInsert(memory, worker, () => optimisticBytes(worker));
 }

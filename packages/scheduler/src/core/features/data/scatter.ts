@@ -12,16 +12,16 @@ import {
 } from "@acme/protocol";
 import { addTo } from "@acme/runtime/values";
 import { has, itemsOf } from "../../engine/collections.js";
-import { bornInMemory } from "../../engine/create-task.js";
-import { desire, report } from "../../engine/desires.js";
+import { createInMemoryTask } from "../../engine/create-task.js";
+import { desire, reportTaskState } from "../../engine/desires.js";
 import type { ClientState, WorkerState } from "../../engine/model.js";
 import { addReplica, setBytes } from "../../engine/replicas.js";
 import type { EngineState } from "../../engine/state.js";
 import {
-  announce,
   freeKey,
+  newStimulusId,
+  publishEvent,
   rejectRequest,
-  stimulate,
   type TurnWith,
   wakeBy,
 } from "../../engine/turn.js";
@@ -30,11 +30,11 @@ import type { CoreRequest, RequestId, SchedulerEvent } from "../../events.js";
 import { coreLimits } from "../../limits.js";
 import { mayPark, type ParkedScatter, type ParkedState } from "../parked.js";
 import {
-  answerRenewed,
+  beginRenewal,
   endRenewal,
-  freedBy,
+  freedAtMs,
   type Overtaking,
-  renew,
+  replyAfterRenewal,
 } from "../python/overtaking.js";
 
 /** The state that this feature adds. */
@@ -59,8 +59,8 @@ export function scatter(turn: Turn, event: ScatterRequested): void {
     requestId: event.requestId,
     deadlineMs: turn.nowMs + Math.min(event.timeoutMs ?? scatterTimeoutMs, timeoutMaxMs),
     client: event.client,
-    renewal: renew(turn, client, event.sizes.keys()),
-    startAtMs: freedBy(turn, client, event.sizes.keys()),
+    renewal: beginRenewal(turn, client, event.sizes.keys()),
+    startAtMs: freedAtMs(turn, client, event.sizes.keys()),
     sizes: event.sizes,
     workers: event.workers ?? null,
     broadcast: event.broadcast ?? false,
@@ -80,7 +80,7 @@ export function beginScatter(turn: Turn, parked: ParkedScatter): void {
     return;
   }
   parked.startAtMs = 0;
-  const workers = eligible(turn.state, parked);
+  const workers = eligibleWorkers(turn.state, parked);
   if (workers.length === 0) return;
   const missing = [...parked.sizes.keys()].filter((key) => !parked.arrived.has(key));
   const perWorker = new Map<WorkerState, TaskKey[]>();
@@ -89,8 +89,8 @@ export function beginScatter(turn: Turn, parked: ParkedScatter): void {
       addTo(perWorker, worker, key);
     }
   }
-  for (const [worker, keys] of perWorker) transfer(turn, parked, worker, keys);
-  if (parked.transfers.size === 0) finish(turn, parked);
+  for (const [worker, keys] of perWorker) startTransfer(turn, parked, worker, keys);
+  if (parked.transfers.size === 0) finishScatter(turn, parked);
 }
 
 /** Chooses the workers for the next value, round-robin. */
@@ -99,33 +99,34 @@ function nextRoundRobin(
   workers: readonly WorkerState[],
   broadcast: boolean | number,
 ): WorkerState[] {
-  const copies = copiesOf(broadcast, workers.length);
-  const first = state.scatterNext;
-  state.scatterNext += copies;
-  return Array.from({ length: copies }, (_, copy) => {
-    return workers[(first + copy) % workers.length] as WorkerState;
+  const copyCount = countCopies(broadcast, workers.length);
+  const startIndex = state.scatterNext;
+  state.scatterNext += copyCount;
+  return Array.from({ length: copyCount }, (_, copy) => {
+    return workers[(startIndex + copy) % workers.length] as WorkerState;
   });
 }
 
-function copiesOf(broadcast: boolean | number, workers: number): number {
-  if (broadcast === true) return workers;
-  return Math.max(1, Math.min(workers, broadcast === false ? 1 : broadcast));
+function countCopies(broadcast: boolean | number, workerCount: number): number {
+  if (broadcast === true) return workerCount;
+  return Math.max(1, Math.min(workerCount, broadcast === false ? 1 : broadcast));
 }
 
 // Only acme workers can read values from acme clients, and only Python workers can read pickles.
-function eligible(
+function eligibleWorkers(
   state: EngineState,
   { client, workers, failed }: Pick<ParkedScatter, "client" | "workers" | "failed">,
 ): WorkerState[] {
   const isAcmeClient = (state.clients.get(client)?.acme ?? 0) > 0;
-  const from = workers === null ? [...state.workers.values()] : resolveWorkers(state, workers);
-  return from.filter(
+  const candidates =
+    workers === null ? [...state.workers.values()] : resolveWorkers(state, workers);
+  return candidates.filter(
     (worker) =>
       isRunning(worker) && worker.acme > 0 === isAcmeClient && !failed.includes(worker.address),
   );
 }
 
-function transfer(turn: Turn, parked: ParkedScatter, to: WorkerState, keys: TaskKey[]): void {
+function startTransfer(turn: Turn, parked: ParkedScatter, to: WorkerState, keys: TaskKey[]): void {
   turn.state.nextTransfer += 1;
   const transferId = turn.state.nextTransfer;
   const { requestId } = parked;
@@ -140,23 +141,23 @@ export function onTransferred(turn: Turn, event: Transferred): void {
   state.transfers.delete(event.transferId);
   const parked = requestId === undefined ? undefined : state.parked.get(requestId);
   if (parked === undefined || parked.kind !== "scatter") return;
-  const sent = parked.transfers.get(event.transferId);
+  const completed = parked.transfers.get(event.transferId);
   parked.transfers.delete(event.transferId);
-  if (sent === undefined) return;
-  if (event.ok) for (const key of sent.keys) recordArrival(parked, key, sent.worker);
-  else parked.failed.push(sent.worker);
+  if (completed === undefined) return;
+  if (event.ok) for (const key of completed.keys) recordArrival(parked, key, completed.worker);
+  else parked.failed.push(completed.worker);
   if (parked.transfers.size > 0) return;
   if (parked.arrived.size < parked.sizes.size) beginScatter(turn, parked);
-  else finish(turn, parked);
+  else finishScatter(turn, parked);
 }
 
-function finish(turn: Turn, parked: ParkedScatter): void {
+function finishScatter(turn: Turn, parked: ParkedScatter): void {
   const state = turn.state;
   state.parked.delete(parked.requestId);
-  stimulate(turn, "scatter");
+  newStimulusId(turn, "scatter");
   const client = state.clients.get(parked.client);
   if (client === undefined) {
-    abandon(turn, parked);
+    abandonScatter(turn, parked);
     return;
   }
   if (parked.sizes.size === 0 && client.acme === 0) {
@@ -164,27 +165,29 @@ function finish(turn: Turn, parked: ParkedScatter): void {
     return;
   }
   for (const [key, bytes] of parked.sizes) {
-    const alive = (parked.arrived.get(key) ?? []).flatMap((one) => state.workers.get(one) ?? []);
-    if (alive.length === 0) {
+    const liveHolders = (parked.arrived.get(key) ?? []).flatMap(
+      (one) => state.workers.get(one) ?? [],
+    );
+    if (liveHolders.length === 0) {
       freeArrivals(turn, parked);
-      rejectRequest(turn, parked.requestId, lost(key));
+      rejectRequest(turn, parked.requestId, lostDataText(key));
       return;
     }
-    registerData(turn, client, key, { holders: alive, bytes });
+    registerData(turn, client, key, { holders: liveHolders, bytes });
   }
   const count = parked.sizes.size;
-  announce(turn, ["all", client.id], "scatter", { client: client.id, count });
-  answerRenewed(turn, parked.requestId, [...parked.sizes.keys()].map(wireKey), parked.renewal);
+  publishEvent(turn, ["all", client.id], "scatter", { client: client.id, count });
+  replyAfterRenewal(turn, parked.requestId, [...parked.sizes.keys()].map(wireKey), parked.renewal);
 }
 
 // The error that Dask's scheduler raises for an empty scatter, reproduced for compatibility.
 const emptyScatterError = "not enough values to unpack (expected 2, got 0)";
 
-const lost = (key: TaskKey): string =>
+const lostDataText = (key: TaskKey): string =>
   `scattered data ${String(wireKey(key))} was lost with its worker: scatter it again`;
 
 /** Fails a scatter whose client has disconnected, and frees its data on the workers. */
-function abandon(turn: Turn, parked: ParkedScatter): void {
+function abandonScatter(turn: Turn, parked: ParkedScatter): void {
   for (const [key, addresses] of parked.arrived) {
     for (const address of addresses) {
       const worker = turn.state.workers.get(address);
@@ -200,21 +203,26 @@ interface Placement {
   bytes: number;
 }
 
-function registerData(turn: Turn, client: ClientState | null, key: TaskKey, at: Placement): void {
+function registerData(
+  turn: Turn,
+  client: ClientState | null,
+  key: TaskKey,
+  placement: Placement,
+): void {
   const state = turn.state;
-  const known = state.tasks.get(key);
-  if (known !== undefined && known.state !== "memory") {
+  const existing = state.tasks.get(key);
+  if (existing !== undefined && existing.state !== "memory") {
     // A task with this key is being computed, and its result takes precedence.
-    for (const worker of at.holders) freeKey(turn, worker, key);
-    if (client !== null) desire(client, known);
+    for (const worker of placement.holders) freeKey(turn, worker, key);
+    if (client !== null) desire(client, existing);
     return;
   }
-  const task = known ?? bornInMemory(turn, key);
-  setBytes(task, at.bytes);
-  for (const worker of at.holders) addReplica(turn, task, worker);
+  const task = existing ?? createInMemoryTask(turn, key);
+  setBytes(task, placement.bytes);
+  for (const worker of placement.holders) addReplica(turn, task, worker);
   if (client === null) return;
   desire(client, task);
-  for (const one of itemsOf(task.whoWants)) report(turn, one, task);
+  for (const one of itemsOf(task.whoWants)) reportTaskState(turn, one, task);
 }
 
 type PlaceData = Extract<CoreRequest, { op: "place_data" }>;
@@ -224,7 +232,7 @@ export function placeData(turn: Turn, request: PlaceData): Map<WireKey, WorkerAd
   const who_has = new Map<WireKey, WorkerAddress[]>();
   const client = turn.state.clients.get(request.client as ClientId);
   if (client === undefined) return who_has;
-  const workers = eligible(turn.state, {
+  const workers = eligibleWorkers(turn.state, {
     client: client.id,
     workers: request.workers ?? null,
     failed: (request.except ?? []) as WorkerAddress[],
@@ -237,21 +245,21 @@ export function placeData(turn: Turn, request: PlaceData): Map<WireKey, WorkerAd
       holders.map(({ address }) => address),
     );
   }
-  announceData(turn, client, { who_has, nbytes: request.nbytes });
+  updateData(turn, client, { who_has, nbytes: request.nbytes });
   return who_has;
 }
 
 /** Excludes in-process workers, which would share the uploaded bytes with a client that may modify them. */
 const isOnNetwork = ({ address }: WorkerState): boolean => !address.startsWith("inproc:");
 
-interface Announcement {
+interface DataUpdate {
   who_has: ReadonlyMap<WireKey, readonly string[]>;
   nbytes: ReadonlyMap<WireKey, number>;
 }
 
 /** Registers data that is already on workers (Dask's update_data). Ignores keys without a known holder. */
-export function announceData(turn: Turn, client: ClientState | null, data: Announcement): void {
-  stimulate(turn, "update-data");
+export function updateData(turn: Turn, client: ClientState | null, data: DataUpdate): void {
+  newStimulusId(turn, "update-data");
   const sizes = new Map<TaskKey, number>();
   for (const [wire, bytes] of data.nbytes) sizes.set(taskKey(wire), bytes);
   for (const [wire, addresses] of data.who_has) {
@@ -269,7 +277,7 @@ function recordArrival(parked: ParkedScatter, key: TaskKey, worker: WorkerAddres
 }
 
 /** Records a key's arrival on a worker and returns true, if the key belongs to a scatter in progress. */
-export function isScattering({ state }: Turn, key: TaskKey, worker: WorkerState): boolean {
+export function recordIfScattering({ state }: Turn, key: TaskKey, worker: WorkerState): boolean {
   for (const parked of state.parked.values()) {
     if (parked.kind !== "scatter" || !parked.sizes.has(key)) continue;
     recordArrival(parked, key, worker.address);

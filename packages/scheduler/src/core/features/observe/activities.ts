@@ -35,73 +35,80 @@ export function recordActivity(
   message: unknown,
 ): void {
   const { jobs } = turn.state.activities;
-  const isOf = (topic: string) =>
+  const hasTopic = (topic: string) =>
     typeof topics === "string" ? topics === topic : topics.includes(topic);
-  if (isOf("acme-map") && message instanceof Map) recordMap(turn, message);
-  else if (isOf("acme-jobs") && message instanceof Map) {
-    const cluster = textIn(message, "cluster");
-    const listed = message.get("jobs");
-    if (cluster === null || !Array.isArray(listed)) return;
-    const known = listed
+  if (hasTopic("acme-map") && message instanceof Map) recordMap(turn, message);
+  else if (hasTopic("acme-jobs") && message instanceof Map) {
+    const cluster = readText(message, "cluster");
+    const reportedJobs = message.get("jobs");
+    if (cluster === null || !Array.isArray(reportedJobs)) return;
+    const parsedJobs = reportedJobs
       .slice(0, coreLimits.activityJobs)
-      .flatMap((job) => jobIn(cluster, job) ?? []);
-    keepLatest(jobs, cluster, known, coreLimits.activityClusters);
+      .flatMap((job) => parseJob(cluster, job) ?? []);
+    keepLatest(jobs, cluster, parsedJobs, coreLimits.activityClusters);
   }
 }
 
 /** Each message has the counts so far, and the failures that are new. */
 function recordMap({ state, nowMs }: Turn, fields: Fields): void {
-  const reported = mapIn(fields);
+  const reported = parseMapStatus(fields);
   if (reported === null) return;
   const { activities, outcomes } = state;
-  const before = activities.maps.get(reported.id);
-  const failed = reported.failed - (before?.status.failed ?? 0);
-  countEnded(outcomes, functionOf(reported), reported.done - (before?.status.done ?? 0), failed);
+  const previous = activities.maps.get(reported.id);
+  const failed = reported.failed - (previous?.status.failed ?? 0);
+  countEnded(
+    outcomes,
+    mapTaskPrefix(reported),
+    reported.done - (previous?.status.done ?? 0),
+    failed,
+  );
   outcomes.failedCalls += failed;
   const { activityFailures, activityMaps, maxFailedCalls, maxFailures, longRuns } = coreLimits;
-  const failures = before?.failures ?? new Map<number, FailedCall>();
-  for (const call of listIn(fields, "failures", maxFailedCalls - failures.size).map(failureIn)) {
-    const isWhole = failures.size < maxFailures;
-    failures.set(call.index, isWhole ? call : { ...call, traceback: "", output: "" });
+  const failures = previous?.failures ?? new Map<number, FailedCall>();
+  for (const call of readList(fields, "failures", maxFailedCalls - failures.size).map(
+    parseFailedCall,
+  )) {
+    const keepsDetails = failures.size < maxFailures;
+    failures.set(call.index, keepsDetails ? call : { ...call, traceback: "", output: "" });
   }
-  const first = [...failures.values()].slice(0, activityFailures);
-  const longest = listIn(fields, "longest", longRuns).map((one) => {
+  const firstFailures = [...failures.values()].slice(0, activityFailures);
+  const longest = readList(fields, "longest", longRuns).map((one) => {
     return {
-      map: textIn(one, "map"),
-      index: numberIn(one, "index"),
-      inputs: textIn(one, "inputs"),
+      map: readText(one, "map"),
+      index: readNumber(one, "index"),
+      inputs: readText(one, "inputs"),
     };
   });
-  const known = {
-    status: { ...reported, failures: first },
+  const tracked = {
+    status: { ...reported, failures: firstFailures },
     lastReportMs: nowMs,
     failures,
     longest,
   };
-  keepLatest(activities.maps, reported.id, known, activityMaps);
-  let room: number = maxFailedCalls;
+  keepLatest(activities.maps, reported.id, tracked, activityMaps);
+  let remaining: number = maxFailedCalls;
   for (const map of [...activities.maps.values()].reverse()) {
-    if (map.failures.size > room) map.failures.clear();
-    room -= map.failures.size;
+    if (map.failures.size > remaining) map.failures.clear();
+    remaining -= map.failures.size;
   }
 }
 
 /** Returns the task prefix of a map. */
-const functionOf = ({ name }: Pick<MapStatus, "name">): string => keySplit(taskKey(name));
+const mapTaskPrefix = ({ name }: Pick<MapStatus, "name">): string => keySplit(taskKey(name));
 
 /**
  * Counts the remaining calls of running maps, by function. Skips maps without a recent report, since their
  * clients may have been killed.
  */
-export function openCalls({ maps }: Activities, nowMs: number): Map<string, number> {
-  const open = new Map<string, number>();
+export function countRemainingCalls({ maps }: Activities, nowMs: number): Map<string, number> {
+  const counts = new Map<string, number>();
   for (const { status, lastReportMs } of maps.values()) {
     if (status.state !== "running" || nowMs - lastReportMs > coreLimits.probeAfterMs) continue;
     const { calls, done, failed } = status;
-    const name = functionOf(status);
-    open.set(name, (open.get(name) ?? 0) + Math.max(0, (calls ?? 0) - done - failed));
+    const name = mapTaskPrefix(status);
+    counts.set(name, (counts.get(name) ?? 0) + Math.max(0, (calls ?? 0) - done - failed));
   }
-  return open;
+  return counts;
 }
 
 /** Returns a call's inputs as text, or null if its client has not reported them. */
@@ -114,10 +121,10 @@ export function inputsOfCall(
   return reported.find((call) => call.map === map && call.index === index)?.inputs ?? null;
 }
 
-function keepLatest<T>(known: Map<string, T>, id: string, one: T, most: number): void {
-  known.delete(id);
-  known.set(id, one);
-  if (known.size > most) known.delete(known.keys().next().value as string);
+function keepLatest<T>(entries: Map<string, T>, id: string, entry: T, maxCount: number): void {
+  entries.delete(id);
+  entries.set(id, entry);
+  if (entries.size > maxCount) entries.delete(entries.keys().next().value as string);
 }
 
 const states: readonly unknown[] = [
@@ -127,77 +134,83 @@ const states: readonly unknown[] = [
   "cancelled",
 ] satisfies readonly MapStatus["state"][];
 
-function mapIn(fields: Fields): Omit<MapStatus, "failures"> | null {
-  const id = textIn(fields, "id");
+function parseMapStatus(fields: Fields): Omit<MapStatus, "failures"> | null {
+  const id = readText(fields, "id");
   const state = fields.get("state");
-  const startedMs = numberIn(fields, "startedMs");
+  const startedMs = readNumber(fields, "startedMs");
   if (id === null || startedMs === null || !states.includes(state)) return null;
   return {
     id,
-    name: textIn(fields, "name") ?? id,
+    name: readText(fields, "name") ?? id,
     state: state as MapStatus["state"],
-    calls: numberIn(fields, "calls"),
-    done: numberIn(fields, "done") ?? 0,
-    failed: numberIn(fields, "failed") ?? 0,
+    calls: readNumber(fields, "calls"),
+    done: readNumber(fields, "done") ?? 0,
+    failed: readNumber(fields, "failed") ?? 0,
     startedMs,
-    endedMs: numberIn(fields, "endedMs"),
-    folder: textIn(fields, "folder"),
-    container: textIn(fields, "container"),
-    reportCommand: textIn(fields, "reportCommand", coreLimits.failureTraceback),
-    kinds: listIn(fields, "kinds", coreLimits.activityFailures).flatMap(kindIn),
+    endedMs: readNumber(fields, "endedMs"),
+    folder: readText(fields, "folder"),
+    container: readText(fields, "container"),
+    reportCommand: readText(fields, "reportCommand", coreLimits.failureTraceback),
+    kinds: readList(fields, "kinds", coreLimits.activityFailures).flatMap(parseFailureKind),
   };
 }
 
-const failureIn = (fields: Fields): FailedCall => ({
-  index: numberIn(fields, "index") ?? 0,
-  error: textIn(fields, "error") ?? "",
-  traceback: textIn(fields, "traceback", coreLimits.failureTraceback) ?? "",
-  inputs: textIn(fields, "inputs") ?? "",
-  worker: textIn(fields, "worker") ?? "",
-  output: textIn(fields, "output", coreLimits.failureTraceback) ?? "",
-  log: textIn(fields, "log"),
+const parseFailedCall = (fields: Fields): FailedCall => ({
+  index: readNumber(fields, "index") ?? 0,
+  error: readText(fields, "error") ?? "",
+  traceback: readText(fields, "traceback", coreLimits.failureTraceback) ?? "",
+  inputs: readText(fields, "inputs") ?? "",
+  worker: readText(fields, "worker") ?? "",
+  output: readText(fields, "output", coreLimits.failureTraceback) ?? "",
+  log: readText(fields, "log"),
 });
 
-function kindIn(fields: Fields): MapStatus["kinds"] {
-  const kind = textIn(fields, "kind");
-  return kind === null ? [] : [{ kind, count: numberIn(fields, "count") ?? 0 }];
+function parseFailureKind(fields: Fields): MapStatus["kinds"] {
+  const kind = readText(fields, "kind");
+  return kind === null ? [] : [{ kind, count: readNumber(fields, "count") ?? 0 }];
 }
 
-/** Reads up to `most` entries of a list field, skipping entries that are not maps. */
-function listIn(fields: Fields, name: string, most: number): Fields[] {
+/** Reads up to `maxCount` entries of a list field, skipping entries that are not maps. */
+function readList(fields: Fields, name: string, maxCount: number): Fields[] {
   const list = fields.get(name);
-  return Array.isArray(list) ? list.slice(0, most).filter((one) => one instanceof Map) : [];
+  return Array.isArray(list) ? list.slice(0, maxCount).filter((one) => one instanceof Map) : [];
 }
 
-function jobIn(cluster: string, fields: unknown): JobStatus | null {
-  const id = fields instanceof Map ? textIn(fields, "id") : null;
+function parseJob(cluster: string, fields: unknown): JobStatus | null {
+  const id = fields instanceof Map ? readText(fields, "id") : null;
   if (!(fields instanceof Map) || id === null) return null;
   return {
     cluster,
     id,
-    name: textIn(fields, "name") ?? id,
-    state: textIn(fields, "state") ?? "unknown",
-    reason: textIn(fields, "reason"),
-    expectedStartMs: numberIn(fields, "expectedStartMs"),
-    workers: numberIn(fields, "workers") ?? 0,
+    name: readText(fields, "name") ?? id,
+    state: readText(fields, "state") ?? "unknown",
+    reason: readText(fields, "reason"),
+    expectedStartMs: readNumber(fields, "expectedStartMs"),
+    workers: readNumber(fields, "workers") ?? 0,
   };
 }
 
 /** Reads a text field. Numbers, such as job ids, are converted to text. */
-function textIn(map: Fields, name: string, length: number = coreLimits.failureText): string | null {
+function readText(
+  map: Fields,
+  name: string,
+  length: number = coreLimits.failureText,
+): string | null {
   const value = plainNumber(map.get(name));
   if (typeof value === "number") return String(value);
   return typeof value === "string" ? truncateMiddle(value, length) : null;
 }
 
 /** Reads a finite number from a peer's unvalidated map, or returns null. */
-export function numberIn(map: unknown, name: string): number | null {
+export function readNumber(map: unknown, name: string): number | null {
   const value = map instanceof Map ? plainNumber(map.get(name) as unknown) : null;
   return typeof value === "number" && Number.isFinite(value) ? value : null;
 }
 
 /** Returns the resident memory of a worker and its child processes, or null if not yet reported. */
-export function usedBytesOf({ metrics }: Pick<WorkerState, "metrics">): number | null {
-  const processBytes = numberIn(metrics, "memory");
-  return processBytes === null ? null : processBytes + (numberIn(metrics, "children_memory") ?? 0);
+export function residentBytes({ metrics }: Pick<WorkerState, "metrics">): number | null {
+  const processBytes = readNumber(metrics, "memory");
+  return processBytes === null
+    ? null
+    : processBytes + (readNumber(metrics, "children_memory") ?? 0);
 }

@@ -5,7 +5,7 @@ import { play } from "../../../scenarios/run.js";
 import { Turn } from "../../engine/turn.js";
 import { coreLimits } from "../../limits.js";
 import { newOutbox } from "../../outbox.js";
-import { failures, keyNamed, taskDetails, workerDetails } from "../../view.js";
+import { failures, parseDisplayedKey, taskDetails, workerDetails } from "../../view.js";
 import type { SchedulerState } from "../table.js";
 import { recordFailure } from "./failures.js";
 import { graphView } from "./graph-view.js";
@@ -75,11 +75,11 @@ it("keeps the latest failures, and counts all", () => {
 it("finds tasks by tuple keys in Python syntax", () => {
   const state = after("worker w1\nclient c1", "graph c1 a");
   const key = taskKey(["('x", 0]);
-  expect(keyNamed(state, "a")).toBe("a");
-  expect(keyNamed(state, "(odd")).toBe("(odd");
+  expect(parseDisplayedKey(state, "a")).toBe("a");
+  expect(parseDisplayedKey(state, "(odd")).toBe("(odd");
   for (const tuple of [["x-1", 0], ["x", [1, "b c"]], ["one"]]) {
     const name = taskDetails(state, taskKey(tuple as never)).key;
-    expect(keyNamed(state, name)).toBe(taskKey(tuple as never));
+    expect(parseDisplayedKey(state, name)).toBe(taskKey(tuple as never));
   }
   expect(taskDetails(state, key).state).toBe("forgotten");
 });

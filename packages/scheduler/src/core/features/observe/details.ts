@@ -12,13 +12,13 @@ import type {
 import { getOrInsert, orElse } from "@acme/runtime/values";
 import { itemsOf, sizeOf } from "../../engine/collections.js";
 import type { Task, WorkerState } from "../../engine/model.js";
-import { type EngineState, storyOf } from "../../engine/state.js";
+import { type EngineState, storyEntries } from "../../engine/state.js";
 import { isRunning, validWorkers } from "../../engine/valid-workers.js";
 import { coreLimits } from "../../limits.js";
 import { hasCapacity } from "../../policy/window.js";
 import { pythonStr } from "../waiting.js";
-import { numberIn } from "./activities.js";
-import { addressesOf, explain } from "./explain.js";
+import { readNumber } from "./activities.js";
+import { explain, holderAddresses } from "./explain.js";
 import type { FailureRecord } from "./failures.js";
 import type { Histories } from "./history.js";
 import { workerStatus } from "./status.js";
@@ -26,7 +26,7 @@ import { workerStatus } from "./status.js";
 type State = EngineState & { readonly failures: FailureRecord; readonly histories: Histories };
 
 /** Parses a key as the dashboard displays it: a string, or a tuple in Python syntax. */
-export function keyNamed(state: EngineState, text: string): TaskKey {
+export function parseDisplayedKey(state: EngineState, text: string): TaskKey {
   const key = taskKey(text);
   if (state.tasks.get(key) !== undefined || !text.startsWith("(")) return key;
   const json = text.replace(/'([^']*)'|[()]|,(?=\))/g, (part, inner) => {
@@ -40,13 +40,13 @@ export function taskDetails(state: State, key: TaskKey): TaskDetails {
   const task = state.tasks.get(key);
   const name = pythonStr(key);
   const failure = state.failures.latest.findLast((one) => one.key === name) ?? null;
-  const story = storyOf(state.story, new Set([key])).slice(-coreLimits.detailLines);
+  const story = storyEntries(state.story, new Set([key])).slice(-coreLimits.detailLines);
   return {
     key: name,
     function: task?.group.prefix.name ?? keySplit(key),
     state: task?.state ?? "forgotten",
     why: task === undefined ? forgottenReason(failure, story.length > 0) : explain(state, key),
-    workers: task === undefined ? [] : locationsOf(task),
+    workers: task === undefined ? [] : taskLocations(task),
     resultBytes: task === undefined || task.nbytes < 0 ? null : task.nbytes,
     dependencies: relatedTasks(task?.dependencies ?? null),
     dependents: relatedTasks(task?.dependents ?? null),
@@ -67,10 +67,10 @@ function forgottenReason(failure: Failure | null, wasKnown: boolean): string {
   );
 }
 
-function locationsOf(task: Task): string[] {
+function taskLocations(task: Task): string[] {
   if (task.processing !== null) return [task.processing.worker.address];
   if (task.state === "erred") return task.extras?.erredOn ?? [];
-  return addressesOf(task).slice(0, coreLimits.detailLines);
+  return holderAddresses(task).slice(0, coreLimits.detailLines);
 }
 
 function relatedTasks(tasks: Task["dependencies"] | ReadonlySet<Task>): RelatedTasks {
@@ -103,21 +103,21 @@ export function* workerDetails(
 /** Sums a worker's results by function. Yields regularly, because there may be a million. */
 function* resultsByFunction(worker: WorkerState): Generator<undefined, WorkerDetails["holds"]> {
   const sums = new Map<string, { function: string; count: number; bytes: number }>();
-  let seen = 0;
+  let visitedCount = 0;
   for (const task of worker.hasWhat) {
     const { name } = task.group.prefix;
     const sum = getOrInsert(sums, name, () => ({ function: name, count: 0, bytes: 0 }));
     sum.count += 1;
     sum.bytes += Math.max(0, task.nbytes);
-    if (++seen % coreLimits.tasksPerYield === 0) yield;
+    if (++visitedCount % coreLimits.tasksPerYield === 0) yield;
   }
   return [...sums.values()].sort((a, b) => b.bytes - a.bytes).slice(0, coreLimits.detailTasks);
 }
 
 /** Explains why a worker is idle, or returns null if it is busy. */
 function idleReason(state: EngineState, worker: WorkerState): string | null {
-  const busy = worker.processing.size - worker.longRunning;
-  if (busy > 0) return fetchingReason(worker, busy);
+  const busyCount = worker.processing.size - worker.longRunning;
+  if (busyCount > 0) return fetchingReason(worker, busyCount);
   if (worker.leaving) return "The worker is retiring and gets no more tasks.";
   if (!isRunning(worker)) {
     const reason = worker.pauseReason === null ? "" : ` Reason: ${worker.pauseReason}`;
@@ -126,13 +126,14 @@ function idleReason(state: EngineState, worker: WorkerState): string | null {
   if (worker.reservedFor !== null) {
     return `Reserved for ${pythonStr(worker.reservedFor.key)}, which must run alone.`;
   }
-  const { queued, waiting, "no-worker": homeless } = state.counters.states;
-  if (queued + homeless > 0) {
-    const forIt = [...state.queued].filter(
+  const { queued, waiting, "no-worker": noWorker } = state.counters.states;
+  if (queued + noWorker > 0) {
+    const runnableConstraints = [...state.queued].filter(
       (one) => validWorkers(state, one).has(worker) && hasCapacity(worker, one),
     );
-    if (forIt.length > 0) return "The worker has just become idle; its next tasks are being sent.";
-    return `${queued + homeless} task(s) wait for a worker, and none of them may run on this one.`;
+    if (runnableConstraints.length > 0)
+      return "The worker has just become idle; its next tasks are being sent.";
+    return `${queued + noWorker} task(s) wait for a worker, and none of them may run on this one.`;
   }
   if (worker.processing.size > 0) return "Its tasks are waiting for tasks that they submitted.";
   if (waiting > 0)
@@ -141,9 +142,9 @@ function idleReason(state: EngineState, worker: WorkerState): string | null {
 }
 
 /** Explains why a worker with assigned tasks runs none, if that is because it is fetching inputs. */
-function fetchingReason({ metrics }: WorkerState, tasks: number): string | null {
-  const fetches = numberIn(metrics.get("transfer"), "incoming_count") ?? 0;
-  const executing = numberIn(metrics.get("task_counts"), "executing");
+function fetchingReason({ metrics }: WorkerState, taskCount: number): string | null {
+  const fetches = readNumber(metrics.get("transfer"), "incoming_count") ?? 0;
+  const executing = readNumber(metrics.get("task_counts"), "executing");
   if (executing !== 0 || fetches === 0) return null;
-  return `Fetching the inputs of ${tasks} task(s) from other workers.`;
+  return `Fetching the inputs of ${taskCount} task(s) from other workers.`;
 }

@@ -3,16 +3,21 @@
 // snapshot. Programs must not depend on the wording.
 import { LongValue, type TaskKey, type WireKey, wireKey } from "@acme/protocol";
 import { itemsOf, sizeOf } from "../../engine/collections.js";
-import { flag, isSet, type Task, type WorkerState } from "../../engine/model.js";
+import { flag, hasFlag, type Task, type WorkerState } from "../../engine/model.js";
 import { describeConstraint, expectedWorkers } from "../../engine/restrictions.js";
-import { type EngineState, storyOf } from "../../engine/state.js";
-import { isNamed, isRunning, meetsRestrictions, validWorkers } from "../../engine/valid-workers.js";
+import { type EngineState, storyEntries } from "../../engine/state.js";
+import {
+  isRunning,
+  matchesWorkerNames,
+  meetsRestrictions,
+  validWorkers,
+} from "../../engine/valid-workers.js";
 import { coreLimits } from "../../limits.js";
 import { transferUs } from "../../policy/estimates.js";
 import type { TopicEvents } from "../coordination/topics.js";
 import { processMemory } from "../data/memory.js";
 import { pythonStr } from "../waiting.js";
-import { identity, keysIn, type SchedulerAddress, workerIdentity } from "./status.js";
+import { identity, lazyKeyList, type SchedulerAddress, workerIdentity } from "./status.js";
 
 /** Explains a task's state in a sentence or two. */
 export function explain(state: EngineState, key: TaskKey): string {
@@ -32,7 +37,7 @@ export function explain(state: EngineState, key: TaskKey): string {
     case "processing":
       return explainProcessing(state, task);
     case "memory":
-      return `Finished; the result is on ${addressesOf(task).join(", ")}.`;
+      return `Finished; the result is on ${holderAddresses(task).join(", ")}.`;
     case "erred":
       return explainErred(task);
     case "forgotten":
@@ -40,7 +45,7 @@ export function explain(state: EngineState, key: TaskKey): string {
   }
 }
 
-export const addressesOf = (task: Task): string[] =>
+export const holderAddresses = (task: Task): string[] =>
   Array.from(itemsOf(task.whoHas), (one) => one.address);
 
 function explainReleased(task: Task): string {
@@ -50,16 +55,17 @@ function explainReleased(task: Task): string {
 
 function explainWaiting(state: EngineState, task: Task): string {
   const missing: string[] = [];
-  let unserved: Task | undefined;
+  let unrunnableInput: Task | undefined;
   for (const dependency of itemsOf(task.dependencies)) {
     if (dependency.whoHas !== null) continue;
-    if (hasNoEligibleWorker(state, dependency)) unserved ??= dependency;
+    if (hasNoEligibleWorker(state, dependency)) unrunnableInput ??= dependency;
     if (missing.length < 5) missing.push(`${pythonStr(dependency.key)} (${dependency.state})`);
   }
-  const more = task.waitingOn - missing.length;
-  const others = more > 0 ? ` and ${more} more` : "";
-  const next = unserved === undefined ? "See their state." : explainNoWorker(state, unserved);
-  return `Waiting for ${task.waitingOn} input(s): ${missing.join(", ")}${others}. ${next}`;
+  const omittedCount = task.waitingOn - missing.length;
+  const moreText = omittedCount > 0 ? ` and ${omittedCount} more` : "";
+  const hint =
+    unrunnableInput === undefined ? "See their state." : explainNoWorker(state, unrunnableInput);
+  return `Waiting for ${task.waitingOn} input(s): ${missing.join(", ")}${moreText}. ${hint}`;
 }
 
 /** Checks whether workers exist, but none may run this ready task. */
@@ -70,7 +76,7 @@ function hasNoEligibleWorker(state: EngineState, task: Task): boolean {
 
 function explainQueued(state: EngineState, task: Task): string {
   const valid = validWorkers(state, task.constraint);
-  if (isSet(task, flag.alone)) {
+  if (hasFlag(task, flag.alone)) {
     return "A worker died while running this task, so it runs alone; waiting for a worker to become idle.";
   }
   const { worker = null, size = 0 } = task.queue ?? {};
@@ -79,37 +85,37 @@ function explainQueued(state: EngineState, task: Task): string {
   }
   if (state.workers.size === 0) return explainNoWorkers(state);
   if (valid.size === 0) return explainNoWorker(state, task);
-  const needs = [...(task.constraint.spec.resources?.keys() ?? [])].join(" or ");
-  const taken = needs === "" ? "" : ` or have no ${needs} free`;
-  return `All workers that may run it are busy${taken}; ${size} task(s) are in this queue.`;
+  const resourceNames = [...(task.constraint.spec.resources?.keys() ?? [])].join(" or ");
+  const resourceText = resourceNames === "" ? "" : ` or have no ${resourceNames} free`;
+  return `All workers that may run it are busy${resourceText}; ${size} task(s) are in this queue.`;
 }
 
 function explainNoWorkers(state: EngineState): string {
   const { coming = 0, why = "" } = expectedWorkers(state) ?? {};
-  const others = coming === 0 ? "" : `; ${coming} more expected`;
-  return `No worker is connected${others}.${why === "" ? "" : ` The cluster reports: ${why}`}`;
+  const moreText = coming === 0 ? "" : `; ${coming} more expected`;
+  return `No worker is connected${moreText}.${why === "" ? "" : ` The cluster reports: ${why}`}`;
 }
 
 function explainNoWorker(state: EngineState, task: Task): string {
   if (state.workers.size === 0) return explainNoWorkers(state);
   const { spec } = task.constraint;
-  let stopped = 0;
+  let notRunningCount = 0;
   let reason = "";
-  let misfit = 0;
+  let unsuitableCount = 0;
   for (const worker of state.workers.values()) {
-    if (meetsRestrictions(spec, worker) && isNamed(spec, worker)) {
+    if (meetsRestrictions(spec, worker) && matchesWorkerNames(spec, worker)) {
       if (isRunning(worker)) continue;
-      stopped += 1;
+      notRunningCount += 1;
       if (reason === "" && worker.pauseReason !== null) {
         reason = ` ${worker.address} says: ${worker.pauseReason}`;
       }
-    } else if (isNamed(spec, worker)) misfit += 1;
+    } else if (matchesWorkerNames(spec, worker)) unsuitableCount += 1;
   }
-  if (stopped > 0) {
-    return `${stopped} worker(s) may run it, but they are paused, starting or retiring.${reason}`;
+  if (notRunningCount > 0) {
+    return `${notRunningCount} worker(s) may run it, but they are paused, starting or retiring.${reason}`;
   }
-  const named = spec.workers !== undefined && misfit === 0;
-  if (named)
+  const lacksNamedWorker = spec.workers !== undefined && unsuitableCount === 0;
+  if (lacksNamedWorker)
     return `None of the workers it is restricted to is connected: ${spec.workers?.join(", ")}.`;
   return `No worker fits: it needs ${describeConstraint(task.constraint)}.`;
 }
@@ -119,10 +125,10 @@ function explainProcessing(state: EngineState, task: Task): string {
   if (processing === null) return "Being assigned to a worker.";
   const seconds = ((state.nowMs - processing.sentAtMs) / 1000).toFixed(1);
   const { worker } = processing;
-  let before = 0;
+  let aheadCount = 0;
   for (const other of worker.processing) {
     if (other === task) break;
-    if (other.processing?.longRunning !== true) before += 1;
+    if (other.processing?.longRunning !== true) aheadCount += 1;
   }
   const location = `Sent to ${worker.address} ${seconds} s ago`;
   if (processing.longRunning) return `${location} and has seceded from its slot (long-running).`;
@@ -132,8 +138,8 @@ function explainProcessing(state: EngineState, task: Task): string {
     return `${location} and runs alone, since a worker died during an earlier attempt.`;
   if (worker.stalled && transferUs(state, task, worker) > 0)
     return `${location}; fetching an input stalled, so other tasks ran first.`;
-  if (before < worker.nthreads) return `${location} and should be running.`;
-  return `${location}; ${before} task(s) are ahead of it on ${worker.nthreads} slot(s).`;
+  if (aheadCount < worker.nthreads) return `${location} and should be running.`;
+  return `${location}; ${aheadCount} task(s) are ahead of it on ${worker.nthreads} slot(s).`;
 }
 
 function explainErred(task: Task): string {
@@ -150,7 +156,7 @@ function withStringKeys(value: unknown, depth = 0): unknown {
   if (!(value instanceof Map) || depth > coreLimits.dumpDepth) return value;
   return new Map(
     Array.from(value as Map<unknown, unknown>, ([key, one]) => [
-      typeof key === "string" ? key : show(key as WireKey),
+      typeof key === "string" ? key : formatKey(key as WireKey),
       withStringKeys(one, depth + 1),
     ]),
   );
@@ -162,23 +168,28 @@ export function dump(
   location: SchedulerAddress,
   exclude: readonly string[] = [],
 ): Record<string, unknown> {
-  const left = new Set(exclude);
+  const excluded = new Set(exclude);
   const parts: Record<string, () => unknown> = {
-    transition_log: () => transitions(state),
+    transition_log: () => transitionLog(state),
     transition_counter: () => state.counters.transitions,
     tasks: () =>
-      LongValue.map(state.tasks.values(), (task) => [show(task.wire), taskFields(task, left)]),
+      LongValue.map(state.tasks.values(), (task) => [
+        formatKey(task.wire),
+        taskFields(task, excluded),
+      ]),
     task_groups: () => byName(state.groups.values(), (group) => [group.name, groupFields(group)]),
-    workers: () => byName(state.workers.values(), (one) => [one.address, workerFields(one, left)]),
+    workers: () =>
+      byName(state.workers.values(), (one) => [one.address, workerFields(one, excluded)]),
     clients: () => byName(state.clients.values(), (one) => [one.id, clientFields(one)]),
     memory: () => memoryFields([...state.workers.values()]),
     events: () => withStringKeys(new Map(state.topics.events)),
     extensions: () => ({}),
   };
   const { workers: _, ...info } = identity(state, location, 0);
-  const found: Record<string, unknown> = { ...info, status: "running" };
-  for (const [name, make] of Object.entries(parts)) if (!left.has(name)) found[name] = make();
-  return found;
+  const dumpFields: Record<string, unknown> = { ...info, status: "running" };
+  for (const [name, make] of Object.entries(parts))
+    if (!excluded.has(name)) dumpFields[name] = make();
+  return dumpFields;
 }
 
 function byName<T>(items: Iterable<T>, entry: (item: T) => [string, unknown]) {
@@ -186,15 +197,15 @@ function byName<T>(items: Iterable<T>, entry: (item: T) => [string, unknown]) {
 }
 
 /** Formats a key as Dask does for the dictionary keys of a dump. */
-function show(key: WireKey): string {
+function formatKey(key: WireKey): string {
   if (typeof key === "string") return key;
   if (key instanceof Uint8Array) return Array.from(key).join(" ");
   return Array.isArray(key) ? `(${key.map((one) => quoted(one)).join(", ")})` : String(key);
 }
 
-const quoted = (key: WireKey): string => (typeof key === "string" ? `'${key}'` : show(key));
+const quoted = (key: WireKey): string => (typeof key === "string" ? `'${key}'` : formatKey(key));
 
-function taskFields(task: Task, left: ReadonlySet<string>): Record<string, unknown> {
+function taskFields(task: Task, excluded: ReadonlySet<string>): Record<string, unknown> {
   const { processing, extras, constraint } = task;
   const { workers = null, resources = null } = constraint.spec;
   const fields: Record<string, unknown> = {
@@ -203,16 +214,16 @@ function taskFields(task: Task, left: ReadonlySet<string>): Record<string, unkno
     prefix: task.group.prefix.name,
     group: task.group.name,
     priority: [-task.userPriority, task.order],
-    dependencies: keysOf(task.dependencies),
-    dependents: keysOf(task.dependents),
-    who_has: addressesOf(task),
+    dependencies: wireKeys(task.dependencies),
+    dependents: wireKeys(task.dependents),
+    who_has: holderAddresses(task),
     who_wants: Array.from(itemsOf(task.whoWants), (one) => one.id),
     processing_on: processing?.worker.address ?? null,
     nbytes: task.nbytes,
     run_id: task.runId,
     retries: task.retries,
     suspicious: extras?.deaths ?? 0,
-    actor: isSet(task, flag.actor),
+    actor: hasFlag(task, flag.actor),
     worker_restrictions: workers,
     resource_restrictions: resources,
     exception_text: extras?.exceptionText ?? "",
@@ -221,11 +232,11 @@ function taskFields(task: Task, left: ReadonlySet<string>): Record<string, unkno
     annotations: extras?.annotations ?? null,
     metadata: extras?.metadata ?? null,
   };
-  for (const name of left) delete fields[name];
+  for (const name of excluded) delete fields[name];
   return fields;
 }
 
-const keysOf = (tasks: Task["dependencies"]): WireKey[] =>
+const wireKeys = (tasks: Task["dependencies"]): WireKey[] =>
   Array.from(itemsOf(tasks), (one) => one.wire);
 
 function groupFields(group: Task["group"]): Record<string, unknown> {
@@ -233,16 +244,16 @@ function groupFields(group: Task["group"]): Record<string, unknown> {
   return { name: group.name, prefix: group.prefix.name, tasks: group.size, dependencies };
 }
 
-function workerFields(worker: WorkerState, left: ReadonlySet<string>): Map<string, unknown> {
+function workerFields(worker: WorkerState, excluded: ReadonlySet<string>): Map<string, unknown> {
   const fields = workerIdentity(worker);
   fields.set("address", worker.address);
-  fields.set("has_what", keysIn(worker.hasWhat));
-  fields.set("processing", keysIn(worker.processing));
+  fields.set("has_what", lazyKeyList(worker.hasWhat));
+  fields.set("processing", lazyKeyList(worker.processing));
   fields.set("long_running", worker.longRunning);
   fields.set("occupancy", worker.occupancyUs / 1e6);
   fields.set("nbytes", worker.heldBytes);
   fields.set("memory", processMemory(worker));
-  for (const name of left) fields.delete(name);
+  for (const name of excluded) fields.delete(name);
   return withStringKeys(fields) as Map<string, unknown>;
 }
 
@@ -250,7 +261,7 @@ type Client = EngineState["clients"] extends Map<unknown, infer C> ? C : never;
 
 const clientFields = (client: Client) => ({
   client_key: client.id,
-  wants_what: keysIn(client.wants),
+  wants_what: lazyKeyList(client.wants),
 });
 
 function memoryFields(workers: readonly WorkerState[]): Record<string, number> {
@@ -263,9 +274,9 @@ function memoryFields(workers: readonly WorkerState[]): Record<string, number> {
   return total;
 }
 
-function transitions(state: State): LongValue {
-  return LongValue.list(storyOf(state.story, null), ({ key, from, to, stimulusId, atMs }) => [
-    show(wireKey(key)),
+function transitionLog(state: State): LongValue {
+  return LongValue.list(storyEntries(state.story, null), ({ key, from, to, stimulusId, atMs }) => [
+    formatKey(wireKey(key)),
     from,
     to,
     {},

@@ -6,7 +6,7 @@ import type { Task } from "../../engine/model.js";
 import type { TurnWith } from "../../engine/turn.js";
 import { coreLimits } from "../../limits.js";
 import { pythonStr } from "../waiting.js";
-import { isUsersTask } from "./outcomes.js";
+import { isUserTask } from "./outcomes.js";
 
 export class FailureRecord {
   /** All failures since the start. Map tasks are listed in `latest`, but not counted here. */
@@ -24,7 +24,7 @@ export function recordFailure({ state, nowMs }: Turn, task: Task): void {
   if (extras === null || (extras.blame !== null && extras.blame !== task)) return;
   const { failures } = state;
   const { maxFailures, failureText } = coreLimits;
-  if (isUsersTask(task.key)) failures.count += 1;
+  if (isUserTask(task.key)) failures.count += 1;
   failures.latest.push({
     atMs: nowMs,
     key: truncateMiddle(pythonStr(task.key), failureText),
@@ -42,6 +42,6 @@ export function recordFailure({ state, nowMs }: Turn, task: Task): void {
 /** Truncates text in the middle. Returns a copy, so that the original message is not retained. */
 export function truncateMiddle(text: string, length: number): string {
   const half = Math.floor(length / 2);
-  const short = text.length <= length ? text : `${text.slice(0, half)} … ${text.slice(-half)}`;
-  return short === "" ? "" : ownKey(short as TaskKey);
+  const truncated = text.length <= length ? text : `${text.slice(0, half)} … ${text.slice(-half)}`;
+  return truncated === "" ? "" : ownKey(truncated as TaskKey);
 }

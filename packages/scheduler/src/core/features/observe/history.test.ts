@@ -5,7 +5,7 @@ import { step } from "../../engine/step.js";
 import { coreLimits } from "../../limits.js";
 import { newOutbox } from "../../outbox.js";
 import { newState } from "../table.js";
-import { historyOf, Samples } from "./history.js";
+import { clusterHistory, Samples } from "./history.js";
 
 it("halves its resolution when it is full, and keeps averages", () => {
   const samples = new Samples(["load"], 8);
@@ -25,7 +25,7 @@ it("halves its resolution when it is full, and keeps averages", () => {
 it("samples the cluster and each worker at heartbeats", () => {
   const state = newState({ id: "Scheduler-1", startedMs: 1_000 });
   step(state, [registered(1), registered(2)], 1_000, newOutbox());
-  expect(historyOf(state)).toEqual({ atMs: [], columns: {} });
+  expect(clusterHistory(state)).toEqual({ atMs: [], columns: {} });
   const beat = (atMs: number, busyMs: number) => {
     const metrics = new Map<string, unknown>([
       ["cpu", 50],
@@ -44,7 +44,7 @@ it("samples the cluster and each worker at heartbeats", () => {
   state.counters.finished += 30;
   beat(2_500, 150);
   beat(4_000, 600);
-  const { atMs, columns } = historyOf(state);
+  const { atMs, columns } = clusterHistory(state);
   expect(atMs).toEqual([2_000, 4_000]);
   expect(columns).toMatchObject({
     tasksPerSecond: [0, 15],

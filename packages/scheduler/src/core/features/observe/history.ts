@@ -6,7 +6,7 @@ import type { WorkerState } from "../../engine/model.js";
 import type { EngineState } from "../../engine/state.js";
 import type { TurnWith } from "../../engine/turn.js";
 import { coreLimits } from "../../limits.js";
-import { numberIn, usedBytesOf } from "./activities.js";
+import { readNumber, residentBytes } from "./activities.js";
 
 /** A time series with one column per metric. */
 export class Samples<Name extends string> {
@@ -55,15 +55,18 @@ export class Samples<Name extends string> {
   /** Returns the samples taken after a time. */
   since(afterMs: number): History {
     const times = this.#atMs.subarray(0, this.length);
-    const first = times.findIndex((atMs) => atMs > afterMs);
-    const from = first < 0 ? this.length : first;
-    const cut = (column: Float64Array) => Array.from(column.subarray(from, this.length));
-    const columns = this.#names.map((name, i) => [name, cut(this.#columns[i] as Float64Array)]);
-    return { atMs: cut(this.#atMs), columns: Object.fromEntries(columns) };
+    const firstIndex = times.findIndex((atMs) => atMs > afterMs);
+    const from = firstIndex < 0 ? this.length : firstIndex;
+    const sliceColumn = (column: Float64Array) => Array.from(column.subarray(from, this.length));
+    const columns = this.#names.map((name, i) => [
+      name,
+      sliceColumn(this.#columns[i] as Float64Array),
+    ]);
+    return { atMs: sliceColumn(this.#atMs), columns: Object.fromEntries(columns) };
   }
 }
 
-const clusterNumbers = [
+const clusterMetricNames = [
   "tasksPerSecond",
   "busyThreads",
   "threads",
@@ -73,12 +76,12 @@ const clusterNumbers = [
   "schedulerBusy",
 ] as const;
 
-const workerNumbers = ["cpuPercent", "memoryBytes", "busyThreads"] as const;
+const workerMetricNames = ["cpuPercent", "memoryBytes", "busyThreads"] as const;
 
 export class Histories {
   /** Null until the first heartbeat. */
-  cluster: Samples<(typeof clusterNumbers)[number]> | null = null;
-  workers: Map<WorkerState, Samples<(typeof workerNumbers)[number]>> = new Map();
+  cluster: Samples<(typeof clusterMetricNames)[number]> | null = null;
+  workers: Map<WorkerState, Samples<(typeof workerMetricNames)[number]>> = new Map();
   /** The count of ended tasks and the scheduler's busy time, as of the last sample. */
   ended = 0;
   busyMs = 0;
@@ -89,44 +92,44 @@ export class Histories {
 type Turn = TurnWith<{ histories: Histories }>;
 
 /** Takes any samples that are due when a heartbeat arrives. */
-export function sample(turn: Turn, worker: WorkerState): void {
+export function takeDueSamples(turn: Turn, worker: WorkerState): void {
   const { histories } = turn.state;
   const samples = getOrInsert(
     histories.workers,
     worker,
-    () => new Samples(workerNumbers, coreLimits.historyOfWorker),
+    () => new Samples(workerMetricNames, coreLimits.historyOfWorker),
   );
-  if (samples.isDue(turn.nowMs)) samples.add(turn.nowMs, numbersOf(worker));
-  histories.cluster ??= new Samples(clusterNumbers, coreLimits.historyOfCluster);
+  if (samples.isDue(turn.nowMs)) samples.add(turn.nowMs, workerMetrics(worker));
+  histories.cluster ??= new Samples(clusterMetricNames, coreLimits.historyOfCluster);
   if (histories.cluster.isDue(turn.nowMs)) sampleCluster(turn, histories.cluster);
 }
 
 function sampleCluster({ state, nowMs }: Turn, samples: NonNullable<Histories["cluster"]>): void {
   const { histories, counters, totalThreads: threads } = state;
-  const ended = counters.finished + counters.erred;
+  const endedCount = counters.finished + counters.erred;
   const sinceMs = Math.max(samples.lastMs, state.settings.startedMs);
-  const passedMs = Math.max(1, nowMs - sinceMs);
+  const elapsedMs = Math.max(1, nowMs - sinceMs);
   const sum = { busyThreads: 0, memoryBytes: 0, cpuPercent: 0, spilledBytes: 0 };
   for (const worker of state.workers.values()) {
-    const { busyThreads, memoryBytes, cpuPercent } = numbersOf(worker);
+    const { busyThreads, memoryBytes, cpuPercent } = workerMetrics(worker);
     sum.busyThreads += busyThreads;
     sum.memoryBytes += memoryBytes;
     sum.cpuPercent += cpuPercent;
-    sum.spilledBytes += numberIn(worker.metrics.get("spilled_bytes"), "disk") ?? 0;
+    sum.spilledBytes += readNumber(worker.metrics.get("spilled_bytes"), "disk") ?? 0;
   }
   samples.add(nowMs, {
     ...sum,
     threads,
-    tasksPerSecond: ((ended - histories.ended) * 1000) / passedMs,
-    schedulerBusy: Math.min(1, (histories.measuredBusyMs - histories.busyMs) / passedMs),
+    tasksPerSecond: ((endedCount - histories.ended) * 1000) / elapsedMs,
+    schedulerBusy: Math.min(1, (histories.measuredBusyMs - histories.busyMs) / elapsedMs),
   });
-  histories.ended = ended;
+  histories.ended = endedCount;
   histories.busyMs = histories.measuredBusyMs;
 }
 
-const numbersOf = (worker: WorkerState) => ({
-  cpuPercent: numberIn(worker.metrics, "cpu") ?? 0,
-  memoryBytes: usedBytesOf(worker) ?? 0,
+const workerMetrics = (worker: WorkerState) => ({
+  cpuPercent: readNumber(worker.metrics, "cpu") ?? 0,
+  memoryBytes: residentBytes(worker) ?? 0,
   busyThreads: Math.min(worker.nthreads, worker.busySlots),
 });
 
@@ -137,7 +140,7 @@ export function endHistory({ state }: Turn, worker: WorkerState): void {
 const emptyHistory: History = { atMs: [], columns: {} };
 
 /** Returns the cluster's samples taken after `afterMs`. */
-export const historyOf = (
+export const clusterHistory = (
   { histories }: EngineState & { histories: Histories },
   afterMs = 0,
 ): History => histories.cluster?.since(afterMs) ?? emptyHistory;

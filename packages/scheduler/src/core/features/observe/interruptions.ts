@@ -24,18 +24,20 @@ function startedTasks(
   { address, processing }: WorkerState,
 ): readonly { readonly task: Task; readonly startMs: number }[] {
   const { timeline, settings } = turn.state;
-  const known = timeline.workers.get(address)?.running.filter(({ task }) => processing.has(task));
-  if (known?.length) return known;
+  const runningTasks = timeline.workers
+    .get(address)
+    ?.running.filter(({ task }) => processing.has(task));
+  if (runningTasks?.length) return runningTasks;
   const startMs = turn.nowMs - settings.startedMs;
   return processing.size === 1 ? [...processing].map((task) => ({ task, startMs })) : [];
 }
 
-export function recordInterrupted(turn: Turn, lost: WorkerState): void {
-  const { address: worker } = lost;
+export function recordInterrupted(turn: Turn, lostWorker: WorkerState): void {
+  const { address: worker } = lostWorker;
   const nowMs = turn.nowMs - turn.state.settings.startedMs;
-  const running = startedTasks(turn, lost);
+  const running = startedTasks(turn, lostWorker);
   const tasks = running.map(({ task }) => task);
-  reserveIfUnresponsive(turn, lost, tasks);
+  reserveIfUnresponsive(turn, lostWorker, tasks);
   for (const { task, startMs } of running) {
     logInterruption(turn, {
       key: task.key,

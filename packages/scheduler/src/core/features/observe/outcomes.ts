@@ -22,7 +22,7 @@ export class Outcomes implements Counts {
 }
 
 /** Checks whether a task counts individually, which internal tasks and map tasks do not. */
-export const isUsersTask = (key: string): boolean =>
+export const isUserTask = (key: string): boolean =>
   !isInternalKey(key) && mapOfKey(key) === undefined;
 
 /** Updates the counts after a task has changed state. */
@@ -33,7 +33,7 @@ export function countTask(
 ): void {
   const done = task.state === "memory" && from === "processing" ? 1 : 0;
   const failed = task.state === "erred" ? 1 : 0;
-  if (done + failed === 0 || !isUsersTask(task.key)) return;
+  if (done + failed === 0 || !isUserTask(task.key)) return;
   countEnded(state.outcomes, task.group.prefix.name, done, failed);
   if ((task.extras?.blame ?? task) !== task) state.outcomes.skipped += failed;
 }

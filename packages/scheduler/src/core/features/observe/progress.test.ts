@@ -3,7 +3,7 @@
 import { taskKey } from "@acme/protocol";
 import { expect, it } from "vitest";
 import { play } from "../../../scenarios/run.js";
-import { beginProgress, followProgress, type Progress, remainingByGroup } from "./progress.js";
+import { beginProgress, type Progress, remainingByGroup, updateProgress } from "./progress.js";
 
 const before = "worker w1 threads=2\nclient c1\ngraph c1 inc-1 inc-2 sum-1(inc-1,inc-2) want=sum-1";
 
@@ -30,20 +30,20 @@ it("counts all dependencies, including finished ones only on request", () => {
 
 it("counts tasks that finished and were released, and detects completion", () => {
   const progress = watched(true);
-  followProgress(after("finish w1 inc-1"), progress);
+  updateProgress(after("finish w1 inc-1"), progress);
   expect(Object.fromEntries(remainingByGroup(progress))).toEqual({ sum: 1, inc: 1 });
-  followProgress(after("finish w1 inc-1", "finish w1 inc-2", "finish w1 sum-1"), progress);
+  updateProgress(after("finish w1 inc-1", "finish w1 inc-2", "finish w1 sum-1"), progress);
   expect([progress.status, progress.remaining.size, progress.error]).toEqual(["finished", 0, null]);
 });
 
 it("ends with the task that failed, or with a key that was cancelled", () => {
   const failed = watched(false);
-  followProgress(after("err w1 inc-1"), failed);
+  updateProgress(after("err w1 inc-1"), failed);
   expect([failed.status, failed.error?.key]).toEqual(["error", expect.any(String)]);
   const late = watched(false);
-  followProgress(after("finish w1 inc-1", "finish w1 inc-2", "err w1 sum-1"), late);
+  updateProgress(after("finish w1 inc-1", "finish w1 inc-2", "err w1 sum-1"), late);
   expect(Object.fromEntries(remainingByGroup(late))).toEqual({ sum: 1, inc: 0 });
   const cancelled = watched(false);
-  followProgress(after("release c1 sum-1"), cancelled);
+  updateProgress(after("release c1 sum-1"), cancelled);
   expect(cancelled).toMatchObject({ status: "error", error: { key: "sum-1", exception: true } });
 });

@@ -40,45 +40,46 @@ export function reportProgress(turn: Turn): void {
   if (watches.open.size === 0) return;
   if (watches.nextMs <= turn.nowMs) {
     watches.nextMs = Number.POSITIVE_INFINITY;
-    for (const [watchId, one] of watches.open) {
-      if (one.nextMs <= turn.nowMs) pollWatch(turn, watchId, one);
-      watches.nextMs = Math.min(watches.nextMs, one.nextMs);
+    for (const [watchId, watcher] of watches.open) {
+      if (watcher.nextMs <= turn.nowMs) pollWatch(turn, watchId, watcher);
+      watches.nextMs = Math.min(watches.nextMs, watcher.nextMs);
     }
   }
   wakeBy(turn, watches.nextMs);
 }
 
-function pollWatch(turn: Turn, watchId: number, one: Watch): void {
-  const { request } = one;
-  one.progress ??= beginProgress(
+function pollWatch(turn: Turn, watchId: number, watcher: Watch): void {
+  const { request } = watcher;
+  watcher.progress ??= beginProgress(
     turn.state,
     request.keys,
     request.complete,
     request.groups === "spans",
   );
   // Poll large graphs less often, so that polling does not dominate the scheduler's time.
-  const examined = one.progress?.remaining.size ?? 0;
-  one.nextMs = turn.nowMs + Math.max(request.everyMs, examined * coreLimits.watchPausePerTaskMs);
-  if (one.progress === null) return;
-  followProgress(turn.state, one.progress);
-  turn.out.progress.push({ watchId, report: reportOf(one.progress, request.groups) });
-  if (one.progress.status === null) return;
+  const remainingCount = watcher.progress?.remaining.size ?? 0;
+  watcher.nextMs =
+    turn.nowMs + Math.max(request.everyMs, remainingCount * coreLimits.watchPausePerTaskMs);
+  if (watcher.progress === null) return;
+  updateProgress(turn.state, watcher.progress);
+  turn.out.progress.push({ watchId, report: buildReport(watcher.progress, request.groups) });
+  if (watcher.progress.status === null) return;
   turn.state.watches.open.delete(watchId);
-  one.nextMs = Number.POSITIVE_INFINITY;
+  watcher.nextMs = Number.POSITIVE_INFINITY;
 }
 
-function reportOf(progress: Progress, groups: WatchRequest["groups"]): object {
-  return { ...countsOf(progress, groups), status: progress.status, ...progress.error };
+function buildReport(progress: Progress, groups: WatchRequest["groups"]): object {
+  return { ...progressCounts(progress, groups), status: progress.status, ...progress.error };
 }
 
-function countsOf(progress: Progress, groups: WatchRequest["groups"]): object {
+function progressCounts(progress: Progress, groups: WatchRequest["groups"]): object {
   const { all, total, remaining, spans } = progress;
   if (groups === "all") return { all: total, remaining: remaining.size };
-  const left = remainingByGroup(progress);
-  if (groups === "prefix") return { all: new Map(all), remaining: left };
-  const named = (counts: ReadonlyMap<string, number>) =>
+  const remainingCounts = remainingByGroup(progress);
+  if (groups === "prefix") return { all: new Map(all), remaining: remainingCounts };
+  const keyBySpan = (counts: ReadonlyMap<string, number>) =>
     new Map(Array.from(counts, ([id, count]) => [spans.get(id) ?? id, count]));
-  return { all: named(all), remaining: named(left) };
+  return { all: keyBySpan(all), remaining: keyBySpan(remainingCounts) };
 }
 
 export interface Progress {
@@ -103,7 +104,7 @@ type Span = readonly [name: string, id: string];
 const noSpan: Span = ["default", "default"];
 
 /** Reads a task's span from its annotations, which list the names and ids of all enclosing spans. */
-function spanOfTask(task: Task): Span {
+function readSpan(task: Task): Span {
   const annotations: unknown = task.extras?.annotations;
   const span = annotations instanceof Map ? (annotations.get("span") as unknown) : undefined;
   if (!(span instanceof Map)) return noSpan;
@@ -130,52 +131,57 @@ export function beginProgress(
     if (task === undefined) return null;
     tasks.push(task);
   }
-  const counted = withDependencies(tasks, complete);
-  for (const task of tasks) counted.add(task);
+  const trackedTasks = withDependencies(tasks, complete);
+  for (const task of tasks) trackedTasks.add(task);
   const all = new Map<string, number>();
-  const spanOf = bySpans ? new Map<TaskKey, string>() : null;
+  const spanIdByKey = bySpans ? new Map<TaskKey, string>() : null;
   const spans = new Map<string, Span>();
-  for (const task of counted) {
+  for (const task of trackedTasks) {
     let name = task.group.prefix.name;
-    if (spanOf !== null) {
-      const span = spanOfTask(task);
+    if (spanIdByKey !== null) {
+      const span = readSpan(task);
       name = span[1];
       spans.set(name, span);
-      spanOf.set(task.key, name);
+      spanIdByKey.set(task.key, name);
     }
     all.set(name, (all.get(name) ?? 0) + 1);
   }
   const remaining = new Set<TaskKey>();
-  for (const { key } of complete ? withDependencies(tasks, false) : counted) remaining.add(key);
+  for (const { key } of complete ? withDependencies(tasks, false) : trackedTasks)
+    remaining.add(key);
   const targets = new Set(keys);
-  const total = counted.size;
-  return { all, total, remaining, spanOf, spans, targets, status: null, error: null };
+  const total = trackedTasks.size;
+  return { all, total, remaining, spanOf: spanIdByKey, spans, targets, status: null, error: null };
 }
 
 /** Returns the tasks and all their dependencies. Finished tasks are included only with `complete`. */
 function withDependencies(tasks: readonly Task[], complete: boolean): Set<Task> {
-  const found = new Set<Task>();
+  const visited = new Set<Task>();
   const stack = [...tasks];
   for (let task = stack.pop(); task !== undefined; task = stack.pop()) {
-    if (found.has(task) || (!complete && task.whoHas !== null)) continue;
-    found.add(task);
+    if (visited.has(task) || (!complete && task.whoHas !== null)) continue;
+    visited.add(task);
     if (!complete && task.state === "erred") continue;
     for (const dependency of itemsOf(task.dependencies)) stack.push(dependency);
   }
-  return found;
+  return visited;
 }
 
 /** Updates the remaining tasks. Continues past a failure, so that the final counts are accurate. */
-export function followProgress(state: EngineState, progress: Progress): void {
+export function updateProgress(state: EngineState, progress: Progress): void {
   if (progress.status !== null) return;
   const { remaining, targets } = progress;
   for (const key of remaining) {
     const task = state.tasks.get(key);
     if (task?.state === "erred") {
-      fail(progress, task.wire, task.extras?.blame?.extras?.exception ?? task.extras?.exception);
+      failProgress(
+        progress,
+        task.wire,
+        task.extras?.blame?.extras?.exception ?? task.extras?.exception,
+      );
     } else if (task === undefined && targets.has(key)) {
       // A forgotten target was cancelled. Other tasks are forgotten normally after use.
-      fail(progress, key, true);
+      failProgress(progress, key, true);
     } else if (task === undefined || task.state === "memory" || task.state === "released") {
       remaining.delete(key);
     }
@@ -184,7 +190,7 @@ export function followProgress(state: EngineState, progress: Progress): void {
 }
 
 /** Records a failure. Only the first is reported. */
-function fail(progress: Progress, key: WireKey, exception: unknown): void {
+function failProgress(progress: Progress, key: WireKey, exception: unknown): void {
   if (progress.error !== null) return;
   progress.status = "error";
   progress.error = { key, exception: exception ?? true };

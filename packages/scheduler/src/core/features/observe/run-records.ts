@@ -24,7 +24,7 @@ type Erred = Extract<WorkerToScheduler, { op: "task-erred" }>;
 type Span = ReadonlyMap<string, unknown>;
 
 /** Fields that are equal for many runs, and stored once for all of them. */
-interface Kind extends Pick<Finished, "type" | "typename"> {
+interface RunKind extends Pick<Finished, "type" | "typename"> {
   worker: string;
   thread: unknown;
   action: string;
@@ -40,10 +40,10 @@ interface RunExtras {
 }
 
 /** A block of consecutive runs, with one column per field. Times are in seconds since the epoch. */
-interface Part {
+interface RunPart {
   length: number;
   texts: Texts | PackedTexts;
-  kinds: Kind[];
+  kinds: RunKind[];
   startS: number[];
   stopS: number[];
   nbytes: number[];
@@ -63,10 +63,10 @@ interface PackedTexts {
 
 export class TaskStream {
   /** Only the last part can be incomplete. */
-  parts: Part[] = [];
+  parts: RunPart[] = [];
   /** Runs ever recorded. */
   index = 0;
-  kinds = new Map<string, Kind>();
+  kinds = new Map<string, RunKind>();
 }
 
 /** Records a run. `stream` is null until a client first requests the task stream. */
@@ -78,12 +78,12 @@ export function recordRun(
 ): void {
   if (stream === null) return;
   const { startstops } = message;
-  const span = usualSpan(startstops);
-  const rest = extrasOf(message, span === null ? startstops : null);
-  const part = openPart(stream);
-  if (rest !== null) part.extras.set(part.length, rest);
+  const span = singlePlainSpan(startstops);
+  const runExtras = toRunExtras(message, span === null ? startstops : null);
+  const part = writablePart(stream);
+  if (runExtras !== null) part.extras.set(part.length, runExtras);
   part.length += 1;
-  part.kinds.push(kindOf(stream, worker, span?.action ?? "", message));
+  part.kinds.push(internKind(stream, worker, span?.action ?? "", message));
   part.startS.push(span?.startS ?? 0);
   part.stopS.push(lastStop(startstops));
   part.nbytes.push(message.op === "task-finished" ? message.nbytes : 0);
@@ -96,7 +96,7 @@ export function recordRun(
   }
 }
 
-function openPart(stream: TaskStream): Part {
+function writablePart(stream: TaskStream): RunPart {
   const { taskStreamLength, taskStreamPart } = coreLimits;
   const { parts } = stream;
   const last = parts.at(-1);
@@ -104,12 +104,12 @@ function openPart(stream: TaskStream): Part {
   if (parts.length * taskStreamPart > taskStreamLength) parts.shift();
   const columns = { kinds: [], startS: [], stopS: [], nbytes: [] };
   const texts = { keys: [], stimuli: [] };
-  const part: Part = { length: 0, texts, ...columns, extras: new Map() };
+  const part: RunPart = { length: 0, texts, ...columns, extras: new Map() };
   parts.push(part);
   return part;
 }
 
-function extrasOf(message: RunEnd, spans: RunExtras["spans"]): RunExtras | null {
+function toRunExtras(message: RunEnd, spans: RunExtras["spans"]): RunExtras | null {
   if (message.op === "task-erred") {
     const { exception_text, traceback_text } = message;
     return { spans, metadata: null, failure: { exception_text, traceback_text } };
@@ -120,32 +120,38 @@ function extrasOf(message: RunEnd, spans: RunExtras["spans"]): RunExtras | null 
 }
 
 /** Returns the shared Kind for a run. Its bytes are copied, so that the message is not retained. */
-function kindOf({ kinds }: TaskStream, worker: string, action: string, message: RunEnd): Kind {
+function internKind(
+  { kinds }: TaskStream,
+  worker: string,
+  action: string,
+  message: RunEnd,
+): RunKind {
   const { thread = null } = message;
   const finished = message.op === "task-finished" ? message : null;
   const { type = null, typename = "" } = finished ?? {};
   const name = `${worker} ${thread} ${action} ${typename} ${message.op}`;
-  const known = kinds.get(name);
-  if (known !== undefined && known.thread === thread && isSameType(known.type, type)) return known;
+  const existing = kinds.get(name);
+  if (existing !== undefined && existing.thread === thread && isSameType(existing.type, type))
+    return existing;
   if (kinds.size >= coreLimits.taskStreamKinds) kinds.clear();
-  const own = type instanceof Uint8Array ? type.slice() : type;
+  const typeCopy = type instanceof Uint8Array ? type.slice() : type;
   const status = finished === null ? "error" : "OK";
-  const kind: Kind = { worker, thread, action, status, type: own, typename };
+  const kind: RunKind = { worker, thread, action, status, type: typeCopy, typename };
   kinds.set(name, kind);
   return kind;
 }
 
-function isSameType(a: Kind["type"], b: Kind["type"]): boolean {
+function isSameType(a: RunKind["type"], b: RunKind["type"]): boolean {
   if (!(a instanceof Uint8Array && b instanceof Uint8Array)) return a === b;
   return a.length === b.length && a.every((byte, i) => byte === b[i]);
 }
 
-function usualSpan(spans: readonly Span[]): { action: string; startS: number } | null {
+function singlePlainSpan(spans: readonly Span[]): { action: string; startS: number } | null {
   const [span] = spans;
   if (span?.size !== 3 || spans.length > 1) return null;
   const [action, startS, stopS] = ["action", "start", "stop"].map((name) => span.get(name));
-  const isUsual = typeof action === "string" && typeof startS === "number";
-  return isUsual && typeof stopS === "number" ? { action, startS } : null;
+  const isPlain = typeof action === "string" && typeof startS === "number";
+  return isPlain && typeof stopS === "number" ? { action, startS } : null;
 }
 
 function lastStop(startstops: readonly Span[]): number {
@@ -158,19 +164,19 @@ function lastStop(startstops: readonly Span[]): number {
 }
 
 /** Converts a record to Dask's format. Exceptions can be large, so only their text is available. */
-function onWire(part: Part, texts: Texts, at: number): Record<string, unknown> {
+function toDaskRecord(part: RunPart, texts: Texts, at: number): Record<string, unknown> {
   const key = wireKey(texts.keys[at] as TaskKey);
-  const { worker, thread, status, action, type, typename } = part.kinds[at] as Kind;
-  const rest = part.extras.get(at);
+  const { worker, thread, status, action, type, typename } = part.kinds[at] as RunKind;
+  const runExtras = part.extras.get(at);
   const span = new Map<string, unknown>([
     ["action", action],
     ["start", part.startS[at]],
     ["stop", part.stopS[at]],
   ]);
-  const startstops = rest?.spans ?? [span];
+  const startstops = runExtras?.spans ?? [span];
   const common = { key, worker, thread, startstops, stimulus_id: texts.stimuli[at], status };
-  if (status === "error") return { ...common, ...rest?.failure, cause: key };
-  const metadata = rest?.metadata ?? new Map();
+  if (status === "error") return { ...common, ...runExtras?.failure, cause: key };
+  const metadata = runExtras?.metadata ?? new Map();
   return { ...common, type, typename, nbytes: part.nbytes[at], metadata };
 }
 
@@ -184,24 +190,24 @@ export interface StreamQuery {
 }
 
 /** Returns the runs that match a query, oldest first. */
-export function runsIn(stream: TaskStream | null, query: StreamQuery): LongValue {
+export function queryRuns(stream: TaskStream | null, query: StreamQuery): LongValue {
   if (stream === null) return LongValue.list([], () => null);
   // Copy the list, because the stream may drop or add parts while the reply is encoded.
   const parts = [...stream.parts];
   const { taskStreamPart: size } = coreLimits;
   const [first, end] = selectedRange(stream, query);
-  const places = Array.from({ length: Math.max(0, end - first) }, (_, i) => first + i);
-  let open: Part | undefined;
+  const indices = Array.from({ length: Math.max(0, end - first) }, (_, i) => first + i);
+  let currentPart: RunPart | undefined;
   let texts: Texts | undefined;
-  return LongValue.list(places, (at) => {
-    const part = parts[Math.floor(at / size)] as Part;
-    if (texts === undefined || part !== open) texts = textsOf(part);
-    open = part;
-    return onWire(part, texts, at % size);
+  return LongValue.list(indices, (at) => {
+    const part = parts[Math.floor(at / size)] as RunPart;
+    if (texts === undefined || part !== currentPart) texts = unpackedTexts(part);
+    currentPart = part;
+    return toDaskRecord(part, texts, at % size);
   });
 }
 
-function textsOf({ texts }: Part): Texts {
+function unpackedTexts({ texts }: RunPart): Texts {
   const { keys, stimuli } = texts;
   if (typeof keys !== "string") return texts as Texts;
   return { keys: unpackTexts(keys) as TaskKey[], stimuli: unpackTexts(stimuli as string) };
@@ -209,18 +215,18 @@ function textsOf({ texts }: Part): Texts {
 
 /** Returns the range that a query selects, as indices into the retained runs. */
 function selectedRange(stream: TaskStream, query: StreamQuery): [first: number, end: number] {
-  const kept = retainedRuns(stream);
-  const bounded = (index: number) => Math.min(Math.max(0, index), kept);
+  const retainedCount = retainedRuns(stream);
+  const clamp = (index: number) => Math.min(Math.max(0, index), retainedCount);
   if (query.startIndex !== undefined) {
-    return [bounded(query.startIndex - (stream.index - kept)), kept];
+    return [clamp(query.startIndex - (stream.index - retainedCount)), retainedCount];
   }
-  let start = query.startS === undefined ? null : firstStopping(stream, query.startS);
-  let stop = query.stopS === undefined ? null : firstStopping(stream, query.stopS);
+  let start = query.startS === undefined ? null : firstRunStoppedAfter(stream, query.startS);
+  let stop = query.stopS === undefined ? null : firstRunStoppedAfter(stream, query.stopS);
   if (query.count !== undefined) {
-    if (start === null) start = (stop ?? kept) - query.count;
+    if (start === null) start = (stop ?? retainedCount) - query.count;
     else stop ??= start + query.count;
   }
-  return [bounded(start ?? 0), bounded(stop ?? kept)];
+  return [clamp(start ?? 0), clamp(stop ?? retainedCount)];
 }
 
 function retainedRuns({ parts }: TaskStream): number {
@@ -229,13 +235,13 @@ function retainedRuns({ parts }: TaskStream): number {
 }
 
 /** Finds the first run that stopped at or after a time. Runs are roughly sorted by stop time. */
-function firstStopping(stream: TaskStream, seconds: number): number {
+function firstRunStoppedAfter(stream: TaskStream, seconds: number): number {
   const { taskStreamPart: size } = coreLimits;
   let left = 0;
   let right = retainedRuns(stream);
   while (left < right) {
     const middle = (left + right) >> 1;
-    const part = stream.parts[Math.floor(middle / size)] as Part;
+    const part = stream.parts[Math.floor(middle / size)] as RunPart;
     if ((part.stopS[middle % size] as number) < seconds) left = middle + 1;
     else right = middle;
   }
@@ -261,7 +267,7 @@ export function startCollecting(
   if (!hasRoomForName(turn, pending)) return;
   const { collected, extensions } = turn.state;
   const { name } = pending.request;
-  stop(turn, name);
+  removeCollector(turn, name);
   collected.started += 1;
   extensions.collectors.set(name, collected.started);
   reply(turn, pending.requestId, null);
@@ -270,23 +276,23 @@ export function startCollecting(
 export function stopCollecting(turn: Turn, pending: PendingRequestOf<"stop_task_metadata">): void {
   const { collected, extensions } = turn.state;
   const name = pending.request.name ?? "";
-  const first = extensions.collectors.get(name);
-  if (first === undefined) {
+  const collectorNumber = extensions.collectors.get(name);
+  if (collectorNumber === undefined) {
     const text = `Expected to find exactly one CollectTaskMetaDataPlugin with name ${name} but found 0.`;
     rejectRequest(turn, pending.requestId, text, "ValueError");
     return;
   }
-  const ended = collected.ended.select((mark) => Math.abs(mark) >= first);
+  const ended = collected.ended.select((mark) => Math.abs(mark) >= collectorNumber);
   const metadata = new Map(collected.metadata);
   reply(turn, pending.requestId, {
-    metadata: longMap(ended, (key) => metadata.get(key)?.metadata ?? null),
-    state: longMap(ended, (_, mark) => (mark < 0 ? "erred" : "memory")),
+    metadata: lazyMap(ended, (key) => metadata.get(key)?.metadata ?? null),
+    state: lazyMap(ended, (_, mark) => (mark < 0 ? "erred" : "memory")),
   });
-  stop(turn, name);
+  removeCollector(turn, name);
 }
 
 /** Builds a lazy map, because there may be a million tasks. */
-function longMap(tasks: SelectedTasks, make: (key: TaskKey, mark: number) => unknown) {
+function lazyMap(tasks: SelectedTasks, make: (key: TaskKey, mark: number) => unknown) {
   const pairs = function* (): Iterable<[WireKey, unknown]> {
     for (const [key, mark] of tasks) yield [wireKey(key), make(key, mark)];
   };
@@ -294,15 +300,15 @@ function longMap(tasks: SelectedTasks, make: (key: TaskKey, mark: number) => unk
 }
 
 /** Removes a collector, and the records that no other collector needs. */
-function stop({ state }: Turn, name: string): void {
+function removeCollector({ state }: Turn, name: string): void {
   const { collectors } = state.extensions;
   const { awaited, ended, metadata } = state.collected;
-  const removed = collectors.get(name);
-  if (removed === undefined) return;
+  const collectorNumber = collectors.get(name);
+  if (collectorNumber === undefined) return;
   collectors.delete(name);
   // Collectors are stored in the order in which they started.
   const [oldest = Number.POSITIVE_INFINITY] = collectors.values();
-  if (oldest < removed) return;
+  if (oldest < collectorNumber) return;
   for (const [key, started] of awaited) if (started < oldest) awaited.delete(key);
   ended.retainWhere((mark) => Math.abs(mark) >= oldest);
   for (const [key, recorded] of metadata) if (recorded.started < oldest) metadata.delete(key);
@@ -318,7 +324,7 @@ export function expectTasks({ state }: Turn, tasks: readonly Task[]): void {
 }
 
 /** Records a tracked task if it has just finished or failed. */
-export function collect({ state: { collected } }: Turn, task: Task): void {
+export function collectEndedTask({ state: { collected } }: Turn, task: Task): void {
   const { awaited, ended, metadata } = collected;
   if (awaited.size === 0 || (task.state !== "memory" && task.state !== "erred")) return;
   const started = awaited.get(task.key);
@@ -362,9 +368,9 @@ export class EndedTasks {
 
   /** Selects the entries whose mark satisfies a predicate. */
   select(isSelected: (mark: number) => boolean): SelectedTasks {
-    const parts = this.parts.map(copyOf);
-    const length = parts.reduce((sum, part) => sum + countOf(part, isSelected), 0);
-    return { length, [Symbol.iterator]: () => entriesOf(parts, isSelected) };
+    const parts = this.parts.map(copyPart);
+    const length = parts.reduce((sum, part) => sum + countSelected(part, isSelected), 0);
+    return { length, [Symbol.iterator]: () => selectedEntries(parts, isSelected) };
   }
 
   /** Removes the entries whose mark does not satisfy a predicate. */
@@ -372,10 +378,10 @@ export class EndedTasks {
     const parts: EndedPart[] = [];
     this.length = 0;
     for (const part of this.parts) {
-      const count = countOf(part, isKept);
+      const count = countSelected(part, isKept);
       this.length += count;
       if (count === part.marks.length) parts.push(part);
-      else if (count > 0) parts.push(partOf(entriesOf([part], isKept)));
+      else if (count > 0) parts.push(partFromEntries(selectedEntries([part], isKept)));
     }
     this.parts = parts;
   }
@@ -387,10 +393,10 @@ function pack(part: EndedPart): void {
 }
 
 /** A packed part is immutable, and needs no copy. */
-const copyOf = (part: EndedPart): EndedPart =>
+const copyPart = (part: EndedPart): EndedPart =>
   typeof part.keys === "string" ? part : { keys: [...part.keys], marks: [...part.marks] };
 
-function partOf(entries: Iterable<[TaskKey, number]>): EndedPart {
+function partFromEntries(entries: Iterable<[TaskKey, number]>): EndedPart {
   const part = { keys: [] as TaskKey[], marks: [] as number[] };
   for (const [key, mark] of entries) {
     part.keys.push(key);
@@ -399,21 +405,21 @@ function partOf(entries: Iterable<[TaskKey, number]>): EndedPart {
   return part;
 }
 
-function countOf({ marks }: EndedPart, isSelected: (mark: number) => boolean): number {
+function countSelected({ marks }: EndedPart, isSelected: (mark: number) => boolean): number {
   let count = 0;
   for (let i = 0; i < marks.length; i++) if (isSelected(marks[i] as number)) count += 1;
   return count;
 }
 
-function* entriesOf(
+function* selectedEntries(
   parts: readonly EndedPart[],
   isSelected: (mark: number) => boolean,
 ): Generator<[TaskKey, number]> {
   for (const { keys, marks } of parts) {
-    const read = typeof keys === "string" ? (unpackTexts(keys) as TaskKey[]) : keys;
-    for (let i = 0; i < read.length; i++) {
+    const unpackedKeys = typeof keys === "string" ? (unpackTexts(keys) as TaskKey[]) : keys;
+    for (let i = 0; i < unpackedKeys.length; i++) {
       const mark = marks[i] as number;
-      if (isSelected(mark)) yield [read[i] as TaskKey, mark];
+      if (isSelected(mark)) yield [unpackedKeys[i] as TaskKey, mark];
     }
   }
 }
@@ -426,12 +432,12 @@ export function packTexts(texts: readonly string[]): string {
   const parts: string[] = [];
   let last = "";
   for (const text of texts) {
-    const shared = sharedStart(last, text);
-    parts.push(String.fromCharCode(shared));
-    for (let left = text.length - shared; left >= 0; left -= lengthContinues) {
-      parts.push(String.fromCharCode(Math.min(left, lengthContinues)));
+    const prefixLength = commonPrefixLength(last, text);
+    parts.push(String.fromCharCode(prefixLength));
+    for (let remaining = text.length - prefixLength; remaining >= 0; remaining -= lengthContinues) {
+      parts.push(String.fromCharCode(Math.min(remaining, lengthContinues)));
     }
-    parts.push(text.slice(shared));
+    parts.push(text.slice(prefixLength));
     last = text;
   }
   return parts.join("");
@@ -442,11 +448,11 @@ export function unpackTexts(packed: string): string[] {
   const texts: string[] = [];
   let last = "";
   for (let at = 0; at < packed.length; ) {
-    const shared = packed.charCodeAt(at++);
+    const prefixLength = packed.charCodeAt(at++);
     let length = 0;
     for (; packed.charCodeAt(at) === lengthContinues; at++) length += lengthContinues;
     length += packed.charCodeAt(at++);
-    last = last.slice(0, shared) + packed.slice(at, at + length);
+    last = last.slice(0, prefixLength) + packed.slice(at, at + length);
     at += length;
     texts.push(last);
   }
@@ -454,9 +460,9 @@ export function unpackTexts(packed: string): string[] {
 }
 
 /** Returns the common prefix length, capped at 255 so that V8 can use one byte per character. */
-function sharedStart(a: string, b: string): number {
-  const most = Math.min(a.length, b.length, 255);
+function commonPrefixLength(a: string, b: string): number {
+  const maxLength = Math.min(a.length, b.length, 255);
   let length = 0;
-  while (length < most && a.charCodeAt(length) === b.charCodeAt(length)) length += 1;
+  while (length < maxLength && a.charCodeAt(length) === b.charCodeAt(length)) length += 1;
   return length;
 }

@@ -2,7 +2,7 @@
 // heartbeats.
 import { callOfKey, mapOfKey } from "@acme/protocol";
 import type { LongRun } from "@acme/protocol/dashboard";
-import { codeOf, type Task, type TaskPrefix } from "../../engine/model.js";
+import { stateCode, type Task, type TaskPrefix } from "../../engine/model.js";
 import type { EngineState } from "../../engine/state.js";
 import { coreLimits } from "../../limits.js";
 import { pythonStr } from "../waiting.js";
@@ -19,7 +19,7 @@ interface Run {
   readonly runningMs: number;
 }
 
-function* runsOf(state: State): Generator<Run> {
+function* currentRuns(state: State): Generator<Run> {
   const nowMs = state.nowMs - state.settings.startedMs;
   for (const { running, calls, address: worker } of state.timeline.workers.values()) {
     for (const { task, startMs } of running) {
@@ -37,9 +37,11 @@ function isOverdue({ task, runningMs }: Run): boolean {
 
 /** Returns the long-running tasks: overdue tasks first, then by running time. */
 export function longestRuns(state: State): LongRun[] {
-  const long = [...runsOf(state)].filter(({ runningMs }) => runningMs >= coreLimits.longRunMs);
-  long.sort((a, b) => Number(isOverdue(b)) - Number(isOverdue(a)) || b.runningMs - a.runningMs);
-  return long.slice(0, coreLimits.longRuns).map((run) => {
+  const longRuns = [...currentRuns(state)].filter(
+    ({ runningMs }) => runningMs >= coreLimits.longRunMs,
+  );
+  longRuns.sort((a, b) => Number(isOverdue(b)) - Number(isOverdue(a)) || b.runningMs - a.runningMs);
+  return longRuns.slice(0, coreLimits.longRuns).map((run) => {
     const { key, group } = run.task;
     const { name, durationUs } = group.prefix;
     const call = run.call ?? callOfKey(key) ?? null;
@@ -61,14 +63,14 @@ export const longestCalls = (state: State, map: string): number[] =>
   longestRuns(state).flatMap(({ key, call }) => (mapOfKey(key) === map ? (call ?? []) : []));
 
 export const runningTasks = (state: State): [key: string, worker: string, ranMs: number][] =>
-  Array.from(runsOf(state), ({ task, worker, runningMs }) => [task.key, worker, runningMs]);
+  Array.from(currentRuns(state), ({ task, worker, runningMs }) => [task.key, worker, runningMs]);
 
-const openCodes = (["waiting", "no-worker", "queued", "processing"] as const).map(codeOf);
+const unfinishedCodes = (["waiting", "no-worker", "queued", "processing"] as const).map(stateCode);
 
-export function openTasks({ states }: TaskPrefix): number {
-  let open = 0;
-  for (const code of openCodes) open += states[code] as number;
-  return open;
+export function countUnfinished({ states }: TaskPrefix): number {
+  let unfinishedCount = 0;
+  for (const code of unfinishedCodes) unfinishedCount += states[code] as number;
+  return unfinishedCount;
 }
 
 /**
@@ -77,24 +79,24 @@ export function openTasks({ states }: TaskPrefix): number {
  * are unknown, or if an overdue task has already run for longer than the estimate.
  */
 export function timeLeftMs(state: State): number | null {
-  let leftMs = 0;
+  let remainingWorkMs = 0;
   let longestMs = 0;
   let overdueMs = 0;
   for (const prefix of state.prefixes.values()) {
-    const open = openTasks(prefix);
-    if (open === 0) continue;
+    const unfinishedCount = countUnfinished(prefix);
+    if (unfinishedCount === 0) continue;
     const { durationUs, states } = prefix;
     if (durationUs < 0 || state.totalThreads === 0) return null;
-    leftMs += (open * durationUs) / 1000;
-    if (open > (states[codeOf("processing")] as number))
+    remainingWorkMs += (unfinishedCount * durationUs) / 1000;
+    if (unfinishedCount > (states[stateCode("processing")] as number))
       longestMs = Math.max(longestMs, durationUs / 1000);
   }
-  for (const run of runsOf(state)) {
+  for (const run of currentRuns(state)) {
     const usualMs = run.task.group.prefix.durationUs / 1000;
-    leftMs -= Math.min(usualMs, run.runningMs);
+    remainingWorkMs -= Math.min(usualMs, run.runningMs);
     if (isOverdue(run)) overdueMs = Math.max(overdueMs, run.runningMs);
     else longestMs = Math.max(longestMs, Math.abs(usualMs - run.runningMs));
   }
-  const allMs = Math.max(leftMs / Math.max(1, state.totalThreads), longestMs);
-  return overdueMs > allMs ? null : allMs;
+  const estimateMs = Math.max(remainingWorkMs / Math.max(1, state.totalThreads), longestMs);
+  return overdueMs > estimateMs ? null : estimateMs;
 }

@@ -6,13 +6,13 @@ import { isInternalKey, LongValue } from "@acme/protocol";
 import type { Status as DashboardStatus, WorkerStatus, Workers } from "@acme/protocol/dashboard";
 import type { Task, TaskPrefix, WorkerState } from "../../engine/model.js";
 import { expectedWorkers } from "../../engine/restrictions.js";
-import { byName, type EngineState } from "../../engine/state.js";
+import { countsByStateName, type EngineState } from "../../engine/state.js";
 import { coreLimits } from "../../limits.js";
 import type { Shuffles } from "../python/shuffle-layout.js";
 import { listShuffles, type ShuffleStatus } from "../python/shuffle-runs.js";
-import { type Activities, numberIn, openCalls, usedBytesOf } from "./activities.js";
+import { type Activities, countRemainingCalls, readNumber, residentBytes } from "./activities.js";
 import type { Outcomes } from "./outcomes.js";
-import { longestRuns, openTasks, timeLeftMs } from "./running.js";
+import { countUnfinished, longestRuns, timeLeftMs } from "./running.js";
 import type { Timeline } from "./timeline.js";
 
 /** The scheduler's address and service ports, supplied by its server. */
@@ -42,16 +42,16 @@ export function workerIdentity(worker: WorkerState): Map<string, unknown> {
   return identity;
 }
 
-/** Returns Dask's description of the cluster, with the first `workersListed` workers (−1 for all). */
-export function identity(state: EngineState, location: SchedulerAddress, workersListed = -1) {
+/** Returns Dask's description of the cluster, with the first `maxWorkers` workers (−1 for all). */
+export function identity(state: EngineState, location: SchedulerAddress, maxWorkers = -1) {
   const workers = new Map<string, Map<string, unknown>>();
   let memory = 0;
   for (const worker of state.workers.values()) memory += worker.memoryLimitBytes ?? 0;
   for (const worker of state.workers.values()) {
-    if (workersListed >= 0 && workers.size >= workersListed) break;
+    if (maxWorkers >= 0 && workers.size >= maxWorkers) break;
     workers.set(worker.address, workerIdentity(worker));
   }
-  const { queued, "no-worker": homeless } = state.counters.states;
+  const { queued, "no-worker": noWorker } = state.counters.states;
   return {
     type: "Scheduler",
     id: state.settings.id,
@@ -63,12 +63,12 @@ export function identity(state: EngineState, location: SchedulerAddress, workers
     total_memory: memory,
     workers,
     /** For acme peers. `waiting` counts ready tasks that have no worker yet. */
-    acme: { waiting: queued + homeless, expected: expectedWorkers(state) },
+    acme: { waiting: queued + noWorker, expected: expectedWorkers(state) },
   };
 }
 
 /** Returns the tasks' keys as a lazily encoded list. */
-export const keysIn = (tasks: Iterable<Task>): LongValue =>
+export const lazyKeyList = (tasks: Iterable<Task>): LongValue =>
   LongValue.list(tasks, (task) => task.wire);
 
 type State = EngineState & {
@@ -85,7 +85,7 @@ export interface Status extends Omit<DashboardStatus, "atMs" | "loop"> {
 }
 
 export function status(state: State): Status {
-  const { workers, memory, busyThreads } = workersOf(state);
+  const { workers, memory, busyThreads } = summarizeWorkers(state);
   const { notices } = coreLimits;
   return {
     id: state.settings.id,
@@ -98,7 +98,7 @@ export function status(state: State): Status {
     ended: { finished: state.counters.finished, erred: state.counters.erred },
     timeLeftMs: timeLeftMs(state),
     memory,
-    ...functionsOf(state),
+    ...summarizeFunctions(state),
     outcomes: [...state.outcomes.functions]
       .slice(-coreLimits.statusFunctions)
       .map(([name, counts]) => ({ name: name.slice(0, coreLimits.statusText), ...counts })),
@@ -115,25 +115,34 @@ export function status(state: State): Status {
 }
 
 /** Summarizes functions, ordered by unfinished tasks and then by total tasks. */
-function functionsOf(state: State): Pick<Status, "functions" | "functionCount" | "totals"> {
+function summarizeFunctions(state: State): Pick<Status, "functions" | "functionCount" | "totals"> {
   const { done, failed, skipped, functions } = state.outcomes;
-  const calls = openCalls(state.activities, state.nowMs);
-  const openOf = (prefix: TaskPrefix) => Math.max(openTasks(prefix), calls.get(prefix.name) ?? 0);
-  const live = [...state.prefixes.values()].filter(
+  const calls = countRemainingCalls(state.activities, state.nowMs);
+  const unfinishedCount = (prefix: TaskPrefix) =>
+    Math.max(countUnfinished(prefix), calls.get(prefix.name) ?? 0);
+  const livePrefixes = [...state.prefixes.values()].filter(
     ({ size, name }) => size > 0 && !isInternalKey(name),
   );
-  live.sort((a, b) => openTasks(b) - openTasks(a) || b.size - a.size || (a.name < b.name ? -1 : 1));
+  livePrefixes.sort(
+    (a, b) =>
+      countUnfinished(b) - countUnfinished(a) || b.size - a.size || (a.name < b.name ? -1 : 1),
+  );
   return {
-    totals: { done, failed, skipped, open: live.reduce((sum, prefix) => sum + openOf(prefix), 0) },
-    functionCount: live.length,
-    functions: live.slice(0, coreLimits.statusFunctions).map((prefix) => {
-      const ofMaps = calls.has(prefix.name) ? functions.get(prefix.name) : undefined;
-      const open = openOf(prefix);
+    totals: {
+      done,
+      failed,
+      skipped,
+      open: livePrefixes.reduce((sum, prefix) => sum + unfinishedCount(prefix), 0),
+    },
+    functionCount: livePrefixes.length,
+    functions: livePrefixes.slice(0, coreLimits.statusFunctions).map((prefix) => {
+      const mapCounts = calls.has(prefix.name) ? functions.get(prefix.name) : undefined;
+      const open = unfinishedCount(prefix);
       return {
         name: prefix.name.slice(0, coreLimits.statusText),
-        states: byName(prefix.states),
-        made: ofMaps === undefined ? prefix.created : ofMaps.done + ofMaps.failed + open,
-        failed: (ofMaps ?? prefix).failed,
+        states: countsByStateName(prefix.states),
+        made: mapCounts === undefined ? prefix.created : mapCounts.done + mapCounts.failed + open,
+        failed: (mapCounts ?? prefix).failed,
         open,
         durationMs: prefix.durationUs < 0 ? null : prefix.durationUs / 1000,
       };
@@ -141,7 +150,7 @@ function functionsOf(state: State): Pick<Status, "functions" | "functionCount" |
   };
 }
 
-function workersOf(state: EngineState): Pick<Status, "workers" | "memory" | "busyThreads"> {
+function summarizeWorkers(state: EngineState): Pick<Status, "workers" | "memory" | "busyThreads"> {
   const memory: { -readonly [K in keyof Status["memory"]]: Status["memory"][K] } = {
     usedBytes: 0,
     heldBytes: 0,
@@ -151,15 +160,15 @@ function workersOf(state: EngineState): Pick<Status, "workers" | "memory" | "bus
   const workers: WorkerStatus[] = [];
   let busyThreads = 0;
   for (const worker of state.workers.values()) {
-    const one = workerStatus(worker);
+    const summary = workerStatus(worker);
     busyThreads += Math.min(worker.nthreads, worker.busySlots);
-    memory.usedBytes += one.memoryBytes ?? 0;
-    memory.heldBytes += one.heldBytes;
-    memory.spilledBytes += one.spilledBytes;
+    memory.usedBytes += summary.memoryBytes ?? 0;
+    memory.heldBytes += summary.heldBytes;
+    memory.spilledBytes += summary.spilledBytes;
     // If any worker has no limit, a total would be meaningless.
-    if (one.memoryLimitBytes === null) memory.limitBytes = null;
-    else if (memory.limitBytes !== null) memory.limitBytes += one.memoryLimitBytes;
-    if (workers.length < coreLimits.statusWorkers) workers.push(one);
+    if (summary.memoryLimitBytes === null) memory.limitBytes = null;
+    else if (memory.limitBytes !== null) memory.limitBytes += summary.memoryLimitBytes;
+    if (workers.length < coreLimits.statusWorkers) workers.push(summary);
   }
   return { workers, memory, busyThreads };
 }
@@ -177,13 +186,13 @@ export function workerStatus(worker: WorkerState): WorkerStatus {
     status: worker.leaving ? "closing_gracefully" : worker.status,
     threads: worker.nthreads,
     processing: worker.processing.size,
-    executing: numberIn(counts, "executing") ?? 0,
-    ready: numberIn(counts, "ready") ?? 0,
-    cpuPercent: numberIn(metrics, "cpu"),
-    memoryBytes: usedBytesOf(worker),
+    executing: readNumber(counts, "executing") ?? 0,
+    ready: readNumber(counts, "ready") ?? 0,
+    cpuPercent: readNumber(metrics, "cpu"),
+    memoryBytes: residentBytes(worker),
     memoryLimitBytes: worker.memoryLimitBytes === 0 ? null : worker.memoryLimitBytes,
     heldBytes: worker.heldBytes,
-    spilledBytes: numberIn(metrics.get("spilled_bytes"), "disk") ?? 0,
+    spilledBytes: readNumber(metrics.get("spilled_bytes"), "disk") ?? 0,
     lastSeenMs: worker.lastSeenMs,
   };
 }
@@ -209,8 +218,9 @@ export function workerSummaries(state: EngineState, since?: string): WorkerSumma
     const { address, name, leaving, status, occupancyUs, heldBytes } = worker;
     const { isSelfInitiated, drain } = state.retiring.get(worker) ?? {};
     // `finishing`: the worker has been warned of the time limit of its job.
-    const now = isSelfInitiated && drain ? "finishing" : leaving ? "closing_gracefully" : status;
-    return [address, String(name), now, occupancyUs / 1e6, heldBytes];
+    const reportedStatus =
+      isSelfInitiated && drain ? "finishing" : leaving ? "closing_gracefully" : status;
+    return [address, String(name), reportedStatus, occupancyUs / 1e6, heldBytes];
   });
   return { version, workers, next_task };
 }

@@ -2,7 +2,7 @@
 import { decodeMessage, encodeMessage, taskKey } from "@acme/protocol";
 import { describe, expect, it } from "vitest";
 import { coreLimits } from "../../limits.js";
-import { recordRun, runsIn, TaskStream } from "./run-records.js";
+import { queryRuns, recordRun, TaskStream } from "./run-records.js";
 
 const finished = (key: string, stop: number) => ({
   op: "task-finished" as const,
@@ -22,8 +22,8 @@ const finished = (key: string, stop: number) => ({
 });
 
 /** As a client reads them. */
-function runs(...asked: Parameters<typeof runsIn>): Record<string, unknown>[] {
-  const read = decodeMessage(encodeMessage(runsIn(...asked))) as Map<string, unknown>[];
+function runs(...asked: Parameters<typeof queryRuns>): Record<string, unknown>[] {
+  const read = decodeMessage(encodeMessage(queryRuns(...asked))) as Map<string, unknown>[];
   return read.map((run) => Object.fromEntries(run));
 }
 
@@ -35,7 +35,7 @@ function recorded(...stops: number[]): TaskStream {
 }
 
 describe("the stream of runs", () => {
-  const keys = (query: Parameters<typeof runsIn>[1]) =>
+  const keys = (query: Parameters<typeof queryRuns>[1]) =>
     runs(recorded(10, 20, 30, 40), query).map(({ key }) => key);
 
   it("returns the runs that match a query", () => {
@@ -71,7 +71,7 @@ describe("the stream of runs", () => {
     const stream = new TaskStream();
     const { taskStreamLength, taskStreamPart } = coreLimits;
     const many = taskStreamLength + 3 * taskStreamPart + 1;
-    const answer = runsIn(stream, {});
+    const answer = queryRuns(stream, {});
     for (let i = 0; i < many; i++) recordRun(stream, taskKey(`x-${i}`), "w", finished("x", i));
     const kept = runs(stream, {});
     expect(kept.length).toBeGreaterThanOrEqual(taskStreamLength);
@@ -86,7 +86,7 @@ describe("the stream of runs", () => {
 
   it("returns a snapshot that excludes runs ending later", () => {
     const stream = recorded(10, 20);
-    const answer = runsIn(stream, {});
+    const answer = queryRuns(stream, {});
     for (let i = 0; i < 2 * coreLimits.taskStreamLength; i++) {
       recordRun(stream, taskKey("later"), "w", finished("later", 30));
     }

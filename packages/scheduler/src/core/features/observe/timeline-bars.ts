@@ -5,9 +5,9 @@
 import { ownKey, type TaskKey } from "@acme/protocol";
 import { BarColumns, barKinds } from "@acme/protocol/dashboard";
 
-export const kindOf = Object.fromEntries(barKinds.map((name, kind) => [name, kind])) as Readonly<
-  Record<(typeof barKinds)[number], number>
->;
+export const barKindCodes = Object.fromEntries(
+  barKinds.map((name, kind) => [name, kind]),
+) as Readonly<Record<(typeof barKinds)[number], number>>;
 
 /** One run, or several merged runs. Times are in milliseconds. */
 export interface Bar {
@@ -34,7 +34,7 @@ export class BarPart {
   add(bar: Bar): void {
     const keys = this.#keys as TaskKey[];
     keys.push(bar.key);
-    this.show(bar);
+    this.addWithoutKey(bar);
     if (this.length < BarColumns.capacity) return;
     let end = 0;
     const ends = Uint32Array.from(keys, (key) => {
@@ -45,7 +45,7 @@ export class BarPart {
   }
 
   /** Appends a bar without its key, for parts that are only displayed. */
-  show(bar: Bar): void {
+  addWithoutKey(bar: Bar): void {
     const { columns, length: at } = this;
     columns.lane[at] = bar.lane;
     columns.startMs[at] = bar.startMs;
@@ -59,7 +59,7 @@ export class BarPart {
   }
 
   /** Returns a bar's key, or an empty string if it has none. */
-  keyOf(bar: number): TaskKey {
+  keyAt(bar: number): TaskKey {
     const keys = this.#keys;
     if (Array.isArray(keys)) return keys[bar] ?? ("" as TaskKey);
     return keys.text.slice(keys.ends[bar - 1] ?? 0, keys.ends[bar] ?? 0) as TaskKey;
@@ -79,7 +79,7 @@ export class BarPart {
         kind: columns.kind[at] as number,
         count: columns.count[at] as number,
         failed: columns.failed[at] as number,
-        key: this.keyOf(at),
+        key: this.keyAt(at),
       };
     }
   }
@@ -100,10 +100,10 @@ export class Bars {
   add(bar: Bar): void {
     const last = this.growing[bar.lane];
     if (last !== undefined && this.#shouldMerge(last, bar)) {
-      join(last, bar);
+      mergeInto(last, bar);
       return;
     }
-    if (last !== undefined) openPart(this.parts).add(last);
+    if (last !== undefined) writablePart(this.parts).add(last);
     // Copy the key, which may be a slice that retains a whole message.
     if (bar.key !== "") bar.key = ownKey(bar.key);
     this.growing[bar.lane] = bar;
@@ -124,7 +124,7 @@ export class Bars {
 }
 
 /** Returns the last part, after appending a new one if it was full. */
-export function openPart(parts: BarPart[]): BarPart {
+export function writablePart(parts: BarPart[]): BarPart {
   const last = parts.at(-1);
   if (last === undefined || last.length === BarColumns.capacity) parts.push(new BarPart());
   return parts.at(-1) as BarPart;
@@ -133,37 +133,37 @@ export function openPart(parts: BarPart[]): BarPart {
 /** Failed and successful runs can be merged, because the bar keeps a count of failures. */
 const isMergeable = (a: Bar, b: Bar): boolean =>
   a.function === b.function &&
-  (a.kind === b.kind || (a.kind <= kindOf.failed && b.kind <= kindOf.failed));
+  (a.kind === b.kind || (a.kind <= barKindCodes.failed && b.kind <= barKindCodes.failed));
 
-function join(last: Bar, next: Bar): void {
+function mergeInto(last: Bar, next: Bar): void {
   if (next.busyMs > last.busyMs) last.function = next.function;
   last.count += next.count;
   last.failed += next.failed;
-  last.kind = kindAfter(last, next);
+  last.kind = mergedKind(last, next);
   last.busyMs += next.busyMs;
   if (next.stopMs > last.stopMs) last.stopMs = next.stopMs;
   last.key = "" as TaskKey;
 }
 
 /** Returns a merged bar's kind, which is "failed" only if all its runs failed. */
-function kindAfter(last: Bar, next: Bar): number {
+function mergedKind(last: Bar, next: Bar): number {
   const kind = next.busyMs > last.busyMs ? next.kind : last.kind;
-  if (kind > kindOf.failed) return kind;
-  return last.failed === last.count ? kindOf.failed : kindOf.compute;
+  if (kind > barKindCodes.failed) return kind;
+  return last.failed === last.count ? barKindCodes.failed : barKindCodes.compute;
 }
 
 /**
  * Returns the next resolution, doubling it until it exceeds the median run time. With a finer resolution,
  * half of the bars could not be merged, and too little space would be freed.
  */
-export function coarserMs({ parts, resolutionMs }: Bars): number {
+export function nextResolutionMs({ parts, resolutionMs }: Bars): number {
   const sample = parts.flatMap(({ columns: { busyMs, count } }) => {
     return sampleOffsets.map((at) => (busyMs[at] as number) / (count[at] as number));
   });
-  const usualMs = sample.sort((a, b) => a - b)[sample.length >> 1] ?? 0;
-  let coarser = 2 * resolutionMs;
-  while (coarser <= usualMs) coarser *= 2;
-  return coarser;
+  const medianMs = sample.sort((a, b) => a - b)[sample.length >> 1] ?? 0;
+  let nextMs = 2 * resolutionMs;
+  while (nextMs <= medianMs) nextMs *= 2;
+  return nextMs;
 }
 
 /** The positions at which each part is sampled. */
@@ -177,7 +177,7 @@ export class Compaction {
   readonly lanes: Int32Array | null;
   /** The number of runs in dropped lanes. */
   leftOut = 0;
-  #next = 0;
+  #nextPart = 0;
 
   constructor(from: Bars, resolutionMs: number, lanes: Int32Array | null) {
     this.from = from;
@@ -186,13 +186,14 @@ export class Compaction {
   }
 
   /** Processes up to `parts` parts. Returns true when done, after which the source must not change. */
-  advance(parts: number): boolean {
-    const { parts: all, growing } = this.from;
-    const full = all.length - (all.at(-1)?.length === BarColumns.capacity ? 0 : 1);
-    const end = Math.min(full, this.#next + parts);
-    for (; this.#next < end; this.#next++) this.#addBars((all[this.#next] as BarPart).bars());
-    if (this.#next < full) return false;
-    this.#addBars(all[full]?.bars() ?? []);
+  advance(maxParts: number): boolean {
+    const { parts: allParts, growing } = this.from;
+    const fullCount = allParts.length - (allParts.at(-1)?.length === BarColumns.capacity ? 0 : 1);
+    const end = Math.min(fullCount, this.#nextPart + maxParts);
+    for (; this.#nextPart < end; this.#nextPart++)
+      this.#addBars((allParts[this.#nextPart] as BarPart).bars());
+    if (this.#nextPart < fullCount) return false;
+    this.#addBars(allParts[fullCount]?.bars() ?? []);
     this.#addBars(growing);
     return true;
   }

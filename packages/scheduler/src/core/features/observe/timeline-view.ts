@@ -9,11 +9,11 @@ import {
   type BarKind,
   barKinds,
   type TimeSpent,
-  timelinePartsPerAnswer,
+  timelinePartsPerResponse,
 } from "@acme/protocol/dashboard";
 import type { EngineState } from "../../engine/state.js";
 import { functionIndexOf, type Timeline } from "./timeline.js";
-import { type Bar, type BarPart, kindOf, openPart } from "./timeline-bars.js";
+import { type Bar, type BarPart, barKindCodes, writablePart } from "./timeline-bars.js";
 
 type State = EngineState & { readonly timeline: Timeline };
 
@@ -33,16 +33,16 @@ export interface TimelineQuery {
   readonly most?: number | undefined;
 }
 
-export function timelineOf(state: State, query: TimelineQuery = {}): TimelineView {
+export function timelineView(state: State, query: TimelineQuery = {}): TimelineView {
   const { bars, epoch } = state.timeline;
   const first = query.epoch === epoch ? (query.part ?? 0) : 0;
-  const most = Math.min(query.most ?? timelinePartsPerAnswer, timelinePartsPerAnswer);
-  const parts = bars.parts.slice(first, first + most);
+  const maxParts = Math.min(query.most ?? timelinePartsPerResponse, timelinePartsPerResponse);
+  const parts = bars.parts.slice(first, first + maxParts);
   return {
-    ...frameOf(state),
+    ...commonFields(state),
     parts: parts.map((part, i) => partView(part, first + i)),
     growing: packBars(bars.growing),
-    spent: timeSpentOf(state.timeline),
+    spent: summarizeTimeSpent(state.timeline),
   };
 }
 
@@ -53,36 +53,36 @@ export function* timelineSince(state: State, sinceMs: number): Generator<undefin
   if (sinceMs <= settings.startedMs) {
     const parts = bars.parts.map(partView);
     return {
-      ...frameOf(state),
+      ...commonFields(state),
       parts,
       growing: packBars(bars.growing),
-      spent: timeSpentOf(timeline),
+      spent: summarizeTimeSpent(timeline),
     };
   }
   const counts = timeline.counts.map(() => 0);
   const spentMs = timeline.counts.map(() => 0);
   const isSelected = (bar: Bar | undefined): bar is Bar => {
     if (bar === undefined || bar.stopMs <= sinceMs - settings.startedMs) return false;
-    const sum = bar.function * barKinds.length + bar.kind;
+    const slot = bar.function * barKinds.length + bar.kind;
     // Count the failed runs within a merged bar as failures.
-    const failed = bar.kind === kindOf.compute ? bar.failed : 0;
-    counts[sum] = (counts[sum] as number) + bar.count - failed;
-    counts[sum + kindOf.failed] = (counts[sum + kindOf.failed] ?? 0) + failed;
-    spentMs[sum] = (spentMs[sum] as number) + bar.busyMs;
+    const failed = bar.kind === barKindCodes.compute ? bar.failed : 0;
+    counts[slot] = (counts[slot] as number) + bar.count - failed;
+    counts[slot + barKindCodes.failed] = (counts[slot + barKindCodes.failed] ?? 0) + failed;
+    spentMs[slot] = (spentMs[slot] as number) + bar.busyMs;
     return true;
   };
   const parts: BarPart[] = [];
   for (const part of [...bars.parts]) {
-    for (const bar of part.bars()) if (isSelected(bar)) openPart(parts).show(bar);
+    for (const bar of part.bars()) if (isSelected(bar)) writablePart(parts).addWithoutKey(bar);
     yield;
   }
   const growing = packBars(bars.growing.filter(isSelected));
-  const spent = timeSpentOf({ counts, spentMs });
-  return { ...frameOf(state), parts: parts.map(partView), growing, spent };
+  const spent = summarizeTimeSpent({ counts, spentMs });
+  return { ...commonFields(state), parts: parts.map(partView), growing, spent };
 }
 
 /** Returns the response fields that do not depend on the requested parts. */
-function frameOf(state: State): Omit<TimelineView, "parts" | "growing" | "spent"> {
+function commonFields(state: State): Omit<TimelineView, "parts" | "growing" | "spent"> {
   const { timeline, settings, nowMs } = state;
   const { bars, functions, lanes, submitters, epoch, leftOut } = timeline;
   return {
@@ -105,7 +105,7 @@ const partView = ({ length, columns }: BarPart, index: number): Parts[number] =>
 
 function packBars(bars: Iterable<Bar | undefined>): Parts {
   const parts: BarPart[] = [];
-  for (const bar of bars) if (bar !== undefined) openPart(parts).show(bar);
+  for (const bar of bars) if (bar !== undefined) writablePart(parts).addWithoutKey(bar);
   return parts.map(partView);
 }
 
@@ -116,7 +116,7 @@ function* runningBars(timeline: Timeline, untilMs: number): Generator<Bar> {
       const { processing, group, key } = task;
       if (processing?.worker.address !== address) continue;
       const stopMs = Math.max(startMs, untilMs);
-      const kind = processing.longRunning ? kindOf.waiting : kindOf.compute;
+      const kind = processing.longRunning ? barKindCodes.waiting : barKindCodes.compute;
       const index = functionIndexOf(timeline, group.prefix.name);
       const span = { startMs, stopMs, busyMs: stopMs - startMs };
       yield { lane, ...span, function: index, kind, count: 0, failed: 0, key };
@@ -124,7 +124,10 @@ function* runningBars(timeline: Timeline, untilMs: number): Generator<Bar> {
   }
 }
 
-function timeSpentOf({ counts, spentMs }: Pick<Timeline, "counts" | "spentMs">): TimeSpent[] {
+function summarizeTimeSpent({
+  counts,
+  spentMs,
+}: Pick<Timeline, "counts" | "spentMs">): TimeSpent[] {
   return counts.flatMap((count, i) => {
     if (count === 0) return [];
     const kind = barKinds[i % barKinds.length] as BarKind;
@@ -144,10 +147,10 @@ export type BarQuery = { readonly epoch: number } & (
 export function keyOfBar({ timeline }: State, query: BarQuery): TaskKey | null {
   if (query.epoch !== timeline.epoch) return null;
   if ("growing" in query) return timeline.bars.growing[query.growing]?.key || null;
-  if ("part" in query) return timeline.bars.parts[query.part]?.keyOf(query.bar) || null;
+  if ("part" in query) return timeline.bars.parts[query.part]?.keyAt(query.bar) || null;
   for (const { running } of timeline.workers.values()) {
-    const found = running.find(({ lane }) => lane === query.running);
-    if (found !== undefined) return found.task.key;
+    const runningTask = running.find(({ lane }) => lane === query.running);
+    if (runningTask !== undefined) return runningTask.task.key;
   }
   return null;
 }

@@ -9,10 +9,10 @@ import { step } from "../../engine/step.js";
 import { Turn } from "../../engine/turn.js";
 import { coreLimits } from "../../limits.js";
 import { newOutbox } from "../../outbox.js";
-import { openOf } from "../../policy/open-workers.js";
+import { ensureOpenWorkers } from "../../policy/open-workers.js";
 import { newState, type SchedulerState } from "../table.js";
 import { compactIfFull, endLanes, recordBars } from "./timeline.js";
-import { keyOfBar, type TimelineView, timelineOf, timelineSince } from "./timeline-view.js";
+import { keyOfBar, type TimelineView, timelineSince, timelineView } from "./timeline-view.js";
 
 const startedMs = 1_800_000_000_000;
 
@@ -36,7 +36,7 @@ class Stage {
   }
 
   task(key: string, name = key.split("-", 1)[0] as string): Task {
-    const constraint = new Constraint("", {}, openOf(this.state, "js"));
+    const constraint = new Constraint("", {}, ensureOpenWorkers(this.state, "js"));
     return new Task(taskKey(key), new TaskGroup(name, new TaskPrefix(name)), constraint);
   }
 
@@ -110,7 +110,7 @@ it("shows long runs one by one, and finds their tasks", () => {
   stage.ran("inc-1", 10, 60);
   stage.ran("inc-2", 60.2, 100, { failed: true });
   stage.ran("inc-3", 101, 300);
-  const view = timelineOf(stage.state);
+  const view = timelineView(stage.state);
   expect(bars(view)).toEqual([
     { lane: "1/0", function: "inc", kind: "compute", from: 10, to: 60, count: 1, failed: 0 },
     { lane: "1/0", function: "inc", kind: "failed", from: 60.2, to: 100, count: 1, failed: 1 },
@@ -126,7 +126,7 @@ it("merges short runs of one function, and of others within the resolution", () 
   for (let i = 0; i < 100; i++) stage.ran(`f-${i}`, i / 2, i / 2 + 0.4, { failed: i === 7 });
   for (let i = 0; i < 10; i++)
     stage.ran(`${i % 2 === 0 ? "g" : "h"}-${i}`, 60 + i / 20, 60 + (i + 1) / 20);
-  const view = timelineOf(stage.state);
+  const view = timelineView(stage.state);
   expect(bars(view).map(short)).toEqual(["1/0 f 0-49.9 ×100", "1/0 g 60-60.5 ×10"]);
   expect(bars(view)[0]?.failed).toBe(1);
   expect(keyOfBar(stage.state, { epoch: 0, part: 0, bar: 0 })).toBeNull();
@@ -151,7 +151,7 @@ it("assigns overlapping runs of a worker to different lanes", () => {
   stage.ran("b-1", 10, 40);
   stage.ran("b-2", 31, 50);
   stage.ran("b-2", 5, 20, { action: "transfer" });
-  expect(bars(timelineOf(stage.state)).map(short).sort()).toEqual([
+  expect(bars(timelineView(stage.state)).map(short).sort()).toEqual([
     "1/-1 b 5-20 ×1",
     "1/0 a 0-10 ×1",
     "1/0 b 10-40 ×1",
@@ -179,7 +179,7 @@ it("corrects for a worker's clock skew, and omits invalid spans", () => {
   send("late-1", spans(1_000, 1_000.2));
   for (const nonsense of [[], spans("x", 1), spans(null, {}), spans(-1e300, 5), [new Map()]])
     send("bad-1", nonsense);
-  expect(bars(timelineOf(stage.state)).map(short)).toEqual([
+  expect(bars(timelineView(stage.state)).map(short)).toEqual([
     "1/0 ahead 0-100 ×1",
     "1/0 late 200-400 ×1",
   ]);
@@ -234,7 +234,7 @@ it("sends the missing parts, or all parts after the epoch changes", () => {
   const count = 3 * BarColumns.capacity + 10;
   for (let i = 0; i < count; i++) stage.ran(`f-${i}`, 10 * i, 10 * i + 9);
   const indices = (query: object) =>
-    timelineOf(stage.state, query).parts.map(({ index, length }) => [index, length]);
+    timelineView(stage.state, query).parts.map(({ index, length }) => [index, length]);
   expect(indices({ epoch: 0, part: 2 })).toEqual([
     [2, 1024],
     [3, 9],
@@ -301,7 +301,7 @@ it("shows running tasks, and distinguishes those waiting for subtasks", () => {
   const address = [...state.workers.keys()][0];
   const request = { op: "heartbeat_worker", address, now: 0, metrics: new Map(), executing };
   at(400, { type: "request", requestId: 10, link: 1, request });
-  const view = timelineOf(state);
+  const view = timelineView(state);
   expect(bars(view, ["running"])).toEqual([
     { lane: "1/-2", function: "outer", kind: "waiting", from: 100, to: 400, count: 0, failed: 0 },
     { lane: "1/0", function: "inner", kind: "compute", from: 100, to: 400, count: 0, failed: 0 },
@@ -322,7 +322,7 @@ it("shows running tasks, and distinguishes those waiting for subtasks", () => {
   at(500, send({ ...ended, key: "inner-1", run_id: inner?.run_id, startstops: [span(0.1, 0.5)] }));
   at(600, send({ ...ended, key: "outer-1", run_id, startstops: [span(0, 0.6)] }));
   expect(
-    bars(timelineOf(state))
+    bars(timelineView(state))
       .map((bar) => `${bar.kind} ${short(bar)}`)
       .sort(),
   ).toEqual([
@@ -330,7 +330,7 @@ it("shows running tasks, and distinguishes those waiting for subtasks", () => {
     "compute 1/1 outer 0-100 ×1",
     "waiting 1/-2 outer 100-600 ×1",
   ]);
-  expect(bars(timelineOf(state), ["running"])).toEqual([]);
+  expect(bars(timelineView(state), ["running"])).toEqual([]);
 });
 
 it("shows the tasks of a lost worker as failed", () => {
@@ -345,7 +345,7 @@ it("shows the tasks of a lost worker as failed", () => {
   const request = { op: "heartbeat_worker", address, now: 0, metrics: new Map(), executing };
   at(600, { type: "request", requestId: 10, link: 1, request });
   at(700, { type: "worker-gone", link: 1, reason: "no power" });
-  expect(bars(timelineOf(state))).toEqual([
+  expect(bars(timelineView(state))).toEqual([
     { lane: "1/0", function: "lost", kind: "failed", from: 100, to: 700, count: 1, failed: 1 },
   ]);
 });

@@ -7,7 +7,7 @@ import { getOrInsert } from "@acme/runtime/values";
 import type { Task, WorkerState } from "../../engine/model.js";
 import type { Heartbeat, RunEnd, TurnWith } from "../../engine/turn.js";
 import { coreLimits } from "../../limits.js";
-import { type Bar, Bars, Compaction, coarserMs, kindOf } from "./timeline-bars.js";
+import { type Bar, Bars, barKindCodes, Compaction, nextResolutionMs } from "./timeline-bars.js";
 
 type Turn = TurnWith<{ timeline: Timeline }>;
 
@@ -66,15 +66,15 @@ export interface RunningTask {
   readonly startMs: number;
 }
 
-const kindCount = Object.keys(kindOf).length;
+const kindCount = Object.keys(barKindCodes).length;
 
 /** Adds bars for the time spans that a worker reports when a run ends. */
 export function recordBars(turn: Turn, task: Task, worker: WorkerState, message: RunEnd): void {
   if (isInternalKey(task.key)) return;
   const { timeline, settings } = turn.state;
   const { startstops } = message;
-  const lanes = lanesOf(timeline, worker);
-  const index = functionNamed(timeline, task.group.prefix.name);
+  const lanes = ensureWorkerLanes(timeline, worker);
+  const index = registerFunction(timeline, task.group.prefix.name);
   const shiftMs = clockErrorMs(startstops, turn.nowMs) - settings.startedMs;
   const failed = message.op === "task-erred" ? 1 : 0;
   for (const span of startstops) {
@@ -85,28 +85,33 @@ export function recordBars(turn: Turn, task: Task, worker: WorkerState, message:
     const { key } = task;
     const stopMs = startMs + busyMs;
     const bar = { lane: 0, startMs, stopMs, busyMs, function: index, kind, count: 1, failed, key };
-    if (kind > kindOf.failed) add(timeline, lanes.moves, lanes, bar);
+    if (kind > barKindCodes.failed) addBar(timeline, lanes.moves, lanes, bar);
     else if (task.processing?.longRunning === true) {
       addWaiting(timeline, lanes, bar, task.processing.secededAtMs - settings.startedMs);
-    } else add(timeline, lanes.threads, lanes, bar);
+    } else addBar(timeline, lanes.threads, lanes, bar);
   }
 }
 
 /** Splits a seceded task's bar into the time on its thread and the time spent waiting. */
-function addWaiting(timeline: Timeline, lanes: WorkerLanes, bar: Bar, leftMs: number): void {
-  const atMs = Math.min(Math.max(bar.startMs, leftMs), bar.stopMs);
-  const before = { stopMs: atMs, busyMs: atMs - bar.startMs, kind: kindOf.compute, failed: 0 };
-  add(timeline, lanes.threads, lanes, { ...bar, ...before });
-  const after = { startMs: atMs, busyMs: bar.stopMs - atMs, kind: kindOf.waiting };
-  add(timeline, lanes.waiting, lanes, { ...bar, ...after });
+function addWaiting(timeline: Timeline, lanes: WorkerLanes, bar: Bar, secededAtMs: number): void {
+  const atMs = Math.min(Math.max(bar.startMs, secededAtMs), bar.stopMs);
+  const computePart = {
+    stopMs: atMs,
+    busyMs: atMs - bar.startMs,
+    kind: barKindCodes.compute,
+    failed: 0,
+  };
+  addBar(timeline, lanes.threads, lanes, { ...bar, ...computePart });
+  const waitingPart = { startMs: atMs, busyMs: bar.stopMs - atMs, kind: barKindCodes.waiting };
+  addBar(timeline, lanes.waiting, lanes, { ...bar, ...waitingPart });
 }
 
-function add(timeline: Timeline, group: LaneGroup, worker: WorkerLanes, bar: Bar): void {
+function addBar(timeline: Timeline, group: LaneGroup, worker: WorkerLanes, bar: Bar): void {
   const { counts, spentMs, bars } = timeline;
-  const sum = bar.function * kindCount + bar.kind;
-  counts[sum] = (counts[sum] as number) + 1;
-  spentMs[sum] = (spentMs[sum] as number) + bar.busyMs;
-  bar.lane = freeLane(timeline, group, bar.startMs);
+  const slot = bar.function * kindCount + bar.kind;
+  counts[slot] = (counts[slot] as number) + 1;
+  spentMs[slot] = (spentMs[slot] as number) + bar.busyMs;
+  bar.lane = pickFreeLane(timeline, group, bar.startMs);
   if (bar.lane < 0) bar.lane = newLane(timeline, worker, group);
   if (bar.lane < 0) timeline.leftOut += 1;
   else bars.add(bar);
@@ -116,7 +121,7 @@ function add(timeline: Timeline, group: LaneGroup, worker: WorkerLanes, bar: Bar
  * Picks a lane for a run, since workers need not report the thread. Of the lanes free at `startMs`, takes
  * the most recently used. Returns −1 if none is free and the group may still grow.
  */
-function freeLane({ bars }: Timeline, { lanes, most }: LaneGroup, startMs: number): number {
+function pickFreeLane({ bars }: Timeline, { lanes, most }: LaneGroup, startMs: number): number {
   if (most === 1 && lanes.length === 1) return lanes[0] as number;
   let best = -1;
   let bestMs = Number.NEGATIVE_INFINITY;
@@ -144,7 +149,7 @@ function newLane({ lanes }: Timeline, { address }: WorkerLanes, group: LaneGroup
   return lanes.push({ worker: address, thread }) - 1;
 }
 
-function lanesOf({ workers }: Timeline, { address, nthreads }: WorkerState): WorkerLanes {
+function ensureWorkerLanes({ workers }: Timeline, { address, nthreads }: WorkerState): WorkerLanes {
   const lanes = getOrInsert(workers, address, () => new WorkerLanes(address));
   lanes.hasLeft = false;
   lanes.threads.most = Math.max(1, nthreads);
@@ -158,10 +163,10 @@ export const functionIndexOf = ({ functions }: Timeline, prefix: string): number
   functions.get(prefix) ?? (functions.get(otherFunctions) as number);
 
 /** Registers a function and returns its index. Functions beyond the limit share the last index. */
-function functionNamed(timeline: Timeline, prefix: string): number {
+function registerFunction(timeline: Timeline, prefix: string): number {
   const { functions, submitters, counts, spentMs } = timeline;
-  const known = functions.get(prefix);
-  if (known !== undefined) return known;
+  const existing = functions.get(prefix);
+  if (existing !== undefined) return existing;
   const isLast = functions.size + 1 >= coreLimits.timelineFunctions;
   const index = isLast ? (functions.get(otherFunctions) ?? functions.size) : functions.size;
   if (index < functions.size) return index;
@@ -176,9 +181,10 @@ function functionNamed(timeline: Timeline, prefix: string): number {
 
 /** Returns the bar kind for an action, or −1 if the action is not displayed. */
 function kindOfSpan(action: unknown, failed: number): number {
-  if (action === "compute") return failed === 1 ? kindOf.failed : kindOf.compute;
-  const kind = typeof action === "string" ? (kindOf as Record<string, number>)[action] : undefined;
-  return kind !== undefined && kind > kindOf.waiting ? kind : -1;
+  if (action === "compute") return failed === 1 ? barKindCodes.failed : barKindCodes.compute;
+  const kind =
+    typeof action === "string" ? (barKindCodes as Record<string, number>)[action] : undefined;
+  return kind !== undefined && kind > barKindCodes.waiting ? kind : -1;
 }
 
 /** Estimates a worker's clock skew. A run that ends in the future or long ago is shifted to end now. */
@@ -200,10 +206,10 @@ export function recordRunning(
     if (lanes !== undefined) lanes.running = [];
     return;
   }
-  const lanes = lanesOf(timeline, worker);
+  const lanes = ensureWorkerLanes(timeline, worker);
   lanes.calls = calls;
-  const before = new Map(lanes.running.map((one) => [one.task, one]));
-  const taken = new Set(lanes.running.map(({ lane }) => lane));
+  const previousRuns = new Map(lanes.running.map((one) => [one.task, one]));
+  const usedLanes = new Set(lanes.running.map(({ lane }) => lane));
   lanes.running = [];
   for (const [wire, seconds] of executing) {
     const task = tasks.get(taskKey(wire));
@@ -212,18 +218,18 @@ export function recordRunning(
     if (isInternalKey(task.key)) continue;
     const group = processing.longRunning ? lanes.waiting : lanes.threads;
     const sinceMs = processing.longRunning ? processing.secededAtMs : turn.nowMs - seconds * 1000;
-    const known = before.get(task);
-    if (known !== undefined && group.lanes.includes(known.lane)) {
-      lanes.running.push(known);
+    const previous = previousRuns.get(task);
+    if (previous !== undefined && group.lanes.includes(previous.lane)) {
+      lanes.running.push(previous);
       continue;
     }
     const startMs = sinceMs - settings.startedMs;
-    const free = { ...group, lanes: group.lanes.filter((lane) => !taken.has(lane)) };
-    let lane = freeLane(timeline, free, startMs);
+    const freeGroup = { ...group, lanes: group.lanes.filter((lane) => !usedLanes.has(lane)) };
+    let lane = pickFreeLane(timeline, freeGroup, startMs);
     if (lane < 0 && group.lanes.length < group.most) lane = newLane(timeline, lanes, group);
     if (lane < 0) continue;
-    taken.add(lane);
-    functionNamed(timeline, task.group.prefix.name);
+    usedLanes.add(lane);
+    registerFunction(timeline, task.group.prefix.name);
     lanes.running.push({ lane, task, startMs });
   }
 }
@@ -234,17 +240,17 @@ export function recordSubmitter(
   tasks: readonly Task[],
   submittedBy: TaskKey | null,
 ): void {
-  const { timeline, tasks: known } = turn.state;
-  const parent = submittedBy === null ? undefined : known.get(submittedBy);
+  const { timeline, tasks: allTasks } = turn.state;
+  const parent = submittedBy === null ? undefined : allTasks.get(submittedBy);
   if (parent === undefined) return;
-  const above = functionNamed(timeline, parent.group.prefix.name);
-  let last = "";
+  const parentIndex = registerFunction(timeline, parent.group.prefix.name);
+  let lastPrefix = "";
   for (const { group } of tasks) {
-    if (group.prefix.name === last) continue;
-    last = group.prefix.name;
-    const index = functionNamed(timeline, last);
+    if (group.prefix.name === lastPrefix) continue;
+    lastPrefix = group.prefix.name;
+    const index = registerFunction(timeline, lastPrefix);
     // Ignore recursion, which would hide the original submitter.
-    if (index !== above) timeline.submitters[index] = above;
+    if (index !== parentIndex) timeline.submitters[index] = parentIndex;
   }
 }
 
@@ -258,11 +264,11 @@ export function endLanes({ state, nowMs }: Turn, worker: WorkerState): void {
     if (processing?.worker !== worker) continue;
     const stopMs = Math.max(startMs, nowMs - settings.startedMs);
     const times = { startMs, stopMs, busyMs: stopMs - startMs };
-    const index = functionNamed(timeline, group.prefix.name);
+    const index = registerFunction(timeline, group.prefix.name);
     const bar = { lane: 0, ...times, function: index, count: 1, failed: 1, key };
     if (processing.longRunning)
-      add(timeline, lanes.waiting, lanes, { ...bar, kind: kindOf.waiting });
-    else add(timeline, lanes.threads, lanes, { ...bar, kind: kindOf.failed });
+      addBar(timeline, lanes.waiting, lanes, { ...bar, kind: barKindCodes.waiting });
+    else addBar(timeline, lanes.threads, lanes, { ...bar, kind: barKindCodes.failed });
   }
   lanes.hasLeft = true;
   lanes.running = [];
@@ -274,11 +280,11 @@ export function compactIfFull({ state: { timeline } }: Turn): void {
   const { timelineParts, timelineLanes } = coreLimits;
   if (compaction === null) {
     if (bars.parts.length <= timelineParts && lanes.length < timelineLanes) return;
-    const kept = lanes.length < timelineLanes ? null : renumberLanes(timeline);
+    const laneMapping = lanes.length < timelineLanes ? null : planLaneRenumbering(timeline);
     const isFull = bars.parts.length > timelineParts;
-    if (!isFull && kept === null) return;
-    const resolutionMs = isFull ? coarserMs(bars) : bars.resolutionMs;
-    timeline.compaction = new Compaction(bars, resolutionMs, kept);
+    if (!isFull && laneMapping === null) return;
+    const resolutionMs = isFull ? nextResolutionMs(bars) : bars.resolutionMs;
+    timeline.compaction = new Compaction(bars, resolutionMs, laneMapping);
     return;
   }
   const isDone = compaction.advance(coreLimits.timelinePartsPerStep);
@@ -290,7 +296,7 @@ export function compactIfFull({ state: { timeline } }: Turn): void {
     timeline.compaction = null;
     timeline.epoch += 1;
     timeline.leftOut += compaction.leftOut;
-    if (compaction.lanes !== null) renumber(timeline, compaction.lanes);
+    if (compaction.lanes !== null) applyLaneRenumbering(timeline, compaction.lanes);
   }
 }
 
@@ -298,29 +304,30 @@ export function compactIfFull({ state: { timeline } }: Turn): void {
  * Renumbers the lanes, dropping those of the older half of the departed workers. Returns each lane's new
  * index (−1 if dropped), or null if no worker has departed.
  */
-function renumberLanes({ workers, lanes }: Timeline): Int32Array | null {
+function planLaneRenumbering({ workers, lanes }: Timeline): Int32Array | null {
   const removed = [...workers.values()].filter(({ hasLeft }) => hasLeft);
   if (removed.length === 0) return null;
-  const places = new Int32Array(lanes.length);
+  const newIndices = new Int32Array(lanes.length);
   for (const { threads, moves, waiting } of removed.slice(0, Math.ceil(removed.length / 2))) {
     for (const group of [threads, moves, waiting])
-      for (const lane of group.lanes) places[lane] = -1;
+      for (const lane of group.lanes) newIndices[lane] = -1;
   }
   let next = 0;
-  for (let lane = 0; lane < places.length; lane++) if (places[lane] === 0) places[lane] = next++;
-  return places;
+  for (let lane = 0; lane < newIndices.length; lane++)
+    if (newIndices[lane] === 0) newIndices[lane] = next++;
+  return newIndices;
 }
 
-function renumber(timeline: Timeline, places: Int32Array): void {
-  const isKept = (lane: number) => (places[lane] as number) >= 0;
-  const moved = (lane: number) => places[lane] as number;
+function applyLaneRenumbering(timeline: Timeline, newIndices: Int32Array): void {
+  const isKept = (lane: number) => (newIndices[lane] as number) >= 0;
+  const newIndex = (lane: number) => newIndices[lane] as number;
   timeline.lanes = timeline.lanes.filter((_, lane) => isKept(lane));
   for (const [address, worker] of timeline.workers) {
     const { threads, moves, waiting } = worker;
     for (const group of [threads, moves, waiting])
-      group.lanes = group.lanes.filter(isKept).map(moved);
+      group.lanes = group.lanes.filter(isKept).map(newIndex);
     worker.running = worker.running.flatMap((one) =>
-      isKept(one.lane) ? [{ ...one, lane: moved(one.lane) }] : [],
+      isKept(one.lane) ? [{ ...one, lane: newIndex(one.lane) }] : [],
     );
     if (worker.hasLeft && threads.lanes.length + waiting.lanes.length === 0) {
       timeline.workers.delete(address);

@@ -9,10 +9,10 @@
 //   the old data.
 import { type TaskKey, taskKey } from "@acme/protocol";
 import { has } from "../../engine/collections.js";
-import { report } from "../../engine/desires.js";
+import { reportTaskState } from "../../engine/desires.js";
 import type { ClientState, Task } from "../../engine/model.js";
 import { retry as retryTasks } from "../../engine/transitions.js";
-import { announce, reply, stimulate, type TurnWith, wakeBy } from "../../engine/turn.js";
+import { newStimulusId, publishEvent, reply, type TurnWith, wakeBy } from "../../engine/turn.js";
 import type { CoreRequest, RequestId } from "../../events.js";
 import { coreLimits } from "../../limits.js";
 
@@ -31,14 +31,14 @@ export interface Renewal {
   readonly untilMs: number;
 }
 
-interface Answer extends Renewal {
+interface DelayedReply extends Renewal {
   readonly requestId: RequestId;
   readonly value: unknown;
 }
 
 export interface Overtaking {
   retried: RetriedTasks[];
-  answers: Answer[];
+  answers: DelayedReply[];
   /** When the next entry of `retried` or `answers` is due. */
   overtakenMs: number;
 }
@@ -51,10 +51,10 @@ export function retry(
   { client: id, keys }: Extract<CoreRequest, { op: "retry" }>,
 ): void {
   const { state } = turn;
-  stimulate(turn, "retry");
-  if (id !== undefined) announce(turn, [id], "retry", { count: keys.length });
-  const failed = keys.flatMap((key) => state.tasks.get(taskKey(key)) ?? []);
-  let tasks = [...retryTasks(turn, failed)];
+  newStimulusId(turn, "retry");
+  if (id !== undefined) publishEvent(turn, [id], "retry", { count: keys.length });
+  const failedTasks = keys.flatMap((key) => state.tasks.get(taskKey(key)) ?? []);
+  let tasks = [...retryTasks(turn, failedTasks)];
   const client = state.clients.get(id as never);
   if (client !== undefined) {
     // Dask's client raises an error for any returned key that it has no future for.
@@ -77,34 +77,34 @@ function scheduleBy({ state }: Turn, atMs: number): void {
 }
 
 /** Resends outcomes with backoff, since they are not acknowledged. Returns false after the last time. */
-function reportRetried(turn: Turn, one: RetriedTasks): boolean {
-  if (one.atMs > turn.nowMs) return true;
-  for (const task of one.tasks) {
-    if (has(task.whoWants, one.client)) report(turn, one.client, task);
+function resendOutcomes(turn: Turn, entry: RetriedTasks): boolean {
+  if (entry.atMs > turn.nowMs) return true;
+  for (const task of entry.tasks) {
+    if (has(task.whoWants, entry.client)) reportTaskState(turn, entry.client, task);
   }
-  one.pauseMs *= 4;
-  one.atMs = turn.nowMs + one.pauseMs;
-  return one.pauseMs <= coreLimits.resendMaxMs;
+  entry.pauseMs *= 4;
+  entry.atMs = turn.nowMs + entry.pauseMs;
+  return entry.pauseMs <= coreLimits.resendMaxMs;
 }
 
 /** Starts ignoring releases of keys that are scattered again. Returns undefined if there are none. */
-export function renew(
+export function beginRenewal(
   turn: Turn,
   client: ClientState | undefined,
   keys: Iterable<TaskKey>,
 ): Renewal | undefined {
   if (client === undefined || client.acme > 0) return undefined;
-  const wanted = [...keys].filter((key) =>
+  const desiredKeys = [...keys].filter((key) =>
     has(turn.state.tasks.get(key)?.whoWants ?? null, client),
   );
-  if (wanted.length === 0) return undefined;
+  if (desiredKeys.length === 0) return undefined;
   client.rescattered ??= new Set();
-  for (const key of wanted) client.rescattered.add(key);
-  return { client, keys: wanted, untilMs: turn.nowMs + coreLimits.releaseInFlightMs };
+  for (const key of desiredKeys) client.rescattered.add(key);
+  return { client, keys: desiredKeys, untilMs: turn.nowMs + coreLimits.releaseInFlightMs };
 }
 
 /** Returns when workers will have freed the just-released data of these keys, or 0 for no delay. */
-export function freedBy(
+export function freedAtMs(
   turn: Turn,
   client: ClientState | undefined,
   keys: Iterable<TaskKey>,
@@ -124,7 +124,7 @@ export function endRenewal({ client, keys }: Renewal): void {
 }
 
 /** Replies to a scatter. For a renewal, the reply is delayed until the renewal ends. */
-export function answerRenewed(
+export function replyAfterRenewal(
   turn: Turn,
   requestId: RequestId,
   value: unknown,
@@ -142,15 +142,15 @@ export function updateOvertaking(turn: Turn): void {
   const { state } = turn;
   if (state.overtakenMs <= turn.nowMs) {
     state.overtakenMs = Number.POSITIVE_INFINITY;
-    state.retried = state.retried.filter((one) => reportRetried(turn, one));
+    state.retried = state.retried.filter((entry) => resendOutcomes(turn, entry));
     for (const { atMs } of state.retried) scheduleBy(turn, atMs);
-    state.answers = state.answers.filter((one) => !answered(turn, one));
+    state.answers = state.answers.filter((entry) => !replyIfDue(turn, entry));
     for (const { untilMs } of state.answers) scheduleBy(turn, untilMs);
   }
   wakeBy(turn, state.overtakenMs);
 }
 
-function answered(turn: Turn, answer: Answer): boolean {
+function replyIfDue(turn: Turn, answer: DelayedReply): boolean {
   if (answer.untilMs > turn.nowMs) return false;
   endRenewal(answer);
   reply(turn, answer.requestId, answer.value);

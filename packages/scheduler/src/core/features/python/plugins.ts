@@ -20,7 +20,7 @@ export function registerPlugin(turn: Turn, requestId: RequestId, request: Regist
   let bytes = plugin.byteLength;
   for (const one of [...workerPlugins.values(), ...nannyPlugins.values()]) bytes += one.byteLength;
   if (bytes > coreLimits.pluginBytes || plugins.size >= coreLimits.plugins) {
-    rejectRequest(turn, requestId, tooMany, "MemoryError");
+    rejectRequest(turn, requestId, pluginLimitText, "MemoryError");
     return;
   }
   // Copy the bytes, so that the received message is not retained.
@@ -28,17 +28,17 @@ export function registerPlugin(turn: Turn, requestId: RequestId, request: Regist
   reply(turn, requestId, "added");
 }
 
-const tooMany =
+const pluginLimitText =
   `plugins may be ${coreLimits.plugins} of each kind and take ${coreLimits.pluginBytes} bytes in ` +
   "all: unregister what is not needed, and ship large files another way";
 
 export function unregisterPlugin(turn: Turn, requestId: RequestId, request: Unregister): void {
-  const isOfWorkers = request.op === "unregister_worker_plugin";
+  const isWorkerPlugin = request.op === "unregister_worker_plugin";
   const { workerPlugins, nannyPlugins } = turn.state;
-  if ((isOfWorkers ? workerPlugins : nannyPlugins).delete(request.name)) {
+  if ((isWorkerPlugin ? workerPlugins : nannyPlugins).delete(request.name)) {
     reply(turn, requestId, "added");
     return;
   }
-  const text = `The ${isOfWorkers ? "worker" : "nanny"} plugin ${request.name} does not exist`;
+  const text = `The ${isWorkerPlugin ? "worker" : "nanny"} plugin ${request.name} does not exist`;
   rejectRequest(turn, requestId, text, "ValueError");
 }

@@ -29,9 +29,9 @@ interface Candidates {
 }
 
 /** The open questions, grouped by the process working on them. */
-type AtWork = ReadonlyMap<unknown, readonly PythonAssignment[]>;
+type ByAssignee = ReadonlyMap<unknown, readonly PythonAssignment[]>;
 
-function atWork({ open }: Candidates): AtWork {
+function groupByAssignee({ open }: Candidates): ByAssignee {
   return groupBy(open.values(), ({ assignee }): unknown => assignee);
 }
 
@@ -41,41 +41,50 @@ export function leastBusy(
   request: PythonAssignment,
 ): WorkerState | null {
   const { workers } = pythonRequests;
-  const wanted = request.task.type === "unfold" ? request.task.dask : null;
-  const same = wanted === null ? undefined : workers.get(wanted);
-  const busy = atWork(pythonRequests);
-  const found = same === undefined ? null : leastBusyOf(same, request, busy);
-  if (found !== null) return found;
+  const daskVersion = request.task.type === "unfold" ? request.task.dask : null;
+  const sameVersionWorkers = daskVersion === null ? undefined : workers.get(daskVersion);
+  const assignments = groupByAssignee(pythonRequests);
+  const sameVersionBest =
+    sameVersionWorkers === undefined
+      ? null
+      : leastBusyAmong(sameVersionWorkers, request, assignments);
+  if (sameVersionBest !== null) return sameVersionBest;
   let best: WorkerState | null = null;
-  for (const others of workers.values()) {
-    const one = others === same ? null : leastBusyOf(others, request, busy);
-    if (one !== null && (best === null || isBusier(best, one, busy))) best = one;
+  for (const versionWorkers of workers.values()) {
+    const candidate =
+      versionWorkers === sameVersionWorkers
+        ? null
+        : leastBusyAmong(versionWorkers, request, assignments);
+    if (candidate !== null && (best === null || isBusier(best, candidate, assignments)))
+      best = candidate;
   }
   return best;
 }
 
 /** Compares only the first few candidates, which are the least recently asked. */
-function leastBusyOf(
+function leastBusyAmong(
   workers: Iterable<WorkerState>,
   request: PythonAssignment,
-  busy: AtWork,
+  assignments: ByAssignee,
 ): WorkerState | null {
   let best: WorkerState | null = null;
-  let looks = coreLimits.pythonRequestCandidates;
-  const bytes = bytesFor(request);
+  let candidatesLeft = coreLimits.pythonRequestCandidates;
+  const bytes = requestBytes(request);
   for (const worker of workers) {
-    if (request.failed.has(worker) || !hasFreeMemory(worker, bytes, busy)) continue;
-    if (worker.status !== "init" && (best === null || isBusier(best, worker, busy))) best = worker;
-    looks -= 1;
-    if (looks === 0) break;
+    if (request.failed.has(worker) || !hasFreeMemory(worker, bytes, assignments)) continue;
+    if (worker.status !== "init" && (best === null || isBusier(best, worker, assignments)))
+      best = worker;
+    candidatesLeft -= 1;
+    if (candidatesLeft === 0) break;
   }
   return best;
 }
 
-function isBusier(one: WorkerState, other: WorkerState, busy: AtWork): boolean {
-  const more = (busy.get(one)?.length ?? 0) - (busy.get(other)?.length ?? 0);
-  if (more !== 0) return more > 0;
-  return one.processing.size * other.nthreads > other.processing.size * one.nthreads;
+function isBusier(candidate: WorkerState, other: WorkerState, assignments: ByAssignee): boolean {
+  const difference =
+    (assignments.get(candidate)?.length ?? 0) - (assignments.get(other)?.length ?? 0);
+  if (difference !== 0) return difference > 0;
+  return candidate.processing.size * other.nthreads > other.processing.size * candidate.nthreads;
 }
 
 /** Returns an idle worker with the same Dask version as `assignee`, or null. */
@@ -84,21 +93,21 @@ export function idleAlternative(
   request: PythonAssignment,
   assignee: WorkerState,
 ): WorkerState | null {
-  const same = [...(pythonRequests.workers.get(assignee.versions.dask ?? "") ?? [])];
-  const idle = same.filter(({ processing }) => processing.size === 0);
-  return leastBusyOf(idle, request, atWork(pythonRequests));
+  const sameVersionWorkers = [...(pythonRequests.workers.get(assignee.versions.dask ?? "") ?? [])];
+  const idle = sameVersionWorkers.filter(({ processing }) => processing.size === 0);
+  return leastBusyAmong(idle, request, groupByAssignee(pythonRequests));
 }
 
 /** Checks whether Python workers exist, but all have too low a memory limit for the question. */
 export function isTooLarge(pythonRequests: Candidates, request: PythonAssignment): boolean {
-  const bytes = bytesFor(request);
+  const bytes = requestBytes(request);
   for (const workers of pythonRequests.workers.values()) {
     for (const worker of workers) if (couldFit(worker, bytes)) return false;
   }
   return pythonRequests.workers.size > 0;
 }
 
-export const bytesFor = ({ task, withBuffers }: PythonAssignment): number =>
+export const requestBytes = ({ task, withBuffers }: PythonAssignment): number =>
   task.type === "unfold" ? graphBytes(task.message, withBuffers) : 0;
 
 /** Returns the bytes sent to materialize a graph. Large buffers count only with `withBuffers`. */
@@ -111,22 +120,27 @@ export function graphBytes({ expr_ser }: UpdateGraph, withBuffers = false): numb
 }
 
 /** Checks whether a worker has enough free memory now. Small graphs always fit. */
-function hasFreeMemory(worker: WorkerState, bytes: number, busy: AtWork): boolean {
+function hasFreeMemory(worker: WorkerState, bytes: number, assignments: ByAssignee): boolean {
   if (bytes <= coreLimits.smallGraphBytes) return true;
-  const atHand = (busy.get(worker) ?? []).reduce((sum, request) => sum + bytesFor(request), 0);
-  return memoryBudgetOf(worker) - processMemory(worker).process >= memoryNeeded(bytes + atHand);
+  const assignedBytes = (assignments.get(worker) ?? []).reduce(
+    (sum, request) => sum + requestBytes(request),
+    0,
+  );
+  return (
+    memoryBudgetBytes(worker) - processMemory(worker).process >= memoryNeeded(bytes + assignedBytes)
+  );
 }
 
 /** Checks whether a worker would have enough memory if it were empty. */
 const couldFit = (worker: WorkerState, bytes: number): boolean =>
-  bytes <= coreLimits.smallGraphBytes || memoryBudgetOf(worker) >= memoryNeeded(bytes);
+  bytes <= coreLimits.smallGraphBytes || memoryBudgetBytes(worker) >= memoryNeeded(bytes);
 
 export const isLarge = (request: PythonAssignment): boolean =>
-  bytesFor(request) > coreLimits.smallGraphBytes;
+  requestBytes(request) > coreLimits.smallGraphBytes;
 
 const memoryNeeded = (bytes: number): number => bytes * coreLimits.materializeMemoryFactor;
 
-function memoryBudgetOf({ memoryLimitBytes }: WorkerState): number {
+function memoryBudgetBytes({ memoryLimitBytes }: WorkerState): number {
   if (memoryLimitBytes === null || memoryLimitBytes === 0) return Number.POSITIVE_INFINITY;
   return memoryLimitBytes * coreLimits.materializeMemoryShare;
 }

@@ -16,11 +16,17 @@ import { applyPlan, rejectGraph } from "../../engine/apply-graph.js";
 import { undesire } from "../../engine/desires.js";
 import { lostTasks } from "../../engine/graph-order.js";
 import { submittedBy } from "../../engine/graph-plan.js";
-import { type ClientState, extrasOf, flag, type GraphPlan, type Task } from "../../engine/model.js";
+import {
+  type ClientState,
+  ensureExtras,
+  flag,
+  type GraphPlan,
+  type Task,
+} from "../../engine/model.js";
 import { PickledSpecs } from "../../engine/run-specs.js";
 import type { EngineState } from "../../engine/state.js";
 import { runTransitions } from "../../engine/transitions.js";
-import { log, stimulate, type TurnWith, toClient } from "../../engine/turn.js";
+import { log, newStimulusId, sendToClient, type TurnWith } from "../../engine/turn.js";
 import type { Annotations, Materialized, MaterializeFailure, UpdateGraph } from "../../events.js";
 import { coreLimits } from "../../limits.js";
 import type { PythonWork } from "../../outbox.js";
@@ -51,9 +57,9 @@ export function receivePythonGraph(turn: Turn, client: ClientState, message: Upd
 function queuedGraphsAfter({ pending }: ClientState, first: UpdateGraph): UpdateGraph[] {
   const batched: UpdateGraph[] = [];
   let bytes = graphBytes(first);
-  for (const one of pending.slice(0, coreLimits.batchLookahead)) {
-    if (one.type !== "message" || one.message.op !== "update-graph") continue;
-    const message: UpdateGraph = one.message;
+  for (const work of pending.slice(0, coreLimits.batchLookahead)) {
+    if (work.type !== "message" || work.message.op !== "update-graph") continue;
+    const message: UpdateGraph = work.message;
     if (message.expr_ser === undefined || message.unfolded !== undefined) continue;
     bytes += graphBytes(message);
     if (bytes > coreLimits.smallGraphBytes || message.isSuspicious) break;
@@ -72,15 +78,15 @@ export function onMaterialized(
   turn: Turn,
   pythonRequestId: number,
   { client: id, message, batched }: Extract<PythonWork, { type: "unfold" }>,
-  [graph, ...further]: readonly [Materialized, ...Materialized[]],
+  [graph, ...batchedResults]: readonly [Materialized, ...Materialized[]],
 ): void {
   const client = turn.state.clients.get(id);
   const head = client?.pending[0];
   if (client === undefined || head?.type !== "blocked" || head.by !== pythonRequestId) return;
   client.pending.shift();
-  stimulate(turn, "update-graph");
+  newStimulusId(turn, "update-graph");
   applyPythonGraph(turn, client, message, graph);
-  for (const [at, other] of batched.entries()) other.unfolded = further[at];
+  for (const [at, other] of batched.entries()) other.unfolded = batchedResults[at];
   turn.state.backlog.add(client);
 }
 
@@ -94,14 +100,14 @@ function applyPythonGraph(
     failPythonGraph(turn, client, message, graph);
     return;
   }
-  const wanted = new Set(message.keys.map((key) => taskKey(key)));
+  const desiredKeys = new Set(message.keys.map((key) => taskKey(key)));
   const { keyLength } = fieldLimits;
   if (graph.keys.some(({ length }) => length > keyLength)) {
     const reason = `the key of one of its tasks has more than ${keyLength} characters`;
     rejectGraph(turn, client, message.keys, reason);
     return;
   }
-  const actor = jsActorOf(graph, message, wanted);
+  const actor = findJsActor(graph, message, desiredKeys);
   if (actor !== undefined) {
     rejectGraph(
       turn,
@@ -112,9 +118,9 @@ function applyPythonGraph(
     );
     return;
   }
-  const isDesired = markDesired(turn.state, graph, wanted);
+  const isDesired = markDesired(turn.state, graph, desiredKeys);
   if (isDesired === null) {
-    cancelAll(turn, client, message.keys, wanted);
+    cancelAll(turn, client, message.keys, desiredKeys);
     return;
   }
   // Count the tasks against this step's limit on keys, since more materialized graphs may be queued.
@@ -123,14 +129,14 @@ function applyPythonGraph(
 }
 
 /** Returns the key of a JavaScript task that was submitted as an actor, which is unsupported. */
-function jsActorOf(
+function findJsActor(
   { keys, javascript }: UnfoldedGraph,
   { actors }: UpdateGraph,
-  wanted: ReadonlySet<TaskKey>,
+  desiredKeys: ReadonlySet<TaskKey>,
 ): TaskKey | undefined {
   if (!javascript || !actors) return undefined;
-  const named = actors === true ? wanted : new Set(actors.map(taskKey));
-  return keys.find((key, index) => javascript[index] === 1 && named.has(key));
+  const actorKeys = actors === true ? desiredKeys : new Set(actors.map(taskKey));
+  return keys.find((key, index) => javascript[index] === 1 && actorKeys.has(key));
 }
 
 /**
@@ -140,22 +146,22 @@ function jsActorOf(
 function markDesired(
   { tasks }: EngineState,
   graph: UnfoldedGraph,
-  wanted: ReadonlySet<TaskKey>,
+  desiredKeys: ReadonlySet<TaskKey>,
 ): Uint8Array | null {
   const { keys } = graph;
   const isKnown = (key: TaskKey) => tasks.get(key) !== undefined;
   const lost = lostTasks(graph, isKnown);
   const isDesired = new Uint8Array(keys.length);
-  let found = 0;
-  for (let index = 0; index < keys.length && found < wanted.size; index++) {
-    if (!wanted.has(keys[index] as TaskKey)) continue;
+  let foundCount = 0;
+  for (let index = 0; index < keys.length && foundCount < desiredKeys.size; index++) {
+    if (!desiredKeys.has(keys[index] as TaskKey)) continue;
     if (lost !== null && lost[index] === 1) return null;
     isDesired[index] = 1;
-    found += 1;
+    foundCount += 1;
   }
-  if (found === wanted.size) return isDesired;
+  if (foundCount === desiredKeys.size) return isDesired;
   const keySet = new Set(keys);
-  for (const key of wanted) if (!keySet.has(key) && !isKnown(key)) return null;
+  for (const key of desiredKeys) if (!keySet.has(key) && !isKnown(key)) return null;
   return isDesired;
 }
 
@@ -163,10 +169,10 @@ function cancelAll(
   turn: Turn,
   client: ClientState,
   keys: UpdateGraph["keys"],
-  wanted: ReadonlySet<TaskKey>,
+  desiredKeys: ReadonlySet<TaskKey>,
 ): void {
-  toClient(turn, client, { op: "cancelled-keys", keys: [...keys], reason: lostInputsReason });
-  for (const key of wanted) {
+  sendToClient(turn, client, { op: "cancelled-keys", keys: [...keys], reason: lostInputsReason });
+  for (const key of desiredKeys) {
     const task = turn.state.tasks.get(key);
     if (task !== undefined) undesire(turn, client, task);
   }
@@ -186,14 +192,15 @@ function failPythonGraph(
   }
   const text = `a graph could not be materialized: ${error}`;
   log(turn, { level: "warn", event: "graph-refused", text, client: client.id });
-  for (const key of keys) toClient(turn, client, { op: "task-erred", key, exception, traceback });
+  for (const key of keys)
+    sendToClient(turn, client, { op: "task-erred", key, exception, traceback });
 }
 
 /** The options that accompany a graph in its message. */
 type GraphOptions = Pick<UpdateGraph, "actors" | "submitting_task" | "user_priority">;
 
 /** The scheduling settings derived from a task's annotations. */
-interface Demands {
+interface TaskSettings {
   readonly constraint: ConstraintSpec;
   /** The constraint to use instead if the task calls JavaScript. */
   readonly inJs: ConstraintSpec;
@@ -203,7 +210,7 @@ interface Demands {
   readonly annotations: Annotations | null;
 }
 
-const defaultDemands: Demands = {
+const defaultSettings: TaskSettings = {
   constraint: { lang: "py" },
   inJs: { lang: "js" },
   retries: 0,
@@ -218,17 +225,17 @@ export function planPythonGraph(
   { actors, submitting_task, user_priority }: GraphOptions,
 ): GraphPlan {
   const { keys, annotations: sets, annotationOf, producers, javascript } = graph;
-  const demands: Demands[] = [];
-  const demandOf = (index: number): Demands => {
+  const cachedSettings: TaskSettings[] = [];
+  const settingsAt = (index: number): TaskSettings => {
     const set = annotationOf === null ? -1 : (annotationOf[index] as number);
     const annotations = sets[set];
-    if (annotations === undefined) return defaultDemands;
-    demands[set] ??= demandsOf(annotations);
-    return demands[set];
+    if (annotations === undefined) return defaultSettings;
+    cachedSettings[set] ??= parseAnnotations(annotations);
+    return cachedSettings[set];
   };
   const slabs = graph.slabs.map((slab) => new PickledSpecs(slab));
-  const giveSpec = specsOf(graph, slabs);
-  const named = Array.isArray(actors) ? new Set(actors.map(taskKey)) : null;
+  const assignSpec = specAssigner(graph, slabs);
+  const actorKeys = Array.isArray(actors) ? new Set(actors.map(taskKey)) : null;
   return {
     keys,
     externals: graph.externals,
@@ -239,25 +246,25 @@ export function planPythonGraph(
     slabs,
     ...submittedBy(submitting_task),
     constraintOf(index) {
-      const { constraint, inJs } = demandOf(index);
+      const { constraint, inJs } = settingsAt(index);
       return javascript?.[index] === 1 ? inJs : constraint;
     },
     fill(task, index) {
-      const { constraint, retries, userPriority, annotations } = demandOf(index);
-      giveSpec(task, index);
+      const { constraint, retries, userPriority, annotations } = settingsAt(index);
+      assignSpec(task, index);
       task.retries = retries;
-      task.userPriority = userPriority ?? priorityOf(user_priority ?? 0, task);
-      const isActor = actors === true ? isDesired[index] === 1 : named?.has(task.key);
+      task.userPriority = userPriority ?? resolvePriority(user_priority ?? 0, task);
+      const isActor = actors === true ? isDesired[index] === 1 : actorKeys?.has(task.key);
       if (isActor) task.flags |= flag.actor;
       if (constraint.workers?.length && constraint.allow_other_workers) task.flags |= flag.loose;
       if (producers?.[index] === 1) task.flags |= flag.dataProducer;
-      if (annotations !== null) extrasOf(task).annotations = annotations;
+      if (annotations !== null) ensureExtras(task).annotations = annotations;
     },
   };
 }
 
 /** Returns a function that links a task to its run spec, given its index in the graph. */
-function specsOf(
+function specAssigner(
   { slabs }: UnfoldedGraph,
   specs: readonly PickledSpecs[],
 ): (task: Task, index: number) => void {
@@ -269,10 +276,10 @@ function specsOf(
   }
   return (task, index) => {
     let at = 0;
-    let above = starts.length;
-    while (above - at > 1) {
-      const middle = (at + above) >> 1;
-      if (index < (starts[middle] as number)) above = middle;
+    let upper = starts.length;
+    while (upper - at > 1) {
+      const middle = (at + upper) >> 1;
+      if (index < (starts[middle] as number)) upper = middle;
       else at = middle;
     }
     task.spec = specs[at] as PickledSpecs;
@@ -281,30 +288,30 @@ function specsOf(
   };
 }
 
-function priorityOf(given: number | ReadonlyMap<WireKey, number>, task: Task): number {
-  return typeof given === "number" ? given : (given.get(task.wire) ?? 0);
+function resolvePriority(priorities: number | ReadonlyMap<WireKey, number>, task: Task): number {
+  return typeof priorities === "number" ? priorities : (priorities.get(task.wire) ?? 0);
 }
 
 /** Interprets Dask's scheduling annotations. All annotations also reach the worker unchanged. */
-function demandsOf(given: Annotations): Demands {
-  const annotations = plainNumbers(given) as Annotations;
+function parseAnnotations(rawAnnotations: Annotations): TaskSettings {
+  const annotations = plainNumbers(rawAnnotations) as Annotations;
   const workers = annotations.get("workers") ?? annotations.get("restrictions");
   const allowsOtherWorkers =
     annotations.get("allow_other_workers") ?? annotations.get("loose_restrictions");
-  const { lang = "py", resources } = withoutLanguage(annotations.get("resources"));
+  const { lang = "py", resources } = extractLanguage(annotations.get("resources"));
   const retries = annotations.get("retries");
   const priority = annotations.get("priority");
-  const beyond: ConstraintSpec = {
-    ...(workers == null ? {} : { workers: namesIn(workers) }),
+  const restrictions: ConstraintSpec = {
+    ...(workers == null ? {} : { workers: toWorkerNames(workers) }),
     ...(allowsOtherWorkers === true ? { allow_other_workers: true } : {}),
     ...(resources.size > 0 ? { resources } : {}),
   };
   return {
-    constraint: { lang, ...beyond },
-    inJs: { lang: "js", ...beyond },
+    constraint: { lang, ...restrictions },
+    inJs: { lang: "js", ...restrictions },
     retries: typeof retries === "number" ? retries : 0,
     userPriority: typeof priority === "number" ? priority : undefined,
-    annotations: given,
+    annotations: rawAnnotations,
   };
 }
 
@@ -318,7 +325,7 @@ const languages = new Map([
  * Converts a resource such as `LANG-js` to a language. The resource itself is dropped if its amount is 1,
  * because occupying one of the worker's threads has the same effect.
  */
-function withoutLanguage(requested: unknown): { lang?: string; resources: Map<string, number> } {
+function extractLanguage(requested: unknown): { lang?: string; resources: Map<string, number> } {
   const resources = new Map<string, number>(requested instanceof Map ? requested : []);
   let lang: string | undefined;
   for (const [name, language] of languages) {
@@ -329,5 +336,5 @@ function withoutLanguage(requested: unknown): { lang?: string; resources: Map<st
   return lang === undefined ? { resources } : { lang, resources };
 }
 
-const namesIn = (workers: unknown): string[] =>
+const toWorkerNames = (workers: unknown): string[] =>
   (Array.isArray(workers) ? workers : [workers]).map(workerNameOf);

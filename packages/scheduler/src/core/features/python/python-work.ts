@@ -12,13 +12,13 @@ import type { FeatureEvent, Materialized, UpdateGraph } from "../../events.js";
 import { coreLimits, type PythonSettings } from "../../limits.js";
 import type { PythonWork } from "../../outbox.js";
 import {
-  bytesFor,
   helper,
   idleAlternative,
   isLarge,
   isTooLarge,
   leastBusy,
   type PythonAssignment,
+  requestBytes,
 } from "./python-candidates.js";
 
 type Turn = TurnWith<{ pythonRequests: PythonRequests }>;
@@ -115,7 +115,7 @@ export function beginPythonRequest(turn: Turn, task: PythonWork): number {
     giveUpAtMs: Number.POSITIVE_INFINITY,
   };
   pythonRequests.open.set(request.id, request);
-  if (!assign(turn, request)) letWait(turn, request);
+  if (!assign(turn, request)) markWaiting(turn, request);
   return request.id;
 }
 
@@ -154,14 +154,14 @@ export function pythonRequestFailed(
   if (assignee === helper) {
     request.helperFailures += 1;
     // The helper has died, so check again whether it can start.
-    forgetHelper(turn.state.pythonRequests.helper);
+    resetHelper(turn.state.pythonRequests.helper);
   } else request.failed.add(assignee);
   const name = assignee === helper ? turn.state.pythonRequests.helper?.name : assignee.address;
-  const what = task.type === "unfold" ? "materialize a graph" : "plan a shuffle";
-  const text = `${name} could not ${what}: ${message}`;
+  const action = task.type === "unfold" ? "materialize a graph" : "plan a shuffle";
+  const text = `${name} could not ${action}: ${message}`;
   const client = task.type === "unfold" ? { client: task.client } : {};
   log(turn, { level: "warn", event: `${task.type}-failed`, text, ...client });
-  if (!assign(turn, request)) letWait(turn, request);
+  if (!assign(turn, request)) markWaiting(turn, request);
 }
 
 /** Retries a question with the graph's large buffers, which Python turned out to need. */
@@ -174,7 +174,7 @@ export function retryWithBuffers(
   request.assignee = null;
   request.withBuffers = true;
   unbatch(request);
-  if (!assign(turn, request)) letWait(turn, request);
+  if (!assign(turn, request)) markWaiting(turn, request);
 }
 
 /**
@@ -186,7 +186,7 @@ export function retryOnWorker(turn: Turn, id: number, outcome: Materialized): bo
   if (request?.assignee !== helper || !("error" in outcome) || !outcome.lacksCode) return false;
   request.assignee = null;
   request.helperProblem = outcome.error;
-  if (!assign(turn, request)) letWait(turn, request);
+  if (!assign(turn, request)) markWaiting(turn, request);
   return true;
 }
 
@@ -199,7 +199,7 @@ function unbatch(request: PythonRequest): readonly UpdateGraph[] {
 }
 
 /** Records the helper's Dask version, or why the helper is unavailable. */
-export function helperAnswered(
+export function onHelperAnswered(
   turn: Turn,
   { dask, problem }: { dask: string | null; problem: string | null },
 ): void {
@@ -218,9 +218,9 @@ export function helperAnswered(
 /** Assigns waiting questions after a change or deadline. Returns those that were given up. */
 export function updatePythonRequests(turn: Turn): FailedRequest[] {
   const { pythonRequests } = turn.state;
-  const known = pythonRequests.helper;
+  const helperState = pythonRequests.helper;
   // Start a preferred helper in advance, because that takes about a second.
-  if (known?.isFirst === true && known.dask === null && known.problem === null)
+  if (helperState?.isFirst === true && helperState.dask === null && helperState.problem === null)
     queryHelperVersion(turn);
   if (pythonRequests.open.size > pythonRequests.waiting.size) reassignUnresponsive(turn);
   if (pythonRequests.waiting.size === 0) return [];
@@ -229,7 +229,7 @@ export function updatePythonRequests(turn: Turn): FailedRequest[] {
     return [];
   }
   pythonRequests.nextAssignMs = Number.POSITIVE_INFINITY;
-  const givenUp: FailedRequest[] = [];
+  const failedRequests: FailedRequest[] = [];
   for (const request of pythonRequests.waiting) {
     if (assign(turn, request)) {
       pythonRequests.waiting.delete(request);
@@ -241,10 +241,14 @@ export function updatePythonRequests(turn: Turn): FailedRequest[] {
       continue;
     }
     endPythonRequest(turn, request.id);
-    givenUp.push({ id: request.id, task: request.task, error: failureReason(turn, request) });
+    failedRequests.push({
+      id: request.id,
+      task: request.task,
+      error: failureReason(turn, request),
+    });
   }
   wakeBy(turn, pythonRequests.nextAssignMs);
-  return givenUp;
+  return failedRequests;
 }
 
 /** Reassigns the questions of unresponsive workers. A task that holds the GIL can block one for hours. */
@@ -277,21 +281,22 @@ export function addPythonCandidate({ state, nowMs }: Turn, worker: WorkerState):
   if (!runsPython(worker)) return;
   state.pythonRequests.joinedMs.set(worker, nowMs);
   state.pythonRequests.lastJoinedMs = nowMs;
-  const release = worker.versions.dask ?? "";
-  getOrInsert(state.pythonRequests.workers, release, () => new Set()).add(worker);
+  const daskVersion = worker.versions.dask ?? "";
+  getOrInsert(state.pythonRequests.workers, daskVersion, () => new Set()).add(worker);
 }
 
 /** Removes a worker from the candidates. Its open questions fail separately, with `question-failed` events. */
 export function removePythonCandidate({ state }: Turn, worker: WorkerState): void {
   state.pythonRequests.joinedMs.delete(worker);
-  const release = worker.versions.dask ?? "";
-  const known = state.pythonRequests.workers.get(release);
-  if (known?.delete(worker) && known.size === 0) state.pythonRequests.workers.delete(release);
+  const daskVersion = worker.versions.dask ?? "";
+  const candidates = state.pythonRequests.workers.get(daskVersion);
+  if (candidates?.delete(worker) && candidates.size === 0)
+    state.pythonRequests.workers.delete(daskVersion);
 }
 
 const runsPython = ({ lang, acme }: WorkerState): boolean => lang === "py" && acme === 0;
 
-function letWait(turn: Turn, request: PythonRequest): void {
+function markWaiting(turn: Turn, request: PythonRequest): void {
   const { pythonRequests } = turn.state;
   pythonRequests.waiting.add(request);
   pythonRequests.nextAssignMs = 0;
@@ -300,10 +305,10 @@ function letWait(turn: Turn, request: PythonRequest): void {
 
 /** Returns the time until which an unassigned question should keep waiting. */
 function waitDeadline(turn: Turn, request: PythonRequest): number {
-  const known = turn.state.pythonRequests.helper;
+  const helperState = turn.state.pythonRequests.helper;
   if (request.task.type === "lay-out" || turn.state.settings.python === null) return turn.nowMs;
-  if (known?.hasPendingRequest && mayHelp(request)) return Number.POSITIVE_INFINITY;
-  if (failuresOf(request) > 0) return waitDeadlineAfterFailure(turn, request);
+  if (helperState?.hasPendingRequest && mayUseHelper(request)) return Number.POSITIVE_INFINITY;
+  if (failureCount(request) > 0) return waitDeadlineAfterFailure(turn, request);
   if (isTooLarge(turn.state.pythonRequests, request)) return turn.nowMs;
   if (request.giveUpAtMs === Number.POSITIVE_INFINITY) {
     request.giveUpAtMs = turn.nowMs + coreLimits.pythonRequestWaitMs;
@@ -311,8 +316,9 @@ function waitDeadline(turn: Turn, request: PythonRequest): number {
     log(turn, { level: "warn", event: "unfold-waits", text });
   }
   // Check earlier if the helper is due to be retried before the deadline.
-  const isHopeful = known !== null && known.problem !== null && known.retryAtMs > turn.nowMs;
-  return isHopeful ? Math.min(known.retryAtMs, request.giveUpAtMs) : request.giveUpAtMs;
+  const willRetryHelper =
+    helperState !== null && helperState.problem !== null && helperState.retryAtMs > turn.nowMs;
+  return willRetryHelper ? Math.min(helperState.retryAtMs, request.giveUpAtMs) : request.giveUpAtMs;
 }
 
 /**
@@ -326,10 +332,10 @@ function waitDeadlineAfterFailure(turn: Turn, request: PythonRequest): number {
   return failedAtMs + coreLimits.pythonRequestGraceMs;
 }
 
-const failuresOf = ({ failed, helperFailures }: PythonRequest): number =>
+const failureCount = ({ failed, helperFailures }: PythonRequest): number =>
   failed.size + helperFailures;
 
-const mayHelp = ({ task, helperFailures, helperProblem }: PythonRequest): boolean =>
+const mayUseHelper = ({ task, helperFailures, helperProblem }: PythonRequest): boolean =>
   task.type === "unfold" && helperProblem === null && helperFailures < coreLimits.helperAttempts;
 
 /** Assigns a question to the best available process. Returns false if there is none at present. */
@@ -337,13 +343,14 @@ function assign(turn: Turn, request: PythonRequest): boolean {
   const { pythonRequests, settings } = turn.state;
   if (settings.python === null) return false;
   // After a worker has failed, prefer the helper, which loses no results if it crashes too.
-  const first = pythonRequests.helper?.isFirst === true || request.failed.size > 0;
-  if (first && helps(turn, request)) return assignTo(turn, request, helper);
+  const prefersHelper = pythonRequests.helper?.isFirst === true || request.failed.size > 0;
+  if (prefersHelper && canHelperTake(turn, request)) return assignTo(turn, request, helper);
   // Wait for a preferred helper that is still starting.
-  if (first && pythonRequests.helper?.hasPendingRequest && mayHelp(request)) return false;
+  if (prefersHelper && pythonRequests.helper?.hasPendingRequest && mayUseHelper(request))
+    return false;
   const worker = hasFailedTooOften(turn, request) ? null : leastBusy(pythonRequests, request);
   if (worker !== null) return assignTo(turn, request, worker);
-  return !first && helps(turn, request) && assignTo(turn, request, helper);
+  return !prefersHelper && canHelperTake(turn, request) && assignTo(turn, request, helper);
 }
 
 function assignTo(turn: Turn, request: PythonRequest, assignee: WorkerState | typeof helper): true {
@@ -351,9 +358,9 @@ function assignTo(turn: Turn, request: PythonRequest, assignee: WorkerState | ty
   request.assignedMs = turn.nowMs;
   wakeBy(turn, turn.nowMs + heartbeatMs(turn));
   if (assignee !== helper) {
-    const same = turn.state.pythonRequests.workers.get(assignee.versions.dask ?? "");
-    same?.delete(assignee);
-    same?.add(assignee);
+    const sameVersionWorkers = turn.state.pythonRequests.workers.get(assignee.versions.dask ?? "");
+    sameVersionWorkers?.delete(assignee);
+    sameVersionWorkers?.add(assignee);
   }
   const at = assignee === helper ? null : assignee.address;
   turn.out.pythonRequests.push({
@@ -366,31 +373,33 @@ function assignTo(turn: Turn, request: PythonRequest, assignee: WorkerState | ty
 }
 
 /** Checks whether the helper can take a question. Requests its Dask version if that is unknown. */
-function helps(turn: Turn, request: PythonRequest): boolean {
-  const known = turn.state.pythonRequests.helper;
-  if (known === null || request.task.type !== "unfold" || !mayHelp(request)) return false;
-  if (known.dask === null) {
+function canHelperTake(turn: Turn, request: PythonRequest): boolean {
+  const helperState = turn.state.pythonRequests.helper;
+  if (helperState === null || request.task.type !== "unfold" || !mayUseHelper(request))
+    return false;
+  if (helperState.dask === null) {
     queryHelperVersion(turn);
     return false;
   }
-  return request.task.dask === null || request.task.dask === known.dask;
+  return request.task.dask === null || request.task.dask === helperState.dask;
 }
 
 function queryHelperVersion(turn: Turn): void {
-  const known = turn.state.pythonRequests.helper;
-  if (known === null || known.hasPendingRequest || known.retryAtMs > turn.nowMs) return;
-  known.hasPendingRequest = true;
-  known.problem = null;
+  const helperState = turn.state.pythonRequests.helper;
+  if (helperState === null || helperState.hasPendingRequest || helperState.retryAtMs > turn.nowMs)
+    return;
+  helperState.hasPendingRequest = true;
+  helperState.problem = null;
   turn.out.asksHelper = true;
 }
 
-function forgetHelper(known: Helper | null): void {
-  if (known !== null) Object.assign(known, { dask: null, problem: null, retryAtMs: 0 });
+function resetHelper(helperState: Helper | null): void {
+  if (helperState !== null) Object.assign(helperState, { dask: null, problem: null, retryAtMs: 0 });
 }
 
 function failureReason({ state }: Turn, request: PythonRequest): string {
   const { task, lastError } = request;
-  const failures = failuresOf(request);
+  const failures = failureCount(request);
   if (task.type === "lay-out") {
     return failures === 0 ? "no Python worker is connected" : lastError;
   }
@@ -409,7 +418,7 @@ function failureReason({ state }: Turn, request: PythonRequest): string {
     "Scatter large data first (`client.scatter`), or start the scheduler with `--python " +
     "<executable>` of a Python that has the client's dask, which then materializes graphs";
   if (failures === 0 && state.pythonRequests.workers.size > 0) {
-    const size = formatBytes(bytesFor(request), "short");
+    const size = formatBytes(requestBytes(request), "short");
     return `No Python worker has enough memory to materialize this graph of ${size}. ${hint}`;
   }
   if (failures > 0) {
@@ -418,45 +427,48 @@ function failureReason({ state }: Turn, request: PythonRequest): string {
       : "";
     return `The graph could not be materialized, tried ${failures} times. Last error: ${lastError}${risk}`;
   }
-  const known = state.pythonRequests.helper;
-  const its =
-    known === null
+  const helperState = state.pythonRequests.helper;
+  const helperDetail =
+    helperState === null
       ? ""
-      : ` (${known.problem ?? `${known.name} has dask ${known.dask}, the client ${task.dask}`})`;
-  const wanted = task.dask === null ? "" : ` ${task.dask}`;
+      : ` (${helperState.problem ?? `${helperState.name} has dask ${helperState.dask}, the client ${task.dask}`})`;
+  const versionText = task.dask === null ? "" : ` ${task.dask}`;
   return (
     "The scheduler needs Python to materialize the graphs of Python clients. No Python worker is " +
-    `connected, and there is no helper${its}. Start a Python worker (\`dask worker\`), or the ` +
-    `scheduler with \`--python <executable>\` of a Python that has dask${wanted}`
+    `connected, and there is no helper${helperDetail}. Start a Python worker (\`dask worker\`), or the ` +
+    `scheduler with \`--python <executable>\` of a Python that has dask${versionText}`
   );
 }
 
 /** Checks whether so many workers have failed on a question that no more should be risked. */
 function hasFailedTooOften({ state }: Turn, request: PythonRequest): boolean {
-  const allowed = Math.max(coreLimits.pythonRequestWorkers, state.settings.allowedFailures + 1);
-  return request.failed.size >= (isLarge(request) ? 1 : allowed);
+  const maxFailures = Math.max(coreLimits.pythonRequestWorkers, state.settings.allowedFailures + 1);
+  return request.failed.size >= (isLarge(request) ? 1 : maxFailures);
 }
 
 /** @throws ProgramError if the questions are inconsistent with the workers or clients */
 export function validatePythonRequests({ pythonRequests, workers, clients }: Turn["state"]): void {
   for (const request of pythonRequests.open.values()) {
-    const waits = pythonRequests.waiting.has(request);
+    const isWaiting = pythonRequests.waiting.has(request);
     assert(
-      waits === (request.assignee === null),
+      isWaiting === (request.assignee === null),
       `question ${request.id} waits, or somebody is at it`,
     );
   }
   for (const { id } of pythonRequests.waiting)
     assert(pythonRequests.open.has(id), "a lost question waits");
-  let known = 0;
-  for (const one of pythonRequests.workers.values()) known += one.size;
+  let candidateCount = 0;
+  for (const one of pythonRequests.workers.values()) candidateCount += one.size;
   for (const worker of workers.values()) {
     if (!runsPython(worker)) continue;
-    known -= 1;
-    const same = pythonRequests.workers.get(worker.versions.dask ?? "");
-    assert(same?.has(worker) === true, `${worker.address} is not known to run Python`);
+    candidateCount -= 1;
+    const sameVersionWorkers = pythonRequests.workers.get(worker.versions.dask ?? "");
+    assert(
+      sameVersionWorkers?.has(worker) === true,
+      `${worker.address} is not known to run Python`,
+    );
   }
-  assert(known === 0, "workers that are gone are known to run Python");
+  assert(candidateCount === 0, "workers that are gone are known to run Python");
   for (const { id, pending } of clients.values()) {
     for (const [position, one] of pending.entries()) {
       if (one.type !== "blocked") continue;

@@ -60,21 +60,21 @@ export class Shuffles {
   workersBefore: Map<Task, readonly string[] | null> = new Map();
 }
 
-const prefix = "shuffle-barrier-";
+const barrierPrefix = "shuffle-barrier-";
 
-function barrierOf(state: EngineState, id: string): Task | undefined {
-  return state.tasks.get(taskKey(prefix + id));
+function findBarrier(state: EngineState, id: string): Task | undefined {
+  return state.tasks.get(taskKey(barrierPrefix + id));
 }
 
 /** Returns the shuffle id if the key is that of a barrier task, and null otherwise. */
-export function shuffleOf(key: TaskKey): string | null {
-  return key.startsWith(prefix) ? key.slice(prefix.length) : null;
+export function shuffleIdFromKey(key: TaskKey): string | null {
+  return key.startsWith(barrierPrefix) ? key.slice(barrierPrefix.length) : null;
 }
 
-type Get = Extract<CoreRequest, { op: "shuffle_get" }>;
-type GetOrCreate = Extract<CoreRequest, { op: "shuffle_get_or_create" }>;
+type GetRequest = Extract<CoreRequest, { op: "shuffle_get" }>;
+type GetOrCreateRequest = Extract<CoreRequest, { op: "shuffle_get_or_create" }>;
 
-export function getShuffle(turn: Turn, requestId: RequestId, { id, worker }: Get): void {
+export function getShuffle(turn: Turn, requestId: RequestId, { id, worker }: GetRequest): void {
   const shuffle = turn.state.shuffles.active.get(id);
   if (!turn.state.workers.has(worker as WorkerAddress)) {
     replyWithError(turn, requestId, `no worker ${worker} is registered`);
@@ -83,7 +83,11 @@ export function getShuffle(turn: Turn, requestId: RequestId, { id, worker }: Get
   } else replyWithRun(turn, shuffle, requestId, worker as WorkerAddress);
 }
 
-export function getOrCreateShuffle(turn: Turn, requestId: RequestId, request: GetOrCreate): void {
+export function getOrCreateShuffle(
+  turn: Turn,
+  requestId: RequestId,
+  request: GetOrCreateRequest,
+): void {
   const { shuffles, workers } = turn.state;
   const { shuffle_id: id } = request;
   const worker = request.worker as WorkerAddress;
@@ -96,34 +100,38 @@ export function getOrCreateShuffle(turn: Turn, requestId: RequestId, request: Ge
     replyWithRun(turn, active, requestId, worker);
     return;
   }
-  const barrier = barrierOf(turn.state, id);
+  const barrier = findBarrier(turn.state, id);
   const reason = failureReason(turn, request, barrier);
   if (reason !== null || barrier === undefined) {
     replyWithError(turn, requestId, reason ?? "");
     return;
   }
-  const known = shuffles.plans.get(id);
-  const plan = known ?? { id, planId: 0, barrier, waiters: [] };
+  const existing = shuffles.plans.get(id);
+  const plan = existing ?? { id, planId: 0, barrier, waiters: [] };
   plan.waiters.push({ requestId, worker });
-  if (known !== undefined) return;
+  if (existing !== undefined) return;
   shuffles.plans.set(id, plan);
   requestLayout(turn, plan);
 }
 
-function failureReason(turn: Turn, request: GetOrCreate, barrier: Task | undefined): string | null {
+function failureReason(
+  turn: Turn,
+  request: GetOrCreateRequest,
+  barrier: Task | undefined,
+): string | null {
   const { shuffles, tasks } = turn.state;
   const { shuffle_id: id } = request;
   if (barrier === undefined) {
     return `the barrier task of shuffle ${id} does not exist; was it fused with another?`;
   }
-  const asking = tasks.get(taskKey(request.key));
-  if (asking?.state !== "processing") {
-    return `the task that asks for shuffle ${id} is ${asking?.state ?? "forgotten"}`;
+  const requester = tasks.get(taskKey(request.key));
+  if (requester?.state !== "processing") {
+    return `the task that asks for shuffle ${id} is ${requester?.state ?? "forgotten"}`;
   }
-  const most = coreLimits.shuffles;
+  const maxShuffles = coreLimits.shuffles;
   const isNew = !shuffles.plans.has(id);
-  return isNew && shuffles.active.size + shuffles.plans.size >= most
-    ? `there are ${most} shuffles already`
+  return isNew && shuffles.active.size + shuffles.plans.size >= maxShuffles
+    ? `there are ${maxShuffles} shuffles already`
     : null;
 }
 
@@ -147,13 +155,13 @@ function requestLayout(turn: Turn, plan: ShufflePlan): void {
     return;
   }
   const aligned: Uint8Array[] = [];
-  for (const id of partnersOf(plan.barrier)) {
+  for (const id of partnerShuffleIds(plan.barrier)) {
     const other = shuffles.plans.get(id);
     if (other !== undefined && other.planId > 0) return;
     const active = shuffles.active.get(id);
     if (active !== undefined) aligned.push(active.workerFor);
   }
-  const workers = workersFor(turn, plan.barrier);
+  const workers = rotatedOutputWorkers(turn, plan.barrier);
   if (workers.length === 0) {
     failPlan(turn, plan, `no worker may take the output of shuffle ${plan.id}`);
     return;
@@ -173,14 +181,14 @@ function requestLayout(turn: Turn, plan: ShufflePlan): void {
 }
 
 /** Returns the other shuffles that feed the same output tasks, as in a join. */
-function partnersOf(barrier: Task): Set<string> {
+function partnerShuffleIds(barrier: Task): Set<string> {
   const partners = new Set<string>();
   const seen = new Set<Task>([barrier]);
   for (const output of itemsOf(barrier.dependents)) {
     for (const other of itemsOf(output.dependencies)) {
       if (seen.has(other)) continue;
       seen.add(other);
-      const id = shuffleOf(other.key);
+      const id = shuffleIdFromKey(other.key);
       if (id !== null) partners.add(id);
     }
   }
@@ -188,7 +196,7 @@ function partnersOf(barrier: Task): Set<string> {
 }
 
 // The output tasks have the same restrictions as the barrier.
-function workersFor({ state }: Turn, barrier: Task): WorkerAddress[] {
+function rotatedOutputWorkers({ state }: Turn, barrier: Task): WorkerAddress[] {
   const workers = Array.from(validWorkers(state, barrier.constraint), ({ address }) => address);
   const { shuffles } = state;
   const shift = workers.length === 0 ? 0 : shuffles.shift % workers.length;
@@ -197,7 +205,7 @@ function workersFor({ state }: Turn, barrier: Task): WorkerAddress[] {
 }
 
 /** Handles Python's reply to a layout request, or its failure. */
-export function shufflePlanned(
+export function onShufflePlanned(
   turn: Turn,
   planId: number,
   outcome: PlacedShuffle | { error: string },
@@ -205,7 +213,7 @@ export function shufflePlanned(
   const { state } = turn;
   const plan = [...state.shuffles.plans.values()].find((one) => one.planId === planId);
   if (plan === undefined) return;
-  const barrier = barrierOf(state, plan.id);
+  const barrier = findBarrier(state, plan.id);
   if (barrier === undefined) {
     failPlan(turn, plan, `shuffle ${plan.id} is not wanted any more`);
   } else if (plan.barrier !== barrier || isStale(turn, outcome)) {
@@ -232,16 +240,16 @@ function failPlan(turn: Turn, plan: ShufflePlan, reason: string): void {
   for (const { requestId } of plan.waiters) replyWithError(turn, requestId, reason);
 }
 
-function activate(turn: Turn, plan: ShufflePlan, planned: PlacedShuffle): void {
+function activate(turn: Turn, plan: ShufflePlan, layout: PlacedShuffle): void {
   const { shuffles, workers } = turn.state;
   const { id, barrier, planId } = plan;
   const shuffle: Shuffle = {
     id,
     runId: planId,
     barrier,
-    runSpec: planned.runSpec,
-    workerFor: planned.workerFor,
-    participants: new Set(planned.participants as WorkerAddress[]),
+    runSpec: layout.runSpec,
+    workerFor: layout.workerFor,
+    participants: new Set(layout.participants as WorkerAddress[]),
     pinned: new Set(),
     received: new Map(),
   };

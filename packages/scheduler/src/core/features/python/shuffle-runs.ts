@@ -6,7 +6,7 @@ import { taskKey, type WorkerAddress } from "@acme/protocol";
 import { itemsOf, sizeOf } from "../../engine/collections.js";
 import {
   flag,
-  isSet,
+  hasFlag,
   type Task,
   type TaskStateName,
   type WorkerState,
@@ -15,39 +15,39 @@ import { setRestrictions } from "../../engine/restrictions.js";
 import { isNeeded, recommend } from "../../engine/task-states.js";
 import { runTransitions } from "../../engine/transitions.js";
 import {
-  announce,
   type Heartbeat,
   log,
+  newStimulusId,
+  publishEvent,
   rejectRequest,
   reply,
-  stimulate,
+  sendToWorker,
   type TurnWith,
-  toWorker,
   wakeBy,
 } from "../../engine/turn.js";
 import type { CoreRequest, RequestId } from "../../events.js";
 import { coreLimits } from "../../limits.js";
 import type { CallFailure } from "../../outbox.js";
-import { callFor, type ParkedBarrier, type ParkedState } from "../parked.js";
-import { replyWithError, type Shuffle, type Shuffles, shuffleOf } from "./shuffle-layout.js";
+import { callForParked, type ParkedBarrier, type ParkedState } from "../parked.js";
+import { replyWithError, type Shuffle, type Shuffles, shuffleIdFromKey } from "./shuffle-layout.js";
 
 type Turn = TurnWith<{ shuffles: Shuffles } & ParkedState>;
 
 /** Ends an active run when its barrier task is released, fails or is forgotten. */
-export function barrierMoved(turn: Turn, barrier: Task, from: TaskStateName): void {
+export function onBarrierTransition(turn: Turn, barrier: Task, from: TaskStateName): void {
   const { active } = turn.state.shuffles;
   if (active.size === 0) return;
   const to = barrier.state;
   if (to !== "released" && to !== "erred" && to !== "forgotten") return;
   // The barrier is only being placed again, which does not affect the run.
   if (to === "released" && (from === "queued" || from === "no-worker")) return;
-  const id = shuffleOf(barrier.key);
+  const id = shuffleIdFromKey(barrier.key);
   const shuffle = id === null ? undefined : active.get(id);
   if (shuffle?.barrier === barrier) endShuffle(turn, shuffle, "it is over");
 }
 
 /** Ends all runs in which a removed worker participated. */
-export function endShufflesOf(turn: Turn, { address }: WorkerState): void {
+export function endShuffles(turn: Turn, { address }: WorkerState): void {
   const { active } = turn.state.shuffles;
   if (active.size === 0) return;
   for (const shuffle of [...active.values()]) {
@@ -62,10 +62,10 @@ function endShuffle(turn: Turn, shuffle: Shuffle, reason: string): void {
   shuffles.active.delete(id);
   shuffles.ended.push(shuffle);
   const message = `shuffle ${id}, run ${runId}, ended: ${reason}`;
-  const order = { op: "shuffle-fail" as const, shuffle_id: id, run_id: runId, message };
+  const failMessage = { op: "shuffle-fail" as const, shuffle_id: id, run_id: runId, message };
   for (const address of shuffle.participants) {
     const worker = workers.get(address);
-    if (worker !== undefined) toWorker(turn, worker, order);
+    if (worker !== undefined) sendToWorker(turn, worker, failMessage);
   }
 }
 
@@ -106,12 +106,12 @@ function notifyParticipants(
   const request = { op: "shuffle_inputs_done", shuffle_id: shuffle, run_id: runId };
   const timeoutMs = coreLimits.inputsDoneTimeoutMs;
   for (const address of workers) {
-    parked.calls.set(callFor(turn, parked, { address, request, timeoutMs }), address);
+    parked.calls.set(callForParked(turn, parked, { address, request, timeoutMs }), address);
   }
 }
 
 /** Handles a participant's reply to `shuffle_inputs_done`. An unreachable worker is retried. */
-export function inputsDone(
+export function onInputsDoneReply(
   turn: Turn,
   parked: ParkedBarrier,
   callId: number,
@@ -122,17 +122,17 @@ export function inputsDone(
   parked.calls.delete(callId);
   if (failure !== null) {
     if (failure.answered) {
-      end(turn, parked, `worker ${address} could not end the transfer: ${failure.failure}`);
+      failBarrier(turn, parked, `worker ${address} could not end the transfer: ${failure.failure}`);
       return;
     }
     if (!turn.state.workers.has(address)) {
-      end(turn, parked, `worker ${address} left during shuffle ${parked.shuffle}`);
+      failBarrier(turn, parked, `worker ${address} left during shuffle ${parked.shuffle}`);
       return;
     }
     parked.retryWorkers.push(address);
     parked.failures += 1;
     if (parked.failures > coreLimits.inputsDoneFailures) {
-      end(turn, parked, `worker ${address} cannot be reached: ${failure.failure}`);
+      failBarrier(turn, parked, `worker ${address} cannot be reached: ${failure.failure}`);
       return;
     }
     parked.deadlineMs = turn.nowMs + coreLimits.inputsDoneRetryMs;
@@ -143,7 +143,7 @@ export function inputsDone(
   reply(turn, parked.requestId, null);
 }
 
-function end(turn: Turn, parked: ParkedBarrier, reason: string): void {
+function failBarrier(turn: Turn, parked: ParkedBarrier, reason: string): void {
   turn.state.parked.delete(parked.requestId);
   const text = `shuffle ${parked.shuffle}, run ${parked.runId}, did not pass its barrier: ${reason}`;
   log(turn, { level: "warn", event: "shuffle-barrier-failed", text });
@@ -180,8 +180,8 @@ export function restrictTask(turn: Turn, requestId: RequestId, request: Restrict
   const { id, run_id: runId, key, worker } = request;
   const shuffle = state.shuffles.active.get(id);
   if (shuffle === undefined || shuffle.runId !== runId) {
-    const now = shuffle === undefined ? "none is active" : `run ${shuffle.runId} is active`;
-    replyWithError(turn, requestId, `run ${runId} of shuffle ${id} is over: ${now}`);
+    const activeText = shuffle === undefined ? "none is active" : `run ${shuffle.runId} is active`;
+    replyWithError(turn, requestId, `run ${runId} of shuffle ${id} is over: ${activeText}`);
     return;
   }
   const task = state.tasks.get(taskKey(key));
@@ -204,14 +204,14 @@ function pin(turn: Turn, shuffle: Shuffle, task: Task, worker: string): void {
 
 function unpin(turn: Turn, shuffle: Shuffle): void {
   const { workersBefore } = turn.state.shuffles;
-  const before = new Map<Task["wire"], readonly string[] | null>();
+  const restrictions = new Map<Task["wire"], readonly string[] | null>();
   for (const task of shuffle.pinned) {
     const workers = workersBefore.get(task);
     workersBefore.delete(task);
-    if (task.state !== "forgotten" && workers !== undefined) before.set(task.wire, workers);
+    if (task.state !== "forgotten" && workers !== undefined) restrictions.set(task.wire, workers);
   }
   shuffle.pinned.clear();
-  if (before.size > 0) setRestrictions(turn, before);
+  if (restrictions.size > 0) setRestrictions(turn, restrictions);
 }
 
 /** Cleans up the runs that ended in this step, and restarts those that are still needed. */
@@ -221,18 +221,18 @@ export function finishShuffles(turn: Turn): void {
   while (shuffles.ended.length > 0) {
     const { ended } = shuffles;
     shuffles.ended = [];
-    stimulate(turn, "shuffle-ended");
+    newStimulusId(turn, "shuffle-ended");
     for (const shuffle of ended) {
       rejectBarriers(turn, shuffle);
       unpin(turn, shuffle);
     }
-    for (const shuffle of ended) conclude(turn, shuffle);
+    for (const shuffle of ended) restartIfNeeded(turn, shuffle);
   }
 }
 
-function conclude(turn: Turn, { id, runId, barrier }: Shuffle): void {
+function restartIfNeeded(turn: Turn, { id, runId, barrier }: Shuffle): void {
   if (barrier.state === "erred") {
-    announce(turn, ["p2p"], "p2p-failed", { shuffle: id, stimulus: turn.stimulus });
+    publishEvent(turn, ["p2p"], "p2p-failed", { shuffle: id, stimulus: turn.stimulus });
     return;
   }
   if (barrier.state === "forgotten" || !isNeeded(barrier)) return;
@@ -256,9 +256,14 @@ function conclude(turn: Turn, { id, runId, barrier }: Shuffle): void {
  */
 function aliasTarget({ dependencies }: Task): Task | null {
   if (sizeOf(dependencies) !== 1) return null;
-  const [only] = itemsOf(dependencies);
-  if (only === undefined || only.spec === null || isSet(only, flag.lostDependencies)) return null;
-  return only.whoWants === null && sizeOf(only.dependents) === 1 ? only : null;
+  const [dependency] = itemsOf(dependencies);
+  if (
+    dependency === undefined ||
+    dependency.spec === null ||
+    hasFlag(dependency, flag.lostDependencies)
+  )
+    return null;
+  return dependency.whoWants === null && sizeOf(dependency.dependents) === 1 ? dependency : null;
 }
 
 /** Records shuffle progress from a heartbeat's `extensions`. */
@@ -271,8 +276,9 @@ export function recordProgress(turn: Turn, worker: WorkerState, { extensions }: 
     const shuffle = active.get(id);
     if (shuffle === undefined || !(data instanceof Map)) continue;
     const comm: unknown = data.get("comm");
-    const read: unknown = comm instanceof Map ? comm.get("read") : null;
-    if (typeof read === "number" && read >= 0) shuffle.received.set(worker.address, read);
+    const readBytes: unknown = comm instanceof Map ? comm.get("read") : null;
+    if (typeof readBytes === "number" && readBytes >= 0)
+      shuffle.received.set(worker.address, readBytes);
   }
 }
 
@@ -283,19 +289,19 @@ export interface ShuffleStatus {
   receivedBytes: number;
 }
 
-/** Lists up to `most` active shuffles. */
+/** Lists up to `maxCount` active shuffles. */
 export function listShuffles(
   { shuffles }: { readonly shuffles: Shuffles },
-  most: number,
+  maxCount: number,
 ): ShuffleStatus[] {
-  const listed: ShuffleStatus[] = [];
+  const statuses: ShuffleStatus[] = [];
   for (const { id, runId, participants, received } of shuffles.active.values()) {
-    if (listed.length === most) break;
+    if (statuses.length === maxCount) break;
     let receivedBytes = 0;
     for (const bytes of received.values()) receivedBytes += bytes;
-    listed.push({ id, run: runId, workers: participants.size, receivedBytes });
+    statuses.push({ id, run: runId, workers: participants.size, receivedBytes });
   }
-  return listed;
+  return statuses;
 }
 
 /** Checks whether a worker participates in a shuffle, which would restart if the worker left. */

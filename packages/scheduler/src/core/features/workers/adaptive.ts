@@ -47,8 +47,11 @@ export function adaptiveTarget(state: TargetState, options: TargetOptions = {}):
   const workers = withLanguage(activeWorkers(state), lang);
   const managed = inJobs(workers, jobs);
   // Double the number of workers if their memory is filling up.
-  const forData = isLowOnMemory(workers) ? managed.length + workers.length : 0;
-  const target = Math.max(workersForLoad(state, { workers, own: managed }, options), forData);
+  const targetForMemory = isLowOnMemory(workers) ? managed.length + workers.length : 0;
+  const target = Math.max(
+    workersForLoad(state, { workers, own: managed }, options),
+    targetForMemory,
+  );
   if (target >= managed.length) return target;
   return managed.length - workersToClose(state, { key, lang, jobs }).length;
 }
@@ -78,7 +81,7 @@ export function expireRemaining(turn: Turn): void {
 }
 
 /** The error for Dask's way of grouping workers, which uses a pickled function. */
-export const pickledKey =
+export const pickledKeyError =
   "key is a pickled Python function, which would have to run inside the scheduler, and this one " +
   'runs no Python. Name the grouping instead: key="host", "name" or "job".';
 
@@ -98,25 +101,25 @@ export interface CloseOptions extends OwnWorkers {
 export function workersToClose(state: State, options: CloseOptions = {}): WorkerState[] {
   const all = activeWorkers(state);
   const workers = withLanguage(all, options.lang);
-  const going = Math.max(0, options.n ?? 0);
-  const { target: least = workers.length - going, minimum = 0 } = options;
-  const isCounted = options.n !== undefined || options.target !== undefined;
-  const { memoryRatio = isCounted ? null : 2 } = options;
-  if (!isCounted && workers.every(({ processing }) => processing.size > 0)) return [];
-  const groups = groupsOf(inJobs(all, options.jobs), options.key ?? "address").filter(
+  const closeCount = Math.max(0, options.n ?? 0);
+  const { target: targetCount = workers.length - closeCount, minimum = 0 } = options;
+  const hasExplicitCount = options.n !== undefined || options.target !== undefined;
+  const { memoryRatio = hasExplicitCount ? null : 2 } = options;
+  if (!hasExplicitCount && workers.every(({ processing }) => processing.size > 0)) return [];
+  const groups = sortedGroups(inJobs(all, options.jobs), options.key ?? "address").filter(
     (group) => !group.workers.some((worker) => isShuffling(state, worker)),
   );
   const heldBytes = sum(workers, (worker) => worker.heldBytes);
-  const room = new MemoryCapacity(workers);
+  const capacity = new MemoryCapacity(workers);
   const closing: WorkerState[] = [];
   for (const group of groups) {
-    if (!isCounted && group.isBusy) break;
+    if (!hasExplicitCount && group.isBusy) break;
     const leaving = withLanguage(group.workers, options.lang);
-    const left = workers.length - closing.length - leaving.length;
-    if (left < minimum) break;
-    room.subtract(leaving);
-    const hasRoom = memoryRatio !== null && room.has(memoryRatio * heldBytes);
-    if (!hasRoom && !(isCounted && left >= least)) break;
+    const remainingCount = workers.length - closing.length - leaving.length;
+    if (remainingCount < minimum) break;
+    capacity.subtract(leaving);
+    const hasRoom = memoryRatio !== null && capacity.has(memoryRatio * heldBytes);
+    if (!hasRoom && !(hasExplicitCount && remainingCount >= targetCount)) break;
     closing.push(...leaving);
   }
   return closing;
@@ -127,10 +130,11 @@ const activeWorkers = ({ workers, retiring }: State): WorkerState[] =>
   [...workers.values()].filter((worker) => !worker.leaving && !retiring.has(worker));
 
 /** Checks whether two languages match. Undefined matches any language. */
-const agree = (a: string | undefined, b: string | undefined): boolean => (a ?? b) === (b ?? a);
+const languagesMatch = (a: string | undefined, b: string | undefined): boolean =>
+  (a ?? b) === (b ?? a);
 
 const withLanguage = (workers: Workers, lang: OwnWorkers["lang"]): Workers =>
-  workers.filter((worker) => agree(worker.lang, lang));
+  workers.filter((worker) => languagesMatch(worker.lang, lang));
 
 function inJobs(workers: Workers, jobs: OwnWorkers["jobs"]): Workers {
   if (jobs === undefined) return workers;
@@ -151,13 +155,13 @@ function workersForLoad(
   const threadsForKnown = Math.min(threadsForTime, waiting.tasks + placed.tasks);
   // Take the maximum, not the sum, because clients' reports include the tasks already submitted.
   const threads = Math.max(threadsForKnown, threadsForRemaining(state, targetUs, lang));
-  const threadsEach =
+  const threadsPerWorker =
     own.length === 0 ? (nthreads ?? 1) : sum(own, (one) => one.nthreads) / own.length;
-  const wanted = Math.ceil((threads * slotsPerTask(own)) / Math.max(1, threadsEach));
+  const workerCount = Math.ceil((threads * slotsPerTask(own)) / Math.max(1, threadsPerWorker));
   // A graph that waits to be materialized has no tasks yet, but needs a Python worker.
   const isWaiting =
-    waiting.tasks > 0 || (state.pythonRequests.waiting.size > 0 && agree("py", lang));
-  return isWaiting && workers.length === 0 ? Math.max(1, wanted) : wanted;
+    waiting.tasks > 0 || (state.pythonRequests.waiting.size > 0 && languagesMatch("py", lang));
+  return isWaiting && workers.length === 0 ? Math.max(1, workerCount) : workerCount;
 }
 
 /** Estimates the average slots per task, from a sample of one task per worker. */
@@ -175,9 +179,10 @@ function threadsForRemaining(
 ): number {
   let threads = 0;
   for (const { prefix, lang, tasks, slots } of state.remaining.values()) {
-    const known = state.prefixes.get(prefix);
-    const workUs = known === undefined ? 0 : tasks * prefixDurationUs(known);
-    if (workUs > 0 && agree(lang, requestedLang)) threads += Math.min(slots, workUs / targetUs);
+    const taskPrefix = state.prefixes.get(prefix);
+    const workUs = taskPrefix === undefined ? 0 : tasks * prefixDurationUs(taskPrefix);
+    if (workUs > 0 && languagesMatch(lang, requestedLang))
+      threads += Math.min(slots, workUs / targetUs);
   }
   return threads;
 }
@@ -192,7 +197,7 @@ function waitingWork(state: State, requestedLang: OwnWorkers["lang"]): Work {
   const work = { tasks: 0, workUs: 0 };
   for (const prefix of state.prefixes.values()) {
     for (const [lang, tasks] of prefix.unassigned) {
-      if (!agree(lang, requestedLang)) continue;
+      if (!languagesMatch(lang, requestedLang)) continue;
       work.tasks += tasks;
       work.workUs += tasks * prefixDurationUs(prefix);
     }
@@ -226,7 +231,7 @@ interface Group {
 }
 
 /** Groups workers, and sorts the groups with the cheapest to close first. */
-function groupsOf(workers: Workers, key: WorkerGrouping): Group[] {
+function sortedGroups(workers: Workers, key: WorkerGrouping): Group[] {
   const groups: Group[] = [];
   for (const group of groupWorkers(workers, key)) {
     // Keep workers with seceded tasks, which may have submitted the work that other workers are doing.
@@ -251,24 +256,24 @@ function groupName(worker: WorkerState, key: WorkerGrouping): string {
 /** The total memory capacity of a set of workers. It is infinite if any worker has no limit. */
 class MemoryCapacity {
   #limitBytes = 0;
-  #unlimited = 0;
+  #unlimitedCount = 0;
 
   constructor(workers: Workers) {
-    this.#count(workers, 1);
+    this.#adjust(workers, 1);
   }
 
   subtract(workers: Workers): void {
-    this.#count(workers, -1);
+    this.#adjust(workers, -1);
   }
 
   has(bytes: number): boolean {
-    return this.#unlimited > 0 || this.#limitBytes >= bytes;
+    return this.#unlimitedCount > 0 || this.#limitBytes >= bytes;
   }
 
-  #count(workers: Workers, by: 1 | -1): void {
+  #adjust(workers: Workers, sign: 1 | -1): void {
     for (const { memoryLimitBytes } of workers) {
-      if (memoryLimitBytes === null || memoryLimitBytes === 0) this.#unlimited += by;
-      else this.#limitBytes += by * memoryLimitBytes;
+      if (memoryLimitBytes === null || memoryLimitBytes === 0) this.#unlimitedCount += sign;
+      else this.#limitBytes += sign * memoryLimitBytes;
     }
   }
 }

@@ -6,19 +6,19 @@ import type { ClientState, WorkerState } from "../../engine/model.js";
 import { recommend } from "../../engine/task-states.js";
 import { runTransitions } from "../../engine/transitions.js";
 import {
-  announce,
+  newStimulusId,
+  publishEvent,
   rejectRequest,
   reply,
-  stimulate,
+  sendToClient,
+  sendToWorker,
   type TurnWith,
-  toClient,
-  toWorker,
 } from "../../engine/turn.js";
 import { isRunning, resolveWorkers } from "../../engine/valid-workers.js";
 import { markLeaving, removeWorker } from "../../engine/workers.js";
 import type { CoreRequest, RequestId } from "../../events.js";
 import { coreLimits } from "../../limits.js";
-import { callFor, mayPark, type ParkedRestart, type ParkedState } from "../parked.js";
+import { callForParked, mayPark, type ParkedRestart, type ParkedState } from "../parked.js";
 import { abandonMaterialize } from "../python/python-graphs.js";
 import type { PythonRequests } from "../python/python-work.js";
 
@@ -29,28 +29,28 @@ type RestartWorkers = Extract<CoreRequest, { op: "restart_workers" }>;
 export function restart(turn: Turn, requestId: RequestId, request: Restart): void {
   if (!mayPark(turn, requestId)) return;
   const { state } = turn;
-  stimulate(turn, "restart");
+  newStimulusId(turn, "restart");
   clearAllTasks(turn);
   const message = { op: "restart" as const };
-  for (const client of state.clients.values()) toClient(turn, client, message);
-  const parked = park(turn, requestId, request);
-  for (const worker of [...state.workers.values()]) replace(turn, parked, worker);
+  for (const client of state.clients.values()) sendToClient(turn, client, message);
+  const parked = parkRestart(turn, requestId, request);
+  for (const worker of [...state.workers.values()]) replaceWorker(turn, parked, worker);
 }
 
 export function restartWorkers(turn: Turn, requestId: RequestId, request: RestartWorkers): void {
   if (!mayPark(turn, requestId)) return;
-  stimulate(turn, "restart-workers");
+  newStimulusId(turn, "restart-workers");
   const { workers: all } = turn.state;
-  const parked = park(turn, requestId, request);
+  const parked = parkRestart(turn, requestId, request);
   const workers =
     request.workers === undefined ? all.values() : resolveWorkers(turn.state, request.workers);
-  for (const worker of [...workers]) replace(turn, parked, worker);
+  for (const worker of [...workers]) replaceWorker(turn, parked, worker);
 }
 
 /** An acme worker only returns if it has a nanny. A Python worker may also be restarted externally. */
 const canRestart = ({ nanny, acme }: WorkerState): boolean => nanny !== null || acme === 0;
 
-function timeoutMs(seconds = 0): number {
+function restartTimeoutMs(seconds = 0): number {
   if (seconds <= 0) return coreLimits.callTimeoutMs;
   return Math.min(seconds * 1000, coreLimits.timeoutMaxMs);
 }
@@ -61,8 +61,8 @@ function clearAllTasks(turn: Turn): void {
     acknowledgePending(turn, client);
     abandonMaterialize(turn, client);
     client.pending = [];
-    for (const one of client.hold === null ? [client] : [client, client.hold]) {
-      for (const task of one.wants) undesire(turn, one, task);
+    for (const owner of client.hold === null ? [client] : [client, client.hold]) {
+      for (const task of owner.wants) undesire(turn, owner, task);
     }
     client.hold = null;
   }
@@ -74,25 +74,29 @@ function clearAllTasks(turn: Turn): void {
 
 // Acknowledges discarded graphs, because their client would otherwise wait for them forever.
 function acknowledgePending(turn: Turn, client: ClientState): void {
-  for (const one of client.pending) {
-    if (one.type !== "message" || one.message.op !== "update-graph") continue;
-    const { sequence } = one.message;
+  for (const work of client.pending) {
+    if (work.type !== "message" || work.message.op !== "update-graph") continue;
+    const { sequence } = work.message;
     if (sequence === undefined) continue;
     client.sequenceDone = Math.max(client.sequenceDone, sequence);
-    toClient(turn, client, { op: "graph-received", sequence });
+    sendToClient(turn, client, { op: "graph-received", sequence });
   }
 }
 
-function park(turn: Turn, requestId: RequestId, request: Restart | RestartWorkers): ParkedRestart {
-  const waitMs = timeoutMs(request.timeout);
-  const comingBack = [...turn.state.workers.values()].filter(canRestart);
+function parkRestart(
+  turn: Turn,
+  requestId: RequestId,
+  request: Restart | RestartWorkers,
+): ParkedRestart {
+  const waitMs = restartTimeoutMs(request.timeout);
+  const restartable = [...turn.state.workers.values()].filter(canRestart);
   const parked: ParkedRestart = {
     kind: "restart",
     requestId,
     deadlineMs: turn.nowMs + waitMs,
     calls: new Map(),
     leaving: new Set(),
-    expectedWorkers: request.wait_for_workers === false ? 0 : comingBack.length,
+    expectedWorkers: request.wait_for_workers === false ? 0 : restartable.length,
     outcome: new Map(),
     answersOutcome: request.op === "restart_workers",
     nannies: new Map(),
@@ -103,24 +107,24 @@ function park(turn: Turn, requestId: RequestId, request: Restart | RestartWorker
   return parked;
 }
 
-function replace(turn: Turn, parked: ParkedRestart, worker: WorkerState): void {
+function replaceWorker(turn: Turn, parked: ParkedRestart, worker: WorkerState): void {
   markLeaving(turn, worker);
   if (worker.nanny === null) {
-    toWorker(turn, worker, { op: "close", reason: "scheduler-restart" });
+    sendToWorker(turn, worker, { op: "close", reason: "scheduler-restart" });
     removeWorker(turn, worker, { expected: true, reason: "restart, and it has no nanny" });
     parked.outcome.set(worker.address, "removed");
     return;
   }
   const timeoutMs = Math.max(0, parked.deadlineMs - turn.nowMs);
   const request = { op: "kill", reason: "scheduler-restart", timeout: (timeoutMs * 0.8) / 1000 };
-  const callId = callFor(turn, parked, { address: worker.nanny, request, timeoutMs });
+  const callId = callForParked(turn, parked, { address: worker.nanny, request, timeoutMs });
   parked.calls.set(callId, worker.address);
   parked.nannies.set(worker.address, worker.nanny);
   parked.leaving.add(worker);
 }
 
 /** Handles a nanny's reply to `kill`, or the failure to reach it. */
-export function nannyAnswered(
+export function onNannyAnswered(
   turn: Turn,
   parked: ParkedRestart,
   callId: number,
@@ -145,7 +149,7 @@ export function finishRestarts(turn: Turn): void {
     for (const worker of parked.leaving) if (worker.link < 0) parked.leaving.delete(worker);
     if (parked.leaving.size > 0 || runningCount(turn) < parked.expectedWorkers) continue;
     turn.state.parked.delete(parked.requestId);
-    announce(turn, ["all"], "restart-workers", { workers: [...parked.outcome.keys()] });
+    publishEvent(turn, ["all"], "restart-workers", { workers: [...parked.outcome.keys()] });
     reply(turn, parked.requestId, parked.answersOutcome ? parked.outcome : null);
   }
 }
@@ -166,7 +170,7 @@ function rejectIfTimedOut(
 }
 
 /** Replies to a restart that has timed out. The caller has already unparked it. */
-export function restartTimedOut(turn: Turn, parked: ParkedRestart): void {
+export function onRestartTimeout(turn: Turn, parked: ParkedRestart): void {
   const { calls, outcome, nannies, requestId } = parked;
   for (const address of calls.values()) {
     outcome.set(address, "timed out");
@@ -190,14 +194,14 @@ function notReconnectedText(
   turn: Turn,
   { outcome, expectedWorkers, timeoutMs }: ParkedRestart,
 ): string {
-  const removed = [...outcome.values()].filter((one) => one === "removed").length;
+  const removedCount = [...outcome.values()].filter((one) => one === "removed").length;
   const message =
     `Waited for ${outcome.size} worker(s) to reconnect after restarting but, after ` +
     `${timeoutMs / 1000}s, ${expectedWorkers - runningCount(turn)} have not returned. ` +
     "Consider a longer timeout, or `wait_for_workers=False`.";
-  if (removed === 0) return message;
+  if (removedCount === 0) return message;
   return (
-    `${message} The ${removed} worker(s) not using Nannies were just shut down instead of ` +
+    `${message} The ${removedCount} worker(s) not using Nannies were just shut down instead of ` +
     "restarted (restart is only possible with Nannies). If your deployment system does not " +
     "automatically re-launch terminated processes, then those workers will never come back, and " +
     "`Client.restart` will always time out. Do not use `Client.restart` in that case."

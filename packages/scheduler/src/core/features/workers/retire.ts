@@ -1,15 +1,15 @@
 // Handles Dask's retire_workers request, which shuts workers down gracefully and replies when they have
 // left.
-import { flag, isSet, type WorkerState } from "../../engine/model.js";
+import { flag, hasFlag, type WorkerState } from "../../engine/model.js";
 import { requestSteal } from "../../engine/steal-requests.js";
-import { announce, rejectRequest, reply, type TurnWith } from "../../engine/turn.js";
+import { publishEvent, rejectRequest, reply, type TurnWith } from "../../engine/turn.js";
 import { resolveWorkers } from "../../engine/valid-workers.js";
 import { beginRetirement } from "../../engine/workers.js";
 import type { CoreRequest, RequestId } from "../../events.js";
 import { coreLimits } from "../../limits.js";
 import { workerIdentity } from "../observe/status.js";
 import { mayPark, type ParkedRetire, type ParkedState } from "../parked.js";
-import { type AdaptiveState, groupWorkers, pickledKey, workersToClose } from "./adaptive.js";
+import { type AdaptiveState, groupWorkers, pickledKeyError, workersToClose } from "./adaptive.js";
 
 type Turn = TurnWith<ParkedState & AdaptiveState>;
 type RetireWorkers = Extract<CoreRequest, { op: "retire_workers" }>;
@@ -21,10 +21,10 @@ export function retireWorkers(turn: Turn, requestId: RequestId, request: RetireW
     return;
   }
   if (request.key instanceof Uint8Array) {
-    rejectRequest(turn, requestId, pickledKey, "TypeError");
+    rejectRequest(turn, requestId, pickledKeyError, "TypeError");
     return;
   }
-  const workers = chosen(turn, request).filter((worker) => !hostsActor(worker));
+  const workers = selectWorkers(turn, request).filter((worker) => !hostsActor(worker));
   if (workers.length === 0) {
     reply(turn, requestId, new Map());
     return;
@@ -61,19 +61,19 @@ function reclaimUnstarted(turn: Turn, worker: WorkerState): void {
 }
 
 /** Records the end of a worker's retirement, and replies to the requests that are now complete. */
-export function workerRetired(turn: Turn, worker: WorkerState, inGoodOrder: boolean): void {
+export function onWorkerRetired(turn: Turn, worker: WorkerState, isCompleted: boolean): void {
   for (const parked of turn.state.parked.values()) {
     if (parked.kind !== "retire" || !parked.leaving.delete(worker)) continue;
-    if (inGoodOrder) parked.retired.set(worker.address, workerIdentity(worker));
+    if (isCompleted) parked.retired.set(worker.address, workerIdentity(worker));
     if (parked.leaving.size > 0) continue;
     turn.state.parked.delete(parked.requestId);
     const retired = [...parked.retired.keys()];
-    announce(turn, ["all"], "retire-workers", { retired });
+    publishEvent(turn, ["all"], "retire-workers", { retired });
     reply(turn, parked.requestId, parked.retired);
   }
 }
 
-function chosen(turn: Turn, request: RetireWorkers): WorkerState[] {
+function selectWorkers(turn: Turn, request: RetireWorkers): WorkerState[] {
   const state = turn.state;
   if (request.workers !== undefined) return resolveWorkers(state, request.workers);
   if (request.names !== undefined) return resolveWorkers(state, request.names);
@@ -84,6 +84,6 @@ function chosen(turn: Turn, request: RetireWorkers): WorkerState[] {
 
 /** An actor's state cannot be moved. */
 function hostsActor(worker: WorkerState): boolean {
-  for (const task of worker.hasWhat) if (isSet(task, flag.actor)) return true;
+  for (const task of worker.hasWhat) if (hasFlag(task, flag.actor)) return true;
   return false;
 }
