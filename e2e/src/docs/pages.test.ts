@@ -4,9 +4,7 @@ import { afterAll, describe, expect, it } from "vitest";
 import { isSoak } from "../soak-mode.js";
 import { ExampleFolder, examplesIn, pagesWithExamples } from "./examples.js";
 
-const pagesInCi = ["programs", "notebooks", "results", "from-acme"].map(
-  (name) => `docs/guide/${name}.md`,
-);
+const pagesInCi = ["programs", "notebooks", "from-acme"].map((name) => `docs/guide/${name}.md`);
 const pages = [...pagesWithExamples()].filter(([path]) =>
   isSoak ? path !== "README.md" : pagesInCi.includes(path),
 );

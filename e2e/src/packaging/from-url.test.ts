@@ -10,6 +10,7 @@ import { readSource, repositoryRoot } from "../code-rules/repository.js";
 import { examplesIn } from "../docs/examples.js";
 import { npmEnvironment } from "../npm.js";
 import { skipWithReason } from "../skip-with-reason.js";
+import { isSoak } from "../soak-mode.js";
 import { isNetworkFailure, mapWhenPacked } from "./tarballs.js";
 
 /** The first shell example of a page that contains `text`. */
@@ -61,7 +62,7 @@ it("the README's first commands install and run", { timeout: 900_000 }, async (c
       'console.log(await sums.compute({ output: "memory" }));\n',
   );
   // What is installed later leaves it as it is.
-  await run("npm install --no-audit yaml");
+  if (isSoak) await run("npm install --no-audit yaml");
   expect((await run("node sum.mjs")).stdout).toBe("[ 6, 8 ]");
-  expect(await mapWhenPacked(project)).toBe("[ 2, 4 ]");
+  if (isSoak) expect(await mapWhenPacked(project)).toBe("[ 2, 4 ]");
 });

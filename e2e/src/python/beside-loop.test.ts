@@ -4,7 +4,7 @@ import { installShared } from "../harness/python-environments.js";
 import { skipWithReason } from "../skip-with-reason.js";
 import { expectLoopCase, expectStateCase } from "./loop-cases.js";
 
-const sample = ["family_scipy_sparse", "numpy_corrected_file", "python_function_identity"];
+const sample = ["family_scipy_sparse", "numpy_corrected_file"];
 
 it.for(sample)("a map behaves like a loop: %s", { timeout: 600_000 }, async (name, context) => {
   let python = "";

@@ -5,7 +5,7 @@ import { expect, it } from "vitest";
 import { repositoryRoot } from "../code-rules/repository.js";
 import { install, interpreterOfRelease } from "../harness/python-environments.js";
 import { skipWithReason } from "../skip-with-reason.js";
-import { itInSoak } from "../soak-mode.js";
+import { isSoak, itInSoak } from "../soak-mode.js";
 import { expectFrontTests } from "./front-tests.js";
 import { pythonFor } from "./site.js";
 
@@ -21,18 +21,35 @@ it("arranges results by their inputs", { timeout: 300_000 }, (context) =>
   expectFrontTests(pythonFor(context), "test_xarray.Quick"),
 );
 
+/** The whole class in the soak, and otherwise only these of its tests. */
+const onlyInCi = (testClass: string, ...tests: string[]): string[] =>
+  isSoak ? [testClass] : tests.map((test) => `${testClass}.${test}`);
+
+const warm = onlyInCi(
+  "test_warm.Warm",
+  "test_a_later_map_gets_the_same_worker_and_a_spare_with_its_own_numbers",
+  "test_a_later_map_sees_the_present_data_module_variable_and_folder",
+  "test_no_helper_outlives_a_killed_kernel",
+);
+
 it("keeps workers warm, and sends calls in batches", { timeout: 300_000 }, (context) =>
-  expectFrontTests(pythonFor(context), "test_warm.Warm", "test_batches", "test_warnings"),
+  expectFrontTests(pythonFor(context), ...warm, "test_batches", "test_warnings"),
+);
+
+const reuse = onlyInCi(
+  "test_reuse.Reuse",
+  "test_the_next_map_keeps_libraries_and_gets_everything_else_anew",
+  "test_a_file_that_an_earlier_map_has_read_counts_and_replaces_the_process",
 );
 
 it("reuses processes when asked", { timeout: 300_000 }, (context) =>
-  expectFrontTests(pythonFor(context), "test_reuse.Reuse", "test_reuse.Hint"),
+  expectFrontTests(pythonFor(context), ...reuse),
 );
 
 itInSoak(
   "process reuse handles pools, extensions and open files",
   { timeout: 600_000 },
-  (context) => expectFrontTests(pythonFor(context), "test_reuse.SpecialCases"),
+  (context) => expectFrontTests(pythonFor(context), "test_reuse.SpecialCases", "test_reuse.Hint"),
 );
 
 itInSoak("process reuse changes no result in 200 random steps", { timeout: 1_800_000 }, (context) =>
@@ -43,7 +60,7 @@ it("works as a joblib backend", { timeout: 300_000 }, (context) =>
   expectFrontTests(pythonFor(context), "test_joblib"),
 );
 
-it("searches for imports in the kernel", { timeout: 300_000 }, (context) =>
+it("finds the modules that a notebook's function imports", { timeout: 300_000 }, (context) =>
   expectFrontTests(pythonFor(context), "test_import_search"),
 );
 

@@ -275,7 +275,7 @@ if __name__ == "__main__":
 });
 
 itInSoak(
-  "a lone named input is the parameter's value, and other maps match those of a program",
+  "passes a single named input by value, and reuses the results of a JavaScript program's map",
   async () => {
     const cwd = project({ "a.py": "def f(x):\n    return 2 * x\n" });
     const run = (...words: string[]) =>

@@ -211,20 +211,15 @@ itInSoak("a function's run follows its project when that is copied or renamed", 
   expect(await project.succeeds(...again)).toContain("all 2 results already exist");
 });
 
-itInSoak(
-  "a script inside sh -c is code, and one that is edited during the run is reported",
-  async () => {
-    const project = new Project({ ...data, "fit.sh": `${script(10)}; echo "# edited" >> fit.sh` });
-    const words = ["map", "--command", "sh -c 'sh fit.sh {0}'", "-i", "a.dat", "-o", "out"];
-    expect(await project.succeeds(...words)).toContain(
-      "fit.sh changed while calls ran: results may",
-    );
-    expect(await project.fails(...words)).toMatch(/\(fit\.sh changed\).* --accept-new-code/);
-    await project.succeeds(...words, "--accept-new-code");
-    project.cwd = project.root;
-    expect(await project.fails(...words.with(-1, "study/out"))).toContain("its directory changed");
-  },
-);
+itInSoak("notices an edit of a script that sh -c runs, also during the run", async () => {
+  const project = new Project({ ...data, "fit.sh": `${script(10)}; echo "# edited" >> fit.sh` });
+  const words = ["map", "--command", "sh -c 'sh fit.sh {0}'", "-i", "a.dat", "-o", "out"];
+  expect(await project.succeeds(...words)).toContain("fit.sh changed while calls ran: results may");
+  expect(await project.fails(...words)).toMatch(/\(fit\.sh changed\).* --accept-new-code/);
+  await project.succeeds(...words, "--accept-new-code");
+  project.cwd = project.root;
+  expect(await project.fails(...words.with(-1, "study/out"))).toContain("its directory changed");
+});
 
 itInSoak("a program that resumes from another directory reads the same files", async () => {
   const project = new Project({ "a.dat": "1", "load.mjs": load, "settings.json": '{"factor": 2}' });

@@ -61,6 +61,10 @@ it("resumes a killed block of joblib with only the missing calls", { timeout }, 
     ${python} block.py > first.log 2>&1 &
     until ls | grep -q ^began-2; do kill -0 $!; sleep 0.5; done
     kill -KILL $!`);
+  // The script's Node process owns the run until it has cancelled the jobs and written the container.
+  const owner = async () =>
+    JSON.parse((await folder.attempt("acme results out/0 --json")).stdout).computedBy;
+  await expect.poll(owner, { timeout: 60_000, interval: 1_000 }).toBeNull();
   await expectEmptyQueue(folder);
   await folder.run("rm hold began-*");
   expect(await folder.run(`${python} block.py`)).toEqual(["[0, 1, 4, 9]"]);

@@ -59,7 +59,7 @@ it("an evicted job returns under its name if HTCondor may requeue it", async () 
   expect(after).toEqual(before);
 });
 
-it("needs no file system that HTCondor knows to be shared", async () => {
+it("starts workers with should_transfer_files = YES", async () => {
   const jobExtraDirectives = ["should_transfer_files = YES"];
   const { after } = await jobsAround(queue, { jobExtraDirectives }, async () => {});
   expect(after).toHaveLength(2);

@@ -15,7 +15,14 @@ const timeout = 1_800_000;
 const oldest = 10;
 const newest = newestMinorVersion();
 const releases = Array.from({ length: newest - oldest + 1 }, (_, at) => `3.${newest - at}`);
-const packages = ["cloudpickle", "numpy", "pandas", "xarray"];
+const packages = ["cloudpickle", "joblib", "numpy", "pandas", "xarray"];
+
+/** The rest of these files takes minutes, and runs once in `python-here` or in the soak. */
+const shortParts: Readonly<Record<string, readonly string[]>> = {
+  test_warm: ["test_warm.Warm"],
+  test_reuse: ["test_reuse.Reuse", "test_reuse.SpecialCases", "test_reuse.Hint"],
+  test_reuse_sequence: [],
+};
 
 function modules(): string[] {
   return (
@@ -23,8 +30,7 @@ function modules(): string[] {
       .flatMap((file) => /^(test_\w+)\.py$/.exec(file)?.[1] ?? [])
       // The stored runs of earlier versions hold bytecode of Python 3.11, with which CI tests them.
       .filter((name) => name !== "test_migration")
-      // The other class of that file watches idle Node processes for minutes; `python-here` runs it.
-      .map((name) => (name === "test_warm" ? "test_warm.Warm" : name))
+      .flatMap((name) => shortParts[name] ?? name)
   );
 }
 
