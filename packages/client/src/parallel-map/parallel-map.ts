@@ -326,12 +326,10 @@ export class ParallelMap<const A extends readonly unknown[], R> {
    * console.log(kept, outdated.map(({ reason }) => reason));
    * ```
    */
-  async plan(
-    rawOptions: WithPerCall<ComputeMapOptions, CallArguments<A>> = {},
-  ): Promise<UpdatePlan> {
-    const options = normalizeOptions(rawOptions);
-    const resume = { ...options.resume, plan: true };
-    return new MapRun(this.#buildDefinition({ ...options, resume })).computePlan();
+  async plan(options: WithPerCall<ComputeMapOptions, CallArguments<A>> = {}): Promise<UpdatePlan> {
+    const normalized = normalizeOptions(options);
+    const resume = { ...normalized.resume, plan: true };
+    return new MapRun(this.#buildDefinition({ ...normalized, resume })).computePlan();
   }
 
   /**
@@ -345,20 +343,18 @@ export class ParallelMap<const A extends readonly unknown[], R> {
    * console.log((await waitForRun(run.folder)).done);
    * ```
    */
-  async detach(
-    rawOptions: WithPerCall<DetachOptions, CallArguments<A>> = {},
-  ): Promise<DetachedRun> {
-    const { thenCommand, coordinator, coordinatorOptions, script, ...options } =
-      normalizeOptions(rawOptions);
-    if (options.allocation) {
-      const option = spellingFor(options.advice)("allocation");
+  async detach(options: WithPerCall<DetachOptions, CallArguments<A>> = {}): Promise<DetachedRun> {
+    const { thenCommand, coordinator, coordinatorOptions, script, ...mapOptions } =
+      normalizeOptions(options);
+    if (mapOptions.allocation) {
+      const option = spellingFor(mapOptions.advice)("allocation");
       throw new ArgumentError(
         `a detached run submits its own jobs, so it cannot have ${option}: to log out while a ` +
           "map runs in an allocation, start it in an sbatch script",
       );
     }
-    const definition = this.#buildDefinition(options, { inAllocation: false });
-    // The constructor validates the options and, for a command, its calls.
+    const definition = this.#buildDefinition(mapOptions, { inAllocation: false });
+    // The constructor validates the mapOptions and, for a command, its calls.
     new MapRun(definition);
     const run = await detachRun(
       definition,
