@@ -134,9 +134,9 @@ test("a library's instance is rebuilt on workers, or refused quickly", async () 
     const changed = create({ unit: 2 });
     changed.f1 = (x) => x;
     const client = await Client.connect();
-    const said = (call) => client.submit(call, [4]).result().catch(({ message }) => message);
-    console.log(await said((x) => same.f3(x)));
-    console.log(await said((x) => changed.f3(x)));
+    const resultOf = (call) => client.submit(call, [4]).result().catch(({ message }) => message);
+    console.log(await resultOf((x) => same.f3(x)));
+    console.log(await resultOf((x) => changed.f3(x)));
     await client.close();`,
   );
   const { stdout } = await execa(process.execPath, [folder.file("program.mjs")]);

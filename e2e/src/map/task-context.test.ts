@@ -140,7 +140,7 @@ test("estimates a map's time and memory from a sample of calls", async () => {
   expect(estimate.memoryPerTask).toBeGreaterThan(2e7);
 });
 
-itInSoak("a cluster that is kept after a map becomes the current one", async () => {
+itInSoak("stopClient: false leaves the map's client open as the current one", async () => {
   const pmap = new ParallelMap((x: number) => x, [1]);
   const options = { nWorkers: 1, progress: false, output: "memory" } as const;
   expect(await pmap.compute({ ...options, stopClient: false, setupTimeout: 30 })).toEqual([1]);

@@ -223,7 +223,7 @@ if __name__ == "__main__":
     client.close()
 `;
 
-it("accepts infinite limits, any cancel reason, and a bare worker", {
+it("accepts the loosely typed arguments that Dask accepts", {
   timeout: 300_000,
 }, async (context) => {
   await using site = await pythonSite(context);

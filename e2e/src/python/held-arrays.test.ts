@@ -171,7 +171,7 @@ it("leaves no file when the run is cancelled while Python writes", async (contex
     .toEqual([]);
 });
 
-it("stacks, retries, replaces processes and updates", async (context) => {
+it("stacks arrays correctly after a retry and an update", async (context) => {
   const outputDir = join(root, "stacked");
   const options = { outputDir, resultShape: [null, 100, 1000], callsPerProcess: 1, retries: 1 };
   const first = await run(context, ["alone", "killed"], options);

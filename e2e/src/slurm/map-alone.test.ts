@@ -15,8 +15,8 @@ const whereOutput = `
   const f = async (x) => {
     const { execFileSync } = await import("node:child_process");
     const id = process.env.SLURM_JOB_ID;
-    const told = execFileSync("scontrol", ["-o", "show", "job", id], { encoding: "utf8" });
-    return [/ Partition=(\\S+)/.exec(told)[1], / StdOut=(\\S+)/.exec(told)[1]];
+    const jobInfo = execFileSync("scontrol", ["-o", "show", "job", id], { encoding: "utf8" });
+    return [/ Partition=(\\S+)/.exec(jobInfo)[1], / StdOut=(\\S+)/.exec(jobInfo)[1]];
   };
 `;
 const mapWith = (options: string) => `${whereOutput}

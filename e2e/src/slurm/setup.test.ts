@@ -100,7 +100,7 @@ itInSoak("reuses the current client, and replaces one that has no workers", asyn
   expect(await queued(farm)).toEqual([]);
 });
 
-it("without SLURM, a site's setup function starts local workers and the plain one fails", async () => {
+it("without SLURM, esiClusterSetup starts local workers and slurmClusterSetup fails", async () => {
   const none = { PATH: "/no-commands" };
   const { stdout, stderr, exitCode } = await runProgram(
     `

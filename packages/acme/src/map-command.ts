@@ -87,7 +87,7 @@ export async function mapCommand(target: string | undefined, flags: MapFlags): P
   }
   const { resultShape } = flags;
   return compute(pmap, flags, {
-    // Request one CPU per MPI rank of a program. An explicit CPU count in `groupsByCall` overrides this.
+    // Request one CPU per MPI rank of a program. An explicit CPU count in `perCall` overrides this.
     ...(flags.command && flags.ranks && { cpusPerCall: flags.ranks }),
     ...perCall,
     output: flags.pack ? "packed" : flags.output,

@@ -216,17 +216,26 @@ function typed(text: string, rules: Partial<Parameters<typeof readInputs>[1]> = 
   const reported: string[] = [];
   const all = { keepAsText: false, warn: (line: string) => void reported.push(line), ...rules };
   const [read] = readInputs([{ text, isShared: false }], all);
-  return { values: (read as Each<unknown>).values, told: reported.join("\n") };
+  return { values: (read as Each<unknown>).values, messages: reported.join("\n") };
 }
 
 it("converts values to numbers only if they stay distinct", () => {
   const texts = ["1.1", "1.10", "12E3"];
   for (const text of ["1.1,1.10,12E3", "[1.1, 1.10, 12E3]"]) {
-    expect(typed(text)).toEqual({ values: texts, told: expect.stringContaining("--type 0=text") });
+    expect(typed(text)).toEqual({
+      values: texts,
+      messages: expect.stringContaining("--type 0=text"),
+    });
   }
-  expect(typed("1.1,1.10", { types: { 0: "number" } })).toEqual({ values: [1.1, 1.1], told: "" });
-  expect(typed("12E3,blank").told).toContain("12E3 is read as the number 12000");
-  expect(typed("12E3,5", { types: { 0: "text" } })).toEqual({ values: ["12E3", "5"], told: "" });
+  expect(typed("1.1,1.10", { types: { 0: "number" } })).toEqual({
+    values: [1.1, 1.1],
+    messages: "",
+  });
+  expect(typed("12E3,blank").messages).toContain("12E3 is read as the number 12000");
+  expect(typed("12E3,5", { types: { 0: "text" } })).toEqual({
+    values: ["12E3", "5"],
+    messages: "",
+  });
   expect(list("0.10,0.20,1e-3")).toEqual([0.1, 0.2, 0.001]);
   expect(list("1,inf,-Inf,nan")).toEqual([1, Infinity, -Infinity, Number.NaN]);
   expect(list("inf,sup")).toEqual(["inf", "sup"]);
@@ -250,11 +259,11 @@ it("reads true and false as booleans, and asks about other spellings", () => {
   expect(list("true,false", true)).toEqual(["true", "false"]);
   expect(typed("TRUE,FALSE")).toEqual({
     values: ["TRUE", "FALSE"],
-    told: expect.stringContaining("--type 0=boolean"),
+    messages: expect.stringContaining("--type 0=boolean"),
   });
   expect(typed("TRUE,no", { types: { 0: "boolean" } }).values).toEqual([true, false]);
   const table = fileWith("t.csv", "ok\nTRUE\nFALSE\n");
-  expect(typed(table).told).toContain("--type ok=boolean");
+  expect(typed(table).messages).toContain("--type ok=boolean");
   expect(typed(table, { types: { ok: "boolean" } }).values).toEqual([{ ok: true }, { ok: false }]);
   expect(() => typed("a,b", { types: { 0: "boolean" } })).toThrow('"a" is not a valid boolean');
   expect(() => typed("a,b", { types: { x: "text" } })).toThrow("no input or column");
@@ -262,14 +271,17 @@ it("reads true and false as booleans, and asks about other spellings", () => {
 
 it("keeps the leading zeros of a range for programs, and for functions on request", () => {
   expect(list("008:011", true)).toEqual(["008", "009", "010"]);
-  expect(typed("008:010")).toEqual({ values: [8, 9], told: expect.stringContaining("the zeros") });
+  expect(typed("008:010")).toEqual({
+    values: [8, 9],
+    messages: expect.stringContaining("the zeros"),
+  });
   expect(typed("008:010", { types: { 0: "text" } }).values).toEqual(["008", "009"]);
   expect(() => list("9007199254740993:9007199254740995")).toThrow("too many digits");
 });
 
 it("suggests the syntax for a list where one value was meant as several", () => {
-  expect(typed("1-4")).toEqual({ values: ["1-4"], told: expect.stringContaining("write 1:5") });
-  expect(typed("data/*.nii").told).toContain("--files 'data/*.nii'");
+  expect(typed("1-4")).toEqual({ values: ["1-4"], messages: expect.stringContaining("write 1:5") });
+  expect(typed("data/*.nii").messages).toContain("--files 'data/*.nii'");
 });
 
 it("refuses a list file that is too large without reading it", () => {

@@ -63,7 +63,7 @@ export const scriptLimits = Object.freeze({
   /** How long calls wait for an edit of a script to be undone before the run stops. */
   waitMs: 10 * 60_000,
   /** How often a run or a waiting call checks the scripts. */
-  lookMs: 1_000,
+  scriptCheckMs: 1_000,
   /**
    * How many times in a row a call is repeated because a script was saved, unchanged, while it ran. After
    * that, the program is assumed to be saving the script itself.

@@ -21,7 +21,7 @@ async function start() {
     client,
     log,
     /** What was said of keys, in order. */
-    said: () =>
+    sentOps: () =>
       scheduler.received.flatMap((message) => {
         if (message.op === "client-desires-keys") return message.client ?? [];
         return message.op === "client-releases-keys" ? "released" : [];
@@ -35,7 +35,7 @@ async function start() {
 
 test("sends fire-and-forget before the release, so the task is kept until it has run", async () => {
   await using site = await start();
-  const { client, scheduler, said } = site;
+  const { client, scheduler, sentOps } = site;
   for (const key of ["early", "late"]) scheduler.hold.add(key);
   const early = client.submit(double, [1], { key: "early" });
   fireAndForget(early);
@@ -45,17 +45,17 @@ test("sends fire-and-forget before the release, so the task is kept until it has
   await late.whenQueued();
   fireAndForget([late]);
   late.release();
-  await vi.waitFor(() => expect(said()).toEqual(["fire-and-forget", "fire-and-forget"]));
+  await vi.waitFor(() => expect(sentOps()).toEqual(["fire-and-forget", "fire-and-forget"]));
   await scheduler.release("early");
   await scheduler.release("late");
-  await vi.waitFor(() => expect(said()).toContain("released"));
+  await vi.waitFor(() => expect(sentOps()).toContain("released"));
 });
 
 test("close() waits for calls that are still being serialized", async () => {
   await using site = await start();
   fireAndForget(site.client.map(double, [[1, 2, 3]]));
   await site.client.close();
-  expect(site.said()).toContain("fire-and-forget");
+  expect(site.sentOps()).toContain("fire-and-forget");
   expect([...site.scheduler.runs.values()]).toEqual([1, 1, 1]);
 });
 

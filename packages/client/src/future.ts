@@ -61,7 +61,7 @@ class FutureState {
   /**
    * Calls `done` once the task has settled, and returns a function that stops waiting.
    *
-   * @param hasUnsettledRecords - whether the program is waiting; if the program is itself a task, it then secedes
+   * @param isAwaited - whether the program is waiting; if the program is itself a task, it then secedes
    */
   whenDone(callback: () => void, isAwaited: boolean): () => void {
     let isStopped = false;

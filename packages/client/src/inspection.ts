@@ -220,7 +220,7 @@ export async function waitForWorkers(
     const running = (await session.call({ op: "ncores_running" }, deadline())) as WireMap;
     if (running.size >= count) return;
     const hasTimedOut = performance.now() >= untilMs;
-    if (hasTimedOut || pollCount % clientLimits.waitForWorkersWhyLooks === 0) {
+    if (hasTimedOut || pollCount % clientLimits.waitForWorkersWhyPolls === 0) {
       const { coming, why, never } = await expectedWorkers(session, deadline());
       if (never && running.size + coming < count) {
         const connectedText = `${running.size} of ${count} workers are connected`;

@@ -100,7 +100,7 @@ export interface RunJobs {
   cancel(which: (job: RunJob) => boolean): Promise<void>;
   /**
    * Keeps a job waiting until the run's jobs have ended. It ends with the outcome of this submission
-   * (`isOwnToken`), or of one that waits for it.
+   * (`isOwn`), or of one that waits for it.
    */
   addOutcomeJob(job: string, details: { readonly isOwn: boolean }): void;
   /** Whether an answer of the queue has shown that the user cancelled the run's own outcome job. */

@@ -42,7 +42,7 @@ export const clientLimits = Object.freeze({
   /** How long to avoid a worker that did not respond. */
   workerSilenceMs: 60_000,
   /** How often to ask the scheduler whether the workers of pending transfers are still alive. */
-  workerLookMs: 2_000,
+  workerCheckMs: 2_000,
   /** How long a transfer to or from a worker may stall before it is abandoned. */
   transferMs: 300_000,
   /** The minimum growth, in bytes, of the memory retained by futures before a collection is forced. */
@@ -76,7 +76,7 @@ export const clientLimits = Object.freeze({
   /** The timeout for a worker to report its versions. */
   versionsMs: 10_000,
   /** How often an unref'd client checks whether awaited results must still keep the process alive. */
-  awakeLookMs: 200,
+  keepAliveCheckMs: 200,
   /** How long `close()` waits for the scheduler's confirmation. */
   closeMs: 1_000,
   /** How long a task's scheduler connection stays open for reuse by the next task in the same thread. */
@@ -94,7 +94,7 @@ export const clientLimits = Object.freeze({
   /** The polling interval of `waitForWorkers`. */
   waitForWorkersPollMs: 100,
   /** The number of polls after which `waitForWorkers` also asks why workers are missing. */
-  waitForWorkersWhyLooks: 10,
+  waitForWorkersWhyPolls: 10,
   /** How late the scheduler may be in reporting a timeout before the client times out by itself. */
   lateAnswerMs: 5_000,
   /** How long a lease lasts without a refresh, as in Dask. */

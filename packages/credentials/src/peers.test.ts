@@ -32,7 +32,7 @@ async function meet(scheme: string, server: Certificates, client: Certificates, 
     (reason: unknown) => reason,
   );
   await expect.poll(() => log.length).toBeGreaterThan(0);
-  return { error: error as Error, said: log[0]?.message };
+  return { error: error as Error, logged: log[0]?.message };
 }
 
 describe.each(["tls", "wss"])("over %s", (scheme) => {
@@ -44,7 +44,7 @@ describe.each(["tls", "wss"])("over %s", (scheme) => {
     const met = await meet(scheme, server, client);
     expect(isAcmeError(met.error, "TLS_FAILED")).toBe(true);
     expect(met.error.message).toMatch(output);
-    expect(met.said).toMatch(/closed the connection|rejected our/);
+    expect(met.logged).toMatch(/closed the connection|rejected our/);
   });
 
   it.each([
@@ -59,8 +59,8 @@ describe.each(["tls", "wss"])("over %s", (scheme) => {
   ])("explains a bad certificate of the peer: %s", async (_, client, serverError, clientError) => {
     // A client of another cluster only sees the connection close, so it retries until its time is up.
     const brief = { retry: true, timeoutMs: 1_500 };
-    const { error, said } = await meet(scheme, { ...good, ca: client.ca }, client, brief);
-    expect(said).toMatch(serverError);
+    const { error, logged } = await meet(scheme, { ...good, ca: client.ca }, client, brief);
+    expect(logged).toMatch(serverError);
     expect(error.message).toMatch(clientError);
   });
 });

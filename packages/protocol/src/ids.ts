@@ -30,7 +30,7 @@ export const pythonWorkerPrefix = "python-";
  *
  * @example
  * ```ts
- * jobByWorker("python-4711_0-2"); // "4711_0"
+ * jobOfWorker("python-4711_0-2"); // "4711_0"
  * ```
  */
 export function jobOfWorker(name: string): string {

@@ -10,7 +10,7 @@ export const storageLimits = Object.freeze({
   /** Length of the suffix that distinguishes function names with characters that file names cannot contain. */
   markChars: 8,
   /** Failures that a message shows in full. */
-  failuresTold: 5,
+  failuresShown: 5,
   /** Characters of the arguments of a failure in a message. */
   argumentsChars: 300,
   /** How many list entries, object fields and string characters of an argument are shown. */
@@ -22,7 +22,7 @@ export const storageLimits = Object.freeze({
   /** A failed call's error file stores arguments up to this size as data, and larger ones as text. */
   argumentsBytes: 4_096,
   /** Names of files in a note about fallbacks or damaged results. */
-  fallbacksTold: 5,
+  fileNamesShown: 5,
   /** A batch of results is synced once it reaches this many files, this many bytes, or this age. */
   filesTogether: 64,
   bytesTogether: 2 ** 22,
@@ -39,10 +39,10 @@ export const storageLimits = Object.freeze({
   /** Maximum files behind a virtual dataset. macOS lets a program open 256 files, and two runs may be open. */
   viewFiles: 100,
   /**
-   * A result with up to `elementsTold` elements is also sent to the client in its task's report. The client
-   * keeps up to `keptElementCount` such elements in total.
+   * A result with up to `inlineElements` elements is also sent to the client in its task's report. The client
+   * keeps up to `elementsKept` such elements in total.
    */
-  elementsTold: 64,
+  inlineElements: 64,
   elementsKept: 2 ** 23,
   /**
    * A serialized result of up to `contentBytes` is also sent to the client. The client processes these in
@@ -71,7 +71,7 @@ export const storageLimits = Object.freeze({
   /** Maximum links that the container gets before their files exist. A million links take half a minute. */
   linksAhead: 100_000,
   /** The number of run folders in one place at which the user is notified. */
-  runFoldersTold: 20,
+  runFolderWarning: 20,
   /** Names tried for a new run folder or temporary file. */
   namesTried: 16,
 });
@@ -115,7 +115,7 @@ export const resultLimits = Object.freeze({
   fieldsKept: 2_000_000,
   keptChars: 100,
   /** Columns that a message names. */
-  columnsTold: 40,
+  columnsShown: 40,
 });
 
 export const rerunLimits = Object.freeze({
@@ -168,7 +168,7 @@ export const recordLimits = Object.freeze({
   /** Maximum attempts to claim a run while other processes compete for it. */
   claims: 16,
   /** The minimum interval between folder checks that are triggered by failed calls. */
-  lookMs: 500,
+  folderCheckMs: 500,
   /** Timeout for workers to report whether they can access the folder. */
   visibleMs: 5_000,
   /** Up to this many workers all check the folder. With more, one worker per host does. */

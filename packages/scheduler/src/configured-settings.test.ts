@@ -8,11 +8,11 @@ function configured(scheduler: object, env: Record<string, string> = {}) {
   const places = { DASK_ROOT_CONFIG: "/none", ACME_ROOT_CONFIG: "/none", ...env };
   const defaults = { distributed: { scheduler } };
   const config = loadConfig({ env: places, homeDir: "/none", defaults });
-  return { options: configuredSettings(config, (text) => output.push(text)), said: output };
+  return { options: configuredSettings(config, (text) => output.push(text)), printed: output };
 }
 
 it("override the scheduler's defaults", () => {
-  const { options, said } = configured(
+  const { options, printed } = configured(
     {
       "allowed-failures": 7,
       bandwidth: "1 GB",
@@ -46,18 +46,18 @@ it("override the scheduler's defaults", () => {
       ]),
     },
   });
-  expect(said).toEqual([]);
+  expect(printed).toEqual([]);
 });
 
 it("cause a warning if they have no effect and differ from Dask's default", () => {
-  const { options, said } = configured({
+  const { options, printed } = configured({
     preload: ["setup.py"],
     "worker-saturation": 1.1,
     dashboard: { status: { "task-stream-length": 5 } },
     "not-yet-known": 1,
   });
   expect(options).toEqual({ core: {} });
-  expect(said.map((text) => /distributed\.scheduler\.(\S+)/.exec(text)?.[1])).toEqual([
+  expect(printed.map((text) => /distributed\.scheduler\.(\S+)/.exec(text)?.[1])).toEqual([
     "preload",
     "dashboard.status.task-stream-length",
     "not-yet-known",

@@ -103,7 +103,7 @@ export class ScriptWatch {
       if (path === undefined) return;
       if (performance.now() >= untilMs) throw new ScriptEditedError(path);
       if (checkCount === 0) await beforeWaiting();
-      await sleep(scriptLimits.lookMs, undefined, { signal });
+      await sleep(scriptLimits.scriptCheckMs, undefined, { signal });
     }
   }
 

@@ -71,7 +71,7 @@ export async function packDelayed(
  * Packs an explicit graph.
  *
  * @param desired - the keys whose results are wanted
- * @param runOnCluster - renames the graph's own keys; a `ref()` to an existing task is left unchanged
+ * @param onCluster - renames the graph's own keys; a `ref()` to an existing task is left unchanged
  * @throws ArgumentError for a wanted key that the graph does not have, or a cycle
  */
 export async function packTaskGraph(

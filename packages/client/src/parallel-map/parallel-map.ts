@@ -354,7 +354,7 @@ export class ParallelMap<const A extends readonly unknown[], R> {
       );
     }
     const definition = this.#buildDefinition(mapOptions, { inAllocation: false });
-    // The constructor validates the mapOptions and, for a command, its calls.
+    // The constructor validates the options and, for a command, its calls.
     new MapRun(definition);
     const run = await detachRun(
       definition,

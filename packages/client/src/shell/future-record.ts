@@ -284,7 +284,7 @@ export class KeepAlive {
   touch(): void {
     this.#timer ??= setInterval(() => {
       if (!this.#isNeeded()) this.stop();
-    }, clientLimits.awakeLookMs);
+    }, clientLimits.keepAliveCheckMs);
   }
 
   stop(): void {

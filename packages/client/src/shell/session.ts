@@ -100,7 +100,7 @@ export class Session {
     const limits = { poolConnections: clientLimits.waitingConnections };
     this.#waitingPool = new RpcPool({ security: options.security, limits });
     if (options.directToWorkers !== false) {
-      const shortTimeout = { timeoutMs: clientLimits.workerLookMs };
+      const shortTimeout = { timeoutMs: clientLimits.workerCheckMs };
       const queryWorkers = (workers: string[]) =>
         this.call({ op: "ncores", workers }, shortTimeout);
       this.workers = new WorkerPeers(

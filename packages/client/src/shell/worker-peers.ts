@@ -69,7 +69,7 @@ export class WorkerPeers {
     this.#inFlight.set(address, (this.#inFlight.get(address) ?? 0) + 1);
     this.#checkTimer ??= setInterval(
       () => void this.#abortRemovedPeers(),
-      clientLimits.workerLookMs,
+      clientLimits.workerCheckMs,
     ).unref();
     try {
       const stallMs = clientLimits.transferMs;

@@ -200,7 +200,7 @@ function IncidentLine({ of: incident, isOpen }: { of: Incident; isOpen: boolean 
   );
 }
 
-/** Shows the details of a failure. Set `isOwnToken` on the task's own page, which already shows its key and error. */
+/** Shows the details of a failure. Set `isOwn` on the task's own page, which already shows its key and error. */
 export function IncidentDetails({
   of: incident,
   isOwn = false,

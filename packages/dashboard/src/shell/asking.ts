@@ -147,7 +147,7 @@ export function usePolling<T>(polledQuery: PolledQuery<T>): QueryState<T> {
 }
 
 /**
- * Requests `path` now, and again `intervalMs` after each response. A recorded report is read only once.
+ * Requests `path` now, and again `everyMs` after each response. A recorded report is read only once.
  *
  * @example
  * const asked = useAnswer("task.json", { key });

@@ -30,7 +30,7 @@ function htcondorDriver({
     forSite: htcondorDriver,
     timeForm: { accepts: /^\d+$/, numberMs: 1000, firstOfTwoMs: null },
     shebang: "#!/usr/bin/env condor_submit",
-    // `argumentsByPath` passes the job's name to bash as `$0`.
+    // `bashArguments` passes the job's name to bash as `$0`.
     slotExpression: "$0",
     restartsExpression: `$(sed -n 's/^NumJobStarts = //p' "$_CONDOR_JOB_AD")`,
 

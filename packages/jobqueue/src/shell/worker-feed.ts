@@ -33,10 +33,10 @@ export class WorkerFeed {
   }
 
   /**
-   * Returns all workers, grouped by job name. Their load figures may be out of date unless `isFirstChunk` is
+   * Returns all workers, grouped by job name. Their load figures may be out of date unless `isFresh` is
    * set.
    *
-   * @param isFirstChunk - whether to fetch the full list even if its version has not changed
+   * @param isFresh - whether to fetch the full list even if its version has not changed
    */
   async fetchWorkers(isFresh = false): Promise<ReadonlyMap<string, readonly WorkerView[]>> {
     const version = isFresh ? undefined : this.#version;

@@ -42,7 +42,7 @@ export async function runOnTeam(
     op: "call",
     call,
     ranks,
-    context: context.told,
+    context: context.callContext,
     template: Serialized.acme(template),
     items: Serialized.acme(items?.frames ?? []),
   };
@@ -60,7 +60,7 @@ function buildCallContext({ key, workerAddress, signal }: RunningTask) {
     key,
     worker: workerAddress,
   };
-  return { told: callContext, signal: call?.signal ?? signal };
+  return { callContext: callContext, signal: call?.signal ?? signal };
 }
 
 interface Waiter {

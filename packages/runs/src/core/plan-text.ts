@@ -26,7 +26,7 @@ export const reasonTexts = (outdated: CallsByReason, nameCalls = numberedCalls):
 export function firstOf(
   items: readonly (string | number)[],
   separator: string,
-  maxItems: number = storageLimits.failuresTold,
+  maxItems: number = storageLimits.failuresShown,
 ): string {
   const shown = items.slice(0, maxItems).join(separator);
   const omittedCount = items.length - maxItems;

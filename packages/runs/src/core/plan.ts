@@ -10,7 +10,7 @@
 // - Without `update`, an edit does not invalidate a result. It blocks the resume or causes a warning.
 //
 // Example: at revision 0, a run has results for subjects `a`, `b` and `c`, with the numbers 0 to 2. The
-// user corrects `data/b.txt`, inserts `d` at position 0, and updates the run. `unchangedCalls` gives `d` the
+// user corrects `data/b.txt`, inserts `d` at position 0, and updates the run. `matchCalls` gives `d` the
 // number 3. The plan keeps 0 and 2, lists 3 and 1 as pending, and is accepted as revision 1. The old result
 // of call 1 is now invalid, but stays on disk until the new one replaces it.
 

@@ -298,8 +298,8 @@ export interface SmallArray {
 /** Converts a result's arrays to plain data for the worker's report. Returns undefined if they are too large. */
 export function smallArrays(arrays: readonly NDArray[]): readonly SmallArray[] | undefined {
   const count = arrays.reduce((sum, { data }) => sum + data.length, 0);
-  if (count > storageLimits.elementsTold) return undefined;
-  const isShort = ({ dtype }: NDArray) => (textWidth(dtype) ?? 0) <= storageLimits.elementsTold;
+  if (count > storageLimits.inlineElements) return undefined;
+  const isShort = ({ dtype }: NDArray) => (textWidth(dtype) ?? 0) <= storageLimits.inlineElements;
   if (!arrays.every((array) => array.dtype !== "str" && isShort(array))) return undefined;
   return arrays.map(({ data, dtype }) => ({ dtype, values: Array.from(plainEntries(data)) }));
 }

@@ -386,7 +386,7 @@ export class FolderWatch {
     this.#checkTimer ??= setTimeout(() => {
       this.#checkTimer = undefined;
       this.#checkOwnership();
-    }, recordLimits.lookMs).unref();
+    }, recordLimits.folderCheckMs).unref();
   }
 
   /** Checks the folder immediately. */

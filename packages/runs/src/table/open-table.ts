@@ -31,8 +31,8 @@ export async function openTable(state: RunState, calls?: readonly CallState[]): 
 }
 
 function omittedColumnsText(names: readonly string[], qualifier = ""): string {
-  const ellipsis = names.length > resultLimits.columnsTold ? ", …" : "";
-  const nameList = names.slice(0, resultLimits.columnsTold).join(", ") + ellipsis;
+  const ellipsis = names.length > resultLimits.columnsShown ? ", …" : "";
+  const nameList = names.slice(0, resultLimits.columnsShown).join(", ") + ellipsis;
   const reason = "it shows only single numbers, texts and times; the results are complete";
   return `the table leaves out ${nameList}${qualifier}: ${reason}`;
 }

@@ -38,7 +38,7 @@ export function selectRows(table: TableRows, selection: RowSelection): AsyncIter
   const descends = !columns.includes(sort) && String(sort).startsWith("-");
   const name = descends ? sort.slice(1) : sort;
   if (columns.includes(name)) return sortedRows(table, { name, descends }, head);
-  const columnList = firstOf(columns, ", ", resultLimits.columnsTold);
+  const columnList = firstOf(columns, ", ", resultLimits.columnsShown);
   throw new ArgumentError(
     `there is no column "${name}" to sort by; the table has ${columnList} (arrays are not columns)`,
   );

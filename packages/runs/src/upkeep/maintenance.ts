@@ -210,7 +210,7 @@ export const damagedFiles = (calls: readonly CallState[]): string[] =>
   );
 
 export const damagedText = (damaged: readonly string[]): string =>
-  `damaged, with a wrong checksum: ${firstOf(damaged, ", ", storageLimits.fallbacksTold)}`;
+  `damaged, with a wrong checksum: ${firstOf(damaged, ", ", storageLimits.fileNamesShown)}`;
 
 async function needsFields({ paths }: StoredRun): Promise<boolean> {
   const hasFields = fieldsIn(await inspectFile(paths.container, [])) !== undefined;

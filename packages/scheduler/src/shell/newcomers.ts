@@ -12,7 +12,7 @@ export class Uploads {
   readonly #listeners: Set<(file: UploadedFile) => void> = new Set();
   #bytes = 0;
 
-  /** Returns the existing files, oldest first, and calls `listeners` for each later upload. */
+  /** Returns the existing files, oldest first, and calls `onFile` for each later upload. */
   follow(onFile: (file: UploadedFile) => void): readonly UploadedFile[] {
     this.#listeners.add(onFile);
     return [...this.#files.values()];

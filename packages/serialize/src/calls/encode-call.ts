@@ -40,7 +40,7 @@ export interface EncodedTemplate {
  * Encodes the function and arguments that all tasks of a map share.
  *
  * @param template - the function and its arguments
- * @param options - `resolveRef` identifies remote values, such as futures
+ * @param options - `refOf` identifies remote values, such as futures
  * @throws FunctionShipError if a value cannot be serialized
  * @example
  * ```ts
@@ -173,7 +173,7 @@ function writeArguments(encoder: GraphEncoder, args: readonly unknown[]): unknow
  * each.
  *
  * @param rows - for each task, the values of `item(0)`, `item(1)`, ...
- * @param options - `resolveRef` identifies remote values, such as futures
+ * @param options - `refOf` identifies remote values, such as futures
  * @throws FunctionShipError if a value cannot be serialized
  * @example
  * ```ts
@@ -214,7 +214,7 @@ async function encodeClass({ kind, encode, decode }: StoredEncoding) {
  * asynchronously.
  *
  * @param values - data of any kind, class instances, functions and classes
- * @param options - `resolveRef` identifies remote values, such as futures
+ * @param options - `refOf` identifies remote values, such as futures
  * @throws FunctionShipError if a value cannot be serialized
  * @example
  * ```ts

@@ -194,7 +194,7 @@ function findCachedByCode(fn: object): CachedPacking | undefined {
   return codeKey === undefined ? undefined : cacheByCode.get(codeKey);
 }
 
-/** Returns the key for `codePaths`: the function's location and name. Undefined for a closure marked by `task()`. */
+/** Returns the key for `cacheByCode`: the function's location and name. Undefined for a closure marked by `task()`. */
 function codeCacheKey(fn: object): string | undefined {
   if (getSendMode(fn) !== undefined) return undefined;
   const location = codeLocationKey(fn);

@@ -98,7 +98,7 @@ export async function removeOldRunFolders(
 ): Promise<string[]> {
   if (olderThanDays === undefined) {
     const count = (await namesIn(resolve("."))).filter(isRunFolderName).length;
-    if (count <= storageLimits.runFoldersTold) return [];
+    if (count <= storageLimits.runFolderWarning) return [];
     const optionByFrontend = { shell: "rm -r", sbatch: "rm -r", python: "cleanup_threshold_days" };
     const optionName =
       frontend && frontend !== "program"

@@ -38,5 +38,5 @@ export const dispatchLimits = Object.freeze({
   firstSlotsMs: 500,
   noWorkersMs: 3_000,
   /** The combined size of the function and its shared arguments that triggers a warning. */
-  sharedToldBytes: 50_000_000,
+  sharedWarningBytes: 50_000_000,
 });

@@ -86,7 +86,7 @@ export async function prestartWorkers(
 /**
  * Calls `use` with a client, and afterwards closes the client or keeps it, as `stopClient` specifies.
  *
- * @param use - `origin` describes the client for messages, `isOwnToken` is set if its cluster was started for
+ * @param use - `origin` describes the client for messages, `isOwn` is set if its cluster was started for
  *   the map, and `release` releases the client early
  * @throws NoClusterError, ConnectError if no cluster is available
  */

@@ -51,7 +51,7 @@ export function watchEdits(submitted: SubmittedScripts, listener: EditListener):
       sinceMs = performance.now();
       listener.onWaiting(waitingText(displayPath(path, submitted.cwd), submitted.waitMs));
     } else if (performance.now() - sinceMs >= submitted.waitMs) listener.onTimeout(path);
-  }, scriptLimits.lookMs).unref();
+  }, scriptLimits.scriptCheckMs).unref();
   return () => clearInterval(timer);
 }
 

@@ -274,7 +274,7 @@ export class TaskSender implements CallSender {
   /** Warns about large shared arguments, which the scheduler forwards to every worker. */
   #warnOfSize(template: PackedTemplate): void {
     const bytes = packedBytes(template);
-    if (bytes < dispatchLimits.sharedToldBytes) return;
+    if (bytes < dispatchLimits.sharedWarningBytes) return;
     const size = `${Math.round(bytes / 1e6)} MB`;
     const message =
       `the shared arguments take ${size}, and every worker loads them: ` +

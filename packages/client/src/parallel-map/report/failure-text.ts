@@ -57,7 +57,7 @@ export function failureText({ name, count, failures, failedIndexes, ...run }: Fa
 
 /** Groups failures by kind, since a missing program or a wrong path fails every call with the same message. */
 const groupByKind = (failures: readonly MapFailure[]) =>
-  [...groupBy(sortByIndex(failures), failureKind)].slice(0, storageLimits.failuresTold);
+  [...groupBy(sortByIndex(failures), failureKind)].slice(0, storageLimits.failuresShown);
 
 const callText = (name: string, failure: MapFailure): string =>
   `${name}(${shownArgumentsText(failure)})`;
@@ -103,8 +103,8 @@ function exceptionNames(error: Error): string {
 
 function repeatCountText(group: readonly MapFailure[], count: number, isPython?: boolean): string {
   if (count === 1) return "";
-  const { indexesTold } = messageLimits;
-  const shown = group.slice(0, indexesTold);
+  const { indexesShown } = messageLimits;
+  const shown = group.slice(0, indexesShown);
   const indices = group.flatMap(({ arrayIndex }) => arrayIndex ?? []);
   if (indices.length > 0)
     return `\n  ${count} times: ${indicesName(indices)}${count > group.length ? ", …" : ""}`;

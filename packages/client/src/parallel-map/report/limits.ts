@@ -6,7 +6,7 @@ export const messageLimits = Object.freeze({
   /** The maximum number of failures in `failures.json`. */
   failuresWritten: 10_000,
   /** The number of calls listed when several failed with the same error. */
-  indexesTold: 10,
+  indexesShown: 10,
   /** The number of stack lines shown for a JavaScript error. */
   stackLines: 12,
   /** The length of a stack in `failures.json`. The call's error file has all of it. */

@@ -234,11 +234,11 @@ export class RunPrinter {
     }
     if (files.length > 0 && !hasAllFields) {
       const missingParts = fields
-        ? firstOf(fields.leftOut, ", ", storageLimits.fallbacksTold)
+        ? firstOf(fields.leftOut, ", ", storageLimits.fileNamesShown)
         : "objects";
       const readHint = isPacked
         ? "readResults reads all from the packs beside it"
-        : `readSerialized reads all from the files beside it: ${firstOf(files, ", ", storageLimits.fallbacksTold)}`;
+        : `readSerialized reads all from the files beside it: ${firstOf(files, ", ", storageLimits.fileNamesShown)}`;
       this.print(`the container lacks ${missingParts} of the results; ${readHint}`, "WARNING");
     }
     if (rows !== undefined) this.print(matrixHint(rows, frontend));
@@ -258,7 +258,7 @@ export class RunPrinter {
     const example = JSON.stringify(join(payload, pickles[0] as string));
     this.print(
       `${pickleText} in ${payload}: ` +
-        `${firstOf(pickles, ", ", storageLimits.fallbacksTold)}. ` +
+        `${firstOf(pickles, ", ", storageLimits.fileNamesShown)}. ` +
         `Read one in Python with pickle.load(open(${example}, "rb"))`,
       "WARNING",
     );

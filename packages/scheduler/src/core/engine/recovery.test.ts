@@ -24,7 +24,11 @@ function after(ms: number, ...events: unknown[]) {
   const output = [...out.links].flatMap(([link, messages]) =>
     messages.map((message) => [link, message.op, message] as const),
   );
-  return { said: output, ops: output.map(([link, op]) => `${link} ${op}`), wakeAtMs: out.wakeAtMs };
+  return {
+    sentMessages: output,
+    ops: output.map(([link, op]) => `${link} ${op}`),
+    wakeAtMs: out.wakeAtMs,
+  };
 }
 
 const worker = (link: number, held = {}, server_id = `server-${link}`, workers = 0) => ({
@@ -105,17 +109,17 @@ test("a worker's results are not recomputed, even if the client connects first",
     [],
   );
   expect(after(500, worker(2, { b: 8 })).ops).toEqual([]);
-  const { said, ops } = after(coreLimits.settleMs - 500);
+  const { sentMessages, ops } = after(coreLimits.settleMs - 500);
   expect(ops).toContain("2 compute-task");
-  expect(said.find(([, op]) => op === "compute-task")?.[2]).toMatchObject({ key: "c" });
+  expect(sentMessages.find(([, op]) => op === "compute-task")?.[2]).toMatchObject({ key: "c" });
   expect([stateOf("a"), stateOf("b"), stateOf("c")]).toEqual(["released", "memory", "processing"]);
 });
 
 test("clients stop waiting once all previous workers have reconnected", () => {
   after(0, client(1), clientSends(1, update(["a", "b"], { again: true })));
   expect(after(200, worker(2, {}, "server-2", 2)).ops).toEqual([]);
-  const { said } = after(200, worker(3, { a: 8 }, "server-3", 2));
-  const computed = said.filter(([, op]) => op === "compute-task");
+  const { sentMessages } = after(200, worker(3, { a: 8 }, "server-3", 2));
+  const computed = sentMessages.filter(([, op]) => op === "compute-task");
   expect(computed).toMatchObject([[3, "compute-task", { key: "b" }]]);
 });
 
@@ -147,12 +151,11 @@ test("a running task continues, and its result is kept until it is requested", (
   const rest = { type: "int", typename: "int", stimulus_id: "x" };
   const ended = { type: "worker-messages", link: 2, messages: [{ ...finished, ...rest }] };
   expect(after(100, ended).ops).toEqual([]);
-  const { said } = after(100, client(1), clientSends(1, update(["a"], { again: true })));
+  const { sentMessages } = after(100, client(1), clientSends(1, update(["a"], { again: true })));
   // The worker, of a release that does not say `resumes`, answers this with what it has.
-  expect(said.filter(([link]) => link === 2).map(([, , message]) => message)).toMatchObject([
-    { op: "task-template" },
-    { op: "compute-task", key: "a", run_id: 7 },
-  ]);
+  expect(sentMessages.filter(([link]) => link === 2).map(([, , message]) => message)).toMatchObject(
+    [{ op: "task-template" }, { op: "compute-task", key: "a", run_id: 7 }],
+  );
   after(0, ended);
   expect(stateOf("a")).toBe("memory");
 });
@@ -178,8 +181,10 @@ const ends = (link: number, key: string, run_id: number) =>
     typename: "int",
   });
 const asksAgain = (keys: string[]) => [client(1), clientSends(1, update(keys, { again: true }))];
-const toWorker = ({ said }: ReturnType<typeof after>) =>
-  said.filter(([link, op]) => link === 2 && op !== "task-template").map(([, , message]) => message);
+const toWorker = ({ sentMessages }: ReturnType<typeof after>) =>
+  sentMessages
+    .filter(([link, op]) => link === 2 && op !== "task-template")
+    .map(([, , message]) => message);
 
 test("accepts a run that ends while its reassignment is in transit", () => {
   after(0, running(2));
@@ -271,13 +276,13 @@ test("recovered data without a graph is available to clients that name it", () =
   after(0, worker(2, { data: 8, more: 8 }), client(1));
   const needs = { ...update([]), graph: graph(["a"], ["data"]) };
   after(0, clientSends(1, needs, { op: "client-desires-keys", keys: ["a", "more"], all: true }));
-  const { said } = after(coreLimits.settleMs);
+  const { sentMessages } = after(coreLimits.settleMs);
   expect([stateOf("data"), stateOf("more"), stateOf("a")]).toEqual([
     "memory",
     "memory",
     "processing",
   ]);
-  expect(said.filter(([, op]) => op === "cancelled-keys")).toEqual([]);
+  expect(sentMessages.filter(([, op]) => op === "cancelled-keys")).toEqual([]);
 });
 
 test("a failed task is not run again, and its dependents fail", () => {
@@ -289,7 +294,7 @@ test("a failed task is not run again, and its dependents fail", () => {
     client(1),
     clientSends(1, { ...graphs, graph: { ...graphs.graph, desired: "all" } }),
   );
-  const { ops, said } = after(coreLimits.settleMs);
+  const { ops, sentMessages } = after(coreLimits.settleMs);
   const erred = said
     .filter(([, op]) => op === "task-erred")
     .map(([, , message]) => ("key" in message ? message.key : null));
@@ -331,8 +336,15 @@ test("a failure that a client hands back keeps its message, for Python clients t
   after(coreLimits.settleMs);
   const desire = { op: "client-desires-keys", keys: ["a"] };
   const python = { ...client(4), acme: 0 };
-  const { said } = after(0, client(3), python, clientSends(3, desire), clientSends(4, desire));
-  const reportTo = (to: number) => said.find(([link, op]) => link === to && op === "task-erred");
+  const { sentMessages } = after(
+    0,
+    client(3),
+    python,
+    clientSends(3, desire),
+    clientSends(4, desire),
+  );
+  const reportTo = (to: number) =>
+    sentMessages.find(([link, op]) => link === to && op === "task-erred");
   expect(reportTo(3)?.[2]).toMatchObject(texts);
   const error = { code: "JS_ERROR", message: "RangeError: too far", stack: "at walk" };
   expect(reportTo(4)?.[2]).toEqual({
