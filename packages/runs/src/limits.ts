@@ -116,6 +116,8 @@ export const resultLimits = Object.freeze({
   keptChars: 100,
   /** Columns that a message names. */
   columnsShown: 40,
+  /** @deprecated Use `columnsShown`. */
+  columnsTold: 40,
 });
 
 export const rerunLimits = Object.freeze({
@@ -179,4 +181,6 @@ export const recordLimits = Object.freeze({
   gitMs: 3_000,
   /** Timeout for looking up the name of the user who owns a run. */
   userNameMs: 5_000,
+  /** @deprecated Use `folderCheckMs`. */
+  lookMs: 500,
 });

@@ -15,4 +15,16 @@ export const mapLimits = Object.freeze({
   ...messageLimits,
   ...dispatchLimits,
   ...callLimits,
+  /** @deprecated Use `failuresShown`. */
+  failuresTold: storageLimits.failuresShown,
+  /** @deprecated Use `fileNamesShown`. */
+  fallbacksTold: storageLimits.fileNamesShown,
+  /** @deprecated Use `inlineElements`. */
+  elementsTold: storageLimits.inlineElements,
+  /** @deprecated Use `runFolderWarning`. */
+  runFoldersTold: storageLimits.runFolderWarning,
+  /** @deprecated Use `indexesShown`. */
+  indexesTold: messageLimits.indexesShown,
+  /** @deprecated Use `sharedWarningBytes`. */
+  sharedToldBytes: dispatchLimits.sharedWarningBytes,
 });

@@ -295,7 +295,7 @@ test("a failed task is not run again, and its dependents fail", () => {
     clientSends(1, { ...graphs, graph: { ...graphs.graph, desired: "all" } }),
   );
   const { ops, sentMessages } = after(coreLimits.settleMs);
-  const erred = said
+  const erred = sentMessages
     .filter(([, op]) => op === "task-erred")
     .map(([, , message]) => ("key" in message ? message.key : null));
   expect(new Set(erred)).toEqual(new Set(["a", "b"]));
