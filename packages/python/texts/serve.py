@@ -265,8 +265,8 @@ class Calls:
     def failure(self, error: BaseException) -> dict[str, Any]:
         """Describes the exception of a request."""
         positional = getattr(self._function, "positional_count", None)
-        spec = {"positionalCount": positional, "pickle": vars(error).get("__acme_pickle__")}
-        return {**_described(error, self.notebook), **spec}
+        extra = {"positionalCount": positional, "pickle": vars(error).get("__acme_pickle__")}
+        return {**_described(error, self.notebook), **extra}
 
     def print_marker(self) -> None:
         os.write(self._output, self._marker)
