@@ -261,7 +261,8 @@ it("lets a job without a worker coordinate, and keeps its options when resumed",
 });
 
 it.each([0, 700, 1_500, 3_000, 8_000])("leaves no job when cancelled after %i ms", async (ms) => {
-  await acme.run(...map(40, 1), "-w", "10");
+  // The farm's eight CPUs need 50 s for these calls, so the run cannot end before it is cancelled.
+  await acme.run(...map(400, 1), "-w", "10");
   await sleep(ms);
   expect((await acme.run("cancel", "out")).exitCode).toBe(0);
   expect(await queued(farm)).toEqual([]);
