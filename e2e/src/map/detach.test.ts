@@ -111,6 +111,35 @@ itInSoak("stops with the reason after three crashes without a finished call", as
   expect(acme.lines("then")).toEqual(["died 0"]);
 });
 
+itInSoak(
+  "starts a new coordinator if the first stalls while it connects to its scheduler",
+  { timeout: 120_000 },
+  async () => {
+    // The stall outlasts the timeout of 30 s, as the suspension of a job would.
+    put(
+      "stall.mjs",
+      `import { existsSync, writeFileSync } from "node:fs";
+      import { Socket } from "node:net";
+      import { isMainThread } from "node:worker_threads";
+      const { connect } = Socket.prototype;
+      if (process.argv.includes("process") && isMainThread && !existsSync("stalled")) {
+        Socket.prototype.connect = function (...args) {
+          Socket.prototype.connect = connect;
+          writeFileSync("stalled", "");
+          Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 31_000);
+          return connect.apply(this, args);
+        };
+      }
+      export default (x) => x * x;`,
+    );
+    await acme.run("map", "stall.mjs", ...detach.slice(5));
+    expect((await acme.run("results", "out", "--wait")).exitCode).toBe(0);
+    expect(await values()).toEqual([0, 1, 4, 9]);
+    const log = acme.lines("out/.acme/coordinator.log");
+    expect(log.filter((line) => line.includes("coordinator started"))).toHaveLength(2);
+  },
+);
+
 itInSoak("continues if only its script's modification time changes", async () => {
   await detachAndHold();
   utimesSync(join(acme.cwd, "call.sh"), 1, 1);

@@ -21,6 +21,9 @@ interface LinkOptions {
   readonly address: string;
   readonly client: ClientId;
   readonly security: Security | undefined;
+  /** The timeout for opening the connection. */
+  readonly connectMs: number;
+  /** The timeout for each reply of the scheduler during registration. */
   readonly timeoutMs: number;
   readonly signal?: AbortSignal | undefined;
   /** Whether the client runs in a task of the same cluster. Such clients reuse their thread's connection. */
@@ -75,11 +78,12 @@ export class SchedulerLink {
 
   /** @throws ConnectError, HandshakeError, RegistrationError */
   static async open(options: LinkOptions): Promise<SchedulerLink> {
-    const { address, security, timeoutMs, signal } = options;
+    const { address, security, connectMs, timeoutMs, signal } = options;
     const idleLink = await SchedulerLink.#reuseIdle(options);
     if (idleLink !== undefined) return idleLink;
     const limits = { queuedBytes: clientLimits.queuedBytes };
-    const connection = await connect(address, { security, limits, timeoutMs, signal, retry: true });
+    const connectOptions = { security, limits, timeoutMs: connectMs, signal, retry: true };
+    const connection = await connect(address, connectOptions);
     const identity = await queryIdentity(connection, options);
     const link = new SchedulerLink({ address, security }, connection, identity);
     const extraFields = identity.isDask

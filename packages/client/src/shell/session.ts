@@ -352,7 +352,8 @@ export class Session {
       const leftMs = untilMs - performance.now();
       const isLast = this.#options.locate === undefined || leftMs <= clientLimits.reconnectTryMs;
       try {
-        await this.#register(isLast ? leftMs : clientLimits.reconnectTryMs, signal);
+        // A scheduler that has accepted the connection has not moved, so it gets all the time that is left.
+        await this.#register(leftMs, signal, isLast ? leftMs : clientLimits.reconnectTryMs);
         return;
       } catch (error) {
         if (isLast || signal?.aborted || !isAcmeError(error, "CONNECT_FAILED")) throw error;
@@ -366,13 +367,14 @@ export class Session {
     this.#address = (await this.#options.locate?.().catch(() => undefined)) ?? this.#address;
   }
 
-  async #register(timeoutMs: number, signal?: AbortSignal): Promise<void> {
+  async #register(timeoutMs: number, signal?: AbortSignal, connectMs = timeoutMs): Promise<void> {
     this.#lastLinkId += 1;
     const linkId = this.#lastLinkId;
     const link = await SchedulerLink.open({
       address: this.address,
       client: this.id,
       security: this.#options.security,
+      connectMs,
       timeoutMs,
       signal,
       isOfTask: this.#options.ownTask !== undefined,
