@@ -32,8 +32,11 @@ it("shows why jobs are pending and when they are expected to start", {
     const four = (state: string) => Array.from({ length: 4 }, () => state);
     const expected = [...four("RUNNING"), ...four("PENDING")];
     await expect.poll(states, { timeout: 30_000 }).toEqual(expected);
-    const waiting = (await jobsOn(cluster.dashboardLink)).slice(4);
-    expect(waiting.map(({ reason }) => reason)).toEqual(four("Resources"));
+    // A job is pending from its submission, but has a reason only after the next query of the queue.
+    const reasons = async () => (await jobsOn(cluster.dashboardLink)).map(({ reason }) => reason);
+    await expect
+      .poll(async () => (await reasons()).slice(4), { timeout: 30_000 })
+      .toEqual(four("Resources"));
     // SLURM plans them every half a minute.
     const start = async () => (await jobsOn(cluster.dashboardLink))[4]?.expectedStartMs ?? 0;
     await expect.poll(start, { timeout: 90_000 }).toBeGreaterThan(Date.now());

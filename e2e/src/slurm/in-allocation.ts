@@ -36,7 +36,9 @@ export async function allocationPlace(context: TestContext) {
     },
     /** Makes an allocation that outlives its maps. @returns its id */
     async allocate(...request: string[]): Promise<string> {
-      const { stderr } = await execa("salloc", ["--no-shell", ...request], options);
+      // Without a limit, a job that an earlier test has left would show only as a timeout of the test.
+      const words = ["--no-shell", "--immediate=90", ...request];
+      const { stderr } = await execa("salloc", words, { ...options, reject: true });
       return /Granted job allocation (\d+)/.exec(stderr)?.[1] as string;
     },
     /** Writes `call.sh`, and gives the words that map it. */
