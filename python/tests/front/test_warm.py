@@ -94,7 +94,8 @@ class Warm(InFolder):
         self.assertEqual(len(with_command("\0serve\0")), 1)
         self.assertNotEqual(results(worker, mem_per_worker="1 GB"), [first[0]])
         results(worker, stop_client=True, write_worker_results=False)
-        self.assertEqual(descendants(os.getpid()), [])
+        # Since Python 3.14, the thread pool of an earlier test leaves multiprocessing's tracker.
+        self.assertEqual(descendants(os.getpid()), with_command("multiprocessing.resource_tracker"))
 
     def test_a_later_map_sees_the_present_data_module_variable_and_folder(self):
         def probe(_):

@@ -137,7 +137,7 @@ class Quick(InFolder):
         self.assert_values(data, a=[1, 1, 2], b=[3, 4, 3], result_0=[3, 4, 6])
 
     def test_labels_are_kept(self):
-        data = returning(curve(units="mV"), ..., curve(units="mV") + 0).to_xarray()
+        data = returning(curve(units="mV"), ..., curve(units="mV")).to_xarray()
         self.assertEqual((data.result_0.dims, data.result_0.units), (("x", "time"), "mV"))
         self.assert_values(data, time=[0.0, 0.5], result_0=[[1.0, 2.0], [NAN, NAN], [1.0, 2.0]])
 
