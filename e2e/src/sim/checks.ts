@@ -67,7 +67,7 @@ function schedulerLeftovers({ scheduler }: World): Record<string, number> {
     constraints: state.constraints.size,
     groups: state.groups.size,
     parked: state.parked.size,
-    questions: state.pythonRequests.open.size,
+    pythonRequests: state.pythonRequests.open.size,
     waiting: state.extensions.waiting.size,
     variables: state.extensions.variables.size,
     queues: state.extensions.queues.size,

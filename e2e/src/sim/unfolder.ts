@@ -17,7 +17,7 @@ interface World {
 export class Unfolder {
   readonly #world: World;
   readonly #graphs: (readonly Task[])[] = [];
-  /** Each scheduler counts its questions from one. */
+  /** Each scheduler counts its requests from one. */
   readonly #open = new WeakMap<SimProcess, Map<number, PythonRequestOrder>>();
 
   constructor(world: World) {
@@ -35,7 +35,7 @@ export class Unfolder {
     const isCalm = plan.mood === "calm";
     const open = this.#open.get(process) ?? new Map();
     this.#open.set(process, open);
-    for (const questionId of out.abandoned) open.delete(questionId);
+    for (const requestId of out.abandoned) open.delete(requestId);
     for (const order of out.pythonRequests) {
       open.set(order.pythonRequestId, order);
       const isLate = !isCalm && random.chance(0.05);
@@ -57,7 +57,7 @@ export class Unfolder {
     const isCalm = plan.mood === "calm";
     if (task.type !== "unfold") throw new Error("nobody shuffles here");
     if (!isCalm && random.chance(0.2))
-      return { type: "question-failed", pythonRequestId, message: "died" };
+      return { type: "python-request-failed", pythonRequestId, message: "died" };
     const opened = ({ expr_ser }: typeof task.message) => {
       if (!isCalm && random.chance(0.03)) return { error: "cannot be opened" };
       const frame = expr_ser?.frames[0] as Uint8Array;

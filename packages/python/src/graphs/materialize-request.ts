@@ -91,7 +91,7 @@ function omitBuffers(
   return new Serialized(pickled.headerBytes, frames);
 }
 
-/** Wraps a question in a `run` request for an unmodified Dask worker. Large frames are not copied. */
+/** Wraps a request in a `run` message for an unmodified Dask worker. Large frames are not copied. */
 export function unfoldRequest(request: MaterializeRequest): RunFields<Pickled> {
   const { bytes, buffers } = writePickle(buildTicket(request), { outOfBandBytes: smallFrameBytes });
   return runRequest("aside", "acme_unfold", Pickled.of(bytes, buffers));

@@ -84,9 +84,9 @@ export type FeatureEvent =
     }
   | { type: "shuffle-planned"; pythonRequestId: number; layout: PlacedShuffle | { error: string } }
   /** The chosen Python process could not answer. Another may be tried. */
-  | { type: "question-failed"; pythonRequestId: number; message: string }
+  | { type: "python-request-failed"; pythonRequestId: number; message: string }
   /** Python needs the graph's large buffers, which were not sent with it. */
-  | { type: "question-lacks"; pythonRequestId: number }
+  | { type: "python-needs-buffers"; pythonRequestId: number }
   /** Time that the scheduler has spent in its steps so far. */
   | { type: "measured"; busyMs: number }
   /** The Python helper reported its Dask version, or could not be started. */

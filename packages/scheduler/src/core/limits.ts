@@ -2,7 +2,7 @@
 // and limits on sockets, HTTP and gathers are in shell/limits.ts.
 //
 // A "step" handles one batch of events. A "template" is a function with its shared arguments, and a "slab"
-// is a buffer with the run specs of many tasks. A "question" is work that is sent to Python: materializing
+// is a buffer with the run specs of many tasks. A Python request is work that is sent to Python: materializing
 // a graph or planning a shuffle.
 const KiB = 2 ** 10;
 const MiB = 2 ** 20;
@@ -120,11 +120,11 @@ export const coreLimits = Object.freeze({
   pythonRequestWaitMs: 30_000,
   /** How long to wait, after a worker fails to materialize a graph, for news that it has crashed. */
   pythonRequestGraceMs: 1_000,
-  /** Workers compared when choosing the least busy one for a Python question. */
+  /** Workers compared when choosing the least busy one for a Python request. */
   pythonRequestCandidates: 16,
-  /** Heartbeats that a busy worker may miss before its question is reassigned. */
+  /** Heartbeats that a busy worker may miss before its request is reassigned. */
   pythonRequestHeartbeats: 3,
-  /** How often one question may be reassigned. */
+  /** How often one request may be reassigned. */
   pythonRequestMoves: 4,
   /** Depth of `set_metadata` paths. */
   metadataDepth: 64,

@@ -29,9 +29,9 @@ export class Outbox {
   log: LogEntry[] = [];
   /** Progress reports for watchers. */
   progress: { watchId: number; report: object }[] = [];
-  /** Work for Python. The reply is `materialized`, `shuffle-planned` or `question-failed`. */
+  /** Work for Python. The reply is `materialized`, `shuffle-planned` or `python-request-failed`. */
   pythonRequests: PythonRequestOrder[] = [];
-  /** The ids of cancelled questions. */
+  /** The ids of cancelled requests. */
   abandoned: number[] = [];
   /** True to request the Python helper's Dask version. The reply is `helper-answered`. */
   asksHelper = false;

@@ -220,7 +220,7 @@ const fromClients: Record<string, Handler> = {
   "cannot-do"(world, command) {
     const message = command.options.get("why") ?? "it-died";
     world.events.push({
-      type: "question-failed",
+      type: "python-request-failed",
       pythonRequestId: Number(word(command, 0)),
       message,
     });

@@ -26,7 +26,7 @@ export function printOutbox(out: Outbox, names: ReadonlyMap<number, string>): st
     lines.push(`call ${callId} ${shorten(address)}: ${what}`);
   }
   for (const { pythonRequestId, at, task } of out.pythonRequests) {
-    const location = `question ${pythonRequestId} at ${shorten(at ?? "helper")}`;
+    const location = `request ${pythonRequestId} at ${shorten(at ?? "helper")}`;
     if (task.type === "unfold") lines.push(`${location}: unfold for ${task.client}`);
     else {
       const { planId, workers, aligned } = task.plan;
@@ -34,7 +34,7 @@ export function printOutbox(out: Outbox, names: ReadonlyMap<number, string>): st
       lines.push(`${location}: plan ${planId}: ${among} aligned with ${aligned.length}`);
     }
   }
-  for (const pythonRequestId of out.abandoned) lines.push(`abandon question ${pythonRequestId}`);
+  for (const pythonRequestId of out.abandoned) lines.push(`abandon request ${pythonRequestId}`);
   if (out.asksHelper) lines.push("helper, which dask?");
   for (const one of out.close) {
     lines.push(`close ${names.get(one.link) ?? one.link}: ${one.reason}`);

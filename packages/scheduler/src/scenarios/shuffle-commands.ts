@@ -31,7 +31,7 @@ export const shuffleCommands: Record<string, Handler> = {
     const request = { op: "shuffle_barrier" as const, id, run_id: Number(run) };
     sendRequest(world, { ...request, consistent: consistent !== "inconsistent" });
   },
-  /** `plan 1 w1 w2` answers question 1 with these participants. `plan 1 error=why` fails it. */
+  /** `plan 1 w1 w2` answers request 1 with these participants. `plan 1 error=why` fails it. */
   plan(world, { words: [pythonRequestId = "0", ...workers], options }) {
     const error = options.get("error");
     const layout =

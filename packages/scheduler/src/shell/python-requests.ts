@@ -1,4 +1,4 @@
-// Sends "questions" (graphs to materialize and shuffles to plan) to the Python process that the scheduler's
+// Sends requests (graphs to materialize and shuffles to plan) to the Python process that the scheduler's
 // state machine has chosen, and posts the outcomes back to the state machine as events.
 import { isAcmeError, type WorkerAddress } from "@acme/protocol";
 import type { PythonRequestOrder, SchedulerEvent } from "../core/index.js";
@@ -24,7 +24,7 @@ export class PythonRequests {
     this.#post(event);
   }
 
-  /** Cancels a question whose answer is no longer needed. */
+  /** Cancels a request whose answer is no longer needed. */
   abandon(pythonRequestId: number): void {
     this.#controllers.get(pythonRequestId)?.abort();
     this.#controllers.delete(pythonRequestId);
@@ -56,7 +56,7 @@ export class PythonRequests {
           { messages, at, isWhole: withBuffers },
           signal,
         );
-        if (graph === undefined) return { type: "question-lacks", pythonRequestId };
+        if (graph === undefined) return { type: "python-needs-buffers", pythonRequestId };
         return { type: "materialized", pythonRequestId, graph, behind: batched };
       }
       const layout = await python.layOut(task.plan, at as WorkerAddress, signal);
@@ -69,7 +69,7 @@ export class PythonRequests {
 }
 
 const failureEvent = (pythonRequestId: number, message: string): SchedulerEvent => ({
-  type: "question-failed",
+  type: "python-request-failed",
   pythonRequestId,
   message,
 });

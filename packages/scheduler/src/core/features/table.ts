@@ -287,8 +287,8 @@ const eventHandlers: Events = {
     const task = endPythonRequest(turn, pythonRequestId);
     if (task?.type === "lay-out") onShufflePlanned(turn, task.plan.planId, layout);
   },
-  "question-failed": pythonRequestFailed,
-  "question-lacks": retryWithBuffers,
+  "python-request-failed": pythonRequestFailed,
+  "python-needs-buffers": retryWithBuffers,
   "helper-answered": onHelperAnswered,
   measured({ state }, { busyMs }) {
     state.histories.measuredBusyMs = busyMs;

@@ -1,4 +1,4 @@
-// Chooses the Python worker for a "question" (materializing a graph or planning a shuffle): the least busy
+// Chooses the Python worker for a Python request (materializing a graph or planning a shuffle): the least busy
 // one, preferably with the client's Dask version. It must have enough memory, because running out would
 // lose all its results.
 
@@ -17,7 +17,7 @@ export interface PythonAssignment {
   task: PythonWork;
   /** True to include the graph's large buffers, because an earlier attempt needed them. */
   withBuffers: boolean;
-  /** The process working on the question, or null if it is unassigned. */
+  /** The process working on the request, or null if it is unassigned. */
   assignee: WorkerState | typeof helper | null;
   /** The workers that failed to answer. A restarted worker counts as a new one. */
   failed: Set<WorkerState>;
@@ -28,14 +28,14 @@ interface Candidates {
   readonly workers: ReadonlyMap<string, ReadonlySet<WorkerState>>;
 }
 
-/** The open questions, grouped by the process working on them. */
+/** The open requests, grouped by the process working on them. */
 type ByAssignee = ReadonlyMap<unknown, readonly PythonAssignment[]>;
 
 function groupByAssignee({ open }: Candidates): ByAssignee {
   return groupBy(open.values(), ({ assignee }): unknown => assignee);
 }
 
-/** Returns the least busy worker that has not failed the question, preferring the client's Dask version. */
+/** Returns the least busy worker that has not failed the request, preferring the client's Dask version. */
 export function leastBusy(
   pythonRequests: Candidates,
   request: PythonAssignment,
@@ -98,7 +98,7 @@ export function idleAlternative(
   return leastBusyAmong(idle, request, groupByAssignee(pythonRequests));
 }
 
-/** Checks whether Python workers exist, but all have too low a memory limit for the question. */
+/** Checks whether Python workers exist, but all have too low a memory limit for the request. */
 export function isTooLarge(pythonRequests: Candidates, request: PythonAssignment): boolean {
   const bytes = requestBytes(request);
   for (const workers of pythonRequests.workers.values()) {

@@ -77,11 +77,11 @@ it("asks the helper first if it is preferred", () => {
   expect(hasWork(world.state)).toBe(true);
   expect(idleSince(world.state)).toBeNull();
   expect(asked(world.step(answered("2026.8.0")))).toEqual([null]);
-  const out = world.step({ type: "question-failed", pythonRequestId: 1, message: "it died" });
+  const out = world.step({ type: "python-request-failed", pythonRequestId: 1, message: "it died" });
   expect(out.asksHelper).toBe(true);
   for (const _ of [1, 2]) {
     expect(asked(world.step(answered("2026.8.0")))).toEqual([null]);
-    world.step({ type: "question-failed", pythonRequestId: 1, message: "it died" });
+    world.step({ type: "python-request-failed", pythonRequestId: 1, message: "it died" });
   }
   expect(world.state.pythonRequests.open.get(1)?.assignee).toMatchObject({ name: "w2" });
 });
@@ -91,7 +91,7 @@ it("asks a worker where there is one, of the same release if possible", () => {
   world.worker(2, "2026.1.0");
   world.worker(3, "2026.8.0");
   expect(asked(world.submit())).toEqual(["tcp://10.0.0.3:1"]);
-  const out = world.step({ type: "question-failed", pythonRequestId: 1, message: "it died" });
+  const out = world.step({ type: "python-request-failed", pythonRequestId: 1, message: "it died" });
   expect(asked(out)).toEqual(["tcp://10.0.0.2:1"]);
 });
 
@@ -100,7 +100,7 @@ it("uses the helper instead of risking a second worker", () => {
   world.worker(2, "2026.8.0");
   world.worker(3, "2026.8.0");
   world.submit();
-  const out = world.step({ type: "question-failed", pythonRequestId: 1, message: "it died" });
+  const out = world.step({ type: "python-request-failed", pythonRequestId: 1, message: "it died" });
   expect([out.asksHelper, asked(out)]).toEqual([true, []]);
   expect(asked(world.step(answered("2026.8.0")))).toEqual([null]);
 });
@@ -113,7 +113,8 @@ it.each([
   const world = new World({ helper: null, isHelperFirst: false }, allowed);
   for (let link = 2; link < 15; link++) world.worker(link, "2026.8.0");
   const tried = new Set(asked(world.submit()));
-  const die = () => world.step({ type: "question-failed", pythonRequestId: 1, message: "it died" });
+  const die = () =>
+    world.step({ type: "python-request-failed", pythonRequestId: 1, message: "it died" });
   for (let i = 1; i < cost; i++) for (const at of asked(die())) tried.add(at);
   expect(tried.size).toBe(cost);
   const out = die();
@@ -126,7 +127,7 @@ it("gives up on a large graph after it crashes a worker", () => {
   world.worker(2, "2026.8.0");
   world.worker(3, "2026.8.0");
   world.submit(4 * MiB);
-  const out = world.step({ type: "question-failed", pythonRequestId: 1, message: "it died" });
+  const out = world.step({ type: "python-request-failed", pythonRequestId: 1, message: "it died" });
   expect(asked(out)).toEqual([]);
   expect(out.log.at(-1)?.text).toContain("not retried on workers");
 });
@@ -136,7 +137,7 @@ it("asks only workers with enough memory, counting large buffers if needed", () 
   world.worker(2, "2026.8.0", 500 * MiB);
   world.worker(3, "2026.8.0", 5_000 * MiB);
   expect(asked(world.submit(4_000, 100 * MiB))).toEqual(["tcp://10.0.0.2:1"]);
-  const whole = world.step({ type: "question-lacks", pythonRequestId: 1 });
+  const whole = world.step({ type: "python-needs-buffers", pythonRequestId: 1 });
   expect(whole.pythonRequests).toMatchObject([{ at: "tcp://10.0.0.3:1", withBuffers: true }]);
   const other = new World({ helper: null, isHelperFirst: false });
   other.worker(2, "2026.8.0", 500 * MiB);
@@ -202,14 +203,14 @@ it("materializes queued small graphs in a batch, and resends those left over", (
   const out = world.step(refused(2, "second", "third"));
   expect(JSON.stringify(out.log)).toMatch(/second.*third/);
   expect(sent(out)).toEqual([4, 5]);
-  expect(sent(world.step({ type: "question-lacks", pythonRequestId: 3 }))).toEqual([4]);
+  expect(sent(world.step({ type: "python-needs-buffers", pythonRequestId: 3 }))).toEqual([4]);
 });
 
 it("sends graphs individually after their batch has caused a crash", () => {
   const world = withGraphs(1, 2, 3, 4);
   world.step(refused(1));
   expect(
-    sent(world.step({ type: "question-failed", pythonRequestId: 2, message: "died" })),
+    sent(world.step({ type: "python-request-failed", pythonRequestId: 2, message: "died" })),
   ).toEqual([2]);
   expect(sent(world.step(refused(2)))).toEqual([3]);
 });

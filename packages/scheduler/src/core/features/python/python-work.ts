@@ -1,4 +1,4 @@
-// Assigns "questions": work that only Python can do, namely materializing graphs and planning shuffles.
+// Assigns Python requests: work that only Python can do, namely materializing graphs and planning shuffles.
 // Each goes to a Python worker or to the scheduler's Python helper process. After a failure another process
 // is tried, until none is left.
 
@@ -25,9 +25,9 @@ type Turn = TurnWith<{ pythonRequests: PythonRequests }>;
 
 interface PythonRequest extends PythonAssignment {
   readonly id: number;
-  /** When the question was last assigned. */
+  /** When the request was last assigned. */
   assignedMs: number;
-  /** How often the question was reassigned from an unresponsive worker. */
+  /** How often the request was reassigned from an unresponsive worker. */
   moves: number;
   helperFailures: number;
   /** Why the helper cannot load the graph's code, which leaves it to the workers. Otherwise null. */
@@ -63,11 +63,11 @@ class Helper {
 export class PythonRequests {
   next = 0;
   open: Map<number, PythonRequest> = new Map();
-  /** The unassigned questions. */
+  /** The unassigned requests. */
   waiting: Set<PythonRequest> = new Set();
-  /** When to next try to assign the waiting questions, unless workers change first. */
+  /** When to next try to assign the waiting requests, unless workers change first. */
   nextAssignMs = 0;
-  /** When to next check for unresponsive workers with an assigned question. */
+  /** When to next check for unresponsive workers with an assigned request. */
   nextListenMs = 0;
   /** Null if no helper is configured. */
   helper: Helper | null;
@@ -89,14 +89,14 @@ export class PythonRequests {
   }
 }
 
-/** A question that could not be answered, with the error to report. */
+/** A request that could not be answered, with the error to report. */
 interface FailedRequest {
   readonly id: number;
   readonly task: PythonWork;
   readonly error: string;
 }
 
-/** Creates a question, tries to assign it, and returns its id. */
+/** Creates a request, tries to assign it, and returns its id. */
 export function beginPythonRequest(turn: Turn, task: PythonWork): number {
   const { pythonRequests } = turn.state;
   pythonRequests.next += 1;
@@ -119,7 +119,7 @@ export function beginPythonRequest(turn: Turn, task: PythonWork): number {
   return request.id;
 }
 
-/** Closes a question and returns its task, or null if it was already closed. */
+/** Closes a request and returns its task, or null if it was already closed. */
 export function endPythonRequest(turn: Turn, id: number): PythonWork | null {
   const { pythonRequests } = turn.state;
   const request = pythonRequests.open.get(id);
@@ -130,12 +130,12 @@ export function endPythonRequest(turn: Turn, id: number): PythonWork | null {
   return request.task;
 }
 
-/** Cancels a question whose answer is no longer needed. */
+/** Cancels a request whose answer is no longer needed. */
 export function abandonPythonRequest(turn: Turn, id: number): void {
   if (endPythonRequest(turn, id) !== null) turn.out.abandoned.push(id);
 }
 
-type FailedEvent = Extract<FeatureEvent, { type: "question-failed" }>;
+type FailedEvent = Extract<FeatureEvent, { type: "python-request-failed" }>;
 
 /** Records a failed attempt, and tries another process. */
 export function pythonRequestFailed(
@@ -164,7 +164,7 @@ export function pythonRequestFailed(
   if (!assign(turn, request)) markWaiting(turn, request);
 }
 
-/** Retries a question with the graph's large buffers, which Python turned out to need. */
+/** Retries a request with the graph's large buffers, which Python turned out to need. */
 export function retryWithBuffers(
   turn: Turn,
   { pythonRequestId: id }: Pick<FailedEvent, "pythonRequestId">,
@@ -190,7 +190,7 @@ export function retryOnWorker(turn: Turn, id: number, outcome: Materialized): bo
   return true;
 }
 
-/** Removes the batched graphs from a question, and returns them. */
+/** Removes the batched graphs from a request, and returns them. */
 function unbatch(request: PythonRequest): readonly UpdateGraph[] {
   const { task } = request;
   if (task.type !== "unfold") return [];
@@ -215,7 +215,7 @@ export function onHelperAnswered(
   pythonRequests.nextAssignMs = 0;
 }
 
-/** Assigns waiting questions after a change or deadline. Returns those that were given up. */
+/** Assigns waiting requests after a change or deadline. Returns those that were given up. */
 export function updatePythonRequests(turn: Turn): FailedRequest[] {
   const { pythonRequests } = turn.state;
   const helperState = pythonRequests.helper;
@@ -251,7 +251,7 @@ export function updatePythonRequests(turn: Turn): FailedRequest[] {
   return failedRequests;
 }
 
-/** Reassigns the questions of unresponsive workers. A task that holds the GIL can block one for hours. */
+/** Reassigns the requests of unresponsive workers. A task that holds the GIL can block one for hours. */
 function reassignUnresponsive(turn: Turn): void {
   const { pythonRequests } = turn.state;
   if (turn.nowMs >= pythonRequests.nextListenMs) {
@@ -263,7 +263,7 @@ function reassignUnresponsive(turn: Turn): void {
 
 function reassign(turn: Turn, request: PythonRequest): void {
   const { assignee, assignedMs, moves } = request;
-  // A worker without tasks is busy with the question itself, so moving the question would not help.
+  // A worker without tasks is busy with the request itself, so moving the request would not help.
   if (assignee === null || assignee === helper || assignee.processing.size === 0) return;
   const heartbeats = (turn.nowMs - Math.max(assignedMs, assignee.lastSeenMs)) / heartbeatMs(turn);
   if (heartbeats < coreLimits.pythonRequestHeartbeats || moves >= coreLimits.pythonRequestMoves)
@@ -285,7 +285,7 @@ export function addPythonCandidate({ state, nowMs }: Turn, worker: WorkerState):
   getOrInsert(state.pythonRequests.workers, daskVersion, () => new Set()).add(worker);
 }
 
-/** Removes a worker from the candidates. Its open questions fail separately, with `question-failed` events. */
+/** Removes a worker from the candidates. Its open requests fail separately, with `python-request-failed` events. */
 export function removePythonCandidate({ state }: Turn, worker: WorkerState): void {
   state.pythonRequests.joinedMs.delete(worker);
   const daskVersion = worker.versions.dask ?? "";
@@ -303,7 +303,7 @@ function markWaiting(turn: Turn, request: PythonRequest): void {
   wakeBy(turn, turn.nowMs);
 }
 
-/** Returns the time until which an unassigned question should keep waiting. */
+/** Returns the time until which an unassigned request should keep waiting. */
 function waitDeadline(turn: Turn, request: PythonRequest): number {
   const helperState = turn.state.pythonRequests.helper;
   if (request.task.type === "lay-out" || turn.state.settings.python === null) return turn.nowMs;
@@ -322,7 +322,7 @@ function waitDeadline(turn: Turn, request: PythonRequest): number {
 }
 
 /**
- * Returns how long a failed question keeps waiting. If a worker that failed it has crashed, there is time
+ * Returns how long a failed request keeps waiting. If a worker that failed it has crashed, there is time
  * for that worker to restart. Otherwise the wait is short, in case a crash has not been noticed yet.
  */
 function waitDeadlineAfterFailure(turn: Turn, request: PythonRequest): number {
@@ -338,7 +338,7 @@ const failureCount = ({ failed, helperFailures }: PythonRequest): number =>
 const mayUseHelper = ({ task, helperFailures, helperProblem }: PythonRequest): boolean =>
   task.type === "unfold" && helperProblem === null && helperFailures < coreLimits.helperAttempts;
 
-/** Assigns a question to the best available process. Returns false if there is none at present. */
+/** Assigns a request to the best available process. Returns false if there is none at present. */
 function assign(turn: Turn, request: PythonRequest): boolean {
   const { pythonRequests, settings } = turn.state;
   if (settings.python === null) return false;
@@ -372,7 +372,7 @@ function assignTo(turn: Turn, request: PythonRequest, assignee: WorkerState | ty
   return true;
 }
 
-/** Checks whether the helper can take a question. Requests its Dask version if that is unknown. */
+/** Checks whether the helper can take a request. Requests its Dask version if that is unknown. */
 function canHelperTake(turn: Turn, request: PythonRequest): boolean {
   const helperState = turn.state.pythonRequests.helper;
   if (helperState === null || request.task.type !== "unfold" || !mayUseHelper(request))
@@ -440,23 +440,23 @@ function failureReason({ state }: Turn, request: PythonRequest): string {
   );
 }
 
-/** Checks whether so many workers have failed on a question that no more should be risked. */
+/** Checks whether so many workers have failed on a request that no more should be risked. */
 function hasFailedTooOften({ state }: Turn, request: PythonRequest): boolean {
   const maxFailures = Math.max(coreLimits.pythonRequestWorkers, state.settings.allowedFailures + 1);
   return request.failed.size >= (isLarge(request) ? 1 : maxFailures);
 }
 
-/** @throws ProgramError if the questions are inconsistent with the workers or clients */
+/** @throws ProgramError if the requests are inconsistent with the workers or clients */
 export function validatePythonRequests({ pythonRequests, workers, clients }: Turn["state"]): void {
   for (const request of pythonRequests.open.values()) {
     const isWaiting = pythonRequests.waiting.has(request);
     assert(
       isWaiting === (request.assignee === null),
-      `question ${request.id} waits, or somebody is at it`,
+      `request ${request.id} must be either waiting or assigned`,
     );
   }
   for (const { id } of pythonRequests.waiting)
-    assert(pythonRequests.open.has(id), "a lost question waits");
+    assert(pythonRequests.open.has(id), "a waiting request must be open");
   let candidateCount = 0;
   for (const one of pythonRequests.workers.values()) candidateCount += one.size;
   for (const worker of workers.values()) {
