@@ -274,3 +274,16 @@ export type PythonException =
   | "TimeoutError"
   | "TypeError"
   | "ValueError";
+
+/**
+ * Whether an error says that a connection could not be made or has broken, so that a new one may work.
+ *
+ * @example
+ * ```ts
+ * isConnectionError(new TypeError("not a connection's fault")); // false
+ * ```
+ */
+export const isConnectionError = (error: unknown): error is AcmeError =>
+  isAcmeError(error, "CONNECT_FAILED") ||
+  isAcmeError(error, "HANDSHAKE_FAILED") ||
+  isAcmeError(error, "CONNECTION_CLOSED");

@@ -10,6 +10,7 @@ export {
   assertNever,
   expectKind,
   isAcmeError,
+  isConnectionError,
   LimitError,
   ProgramError,
   type PythonException,

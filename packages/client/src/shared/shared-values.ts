@@ -5,6 +5,7 @@ import {
   type ClientToScheduler,
   checkOptions,
   isAcmeError,
+  isConnectionError,
   plainErrorFields,
   Serialized,
   taskKey,
@@ -171,8 +172,8 @@ const canWait = ({ op, batch }: SchedulerCall): boolean =>
 
 /** Whether a retry is safe. A queue's put or get may have taken effect before the connection closed. */
 function canRetry(error: unknown, { op }: SchedulerCall): boolean {
-  if (isAcmeError(error, "CONNECT_FAILED") || isAcmeError(error, "HANDSHAKE_FAILED")) return true;
-  return isAcmeError(error, "CONNECTION_CLOSED") && op !== "queue_put" && op !== "queue_get";
+  if (isAcmeError(error, "CONNECTION_CLOSED")) return op !== "queue_put" && op !== "queue_get";
+  return isConnectionError(error);
 }
 
 /** Recognizes a timeout raised by the client, by acme's scheduler or by Dask's. */

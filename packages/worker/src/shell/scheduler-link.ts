@@ -8,6 +8,7 @@ import {
   acmeProtocol,
   computeTasks,
   isAcmeError,
+  isConnectionError,
   type SchedulerToWorker,
   schedulerToWorker,
   tasksFinished,
@@ -127,7 +128,7 @@ export class SchedulerLink {
         await this.#registerUnlessMoved(remainingMs);
         return;
       } catch (error) {
-        if (this.#closed.signal.aborted || !isTransient(error)) throw error;
+        if (this.#closed.signal.aborted || !isConnectionError(error)) throw error;
         if (performance.now() - sinceMs + pauseMs >= giveUpMs) {
           const summary = `No scheduler at ${this.#address} for ${giveUpMs / 1000} s`;
           throw new SchedulerLostError(`${summary}: ${error.message}`, { cause: error });
@@ -280,15 +281,6 @@ async function identifyScheduler(
     isAcme: false,
     packages: versions instanceof Map ? (versions.get("packages") as unknown) : undefined,
   };
-}
-
-/** Whether a failure may be temporary, because the scheduler has not started yet or the connection broke. */
-function isTransient(error: unknown): error is AcmeError {
-  return (
-    isAcmeError(error, "CONNECT_FAILED") ||
-    isAcmeError(error, "HANDSHAKE_FAILED") ||
-    isAcmeError(error, "CONNECTION_CLOSED")
-  );
 }
 
 async function readReplyWithin(connection: Connection, timeoutMs: number): Promise<WireValue> {

@@ -29,20 +29,10 @@ import {
   writeRecord,
 } from "../status/records.js";
 import { getRunJobs, lastErrorOutput } from "../status/status.js";
-import { abandonReason, hasSuccessor, shouldExit } from "./core/handover.js";
+import { abandonReason, hasSuccessor, isPermanent, shouldExit } from "./core/handover.js";
 import { type CoordinatorOrigin, exitCodes } from "./job-place.js";
 import { commonJobSettings, print } from "./keepers.js";
 import { ProgressRecord } from "./progress-record.js";
-
-/** The errors that a new coordinator may not meet again. A node that stalls causes timeouts of every kind. */
-const transientCodes: ReadonlySet<string> = new Set([
-  "NO_CLUSTER",
-  "CONNECT_FAILED",
-  "CONNECTION_CLOSED",
-  "HANDSHAKE_FAILED",
-  "REGISTRATION_FAILED",
-  "RPC_TIMEOUT",
-]);
 
 /** @internal */
 export const listRunJobs = async (run: DetachRequest): Promise<readonly RunJob[]> =>
@@ -239,10 +229,7 @@ class RunCoordinator {
       const { message, stack = message } = error as Error;
       print(isAcmeError(error) ? message : stack);
       if (isAcmeError(error, "MAP_FAILED")) return { state: "failed" };
-      // Errors such as edited code are permanent and end the run. Network and file system errors may clear
-      // up, so the next coordinator tries again.
-      if (isAcmeError(error) && !transientCodes.has(error.code))
-        return { state: "died", cause: message };
+      if (isPermanent(error)) return { state: "died", cause: message };
       await this.#saveState({ error: message });
       return process.exit(1);
     }

@@ -10,6 +10,7 @@
 // Example: the coordinator in job A stops sending heartbeats, and job B lists the jobs. If A has ended or
 // was requeued, B takes over at once. If A is suspended, B takes over after 15 s of silence. If A is
 // running, B waits.
+import { isAcmeError, isConnectionError } from "@acme/protocol";
 import type { JobDemand, RunJob } from "../../../kept-cluster.js";
 import { detachLimits } from "../../core/detach-limits.js";
 import { isAlive } from "../../core/run-jobs.js";
@@ -92,3 +93,17 @@ export function abandonReason(demands: readonly JobDemand[]): string | undefined
 
 export const abandonedText = (lastJobEndText: string): string =>
   `its jobs kept ending without a finished call, and no more are submitted; ${lastJobEndText}`;
+
+/** A node that stalls causes these errors, besides those of connections. */
+const stallCodes: ReadonlySet<string> = new Set([
+  "NO_CLUSTER",
+  "REGISTRATION_FAILED",
+  "RPC_TIMEOUT",
+]);
+
+/**
+ * Whether an error ends the run, as edited code does. Network and file system errors may clear up, so the
+ * next coordinator tries again.
+ */
+export const isPermanent = (error: unknown): boolean =>
+  isAcmeError(error) && !stallCodes.has(error.code) && !isConnectionError(error);
