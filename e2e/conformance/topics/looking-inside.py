@@ -79,9 +79,17 @@ def and_connect_by_it(c):
 
     from distributed import Client
 
+    def is_written(path):
+        # For one heartbeat after a task, a worker's metrics have tuples as keys, which JSON rejects.
+        try:
+            c.write_scheduler_file(path)
+        except TypeError:
+            return False
+        return True
+
     with tempfile.TemporaryDirectory() as folder:
         path = os.path.join(folder, "scheduler.json")
-        c.write_scheduler_file(path)
+        assert until(lambda: is_written(path))
         with Client(scheduler_file=path, set_as_default=False) as other:
             return other.submit(inc, 1).result()
 
