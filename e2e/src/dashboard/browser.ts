@@ -36,6 +36,9 @@ export class TestBrowser implements AsyncDisposable {
 
 /** What people see, without line breaks. */
 export async function textOf(page: Page, selector = "body"): Promise<string> {
-  const text = await page.locator(selector).first().innerText();
+  const element = page.locator(selector).first();
+  // An element that is not yet shown, such as a dialog before it opens, has no spaces between its cells.
+  await element.waitFor({ state: "visible" });
+  const text = await element.innerText();
   return text.replace(/\s+/g, " ");
 }
