@@ -88,7 +88,8 @@ test("creates an output folder with its parents, and uses it as given", async ()
   await files.begin(here);
   expect(files.container.path).toBe(join(outputDir, "f.h5"));
   const names = [".acme", "f.h5", "f_payload", "provenance.json"];
-  expect(readdirSync(outputDir).sort()).toEqual(names);
+  // If git answers late, the provenance is amended in the background, through a temporary file.
+  await expect.poll(() => readdirSync(outputDir).sort(), { timeout: 10_000 }).toEqual(names);
   await files.close("done", 2);
 });
 
