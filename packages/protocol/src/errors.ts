@@ -280,7 +280,12 @@ export type PythonException =
  *
  * @example
  * ```ts
- * isConnectionError(new TypeError("not a connection's fault")); // false
+ * try {
+ *   await pool.call(address, { op: "ping" });
+ * } catch (error) {
+ *   if (!isConnectionError(error)) throw error;
+ *   await pool.call(address, { op: "ping" });
+ * }
  * ```
  */
 export const isConnectionError = (error: unknown): error is AcmeError =>

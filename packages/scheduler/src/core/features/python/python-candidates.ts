@@ -1,6 +1,5 @@
-// Chooses the Python worker for a Python request (materializing a graph or planning a shuffle): the least busy
-// one, preferably with the client's Dask version. It must have enough memory, because running out would
-// lose all its results.
+// Chooses the Python worker that materializes a graph or plans a shuffle: the least busy one, preferably
+// with the client's Dask version. It must have enough memory, because running out would lose all its results.
 
 import { smallFrameBytes } from "@acme/protocol";
 import { groupBy } from "@acme/runtime/values";
