@@ -53,14 +53,19 @@ export function scriptFolder(farm: SlurmFarm, files: ScriptCase["files"]): strin
   return folder;
 }
 
+/**
+ * SLURM sends SIGCONT along with the signal of `--signal`. If the script has exited before SIGCONT arrives,
+ * slurmstepd writes this error into the job's output.
+ */
+const lateSigcont = /^.*error: _handle_signal_container: failed signal 18 .*No such process\n/gm;
+
 /** Returns the name and content of each file, without the job ids and the folder's own path. */
 function contentsOf(folder: string): string[] {
   const names = readdirSync(folder, { recursive: true, encoding: "utf8" });
   return names
     .filter((name) => !name.startsWith(".acme-sbatch") && statSync(join(folder, name)).isFile())
-    .map((name) =>
-      `${name}: ${readFileSync(join(folder, name), "utf8")}`.replaceAll(folder, "HERE"),
-    )
+    .map((name) => `${name}: ${readFileSync(join(folder, name), "utf8").replace(lateSigcont, "")}`)
+    .map((one) => one.replaceAll(folder, "HERE"))
     .map((one) =>
       one.replaceAll(/(?<=slurm-|fit_|results\/|job )\d+|(?<=logs\/)\d+(?=\.out)/g, "ID"),
     )
