@@ -174,9 +174,15 @@ describe.concurrent("the job of acme sbatch --parsable", () => {
     const one = await pipeline("acme sbatch", "hold1");
     const job = await one.submit();
     await one.nodeOf(1);
-    await farm.run("scontrol", ["update", `JobId=${job}`, "Dependency="]);
-    const shown = () => farm.run("scontrol", ["show", "job", job]);
-    await expect.poll(shown, patiently).toMatch(/Dependency=afterany.*Restarts=1/s);
+    // The run sets the dependency again whenever it submits jobs, possibly before SLURM starts this one.
+    const startEarly = async () => {
+      const shown = await farm.run("scontrol", ["show", "job", job]);
+      if (/Dependency=afterany.*Restarts=0/s.test(shown)) {
+        await farm.run("scontrol", ["update", `JobId=${job}`, "Dependency="]);
+      }
+      return shown;
+    };
+    await expect.poll(startEarly, patiently).toMatch(/Dependency=afterany.*Restarts=1/s);
     await one.folder.run("rm hold1");
     expect(await one.merged()).toEqual(succeeded);
   });
