@@ -80,6 +80,7 @@ def and_connect_by_it(c):
     from distributed import Client
 
     def is_written(path):
+        c.scheduler_file = None  # Dask refuses to write the file a second time.
         # For one heartbeat after a task, a worker's metrics have tuples as keys, which JSON rejects.
         try:
             c.write_scheduler_file(path)
