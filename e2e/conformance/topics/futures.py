@@ -41,6 +41,7 @@ def of_an_unpickled_future(c):
 
     future = c.submit(inc, 1)
     again = pickle.loads(pickle.dumps(future))
+    again.bind_client(c)  # A pickle keeps only the key.
     bare = Future(future.key)
     bare.bind_client(c)
     return again.result(), again.client is c, bare.client is c, bare.result(timeout=10)

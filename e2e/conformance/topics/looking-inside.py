@@ -369,7 +369,14 @@ def on_nannies(c):
 
 @case("Client.run")
 def without_waiting(c):
-    return c.run(time.sleep, 0.01, wait=False)
+    # Dask accepts `wait=False` only for coroutine functions.
+    async def mark(dask_worker):
+        dask_worker.ran_without_waiting = True
+
+    def is_marked(dask_worker):
+        return hasattr(dask_worker, "ran_without_waiting")
+
+    return c.run(mark, wait=False), until(lambda: all(c.run(is_marked).values()))
 
 
 @case("Client.run_on_scheduler")

@@ -25,7 +25,7 @@ def a_list(c):
 
 @case("Client.scatter")
 def a_single_value(c):
-    return c.scatter({"x"}).result()
+    return c.scatter("x").result()
 
 
 @case("Client.scatter")
@@ -119,9 +119,9 @@ def of_one_worker(c):
 def by_key_and_in_total(c):
     import numpy
 
-    future = c.submit(numpy.zeros, 1000, key="zeros-nbytes")
+    future = c.submit(numpy.zeros, 1000, key="measured-1")
     future.result()
-    return c.nbytes(["zeros-nbytes"], summary=False), c.nbytes()["zeros"]
+    return c.nbytes(["measured-1"], summary=False), c.nbytes()["measured"]
 
 
 @case("Client.nthreads", "Client.ncores")
