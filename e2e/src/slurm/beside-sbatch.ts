@@ -54,8 +54,8 @@ export function scriptFolder(farm: SlurmFarm, files: ScriptCase["files"]): strin
 }
 
 /**
- * SLURM sends SIGCONT along with the signal of `--signal`. If the script has exited before SIGCONT arrives,
- * slurmstepd writes this error into the job's output.
+ * slurmstepd writes this error into a job's output if SLURM's SIGCONT arrives after the script has exited.
+ * That can happen, with plain sbatch too, to a script that exits at once on its `--signal`.
  */
 const lateSigcont = /^.*error: _handle_signal_container: failed signal 18 .*No such process\n/gm;
 
