@@ -69,7 +69,7 @@ export interface CallState {
 
 /** How thoroughly result files are checked. Their size is always compared with the journal. */
 export interface FileChecks {
-  /** If set, checksums are verified for files modified after this time, and for all files of a run without fsync. */
+  /** If set, checksums are verified for files modified since this time, and for all files of a run without fsync. */
   readonly checksSinceMs?: number | undefined;
   /** Accepts unsynced files that the journal does not list. That is safe only while their writers are alive. */
   readonly trustsUnsynced?: boolean;
@@ -223,7 +223,11 @@ export class RunState {
   }
 
   #needsChecksum(mtimeMs: number, { checksSinceMs }: FileChecks): boolean {
-    return checksSinceMs !== undefined && (!this.storedRun.run.fsync || mtimeMs > checksSinceMs);
+    if (checksSinceMs === undefined) return false;
+    if (!this.storedRun.run.fsync) return true;
+    // Timestamps may be as coarse as a second, so a file edited right after a run can have the time of the
+    // run's last write. A whole pack often has that time, and is not a file that other programs edit.
+    return this.#isPacked ? mtimeMs > checksSinceMs : mtimeMs >= checksSinceMs;
   }
 
   async #find(call: Call, checks: FileChecks): Promise<ResultLookup> {

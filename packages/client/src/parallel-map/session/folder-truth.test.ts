@@ -1,8 +1,8 @@
 // What a run folder holds after a second start: no damaged result, and the inputs of every call.
 // The calls are made in this process.
-import { closeSync, openSync, readFileSync, rmSync, writeSync } from "node:fs";
+import { closeSync, openSync, readFileSync, rmSync, utimesSync, writeSync } from "node:fs";
 import { join } from "node:path";
-import { readSerialized } from "@acme/runs";
+import { findRun, readSerialized } from "@acme/runs";
 import { expect, test } from "vitest";
 import { consolidate, tidy } from "../control/upkeep.js";
 import { runH5py } from "../fixtures/h5py.js";
@@ -37,6 +37,19 @@ test("a damaged file is computed again, and never copied over the good result", 
   expect(readFileSync(join(outputDir, "filled_payload/filled_1.h5")).includes("DAMAGED")).toBe(
     false,
   );
+});
+
+test("a file edited in the second in which the run ended is restored", async () => {
+  const options = { outputDir: temporaryFolder(), resultShape: [null, 5_000], debug: true };
+  await new ParallelMap(filled, range(3)).compute(options);
+  const edited = join(options.outputDir, "filled_payload/filled_1.h5");
+  damage(edited);
+  // As on a file system whose timestamps are whole seconds.
+  const { container, journal } = (await findRun(options.outputDir)).paths;
+  const second = Math.ceil(Date.now() / 1_000);
+  for (const path of [container, journal, edited]) utimesSync(path, second, second);
+  await new ParallelMap(filled, range(3)).compute(options);
+  expect(readFileSync(edited).includes("DAMAGED")).toBe(false);
 });
 
 test("the inputs from a generator stay in the container", async (context) => {
