@@ -36,10 +36,13 @@ export class JobSignals {
    */
   signalDuring(elapsedMs: number): Promise<string | undefined> | string | undefined {
     if (elapsedMs < signalLimits.childMs && this.#localSignal === null) return undefined;
-    const sinceMs = Date.now() - elapsedMs - signalLimits.spreadMs;
-    const nameIfRecent = (signal: JobSignal | null) =>
-      signal !== null && signal.atMs >= sinceMs ? signal.name : undefined;
-    if (nameIfRecent(this.#localSignal) !== undefined) return nameIfRecent(this.#localSignal);
+    const startMs = Date.now() - elapsedMs;
+    const nameIfRecent = (signal: JobSignal | null) => {
+      if (signal === null || signal.atMs < startMs - signalLimits.spreadMs) return undefined;
+      return signal.atMs < startMs ? nameAfterSpread(signal) : signal.name;
+    };
+    const localName = nameIfRecent(this.#localSignal);
+    if (localName !== undefined) return localName;
     const previousFaults = this.#childFaults;
     this.#childFaults = childFaults();
     const hasChildEnded = this.#childFaults !== previousFaults;
@@ -56,6 +59,15 @@ export class JobSignals {
       this.#queryWorker();
     });
   }
+}
+
+/**
+ * Reports a signal from just before a task's start only once it can reach no further task. Otherwise one
+ * signal could use up all the retries of a short call.
+ */
+async function nameAfterSpread({ name, atMs }: JobSignal): Promise<string> {
+  await sleep(Math.max(0, atMs + signalLimits.spreadMs - Date.now()));
+  return name;
 }
 
 /** Reads `cminflt` (see proc(5)), which increases whenever a child exits, however it was started. */
