@@ -1,5 +1,6 @@
 // The errors with which a worker ends a call, whatever kind of function it runs.
 import { AcmeError } from "@acme/protocol";
+import { callLimits } from "./limits.js";
 
 /** Thrown when a call exceeds its `timeLimitMs`. */
 export class CallTimeoutError extends AcmeError {
@@ -50,6 +51,24 @@ export class ScriptEditedError extends AcmeError {
         `all calls with the new version; if the program writes this file, declare it with ${spell("makes", "--makes")}`,
     );
     this.path = path;
+  }
+}
+
+/** Thrown by a call that has used an earlier output, although something that it was made from has changed. */
+export class StaleOutputError extends AcmeError {
+  readonly code = "STALE_OUTPUT";
+  /** The outputs to delete, relative to the working directory if they are below it. */
+  readonly paths: readonly string[];
+
+  /** @param reason - what has changed */
+  constructor(paths: readonly string[], reason: string) {
+    const shown = paths.slice(0, callLimits.pathsShown).join(", ") + (paths.length > callLimits.pathsShown ? " and others" : "");
+    super(
+      (spell) =>
+        `the call has used ${shown}, which an earlier attempt made before this change: ${reason}. Delete ` +
+        `that output and run again, or give ${spell("resume: { acceptChanges: true }", "--accept-changes")} if it is still right`,
+    );
+    this.paths = paths;
   }
 }
 

@@ -48,11 +48,11 @@ export {
   CallTimeoutError,
   isOutOfMemory,
   ScriptEditedError,
+  StaleOutputError,
 } from "./errors.js";
 export { callLimits, observerLimits, pythonProcessLimits, scriptLimits } from "./limits.js";
 export { awaitResult } from "./map/call-once.js";
 export { commandLine, filesNamedBy, pathsIn } from "./map/call-paths.js";
-export type { WatchRules } from "./map/call-watch.js";
 export {
   type CallLocation,
   type CallsReport,
@@ -63,9 +63,14 @@ export { type ContextRules, CurrentCall } from "./map/current-call.js";
 export { ScriptWatch, type SubmittedScripts } from "./map/edited-scripts.js";
 export { hashFile } from "./map/hash-file.js";
 export { type CallJob, returnResults, type SentCalls } from "./map/make-calls.js";
-export { observationOff } from "./map/native-files.js";
+export type { WatchRules } from "./map/session-watch.js";
 export { type FolderSign, type FolderView, viewFolder, writeResults } from "./map/write-results.js";
-export { launchers, observerLibrary } from "./observe/observer-library.js";
+export { currentValue, machineId } from "./observe/current-state.js";
+export { observationOff } from "./observe/observed-start.js";
+export { observerLibrary } from "./observe/observer-library.js";
+export { findProgram, softwareVersion } from "./observe/software.js";
+export { UserFiles } from "./observe/user-files.js";
+export { isSecret, isUsersVariable, variableState } from "./observe/variables.js";
 export { callAttachedPython } from "./python/attached-python.js";
 export type { PythonResult } from "./python/python-result.js";
 export { callEnvironment, type PythonSpec, type SpareSpec } from "./python/python-spec.js";

@@ -10,6 +10,8 @@ export const callLimits = Object.freeze({
   logBytes: 1_000_000,
   logTailChars: 4_000,
   logShownChars: 64_000,
+  /** How many files an error names. */
+  pathsShown: 3,
   /** Exclusive upper bound of a run's integer seed. */
   seeds: 2 ** 32,
 });
@@ -80,12 +82,22 @@ export const observerLimits = Object.freeze({
   /** The size of one call's records, which is about 400,000 of them. */
   recordBytes: 64 * 2 ** 20,
   /**
-   * How many paths are stored for a run. Each call gets an equal share, within the next two limits. Plans
-   * hold all paths in memory.
+   * Plans hold all entries in memory. Each call may store an equal share of `entriesPerRun`, but at least
+   * `leastEntriesPerCall`. A thread has `spareEntries` more for the calls that need them.
    */
-  pathsPerRun: 2_000_000,
-  leastPathsPerCall: 100,
-  mostPathsPerCall: 20_000,
+  entriesPerRun: 2_000_000,
+  leastEntriesPerCall: 100,
+  spareEntries: 250_000,
+  /** A list with more entries or names than this is stored once for all calls of a thread that have it. */
+  sharedEntries: 32,
+  /** How many files that were opened for update are checked again after each call of their process. */
+  openFiles: 32,
+  /** How many links are followed in one path, as in Linux. */
+  linksPerPath: 40,
+  /** How much of an installed program is hashed. */
+  programBytes: 2 ** 20,
+  /** For how many sessions a thread remembers what it has recorded. */
+  cachedSessions: 8,
   /** How many folders and programs have their classification cached. */
   cachedFolders: 10_000,
   cachedPrograms: 1_000,

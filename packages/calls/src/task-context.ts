@@ -3,8 +3,8 @@
 
 import { type Communicator, soloCommunicator } from "@acme/mpi/communicator";
 import type { HeldArrays } from "@acme/python";
-import type { CallUsage, PythonEnvironment } from "@acme/runs";
-import type { FileRead } from "@acme/runs/write";
+import type { CallUsage } from "@acme/runs";
+import type { Dependency } from "@acme/runs/write";
 import { callStorage, runningTask } from "@acme/runtime/task";
 import { seed31Of, seedOf, seedSourceFromKey } from "./seeds.js";
 
@@ -120,55 +120,35 @@ export function programContext(): ProgramContext {
   };
 }
 
-/** @internal Identifies a Python process. The same object is passed for all calls of one process. */
-export interface ObservedProcess {
-  /** Unique across all hosts. */
-  readonly id: string;
-}
-
-/** @internal The files that a Python process has used since its last answer. All paths are absolute. */
-export interface ObservedFiles {
-  /** True if the files were used while importing the function, rather than by a call. */
-  readonly isImport: boolean;
-  /** Data files that it opened for reading. */
-  readonly reads: readonly {
-    readonly path: string;
-    readonly stats: Readonly<Record<"size" | "mtimeMs" | "ino" | "ctimeMs" | "dev", number>>;
-  }[];
-  /** When the call or the import began and ended; only with `reads` or `native`. */
-  readonly times?: { readonly startMs: number; readonly endMs: number };
-  /** For each `lru_cache` that holds file contents, its hits and the files opened since the last answer. */
-  readonly caches?: readonly {
-    readonly id: number;
-    readonly hits: number;
-    readonly paths: readonly string[];
-  }[];
-  readonly writes: readonly string[];
-  /** The user's modules that were imported. Modules loaded from stored copies have no hash here. */
-  readonly modules: readonly (readonly [path: string, sha256?: string | undefined])[];
-  /** Set only if the process has imported new packages. */
-  readonly environment?: PythonEnvironment | undefined;
-  /** True if the call is known not to have changed any file. */
-  readonly wroteNothing: boolean;
-  /** With an import, the files that the process has read for earlier maps without a run folder. */
-  readonly unrecorded?: readonly FileRead[] | undefined;
-  /** What the preloaded library has recorded besides. Undefined if there is nothing. */
-  readonly native?: NativeRecords | undefined;
-}
-
-/** @internal What the preloaded library has recorded of a process and its descendants. */
-export interface NativeRecords {
+/** @internal What has been recorded of a process and its descendants, in the format of `native/observe.c`. */
+export interface CallRecords {
   readonly text: string;
-  /** Why the library was not available, if so. */
+  /** Why the preloaded library was not available, if so. */
   readonly unavailable?: string | undefined;
   /** The environment of the process, which says where its temporary files and caches are. */
   readonly env: Readonly<Record<string, string | undefined>>;
-  readonly times: { readonly startMs: number; readonly endMs: number };
+  /** When the call or the import began. */
+  readonly startMs: number;
   /** Further folders that hold the user's files, even below /tmp or /usr: those of a Python function. */
   readonly project?: readonly string[] | undefined;
 }
 
-/** @internal Records what one call does with files. */
+/** @internal What a Python process has used since its last answer. All paths are absolute. */
+export interface ObservedFiles {
+  /** True if the files were used while importing the function, rather than by a call. */
+  readonly isImport: boolean;
+  readonly records: CallRecords;
+  /** For each `lru_cache` that holds file contents, its hits and the files opened since the last answer. */
+  readonly caches?: readonly { readonly id: number; readonly hits: number; readonly paths: readonly string[] }[] | undefined;
+  /** The modules outside installed packages that were imported. Those from stored copies have no hash here. */
+  readonly modules: readonly (readonly [path: string, sha256?: string | undefined])[];
+  /** True if the call is known not to have changed any file. */
+  readonly wroteNothing: boolean;
+  /** With an import, what the process has used for earlier maps without a run folder. */
+  readonly unrecorded?: readonly Dependency[] | undefined;
+}
+
+/** @internal Records what one call uses and writes. */
 export interface CallFiles {
   /**
    * Called just before the user's function runs.
@@ -176,9 +156,10 @@ export interface CallFiles {
    * @throws errors of the file system
    */
   start(): void;
-  observe(process: ObservedProcess, files: ObservedFiles): void;
-  /** Whether the call is a program that is to run with the preloaded library. */
-  readonly observesProgram: boolean;
+  /** @param process - the same object for all calls of one Python process */
+  observe(process: object, files: ObservedFiles): void;
+  /** Whether programs are to run with the preloaded library. */
+  readonly preloads: boolean;
   /** @param logs - the files that the worker has written for the program */
-  observeProgram(records: NativeRecords | undefined, logs: readonly string[]): void;
+  observeProgram(records: CallRecords, logs: readonly string[]): void;
 }

@@ -17,13 +17,18 @@ export { EarlyFields } from "./container/field-collector.js";
 export { refersToFiles } from "./container/held-results.js";
 export { readFields } from "./container/object-files.js";
 export {
+  type Acceptance,
+  type Dependency,
   type FileGroup,
-  type FileStates,
-  /** @deprecated Use `FileStates`. */
-  type FileStates as FileFacts,
   folderListing,
-} from "./core/file-states.js";
+  isFileDependency,
+  type RevisionRecord,
+  type Today,
+  type ValueDependency,
+} from "./core/dependency.js";
+export { isIncidental } from "./core/file-names.js";
 export {
+  absentFile,
   type FileStamp,
   type FileVersion,
   hasSameContent,
@@ -37,23 +42,20 @@ export {
   taskIdAt,
 } from "./core/match-calls.js";
 export { Observations } from "./core/observations.js";
-export {
-  anyCall,
-  anyEditor,
-  type FilesLine,
-  type ObservedLine,
-  type PythonEnvironment,
-} from "./core/observed-lines.js";
+export { type ObservedLine, type Output, wholeRun } from "./core/observed-lines.js";
 export { countsUnder, plan } from "./core/plan.js";
-export { firstOf, numberedCalls, planText, reasonTexts, updateText } from "./core/plan-text.js";
+export { countCalls, firstOf, numberedCalls, planText, reasonTexts } from "./core/plan-text.js";
 export type {
   CallNamer,
+  CallsByReason,
   DesiredState,
+  Evidence,
   Plan,
   ResultInfo,
   /** @deprecated Use `ResultInfo`. */
   ResultInfo as ResultFacts,
 } from "./core/plan-types.js";
+export { closeSnapshot, type Listing, snapshotBefore, snapshotOf } from "./core/snapshots.js";
 export {
   NoResultError,
   NoRunError,
@@ -66,7 +68,7 @@ export {
   RunInUseError,
   SerializedFileError,
 } from "./errors.js";
-export { filesInFolder, stampFrom, stampOf, statOf } from "./files/file-stamp.js";
+export { filesInFolder, stampFrom, stampOf, statOf, visibleNames } from "./files/file-stamp.js";
 export { frameParts, readFrames, writeFrames } from "./files/frame-files.js";
 export {
   describeResult,
@@ -123,14 +125,14 @@ export {
   Journal,
 } from "./records/journal.js";
 export {
-  isOlderRevision,
+  currentSchema,
   isOlderRun,
+  lastEarlierRevision,
   migratedRun,
   olderCodeHash,
   olderCommandFrames,
   revisionOfOlderLines,
   rulesAsBegun,
-  schemaFor,
 } from "./records/migration.js";
 export { mergeObservations, readObservations } from "./records/observed-journal.js";
 export {

@@ -138,12 +138,14 @@ export const rerunLimits = Object.freeze({
   /** Maximum entries in one watched folder, and files in all of them. Folders beyond these limits are not watched. */
   folderEntries: 10_000,
   folderFiles: 500_000,
-  /**
-   * Each call checks up to `sharedFilesPerCall` shared files. A call scans a folder only if that folder
-   * appears in the arguments of at most `callsPerFolder` calls.
-   */
+  /** Each call checks up to this many of the files that all calls name. */
   sharedFilesPerCall: 32,
-  callsPerFolder: 32,
+  /** Maximum folders that `**` stands for in a call's glob. */
+  globFolders: 200_000,
+  /** Maximum files in a snapshot for calls that are not fully observed. */
+  snapshotFiles: 100_000,
+  /** The time for a snapshot before a command's calls, which are expected to be observed and not to need it. */
+  spareSnapshotMs: 500,
   /** Maximum files that a process associates with one input value. Further files count for all later calls. */
   filesPerValue: 100,
   /** The tolerated clock difference between a file server and the submitting machine. */

@@ -64,18 +64,24 @@ interface FileSystem {
   /** The operation that refreshes the kernel's cached attributes. Undefined if they are always current. */
   readonly refreshedBy?: "open" | "read";
   readonly hasHostInodes?: true;
+  /** Set if only one machine has its files. */
+  readonly isLocal?: true;
 }
 
 const smb: FileSystem = { refreshedBy: "open", hasHostInodes: true };
 
 /** File systems by their statfs(2) magic number. Lustre, GPFS and Ceph have coherent caches and need no entry. */
-const fileSystems: ReadonlyMap<number, FileSystem> = new Map([
+const fileSystems: ReadonlyMap<number, FileSystem> = new Map<number, FileSystem>([
   [0x6969, { refreshedBy: "open" }], // NFS
   [0x19830326, { refreshedBy: "open" }], // BeeGFS
   [0x65735546, { refreshedBy: "read", hasHostInodes: true }], // FUSE
   [0x01021997, smb], // 9p, as in WSL
   [0xff534d42, smb],
   [0xfe534d42, smb],
+  // ext4, XFS, Btrfs, ZFS, tmpfs, ramfs and OverlayFS
+  ...[0xef53, 0x58465342, 0x9123683e, 0x2fc12fc1, 0x01021994, 0x858458f6, 0x794c7630].map(
+    (type) => [type, { isLocal: true }] as const,
+  ),
 ]);
 
 const fileSystemsByDevice = new Map<number, FileSystem>();
@@ -94,6 +100,9 @@ export const hasSharedInode = (path: string, device: number): boolean =>
  *
  * @returns undefined if there is no such file
  */
+export const isOnLocalDisk = (path: string, device: number): boolean =>
+  detectFileSystem(path, device).isLocal === true;
+
 export function statCached(path: string): Stats | undefined {
   try {
     return statSync(path, { throwIfNoEntry: false });

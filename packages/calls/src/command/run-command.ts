@@ -77,9 +77,7 @@ async function runToEnd(
   const output = new ProgramOutput(call, (chunk) => context.write?.(chunk));
   const guard = GroupGuard.acquire();
   const { folder, stdin } = call;
-  const observation = context.files?.observesProgram
-    ? new ObservedStart({ ...command, folder })
-    : undefined;
+  const observation = context.files && new ObservedStart({ ...command, folder }, context.files.preloads);
   try {
     const env = Object.assign(command.env, observation?.variables, {
       ACME_GUARD: guard.begin(graceMs),
@@ -106,10 +104,7 @@ async function runToEnd(
   } finally {
     guard.release();
     output.close();
-    context.files?.observeProgram(
-      observation?.close(),
-      script?.logPaths ?? [call.log ?? []].flat(),
-    );
+    if (observation) context.files?.observeProgram(observation.close(), script?.logPaths ?? [call.log ?? []].flat());
   }
 }
 

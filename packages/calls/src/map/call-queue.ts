@@ -63,7 +63,6 @@ export class CallQueue implements BatchSource {
   readonly #rules: QueueRules;
   /** The calls after the current one that have been prepared, by position. */
   readonly #preparedCalls = new Map<number, QueuedCall>();
-  #current: QueuedCall | undefined;
   #position = 0;
 
   constructor(rows: readonly CallRow[], rules: QueueRules) {
@@ -75,7 +74,6 @@ export class CallQueue implements BatchSource {
   select(position: number): QueuedCall {
     const call = this.#callAt(position);
     this.#preparedCalls.delete(position);
-    this.#current = call;
     this.#position = position;
     call.context.batch = this;
     return call;
@@ -87,12 +85,10 @@ export class CallQueue implements BatchSource {
 
   following(maxCount: number): QueuedCall[] {
     const calls: QueuedCall[] = [];
-    const files = new Set<string>();
-    this.#current?.context.files?.startInBatch(files);
     for (let at = this.#position + 1; at < this.#rows.length && calls.length < maxCount; at++) {
       const call = this.#callAt(at);
       this.#preparedCalls.set(at, call);
-      if (!tryJoinBatch(call, files)) break;
+      if (!tryJoinBatch(call)) break;
       calls.push(call);
     }
     return calls;
@@ -118,7 +114,7 @@ export class CallQueue implements BatchSource {
  * Prepares a call for a batch, and returns false if it cannot join. An error is ignored here, because it is
  * raised again when the task reaches that call.
  */
-function tryJoinBatch(call: QueuedCall, files: Set<string>): boolean {
+function tryJoinBatch(call: QueuedCall): boolean {
   try {
     const storedResult = call.find();
     if (storedResult !== undefined) {
@@ -126,7 +122,8 @@ function tryJoinBatch(call: QueuedCall, files: Set<string>): boolean {
       return false;
     }
     call.prepare();
-    return call.context.files?.startInBatch(files) ?? true;
+    call.context.files?.start();
+    return true;
   } catch {
     return false;
   }

@@ -1,102 +1,69 @@
-// Records on a worker how calls use files: the initial versions of the files named in their arguments,
-// which of these they write, and which files Python and programs open. The records reach the disk before the
-// results do. When the run is started again, its plan (the decision on which calls to compute) uses the
-// records to find outdated results.
-import { join } from "node:path";
+// Records on a worker what each call uses and writes, whether it is a program, Python or JavaScript. When the
+// run is started again, its plan compares these records with the state of that day.
+import { relative } from "node:path";
 import {
+  type AttemptLine,
   appendObserved,
-  type FileRead,
+  type Dependency,
   type FileStamp,
-  type FilesLine,
-  filesInFolder,
-  hasSameSizeAndTime,
-  type ObservationGap,
-  type ObservedLine,
+  isRead,
+  type Output,
   rerunLimits,
+  type StaleOutput,
   stampFrom,
-  stampOf,
   statOf,
 } from "@acme/runs/write";
-import { definedOnly, getOrInsert } from "@acme/runtime/values";
-import {
-  type CallPathContext,
-  type DeclaredFiles,
-  fillPatterns,
-} from "../command/declared-files.js";
-import type { CommandSpec } from "../command/program-result.js";
-import type { CallFiles, NativeRecords, ObservedFiles, ObservedProcess } from "../task-context.js";
+import { getOrInsert } from "@acme/runtime/values";
+import { type CallPathContext, type FilePattern, fillPatterns } from "../command/declared-files.js";
+import { StaleOutputError } from "../errors.js";
+import { type FileActivity, outputOf } from "../observe/file-activity.js";
+import { type NodeRecorder, nodeRecorder } from "../observe/node-records.js";
+import { ProcessReads } from "../observe/process-reads.js";
+import type { CallFiles, CallRecords, ObservedFiles } from "../task-context.js";
+import { declaredOutputs, essentialOutputs, staleOutputsUsed } from "./call-outputs.js";
 import { commandLine, filesNamedBy } from "./call-paths.js";
-import { FreshFiles } from "./fresh-files.js";
-import { PersistentFiles } from "./lasting-files.js";
-import { type NativeRules, noNativeFiles, observationOff, toNativeFiles } from "./native-files.js";
+import { ProcessWatch } from "./process-watch.js";
+import { isNewSession, type SessionWatch, sessionWatch, type WatchRules } from "./session-watch.js";
 
-/** The settings for observing the files of a plan's calls. */
-export interface WatchRules extends NativeRules {
-  readonly revision: number;
-  readonly syncs: boolean;
-  /** Whether these calls replace existing results. */
-  readonly replaces: boolean;
-  /** Whether every attempt records its start and its end, so that the plan knows of those that were killed. */
-  readonly countsAttempts?: boolean | undefined;
-  /**
-   * The files that appear in every call's arguments. `folders` lists the folders whose contents are watched
-   * when they appear in a call's arguments.
-   */
-  readonly shared: readonly string[];
-  readonly folders: ReadonlySet<string>;
-  /** The hashes of the modules that run from stored copies, by path. */
-  readonly sources: ReadonlyMap<string, string>;
-  readonly command: CommandSpec | undefined;
-  readonly needs: DeclaredFiles["needs"];
-}
+const pythonProcesses = new WeakMap<object, ProcessWatch>();
 
-/** A snapshot of paths. The value is undefined for a missing path, and `folder` for a directory. */
-type Snapshot = Map<string, FileStamp | "folder" | undefined>;
+/** What this thread's JavaScript has used in all its maps. */
+let executor: { readonly process: ProcessWatch; readonly reads: ProcessReads } | undefined;
 
-const freshFilesByProcess = new WeakMap<ObservedProcess, FreshFiles>();
-/** The gaps of the Python processes that are not observed as a whole. */
-const gapsByProcess = new WeakMap<ObservedProcess, readonly ObservationGap[]>();
-const persistentByProcess = new WeakMap<ObservedProcess, PersistentFiles>();
-
-/** Collects the file observations of one task's calls. */
+/** Collects the observations of one task's calls. */
 export class TaskWatch {
-  readonly #rules: WatchRules;
-  #pendingLines: ObservedLine[] = [];
-  /** The gaps that this task has recorded. Plans need each only once. */
-  readonly #gaps = new Set<ObservationGap>();
+  readonly #session: SessionWatch;
+  readonly #recorder: NodeRecorder | undefined;
 
-  constructor(rules: WatchRules) {
-    this.#rules = rules;
+  /** @throws the error that moves the task to a new executor, if this one may hold outdated data */
+  constructor(rules: WatchRules, { isJavaScript }: { readonly isJavaScript: boolean }) {
+    const recorder = isJavaScript ? nodeRecorder() : undefined;
+    if (recorder !== undefined) {
+      const blocker = isNewSession(rules) ? recorder.unrecorded(() => executor?.reads.reuseBlocker()) : undefined;
+      if (blocker !== undefined) recorder.replaceExecutor(blocker);
+      executor ??= { process: new ProcessWatch(rules.cwd), reads: new ProcessReads() };
+      recorder.beginTask();
+    }
+    this.#recorder = recorder;
+    this.#session = sessionWatch(rules);
   }
 
   /** @param callArgs - the call's arguments that are not shared with other calls */
-  begin(
-    id: number,
-    call: Omit<CallPathContext, "folder">,
-    callArgs: readonly unknown[],
-  ): CallWatch {
-    const paths = this.#collectPaths({ ...call, folder: this.#rules.cwd }, callArgs);
-    return new CallWatch(
-      this.#rules,
-      { id, paths, callArgs },
-      {
-        record: (line) => void this.#pendingLines.push(line),
-        newGaps: (gaps) => gaps.filter((gap) => !this.#gaps.has(gap) && this.#gaps.add(gap)),
-      },
-    );
-  }
-
-  #collectPaths(call: CallPathContext, callFiles: readonly unknown[]): Set<string> {
-    const { shared, command, needs } = this.#rules;
+  begin(id: number, call: Omit<CallPathContext, "folder">, callArgs: readonly unknown[]): CallWatch {
+    const { shared, command, declared, cwd } = this.#session.rules;
+    const context = { ...call, folder: cwd };
     const paths = new Set(shared);
-    const line = command && commandLine(command, call);
-    const { values = command ? [] : callFiles, folder = call.folder } = line ?? {};
+    const line = command && commandLine(command, context);
+    const { values = command ? [] : callArgs, folder = cwd } = line ?? {};
     // Watch missing paths too, because they may be outputs.
     const exists = (path: string) => paths.add(path) && statOf(path) !== undefined;
     for (const value of values) filesNamedBy(value, folder, exists);
-    const commandNeeds = line ? fillPatterns(command?.files?.needs ?? [], { ...call, folder }) : [];
-    for (const { path } of [...commandNeeds, ...fillPatterns(needs, call)]) paths.add(path);
-    return paths;
+    const patterns = (kind: "needs" | "makes") => [
+      ...(line && command?.files ? fillPatterns(command.files[kind], { ...context, folder }) : []),
+      ...(declared ? fillPatterns(declared[kind], context) : []),
+    ];
+    for (const { path } of patterns("needs")) paths.add(path);
+    return new CallWatch(this.#session, { id, paths, callArgs, makes: patterns("makes") }, this.#recorder);
   }
 
   /**
@@ -105,225 +72,248 @@ export class TaskWatch {
    * @throws errors of the file system
    */
   flush(): void {
-    const lines = this.#pendingLines;
-    this.#pendingLines = [];
-    if (lines.length > 0) appendObserved(this.#rules.folder, lines, this.#rules);
+    this.#session.flush();
+  }
+
+  close(): void {
+    this.#recorder?.endTask();
   }
 }
 
 interface WatchedCall {
   readonly id: number;
+  /** The paths that its arguments and `needs` name. */
   readonly paths: ReadonlySet<string>;
+  readonly makes: readonly FilePattern[];
   readonly callArgs: readonly unknown[];
 }
 
-interface TaskRecords {
-  record(line: ObservedLine): void;
-  /** Returns the gaps that the task has not recorded yet. */
-  newGaps(gaps: readonly ObservationGap[]): ObservationGap[];
+/** What an attempt has done so far. */
+interface Attempt {
+  readonly startMs: number;
+  /** The named files that have changed since the plan, and the named paths that did not exist. */
+  readonly named: ReadonlyMap<string, FileStamp | undefined>;
+  activity?: FileActivity | undefined;
+  process?: ProcessWatch | undefined;
+  records?: Pick<CallRecords, "env" | "project"> | undefined;
+  caches?: ObservedFiles["caches"];
+  wroteNothing?: boolean;
 }
 
-/** Observes the files of one attempt of a call. */
+/** Observes one attempt of a call. */
 export class CallWatch implements CallFiles {
-  readonly #rules: WatchRules;
+  readonly #session: SessionWatch;
   readonly #call: WatchedCall;
-  readonly #task: TaskRecords;
-  /** Undefined until the call starts. */
-  #startSnapshot: Snapshot | undefined;
-  /** The files of the call's program, or of its latest Python process: running out of memory starts another. */
-  #reportedFiles: Partial<FilesLine> = {};
-  /** Whether all writes of the call are known, so that none has to be guessed. */
-  #isFullyObserved = false;
-  #wroteNothing = false;
+  readonly #recorder: NodeRecorder | undefined;
+  /** Undefined before the call starts, and after it has ended. */
+  #attempt: Attempt | undefined;
+  /** The records of the programs that a JavaScript function has run through `command()`. */
+  #programRecords: CallRecords[] = [];
 
-  constructor(rules: WatchRules, call: WatchedCall, task: TaskRecords) {
-    this.#rules = rules;
+  constructor(session: SessionWatch, call: WatchedCall, recorder: NodeRecorder | undefined) {
+    this.#session = session;
     this.#call = call;
-    this.#task = task;
+    this.#recorder = recorder;
   }
 
-  /** A JavaScript function may run programs too, but is not observed. */
-  get observesProgram(): boolean {
-    return this.#rules.command !== undefined && this.#rules.nativePaths !== undefined;
+  get preloads(): boolean {
+    return this.#session.rules.preloads;
   }
 
-  start(snapshot?: Snapshot): void {
-    const { folder, revision, replaces, countsAttempts } = this.#rules;
-    if (this.#startSnapshot !== undefined) return;
+  start(): void {
+    const { folder, revision, replaces, lookedMs } = this.#session.rules;
+    if (this.#attempt !== undefined) return;
     // Write this line immediately: the call may be killed, or its node lost, halfway through rewriting its
     // outputs.
-    const line = { state: "started", i: this.#call.id, revision } as const;
-    if (replaces || countsAttempts) appendObserved(folder, [line], { syncs: false });
-    this.#startSnapshot = snapshot ?? this.#takeSnapshot();
-  }
-
-  /**
-   * Starts watching a call that joins a batch. Returns false if another call of the batch names the same
-   * file, because one edit of that file would then be attributed to both calls.
-   *
-   * @param files - the files of the batch so far, to which this call's files are added
-   */
-  startInBatch(files: Set<string>): boolean {
-    const snapshot = this.#startSnapshot ?? this.#takeSnapshot();
-    const callFiles = [...snapshot].flatMap(([path, stamp]) =>
-      typeof stamp === "object" ? path : [],
-    );
-    if (callFiles.some((path) => files.has(path))) return false;
-    for (const path of callFiles) files.add(path);
-    this.start(snapshot);
-    return true;
+    if (replaces) appendObserved(folder, [{ state: "started", i: this.#call.id, revision }], { syncs: false });
+    const named = new Map<string, FileStamp | undefined>();
+    for (const path of this.#call.paths) {
+      const stats = statOf(path);
+      if (stats === undefined) named.set(path, undefined);
+      // The plan has the versions of older files, so most calls record none.
+      else if (stats.isFile() && stats.ctimeMs >= lookedMs - rerunLimits.clockSkewMs) named.set(path, stampFrom(path, stats));
+    }
+    this.#attempt = { startMs: Date.now(), named };
+    if (this.#recorder === undefined || executor === undefined) return;
+    const text = this.#recorder.takeOutside();
+    if (text !== "") this.#recordImport(executor.process, this.#executorActivity([{ text, env: process.env, startMs: Date.now() }]));
+    this.#recorder.beginCall();
   }
 
   /** Records that the batch ended before this call started, so that its earlier outputs are intact. */
   withdraw(): void {
-    const { revision, replaces } = this.#rules;
-    if (this.#startSnapshot && replaces)
-      this.#task.record({ state: "untouched", i: this.#call.id, revision });
+    const { revision, replaces } = this.#session.rules;
+    if (this.#attempt && replaces) this.#session.record({ state: "untouched", i: this.#call.id, revision });
   }
 
-  #takeSnapshot(): Snapshot {
-    const snapshot: Snapshot = new Map();
-    for (const path of this.#call.paths) {
-      const stats = statOf(path);
-      snapshot.set(
-        path,
-        stats?.isFile() ? stampFrom(path, stats) : stats?.isDirectory() ? "folder" : undefined,
-      );
-      for (const name of (this.#rules.folders.has(path) && filesInFolder(path)) || []) {
-        snapshot.set(join(path, name), stampOf(join(path, name)));
-      }
+  observeProgram(records: CallRecords, logs: readonly string[]): void {
+    if (this.#attempt === undefined) return;
+    if (this.#session.rules.command === undefined) {
+      this.#programRecords.push(records);
+      return;
     }
-    return snapshot;
+    const logPaths = logs.filter((path) => !path.startsWith("/dev/"));
+    const activity = this.#session.activityOf(records, (path) => logPaths.includes(path));
+    activity.used.push(...activity.loaded);
+    for (const path of logPaths) activity.outputs.push([path, "updated"]);
+    Object.assign(this.#attempt, { activity, records });
   }
 
-  observeProgram(records: NativeRecords | undefined, logs: readonly string[]): void {
-    if (this.#rules.command === undefined) return;
-    const files = records
-      ? toNativeFiles(records, this.#rules)
-      : { ...noNativeFiles, gaps: [observationOff] };
-    this.#isFullyObserved = files.gaps.length === 0;
-    const callFiles = files.wrote.filter((path) => !logs.includes(path));
-    this.#reportedFiles = omitEmptyLists({
-      reads: [...files.reads, ...files.rewritten],
-      wrote: [...new Set([...callFiles, ...logs.filter((path) => !path.startsWith("/dev/"))])],
-      changed: files.fresh,
-      gaps: this.#task.newGaps(files.gaps),
-    });
-    // A first attempt without any file needs no record.
-    const isRecorded = this.#rules.replaces || Object.keys(this.#reportedFiles).length > 0;
-    if (isRecorded && this.#isFullyObserved) {
-      this.#reportedFiles = { ...this.#reportedFiles, fileCount: callFiles.length };
+  observe(python: object, files: ObservedFiles): void {
+    const session = this.#session;
+    if (this.#recorder !== undefined) {
+      this.#programRecords.push(files.records);
+      return;
+    }
+    const process = getOrInsert(pythonProcesses, python, () => new ProcessWatch(session.rules.cwd));
+    process.project = files.records.project ?? process.project;
+    const records = { ...files.records, project: process.project };
+    if (files.isImport) process.modules.clear();
+    for (const [path, sha256] of files.modules) {
+      if (sha256 === undefined || session.userFilesFor(records).has(path)) process.addModule(path, sha256);
+    }
+    const isModule = (path: string) => process.modules.has(path) || session.rules.sources.has(path);
+    const isIdle = records.text === "" && records.unavailable === undefined;
+    const activity = isIdle ? undefined : session.activityOf(records, isModule);
+    if (files.isImport) {
+      process.persistent.addImport(files.unrecorded ?? []);
+      if (activity !== undefined) this.#recordImport(process, activity);
+    } else if (this.#attempt !== undefined) {
+      // Running out of memory starts the call again, in another process.
+      const isRestarted = this.#attempt.process !== undefined;
+      if (isRestarted) this.#record(this.#attempt, "failed", undefined);
+      const { caches, wroteNothing } = files;
+      Object.assign(this.#attempt, { activity, process, records, caches, wroteNothing: wroteNothing && !isRestarted });
     }
   }
 
-  observe(process: ObservedProcess, observed: ObservedFiles): void {
-    const { cwd, sources, results, nativePaths } = this.#rules;
-    const files = getOrInsert(persistentByProcess, process, () => new PersistentFiles(cwd));
-    const records = nativePaths === undefined ? undefined : observed.native;
-    const native = records ? toNativeFiles(records, this.#rules) : noNativeFiles;
-    if (observed.isImport) gapsByProcess.set(process, records ? native.gaps : [observationOff]);
-    const gaps = [...native.gaps, ...(gapsByProcess.get(process) ?? [])];
-    this.#isFullyObserved = gaps.length === 0;
-    const wrote = [...new Set([...observed.writes, ...native.wrote])];
-    const written = new Set(native.wrote);
-    const isInput = (path: string) =>
-      !written.has(path) && !results.some((one) => path.startsWith(one));
-    const inputReads = observed.reads.filter(({ path }) => isInput(path));
-    const freshFiles = getOrInsert(freshFilesByProcess, process, () => new FreshFiles());
-    const inputs = freshFiles.classify({ ...observed, reads: inputReads }, this.#rules);
-    const fileReads = [
-      ...inputs.map(({ path, stamp }): FileRead => [path, stamp]),
-      ...native.reads,
+  #executorActivity(records: readonly CallRecords[]): FileActivity {
+    const [{ startMs }] = records as [CallRecords];
+    const text = records.map((one) => one.text).join("");
+    const unavailable = records.find((one) => one.unavailable)?.unavailable;
+    const activity = this.#session.activityOf({ text, env: process.env, startMs, unavailable });
+    executor?.reads.add([...activity.used, ...activity.loaded], startMs);
+    return activity;
+  }
+
+  /** What an import has used counts for all calls of its process, whether or not this one succeeds. */
+  #recordImport(process: ProcessWatch, activity: FileActivity): void {
+    const session = this.#session;
+    process.add(activity);
+    process.persistent.addImport(activity.used);
+    process.stateIn(session).stale.push(...staleOutputsUsed(activity, session.staleOutputs, this.#call.id));
+    const outputs = [...activity.outputs, ...process.takeUpdated(activity.openedForUpdate)];
+    if (outputs.length > 0) this.#addLine("failed", { outputs, ...process.takePersistent(session) });
+  }
+
+  /**
+   * Ends the observation of a call that has returned a value, which is about to be stored.
+   *
+   * @param value - undefined if the call returns nothing
+   * @throws StaleOutputError if the value is built on an outdated output
+   */
+  succeed(value: unknown): void {
+    const attempt = this.#finish();
+    if (attempt === undefined) return;
+    const { activity, process } = attempt;
+    const { staleOutputs, rules } = this.#session;
+    const stale = staleOutputs.size === 0 ? [] : [
+      ...(process?.stateIn(this.#session).stale ?? []),
+      ...(activity ? staleOutputsUsed(activity, staleOutputs, this.#call.id) : []),
     ];
-    const { reads, persistent } = observed.isImport
-      ? {
-          reads: [],
-          persistent: files
-            .addImport(fileReads, observed.unrecorded)
-            .filter(([path]) => isInput(path)),
-        }
-      : files.addCall(fileReads, this.#call.callArgs, observed.caches);
-    const modules = observed.modules.flatMap(([path, sha256 = sources.get(path)]) =>
-      sha256 === undefined ? [] : [[path, sha256] as const],
-    );
-    const line = {
-      process: files.hasAny ? process.id : undefined,
-      environment: observed.environment,
-      ...omitEmptyLists({
-        reads,
-        lasting: persistent,
-        modules,
-        wrote,
-        gaps: this.#task.newGaps(gaps),
-      }),
-      ...omitEmptyLists({
-        changed: [...inputs.flatMap(({ path, isFresh }) => (isFresh ? path : [])), ...native.fresh],
-      }),
-    };
-    // Files opened by an import are recorded separately, because they count whether or not this call
-    // succeeds.
-    if (observed.isImport) this.#recordFiles("failed", definedOnly(line));
-    else {
-      this.#recordFiles("failed", this.#reportedFiles);
-      this.#wroteNothing = observed.wroteNothing && !("reads" in this.#reportedFiles);
-      this.#reportedFiles = definedOnly(line);
-    }
+    this.#record(attempt, stale.length === 0 ? "succeeded" : "failed", value, stale);
+    const [first] = stale;
+    if (first === undefined) return;
+    const shown = (path: string) => (path.startsWith(`${rules.cwd}/`) ? relative(rules.cwd, path) : path);
+    throw new StaleOutputError(stale.map(({ path }) => shown(path)), first.reason);
   }
 
-  /** @param hasSucceeded - whether the call returned a result, which is about to be stored */
-  end(hasSucceeded: boolean): void {
-    const before = this.#startSnapshot;
-    this.#startSnapshot = undefined;
-    if (before === undefined) return;
-    const { revision, replaces } = this.#rules;
-    const { changed, ...otherChanges } =
-      before.size === 0 ? {} : this.#compare(before, this.#takeSnapshot());
-    const allChanged = [...new Set([...(changed ?? []), ...(this.#reportedFiles.changed ?? [])])];
-    const files = {
-      ...this.#reportedFiles,
-      ...otherChanges,
-      ...omitEmptyLists({ changed: allChanged }),
-    };
-    this.#recordFiles(hasSucceeded ? "succeeded" : "failed", files);
-    if (!hasSucceeded && replaces && this.#wroteNothing) {
-      this.#task.record({ state: "untouched", i: this.#call.id, revision });
-    }
+  fail(): void {
+    const attempt = this.#finish();
+    if (attempt === undefined) return;
+    const { revision, replaces } = this.#session.rules;
+    this.#record(attempt, "failed", undefined);
+    if (replaces && attempt.wroteNothing) this.#session.record({ state: "untouched", i: this.#call.id, revision });
   }
 
-  #compare(before: Snapshot, after: Snapshot): Partial<FilesLine> {
-    const sinceMs = this.#rules.lookedMs - rerunLimits.clockSkewMs;
-    const named: FileRead[] = [];
-    const changed: string[] = [];
-    for (const [path, stamp] of before) {
-      if (typeof stamp !== "object") continue;
-      const currentStamp = after.get(path);
-      const isSame =
-        typeof currentStamp === "object" &&
-        hasSameSizeAndTime(stamp, currentStamp) &&
-        stamp.ino === currentStamp.ino;
-      if (!isSame) changed.push(path);
-      // Record only recently changed files. The plan has the versions of older ones, so most calls record
-      // nothing.
-      if (this.#call.paths.has(path) && (stamp.ctimeMs ?? 0) >= sinceMs) named.push([path, stamp]);
-    }
-    const appeared = [...after].flatMap(([path, now]) => (now && !before.get(path) ? path : []));
-    if (!this.#isFullyObserved) return omitEmptyLists({ named, changed, appeared });
-    // The files that the call wrote are known, so somebody else has made the other changes. New folders are
-    // not among the records.
-    return omitEmptyLists({
-      named,
-      appeared: appeared.filter((path) => after.get(path) === "folder"),
+  #finish(): Attempt | undefined {
+    const attempt = this.#attempt;
+    this.#attempt = undefined;
+    if (attempt === undefined || this.#recorder === undefined) return attempt;
+    const own = { text: this.#recorder.endCall(), env: process.env, startMs: attempt.startMs };
+    attempt.process = executor?.process;
+    attempt.records = own;
+    if (own.text !== "" || this.#programRecords.length > 0)
+      attempt.activity = this.#executorActivity([own, ...this.#programRecords]);
+    return attempt;
+  }
+
+  #record(attempt: Attempt, state: AttemptLine["state"], value: unknown, stale: readonly StaleOutput[] = []): void {
+    const session = this.#session;
+    const { activity, process } = attempt;
+    if (activity !== undefined) process?.add(activity);
+    const gaps = [...(process?.gaps ?? activity?.gaps ?? [])];
+    const own = activity?.used ?? [];
+    const used = [...(process?.persistent.addCall(own, this.#call.callArgs, attempt.caches) ?? own)];
+    const outputs = [...(activity?.outputs ?? []), ...(process?.takeUpdated(activity?.openedForUpdate) ?? [])];
+    this.#addNamed(attempt, { used, outputs }, gaps.length > 0);
+    if (state === "succeeded") this.#addProducts(attempt, { used, outputs }, { value, hasGaps: gaps.length > 0 });
+    // Only a result says which software counts, since a failed attempt may have had the wrong installation.
+    const common =
+      state === "failed" ? [] : (process?.takeCommon(session) ?? (activity ? session.newCommonEntries(activity) : []));
+    const lists = used.length + outputs.length === 0 ? {} : session.toLists(used, outputs.length);
+    if (lists === undefined) gaps.push("a call used too many files");
+    this.#addLine(state, {
+      ...(lists ?? { used: used.slice(0, session.rules.entriesPerCall) }),
+      ...process?.takePersistent(session),
+      outputs: lists === undefined ? outputs.slice(0, session.rules.entriesPerCall) : outputs,
+      ...{ common, gaps, stale: stale.map(({ path }) => path) },
     });
   }
 
-  #recordFiles(state: FilesLine["state"], files: Partial<FilesLine>): void {
-    const { revision, cwd, countsAttempts } = this.#rules;
-    if (Object.keys(files).length === 0 && !countsAttempts) return;
-    this.#task.record({ ...files, state, i: this.#call.id, revision, cwd });
+  /** Adds what the call's named paths show beyond its records. */
+  #addNamed({ named }: Attempt, { used, outputs }: Lists, hasGaps: boolean): void {
+    if (named.size === 0) return;
+    const known = new Set([...used.filter(isRead).map(([, path]) => path), ...outputs.map(([path]) => path)]);
+    for (const [path, stamp] of named) {
+      if (known.has(path)) continue;
+      if (stamp !== undefined) used.push(["named", path, stamp]);
+      else if (hasGaps && statOf(path) !== undefined) outputs.push(outputOf(path, "made"));
+    }
+  }
+
+  #addProducts(attempt: Attempt, { used, outputs }: Lists, end: { value: unknown; hasGaps: boolean }): void {
+    const { makes } = this.#call;
+    if (outputs.length + makes.length === 0) return;
+    const declared = declaredOutputs(makes, outputs, end.hasGaps ? attempt.startMs - rerunLimits.clockSkewMs : undefined);
+    const declaredPaths = new Set(declared.map(([path]) => path));
+    const userFiles = this.#session.userFilesFor(attempt.records ?? { env: process.env });
+    const others = essentialOutputs(
+      outputs.filter(([path]) => !declaredPaths.has(path)),
+      {
+        value: end.value,
+        cwd: this.#session.rules.cwd,
+        lookedAt: attempt.activity?.lookedAt ?? new Set(),
+        isTemporary: (path) => userFiles.isTemporary(path),
+      },
+    );
+    for (const entry of others) used.push(entry);
+    const known = new Set(outputs);
+    for (const output of declared) {
+      if (!known.has(output)) outputs.push(output);
+      if (output[2] !== undefined) used.push(["declared", output[0], output[2]]);
+    }
+  }
+
+  #addLine(state: AttemptLine["state"], fields: Partial<AttemptLine>): void {
+    const entries = Object.entries(fields).filter(([, value]) => !Array.isArray(value) || value.length > 0);
+    if (entries.length === 0) return;
+    const { revision, cwd } = this.#session.rules;
+    this.#session.record({ state, i: this.#call.id, revision, cwd, t: Date.now(), ...Object.fromEntries(entries) });
   }
 }
 
-function omitEmptyLists<T extends Record<string, readonly unknown[]>>(lists: T): Partial<T> {
-  const entries = Object.entries(lists).filter(([, list]) => list.length > 0);
-  return Object.fromEntries(entries) as Partial<T>;
+interface Lists {
+  readonly used: Dependency[];
+  readonly outputs: Output[];
 }

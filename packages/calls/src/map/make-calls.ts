@@ -28,7 +28,7 @@ import { pythonProcessLimits } from "../limits.js";
 import { type PythonReport, resultToStore } from "../python/python-result.js";
 import { type Callable, callOnce } from "./call-once.js";
 import { CallQueue, type CallRow, type QueuedCall } from "./call-queue.js";
-import { TaskWatch, type WatchRules } from "./call-watch.js";
+import { TaskWatch } from "./call-watch.js";
 import {
   type CallLocation,
   type CallsReport,
@@ -37,6 +37,7 @@ import {
 } from "./calls-report.js";
 import { type ContextRules, CurrentCall } from "./current-call.js";
 import { ScriptWatch, type SubmittedScripts } from "./edited-scripts.js";
+import type { WatchRules } from "./session-watch.js";
 import { threadCpuMs, threadUsage } from "./thread-usage.js";
 
 /** The settings that a worker needs for all calls of a run. */
@@ -152,7 +153,8 @@ class TaskCalls {
   ) {
     this.#job = job;
     this.#store = store;
-    this.#watch = job.watch && new TaskWatch(job.watch);
+    const isJavaScript = job.python === undefined && job.watch?.command === undefined;
+    this.#watch = job.watch && new TaskWatch(job.watch, { isJavaScript });
     const { context = defaultContext, timeLimitMs, declared, calls: layout } = job;
     const mayHoldArrays = store?.takesHeldArrays;
     this.#queue = new CallQueue(rows, {
@@ -208,7 +210,7 @@ class TaskCalls {
           // A cancelled function may have returned early with a partial result, which must not be stored.
           throwIfCancelled();
           if (scripts?.hasOverlapped(call)) throw new Error("a script was edited during the call");
-          call.files?.end(true);
+          call.files?.succeed(this.#returnedValue(value));
           if (measures === "thread") usage = threadUsage(threadCpuMs() - startCpuMs, call.usage);
           else if (measures || call.usage?.randomStates || call.usage?.importMs) usage = call.usage;
           value = this.#storeResult(call, value, rows.length);
@@ -216,7 +218,7 @@ class TaskCalls {
           this.#unflushed.push({ at: this.report.values.length, logTail: call.logTail });
         }
       } catch (error) {
-        call.files?.end(false);
+        call.files?.fail();
         if (scripts?.hasOverlapped(call)) continue;
         this.#recordFailure(call, error);
         value = null;
@@ -234,6 +236,12 @@ class TaskCalls {
       if ((ms <= 0 || answerBytes <= 0) && this.#queue.stop === undefined) return;
       if (store?.isDue) await this.flush();
     }
+  }
+
+  /** Returns what a function has returned, or undefined for nothing and for the output of a program. */
+  #returnedValue(result: unknown): unknown {
+    if (this.#job.watch?.command !== undefined) return undefined;
+    return (this.#job.python === undefined ? result : (result as PythonReport)[1]) ?? undefined;
   }
 
   #remaining() {
@@ -287,9 +295,13 @@ class TaskCalls {
 
   async close(): Promise<void> {
     this.#stopFlushTimer();
-    await this.#queue.close();
-    await this.#flushing;
-    await this.flush();
+    try {
+      await this.#queue.close();
+      await this.#flushing;
+      await this.flush();
+    } finally {
+      this.#watch?.close();
+    }
   }
 
   /**

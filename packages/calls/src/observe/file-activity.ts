@@ -1,44 +1,62 @@
-// Reduces the records of one call to the user's files that it read and wrote.
-//
-// - A file that the call wrote is not among its reads, unless it had read an older version first.
-// - A file that the call both created and removed is not listed at all.
-// - Each path is listed once. It is the name that the program used, unless that was a temporary link.
-//
-// Example: `ln -s ../data/a.fq in.fq; align in.fq > tmp; mv tmp a.bam; rm in.fq` reads `data/a.fq` and
-// writes `a.bam`.
-import { realpathSync } from "node:fs";
+// Turns the records of one call into its dependencies and outputs. The preloaded library and the hooks of Python
+// and JavaScript all write the same records, so the rules are the same for every language.
+import { readlinkSync, realpathSync } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
-import { type ObservationGap, statOf } from "@acme/runs/write";
+import {
+  absentFile,
+  type Dependency,
+  escapeGlob,
+  expandGlob,
+  type FileStamp,
+  type ObservationGap,
+  type Output,
+  stampFrom,
+  stampOf,
+  statOf,
+} from "@acme/runs/write";
 import { tryLstat } from "@acme/runtime/files";
 import { orElse } from "@acme/runtime/values";
+import { observerLimits } from "../limits.js";
+import { pathState, type SeenFolders } from "./current-state.js";
+import { ancestorsOf, normalizePath, type PathUse, PathUses } from "./path-uses.js";
 import { type FileRecord, type FileStats, parseRecords } from "./record-file.js";
+import { softwareOf } from "./software.js";
 import type { UserFiles } from "./user-files.js";
 
-export interface FileVersionRead {
+/** A path that existed before the call touched it. */
+export interface FoundPath {
   readonly path: string;
-  readonly stats: FileStats;
+  /** Undefined for a folder. */
+  readonly stats: FileStats | undefined;
+  /** False if the call has only tested it. */
+  readonly isRead: boolean;
 }
 
 export interface FileActivity {
-  readonly reads: readonly FileVersionRead[];
-  /** Older files that the call read and then changed or removed, in the version that it left. */
-  readonly rewritten: readonly FileVersionRead[];
-  /** The files that the call wrote and left, and the older files that it removed. */
-  readonly writes: readonly string[];
+  readonly used: Dependency[];
+  /** The user's libraries and modules, which stay in the process. */
+  readonly loaded: Dependency[];
+  readonly outputs: Output[];
+  /** The outputs that the call has also tested or read. */
+  readonly lookedAt: ReadonlySet<string>;
+  readonly found: readonly FoundPath[];
+  readonly openedForUpdate: ReadonlyMap<string, FileStats>;
+  readonly variables: ReadonlySet<string>;
+  /** The paths that stand for installed packages and programs, and those of all executed programs. */
+  readonly software: ReadonlySet<string>;
+  readonly executed: ReadonlySet<string>;
   /** What could not be observed. Empty if the call was fully observed. */
-  readonly gaps: readonly ObservationGap[];
+  readonly gaps: ObservationGap[];
 }
 
 export interface ActivityRules {
   readonly userFiles: UserFiles;
-  /** How many paths may be listed. */
-  readonly mostPaths: number;
+  readonly folders: SeenFolders;
   /** When the call began. */
   readonly startMs: number;
+  /** Whether a path is neither input nor output, such as one of the run's own results. */
+  isExcluded(path: string): boolean;
 }
-
-/** The version of a file that does not exist; see `wasAbsent`. */
-const absentStats: FileStats = { size: -1, mtimeMs: 0, ino: 0, ctimeMs: 0, dev: 0 };
 
 const gapReasons: Readonly<Record<string, string>> = {
   launcher: "starts programs elsewhere",
@@ -48,165 +66,220 @@ const gapReasons: Readonly<Record<string, string>> = {
   loader: "has its own loader",
   sanitizer: "uses a sanitizer",
   go: "is written in Go",
+  deepbind: "is loaded with RTLD_DEEPBIND",
   environment: "was started with another environment",
   library: "was started where the library is missing",
   sandbox: "runs in a sandbox",
   unreadable: "cannot be examined",
   records: "records were lost, or too many",
-  names: "a file name is not UTF-8",
+  child: "was started by a JavaScript function",
+  addon: "is an addon of Node",
+  thread: "runs in a thread of its own",
 };
 
 /** Python runs this static program to find libraries. It opens no file of the user's. */
 const isLibraryProbe = ({ path }: FileRecord): boolean => basename(path) === "ldconfig";
 
+const scriptName = /\.(?:r|py|sh|bash|m|jl|pl|pm|rb|[cm]?[jt]s|awk|do|lua|tcl|jar|class)$/i;
+
 export function fileActivity(text: string, rules: ActivityRules): FileActivity {
-  const records = [...parseRecords(text)];
-  const gaps = records
-    .filter((record) => record.kind === "G" && !isLibraryProbe(record))
-    .map(({ reason, path }) => `${basename(path)} ${gapReasons[reason] ?? reason}`.trim());
-  const files = new CallFiles(rules, records);
-  const activity = files.reduce();
-  if (files.hasOtherEncoding) gaps.push(gapReasons.names as string);
-  // Inputs come first, because a missing output at worst causes a recomputation.
-  const reads = activity.reads.slice(0, rules.mostPaths);
-  const writes = activity.writes.slice(0, rules.mostPaths - reads.length);
-  const isTruncated = reads.length + writes.length < activity.reads.length + activity.writes.length;
-  if (isTruncated) gaps.push(`a call used more than ${rules.mostPaths} files`);
-  return {
-    reads,
-    writes,
-    rewritten: isTruncated ? [] : activity.rewritten,
-    gaps: [...new Set(gaps)],
-  };
+  return new Reducer(rules).reduce(text);
 }
 
-/** Removes `.` and `..`. After a link to a folder, `..` leads to the parent of its target. */
-function normalizePath(path: string): string {
-  const resolvedPath = resolve(path);
-  if (!path.includes("/../")) return resolvedPath;
-  const realParentOf = (one: string) => orElse(() => realpathSync.native(dirname(one)), undefined);
-  const folder = realParentOf(path);
-  return folder === undefined || folder === realParentOf(resolvedPath)
-    ? resolvedPath
-    : join(folder, basename(path));
-}
-
-const isSameVersion = (a: FileStats, b: FileStats | undefined): boolean =>
-  a.size === b?.size && a.mtimeMs === b.mtimeMs && a.ino === b.ino;
-
-function ancestorsOf(path: string): string[] {
-  const folders: string[] = [];
-  for (let folder = dirname(path); folder !== "/"; folder = dirname(folder)) folders.push(folder);
-  return folders;
-}
-
-class CallFiles {
-  hasOtherEncoding = false;
+class Reducer {
   readonly #rules: ActivityRules;
-  readonly #records: readonly FileRecord[];
-  /** Written files under every name by which they are known, and the names to report. */
-  readonly #written = new Set<string>();
-  readonly #outputs = new Set<string>();
-  readonly #removed = new Set<string>();
+  readonly #uses = new PathUses((paths) => paths.find((one) => this.#counts(one)));
+  readonly #gaps = new Set<ObservationGap>();
+  readonly #variables = new Set<string>();
+  readonly #software = new Set<string>();
+  readonly #executed = new Set<string>();
+  readonly #listed = new Map<string, FileStats | undefined>();
+  /** The folders that Python has listed for something other than a glob, and whether it may ask for sizes. */
+  readonly #listedDirectly = new Map<string, boolean>();
+  readonly #patterns = new Set<string>();
+  readonly #links = new Map<string, string>();
 
-  constructor(rules: ActivityRules, records: readonly FileRecord[]) {
+  constructor(rules: ActivityRules) {
     this.#rules = rules;
-    this.#records = records
-      .filter(({ kind, path }) => kind !== "G" && path.startsWith("/"))
-      .map((one) => {
-        const otherPath = one.otherPath.startsWith("/") ? normalizePath(one.otherPath) : "";
-        return { ...one, path: normalizePath(one.path), otherPath };
-      });
   }
 
-  reduce(): Omit<FileActivity, "gaps"> {
-    for (const record of this.#records) this.#addChange(record);
-    const reads = new Map<string, FileStats>();
-    const rewritten = new Map<string, FileStats>();
-    const writtenSoFar = new Set<string>();
-    // The times of an unpacked file are old, and its folder may have been moved since.
-    const isCreatedByCall = (path: string) =>
-      [path, ...ancestorsOf(path)].some((one) => writtenSoFar.has(one));
-    for (const record of this.#records) {
-      const { kind, path: recordedPath, otherPath, stats = absentStats } = record;
-      const path = "RUXN".includes(kind) ? this.#inputName(record) : undefined;
-      if (kind === "W" || kind === "M")
-        writtenSoFar.add(recordedPath).add(otherPath || recordedPath);
-      if (path === undefined) continue;
-      if (!this.#isChanged(path) && !this.#written.has(otherPath)) {
-        // A call may wait for a file to appear.
-        if ((reads.get(path) ?? absentStats) === absentStats) reads.set(path, stats);
-      } else if (
-        this.#predatesCall(stats) &&
-        !isCreatedByCall(path) &&
-        !writtenSoFar.has(otherPath)
-      ) {
-        rewritten.set(path, statOf(path) ?? absentStats);
+  reduce(text: string): FileActivity {
+    for (const record of parseRecords(text)) this.#add(record);
+    this.#uses.finish();
+    const activity = {
+      ...{ used: [] as Dependency[], loaded: [] as Dependency[], outputs: [] as Output[] },
+      ...{ lookedAt: new Set<string>(), found: [] as FoundPath[] },
+    };
+    const holders = this.#holdingFolders();
+    for (const [path, use] of this.#uses.byPath) {
+      // A process that is not observed may have written what the call then read.
+      const isFresh = this.#gaps.size > 0 && (use.read?.stats?.ctimeMs ?? 0) >= this.#rules.startMs;
+      if (isFresh && use.written === undefined) Object.assign(use, { read: undefined, written: "made" });
+      const found = foundPath(path, use);
+      if (found !== undefined) activity.found.push(found);
+      if (use.written === undefined) {
+        const entries = this.#inputEntries(path, use, holders);
+        (use.read?.kind === "C" ? activity.loaded : activity.used).push(...entries);
+        continue;
       }
+      const output = outputOf(path, use.written);
+      activity.outputs.push(output);
+      if (use.isLookedAt) activity.lookedAt.add(path);
+      if (use.read !== undefined) activity.used.push(["updated", path, output[2] ?? absentFile]);
     }
-    const existingOutputs = [...this.#outputs].filter((path) => tryLstat(path) !== undefined);
-    // The removal of a folder is recorded, but not its creation.
-    const folders = new Set([...this.#written].flatMap(ancestorsOf));
-    const deleted = [...this.#removed].filter(
-      (path) => !this.#written.has(path) && !folders.has(path) && this.#isUserFile(path),
-    );
-    const toFileList = (files: Map<string, FileStats>) =>
-      [...files].map(([path, stats]) => ({ path, stats }));
-    const writes = [...new Set([...existingOutputs, ...deleted, ...rewritten.keys()])];
-    return { reads: toFileList(reads), rewritten: toFileList(rewritten), writes };
+    for (const entry of [...this.#listingEntries(), ...this.#linkEntries()]) activity.used.push(entry);
+    return {
+      ...activity,
+      openedForUpdate: this.#uses.openedForUpdate,
+      variables: this.#variables,
+      software: this.#software,
+      executed: this.#executed,
+      gaps: [...this.#gaps],
+    };
   }
 
-  /** Whether a version had content before the call. The call's own `chmod` or `ln` renews only its ctime. */
-  #predatesCall({ size, mtimeMs, ctimeMs }: FileStats): boolean {
-    return size > 0 && Math.min(mtimeMs, ctimeMs) < this.#rules.startMs;
-  }
-
-  #isChanged(path: string): boolean {
-    return this.#written.has(path) || this.#removed.has(path);
-  }
-
-  #isUserFile(path: string): boolean {
-    if (path === "" || !this.#rules.userFiles.has(path)) return false;
+  #counts(path: string): boolean {
+    if (!this.#rules.userFiles.has(path) || this.#rules.isExcluded(path)) return false;
     // Node has replaced the bytes that it could not decode, so the file cannot be found again.
     const isDecoded = !path.includes("\uFFFD");
-    this.hasOtherEncoding ||= !isDecoded;
+    if (!isDecoded) this.#gaps.add("a file name is not UTF-8");
     return isDecoded;
   }
 
-  #addChange({ kind, path, otherPath, stats }: FileRecord): void {
-    if (kind === "D") this.#removed.add(path);
-    else if (kind === "W") this.#addWritten(path, otherPath);
-    else if (kind === "M") {
-      this.#removed.add(otherPath);
-      this.#addWritten(path, "");
-      if (!tryLstat(path)?.isDirectory()) return;
-      for (const one of [...this.#written]) {
-        if (one.startsWith(`${otherPath}/`))
-          this.#addWritten(path + one.slice(otherPath.length), "");
-      }
-    } else if (kind === "U" && (this.#isUserFile(path) || this.#isUserFile(otherPath))) {
-      // SQLite may keep changes in a second file until the database is closed.
-      const hasLog = (statOf(`${otherPath}-wal`)?.size ?? 0) > 0;
-      if (hasLog || !isSameVersion(stats as FileStats, statOf(otherPath)))
-        this.#addWritten(path, otherPath);
+  #add(record: FileRecord): void {
+    const { kind, reason = "", otherPath, stats } = record;
+    if (kind === "G" && !isLibraryProbe(record))
+      this.#gaps.add(`${basename(record.path)} ${gapReasons[reason] ?? reason}`.trim());
+    if (kind === "V") this.#variables.add(record.path);
+    if (kind === "G" || !record.path.startsWith("/")) return;
+    if (kind === "P") {
+      this.#addPattern(record);
+      return;
+    }
+    const path = normalizePath(record.path);
+    if (kind === "L") this.#listed.set(path, this.#listed.get(path) ?? stats);
+    else if (kind === "Q") this.#listedDirectly.set(path, otherPath === "stat" || !!this.#listedDirectly.get(path));
+    else if (kind === "K") this.#links.set(path, this.#links.get(path) ?? otherPath);
+    else if (kind === "J") this.#addResolved(record.path, otherPath);
+    else if (kind === "I") this.#addSoftware(path, statOf(path)?.isDirectory() && !/-packages\/|\/node_modules\//.test(path));
+    else this.#addFileRecord({ ...record, path, otherPath: otherPath.startsWith("/") ? normalizePath(otherPath) : otherPath });
+  }
+
+  #addFileRecord(record: FileRecord): void {
+    const { kind, path } = record;
+    const { userFiles } = this.#rules;
+    if (kind === "X") this.#executed.add(path);
+    if ("RXC".includes(kind) && userFiles.isInstalled(path, { isExecuted: kind === "X" })) {
+      this.#addSoftware(path, kind === "X");
+      // A link in an installation may lead to the user's own file, as that of `npm link` does.
+      if (record.otherPath === path || kind === "X") return;
+    }
+    const [, folder, name] = (kind === "R" && /^(.*)\/__pycache__\/([^.]+)\..*pyc$/.exec(path)) || [];
+    if (name === undefined) {
+      if ((kind !== "T" && kind !== "N") || userFiles.hasFolder(path)) this.#uses.add(record);
+      return;
+    }
+    // Python reads only the bytecode, once it has seen that the source is no newer.
+    const source = `${folder}/${name}.py`;
+    if (!this.#counts(source)) return;
+    const stats = this.#uses.byPath.get(source)?.test?.stats ?? statOf(source);
+    if (stats !== undefined) this.#uses.add({ kind: "R", path: source, otherPath: "", stats });
+  }
+
+  #addSoftware(path: string, isExecuted = false): void {
+    const software = softwareOf(path, { isExecuted });
+    if (software !== undefined && this.#rules.userFiles.isSharedWithSubmitter(software)) this.#software.add(software);
+  }
+
+  #addPattern({ path, otherPath: folder }: FileRecord): void {
+    const isRelative = folder !== "" && path.startsWith(folder);
+    const pattern = isRelative ? escapeGlob(folder) + path.slice(folder.length) : path;
+    this.#patterns.add(normalizePath(pattern) + (pattern.endsWith("/") ? "/" : ""));
+  }
+
+  /** Finds the links through which a path led to its result. */
+  #addResolved(path: string, result: string): void {
+    if (resolve(path) === result) return;
+    const isAsThen = orElse(() => realpathSync.native(path), result) === result;
+    const pending = path.split("/");
+    let [current, linksLeft] = ["/", observerLimits.linksPerPath as number];
+    for (let name = pending.shift(); name !== undefined && linksLeft > 0; name = pending.shift()) {
+      const next = join(current, name);
+      const target = tryLstat(next)?.isSymbolicLink() && orElse(() => readlinkSync(next), undefined);
+      current = !target ? next : target.startsWith("/") ? "/" : current;
+      if (!target) continue;
+      linksLeft -= 1;
+      pending.unshift(...target.split("/"));
+      // A link that has changed during the call gets a target that it will never have.
+      if (!this.#links.has(next)) this.#links.set(next, isAsThen ? target : "\0");
     }
   }
 
-  #addWritten(path: string, realPath: string): void {
-    this.#written.add(path);
-    if (realPath !== "") this.#written.add(realPath);
-    const name = [path, realPath].find((one) => this.#isUserFile(one));
-    if (name !== undefined) this.#outputs.add(name);
+  /** The folders whose existence follows from what the call has used below them. */
+  #holdingFolders(): Set<string> {
+    const folders = new Set(this.#listed.keys());
+    for (const [path, { read }] of this.#uses.byPath) {
+      if (read !== undefined && !folders.has(dirname(path))) for (const one of ancestorsOf(path)) folders.add(one);
+    }
+    return folders;
   }
 
-  /** Returns the name under which a file that was read counts, or undefined if it is not the user's. */
-  #inputName({ kind, path, otherPath }: FileRecord): string | undefined {
-    if (kind === "X" && !this.#rules.userFiles.hasProgram(path)) return undefined;
-    const isLinked = otherPath !== "" && otherPath !== path;
-    const isTemporaryLink =
-      isLinked &&
-      (this.#isChanged(path) || ancestorsOf(path).some((one) => this.#written.has(one))) &&
-      !this.#written.has(otherPath);
-    return (isTemporaryLink ? [otherPath] : [path, otherPath]).find((one) => this.#isUserFile(one));
+  #inputEntries(path: string, { read, test, size, age }: PathUse, holders: ReadonlySet<string>): Dependency[] {
+    const entries: Dependency[] = [];
+    const asksAll = test?.otherPath === "f" && this.#listedDirectly.get(dirname(path)) ? test.stats : undefined;
+    const [sized, dated] = [size ?? asksAll, age ?? asksAll];
+    if (dated !== undefined) entries.push(["age", path, `${dated.mtimeMs}`]);
+    if (read?.stats !== undefined) {
+      const isCode = read.kind === "X" || read.kind === "C" || scriptName.test(path);
+      const isEmptyLog = read.stats.size === 0 && path.endsWith("-wal");
+      entries.push([isCode ? "code" : "file", path, isEmptyLog ? absentFile : stampFrom(path, read.stats)]);
+    } else if (sized !== undefined) entries.push(["size", path, `${sized.size}`]);
+    else if (path.endsWith("-wal")) entries.push(["file", path, stampOf(path) ?? absentFile]);
+    else if (test !== undefined && !holders.has(path)) {
+      const { stats, otherPath } = test;
+      entries.push(["path", path, stats ? pathState(otherPath === "d", stats.size) : "absent"]);
+    }
+    return entries;
   }
+
+  #isOwn(path: string): boolean {
+    return this.#uses.byPath.get(path)?.written !== undefined;
+  }
+
+  #listingEntries(): Dependency[] {
+    const { folders, startMs, userFiles, isExcluded } = this.#rules;
+    const counts = (folder: string) => userFiles.has(`${folder}/`) && !isExcluded(`${folder}/`);
+    const namesIn = (folder: string) => folders.namesIn(folder, startMs, this.#listed.get(folder));
+    const globbed = new Set<string>();
+    const entries = [...this.#patterns].flatMap((pattern): Dependency[] => {
+      if (!counts(dirname(pattern.replace(/[*?[].*/s, "_")))) return [];
+      return [["glob", pattern, expandGlob(pattern, (folder) => globbed.add(folder) && namesIn(folder))]];
+    });
+    for (const folder of new Set([...this.#listed.keys(), ...this.#listedDirectly.keys()])) {
+      const isForGlob = globbed.has(folder) && !this.#listedDirectly.has(folder);
+      if (!isForGlob && counts(folder) && !this.#isOwn(folder)) entries.push(["listing", folder, namesIn(folder)]);
+    }
+    return entries;
+  }
+
+  #linkEntries(): Dependency[] {
+    return [...this.#links].flatMap(([path, target]): Dependency[] =>
+      this.#counts(path) && !this.#isOwn(path) ? [["link", path, target]] : [],
+    );
+  }
+}
+
+function foundPath(path: string, { read, test, written }: PathUse): FoundPath | undefined {
+  if (read?.stats !== undefined) return { path, stats: read.stats, isRead: true };
+  if (written !== undefined || test?.stats === undefined) return undefined;
+  return { path, stats: test.otherPath === "d" ? undefined : test.stats, isRead: false };
+}
+
+/** Describes a path as the call has left it. */
+export function outputOf(path: string, how: Output[1]): Output {
+  const stats = statOf(path);
+  if (stats === undefined || (stats.size === 0 && path.endsWith("-wal"))) return [path, "removed", absentFile];
+  const stamp: FileStamp = stampFrom(path, stats);
+  if (stats.isDirectory()) return [path, "folder", stamp];
+  return [path, how === "updated" ? how : "made", stamp];
 }

@@ -1,14 +1,17 @@
 // Prepares a program to be started with the observer library, or else without it if it could not load it.
+import { realpathSync } from "node:fs";
 import { hasSameSizeAndTime, stampFrom, stampOf } from "@acme/runs/write";
 import { observerLimits } from "../limits.js";
-import type { NativeRecords } from "../task-context.js";
+import type { CallRecords } from "../task-context.js";
 import { checkProgram, type ObserverLibrary, observerLibrary } from "./observer-library.js";
 import { gapRecord, parseRecords, RecordFile } from "./record-file.js";
+
+export const observationOff = "observation is turned off";
 
 interface StartOptions {
   readonly program: string;
   readonly folder: string;
-  readonly env: NativeRecords["env"];
+  readonly env: CallRecords["env"];
 }
 
 /** The result of checking a program, which holds until its file changes. */
@@ -65,8 +68,8 @@ export class ObservedStart {
   readonly #programRecords: string = "";
 
   /** Never throws: a call must not fail because it cannot be observed. */
-  constructor(start: StartOptions) {
-    const library = observerLibrary();
+  constructor(start: StartOptions, preloads: boolean) {
+    const library = preloads ? observerLibrary() : observationOff;
     this.#env = start.env;
     if (typeof library === "string") {
       this.#unavailableReason = library;
@@ -74,7 +77,9 @@ export class ObservedStart {
     }
     try {
       const { records, isObservable } = checkObservable(library, start);
-      this.#programRecords = records;
+      // The worker enters the call's folder, so no record of the program shows the links on the way.
+      const realFolder = realpathSync.native(start.folder);
+      this.#programRecords = records + (realFolder === start.folder ? "" : `J\0${start.folder}\0${realFolder}\0`);
       if (!isObservable) return;
       this.#file = new RecordFile(library.folder);
       // Ours comes last, since a sanitizer's library must be first. A map within a call has it already.
@@ -88,31 +93,18 @@ export class ObservedStart {
     }
   }
 
-  /** Returns the records so far. */
-  read(): NativeRecords {
-    return this.#buildRecords(this.#file?.read());
-  }
-
-  /** Describes records that the program has taken from the file itself. */
-  describeRelayed(
-    text: string,
-    { times, project }: Partial<Pick<NativeRecords, "times" | "project">>,
-  ): NativeRecords {
-    return { text, env: this.#env, times: times ?? this.#buildRecords().times, project };
+  /** Returns the records about the program itself, for a program that takes all others from the file. */
+  describe(): CallRecords {
+    return this.#buildRecords();
   }
 
   /** Ends the observation, and returns its records. */
-  close(): NativeRecords {
+  close(): CallRecords {
     return this.#buildRecords(this.#file?.close());
   }
 
-  #buildRecords(text = ""): NativeRecords {
-    const times = { startMs: this.#startMs, endMs: Date.now() };
-    return {
-      text: this.#programRecords + text,
-      unavailable: this.#unavailableReason,
-      env: this.#env,
-      times,
-    };
+  #buildRecords(text = ""): CallRecords {
+    const unavailable = this.#unavailableReason;
+    return { text: this.#programRecords + text, unavailable, env: this.#env, startMs: this.#startMs };
   }
 }

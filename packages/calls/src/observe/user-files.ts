@@ -1,61 +1,17 @@
-// Decides from a file's path whether it is the user's code or data. Files of the system, of installed
-// software, in temporary folders and in caches are not. This extends the rules of `places.py`, whose lists
-// it shares, by the places in which software other than Python's is installed.
+// The one classifier of paths, for every language: whether a file is the user's code or data, or belongs to the
+// system, to installed software, to a cache or to a temporary folder.
 //
 // In doubt a file is the user's, which at worst causes a recomputation.
 import { existsSync, realpathSync } from "node:fs";
 import { homedir } from "node:os";
 import { basename, dirname, join, resolve } from "node:path";
-import { type FolderLists, readFolderLists } from "@acme/python";
 import { statOf } from "@acme/runs/write";
+import { isOnLocalDisk } from "@acme/runtime/files";
 import { getOrInsert, orElse } from "@acme/runtime/values";
 import { observerLimits } from "../limits.js";
-
-type Environment = Readonly<Record<string, string | undefined>>;
-
-const systemFolders = [
-  "/lib32",
-  "/snap",
-  "/var/lib/dpkg",
-  "/var/lib/sss",
-  "/var/lib/texmf",
-  "/var/spool",
-];
-/** Where programs keep their packages and state, below the home folder. */
-const toolFolders = [
-  ...[".local/lib", ".local/state", ".local/share/octave", ".local/share/mamba"],
-  ...["packages", "compiled", "artifacts", "registries", "logs", "juliaup", "scratchspaces"].map(
-    (name) => `.julia/${name}`,
-  ),
-  ...[
-    ".conda",
-    ".mamba",
-    ".npm",
-    ".gem",
-    ".cargo",
-    ".rustup",
-    ".m2",
-    ".java",
-    ".matlab",
-    ".MathWorks",
-  ],
-  ...[".pyenv", ".rbenv", ".asdf", ".nvm", ".sdkman", ".local/share/uv", ".local/share/mise"],
-  ...[".lmod.d", ".module", ".spack", ".ssh", ".parallel", ".duckdb", ".fontconfig", ".ncbi"],
-  ...[".config/git", ".config/fontconfig", ".config/lmod", ".config/octave", ".config/acme"],
-];
-/** Variables with lists of folders that belong to environment modules or to a version manager. */
-const softwareVariables = [
-  ...["MODULEPATH", "MODULESHOME", "LMOD_PKG", "LMOD_ROOT"],
-  ...["PYENV_ROOT", "RBENV_ROOT", "ASDF_DATA_DIR", "NVM_DIR", "SDKMAN_DIR"],
-];
-/** Files in the home folder that set up a login or a tool. */
-const loginFiles = [
-  /^\.(?:(?:ba|z|k|t?c)sh\w*|z?profile|z?login|\w*_?hist(?:ory)?)$/,
-  /^\.(?:(?:conda|mamba|input|module|wget|curl|net)rc|gitconfig|Xauthority)$/,
-];
-const libraryFolder = /\/(?:node_modules|\.git|lib(?:64)?\/python\d\.\d+t?)\//;
-/** Within the project, folders of these names may hold the user's own code. */
-const outerLibraryFolder = /\/(?:modulefiles|lib(?:64)?\/(?:perl5|ruby\/gems))\//;
+import { machineId } from "./current-state.js";
+import * as known from "./known-folders.js";
+import type { Environment } from "./variables.js";
 
 /** A kind of installed software: how to recognize its folder, and which entries of that belong to it. */
 interface Installation {
@@ -94,6 +50,9 @@ const installations: readonly Installation[] = [
   },
 ];
 
+const isForeign = (path: string): boolean =>
+  (statOf(path)?.uid ?? process.getuid?.()) !== process.getuid?.();
+
 /** Returns each folder with and without links, and with a final slash. */
 function toPathPrefixes(folders: readonly string[]): string[] {
   const forms = folders.flatMap((one) => [
@@ -103,116 +62,149 @@ function toPathPrefixes(folders: readonly string[]): string[] {
   return [...new Set(forms)].flatMap((form) => (form === "/" ? [] : `${form}/`));
 }
 
-let folderLists: FolderLists | undefined;
+/**
+ * - `temporary`: the user's, in a temporary folder that the submitting machine had before the run.
+ * - `installed`: of the system or of installed software.
+ * - `unrelated`: a cache, another temporary file, or on a disk that the submitting machine lacks.
+ */
+type Place = "user" | "temporary" | "installed" | "unrelated";
+
+interface RunPlace {
+  /** A folder that the submitting machine and all workers share. */
+  readonly folder: string;
+  /** When and on which machine the run was planned. The default is this machine. */
+  readonly lookedMs: number;
+  readonly machine?: string | undefined;
+}
 
 export class UserFiles {
   readonly #projectPrefixes: readonly string[];
   /** The folders of the system and of tools. */
   readonly #systemFolders: readonly string[];
-  readonly #temporaryRoots: readonly string[];
-  /** The starts of the temporary folders' paths within folders that may also hold data. */
-  readonly #temporaryPrefixes: readonly string[];
-  readonly #temporaryNames: readonly string[];
+  readonly #cacheFolders: readonly string[];
+  /** The longest first. `names` limits a folder that may also hold data to the entries that start with them. */
+  readonly #temporaryRoots: readonly { readonly root: string; readonly names: readonly string[] }[];
   readonly #searchPath: readonly string[];
   readonly #homePrefixes = toPathPrefixes([homedir()]);
-  readonly #patterns: Readonly<Record<"packageFolder" | "cacheFolder" | "cacheFile", RegExp>>;
-  readonly #userFolderCache = new Map<string, boolean>();
+  readonly #run: RunPlace;
+  readonly #isSubmitter: boolean;
+  readonly #folderCache = new Map<string, Place>();
   readonly #installationCache = new Map<string, boolean>();
+  readonly #sharedCache = new Map<string, boolean>();
 
   /** @param project - the folder in which the map was started, and those of its function */
-  constructor(project: readonly string[], env: Environment) {
-    folderLists ??= readFolderLists();
+  constructor(project: readonly string[], env: Environment, run: RunPlace) {
     const pathsFromEnv = (names: readonly string[]) =>
       names.flatMap((name) => env[name]?.split(":") ?? []).filter((one) => one.startsWith("/"));
+    this.#run = run;
+    this.#isSubmitter = (run.machine ?? machineId()) === machineId();
     this.#projectPrefixes = toPathPrefixes(project);
     this.#systemFolders = toPathPrefixes([
-      ...folderLists.systemFolders,
-      ...systemFolders,
-      ...[...folderLists.toolFolders, ...toolFolders].map((one) =>
-        join(homedir(), one.replace(/^~/, "")),
+      ...known.systemFolders,
+      ...known.toolFolders.map((one) => join(homedir(), one)),
+      ...pathsFromEnv(known.softwareVariables),
+    ]);
+    this.#cacheFolders = toPathPrefixes(
+      pathsFromEnv(known.cacheVariables).flatMap((one) =>
+        known.cacheName.test(basename(one)) ? one : known.cacheSubfolders.map((name) => join(one, name)),
       ),
-      ...pathsFromEnv([...folderLists.cacheVariables, ...softwareVariables]),
-    ]);
-    // With TMPDIR=/scratch/ada, the user's data is likely to be in the same folder.
-    const configuredTempDirs = pathsFromEnv(folderLists.temporaryVariables);
-    const { temporaryNames } = folderLists;
-    this.#temporaryRoots = toPathPrefixes([
-      ...folderLists.temporaryFolders,
-      ...configuredTempDirs.filter((one) => /te?mp/i.test(basename(one))),
-    ]);
-    this.#temporaryPrefixes = toPathPrefixes(configuredTempDirs).flatMap((root) =>
-      temporaryNames.map((name) => root + name),
     );
-    this.#temporaryNames = temporaryNames;
+    // With TMPDIR=/scratch/ada, the user's data is likely to be in the same folder.
+    const holdsOnlyTemporary = (root: string) =>
+      /te?mp/i.test(basename(root)) || known.temporaryFolders.some((one) => root.startsWith(`${one}/`));
+    this.#temporaryRoots = toPathPrefixes([...known.temporaryFolders, ...pathsFromEnv(known.temporaryVariables)])
+      .sort((a, b) => b.length - a.length)
+      .map((root) => ({ root, names: holdsOnlyTemporary(root) ? [""] : ["tmp", ...known.toolTemporaryNames] }));
     this.#searchPath = toPathPrefixes(pathsFromEnv(["PATH"]));
-    this.#patterns = {
-      packageFolder: new RegExp(folderLists.packageFolder),
-      cacheFolder: new RegExp(folderLists.cacheFolder),
-      cacheFile: new RegExp(folderLists.cacheFile),
-    };
   }
 
-  /** @param path - absolute, without `.` and `..` */
+  /** @param path - absolute, without `.` and `..`. A folder's content is asked for with a final slash */
   has(path: string): boolean {
+    const place = this.#placeOf(path);
+    return place === "user" || place === "temporary";
+  }
+
+  /** Whether a path would count as a folder, too. Tools test for `~/.cache` before they create it. */
+  hasFolder(path: string): boolean {
+    const folder = `${path}/`;
+    const holds = (one: string) => one.startsWith(folder);
+    if (this.#projectPrefixes.some(holds) || this.#systemFolders.some(holds)) return false;
+    return !known.cacheFolder.test(`/${basename(path)}/`) && !known.packageFolder.test(folder);
+  }
+
+  isTemporary(path: string): boolean {
+    return this.#placeOf(path) === "temporary";
+  }
+
+  /** A program on the PATH is the user's own if it is in the project or belongs to the user. */
+  isInstalled(path: string, { isExecuted }: { readonly isExecuted: boolean }): boolean {
+    const place = this.#placeOf(path);
+    if (place !== "user" || !isExecuted) return place === "installed";
+    return this.#searchPath.includes(`${dirname(path)}/`) && !this.#isInProject(path) && isForeign(path);
+  }
+
+  /** Whether the submitting machine sees the same file at a path. It does not on another node's own disk. */
+  isSharedWithSubmitter(path: string): boolean {
+    if (this.#isSubmitter || this.#isInProject(path)) return true;
+    const folder = dirname(path);
+    return getOrInsert(this.#sharedCache, folder, () => {
+      const device = statOf(folder)?.dev;
+      if (device === undefined) return this.isSharedWithSubmitter(folder);
+      // This node may be the server of the shared file system.
+      return !isOnLocalDisk(folder, device) || (device === statOf(this.#run.folder)?.dev && device !== statOf("/")?.dev);
+    });
+  }
+
+  #placeOf(path: string): Place {
     const folder = path.slice(0, path.lastIndexOf("/") + 1);
     const name = path.slice(folder.length);
-    if (this.#userFolderCache.size >= observerLimits.cachedFolders) {
-      this.#userFolderCache.clear();
-      this.#installationCache.clear();
+    if (this.#folderCache.size >= observerLimits.cachedFolders) {
+      for (const cache of [this.#folderCache, this.#installationCache, this.#sharedCache]) cache.clear();
     }
-    if (!getOrInsert(this.#userFolderCache, folder, () => !this.#isSystemFolder(folder)))
-      return false;
-    if (this.#homePrefixes.includes(folder) && loginFiles.some((one) => one.test(name)))
-      return false;
-    if (name === "slurm.conf" || this.#isInstalledLibrary(folder, name)) return false;
-    return !this.#patterns.cacheFile.test(path) && !this.#isInstalledPart(path);
-  }
-
-  /** Whether a program counts because it was executed. A script on the PATH still counts when it is read. */
-  hasProgram(path: string): boolean {
-    const isOnPath = this.#searchPath.includes(`${dirname(path)}/`) && !this.#isInProject(path);
-    return !isOnPath && this.has(path);
+    // Each entry of a temporary folder has an age of its own.
+    const isInRoot = this.#temporaryRoots.some(({ root }) => root === folder);
+    const place = isInRoot
+      ? this.#placeOfFolder(folder, path)
+      : getOrInsert(this.#folderCache, folder, () => this.#placeOfFolder(folder, folder));
+    if (place === "installed" || place === "unrelated") return place;
+    if (known.cacheFile.test(path) || name === "slurm.conf") return "unrelated";
+    if (this.#homePrefixes.includes(folder) && known.loginFile.test(name)) return "unrelated";
+    return this.#isInstalledLibrary(folder, name) || this.#isInstalledPart(path) ? "installed" : place;
   }
 
   /** A shared library in the user's own folder may be one that the user develops. */
   #isInstalledLibrary(folder: string, name: string): boolean {
     const isLibrary = /\.so(?:\.|$)/.test(name) && /\/lib(?:64)?\//.test(folder);
-    if (!isLibrary || this.#isInProject(folder)) return false;
-    return (statOf(folder)?.uid ?? process.getuid?.()) !== process.getuid?.();
+    return isLibrary && !this.#isInProject(folder) && isForeign(folder);
   }
 
   #isInProject(path: string): boolean {
     return this.#projectPrefixes.some((one) => path.startsWith(one));
   }
 
-  #isSystemFolder(folder: string): boolean {
-    const { packageFolder, cacheFolder } = this.#patterns;
+  /** @param path - the folder itself, or a path in it */
+  #placeOfFolder(folder: string, path: string): Place {
     // The folders above the project may have any name.
     const projectRelative = folder.slice(
       (this.#projectPrefixes.find((one) => folder.startsWith(one)) ?? "/").length - 1,
     );
-    if (
-      packageFolder.test(folder) ||
-      cacheFolder.test(projectRelative) ||
-      libraryFolder.test(projectRelative)
-    )
-      return true;
-    if (!this.#isInProject(folder) && outerLibraryFolder.test(folder)) return true;
-    const hasTempPrefix = (start: string) =>
-      folder.startsWith(start) && !this.#sharesFolderWithProject(folder, join(dirname(start), "/"));
-    if (this.#temporaryPrefixes.some(hasTempPrefix)) return true;
-    const isBelow = (root: string) =>
-      folder.startsWith(root) && !this.#sharesFolderWithProject(folder, root);
-    if (this.#systemFolders.some(isBelow)) return true;
-    if (this.#temporaryRoots.some((root) => isBelow(root) && this.#isTemporary(folder, root)))
-      return true;
-    return this.#isInInstallation(resolve(folder));
+    if (known.packageFolder.test(folder) || known.libraryFolder.test(projectRelative)) return "installed";
+    const isBelow = (root: string) => folder.startsWith(root) && !this.#sharesFolderWithProject(folder, root);
+    if (known.cacheFolder.test(projectRelative) || this.#cacheFolders.some(isBelow)) return "unrelated";
+    if (!this.#isInProject(folder) && known.outerLibraryFolder.test(folder)) return "installed";
+    const { root, names = [] } = this.#temporaryRoots.find((one) => isBelow(one.root)) ?? {};
+    const [entry = ""] = path.slice(root?.length).split("/", 1);
+    const isTemporary = root !== undefined && !this.#isInProject(folder) && names.some((one) => entry.startsWith(one));
+    if (isTemporary && !this.#predatesRun(root, entry)) return "unrelated";
+    if ((!isTemporary && this.#systemFolders.some(isBelow)) || this.#isInInstallation(resolve(folder))) return "installed";
+    if (!this.isSharedWithSubmitter(join(folder, "_"))) return "unrelated";
+    return isTemporary ? "temporary" : "user";
   }
 
-  /** A project in /tmp may keep its data nearby in /tmp. */
-  #isTemporary(folder: string, root: string): boolean {
-    if (folder === root || !this.#projectPrefixes.some((one) => one.startsWith(root))) return true;
-    return this.#temporaryNames.some((name) => folder.startsWith(name, root.length));
+  #predatesRun(root: string, entry: string): boolean {
+    if (entry === "" || known.toolTemporaryNames.some((name) => entry.startsWith(name))) return false;
+    const stats = statOf(root + entry);
+    return stats !== undefined && (stats.birthtimeMs || stats.ctimeMs) < this.#run.lookedMs;
   }
 
   /** Whether the folder and the project share a subfolder of `root`, such as /usr/src. */

@@ -1,7 +1,6 @@
 // Manages the Python processes of one executor thread: one for each active map, and possibly a spare for
 // the next map. Maps that reuse processes pass them on to each other. Like programs, the processes are
 // stopped together with their descendants.
-import { randomUUID } from "node:crypto";
 import { existsSync } from "node:fs";
 import { CallProcess, type HeldArrays, PythonException } from "@acme/python";
 import { onAbort, standardError } from "@acme/runtime";
@@ -15,11 +14,10 @@ import { pythonProcessLimits } from "../limits.js";
 import { ObservedStart } from "../observe/observed-start.js";
 import {
   type ObservedFiles,
-  type ObservedProcess,
   type ProgramContext,
   programContext,
 } from "../task-context.js";
-import { isGpuDevice, listOpenFiles, ProcessReads } from "./kept-process.js";
+import { isGpuDevice, listOpenFiles, KeptReads } from "./kept-process.js";
 import { ProcessGrowth } from "./process-growth.js";
 import {
   buildCallRequest,
@@ -80,13 +78,12 @@ async function withNewProcess<T>(
 const isMemoryError = (error: Error): boolean =>
   isOutOfMemory(error) || (error instanceof PythonException && error.name.endsWith("MemoryError"));
 
-class SlotProcess implements ObservedProcess {
-  readonly id = randomUUID();
+class SlotProcess {
   readonly #variables = callVariablesText();
   #startMs: number;
   #spec: PythonSpec;
   readonly #python: CallProcess;
-  readonly #observation: ObservedStart | undefined;
+  readonly #observation: ObservedStart;
   readonly #guard = GroupGuard.acquire();
   readonly #group: ProcessGroup | undefined;
   readonly #meter: UsageMeter;
@@ -101,7 +98,7 @@ class SlotProcess implements ObservedProcess {
   /** Describes the packages whose versions differ from the kernel's, until the user is warned. */
   readonly #mismatches: string[] = [];
   /** Present if the process may serve further maps. */
-  #reads: ProcessReads | undefined;
+  #reads: KeptReads | undefined;
   /** The `PythonSpec.id` of the map that this process served before the current one. */
   #previousId: string | undefined;
   #isLoaded = false;
@@ -124,13 +121,12 @@ class SlotProcess implements ObservedProcess {
       PYTHONUNBUFFERED: "1",
       ACME_GUARD: this.#guard.begin(this.#graceMs),
     };
-    if (spec.observes)
-      this.#observation = new ObservedStart({ program: spec.executable, folder, env });
+    this.#observation = new ObservedStart({ program: spec.executable, folder, env }, spec.observes === true);
     this.#python = new CallProcess({
       executable: spec.executable,
       cwd: folder,
-      env: { ...env, ...this.#observation?.variables },
-      records: this.#observation?.variables.ACME_FILE_RECORDS,
+      env: { ...env, ...this.#observation.variables },
+      records: this.#observation.variables.ACME_FILE_RECORDS,
       onOutput: (bytes) =>
         isInUserProcess ? standardError.write(bytes.toString()) : this.#context.write?.(bytes),
     });
@@ -219,7 +215,7 @@ class SlotProcess implements ObservedProcess {
     const reason =
       this.#reads?.reuseBlocker() ??
       (await this.#python.reset(spec.served).catch(() => "it has died"));
-    this.#reads?.add(this.#collectFiles(false), spec.served, false);
+    this.#reads?.addFiles(this.#collectFiles(false), spec.served, false);
     const limitBytes = pythonProcessLimits.keptShare * callMemoryBytes(spec);
     return (
       reason ??
@@ -285,7 +281,7 @@ class SlotProcess implements ObservedProcess {
 
   async #load(context: ProgramContext): Promise<void> {
     const { served, cwd, reusesProcesses } = this.#spec;
-    if (reusesProcesses) this.#reads ??= new ProcessReads(cwd);
+    if (reusesProcesses) this.#reads ??= new KeptReads(cwd);
     try {
       await this.#python.load(served, reusesProcesses);
     } catch (error) {
@@ -378,23 +374,22 @@ class SlotProcess implements ObservedProcess {
 
   /** Returns the files that Python used. A crashed process reports none, and may have written to any file. */
   #collectFiles(isImport: boolean): ObservedFiles {
-    const emptyFiles = { reads: [], writes: [], modules: [], wroteNothing: false };
-    const { files } = this.#python;
-    // Python passes on the library's records after each call, unless it runs without the library.
-    const native =
-      files?.records !== undefined
-        ? this.#observation?.describeRelayed(files.records, files)
-        : isImport
-          ? this.#observation?.read()
-          : undefined;
-    return { ...emptyFiles, ...files, native, isImport };
+    const { records: text = "", times, project, hasLibrary, ...files } = this.#python.files ?? {};
+    const start = this.#observation.describe();
+    // A wrapper may have started the interpreter without the library.
+    const gap = hasLibrary === false ? "Python was started without the library" : undefined;
+    const startMs = times?.startMs ?? Date.now();
+    const records = isImport
+      ? { ...start, text: start.text + text, unavailable: start.unavailable ?? gap, project }
+      : { text, env: start.env, startMs };
+    return { modules: [], wroteNothing: false, ...files, records, isImport };
   }
 
   #reportFiles(isImport: boolean): void {
     const observed = this.#collectFiles(isImport);
     const { files: watch } = this.#context;
     const unrecorded = watch && isImport ? this.#reads?.takeUnrecorded() : undefined;
-    this.#reads?.add(observed, this.#spec.served, watch !== undefined);
+    this.#reads?.addFiles(observed, this.#spec.served, watch !== undefined);
     watch?.observe(this, { ...observed, unrecorded });
     for (const { name, inCall, inKernel } of this.#python.files?.mismatches ?? []) {
       this.#mismatches.push(`${name} ${inCall} where the kernel has loaded ${inKernel}`);
@@ -468,7 +463,7 @@ class SlotProcess implements ObservedProcess {
       this.#python.close();
       await stop();
       this.#guard.release();
-      this.#observation?.close();
+      this.#observation.close();
       this.#releaseExecutor?.();
     })();
     return this.#ended;

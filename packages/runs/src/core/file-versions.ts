@@ -18,14 +18,17 @@ export interface FileStamp {
 export interface FileVersion extends FileStamp {
   /** The first revision accepted with this version. Undefined if the version is kept only for its hash. */
   readonly from?: number | undefined;
-  /** Set if the user has accepted this version of a code file for the results of the version before it. */
-  readonly isHarmless?: boolean | undefined;
   /** For a folder, the relative paths of its files. */
   readonly names?: readonly string[] | undefined;
 }
 
-/** Whether a stamp records that a call tried to open a file that did not exist. */
-export const wasAbsent = ({ bytes }: FileStamp): boolean => bytes < 0;
+/** The state of a file that does not exist. */
+export const absentFile: FileStamp = { bytes: -1, mtimeMs: 0 };
+
+/** Stands for a version that was not recorded, and never matches a real file. */
+export const unknownFile: FileStamp = { bytes: -2, mtimeMs: 0, sha256: "unknown" };
+
+export const isAbsent = ({ bytes }: FileStamp): boolean => bytes === absentFile.bytes;
 
 export const hasSameSizeAndTime = (a: FileStamp, b: FileStamp | undefined): boolean =>
   a.bytes === b?.bytes && a.mtimeMs === b.mtimeMs;
@@ -70,14 +73,6 @@ export class FileTable {
       versions?.findLast(({ from }) => from !== undefined && from <= revision) ??
       versions?.find(({ from }) => from !== undefined)
     );
-  }
-
-  /** Returns the last version that the user has accepted for a revision's results, if the file has changed since. */
-  acceptedAfter(path: string, revision: number): FileVersion | undefined {
-    const laterVersions =
-      this.#versions.get(path)?.filter(({ from = -1 }) => from > revision) ?? [];
-    const end = laterVersions.findIndex(({ isHarmless }) => !isHarmless);
-    return laterVersions[(end < 0 ? laterVersions.length : end) - 1];
   }
 
   latest(path: string): FileVersion | undefined {

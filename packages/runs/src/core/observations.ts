@@ -1,183 +1,164 @@
-// Aggregates what workers have observed: which files each result was computed from, which files the run
-// itself writes, and which calls have been restarted. A run gets a new revision when it is updated.
+// Indexes what workers have observed: the attempts of each call, the history of each output, and which calls
+// have been restarted.
+//
+// The lines of one process are in order, but those of different workers are not. So attempts are linked only
+// when they are looked up, and the last state of an output goes by the lines' times.
 import { addTo, getOrInsert } from "@acme/runtime/values";
+import { type Dependency, isRead } from "./dependency.js";
+import type { FileStamp } from "./file-versions.js";
 import {
-  anyCall,
-  type FileRead,
-  type FilesLine,
+  type AttemptLine,
   type ObservationGap,
   type ObservedLine,
-  type PythonEnvironment,
+  type Output,
+  wholeRun,
 } from "./observed-lines.js";
 
-/** The files used by the successful attempts of a call. There may be several attempts if a worker was lost. */
-export interface ObservedCall {
+/** One attempt of a call, or the import of its function. */
+export interface Attempt {
+  readonly id: number;
   readonly revision: number;
-  readonly named: FileRead[];
-  readonly reads: FileRead[];
-  /** The files that the call's process may have cached, and how many of them were loaded when the call ended. */
-  readonly lasting: (readonly [processReads: readonly FileRead[], count: number])[];
-  /** The files that the call wrote or may have written. */
-  readonly outputs: string[];
-  /**
-   * The files besides its logs that a program has left, in this revision or in the one whose work it skipped.
-   * Undefined if it was not fully observed.
-   */
-  readonly files: readonly string[] | undefined;
+  readonly hasSucceeded: boolean;
+  readonly endedMs: number;
+  readonly used: readonly Dependency[];
+  readonly shared: readonly string[];
+  /** What its process may have kept. Only the first `persistentCount` entries existed when it ended. */
+  readonly persistent: readonly Dependency[];
+  readonly persistentCount: number;
+  readonly outputs: readonly Output[];
+  readonly gaps: readonly ObservationGap[];
+  readonly stale: readonly string[];
 }
 
-/** The calls during which a file changed. */
-interface Changes {
-  /** For each call number, the last revision in which the call saw the file change. */
-  readonly calls: Map<number, number>;
-  /** True if one call saw it change in two revisions, which shows that the call writes it. */
-  isRepeated: boolean;
+/** What the calls of a run have done to one path. */
+export interface OutputHistory {
+  /** The state in which the run has left it. Undefined if only an earlier release saw it written. */
+  stamp: FileStamp | undefined;
+  /** Who recorded that state. */
+  last: Attempt;
+  readonly writers: { readonly attempt: Attempt; readonly how: Output[1] }[];
 }
 
-/**
- * Starts a call's record for a new revision. A program that wrote files before and now writes none has skipped
- * its work, as in `[ -e out ] && exit`. Its files are then as old as the inputs that it read before.
- */
-function nextRevision(previous: ObservedCall | undefined, line: FilesLine): ObservedCall {
-  const { revision, reads = [], wrote = [], fileCount } = line;
-  const hasSkipped = fileCount === 0 && previous !== undefined && previous.files?.length !== 0;
-  const files = fileCount === undefined ? undefined : wrote.slice(0, fileCount);
-  const rereadPaths = new Set(reads.map(([path]) => path));
-  return {
-    revision,
-    named: [],
-    reads: hasSkipped ? previous.reads.filter(([path]) => !rereadPaths.has(path)) : [],
-    lasting: [],
-    outputs: [],
-    files: hasSkipped ? previous.files : files,
-  };
-}
+const none: readonly never[] = [];
 
 export class Observations {
-  /** The observations from each call's latest revision, by call number. */
-  readonly calls = new Map<number, ObservedCall>();
-  /** By revision: the hashes that each module had. */
-  readonly modules = new Map<number, Map<string, Set<string>>>();
-  readonly environments = new Map<number, PythonEnvironment[]>();
-  readonly wrote = new Set<string>();
-  readonly appeared = new Set<string>();
-  readonly changed = new Map<string, Changes>();
-  /** Files that several calls of one revision have written, such as a log. */
-  readonly commonOutputs = new Set<string>();
-  /** Files that several calls have written, in any revisions and attempts. */
-  readonly sharedOutputs = new Set<string>();
-  /** Files that a program has opened for reading, also in an attempt that failed. */
+  /** By call number. */
+  readonly attempts = new Map<number, Attempt[]>();
+  /** By revision: what counts for all its calls. */
+  readonly common = new Map<number, Dependency[]>();
+  readonly outputs = new Map<string, OutputHistory>();
+  /** Files that some attempt has read. */
   readonly opened = new Set<string>();
-  /** By revision: what was not observed. */
-  readonly gaps = new Map<number, Set<ObservationGap>>();
-  readonly #firstWriters = new Map<string, number>();
-  /** By revision: the attempts that have recorded their start, less those that have recorded their files. */
-  readonly #unfinishedAttempts = new Map<number, number>();
-  readonly #lastWriters = new Map<string, Pick<FilesLine, "i" | "revision">>();
-  readonly #lastingReads = new Map<string, FileRead[]>();
+  readonly #sharedLists = new Map<string, readonly Dependency[]>();
+  readonly #persistentByProcess = new Map<string, Dependency[]>();
+  readonly #commonKeys = new Set<string>();
   /** The number of attempts that may have written files, by call number and revision. */
   readonly #startCounts = new Map<number, Map<number, number>>();
 
   add(line: ObservedLine): void {
-    const delta = line.state === "started" ? 1 : line.i < 0 ? 0 : -1;
-    this.#unfinishedAttempts.set(
-      line.revision,
-      (this.#unfinishedAttempts.get(line.revision) ?? 0) + delta,
-    );
     if ("cwd" in line) {
-      this.#addFiles(line);
+      this.#addAttempt(line);
       return;
     }
     const starts = getOrInsert(this.#startCounts, line.i, () => new Map<number, number>());
-    starts.set(
-      line.revision,
-      (starts.get(line.revision) ?? 0) + (line.state === "started" ? 1 : -1),
-    );
+    const delta = line.state === "started" ? 1 : -1;
+    starts.set(line.revision, (starts.get(line.revision) ?? 0) + delta);
   }
 
-  #addFiles(line: FilesLine): void {
-    const { i, revision, process, wrote = [], appeared = [], changed = [] } = line;
-    for (const path of wrote) {
-      this.wrote.add(path);
-      if (getOrInsert(this.#firstWriters, path, () => i) !== i) this.sharedOutputs.add(path);
+  #addAttempt(line: AttemptLine): void {
+    const { i: id, revision, process, used = none, outputs = none } = line;
+    const persistent: Dependency[] =
+      process === undefined ? [] : getOrInsert(this.#persistentByProcess, process, () => []);
+    for (const entry of line.persistent ?? none) persistent.push(entry);
+    for (const [listId, entries] of line.defines ?? none) {
+      this.#sharedLists.set(listId, entries);
+      this.#addOpened(entries);
     }
-    for (const gap of line.gaps ?? []) getOrInsert(this.gaps, revision, () => new Set()).add(gap);
-    for (const [path, , readKind] of line.reads ?? []) if (readKind) this.opened.add(path);
-    for (const path of appeared) this.appeared.add(path);
-    for (const path of changed) this.#addChange(path, line);
-    this.#addCode(line);
-    const processReads =
-      process === undefined ? [] : getOrInsert(this.#lastingReads, process, () => []);
-    for (const read of line.lasting ?? []) processReads.push(read);
-    const previous = this.calls.get(i);
-    if (line.state === "failed" || i === anyCall || revision < (previous?.revision ?? 0)) return;
-    const call = previous?.revision === revision ? previous : nextRevision(previous, line);
-    for (const read of line.named ?? []) call.named.push(read);
-    for (const read of line.reads ?? []) call.reads.push(read);
-    for (const path of [...wrote, ...appeared, ...changed]) {
-      call.outputs.push(path);
-      const writer = this.#lastWriters.get(path);
-      if (writer?.revision === revision && writer.i !== i) this.commonOutputs.add(path);
-      this.#lastWriters.set(path, { i, revision });
+    this.#addOpened(used);
+    this.#addOpened(line.persistent ?? none);
+    for (const entry of line.common ?? none) {
+      const key = `${revision} ${entry.join(" ")}`;
+      if (!this.#commonKeys.has(key)) addTo(this.common, revision, entry);
+      this.#commonKeys.add(key);
     }
-    if (processReads.length > 0) call.lasting.push([processReads, processReads.length]);
-    this.calls.set(i, call);
+    const attempt: Attempt = {
+      id,
+      revision,
+      hasSucceeded: line.state === "succeeded",
+      endedMs: line.t,
+      used,
+      shared: line.shared ?? none,
+      persistent: persistent.length === 0 ? none : persistent,
+      persistentCount: persistent.length,
+      outputs,
+      gaps: line.gaps ?? none,
+      stale: line.stale ?? none,
+    };
+    for (const output of outputs) this.#addOutput(attempt, output);
+    addTo(this.attempts, id, attempt);
   }
 
-  #addChange(path: string, { i, revision }: FilesLine): void {
-    const changes = getOrInsert(this.changed, path, (): Changes => {
-      return { calls: new Map(), isRepeated: false };
-    });
-    changes.isRepeated ||= (changes.calls.get(i) ?? revision) !== revision;
-    changes.calls.set(i, revision);
+  #addOpened(entries: readonly Dependency[]): void {
+    for (const entry of entries) if (isRead(entry)) this.opened.add(entry[1]);
   }
 
-  #addCode({ revision, modules = [], environment }: FilesLine): void {
-    if (environment !== undefined) addTo(this.environments, revision, environment);
-    for (const [path, sha256] of modules) {
-      const revisionModules = getOrInsert(this.modules, revision, () => new Map());
-      getOrInsert(revisionModules, path, () => new Set()).add(sha256);
-    }
+  #addOutput(attempt: Attempt, [path, how, stamp]: Output): void {
+    const history = getOrInsert(this.outputs, path, () => ({ stamp, last: attempt, writers: [] }));
+    (history as OutputHistory).writers.push({ attempt, how });
+    const { revision, endedMs } = history.last;
+    const isLater = (attempt.revision - revision || attempt.endedMs - endedMs) >= 0;
+    if (isLater && stamp !== undefined) Object.assign(history, { stamp, last: attempt });
   }
 
-  /** Returns the observations for a result, if any were recorded. */
-  of(id: number, revision: number): ObservedCall | undefined {
-    const call = this.calls.get(id);
-    return call?.revision === revision ? call : undefined;
+  /** The attempts that a result may come from. There are several if a worker was lost. */
+  of(id: number, revision: number): readonly Attempt[] {
+    const isOfResult = (one: Attempt) => one.hasSucceeded && one.revision === revision;
+    return this.attempts.get(id)?.filter(isOfResult) ?? none;
+  }
+
+  /** The lists of what an attempt has used itself. */
+  listsOf({ used, shared }: Attempt): (readonly Dependency[])[] {
+    return [used, ...shared.map((id) => this.#sharedLists.get(id) ?? none)];
   }
 
   /** Whether the call was started again in a later revision, and so may have overwritten its output files. */
   hasRestarted(id: number, revision: number): boolean {
-    if ((this.calls.get(id)?.revision ?? 0) > revision) return true;
-    return [...(this.#startCounts.get(id) ?? [])].some(
-      ([later, count]) => later > revision && count > 0,
-    );
+    if (this.attempts.get(id)?.some((one) => one.hasSucceeded && one.revision > revision))
+      return true;
+    for (const [later, count] of this.#startCounts.get(id) ?? none) {
+      if (later > revision && count > 0) return true;
+    }
+    return false;
   }
 
-  /**
-   * Whether an attempt was killed before it could record its files. This is known only if every attempt
-   * records its start and its end.
-   */
-  hasLostAttempts(revision: number): boolean {
-    return (this.#unfinishedAttempts.get(revision) ?? 0) > 0;
+  /** Whether any attempt of this revision was not fully observed. */
+  hasGaps(revision: number): boolean {
+    for (const attempts of this.attempts.values()) {
+      if (attempts.some((one) => one.revision === revision && one.gaps.length > 0)) return true;
+    }
+    return false;
   }
 
-  /** Each version of a file that was opened for some call. */
-  *reads(): Generator<FileRead> {
-    for (const { reads } of this.calls.values()) yield* reads;
-    for (const reads of this.#lastingReads.values()) yield* reads;
-  }
-
-  /**
-   * Yields the versions that files in a call's arguments had when the call started. These are recorded only
-   * if they may differ from the versions seen during planning.
-   */
-  *namedReads(): Generator<FileRead> {
-    for (const { named } of this.calls.values()) yield* named;
+  /** Yields the entries of the attempts that pass a test, and those that attempts share. */
+  *entries(isWanted: (attempt: Attempt) => boolean): Generator<Dependency> {
+    for (const attempts of this.attempts.values()) {
+      for (const attempt of attempts)
+        if (attempt.used.length > 0 && isWanted(attempt)) yield* attempt.used;
+    }
+    for (const entries of this.#sharedLists.values()) yield* entries;
+    for (const entries of this.#persistentByProcess.values()) yield* entries;
   }
 
   /** The modules that any call has imported. */
   modulePaths(): Set<string> {
-    return new Set([...this.modules.values()].flatMap((modules) => [...modules.keys()]));
+    const entries = [...this.common.values()].flat();
+    return new Set(entries.flatMap(([kind, path]) => (kind === "module" ? path : [])));
+  }
+
+  /** The outputs of calls that were not observed, which the run's owner has found. */
+  get unattributed(): string[] {
+    return [...this.outputs].flatMap(([path, { writers }]) =>
+      writers.every(({ attempt }) => attempt.id === wholeRun) ? path : [],
+    );
   }
 }

@@ -1,29 +1,26 @@
 // The types of the observations that workers record, as one line of JSON each, before they publish results.
+import type { Dependency } from "./dependency.js";
 import type { FileStamp } from "./file-versions.js";
-
-/**
- * A file that was read, and its version at that moment. `native` means that only the preloaded library saw
- * it. So does `rewritten`, but the call then changed or removed the file, and the version is the one it left.
- */
-export type FileRead = readonly [
-  path: string,
-  version: FileStamp,
-  readKind?: "native" | "rewritten",
-];
 
 /** Says what was not observed and why, as in `srun starts programs elsewhere`. */
 export type ObservationGap = string;
 
-/** A Python installation, with the packages that a process has imported. */
-export interface PythonEnvironment {
-  readonly version: string;
-  /** The folder of the installation or virtual environment. */
-  readonly prefix?: string;
-  readonly packages: Readonly<Record<string, string>>;
-}
+/**
+ * A path that an attempt has written, and the state in which it left it. That is unknown in the runs of
+ * earlier releases.
+ *
+ * - `made`: created or overwritten. `folder`: a folder was created.
+ * - `updated`: changed after it was read, or appended to.
+ * - `removed`: deleted, or only temporary.
+ */
+export type Output = readonly [
+  path: string,
+  how: "made" | "folder" | "updated" | "removed",
+  stamp?: FileStamp | undefined,
+];
 
 interface CallRef {
-  /** The number of the call. */
+  /** The number of the call, or `wholeRun`. */
   readonly i: number;
   /** The revision under which the call ran. */
   readonly revision: number;
@@ -37,37 +34,38 @@ export interface StartLine extends CallRef {
   readonly state: "started" | "untouched";
 }
 
-/** The files of one attempt of a call; all paths are absolute. */
-export interface FilesLine extends CallRef {
+/** What one attempt of a call has used and written. All paths are absolute. */
+export interface AttemptLine extends CallRef {
   readonly state: "succeeded" | "failed";
   readonly cwd: string;
-  /** Files named by the call that may have changed between planning and its start. */
-  readonly named?: readonly FileRead[];
-  /** Files that were opened for reading during the call. */
-  readonly reads?: readonly FileRead[];
-  /** The id of the Python process that ran the call. A process's lines are in call order. */
+  /** When the states of the outputs were taken. Lines of earlier releases lack it. */
+  readonly t: number;
+  readonly used?: readonly Dependency[];
+  /** Long lists that many calls use are stored once, in `defines`, and named by their ids in `shared`. */
+  readonly shared?: readonly string[];
+  readonly defines?: readonly (readonly [id: string, entries: readonly Dependency[]])[];
+  /** The id of the process or thread that ran the call. Its lines are in call order. */
   readonly process?: string | undefined;
-  /** Files on which all later calls of the process also depend, because it may have cached their content. */
-  readonly lasting?: readonly FileRead[];
-  /** The user's modules that the process has imported since its last line. */
-  readonly modules?: readonly (readonly [path: string, sha256: string])[];
-  readonly environment?: PythonEnvironment | undefined;
-  /** Files that the call is known to have written. */
-  readonly wrote?: readonly string[];
-  /** For a fully observed program, how many of those are not its logs. They come first. */
-  readonly fileCount?: number;
-  /** Files that were created while the call ran. */
-  readonly appeared?: readonly string[];
-  /** Files that changed while the call ran, whether or not the call changed them. */
-  readonly changed?: readonly string[];
-  /** Why some files of this call, or of later calls in its task, may be missing here. */
+  /** What all later calls of the process also depend on, because it may have kept the answer. */
+  readonly persistent?: readonly Dependency[];
+  /** What counts for all calls of the revision: modules, variables and installed software. */
+  readonly common?: readonly Dependency[];
+  readonly outputs?: readonly Output[];
   readonly gaps?: readonly ObservationGap[];
+  /** The outdated outputs of earlier attempts because of which this one has failed. */
+  readonly stale?: readonly string[];
 }
 
-export type ObservedLine = StartLine | FilesLine;
+export type ObservedLine = StartLine | AttemptLine;
 
-/** A placeholder call number, for a change that can only be attributed to the run as a whole. */
-export const anyCall = -1;
+/** In place of a call's number, for outputs that the run's owner has recorded. */
+export const wholeRun = -1;
 
-/** Like `anyCall`, but used when so few files changed that a person probably edited them. */
-export const anyEditor = -2;
+/** An output that was made from something that has changed since. A call that uses it fails. */
+export interface StaleOutput {
+  readonly path: string;
+  readonly stamp: FileStamp;
+  /** The number of the call that made it. */
+  readonly maker: number;
+  readonly reason: string;
+}

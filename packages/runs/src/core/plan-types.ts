@@ -1,7 +1,11 @@
 // The input and output types of `plan`, which decides which results to keep and which calls to compute. A
 // plan is accepted when it is stored with the run. Revisions number the accepted plans.
-import type { FileGroup, FileStates } from "./file-states.js";
+import type { Acceptance, FileGroup, RevisionRecord, Today, ValueDependency } from "./dependency.js";
+import type { FileTable } from "./file-versions.js";
 import type { CallList, MatchedCalls } from "./match-calls.js";
+import type { Observations } from "./observations.js";
+import type { ObservationGap, StaleOutput } from "./observed-lines.js";
+import type { Listing } from "./snapshots.js";
 
 /** The newest complete result of a call, whether or not it is still valid. */
 export interface ResultInfo {
@@ -12,6 +16,35 @@ export interface ResultInfo {
   readonly endedMs: number;
 }
 
+/** What a run has recorded of its dependencies, and their state today. */
+export interface Evidence {
+  readonly table: FileTable;
+  readonly observations: Observations;
+  readonly revisions: ReadonlyMap<number, RevisionRecord>;
+  readonly acceptances: readonly Acceptance[];
+  /** The `code_hash` of a revision's calls. */
+  codeAt(revision: number): string | undefined;
+  /** The last revision that an earlier release planned, or -1. */
+  readonly earlierUntil: number;
+  /** Whether that release knew all files that a result's call read. */
+  wasObserved(result: Pick<ResultInfo, "revision" | "endedMs">): boolean;
+  /** The latest time at which any call of the run may have been running. */
+  readonly activeUntilMs: number;
+  readonly today: Today;
+  /** The variables that the map's scripts name, and its interpreter, as they are today. */
+  readonly settings: readonly ValueDependency[];
+  /** The files that a snapshot would have today. Undefined if there are too many. */
+  listing(): Listing | undefined;
+  readonly cwd: string;
+  /** The files that the code's hash covers, and the other files that the code names. */
+  readonly scripts: ReadonlySet<string>;
+  readonly codeData: ReadonlySet<string>;
+  /** Whether any call names a file or has read it. */
+  isKnownInput(path: string): boolean;
+  /** Whether the user has excluded a path. */
+  readonly isIgnored: (path: string) => boolean;
+}
+
 /** What a run folder holds. */
 export interface CurrentState {
   /** The revision of the last accepted plan. */
@@ -19,49 +52,39 @@ export interface CurrentState {
   readonly accepted: Pick<CallList, "pending" | "forced">;
   /** Results by call number, including those of removed calls. */
   readonly results: ReadonlyMap<number, ResultInfo>;
-  readonly files: FileStates;
+  readonly evidence: Evidence;
   /** True if no file versions were recorded yet. Existing results are then assumed to match the current files. */
   readonly hasNoFileTable: boolean;
 }
 
 /** What a map asks for. */
 export interface DesiredState {
-  /** The number of calls that are known in advance. */
-  readonly count: number;
+  /** The number of calls. Undefined for inputs from a generator, whose results are compared but never replaced. */
+  readonly count: number | undefined;
   readonly calls: MatchedCalls;
   readonly code: {
     /** The `code_hash` of new results. */
     readonly version: string;
     /** Describes how the code differs from the last accepted version. Undefined if it is the same. */
     readonly change: string | undefined;
-    /** Describes how the code differs from that of older results, unless the user has agreed to keep them. */
-    readonly doubt: string | undefined;
   };
   /** The files that a call names or needs, by its position. */
   readonly groupsAt: (at: number) => readonly FileGroup[];
-  /** By position, a message that names a declared output which has been deleted. */
+  /** By position, a path or pattern of `makes` that nothing matches. */
   readonly missingProducts: ReadonlyMap<number, string>;
-  /** By position, the declared outputs of calls that were removed earlier and are in the inputs again. */
-  readonly products: ReadonlyMap<number, readonly string[]>;
+  /** Why none of the calls to compute will be fully observed, if so. */
+  readonly gap: ObservationGap | undefined;
   readonly update: boolean;
-  /** With `update`: results that a plain resume would keep with a warning about a file are kept so too. */
-  readonly isRepeat?: boolean | undefined;
   readonly acceptsNewCode: boolean;
-  /**
-   * If true, any changed file blocks a resume without `update`, even one that would normally only cause a
-   * warning.
-   */
-  readonly isStrict?: boolean;
-  /** True when checking calls that have already run. Changes then cause warnings and never block. */
+  /** The changes that the user accepts for the results that they concern. */
+  readonly accepts: "nothing" | "doubts" | "all";
+  readonly redoesDoubtful: boolean;
+  /** True when checking calls that have already run. Changes are then only listed. */
   readonly isReview?: boolean;
   /** The numbers of the calls that the user asked to recompute. */
   readonly redo: ReadonlySet<number>;
   /** Formats a path for messages. */
   readonly shown: (path: string) => string;
-  /** Formats an option as the user would write it. */
-  readonly spell: (option: "needs" | "update" | "ignore") => string;
-  /** By default, calls are named by their numbers. */
-  readonly named?: CallNamer | undefined;
 }
 
 /** Names the calls with these numbers in a message, as in `calls 3, 7`. */
@@ -81,11 +104,21 @@ export interface Plan {
   readonly removed: number;
   /** The calls whose results are computed again. */
   readonly outdated: CallsByReason;
-  /** Outdated results that this plan would keep, and that therefore block a resume without `update`. */
+  /** The outdated results that it would keep, and which therefore stop it. `blockingCode` if code has changed. */
   readonly blocking: CallsByReason;
-  /** Changes to code files that block a resume unless the user accepts them. */
-  readonly blockingCode: readonly string[];
-  readonly warnings: readonly string[];
+  readonly blockingCode: CallsByReason;
+  /** The doubtful results that it would keep, which stop it too. */
+  readonly doubtful: CallsByReason;
+  /** The calls that have failed on an outdated output that is still there, by its description. */
+  readonly stuck: CallsByReason;
+  /** The kept calls that were not fully observed, and had too many files around them for a snapshot. */
+  readonly unchecked: readonly number[];
+  /** Why some kept results were not fully observed. */
+  readonly gaps: ReadonlySet<ObservationGap>;
+  readonly staleOutputs: readonly StaleOutput[];
+  /** What to record so that the user is not asked again, and the same in words. */
+  readonly acceptances: readonly Omit<Acceptance, "revision">[];
+  readonly accepted: CallsByReason;
   /** The revisions under which the kept results were computed. */
   readonly keptRevisions: ReadonlySet<number>;
   /** The numbers of the calls to compute. This and `forced` are stored when the plan is accepted. */
@@ -93,8 +126,6 @@ export interface Plan {
   readonly forced: readonly (readonly [id: number, revision: number])[];
   /** The files whose current versions are recorded with this plan. */
   readonly newVersions: readonly string[];
-  /** Those of them that the user accepts for the existing results. */
-  readonly harmless: ReadonlySet<string>;
   /** Whether this plan needs a new revision, to distinguish its results from those of the last accepted plan. */
   readonly isRevised: boolean;
 }

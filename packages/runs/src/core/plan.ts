@@ -5,22 +5,25 @@
 // - Every call of the map is either kept or pending.
 // - A result is valid if its call is not pending, or if it was computed under the accepted revision.
 // - A plan that changes the validity of any result needs a new revision.
-// - Each plan compares fingerprints afresh, so undoing an edit makes an old result valid again. The
+// - Each plan compares dependencies afresh, so undoing an edit makes an old result valid again. The
 //   exceptions are calls that have been restarted since, and forced calls, as after `redo`.
-// - Without `update`, an edit does not invalidate a result. It blocks the resume or causes a warning.
+// - Without `update`, a change does not invalidate a result. An outdated or doubtful result that would be
+//   kept stops the command instead, unless the user accepts the change.
 //
 // Example: at revision 0, a run has results for subjects `a`, `b` and `c`, with the numbers 0 to 2. The
 // user corrects `data/b.txt`, inserts `d` at position 0, and updates the run. `matchCalls` gives `d` the
 // number 3. The plan keeps 0 and 2, lists 3 and 1 as pending, and is accepted as revision 1. The old result
 // of call 1 is now invalid, but stays on disk until the new one replaces it.
 
-import { addTo } from "@acme/runtime/values";
-import type { FileGroup, Fingerprint } from "./file-states.js";
-import { hasSameContent } from "./file-versions.js";
-import { type FileChange, Fingerprints } from "./fingerprints.js";
+import { addTo, getOrInsert } from "@acme/runtime/values";
+import { type Acceptance, type FileGroup, keyOf } from "./dependency.js";
+import type { Difference } from "./difference.js";
+import { hasSameContent, isAbsent } from "./file-versions.js";
 import { taskIdAt } from "./match-calls.js";
+import type { StaleOutput } from "./observed-lines.js";
 import type { CallsByReason, CurrentState, DesiredState, Plan, ResultInfo } from "./plan-types.js";
-import { planWarnings } from "./plan-warnings.js";
+import { RunOutputs } from "./run-outputs.js";
+import { type Finding, type Subject, Verdicts } from "./verdicts.js";
 
 /** Whether the result of call `id`, computed under `revision`, is valid under the accepted plan. */
 export const countsUnder = (
@@ -33,33 +36,44 @@ export function plan(current: CurrentState, desired: DesiredState): Plan {
   return new Planner(current, desired).plan();
 }
 
-/** A reason why a result is outdated. */
-interface Staleness {
-  readonly reason: string;
-  /** The kind of cause. A `forced` cause remains even if edits are undone. */
-  readonly of: "forced" | "file" | "code";
-  /**
-   * The effect if the result is kept anyway. A changed function is `silent`, because the caller of `plan`
-   * rejects that change itself.
-   */
-  readonly effectIfKept: "blocks" | "warns" | "silent";
-  /** See {@link FileChange}. */
-  readonly onlyWarns?: boolean | undefined;
+/** Collects what the user accepts. Many calls share their lists of differences. */
+class AcceptedChanges {
+  readonly #calls = new Set<number>();
+  readonly #lists = new Set<readonly Difference[]>();
+
+  add(id: number, { differences }: Finding): void {
+    this.#calls.add(id);
+    this.#lists.add(differences);
+  }
+
+  toRecords(scope: Pick<Acceptance, "untilUpdate">): Omit<Acceptance, "revision">[] {
+    const states = new Map([...this.#lists].flat().map(({ now }) => [keyOf(now), now]));
+    return states.size === 0 ? [] : [{ ...scope, calls: [...this.#calls], states: [...states.values()] }];
+  }
 }
 
 class Planner {
   readonly #current: CurrentState;
   readonly #desired: DesiredState;
-  readonly #accepted: { readonly revision: number; readonly pending: ReadonlySet<number> };
+  readonly #lastPlan: { readonly revision: number; readonly pending: ReadonlySet<number> };
   readonly #forced: Map<number, number>;
-  /** The fingerprint of each result, by position. Undefined for a call without a result. */
-  readonly #fingerprints: (Fingerprint | undefined)[] = [];
-  readonly #fileComparer: Fingerprints;
-  readonly #outdated: CallsByReason = new Map();
-  readonly #blocking: CallsByReason = new Map();
-  readonly #blockingCode = new Set<string>();
-  readonly #keptDespiteChange: CallsByReason = new Map();
+  readonly #outputs: RunOutputs;
+  readonly #verdicts: Verdicts;
+  /** The position of each call of the map, by its number. */
+  readonly #positions = new Map<number, number>();
+  readonly #reasons: Record<"outdated" | "blocking" | "blockingCode" | "doubtful" | "stuck" | "accepted", CallsByReason> = {
+    outdated: new Map(),
+    blocking: new Map(),
+    blockingCode: new Map(),
+    doubtful: new Map(),
+    stuck: new Map(),
+    accepted: new Map(),
+  };
+  readonly #accepted = new AcceptedChanges();
+  readonly #acceptedUntilUpdate = new AcceptedChanges();
   readonly #pending: number[] = [];
+  readonly #unchecked: number[] = [];
+  readonly #gaps = new Set<string>();
   readonly #keptRevisions = new Set<number>();
   /** All file groups, and whether a pending call uses each. */
   readonly #groups = new Map<FileGroup, boolean>();
@@ -68,98 +82,109 @@ class Planner {
   #changesResults = false;
 
   constructor(current: CurrentState, desired: DesiredState) {
+    const { count, calls, code, update, shown, groupsAt } = desired;
+    const { results, evidence } = current;
     this.#current = current;
     this.#desired = desired;
-    this.#accepted = { revision: current.revision, pending: new Set(current.accepted.pending) };
+    this.#lastPlan = { revision: current.revision, pending: new Set(current.accepted.pending) };
     this.#forced = new Map(current.accepted.forced);
-    for (let at = 0; at < desired.count; at++) {
-      const id = taskIdAt(desired.calls, at);
-      const result = current.results.get(id);
-      // For a removed call, older releases of acme recorded only the last revision that included it.
-      const revision = Math.min(result?.revision ?? 0, desired.calls.returned.get(id) ?? Infinity);
-      this.#fingerprints.push(
-        result && { id, revision, endedMs: result.endedMs, groups: desired.groupsAt(at) },
-      );
-    }
-    const fingerprints = this.#fingerprints.filter((fingerprint) => fingerprint !== undefined);
-    this.#fileComparer = new Fingerprints(current.files, fingerprints);
+    for (let at = 0; at < (count ?? 0); at++) this.#positions.set(taskIdAt(calls, at), at);
+    if (count === undefined) for (const id of results.keys()) this.#positions.set(id, id);
+    const isActive = (id: number) => this.#positions.has(id) && !calls.returned.has(id);
+    const hasLostAttempts = !desired.isReview && [...this.#positions.keys()].some((id) => this.#mayBeLost(id));
+    this.#outputs = new RunOutputs(evidence.observations, isActive, hasLostAttempts);
+    const groupsOf = (id: number) => (this.#positions.has(id) ? groupsAt(this.#positions.get(id) as number) : []);
+    const missingOf = (id: number) => desired.missingProducts.get(this.#positions.get(id) ?? -1);
+    const reason = code.change ?? "made by an earlier version of the code";
+    this.#verdicts = new Verdicts(evidence, {
+      ...{ outputs: this.#outputs, updates: update, groupsOf, missingOf, shown },
+      code: { version: code.version, reason },
+    });
+  }
+
+  /** Whether a call of the last plan has neither a result nor a record of a failure. */
+  #mayBeLost(id: number): boolean {
+    const { results, evidence, revision } = this.#current;
+    const result = results.get(id);
+    if (this.#desired.calls.added.has(id)) return false;
+    if (result !== undefined && countsUnder(this.#lastPlan, id, result.revision)) return false;
+    const attempts = evidence.observations.attempts.get(id) ?? [];
+    return !attempts.some((one) => one.revision === revision && one.outputs.length > 0);
   }
 
   plan(): Plan {
-    const { calls, count, code } = this.#desired;
-    for (let at = 0; at < count; at++) {
-      const isKept = this.#keepsResult(at);
-      if (!isKept) this.#pending.push(taskIdAt(calls, at));
-      for (const group of this.#fingerprints[at]?.groups ?? this.#desired.groupsAt(at)) {
-        this.#groups.set(group, !isKept || this.#groups.get(group) === true);
-      }
+    const { calls, count, code, groupsAt } = this.#desired;
+    const { results, revision } = this.#current;
+    for (const [id, at] of this.#positions) {
+      const isKept = this.#keepsResult(id);
+      if (!isKept && count !== undefined) this.#pending.push(id);
+      for (const group of groupsAt(at)) this.#groups.set(group, !isKept || this.#groups.get(group) === true);
     }
-    const { newVersions, harmless, hasOtherFiles } = this.#newVersions();
-    // A generator's count is unknown and given as 0, so it may have calls left.
-    const hasCalls = this.#pending.length > 0 || count === 0;
-    // Changed code needs a new revision, or new results would be attributed to both versions of an edited
-    // module.
-    const hasNewCode =
-      hasCalls &&
-      (code.change ?? this.#fileComparer.changedModule(this.#current.revision)) !== undefined;
-    const { results } = this.#current;
+    const { newVersions, hasOtherFiles } = this.#newVersions();
+    // A generator may have calls left.
+    const hasCalls = this.#pending.length > 0 || count === undefined;
+    const staleOutputs = hasCalls ? this.#staleOutputs() : [];
+    // What counts for all calls of a revision must be the same for all of them.
+    const hasOtherSettings =
+      hasCalls && (code.change !== undefined || this.#hasSnapshot() || this.#verdicts.hasOtherSettings(revision));
     return {
-      kept: count - this.#pending.length,
+      ...this.#reasons,
+      kept: (count ?? 0) - this.#pending.length,
       added: calls.added.size,
       unfinished: this.#unfinishedCount,
       removed: calls.dropped.length,
-      outdated: this.#outdated,
-      blocking: this.#blocking,
-      blockingCode: [...this.#blockingCode],
+      unchecked: this.#unchecked,
+      gaps: this.#gaps,
+      staleOutputs,
+      acceptances: [...this.#accepted.toRecords({}), ...this.#acceptedUntilUpdate.toRecords({ untilUpdate: true })],
       keptRevisions: this.#keptRevisions,
-      warnings: planWarnings(this.#desired, {
-        keptDespiteChange: this.#keptDespiteChange,
-        deletedInputs: this.#fileComparer.deletedInputs,
-        guessedOutputs: this.#guessedOutputs(),
-        environments: [...this.#keptRevisions].flatMap(
-          (revision) => this.#current.files.observations.environments.get(revision) ?? [],
-        ),
-      }),
       pending: this.#pending,
       forced: [...this.#forced].filter(([id, from]) => (results.get(id)?.revision ?? -1) < from),
       newVersions,
-      harmless,
-      isRevised: this.#changesResults || hasOtherFiles || hasNewCode,
+      isRevised: this.#changesResults || hasOtherFiles || hasOtherSettings,
     };
   }
 
-  /** @returns whether the call at this position keeps its result */
-  #keepsResult(at: number): boolean {
+  /** A revision has one snapshot, which further calls of the same revision would replace. */
+  #hasSnapshot(): boolean {
+    const { evidence, revision } = this.#current;
+    return (this.#desired.gap ?? evidence.revisions.get(revision)?.snapshot) !== undefined;
+  }
+
+  #keepsResult(id: number): boolean {
     const { calls, redo } = this.#desired;
-    const id = taskIdAt(calls, at);
-    const fingerprint = this.#fingerprints[at];
     const result = this.#current.results.get(id);
-    const wasValid = result !== undefined && countsUnder(this.#accepted, id, result.revision);
-    if (
-      !fingerprint ||
-      !result ||
-      this.#current.files.observations.hasRestarted(id, result.revision)
-    ) {
+    const wasValid = result !== undefined && countsUnder(this.#lastPlan, id, result.revision);
+    if (!result || this.#current.evidence.observations.hasRestarted(id, result.revision)) {
       if (!calls.added.has(id)) this.#unfinishedCount += 1;
       // Force the call even without a result, because a worker presumed lost may still deliver an old one.
       if (redo.has(id)) this.#force(id);
       if (wasValid) this.#changesResults = true;
       return false;
     }
-    const causes = this.#causes(at, fingerprint, result);
-    const cause = causes.find((one) => !wasValid || this.#invalidates(one));
-    const becomesInvalid = wasValid && cause !== undefined;
-    const becomesValid = !wasValid && cause === undefined;
-    if (becomesInvalid || becomesValid) this.#changesResults = true;
-    if (cause === undefined) {
-      this.#keptRevisions.add(result.revision);
-      for (const keptCause of causes) this.#recordKept(id, keptCause);
-      return true;
-    }
-    const isReadded = calls.returned.has(id);
-    if (redo.has(id) || (isReadded && causes.some(({ of }) => of === "forced"))) this.#force(id);
-    addTo(this.#outdated, cause.reason, id);
-    return false;
+    // For a removed call, older releases of acme recorded only the last revision that included it.
+    const revision = Math.min(result.revision, calls.returned.get(id) ?? Infinity);
+    const subject = { id, revision, codeHash: result.codeHash, endedMs: result.endedMs };
+    const findings = this.#verdicts.of(subject);
+    // Nothing is lost by computing a call whose result nobody sees.
+    const isUndecided = wasValid && !calls.returned.has(id);
+    const reason = this.#forcedReason(subject, result, findings) ?? this.#reasonToCompute(findings, isUndecided);
+    if (wasValid !== (reason === undefined)) this.#changesResults = true;
+    if (reason === undefined) this.#keep(subject, findings);
+    else addTo(this.#reasons.outdated, reason, id);
+    return reason === undefined;
+  }
+
+  /** Returns a reason to compute a call that remains even if edits are undone. */
+  #forcedReason({ id, revision }: Subject, result: ResultInfo, findings: readonly Finding[]) {
+    const { redo, calls, shown } = this.#desired;
+    if (!redo.has(id) && result.revision < (this.#forced.get(id) ?? 0)) return "asked for";
+    const overwritten = calls.returned.has(id) ? this.#overwrittenOutput(id, revision) : undefined;
+    // If the journal overstates the result's revision, later plans could not detect a change.
+    const hiddenChange = revision < result.revision ? findings[0]?.reason : undefined;
+    const reason = redo.has(id) ? "asked for" : overwritten ? `${shown(overwritten)} was overwritten` : hiddenChange;
+    if (reason !== undefined) this.#force(id);
+    return reason;
   }
 
   #force(id: number): void {
@@ -167,125 +192,113 @@ class Planner {
     this.#changesResults = true;
   }
 
-  #invalidates({ of, onlyWarns }: Staleness): boolean {
-    const { update, acceptsNewCode, isRepeat } = this.#desired;
-    if (isRepeat && onlyWarns) return false;
-    return of === "forced" || (update && !(of === "code" && acceptsNewCode));
+  /** Returns an output of a re-added call that another call has written while it was removed. */
+  #overwrittenOutput(id: number, revision: number): string | undefined {
+    const attempts = this.#current.evidence.observations.of(id, revision);
+    const isOverwritten = (path: string) =>
+      !this.#outputs.isShared(path) &&
+      this.#outputs.get(path)?.writers.some(({ attempt }) => attempt.revision > revision && attempt.id !== id);
+    return attempts
+      .flatMap(({ outputs }) => outputs)
+      .find(([path, how]) => how === "made" && isOverwritten(path))?.[0];
   }
 
-  #recordKept(id: number, { of, effectIfKept, reason }: Staleness): void {
-    if (effectIfKept === "silent" || (of === "code" && this.#desired.acceptsNewCode)) return;
-    if (effectIfKept === "warns" || this.#desired.isReview)
-      addTo(this.#keptDespiteChange, reason, id);
-    else if (of === "code") this.#blockingCode.add(reason);
-    else addTo(this.#blocking, reason, id);
+  #reasonToCompute(findings: readonly Finding[], isUndecided: boolean): string | undefined {
+    if (findings.length === 0) return undefined;
+    const { update, accepts, redoesDoubtful, count, isReview } = this.#desired;
+    if (isReview || count === undefined) return undefined;
+    const isOutdated = ({ verdict }: Finding) => verdict === "outdated";
+    if (!isUndecided) return (findings.find(isOutdated) ?? findings[0])?.reason;
+    const counting = findings.filter((one) => !this.#isAcceptedCode(one));
+    const outdated = counting.find(isOutdated);
+    if (outdated === undefined) return redoesDoubtful ? counting[0]?.reason : undefined;
+    return update && accepts !== "all" ? outdated.reason : undefined;
   }
 
-  /** Lists the reasons why a result is outdated. The plan reports the first reason that it acts on. */
-  #causes(at: number, fingerprint: Fingerprint, result: ResultInfo): Staleness[] {
-    const { redo, missingProducts, calls, shown } = this.#desired;
-    const { id, revision } = fingerprint;
-    const causes: Staleness[] = [];
-    const force = (reason: string) => causes.push({ of: "forced", effectIfKept: "warns", reason });
-    const file = this.#fileComparer.hasSameFiles(fingerprint)
-      ? undefined
-      : this.#fileComparer.fileChange(fingerprint);
-    // If the journal overstates the result's revision, later plans could not detect this change, so force
-    // the call.
-    if (file && revision < result.revision) force(`${shown(file.path)} changed`);
-    else if (file) causes.push(this.#toStaleness("file", file));
-    const missing = missingProducts.get(at);
-    if (missing !== undefined) causes.push({ of: "file", effectIfKept: "blocks", reason: missing });
-    const overwritten = calls.returned.has(id) && this.#overwrittenOutput(at, id, result);
-    if (overwritten) force(`${shown(overwritten)} was overwritten`);
-    causes.push(...this.#codeCauses(fingerprint, result));
-    if (redo.has(id) || result.revision < (this.#forced.get(id) ?? 0)) force("asked for");
-    return causes;
+  #isAcceptedCode({ of }: Finding): boolean {
+    return of !== "data" && this.#desired.acceptsNewCode;
   }
 
-  #codeCauses(fingerprint: Fingerprint, { codeHash }: ResultInfo): Staleness[] {
-    const { version, change, doubt } = this.#desired.code;
-    const file = this.#fileComparer.codeChange(fingerprint);
-    const fileCauses = file === undefined ? [] : [this.#toStaleness("code", file)];
-    if (codeHash !== version) {
-      const reason = change ?? doubt ?? "made by an earlier version of the code";
-      return [
-        { of: "code", effectIfKept: doubt === undefined ? "silent" : "warns", reason },
-        ...fileCauses,
-      ];
+  /** Records a kept result, and the changes that it is kept despite of. */
+  #keep(subject: Subject, findings: readonly Finding[]): void {
+    const { id, revision } = subject;
+    const { accepts } = this.#desired;
+    this.#keptRevisions.add(revision);
+    for (const gap of this.#verdicts.gapsOf(subject)) this.#gaps.add(gap);
+    if (this.#verdicts.isUnchecked(subject)) this.#unchecked.push(id);
+    if (findings.length === 0) return;
+    const counting = findings.filter((one) => !this.#acceptCode(id, one));
+    const outdated = counting.filter(({ verdict }) => verdict === "outdated");
+    const first = outdated.find(({ of }) => of === "data") ?? outdated[0] ?? counting[0];
+    if (first === undefined) return;
+    if (accepts === "all" || (accepts === "doubts" && outdated.length === 0)) {
+      for (const one of counting) this.#accept(id, one);
+      return;
     }
-    const path = this.#fileComparer.changedModule(fingerprint.revision);
-    return path
-      ? [...fileCauses, this.#toStaleness("code", { path, isStrict: false })]
-      : fileCauses;
+    const { blocking, blockingCode, doubtful } = this.#reasons;
+    addTo(outdated.length === 0 ? doubtful : first.of === "data" ? blocking : blockingCode, first.reason, id);
   }
 
-  #toStaleness(causeKind: Staleness["of"], { path, isStrict, onlyWarns }: FileChange): Staleness {
-    return {
-      of: causeKind,
-      onlyWarns,
-      effectIfKept: isStrict || (this.#desired.isStrict && !onlyWarns) ? "blocks" : "warns",
-      reason: `${this.#desired.shown(path)} changed`,
-    };
+  #accept(id: number, finding: Finding): void {
+    this.#accepted.add(id, finding);
+    const ids = getOrInsert(this.#reasons.accepted, finding.reason, () => []);
+    if (ids.at(-1) !== id) ids.push(id);
   }
 
-  /**
-   * Returns an output of a re-added call that was overwritten, as another call may have done while it was
-   * removed.
-   */
-  #overwrittenOutput(at: number, id: number, { revision, endedMs }: ResultInfo) {
-    const { observations, present } = this.#current.files;
-    const outputs = observations.of(id, revision)?.outputs ?? [];
-    const written = outputs.filter((path) => !observations.commonOutputs.has(path));
-    return [...(this.#desired.products.get(at) ?? []), ...written].find(
-      (path) => Math.floor(present.get(path)?.mtimeMs ?? 0) > endedMs,
-    );
+  /** @returns whether `acceptNewCode` covers this finding */
+  #acceptCode(id: number, finding: Finding): boolean {
+    if (!this.#isAcceptedCode(finding)) return false;
+    (finding.of === "code" ? this.#acceptedUntilUpdate : this.#accepted).add(id, finding);
+    return true;
   }
 
-  #newVersions(): Pick<Plan, "newVersions" | "harmless"> & { hasOtherFiles: boolean } {
-    const { files, hasNoFileTable } = this.#current;
+  /** Finds the outputs that the pending calls must not build on, and the calls that are known to do so. */
+  #staleOutputs(): StaleOutput[] {
+    const { accepts, shown } = this.#desired;
+    const { evidence, results } = this.#current;
+    const stale = new Map(this.#verdicts.staleOutputs().map((one) => [one.path, one]));
+    for (const [path, { findings, maker }] of stale) {
+      if (!findings.every((one) => this.#isAcceptedCode(one))) continue;
+      stale.delete(path);
+      if (!results.has(maker)) for (const one of findings) this.#acceptCode(maker, one);
+    }
+    const acceptedPaths = new Set<string>();
+    for (const id of this.#pending) {
+      const attempts = evidence.observations.attempts.get(id) ?? [];
+      const lastRevision = Math.max(...attempts.map(({ revision }) => revision));
+      const paths = attempts.flatMap((one) => (one.revision === lastRevision ? one.stale : []));
+      for (const { path, maker, reason, findings } of new Set(paths.flatMap((one) => stale.get(one) ?? []))) {
+        if (accepts === "nothing") {
+          addTo(this.#reasons.stuck, `${shown(path)} was made before this change: ${reason}`, id);
+          continue;
+        }
+        acceptedPaths.add(path);
+        for (const one of findings) for (const call of new Set([id, maker])) this.#accept(call, one);
+      }
+    }
+    const acceptedMakers = new Set([...acceptedPaths].map((path) => stale.get(path)?.maker));
+    return [...stale.values()].flatMap(({ findings: _, ...one }) => (acceptedMakers.has(one.maker) ? [] : one));
+  }
+
+  #newVersions(): Pick<Plan, "newVersions"> & { hasOtherFiles: boolean } {
+    const { evidence, hasNoFileTable } = this.#current;
     const newVersions = new Set<string>();
-    const harmless = new Set<string>();
     let hasOtherFiles = false;
     for (const [group, isPending] of this.#groups) {
-      const { listing } = group;
+      const { listing, kind } = group;
       for (const path of listing === undefined ? group.files : [...group.files, listing]) {
-        const latest = files.table.latest(path);
-        const now = files.present.get(path);
-        if (now === undefined || (latest !== undefined && hasSameContent(latest, now))) continue;
-        if (path !== listing && !this.#fileComparer.counts(path, group)) continue;
+        const latest = evidence.table.latest(path);
+        const now = evidence.today.file(path);
+        if (isAbsent(now) || (latest !== undefined && hasSameContent(latest, now))) continue;
+        if (kind !== "needed" && this.#outputs.get(path) !== undefined) continue;
         // Do not start tracking a file that appeared after the calls naming it were planned. Those calls
         // probably wrote it.
         const isFirst =
-          latest === undefined &&
-          (hasNoFileTable || group.listing !== undefined || /needed|mentioned/.test(group.kind));
-        // Record an accepted change to a code file, so that the next resume does not refuse it again.
-        const isHarmless = group.kind === "code" && this.#desired.acceptsNewCode;
-        const isUsed = isPending || isHarmless || (group.kind === "code" && latest !== undefined);
-        if (isUsed || isFirst) newVersions.add(path);
-        if (isHarmless) harmless.add(path);
-        if (isHarmless || (isUsed && latest !== undefined)) hasOtherFiles = true;
+          latest === undefined && (hasNoFileTable || listing !== undefined || /needed|mentioned/.test(kind));
+        if (isPending || isFirst) newVersions.add(path);
+        if (isPending && latest !== undefined) hasOtherFiles = true;
       }
     }
-    return { newVersions: [...newVersions], harmless, hasOtherFiles };
-  }
-
-  /** Returns the files that are only assumed to be outputs. Declared and ignored files need no warning. */
-  #guessedOutputs(): string[] {
-    const { observations, isIgnored } = this.#current.files;
-    if (observations.changed.size === 0) return [];
-    const groupFiles = (isNeeded: boolean) =>
-      [...this.#groups.keys()].flatMap(({ kind, files }) =>
-        (kind === "needed") === isNeeded ? files : [],
-      );
-    // Files that calls were seen to open need no warning either, because the version that they read is known.
-    const knownFiles = new Set([
-      ...groupFiles(true),
-      ...Array.from(observations.reads(), ([path]) => path),
-    ]);
-    return [...new Set(groupFiles(false))].filter(
-      (path) =>
-        this.#fileComparer.outputs.isGuessed(path) && !knownFiles.has(path) && !isIgnored(path),
-    );
+    return { newVersions: [...newVersions], hasOtherFiles };
   }
 }

@@ -1,124 +1,110 @@
-// Distinguishes files that a run writes from files that a person edited during the run. Python functions
-// and observed programs report their writes. For JavaScript functions and other programs, we know only which
-// of the files in a call's arguments changed while the call ran.
-import { addTo, getOrInsert } from "@acme/runtime/values";
-import type { FileGroup, Fingerprint } from "./file-states.js";
-import type { Observations, ObservedCall } from "./observations.js";
-import { anyCall, anyEditor } from "./observed-lines.js";
-
-/** Statistics for the nth file or folder argument across the calls of one revision. */
-interface ArgumentStats {
-  calls: number;
-  /** The number of calls whose file was changed or created. */
-  touched: number;
-}
+// Answers questions about the files that a run's calls have written: who shares them, and which attempts an
+// attempt builds on because it has used what they made.
+import { getOrInsert } from "@acme/runtime/values";
+import { type Dependency, isRead } from "./dependency.js";
+import { folderOf, typeOf } from "./file-names.js";
+import type { Attempt, Observations, OutputHistory } from "./observations.js";
+import { wholeRun } from "./observed-lines.js";
 
 export class RunOutputs {
-  readonly #observations: Observations;
-  readonly #results: readonly Fingerprint[];
-  /** How many results depend on each file that has changed while calls ran. */
-  readonly #useCounts = new Map<string, number>();
-  readonly #argumentsByPath = new Map<string, ArgumentStats[]>();
-  #writers: Map<string, ObservedCall[]> | undefined;
-  #lastEnds: Map<number, number> | undefined;
+  readonly #outputs: Observations["outputs"];
+  readonly #isActive: (id: number) => boolean;
+  readonly #hasLostAttempts: boolean;
+  readonly #sharedCache = new Map<string, boolean>();
+  #typesByFolder: Set<string> | undefined;
+  #writersBelow: Map<string, number> | undefined;
 
-  constructor(observations: Observations, results: readonly Fingerprint[]) {
-    this.#observations = observations;
-    this.#results = results;
-    if (observations.changed.size > 0) this.#countUses();
+  /**
+   * @param isActive - whether a call is among the inputs, and has been since its result was computed
+   * @param hasLostAttempts - whether a call may have been killed before it could record its files
+   */
+  constructor(
+    { outputs }: Observations,
+    isActive: (id: number) => boolean,
+    hasLostAttempts: boolean,
+  ) {
+    this.#outputs = outputs;
+    this.#isActive = isActive;
+    this.#hasLostAttempts = hasLostAttempts;
   }
 
-  #countUses(): void {
-    const { changed, appeared, wrote } = this.#observations;
-    const isTouched = (path: string) => changed.has(path) || appeared.has(path) || wrote.has(path);
-    const statsByGroup = new Map<FileGroup, { isTouched: boolean; changed: readonly string[] }>();
-    const statsByArgument = new Map<string, ArgumentStats>();
-    for (const { id, revision, groups } of this.#results) {
-      const usedPaths = new Set(this.#observations.of(id, revision)?.reads.map(([path]) => path));
-      for (const [at, group] of groups.entries()) {
-        const groupStats = getOrInsert(statsByGroup, group, () => ({
-          isTouched: group.files.some(isTouched),
-          changed: group.files.filter((path) => changed.has(path)),
-        }));
-        const argument = getOrInsert(statsByArgument, `${revision} ${at}`, () => ({
-          calls: 0,
-          touched: 0,
-        }));
-        argument.calls += 1;
-        argument.touched += Number(groupStats.isTouched);
-        for (const path of groupStats.changed) {
-          usedPaths.add(path);
-          if (changed.get(path)?.calls.has(id)) addTo(this.#argumentsByPath, path, argument);
-        }
-      }
-      for (const path of usedPaths) {
-        if (changed.has(path)) this.#useCounts.set(path, (this.#useCounts.get(path) ?? 0) + 1);
-      }
-    }
-  }
-
-  /** Whether a file that appears in the calls' arguments is written by the run itself. */
-  has(path: string): boolean {
-    const { wrote, appeared } = this.#observations;
-    return wrote.has(path) || appeared.has(path) || this.#isChangedByCalls(path);
-  }
-
-  /** Whether a file counts as an output only by a heuristic. */
-  isGuessed(path: string): boolean {
-    const { wrote, appeared, changed } = this.#observations;
-    const isCertain = wrote.has(path) || appeared.has(path) || changed.get(path)?.isRepeated;
-    return !isCertain && this.#isChangedByCalls(path);
-  }
-
-  /** Whether a file is written in each call by a library or child process, and then read by Python. */
-  isScratch(path: string): boolean {
-    const changes = this.#observations.changed.get(path);
-    if (changes === undefined) return false;
-    return changes.isRepeated || (changes.calls.size > 1 && this.#isChangedByCalls(path));
+  /** @param path - a folder may end in a slash */
+  get(path: string): OutputHistory | undefined {
+    return this.#outputs.get(path.endsWith("/") ? path.slice(0, -1) : path);
   }
 
   /**
-   * Guesses whether a file was changed by calls rather than by a person. A person's edit is seen only by
-   * the few calls running at that moment, whereas an output changes during nearly all calls that receive
-   * its path.
-   *
-   * That test cannot work if each call gets a different path. In that case, an argument counts as an output
-   * if most calls saw a change at the path they received in it.
+   * Whether a new entry of a folder is the run's own. Until a killed call has run again, that holds for all
+   * that look like the outputs of the other calls.
    */
-  #isChangedByCalls(path: string): boolean {
-    const changes = this.#observations.changed.get(path);
-    if (changes === undefined) return false;
-    if (changes.isRepeated || changes.calls.has(anyCall)) return true;
-    if (changes.calls.has(anyEditor) && changes.calls.size === 1) return false;
-    const isOutput = ({ calls, touched }: ArgumentStats) => 2 * touched > calls;
-    const isSeenByMost = 2 * changes.calls.size > (this.#useCounts.get(path) ?? 0);
-    return isSeenByMost && (this.#argumentsByPath.get(path)?.some(isOutput) ?? true);
+  explainsNew(path: string): boolean {
+    if (this.get(path) !== undefined) return true;
+    if (!this.#hasLostAttempts) return false;
+    const describe = (one: string) => `${folderOf(one)} ${typeOf(one)}`;
+    this.#typesByFolder ??= new Set(
+      Array.from(this.#outputs, ([one, { writers }]) =>
+        describe(writers[0]?.how === "folder" ? `${one}/` : one),
+      ),
+    );
+    return this.#typesByFolder.has(describe(path));
   }
 
-  /** The calls that have written a file and still have their results. */
-  writersOf(path: string): readonly ObservedCall[] {
-    if (this.#writers === undefined) {
-      this.#writers = new Map();
-      for (const { id, revision } of this.#results) {
-        const call = this.#observations.of(id, revision);
-        if (call === undefined || this.#observations.hasRestarted(id, revision)) continue;
-        for (const output of call.outputs) addTo(this.#writers, output, call);
-      }
-    }
-    return this.#writers.get(path) ?? [];
+  /** Whether several calls write a file, such as a database or a scratch file. A successor's does not count. */
+  isShared(path: string): boolean {
+    const writers = this.get(path)?.writers ?? [];
+    if (writers.length < 2) return false;
+    return getOrInsert(this.#sharedCache, path, () => {
+      const attempts = writers.flatMap(({ attempt }) => (attempt.id === wholeRun ? [] : attempt));
+      const byRevision = new Map(attempts.map(({ revision, id }) => [revision, id]));
+      if (attempts.some(({ revision, id }) => byRevision.get(revision) !== id)) return true;
+      return new Set(attempts.map(({ id }) => id).filter(this.#isActive)).size > 1;
+    });
   }
 
-  /** When the last call of a revision ended. */
-  lastEndOf(revision: number): number {
-    if (this.#lastEnds === undefined) {
-      this.#lastEnds = new Map();
-      for (const { revision: resultRevision, endedMs } of this.#results) {
-        this.#lastEnds.set(
-          resultRevision,
-          Math.max(endedMs, this.#lastEnds.get(resultRevision) ?? 0),
-        );
+  /**
+   * The attempts whose work is in a file: the last that made it, and those that have updated it since. None
+   * for a file that was the user's before, or that several calls update.
+   *
+   * @param reader - only attempts up to this one count
+   */
+  makersOf(path: string, reader?: Attempt): Attempt[] {
+    const history = this.get(path);
+    if (history === undefined) return [];
+    if (history.writers.some(({ how }) => how === "updated") && this.isShared(path)) return [];
+    const writers = history.writers
+      .filter(({ attempt }) => attempt.id !== wholeRun && attempt !== reader)
+      .filter(({ attempt }) => attempt.revision <= (reader?.revision ?? Infinity))
+      .sort((a, b) => a.attempt.revision - b.attempt.revision || a.attempt.endedMs - b.attempt.endedMs);
+    const start = writers.findLastIndex(({ how }) => how !== "updated");
+    const { how, attempt } = writers[start] ?? {};
+    const isMade = how === "made" || (how === "folder" && this.#onlyWriterBelow(path) === attempt?.id);
+    return isMade ? writers.slice(start).map((one) => one.attempt) : [];
+  }
+
+  /** The attempts whose outputs an attempt has read, or whose work it has skipped on finding it done. */
+  sourcesOf(attempt: Attempt, entries: readonly Dependency[]): Attempt[] {
+    return entries.flatMap((entry) => {
+      const [kind, path, state] = entry;
+      if (!this.#outputs.has(path)) return [];
+      if (isRead(entry)) return this.makersOf(path, attempt);
+      if (kind !== "path" || state === "absent") return [];
+      if (attempt.outputs.some(([one]) => one.startsWith(`${path}/`))) return [];
+      return this.makersOf(path, attempt).filter(({ id }) => id === attempt.id);
+    });
+  }
+
+  /** The call that has written all outputs below a folder. Undefined if there are none, NaN if several have. */
+  #onlyWriterBelow(folder: string): number | undefined {
+    if (this.#writersBelow === undefined) {
+      const writersBelow = new Map<string, number>();
+      for (const [path, { writers }] of this.#outputs) {
+        for (const { id } of writers.map(({ attempt }) => attempt)) {
+          for (let one = folderOf(path); id !== wholeRun && this.#outputs.has(one); one = folderOf(one))
+            writersBelow.set(one, (writersBelow.get(one) ?? id) === id ? id : Number.NaN);
+        }
       }
+      this.#writersBelow = writersBelow;
     }
-    return this.#lastEnds.get(revision) ?? 0;
+    return this.#writersBelow.get(folder);
   }
 }

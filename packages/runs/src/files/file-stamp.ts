@@ -2,7 +2,7 @@
 
 import type { Stats } from "node:fs";
 import { join } from "node:path";
-import { entriesIn, hasSharedInode, statNow } from "@acme/runtime/files";
+import { entriesIn, type FolderEntry, hasSharedInode, statNow } from "@acme/runtime/files";
 import { orElse } from "@acme/runtime/values";
 import type { FileStamp } from "../core/file-versions.js";
 import { rerunLimits } from "../limits.js";
@@ -24,7 +24,17 @@ export const stampFrom = (
 /** Returns the stamp of a regular file, or undefined for any other path. */
 export function stampOf(path: string): FileStamp | undefined {
   const fileStats = statOf(path);
+  // SQLite creates an empty log whenever it opens a database, even for reading.
+  if (fileStats?.size === 0 && path.endsWith("-wal")) return undefined;
   return fileStats?.isFile() ? stampFrom(path, fileStats) : undefined;
+}
+
+/** The sorted entries of a folder, without hidden ones. Subfolders and links to them end in a slash. */
+export function visibleNames(folder: string): string[] {
+  const entries = orElse(() => entriesIn(folder), []).filter(({ name }) => !isToolState(name));
+  const isFolder = (entry: FolderEntry) =>
+    entry.isDirectory() || (entry.isSymbolicLink() && statOf(join(folder, entry.name))?.isDirectory());
+  return entries.map((entry) => (isFolder(entry) ? `${entry.name}/` : entry.name)).sort();
 }
 
 /** Whether a name is one under which tools keep their own state, such as `.git`. */

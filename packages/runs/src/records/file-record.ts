@@ -1,35 +1,38 @@
-// Reads and writes `.acme/files.json`: the versions of the files that results depend on, and the files that
-// the accepted plan's calls watch. Which call depends on which file is derived from its arguments, not
-// stored.
+// Reads and writes `.acme/files.json`: what the owner of a run knows of its dependencies. That is the versions
+// of the files that calls name, the settings and snapshot of each revision, and what the user has accepted.
+// Which call names which file is derived from its arguments, not stored.
 
 import { readTextNow } from "@acme/runtime/files";
+import { type Acceptance, moveDependency, type RevisionRecord, type Snapshot } from "../core/dependency.js";
 import {
   type FileEntries,
   type FileStamp,
   FileTable,
   type FileVersion,
 } from "../core/file-versions.js";
+import type { StaleOutput } from "../core/observed-lines.js";
 import { NoRunError } from "../errors.js";
 import { publishRecord } from "../files/frame-files.js";
 import { isFileName } from "../files/result-names.js";
-import { readFileEntries } from "./migration.js";
-import { moveBetween } from "./project-move.js";
+import { readEarlierAcceptances, readFileEntries } from "./migration.js";
+import { type Move, moveBetween } from "./project-move.js";
 import type { StoredRun } from "./run-file.js";
 
 /** The file information that workers need. It is stored so that a later coordinator can pass it on too. */
 export interface WatchedFiles {
   /** When the files were checked before the calls started. A file unchanged since then has a recorded version. */
   readonly lookedMs: number;
-  /** Since when programs and compiled libraries are observed. Undefined in a run of an earlier release. */
+  /** Since when an earlier release observed programs and compiled libraries, if it did. */
   readonly observedSinceMs?: number | undefined;
   /** Set if the user has turned that observation off for the accepted plan. */
   readonly isObservingOff?: true | undefined;
-  /** Set for a program if many of its calls share a folder or glob, in which a killed call may leave files. */
-  readonly countsAttempts?: true | undefined;
+  /** Identifies the submitting machine, whose temporary files and local disks count. */
+  readonly machine?: string | undefined;
+  /** Its PATH, unless the calls set their own. */
+  readonly searchPath?: string | undefined;
+  readonly staleOutputs?: readonly StaleOutput[] | undefined;
   /** Files that all calls name, and that each call checks. Empty if there are too many. */
   readonly shared: readonly string[];
-  /** Folders that a call scans if it names them. Folders that many calls name are excluded. */
-  readonly folders: readonly string[];
   /** The scripts and programs of a command, as they were accepted. */
   readonly scripts: readonly (readonly [path: string, version: FileStamp])[];
   /** The function's modules that are stored in the run folder. */
@@ -40,14 +43,24 @@ export interface WatchedFiles {
 interface StoredRecord {
   readonly cwd: string;
   readonly versions?: FileEntries;
-  readonly products?: readonly (readonly [string, number])[];
+  readonly revisions?: readonly RevisionRecord[];
+  readonly acceptances?: readonly Acceptance[];
+  readonly inputFiles?: readonly (readonly [path: string, sha256: string])[];
   readonly watched?: WatchedFiles | undefined;
 }
 
+const moveSnapshot = ({ files, changed, isOpen }: Snapshot, move: Move): Snapshot => ({
+  files: files?.map(([path, stamp]) => [move(path), stamp]),
+  changed: changed?.map(move),
+  isOpen,
+});
+
 export class FileRecord {
   readonly table: FileTable;
-  /** How many files each folder or glob in `makes` contained when its call ended. */
-  readonly products: Map<string, number>;
+  readonly revisions: Map<number, RevisionRecord>;
+  acceptances: readonly Acceptance[];
+  /** The hashes of the tables and lists from which the inputs were read. */
+  inputFiles: NonNullable<StoredRecord["inputFiles"]>;
   /** True if the run is new, or was started by a release that recorded no files. */
   readonly isFirst: boolean;
   /** Undefined if the calls did not watch their files, as on Dask workers or in older releases. */
@@ -73,7 +86,15 @@ export class FileRecord {
     );
     this.table = new FileTable(withMovedPaths(acceptedEntries));
     this.table.isChanged = entries.some(([, versions]) => !versions.every(isAccepted));
-    this.products = new Map(withMovedPaths(stored?.products));
+    const moved = move ?? ((path: string) => path);
+    const revisions = (stored?.revisions ?? []).filter((one) => one.revision <= revision);
+    this.revisions = new Map(
+      revisions.map((one) => [one.revision, move && one.snapshot ? { ...one, snapshot: moveSnapshot(one.snapshot, move) } : one]),
+    );
+    this.acceptances = (stored?.acceptances ?? readEarlierAcceptances(acceptedEntries)).map((one) =>
+      move ? { ...one, states: one.states.map((entry) => moveDependency(entry, move)) } : one,
+    );
+    this.inputFiles = (stored?.inputFiles ?? []).map(([path, sha256]) => [moved(path), sha256]);
     this.isFirst = stored === undefined;
     this.watched = stored?.watched && {
       ...stored.watched,
@@ -102,8 +123,13 @@ export class FileRecord {
     }
   }
 
+  get #metadata() {
+    const { revisions, acceptances, inputFiles, watched } = this;
+    return { revisions: [...revisions.values()], acceptances, inputFiles, watched };
+  }
+
   #metadataJson(): string {
-    return JSON.stringify([[...this.products], this.watched]);
+    return JSON.stringify(this.#metadata);
   }
 
   /** Writes the record if it has changed. */
@@ -113,13 +139,7 @@ export class FileRecord {
       if (!this.table.isChanged && metadata === this.#savedMetadata) return;
       this.table.isChanged = false;
       this.#savedMetadata = "";
-      const { table, products, watched } = this;
-      const record = {
-        cwd: this.#cwd,
-        versions: table.entries(),
-        products: [...products],
-        watched,
-      };
+      const record = { cwd: this.#cwd, versions: this.table.entries(), ...this.#metadata };
       await publishRecord(path, [Buffer.from(JSON.stringify(record))], { replace: true });
       this.#savedMetadata = metadata;
     };

@@ -1,32 +1,36 @@
-// Supports the run folders of older releases (schemas 1 and 2). Their records are converted as they are
-// read. A folder is upgraded to schema 3 only when a new plan for it is accepted.
+// Supports the run folders of older releases (schemas 1 to 4). Their records are converted as they are read. A
+// folder is upgraded only when a new plan for it is accepted.
+//
+// Schema 3 added the observations of workers, and schema 4 is the same with results in packs. Schema 5 has
+// the dependencies of `core/dependency.ts`; `earlier-observations.ts` converts the others.
 import { basename, resolve } from "node:path";
 import { boundArgument, formerCodeHash } from "@acme/serialize";
-import type { FileEntries, FileStamp, FileVersion } from "../core/file-versions.js";
+import type { Acceptance } from "../core/dependency.js";
+import { type FileEntries, type FileStamp, unknownFile } from "../core/file-versions.js";
 import type { StorageRules } from "../files/result-values.js";
 import type { RunLocation } from "./project-move.js";
 import { sessionsIn } from "./provenance.js";
 import type { RunFile } from "./run-file.js";
 import type { RunPaths } from "./run-paths.js";
 
-const currentSchema = 3;
-
-/** Schema 3 with results in packs, which older releases would consider missing. */
-const packedSchema = 4;
-
-/** Only packed runs get the newer schema, so that older releases can still resume all other runs. */
-export const schemaFor = (output: RunFile["output"]): RunFile["schema"] =>
-  output === "packed" ? packedSchema : currentSchema;
+export const currentSchema = 5;
 
 export const isReadableSchema = (schema: unknown): boolean =>
-  schema === 1 || schema === 2 || schema === currentSchema || schema === packedSchema;
+  Number.isInteger(schema) && Number(schema) >= 1 && Number(schema) <= currentSchema;
 
-/** Whether the folder was last planned by an earlier version, whose workers recorded no files. */
-export const isOlderRun = ({ schema }: RunFile): boolean => schema < currentSchema;
+/** Whether the folder was last planned by a release whose workers recorded no files. */
+export const isOlderRun = ({ schema }: RunFile): boolean => schema < 3;
+
+/** The last revision that an earlier release planned, or -1 if there is none. */
+export const lastEarlierRevision = (run: RunFile): number =>
+  run.schema < currentSchema ? (run.revision ?? 0) : (run.earlierUntil ?? -1);
 
 /** Upgrades a run's description to the current schema, as the basis for its next plan. */
-export const migratedRun = (run: RunFile): RunFile =>
-  isOlderRun(run) ? { ...run, schema: currentSchema, migratedAt: run.revision ?? 0 } : run;
+export function migratedRun(run: RunFile): RunFile {
+  if (run.schema === currentSchema) return run;
+  const { revision = 0 } = run;
+  return { ...run, schema: currentSchema, earlierUntil: revision, ...(isOlderRun(run) && { migratedAt: revision }) };
+}
 
 /**
  * Returns the revision for journal lines that have none. Older releases wrote an `outdated` line for each
@@ -34,10 +38,6 @@ export const migratedRun = (run: RunFile): RunFile =>
  */
 export const revisionOfOlderLines = (run: RunFile): number =>
   run.migratedAt ?? (isOlderRun(run) ? (run.revision ?? 0) : 0);
-
-/** Whether the results of a revision were made by an earlier version, which did not observe their calls. */
-export const isOlderRevision = (run: RunFile, revision: number): boolean =>
-  isOlderRun(run) || revision <= (run.migratedAt ?? -1);
 
 /** A journal line from older releases. The call's file is invalid until a later `done` line. */
 export interface OutdatedEntry {
@@ -49,9 +49,6 @@ export interface OutdatedEntry {
 /** `files.json` of schemas 1 and 2: one version of each file, and the revision in which it last changed. */
 type LegacyFiles = readonly (readonly [string, FileStamp & { readonly since?: number }])[];
 
-/** Stands for a version that was not recorded, and never matches a real file. */
-const unknownVersion: FileVersion = { bytes: -1, mtimeMs: 0, sha256: "unknown", from: 0 };
-
 export function readFileEntries(stored: {
   readonly versions?: FileEntries;
   readonly files?: LegacyFiles;
@@ -59,9 +56,20 @@ export function readFileEntries(stored: {
   if (stored.versions !== undefined) return stored.versions;
   return (stored.files ?? []).map(([path, { bytes, mtimeMs, sha256, since = 0 }]) => {
     const version = { bytes, mtimeMs, sha256, from: since };
-    return [path, since === 0 ? [version] : [unknownVersion, version]];
+    return [path, since === 0 ? [version] : [{ ...unknownFile, from: 0 }, version]];
   });
 }
+
+/** Schemas 3 and 4 marked the versions of a code file that the user had accepted for earlier results. */
+export const readEarlierAcceptances = (entries: FileEntries): Acceptance[] =>
+  entries.flatMap(([path, versions]) =>
+    versions.flatMap((version, at): Acceptance[] => {
+      const { from = 0, isHarmless } = version as typeof version & { isHarmless?: boolean };
+      // A result from before a version that was not accepted is outdated by that one.
+      const isFirstChange = versions.slice(1, at).every((one) => "isHarmless" in one || one.from === undefined);
+      return isHarmless && isFirstChange ? [{ revision: from - 1, states: [["file", path, version]] }] : [];
+    }),
+  );
 
 /** Reads from the provenance where a run was started, if its `run.json` is too old to record that. */
 export async function originalLocation({

@@ -5,9 +5,11 @@ import { open, rename } from "node:fs/promises";
 import { join } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
 import { makeSubfolder, namesIn, readTextNow } from "@acme/runtime/files";
+import { type Dependency, moveDependency } from "../core/dependency.js";
 import { Observations } from "../core/observations.js";
 import type { ObservedLine } from "../core/observed-lines.js";
 import { rerunLimits } from "../limits.js";
+import { convertLines, type EarlierLine, isEarlierLine } from "./earlier-observations.js";
 import type { Move } from "./project-move.js";
 import type { Ownership } from "./run-owner.js";
 import type { RunPaths } from "./run-paths.js";
@@ -19,31 +21,38 @@ const mergingPrefix = "1-";
 
 /**
  * @param moveFrom - translates the paths of calls that ran in another working directory
+ * @returns also the revisions in which an earlier release did not observe all calls
  * @throws errors of the file system
  */
 export async function readObservations(
   { observed }: RunPaths,
   moveFrom: (cwd: string) => Move | undefined,
-): Promise<Observations> {
+  resultCount: number,
+): Promise<{ observations: Observations; earlierGaps: ReadonlySet<number> }> {
   const observations = new Observations();
+  const earlierLines: EarlierLine[] = [];
   let lineCount = 0;
   for (const name of (await namesIn(observed)).sort()) {
     for (const text of readTextOrEmpty(join(observed, name)).split("\n")) {
       try {
-        if (text !== "") observations.add(relocateLine(parseLine(text), moveFrom));
+        const line = text === "" ? undefined : parseLine(text);
+        if (line && isEarlierLine(line)) earlierLines.push(line);
+        else if (line) observations.add(relocateLine(line, moveFrom));
       } catch {
         // Skip a partial line from a crash. Its result was never published.
       }
       if (++lineCount % rerunLimits.linesPerTurn === 0) await nextTurn();
     }
   }
-  return observations;
+  for (const line of convertLines(earlierLines, resultCount)) observations.add(relocateLine(line, moveFrom));
+  const earlierGaps = new Set(earlierLines.flatMap(({ gaps, revision }) => (gaps ? revision : [])));
+  return { observations, earlierGaps };
 }
 
 /** Empty if the file has just been merged. */
 const readTextOrEmpty = (path: string): string => readTextNow(path) ?? "";
 
-function parseLine(text: string): ObservedLine {
+function parseLine(text: string): ObservedLine | EarlierLine {
   const line = JSON.parse(text) as ObservedLine;
   if (Number.isSafeInteger(line.i) && isNonNegativeInteger(line.revision)) return line;
   throw new SyntaxError("the line has no valid call number or revision");
@@ -56,19 +65,15 @@ function relocateLine(
   if (!("cwd" in line)) return line;
   const move = moveFrom(line.cwd);
   if (move === undefined) return line;
-  const movePairs = <T extends readonly unknown[]>(
-    all: readonly (readonly [string, ...T])[] = [],
-  ) => all.map(([path, ...rest]) => [move(path), ...rest] as const);
-  const movePaths = (all: readonly string[] = []) => all.map(move);
+  const moveAll = (all: readonly Dependency[] = []) => all.map((one) => moveDependency(one, move));
   return {
     ...line,
-    named: movePairs(line.named),
-    reads: movePairs(line.reads),
-    lasting: movePairs(line.lasting),
-    modules: movePairs(line.modules),
-    wrote: movePaths(line.wrote),
-    appeared: movePaths(line.appeared),
-    changed: movePaths(line.changed),
+    used: moveAll(line.used),
+    defines: (line.defines ?? []).map(([id, entries]) => [id, moveAll(entries)]),
+    persistent: moveAll(line.persistent),
+    common: moveAll(line.common),
+    outputs: (line.outputs ?? []).map(([path, ...rest]) => [move(path), ...rest]),
+    stale: (line.stale ?? []).map(move),
   };
 }
 

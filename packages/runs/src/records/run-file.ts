@@ -7,9 +7,10 @@ import type { RunPaths } from "./run-paths.js";
 /** The content of `run.json`. `schema` changes whenever an older release would misread the folder. */
 export interface RunFile {
   /** See `migration.ts` for the differences between schemas. */
-  readonly schema: 1 | 2 | 3 | 4;
-  /** The last revision that was planned under an older schema. */
+  readonly schema: 1 | 2 | 3 | 4 | 5;
+  /** The last revision that was planned under schema 1 or 2, and the last under any earlier schema. */
   readonly migratedAt?: number;
+  readonly earlierUntil?: number;
   readonly runId: string;
   /** The function's own name, and its name in file names. */
   readonly function: string;
@@ -59,7 +60,7 @@ export interface CodeVersion {
   readonly since: string;
   /** The first revision that used this version. Defaults to 0. */
   readonly revision?: number;
-  /** Describes the change, if a resume without `update` accepted this version with a warning. */
+  /** Set if an earlier release went on with this version, although the user had not accepted it. */
   readonly doubt?: string;
 }
 

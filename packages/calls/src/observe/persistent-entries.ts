@@ -1,8 +1,8 @@
-// Decides which later calls of a Python process depend on a file that an earlier call opened. With
-// `lru_cache` or lazy loading, they use its content without reopening it. A file is "lasting" if all later
-// calls depend on it, which is assumed when in doubt.
+// Decides which later calls of a process depend on what an earlier call has read, tested or listed. With a cache
+// or lazy loading, they use the answer without asking again. An entry is "persistent" if all later calls depend
+// on it, which is assumed unless its path contains an input of the call.
 import { extname } from "node:path";
-import { type FileRead, rerunLimits } from "@acme/runs/write";
+import { type Dependency, rerunLimits } from "@acme/runs/write";
 import { addTo, getOrInsert, isPlainObject, isWholeFloat } from "@acme/runtime/values";
 import type { ObservedFiles } from "../task-context.js";
 
@@ -47,7 +47,7 @@ function pathContainsValue(path: string, text: string): boolean {
 
 /** A file whose path contains argument values of the call that opened it. */
 interface NamedFile {
-  readonly read: FileRead;
+  readonly read: Dependency;
   readonly values: readonly string[];
 }
 
@@ -58,67 +58,48 @@ interface NamedFile {
 const matchesArguments = ({ values }: NamedFile, texts: InputTexts): boolean =>
   values.every((text) => texts.has(text));
 
-/** What one call depends on, besides the lasting files of earlier calls. */
-interface CallDependencies {
-  readonly reads: readonly FileRead[];
-  /** Files on which this call and all later calls depend. */
-  readonly persistent: readonly FileRead[];
-}
-
-export class PersistentFiles {
+export class PersistentEntries {
   readonly #cwd: string;
-  /** The file versions on which all later calls depend, by their JSON text. */
-  readonly #persistent = new Map<string, FileRead>();
+  /** The entries on which all later calls depend. */
+  readonly entries: Dependency[] = [];
+  readonly #persistentKeys = new Set<string>();
   /** Named files, indexed by one of the values in their path. */
   readonly #namedFilesByValue = new Map<string, NamedFile[]>();
   /** The first call's named files, kept until another call shows whether their names matched by coincidence. */
   #unconfirmed: readonly NamedFile[] | undefined;
 
-  /** For each `lru_cache`, the cached files that are not yet lasting, by path. */
-  readonly #filesByCache = new Map<number, Map<string, FileRead>>();
+  /** For each `lru_cache`, the cached files that are not yet persistent, by path. */
+  readonly #filesByCache = new Map<number, Map<string, Dependency>>();
 
   constructor(cwd: string) {
     this.#cwd = cwd;
   }
 
-  get hasAny(): boolean {
-    return this.#persistent.size > 0;
+  /** Records what an import has used, which counts for all later calls. */
+  addImport(entries: readonly Dependency[]): void {
+    for (const entry of entries) {
+      const key = JSON.stringify(entry);
+      if (!this.#persistentKeys.has(key)) this.entries.push(entry);
+      this.#persistentKeys.add(key);
+    }
   }
 
-  /**
-   * Records the files that the import of a map's function has opened, and returns all lasting files. Those
-   * of the process's earlier maps are among them, since the new run does not know them yet.
-   *
-   * @param unrecorded - the files that earlier maps have read without recording them here
-   */
-  addImport(openedFiles: readonly FileRead[], unrecorded: readonly FileRead[] = []): FileRead[] {
-    this.#addPersistent([...unrecorded, ...openedFiles]);
-    return [...this.#persistent.values()];
-  }
-
-  /** Marks files as lasting. Returns the ones that were not lasting before. */
-  #addPersistent(reads: readonly FileRead[]): FileRead[] {
-    return reads.filter((read) => {
-      const key = JSON.stringify(read);
-      return !this.#persistent.has(key) && this.#persistent.set(key, read);
-    });
-  }
-
-  /** Records the files that a call has opened, and returns all the files that it depends on. */
+  /** Records what a call has used. Returns that, and what earlier calls with its inputs have used. */
   addCall(
-    openedFiles: readonly FileRead[],
+    callEntries: readonly Dependency[],
     callArgs: readonly unknown[],
     caches: Caches = [],
-  ): CallDependencies {
-    if (openedFiles.length === 0 && this.#namedFilesByValue.size === 0)
-      return { reads: [], persistent: [] };
+  ): readonly Dependency[] {
+    // A file that a call has changed is no longer what it read.
+    const openedFiles = callEntries.filter(([kind]) => kind !== "updated");
+    if (openedFiles.length === 0 && this.#namedFilesByValue.size === 0) return callEntries;
     const texts = inputTexts(callArgs);
     const files = openedFiles.map((read) => this.#namedFile(read, texts));
-    const paths = new Set(openedFiles.map(([path]) => path));
+    const paths = new Set(callEntries.map(([, path]) => path));
     const earlierMatches = [...texts]
       .flatMap((text) => this.#namedFilesByValue.get(text) ?? [])
       .filter((file) => matchesArguments(file, texts));
-    const inherited = earlierMatches.filter(({ read: [path] }) => !paths.has(path));
+    const inherited = earlierMatches.filter(({ read: [, path] }) => !paths.has(path));
     const knownKeys = new Set(earlierMatches.map(({ read }) => JSON.stringify(read)));
     const sharedFiles = this.#findCoincidences([...files, ...earlierMatches], texts);
     for (const file of files.filter(({ read }) => !knownKeys.has(JSON.stringify(read)))) {
@@ -130,10 +111,8 @@ export class PersistentFiles {
     const cacheReads = caches.flatMap((cache) =>
       this.#unexplainedCacheFiles(cache, openedFiles, inheritedReads),
     );
-    return {
-      reads: [...openedFiles, ...inheritedReads],
-      persistent: this.#addPersistent([...sharedFiles.map(({ read }) => read), ...cacheReads]),
-    };
+    this.addImport([...sharedFiles.map(({ read }) => read), ...cacheReads]);
+    return [...callEntries, ...inheritedReads];
   }
 
   /**
@@ -143,20 +122,20 @@ export class PersistentFiles {
    */
   #unexplainedCacheFiles(
     { id, hits, paths }: Caches[number],
-    openedFiles: readonly FileRead[],
-    inherited: readonly FileRead[],
-  ): FileRead[] {
-    const cachedFiles = getOrInsert(this.#filesByCache, id, () => new Map<string, FileRead>());
-    const isExplained = hits <= inherited.filter(([path]) => cachedFiles.has(path)).length;
+    openedFiles: readonly Dependency[],
+    inherited: readonly Dependency[],
+  ): Dependency[] {
+    const cachedFiles = getOrInsert(this.#filesByCache, id, () => new Map<string, Dependency>());
+    const isExplained = hits <= inherited.filter(([, path]) => cachedFiles.has(path)).length;
     const unexplainedReads = isExplained ? [] : [...cachedFiles.values()];
     if (!isExplained) cachedFiles.clear();
     const added = new Set(paths);
-    for (const read of openedFiles) if (added.has(read[0])) cachedFiles.set(read[0], read);
+    for (const read of openedFiles) if (added.has(read[1])) cachedFiles.set(read[1], read);
     return unexplainedReads;
   }
 
-  #namedFile(read: FileRead, texts: InputTexts): NamedFile {
-    const [path] = read;
+  #namedFile(read: Dependency, texts: InputTexts): NamedFile {
+    const [, path] = read;
     const relativePath = path.startsWith(`${this.#cwd}/`) ? path.slice(this.#cwd.length + 1) : path;
     const values = [...texts].filter((text) => {
       // Strip the extension, so that the digit in `.h5` or `.mp3` does not match an input.
@@ -177,7 +156,7 @@ export class PersistentFiles {
     const candidates = (this.#unconfirmed ?? []).filter((file) => !matchesArguments(file, texts));
     if (candidates.length === 0) return [];
     this.#unconfirmed = this.#unconfirmed?.filter((file) => matchesArguments(file, texts));
-    const extensionOf = ({ read: [path] }: NamedFile) => extname(path);
+    const extensionOf = ({ read: [, path] }: NamedFile) => extname(path);
     const extensions = new Set(
       callFiles.filter(({ values }) => values.length > 0).map(extensionOf),
     );

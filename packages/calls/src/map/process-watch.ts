@@ -1,0 +1,102 @@
+// Holds what a Python process or a JavaScript executor carries from call to call: what its imports and earlier
+// calls have used, and what was not observed in it.
+import { randomUUID } from "node:crypto";
+import { type Dependency, type ObservationGap, type Output, type StaleOutput, statOf } from "@acme/runs/write";
+import { observerLimits } from "../limits.js";
+import { type FileActivity, outputOf } from "../observe/file-activity.js";
+import { PersistentEntries } from "../observe/persistent-entries.js";
+import type { FileStats } from "../observe/record-file.js";
+import type { SessionWatch } from "./session-watch.js";
+
+/** What one session has recorded of the process. */
+interface SessionState {
+  readonly id: string;
+  persistentCount: number;
+  /** The outdated outputs that the import has read. */
+  readonly stale: StaleOutput[];
+}
+
+export class ProcessWatch {
+  readonly persistent: PersistentEntries;
+  /** Later calls may use what an unobserved part has left in the process. */
+  readonly gaps = new Set<ObservationGap>();
+  /** The folders of its function. */
+  project: readonly string[] = [];
+  /** The user's modules: Python's with their hashes unless they are stored, and those of JavaScript. */
+  readonly modules = new Map<string, string | undefined>();
+  readonly #loadedModules: Dependency[] = [];
+  readonly #common = { variables: new Set<string>(), software: new Set<string>(), executed: new Set<string>() };
+  /** Files that were opened for update. They may still be open, so a later call may write to them. */
+  readonly #openFiles = new Map<string, FileStats | undefined>();
+  readonly #sessions = new WeakMap<SessionWatch, SessionState>();
+  #version = 0;
+  readonly #recordedVersions = new WeakMap<SessionWatch, number>();
+
+  constructor(cwd: string) {
+    this.persistent = new PersistentEntries(cwd);
+  }
+
+  stateIn(session: SessionWatch): SessionState {
+    const state = this.#sessions.get(session) ?? { id: randomUUID(), persistentCount: 0, stale: [] };
+    this.#sessions.set(session, state);
+    return state;
+  }
+
+  /** Keeps the parts of an activity that count for all later calls. */
+  add({ gaps, variables, software, executed, loaded }: FileActivity): void {
+    for (const gap of gaps) this.gaps.add(gap);
+    for (const name of variables) this.#common.variables.add(name);
+    for (const path of software) this.#common.software.add(path);
+    for (const path of executed) this.#common.executed.add(path);
+    const isModule = ([, path]: Dependency) => /\.(?:[cm]?[jt]sx?|json)$/.test(path);
+    this.#loadedModules.push(...loaded.filter(isModule));
+    this.persistent.addImport(loaded.filter((one) => !isModule(one)));
+    if (variables.size + software.size + executed.size + loaded.length > 0) this.#version += 1;
+  }
+
+  addModule(path: string, sha256: string | undefined): void {
+    this.modules.set(path, sha256);
+    this.#version += 1;
+  }
+
+  /** Returns the entries for all calls of a session that its thread has not recorded yet. */
+  takeCommon(session: SessionWatch): Dependency[] {
+    if (this.#recordedVersions.get(session) === this.#version) return [];
+    this.#recordedVersions.set(session, this.#version);
+    return [
+      ...session.newCommonEntries(this.#common),
+      ...[...this.modules].flatMap(([path, sha256]) => session.newModuleEntry(path, sha256)),
+      ...this.#loadedModules.flatMap((entry) => session.newLoadedEntry(entry)),
+    ];
+  }
+
+  /** Returns the fields of a line through which its call depends on what the process has kept. */
+  takePersistent(session: SessionWatch): { process?: string; persistent?: Dependency[] } {
+    const { entries } = this.persistent;
+    if (entries.length === 0) return {};
+    const state = this.stateIn(session);
+    const persistent = entries.slice(state.persistentCount);
+    state.persistentCount = entries.length;
+    return { process: state.id, persistent };
+  }
+
+  /** Returns the files that earlier calls have opened for update, and that have changed during this one. */
+  takeUpdated(openedNow: FileActivity["openedForUpdate"] | undefined): Output[] {
+    const outputs: Output[] = [];
+    for (const [path, before] of this.#openFiles) {
+      const now = statOf(path);
+      const isSame = now?.size === before?.size && now?.mtimeMs === before?.mtimeMs;
+      // A file that was replaced or removed is not the one that the process has open.
+      if (now?.ino !== before?.ino) this.#openFiles.delete(path);
+      else if (!isSame && !openedNow?.has(path)) outputs.push(outputOf(path, "updated"));
+      if (!isSame && this.#openFiles.has(path)) this.#openFiles.set(path, now);
+    }
+    for (const path of openedNow?.keys() ?? []) {
+      this.#openFiles.delete(path);
+      this.#openFiles.set(path, statOf(path));
+    }
+    const excess = [...this.#openFiles.keys()].slice(0, -observerLimits.openFiles);
+    for (const path of excess) this.#openFiles.delete(path);
+    return outputs;
+  }
+}

@@ -1,0 +1,190 @@
+// Holds what one worker thread knows of one session's observations, and writes their lines. What many calls
+// have in common is written once. The lines reach the disk before the results do.
+import { hash, randomUUID } from "node:crypto";
+import { readFileSync, realpathSync } from "node:fs";
+import { basename, dirname, join } from "node:path";
+import {
+  type AttemptLine,
+  appendObserved,
+  type Dependency,
+  isFileDependency,
+  isUntouched,
+  type ObservedLine,
+  type StaleOutput,
+  stampOf,
+} from "@acme/runs/write";
+import { getOrInsert, orElse } from "@acme/runtime/values";
+import type { DeclaredFiles } from "../command/declared-files.js";
+import type { CommandSpec } from "../command/program-result.js";
+import { observerLimits } from "../limits.js";
+import { SeenFolders } from "../observe/current-state.js";
+import { type FileActivity, fileActivity } from "../observe/file-activity.js";
+import { findProgram, isChosenByPath, softwareVersion } from "../observe/software.js";
+import { UserFiles } from "../observe/user-files.js";
+import { isUsersVariable } from "../observe/variables.js";
+import type { CallRecords } from "../task-context.js";
+
+/** The settings for observing the calls of a plan. */
+export interface WatchRules {
+  /** The folder to which observations are written. */
+  readonly folder: string;
+  /** Path prefixes of the run's own results, which never count as its inputs. */
+  readonly results: readonly string[];
+  /** The base folder for relative paths. */
+  readonly cwd: string;
+  readonly revision: number;
+  /** When the plan checked the files, and on which machine. */
+  readonly lookedMs: number;
+  readonly machine: string | undefined;
+  readonly syncs: boolean;
+  /** Whether these calls replace existing results. */
+  readonly replaces: boolean;
+  /** Whether programs and Python run with the preloaded library. */
+  readonly preloads: boolean;
+  /** How many entries each call may store, before it draws on the thread's reserve. */
+  readonly entriesPerCall: number;
+  /** The files that appear in every call's arguments. */
+  readonly shared: readonly string[];
+  /** The hashes of the modules that run from stored copies, by path. */
+  readonly sources: ReadonlyMap<string, string>;
+  /** The states of the submitting program's variables, and its PATH unless the calls set their own. */
+  readonly variables: ReadonlyMap<string, string>;
+  readonly searchPath: string | undefined;
+  readonly staleOutputs: readonly StaleOutput[];
+  readonly command: CommandSpec | undefined;
+  readonly declared: DeclaredFiles | undefined;
+}
+
+/** A thread usually works for one session, or for a few that alternate. */
+const sessions = new Map<string, SessionWatch>();
+
+const sessionKey = ({ folder, revision, lookedMs }: WatchRules): string => `${lookedMs} ${revision} ${folder}`;
+
+export const isNewSession = (rules: WatchRules): boolean => !sessions.has(sessionKey(rules));
+
+export function sessionWatch(rules: WatchRules): SessionWatch {
+  const watch = getOrInsert(sessions, sessionKey(rules), () => new SessionWatch(rules));
+  if (sessions.size > observerLimits.cachedSessions) sessions.delete(sessions.keys().next().value as string);
+  return watch;
+}
+
+/** What counts for all calls of a session, by name. The states are those of the session that records them. */
+export type CommonUse = Pick<FileActivity, "variables" | "software" | "executed">;
+
+export class SessionWatch {
+  readonly rules: WatchRules;
+  readonly staleOutputs: ReadonlyMap<string, StaleOutput>;
+  readonly #folders = new SeenFolders();
+  readonly #userFiles = new Map<string, UserFiles>();
+  /** The ids of the lists that are stored, by their hash. */
+  readonly #listIds = new Map<string, string>();
+  readonly #commonKeys = new Set<string>();
+  #reserve: number = observerLimits.spareEntries;
+  #lines: ObservedLine[] = [];
+
+  constructor(rules: WatchRules) {
+    this.rules = rules;
+    this.staleOutputs = new Map(rules.staleOutputs.map((one) => [one.path, one]));
+  }
+
+  /** @param isModule - whether a path is a module, whose text tracebacks and loaders read */
+  activityOf(records: CallRecords, isModule: (path: string) => boolean = () => false): FileActivity {
+    const { results } = this.rules;
+    const activity = fileActivity(records.text, {
+      userFiles: this.userFilesFor(records),
+      folders: this.#folders,
+      startMs: records.startMs,
+      isExcluded: (path) => isModule(path) || results.some((one) => path.startsWith(one)),
+    });
+    if (records.unavailable !== undefined) activity.gaps.push(records.unavailable);
+    return activity;
+  }
+
+  userFilesFor({ env, project = [] }: Pick<CallRecords, "env" | "project">): UserFiles {
+    const { cwd, folder, lookedMs, machine } = this.rules;
+    const run = { folder: dirname(folder), lookedMs, machine };
+    return getOrInsert(this.#userFiles, project.join("\0"), () => new UserFiles([cwd, ...project], env, run));
+  }
+
+  /** Returns the entries for what this thread has not recorded yet. */
+  newCommonEntries({ variables, software, executed }: CommonUse): Dependency[] {
+    const { searchPath } = this.rules;
+    const entries: Dependency[] = [];
+    for (const name of variables) {
+      if (this.#isNew("variable", name) && isUsersVariable(name))
+        entries.push(["variable", name, this.rules.variables.get(name) ?? ""]);
+    }
+    for (const path of software) {
+      const version = this.#isNew("software", path) ? softwareVersion(path) : "";
+      if (version !== "") entries.push(["software", path, version]);
+    }
+    for (const path of searchPath === undefined ? [] : executed) {
+      if (!this.#isNew("program", path) || !isChosenByPath(path)) continue;
+      const file = join(orElse(() => realpathSync(dirname(path)), ""), basename(path));
+      if (findProgram(basename(path), searchPath ?? "") === file) entries.push(["program", basename(path), file]);
+    }
+    return entries;
+  }
+
+  /** Returns the entry for a module, unless this thread has recorded it. A stored module has no hash of its own. */
+  newModuleEntry(path: string, sha256 = this.rules.sources.get(path)): Dependency[] {
+    return sha256 !== undefined && this.#isNew(`module ${sha256}`, path) ? [["module", path, sha256]] : [];
+  }
+
+  /** Like `newModuleEntry`, for a module of which only the version that was loaded is known. */
+  newLoadedEntry(entry: Dependency): Dependency[] {
+    const [, path] = entry;
+    if (!isFileDependency(entry) || !this.#isNew("loaded", path)) return [];
+    const hashFile = () => (isUntouched(entry[2], stampOf(path)) ? hash("sha256", readFileSync(path)) : "edited");
+    return this.newModuleEntry(path, this.rules.sources.get(path) ?? orElse(hashFile, "edited"));
+  }
+
+  #isNew(kind: string, name: string): boolean {
+    const countBefore = this.#commonKeys.size;
+    return this.#commonKeys.add(`${kind} ${name}`).size > countBefore;
+  }
+
+  /**
+   * Stores a call's entries compactly. Returns undefined if they are too many, since plans hold all in memory.
+   *
+   * @param otherCount - how many further entries and outputs its line has
+   */
+  toLists(entries: readonly Dependency[], otherCount: number): Pick<AttemptLine, "used" | "shared" | "defines"> | undefined {
+    const { sharedEntries } = observerLimits;
+    const isLong = ([, , state]: Dependency) => Array.isArray(state) && state.length > sharedEntries;
+    const isInput = (entry: Dependency) => !isLong(entry) && !/^(?:output|declared|updated)$/.test(entry[0]);
+    const inputs = entries.filter(isInput);
+    const sharesInputs = inputs.length > sharedEntries;
+    const used = entries.filter((entry) => !isLong(entry) && !(sharesInputs && isInput(entry)));
+    const lists = [...entries.filter(isLong).map((entry) => [entry]), ...(sharesInputs ? [inputs] : [])];
+    const keys = lists.map((list) => hash("sha256", JSON.stringify(list)));
+    const newCount = lists.reduce((sum, list, at) => sum + (this.#listIds.has(keys[at] as string) ? 0 : list.length), 0);
+    const excess = Math.max(0, used.length + newCount + otherCount - this.rules.entriesPerCall);
+    if (excess > this.#reserve) return undefined;
+    this.#reserve -= excess;
+    const defines: [string, Dependency[]][] = [];
+    const shared = keys.map((key, at) =>
+      getOrInsert(this.#listIds, key, () => {
+        defines.push([randomUUID(), lists[at] as Dependency[]]);
+        return defines.at(-1)?.[0] as string;
+      }),
+    );
+    return { used, shared, defines };
+  }
+
+  record(line: ObservedLine): void {
+    this.#lines.push(line);
+  }
+
+  /**
+   * Writes the collected lines. Call this before publishing the results.
+   *
+   * @throws errors of the file system
+   */
+  flush(): void {
+    if (this.#lines.length === 0) return;
+    appendObserved(this.rules.folder, this.#lines, this.rules);
+    // After an error the lines stay, because later ones refer to them.
+    this.#lines = [];
+  }
+}

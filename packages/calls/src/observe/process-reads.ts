@@ -1,0 +1,68 @@
+// Remembers what a process has used in all its maps, to decide whether it may serve another.
+//
+// A module or an installed library may still hold the content of any file that the process has read. So a
+// change of one replaces the process, and the files count for the calls of later maps as they do within one.
+import {
+  type Dependency,
+  expandGlob,
+  isAbsent,
+  isFileDependency,
+  isUntouched,
+  isValueDependency,
+  keyOf,
+  stampOf,
+  visibleNames,
+} from "@acme/runs/write";
+import { pythonProcessLimits } from "../limits.js";
+import { currentValue } from "./current-state.js";
+
+const secondMs = 1_000;
+
+interface TrackedEntry {
+  readonly entry: Dependency;
+  /** Whether the file could have changed again without getting another timestamp. */
+  readonly isAmbiguous: boolean;
+}
+
+export class ProcessReads {
+  /** The first state that was seen of each. */
+  readonly #entries = new Map<string, TrackedEntry>();
+
+  /**
+   * @param startMs - when the call began
+   * @returns the entries that are new
+   */
+  add(entries: readonly Dependency[], startMs: number): Dependency[] {
+    return entries.filter((entry) => {
+      if (this.#entries.has(keyOf(entry)) || this.#isFull) return false;
+      const changedMs = isFileDependency(entry) ? (entry[2].ctimeMs ?? 0) : 0;
+      const isAmbiguous = changedMs > startMs - 2 * secondMs && changedMs % secondMs === 0;
+      return this.#entries.set(keyOf(entry), { entry, isAmbiguous });
+    });
+  }
+
+  /** Returns why the process must not serve another map, or undefined if it may. */
+  reuseBlocker(): string | undefined {
+    if (this.#isFull) return `it has read ${pythonProcessLimits.keptFiles} files`;
+    for (const { entry, isAmbiguous } of this.#entries.values()) {
+      if (isAmbiguous) return `${entry[1]} may have changed`;
+      if (hasChanged(entry)) return `${entry[1]} has changed`;
+    }
+    return undefined;
+  }
+
+  get #isFull(): boolean {
+    return this.#entries.size >= pythonProcessLimits.keptFiles;
+  }
+}
+
+function hasChanged(entry: Dependency): boolean {
+  if (isValueDependency(entry)) return (currentValue(entry[0], entry[1]) ?? entry[2]) !== entry[2];
+  if (isFileDependency(entry)) {
+    const now = stampOf(entry[1]);
+    return now === undefined ? !isAbsent(entry[2]) : !isUntouched(entry[2], now);
+  }
+  const [kind, name, names] = entry;
+  const now = kind === "glob" ? expandGlob(name, visibleNames) : visibleNames(name);
+  return now.join("\0") !== names.join("\0");
+}

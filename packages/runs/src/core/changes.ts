@@ -1,0 +1,186 @@
+// The rules that say what a difference means for one call: its result is outdated if it used what has changed,
+// doubtful if it may have used it, and otherwise current. `docs/reference/reruns.md` has them as a table.
+import { type FileGroup, isFileDependency, isValueDependency } from "./dependency.js";
+import type { Difference } from "./difference.js";
+import { folderOf, isIncidental, isLog, isNote, nameOf, typeOf } from "./file-names.js";
+import { type FileStamp, isAbsent } from "./file-versions.js";
+import type { RunOutputs } from "./run-outputs.js";
+
+export interface Change {
+  readonly verdict: "outdated" | "doubtful";
+  /** Names what has changed, as in `data/s01.txt was deleted`. */
+  readonly reason: string;
+  /** Set if something is gone. That is only a doubt if all that the call read is gone. */
+  readonly isLoss?: boolean;
+}
+
+/** What the rules need to know about a call. */
+export interface CallFacts {
+  readonly isFullyObserved: boolean;
+  readonly groups: readonly FileGroup[];
+  /** The files that it has read, and the folders that hold them, with a final slash. */
+  reads(): ReadonlySet<string>;
+}
+
+export interface RunFacts {
+  readonly outputs: RunOutputs;
+  /** The files that any call has read. */
+  readonly opened: ReadonlySet<string>;
+  /** Formats a path for messages. */
+  readonly shown: (path: string) => string;
+}
+
+/** The meaning of a difference in what a call was seen to use. */
+export function observedChange(
+  difference: Difference,
+  call: CallFacts,
+  run: RunFacts,
+): Change | undefined {
+  const { before, now } = difference;
+  const [kind, name] = before;
+  if (isValueDependency(now)) return valueChange(difference, run);
+  if (kind === "listing") return listingChange(difference, call, run);
+  if (kind === "glob") return namesChange("outdated", unseenNames(difference, call), run);
+  const path = run.shown(name);
+  const isLoss = isAbsent(now[2] as FileStamp);
+  if (kind === "output" || kind === "declared") {
+    const verdict = kind === "output" ? "doubtful" : "outdated";
+    return { verdict, reason: `${path} ${isLoss ? "is missing" : "was overwritten"}` };
+  }
+  const isUpdatedBySeveral =
+    run.outputs.isShared(name) && run.outputs.get(name)?.writers.some(({ how }) => how !== "made");
+  return fileChange(isUpdatedBySeveral ? "doubtful" : "outdated", difference, run);
+}
+
+export function fileChange(
+  verdict: Change["verdict"],
+  { before, now }: Difference,
+  { shown }: RunFacts,
+): Change {
+  const [wasAbsent, isLoss] = [before, now].map((one) => isFileDependency(one) && isAbsent(one[2]));
+  const event = isLoss ? "was deleted" : wasAbsent ? "is new" : "changed";
+  return { verdict, reason: `${shown(before[1])} ${event}`, isLoss: isLoss === true };
+}
+
+function valueChange({ before, now }: Difference, { shown }: RunFacts): Change {
+  const [kind, name, oldState] = before;
+  const newState = now[2];
+  const doubt = (reason: string): Change => ({ verdict: "doubtful", reason });
+  if (kind === "interpreter") return doubt(`the interpreter was ${oldState}, and is ${newState}`);
+  if (kind === "program") return doubt(`${name} was ${oldState}, and is ${newState}`);
+  if (kind === "software") {
+    const isVersion = !`${oldState}`.startsWith("#");
+    if (newState === "") return doubt(`${isVersion ? oldState : shown(name)} is no longer installed`);
+    return doubt(isVersion ? `${oldState} is now ${newState}` : `${shown(name)} has another version`);
+  }
+  if (kind === "variable") {
+    const [, functionName] = /^BASH_FUNC_(.*)(?:%%|\(\))$/.exec(name) ?? [];
+    const subject = functionName ? `the shell function ${functionName}` : `the variable ${name}`;
+    return { verdict: "outdated", reason: `${subject} ${newState === "" ? "is no longer set" : "changed"}` };
+  }
+  const isLoss = newState === (kind === "path" ? "absent" : "");
+  const event = oldState === "absent" ? "is new" : kind === "link" ? "leads elsewhere" : "changed";
+  return { verdict: "outdated", reason: `${shown(name)} ${isLoss ? "was deleted" : event}`, isLoss };
+}
+
+type Names = Pick<Difference, "added" | "removed">;
+
+/** A call has seen the files that it has read, even if they came after its worker had listed the folder. */
+const unseenNames = ({ added, removed }: Names, call: CallFacts): Names => ({
+  added: added.filter((path) => !call.reads().has(path)),
+  removed,
+});
+
+function namesChange(
+  verdict: Change["verdict"],
+  { added: [added], removed: [removed] }: Names,
+  { shown }: RunFacts,
+): Change | undefined {
+  if (added !== undefined) return { verdict, reason: `${shown(added)} is new` };
+  if (removed === undefined) return undefined;
+  return { verdict, reason: `${shown(removed)} was deleted`, isLoss: true };
+}
+
+const isBelow = ({ kind, listing }: FileGroup, path: string): boolean =>
+  kind === "folder" && `${path}/`.startsWith(listing?.slice(0, -1) ?? "\0");
+
+/**
+ * Without a pattern, the types that a call read in a folder show what it was looking for. If it read every
+ * `.csv` there, it would read a new one. If it read some, it might, and if it read only other types, it would not.
+ */
+function listingChange(difference: Difference, call: CallFacts, run: RunFacts): Change | undefined {
+  const [, folder, names] = difference.before as readonly [string, string, readonly string[]];
+  const reads = call.reads();
+  const readCounts = new Map<string, number>();
+  const counts = new Map<string, number>();
+  for (const name of names) {
+    const [path, type] = [`${folder}/${name}`, typeOf(name)];
+    if (run.outputs.get(path) !== undefined) continue;
+    counts.set(type, (counts.get(type) ?? 0) + 1);
+    if (reads.has(path)) readCounts.set(type, (readCounts.get(type) ?? 0) + 1);
+  }
+  const verdictFor = (path: string) => {
+    const [type, readCount] = [typeOf(path), readCounts.get(typeOf(path))];
+    if (reads.has(path) || (readCount !== undefined && readCount === counts.get(type))) return "outdated";
+    if (isNote(path) || (readCount === undefined && readCounts.size > 0)) return undefined;
+    if (readCount === undefined && isIncidental(path) && !isMostCommon(type, counts)) return undefined;
+    // A folder among the arguments is input by the user's own word.
+    return call.groups.some((group) => isBelow(group, folder)) ? "outdated" : "doubtful";
+  };
+  const { added, removed } = unseenNames(difference, call);
+  const withVerdict = (verdict: Change["verdict"]) => {
+    const first = (paths: readonly string[]) => [paths.find((one) => verdictFor(one) === verdict) ?? []].flat();
+    return namesChange(verdict, { added: first(added), removed: first(removed) }, run);
+  };
+  return withVerdict("outdated") ?? withVerdict("doubtful");
+}
+
+/** Figures and documents are data in a folder that mostly holds such files. */
+const isMostCommon = (type: string, counts: ReadonlyMap<string, number>): boolean =>
+  2 * (counts.get(type) ?? 0) > [...counts.values()].reduce((sum, count) => sum + count, 0);
+
+/** The meaning of a difference in what a call's arguments, declarations or script text name. */
+export function namedChange(
+  difference: Difference,
+  group: FileGroup,
+  call: CallFacts,
+  run: RunFacts,
+): Change | undefined {
+  const { before, now } = difference;
+  const [entryKind, path] = before;
+  const { kind, isCommon } = group;
+  if (entryKind === "contents") return contentsChange(difference, group, call, run);
+  if (kind === "needed") return fileChange("outdated", difference, run);
+  if (run.outputs.get(path) !== undefined) return undefined;
+  const isListed = kind === "folder" || kind === "glob";
+  if (call.isFullyObserved) {
+    const isOfOthers = isCommon && run.opened.has(path);
+    if (isOfOthers || kind === "mentioned" || kind === "glob") return undefined;
+    // A program that reads nothing in its folder, such as `du`, goes by the sizes, which are not observed.
+    const isResized = (before[2] as FileStamp).bytes !== (now[2] as FileStamp).bytes;
+    const readsThere = () => call.reads().has(group.listing?.slice(0, -1) ?? "");
+    if (isListed && (!isResized || run.opened.has(path) || isIncidental(path) || readsThere()))
+      return undefined;
+  } else if (kind === "folder" && (isLog(path) || isNote(path))) return undefined;
+  return fileChange("outdated", difference, run);
+}
+
+function contentsChange(
+  difference: Difference,
+  { kind, files, listing = "" }: FileGroup,
+  call: CallFacts,
+  run: RunFacts,
+): Change | undefined {
+  if (kind === "needed") return { verdict: "outdated", reason: `${run.shown(listing)} changed` };
+  if (kind === "glob") return namesChange("outdated", difference, run);
+  if (call.isFullyObserved) return undefined;
+  const { names = [] } = difference.before[2] as { readonly names?: readonly string[] };
+  const inputs = names.filter((name) => !run.outputs.get(`${folderOf(listing)}/${name}`));
+  // A folder that was created for outputs is not an input, whatever else is put there later.
+  if (inputs.length === 0 && files.some((path) => run.outputs.get(path))) return undefined;
+  const types = new Set(inputs.map(typeOf));
+  const isData = (path: string) =>
+    !isNote(nameOf(path)) && (!isIncidental(path) || types.has(typeOf(path)));
+  const { added, removed } = difference;
+  return namesChange("outdated", { added: added.filter(isData), removed: removed.filter(isData) }, run);
+}

@@ -1,0 +1,142 @@
+// The model of change detection: a result has a list of dependencies, each with a kind, a name and the state
+// that its call saw. Arguments, `needs`, script text and the observers only add entries. `difference.ts`
+// compares an entry with today's state, and `verdicts.ts` says what that means for a result.
+//
+// Example: a call that sums `raw/s01/*.txt` above a cutoff has these entries.
+//
+//   ["glob", "/study/raw/s01/*.txt", ["/study/raw/s01/a.txt"]]
+//   ["file", "/study/raw/s01/a.txt", { bytes: 2, mtimeMs: … }]
+//   ["variable", "CUTOFF", "6b86b273ff34fce1"]
+import type { FileStamp, FileVersion } from "./file-versions.js";
+
+/**
+ * - `file`: data that the call read, or that an argument names. `named` if such a file had changed since the
+ *   plan when the call started.
+ * - `code`: a script, program or library that it read, executed or loaded.
+ * - `updated`: a file that it read and then changed or removed, as it left it.
+ * - `output`: a file that it made, and that belongs to its result. `declared` if `makes` names it.
+ * - `nearby`: a file of a snapshot, which a call that is not fully observed may have used.
+ * - `contents`: the names of all files that a folder or glob among the arguments or `needs` stands for.
+ */
+export type FileKind = "file" | "named" | "code" | "updated" | "output" | "declared" | "nearby" | "contents";
+
+/**
+ * - `listing`: the entries of a folder, of which the call may have picked any. Subfolders end in a slash.
+ * - `glob`: the paths that match a pattern.
+ */
+export type NamesKind = "listing" | "glob";
+
+/**
+ * - `path`: whether a tested path is `absent`, an `empty` file, a `file` or a `folder`.
+ * - `size`, `age`: what the call asked of a file that it need not have read.
+ * - `link`: the target of a link.
+ * - `variable`: a hash of its value in the submitting program; empty if it is not set.
+ * - `module`: the hash of a module's text. `version`: the `code_hash` of the function and its scripts.
+ * - `software`: the version of an installed package or program, named by its path.
+ * - `program`: the file that the submitting program's PATH gives for a name.
+ * - `interpreter`: the Python or Node that runs the function.
+ */
+export type ValueKind =
+  | "path"
+  | "size"
+  | "age"
+  | "link"
+  | "variable"
+  | "module"
+  | "version"
+  | "software"
+  | "program"
+  | "interpreter";
+
+export type FileDependency = readonly [kind: FileKind, path: string, state: FileVersion];
+export type NamesDependency = readonly [kind: NamesKind, path: string, state: readonly string[]];
+export type ValueDependency = readonly [kind: ValueKind, name: string, state: string];
+export type Dependency = FileDependency | NamesDependency | ValueDependency;
+
+export const isValueDependency = (one: Dependency): one is ValueDependency =>
+  typeof one[2] === "string";
+
+export const isNamesDependency = (one: Dependency): one is NamesDependency => Array.isArray(one[2]);
+
+export const isFileDependency = (one: Dependency): one is FileDependency =>
+  !isValueDependency(one) && !isNamesDependency(one);
+
+/** Whether the call has read the content of this entry's file. */
+export const isRead = ([kind]: Dependency): boolean =>
+  kind === "file" || kind === "code" || kind === "updated";
+
+export const keyOf = ([kind, name]: Dependency): string => `${kind} ${name}`;
+
+/** Translates the paths of an entry, for a project that has moved. */
+export function moveDependency(entry: Dependency, move: (path: string) => string): Dependency {
+  const [kind, name, state] = entry;
+  if (kind === "glob") return [kind, move(name), state.map(move)];
+  return [kind, move(name), kind === "program" ? move(state) : state] as Dependency;
+}
+
+/** The state of everything now. Each answer stays the same during one plan. */
+export interface Today {
+  /** With its hash, if that is needed to tell it from an earlier version. `absentFile` if there is none. */
+  file(path: string): FileVersion;
+  /** Adds the hash to an earlier stamp, if it is known. */
+  withHash(path: string, stamp: FileStamp): FileStamp;
+  /** The sorted entries of a folder, without hidden ones. Subfolders end in a slash. */
+  names(folder: string): readonly string[];
+  /** Undefined if this machine cannot tell, which is no change. */
+  value(kind: ValueKind, name: string): string | undefined;
+}
+
+/**
+ * Files that calls are known to depend on before they run. Many calls may share one group, and their states
+ * are in the run's table of file versions, so that a million calls need not record a million lists.
+ */
+export interface FileGroup {
+  /**
+   * - `named`: an argument names the file.
+   * - `folder`: an argument names the folder that contains it.
+   * - `glob`: it matches a glob in a batch script.
+   * - `needed`: it is declared with `needs`.
+   * - `code`: it is not a script, but is named by a command's constant arguments or loaded with the function.
+   * - `mentioned`: its name merely occurs in a batch script.
+   */
+  readonly kind: "named" | "folder" | "glob" | "needed" | "code" | "mentioned";
+  /** Set if every call has this group, although each may use only some of its files. */
+  readonly isCommon?: true;
+  readonly files: readonly string[];
+  /** For a folder or glob, the key under which its list of file names is versioned. */
+  readonly listing?: string | undefined;
+}
+
+/** The key of the listing of a folder that an argument names. */
+export const folderListing = (folder: string): string => `${folder}/*`;
+
+/** States that the user has declared to be as good as those that earlier results saw. */
+export interface Acceptance {
+  /** It applies to results up to this revision. */
+  readonly revision: number;
+  /** The numbers of the calls. Undefined for all. */
+  readonly calls?: readonly number[] | undefined;
+  readonly states: readonly Dependency[];
+  /** Set for code that `acceptNewCode` has accepted, whose results a later update still replaces. */
+  readonly untilUpdate?: true | undefined;
+}
+
+/** The names, sizes and times of the files that calls which are not fully observed may have used. */
+export interface Snapshot {
+  /** As they were when the calls began. Undefined if there were too many. */
+  readonly files: readonly (readonly [path: string, stamp: FileStamp])[] | undefined;
+  /** Set until the files that appeared meanwhile have been recorded as outputs. */
+  readonly isOpen?: true | undefined;
+  /** The files that changed while calls ran, in this revision or in an earlier one. */
+  readonly changed?: readonly string[] | undefined;
+}
+
+/** What the submitting program knows of all calls of one revision. */
+export interface RevisionRecord {
+  readonly revision: number;
+  /** The variables that scripts name, and the interpreter. */
+  readonly settings: readonly ValueDependency[];
+  /** Why none of these calls is fully observed, if so. */
+  readonly gap?: string | undefined;
+  readonly snapshot?: Snapshot | undefined;
+}

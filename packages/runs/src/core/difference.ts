@@ -1,0 +1,149 @@
+// Compares one dependency with today's state. What the run has written itself is no difference, as long as it
+// is in the state that the run left.
+import {
+  type Dependency,
+  type FileDependency,
+  isNamesDependency,
+  isValueDependency,
+  type NamesDependency,
+  type Today,
+  type ValueDependency,
+} from "./dependency.js";
+import {
+  type FileStamp,
+  type FileVersion,
+  hasSameContent,
+  hasSameSizeAndTime,
+  isAbsent,
+  isUntouched,
+} from "./file-versions.js";
+import { expandGlob } from "./globs.js";
+import { wholeRun } from "./observed-lines.js";
+import type { RunOutputs } from "./run-outputs.js";
+
+export interface Surroundings {
+  readonly today: Today;
+  readonly outputs: RunOutputs;
+  /** The latest time at which any call of the run may have been running. */
+  readonly activeUntilMs: number;
+  /** Whether the user has excluded a path. */
+  readonly isIgnored: (path: string) => boolean;
+}
+
+export interface Difference {
+  readonly before: Dependency;
+  readonly now: Dependency;
+  /** For a list of names, the paths that it has gained and lost. */
+  readonly added: readonly string[];
+  readonly removed: readonly string[];
+}
+
+/** The attempt that recorded an entry. `id` is undefined for entries that calls share. */
+export interface Recorder {
+  readonly revision: number;
+  readonly id?: number | undefined;
+}
+
+/** Returns how an entry differs from today's state, or undefined if it does not. */
+export function difference(
+  entry: Dependency,
+  recorder: Recorder,
+  surroundings: Surroundings,
+): Difference | undefined {
+  if (isNamesDependency(entry)) return namesDifference(entry, surroundings);
+  if (entry[0] === "contents") return contentsDifference(entry, surroundings);
+  const now = isValueDependency(entry)
+    ? changedValue(entry, surroundings)
+    : changedFile(entry, recorder, surroundings);
+  return now && { before: entry, now, added: [], removed: [] };
+}
+
+function changedValue(
+  [kind, name, before]: ValueDependency,
+  { today, outputs }: Surroundings,
+): ValueDependency | undefined {
+  const now = today.value(kind, name) ?? before;
+  // An earlier release did not record which versions were installed.
+  if (now === before || (kind === "software" && before === "")) return undefined;
+  const left = outputs.get(name);
+  if (left === undefined) return [kind, name, now];
+  // Another call may have written the path since. Only its disappearance is somebody else's doing.
+  const isLost = kind === "path" && now === "absent" && left.stamp && !isAbsent(left.stamp);
+  return isLost && !outputs.isShared(name) ? [kind, name, now] : undefined;
+}
+
+function changedFile(
+  [kind, path, before]: FileDependency,
+  recorder: Recorder,
+  surroundings: Surroundings,
+): FileDependency | undefined {
+  const { today, outputs, activeUntilMs } = surroundings;
+  const now = today.file(path);
+  if (isSameFile(path, before, surroundings)) return undefined;
+  if (kind === "nearby" && hasSameSizeAndTime(before, now)) return undefined;
+  const left = outputs.get(path);
+  if (left === undefined || (kind === "declared" && isAbsent(now))) return [kind, path, now];
+  const isShared = outputs.isShared(path);
+  if (kind === "output" && isShared) return undefined;
+  if (left.stamp === undefined) {
+    // An earlier release did not record the states of outputs. It noticed only later edits of a cache.
+    const isEdited = kind !== "output" && !isShared && Math.floor(now.mtimeMs) > activeUntilMs;
+    return isEdited ? [kind, path, now] : undefined;
+  }
+  if (!isSameFile(path, left.stamp, surroundings)) return [kind, path, now];
+  // The run has left it so. That is a change only if one other call has replaced it in a later revision.
+  const { id, revision } = left.last;
+  const isReplaced = revision > recorder.revision && id !== recorder.id && id !== wholeRun;
+  return isReplaced && !isShared ? [kind, path, now] : undefined;
+}
+
+export function isSameFile(
+  path: string,
+  before: FileStamp,
+  { today, activeUntilMs }: Surroundings,
+): boolean {
+  const now = today.file(path);
+  if (before === now) return true;
+  if (isAbsent(before) || isAbsent(now)) return isAbsent(before) === isAbsent(now);
+  if (hasSameContent(today.withHash(path, before), now)) return true;
+  // A call's `chmod +x` or `ln` renews only the ctime, and leaves a version that was never hashed.
+  const isDuringRun = (now.ctimeMs ?? 0) <= activeUntilMs;
+  const isHashed = before.sha256 !== undefined && now.sha256 !== undefined;
+  return isDuringRun && !isHashed && isUntouched({ ...before, ctimeMs: undefined }, now);
+}
+
+function namesDifference(entry: NamesDependency, surroundings: Surroundings) {
+  const [kind, name, before] = entry;
+  const { today } = surroundings;
+  const now = kind === "glob" ? expandGlob(name, today.names) : today.names(name);
+  const changes = changedNames(kind === "glob" ? "" : `${name}/`, before, now, surroundings);
+  return changes && { before: entry, now: [kind, name, now] as const, ...changes };
+}
+
+function contentsDifference(entry: FileDependency, surroundings: Surroundings) {
+  const [kind, listing, before] = entry;
+  const now: FileVersion = surroundings.today.file(listing);
+  if (hasSameContent(before, now)) return undefined;
+  // For `needs`, only a hash of the names is stored.
+  const changes =
+    before.names === undefined
+      ? { added: [], removed: [] }
+      : changedNames(listing.slice(0, -1), before.names, now.names ?? [], surroundings);
+  return changes && { before: entry, now: [kind, listing, now] as const, ...changes };
+}
+
+function changedNames(
+  prefix: string,
+  before: readonly string[],
+  now: readonly string[],
+  { outputs, isIgnored }: Surroundings,
+): Pick<Difference, "added" | "removed"> | undefined {
+  if (before.length === now.length && before.every((name, at) => name === now[at])) return undefined;
+  const onlyIn = (names: readonly string[], others: readonly string[]) => {
+    const known = new Set(others);
+    return names.flatMap((name) => (known.has(name) || isIgnored(prefix + name) ? [] : prefix + name));
+  };
+  const added = onlyIn(now, before).filter((path) => !outputs.explainsNew(path));
+  const removed = onlyIn(before, now).filter((path) => outputs.get(path) === undefined);
+  return added.length + removed.length === 0 ? undefined : { added, removed };
+}

@@ -1,0 +1,88 @@
+// Uses snapshots of the files around a map for the calls that are not fully observed. A file that appears
+// while such calls run is their output. Any other change is one that they may have used.
+import type { FileDependency, Snapshot } from "./dependency.js";
+import { folderOf } from "./file-names.js";
+import { absentFile, type FileStamp, hasSameSizeAndTime, unknownFile } from "./file-versions.js";
+import type { Output } from "./observed-lines.js";
+import type { RunOutputs } from "./run-outputs.js";
+
+/** The files that a snapshot would have now. `bornMs` is 0 where the file system does not know it. */
+export type Listing = ReadonlyMap<string, FileStamp & { readonly bornMs: number }>;
+
+const withoutBirth = ({ bytes, mtimeMs, ino, ctimeMs }: FileStamp): FileStamp => ({
+  bytes,
+  mtimeMs,
+  ino,
+  ctimeMs,
+});
+
+/** @param listing - undefined if there are too many files */
+export const snapshotOf = (listing: Listing | undefined): Snapshot => ({
+  files: listing && Array.from(listing, ([path, stamp]) => [path, withoutBirth(stamp)]),
+});
+
+/**
+ * Reconstructs the snapshot at the start of calls from the files' times. This serves calls that turn out to be
+ * unobserved, since listing a large project before every map would slow down all the others.
+ */
+export function snapshotBefore(listing: Listing | undefined, startMs: number): Snapshot {
+  if (listing === undefined) return { files: undefined };
+  const files = [...listing].flatMap(([path, stamp]): [string, FileStamp][] => {
+    const isOlder = stamp.bornMs > 0 ? stamp.bornMs < startMs : (stamp.ctimeMs ?? 0) < startMs;
+    const isWritten = Math.min(stamp.mtimeMs, stamp.ctimeMs ?? Infinity) >= startMs;
+    return isOlder ? [[path, isWritten ? unknownFile : withoutBirth(stamp)]] : [];
+  });
+  return { files };
+}
+
+interface CallsEnd {
+  readonly listing: Listing;
+  /** Later changes are not the calls' doing. */
+  readonly untilMs: number;
+  /** Whether a path is an output whoever wrote it: one that `makes` names, or that the run wrote before. */
+  isOutput(path: string): boolean;
+}
+
+/**
+ * Ends a snapshot, and returns the outputs that it shows. A file that existed before becomes one only when it
+ * changes during a second revision's calls. Until then, somebody may have corrected it.
+ */
+export function closeSnapshot(
+  { files = [], changed: changedBefore = [] }: Snapshot,
+  { listing, untilMs, isOutput }: CallsEnd,
+): { readonly snapshot: Snapshot; readonly outputs: Output[] } {
+  const before = new Map(files);
+  const changed = new Set(changedBefore);
+  const outputs: Output[] = [];
+  for (const [path, stamp] of listing) {
+    const old = before.get(path);
+    if (hasSameSizeAndTime(stamp, old) || (stamp.ctimeMs ?? 0) > untilMs) continue;
+    if (old === undefined || changed.has(path) || isOutput(path))
+      outputs.push([path, "made", withoutBirth(stamp)]);
+    else changed.add(path);
+  }
+  for (const path of before.keys()) {
+    if (!listing.has(path) && isOutput(path)) outputs.push([path, "removed", absentFile]);
+  }
+  return { snapshot: { files, changed: [...changed] }, outputs };
+}
+
+/**
+ * The dependencies that a snapshot stands for. New files count only in the subfolders that held data.
+ *
+ * @param cwd - where people keep scripts and notes beside the data
+ */
+export function nearbyEntries(
+  { files = [] }: Snapshot,
+  listing: Listing | undefined,
+  { outputs, cwd }: { readonly outputs: RunOutputs; readonly cwd: string },
+): FileDependency[] {
+  const inputs = new Map(files.filter(([path]) => outputs.get(path) === undefined));
+  const dataFolders = new Set(Array.from(inputs.keys(), folderOf));
+  for (const path of listing?.keys() ?? []) {
+    const folder = folderOf(path);
+    if (inputs.has(path) || folder === cwd || !dataFolders.has(folder)) continue;
+    if (!outputs.explainsNew(path)) inputs.set(path, absentFile);
+  }
+  return Array.from(inputs, ([path, stamp]) => ["nearby", path, stamp]);
+}

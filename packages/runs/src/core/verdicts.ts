@@ -1,0 +1,425 @@
+// Collects all dependencies of a result, and finds those that have changed.
+//
+// A result depends on:
+// - what its call was seen to use, and what its process had kept from the import and from earlier calls;
+// - the files that its arguments, `needs` and its script name, unless it has read another version of them;
+// - the code, variables and software of its revision, and the snapshot if it was not fully observed;
+// - all of this for each attempt whose output it has read, or has found and left as it was.
+//
+// Lists that calls share are compared once. An entry has not changed if today's state is the one that the call
+// saw, or one that the user has accepted for it.
+import { addTo, getOrInsert } from "@acme/runtime/values";
+import { type CallFacts, type Change, fileChange, namedChange, observedChange } from "./changes.js";
+import {
+  type Acceptance,
+  type Dependency,
+  type FileGroup,
+  isRead,
+  keyOf,
+  type RevisionRecord,
+  type Today,
+} from "./dependency.js";
+import { type Difference, difference, isSameFile, type Recorder } from "./difference.js";
+import { folderOf } from "./file-names.js";
+import { absentFile, isAbsent, unknownFile } from "./file-versions.js";
+import type { Attempt } from "./observations.js";
+import type { ObservationGap, StaleOutput } from "./observed-lines.js";
+import type { Evidence } from "./plan-types.js";
+import type { RunOutputs } from "./run-outputs.js";
+import { nearbyEntries } from "./snapshots.js";
+
+/** A change, with the differences that the user accepts by accepting it. */
+export interface Finding extends Change {
+  /** `code` if `acceptNewCode` keeps the result until an update, and `setting` if it does for good. */
+  readonly of: "data" | "code" | "setting";
+  readonly differences: readonly Difference[];
+}
+
+/** A result, or an attempt that a result builds on. */
+export interface Subject {
+  readonly id: number;
+  readonly revision: number;
+  readonly codeHash: string | undefined;
+  readonly endedMs: number;
+}
+
+interface MapFacts {
+  readonly outputs: RunOutputs;
+  readonly updates: boolean;
+  /** The files that a call names, by its number. */
+  groupsOf(id: number): readonly FileGroup[];
+  /** A path or pattern of a call's `makes` that nothing matches today. */
+  missingOf(id: number): string | undefined;
+  /** Describes how today's code differs. */
+  readonly code: { readonly version: string; readonly reason: string };
+  readonly shown: (path: string) => string;
+}
+
+type Accepted = Acceptance & {
+  readonly ids: ReadonlySet<number> | undefined;
+  readonly byKey: ReadonlyMap<string, Dependency>;
+};
+
+/** The state of judging one subject. */
+interface Inquiry extends CallFacts {
+  readonly recorder: Recorder;
+  readonly accepted: readonly Accepted[];
+  readonly findings: Finding[];
+  /** Whether the call has recorded the version of a file that it got. */
+  hasOwnVersion(path: string): boolean;
+}
+
+const none: readonly never[] = [];
+
+export class Verdicts {
+  readonly #evidence: Evidence;
+  readonly #map: MapFacts;
+  readonly #surroundings;
+  readonly #run;
+  readonly #accepted: readonly Accepted[];
+  /** The differences of each shared list, by revision and by the acceptances that apply. */
+  readonly #differences = new Map<object, Map<string, readonly Difference[]>>();
+  readonly #lists = new Map<string, readonly Dependency[]>();
+  readonly #outputsRead = new Map<readonly Dependency[], readonly Dependency[]>();
+
+  constructor(evidence: Evidence, map: MapFacts) {
+    const { today, activeUntilMs, isIgnored, observations, acceptances } = evidence;
+    const { outputs, shown, updates } = map;
+    this.#evidence = evidence;
+    this.#map = map;
+    const value: Today["value"] = (kind, name) =>
+      kind === "version" ? map.code.version : today.value(kind, name);
+    this.#surroundings = { today: { ...today, value }, outputs, activeUntilMs, isIgnored };
+    this.#run = { outputs, opened: observations.opened, shown };
+    this.#accepted = acceptances
+      .filter(({ untilUpdate }) => !(untilUpdate && updates))
+      .map((one) => ({
+        ...one,
+        ids: one.calls && new Set(one.calls),
+        byKey: new Map(one.states.map((entry) => [keyOf(entry), entry])),
+      }));
+  }
+
+  /** Returns the changes that concern a result: for each list of its dependencies, the first of each verdict. */
+  of(result: Subject): readonly Finding[] {
+    const attempts = this.#evidence.observations.of(result.id, result.revision);
+    return this.#withSources(result, attempts, result.id);
+  }
+
+  /** Why a result is not fully observed. Empty if it is. */
+  gapsOf({ id, revision }: Pick<Subject, "id" | "revision">): readonly ObservationGap[] {
+    const gaps = this.#evidence.observations.of(id, revision).flatMap((one) => one.gaps);
+    return [...gaps, ...[this.#recordOf(revision)?.gap ?? []].flat()];
+  }
+
+  /** Whether a result needs a snapshot, but had too many files around it. */
+  isUnchecked(result: Subject): boolean {
+    const { snapshot } = this.#recordOf(result.revision) ?? {};
+    if (snapshot === undefined || snapshot.files !== undefined) return false;
+    if (result.revision <= this.#evidence.earlierUntil || this.gapsOf(result).length === 0) return false;
+    return !this.#map.groupsOf(result.id).some(({ kind }) => kind === "needed");
+  }
+
+  /** Whether something that counts for all calls of a revision has changed, accepted or not. */
+  hasOtherSettings(revision: number): boolean {
+    const entries = [...this.#commonEntries(revision), ...this.#newSettings(revision)];
+    return entries.some((entry) => difference(entry, { revision }, this.#surroundings));
+  }
+
+  /** The outputs that are as calls left them, but were made from something that has changed. */
+  staleOutputs(): (StaleOutput & { findings: Finding[] })[] {
+    const { outputs } = this.#map;
+    const findingsByMaker = new Map<Attempt, Finding[]>();
+    const findingsOf = (maker: Attempt) =>
+      getOrInsert(findingsByMaker, maker, () =>
+        this.#withSources(this.#subjectOf(maker), [maker], maker.id, true),
+      );
+    return [...this.#evidence.observations.outputs].flatMap(([path, { stamp, writers }]) => {
+      const makers = outputs.makersOf(path);
+      const findings = makers.flatMap(findingsOf);
+      const [maker, reason] = [makers[0]?.id, findings[0]?.reason];
+      if (maker === undefined || reason === undefined || stamp === undefined) return [];
+      const isFolder = writers.some(({ how }) => how === "folder");
+      const isAsLeft = isFolder
+        ? this.#evidence.today.value("path", path) === "folder"
+        : !isAbsent(stamp) && isSameFile(path, stamp, this.#surroundings);
+      if (!isAsLeft || this.#evidence.isIgnored(path)) return [];
+      return { path, stamp: this.#evidence.today.file(path), maker, reason, findings };
+    });
+  }
+
+  #subjectOf({ id, revision, endedMs }: Attempt): Subject {
+    return { id, revision, endedMs, codeHash: this.#evidence.codeAt(revision) };
+  }
+
+  /** @param acceptedFor - the call whose acceptances apply, also to the attempts that it builds on */
+  #withSources(subject: Subject, attempts: readonly Attempt[], acceptedFor: number, isSource = false) {
+    const findings = this.#judge(subject, attempts, { acceptedFor, isSource });
+    if (attempts.length === 0 || this.#evidence.observations.outputs.size === 0) return findings;
+    const visited = new Set(attempts);
+    for (const attempt of visited) {
+      for (const source of this.#sourcesOf(attempt)) {
+        if (visited.has(source)) continue;
+        visited.add(source);
+        const options = { acceptedFor, isSource: true };
+        findings.push(...this.#judge(this.#subjectOf(source), [source], options));
+      }
+    }
+    return findings;
+  }
+
+  #sourcesOf(attempt: Attempt): Attempt[] {
+    const { observations, isIgnored } = this.#evidence;
+    const isOutput = ([, path]: Dependency) => observations.outputs.has(path) && !isIgnored(path);
+    const [used = none, ...shared] = observations.listsOf(attempt);
+    const sharedEntries = [...shared, attempt.persistent].flatMap((list) =>
+      getOrInsert(this.#outputsRead, list, () => list.filter(isOutput)),
+    );
+    const entries = [...used.filter(isOutput), ...sharedEntries.filter(isRead)];
+    return this.#map.outputs.sourcesOf(attempt, entries);
+  }
+
+  #judge(
+    subject: Subject,
+    attempts: readonly Attempt[],
+    { acceptedFor, isSource }: { readonly acceptedFor: number; readonly isSource: boolean },
+  ): Finding[] {
+    const { id, revision } = subject;
+    const isEarlier = revision <= this.#evidence.earlierUntil;
+    const hasGaps =
+      attempts.some(({ gaps }) => gaps.length > 0) ||
+      (isEarlier ? !this.#evidence.wasObserved(subject) : !!this.#recordOf(revision)?.gap);
+    let reads: ReadonlySet<string> | undefined;
+    const inquiry: Inquiry = {
+      recorder: { id, revision },
+      accepted: this.#accepted.filter(
+        (one) => revision <= one.revision && (one.ids?.has(acceptedFor) ?? true),
+      ),
+      findings: [],
+      groups: this.#map.groupsOf(id),
+      isFullyObserved: !hasGaps && !isEarlier,
+      reads: () => (reads ??= this.#readsOf(attempts)),
+      hasOwnVersion: (path) =>
+        inquiry.reads().has(path) || attempts.some(({ used }) => used.some(([kind, name]) => kind === "named" && name === path)),
+    };
+    for (const attempt of attempts) this.#judgeObserved(attempt, inquiry, isSource);
+    // An earlier release observed the files that calls read, but not their listings.
+    for (const group of inquiry.groups) this.#judgeGroup(group, inquiry, !hasGaps);
+    this.#judgeRevision(subject, inquiry);
+    const missing = isSource ? undefined : this.#map.missingOf(id);
+    if (missing !== undefined) {
+      const differences = this.#compare([["declared", missing, unknownFile]], inquiry);
+      this.#add(differences, inquiry, (one) => observedChange(one, inquiry, this.#run));
+    }
+    if (hasGaps || isEarlier) this.#judgeSnapshot(inquiry, { isEarlier, hasGaps, isSource });
+    const { findings } = inquiry;
+    if (!findings.some(({ isLoss }) => isLoss) || !this.#isAllGone(attempts, inquiry)) return findings;
+    // The inputs of a call may be cleared away once its outputs exist, which are no worse for it.
+    if (isSource) return findings.filter(({ isLoss }) => !isLoss);
+    return findings.map((one) => (one.isLoss ? { ...one, verdict: "doubtful" } : one));
+  }
+
+  #judgeObserved(attempt: Attempt, inquiry: Inquiry, isSource: boolean): void {
+    const { observations, isIgnored, scripts } = this.#evidence;
+    const isNamed = (path: string) =>
+      inquiry.groups.some(({ listing, files }) => listing === undefined && files.includes(path));
+    const rule = (one: Difference) => {
+      const [kind, name] = one.before;
+      // Scripts count through the code's hash.
+      if (scripts.has(name) || (isIgnored(name) && kind !== "declared" && !isNamed(name))) return undefined;
+      if (isSource && (kind === "output" || kind === "declared")) return undefined;
+      if (kind !== "named") return observedChange(one, inquiry, this.#run);
+      const group = inquiry.groups.find(({ files }) => files.includes(name));
+      return group && namedChange(one, group, inquiry, this.#run);
+    };
+    const [used = none, ...shared] = observations.listsOf(attempt);
+    this.#add(this.#compare(used, inquiry), inquiry, rule);
+    for (const list of shared) this.#add(this.#compareOnce(list, inquiry), inquiry, rule);
+    const persistent = this.#compareOnce(attempt.persistent, inquiry);
+    if (persistent.length === 0) return;
+    const earlierEntries = new Set(attempt.persistent.slice(0, attempt.persistentCount));
+    // What the call has looked at or written itself replaces what its process had seen.
+    const ownKeys = new Set(observations.listsOf(attempt).flat().map(keyOf));
+    const isInherited = ({ before }: Difference) =>
+      earlierEntries.has(before) &&
+      (before[0] === "code" || !ownKeys.has(keyOf(before))) &&
+      !attempt.outputs.some(([path]) => path === before[1]);
+    this.#add(persistent.filter(isInherited), inquiry, rule);
+  }
+
+  #judgeGroup(group: FileGroup, inquiry: Inquiry, hasKnownReads: boolean): void {
+    const { table, isIgnored, today } = this.#evidence;
+    const { revision } = inquiry.recorder;
+    const { kind, files, listing } = group;
+    const isSingle = listing === undefined && files.length === 1;
+    const [first = ""] = files;
+    if (isSingle && table.at(first, revision) === today.file(first)) return;
+    const entries = () =>
+      [...files, ...(listing === undefined ? [] : [listing])].flatMap((path): Dependency[] => {
+        const version = table.at(path, revision);
+        return version ? [[path === listing ? "contents" : "file", path, version]] : [];
+      });
+    const differences = isSingle
+      ? this.#compare(entries(), inquiry)
+      : this.#compareOnce(group, inquiry, entries);
+    const isIgnorable = kind === "folder" || kind === "glob" || kind === "mentioned";
+    this.#add(differences, inquiry, (one) => {
+      const [entryKind, path] = one.before;
+      if (inquiry.hasOwnVersion(path) || (isIgnorable && isIgnored(path))) return undefined;
+      const isFullyObserved = entryKind === "contents" ? inquiry.isFullyObserved : hasKnownReads;
+      return namedChange(one, group, { ...inquiry, isFullyObserved }, this.#run);
+    });
+  }
+
+  #judgeRevision({ revision, codeHash }: Subject, inquiry: Inquiry): void {
+    const { version, reason } = this.#map.code;
+    const rule = (one: Difference) =>
+      this.#evidence.scripts.has(one.before[1]) ? undefined : observedChange(one, inquiry, this.#run);
+    this.#add(this.#compareOnce(this.#commonEntries(revision), inquiry), inquiry, rule);
+    if (codeHash === undefined) return;
+    if (codeHash === version) {
+      this.#add(this.#compareOnce(this.#newSettings(revision), inquiry), inquiry, rule);
+      return;
+    }
+    const entries = getOrInsert(this.#lists, codeHash, () => [["version", "", codeHash]]);
+    this.#add(this.#compareOnce(entries, inquiry), inquiry, () => ({ verdict: "outdated", reason }));
+  }
+
+  #commonEntries(revision: number): readonly Dependency[] {
+    return getOrInsert(this.#lists, `common ${revision}`, () => [
+      ...(this.#evidence.observations.common.get(revision) ?? []),
+      ...(this.#recordOf(revision)?.settings ?? []),
+    ]);
+  }
+
+  /** The variables that the same scripts name today but not then, when they were not set. */
+  #newSettings(revision: number): readonly Dependency[] {
+    return getOrInsert(this.#lists, `new ${revision}`, () => {
+      const known = this.#recordOf(revision)?.settings.map(keyOf);
+      return this.#evidence.settings.flatMap(([kind, name]): Dependency[] =>
+        kind === "variable" && known?.includes(`${kind} ${name}`) === false ? [[kind, name, ""]] : [],
+      );
+    });
+  }
+
+  #judgeSnapshot(inquiry: Inquiry, { isEarlier, hasGaps, isSource }: Record<string, boolean>): void {
+    const { observations, listing, cwd, scripts, codeData, isKnownInput, isIgnored } = this.#evidence;
+    const { outputs } = this.#map;
+    const snapshot = this.#recordOf(inquiry.recorder.revision)?.snapshot;
+    if (snapshot === undefined) return;
+    if (!inquiry.groups.some(({ kind }) => kind === "needed")) {
+      const entries = () =>
+        nearbyEntries(snapshot, listing(), { outputs, cwd }).filter(([, path, stamp]) => {
+          if (scripts.has(path) || codeData.has(path) || isIgnored(path)) return false;
+          return !isEarlier || (!isKnownInput(path) && (hasGaps || isAbsent(stamp)));
+        });
+      const key = getOrInsert(this.#lists, `nearby ${inquiry.recorder.revision} ${hasGaps}`, entries);
+      this.#add(this.#compareOnce(key, inquiry), inquiry, (one) => {
+        const [, path] = one.before;
+        if (inquiry.reads().has(path)) return undefined;
+        const change = fileChange("doubtful", one, this.#run);
+        if (!snapshot.changed?.includes(path)) return change;
+        return { ...change, reason: `${change.reason} while unobserved calls ran, and is no declared output` };
+      });
+    }
+    if (isSource || isEarlier) return;
+    const entries = getOrInsert(this.#lists, "unattributed", () =>
+      observations.unattributed.map((path) => ["output", path, outputs.get(path)?.stamp ?? absentFile]),
+    );
+    this.#add(this.#compareOnce(entries, inquiry), inquiry, (one) =>
+      isIgnored(one.before[1]) ? undefined : observedChange(one, inquiry, this.#run),
+    );
+  }
+
+  /** The revisions of earlier releases share the record that was made when this one first saw the run. */
+  #recordOf(revision: number): RevisionRecord | undefined {
+    return this.#evidence.revisions.get(Math.max(revision, this.#evidence.earlierUntil));
+  }
+
+  #entriesOf(attempts: readonly Attempt[]): Dependency[] {
+    const { observations } = this.#evidence;
+    return attempts
+      .flatMap((one) => [...observations.listsOf(one), one.persistent.slice(0, one.persistentCount)])
+      .flat();
+  }
+
+  #readsOf(attempts: readonly Attempt[]): Set<string> {
+    const paths = new Set<string>();
+    for (const entry of this.#entriesOf(attempts)) {
+      const [kind, path] = entry;
+      if (isRead(entry)) paths.add(path);
+      else if (kind !== "listing") continue;
+      let folder = kind === "listing" ? path : folderOf(path);
+      for (; folder !== "" && !paths.has(`${folder}/`); folder = folderOf(folder)) paths.add(`${folder}/`);
+    }
+    return paths;
+  }
+
+  #isAllGone(attempts: readonly Attempt[], { groups }: Inquiry): boolean {
+    const { today, codeData } = this.#evidence;
+    const observed = this.#entriesOf(attempts).flatMap(([kind, path, state]) =>
+      (kind === "file" || kind === "updated") && !isAbsent(state) ? path : [],
+    );
+    const named = groups.flatMap(({ kind, files }) => (kind === "named" ? files : []));
+    const inputs = (observed.length > 0 ? observed : named).filter((path) => !codeData.has(path));
+    return inputs.length > 0 && inputs.every((path) => isAbsent(today.file(path)));
+  }
+
+  #compare(entries: readonly Dependency[], { recorder, accepted }: Inquiry, isOwn = true) {
+    const differences: Difference[] = [];
+    const by = isOwn ? recorder : { revision: recorder.revision };
+    for (const entry of entries) {
+      const found = difference(entry, by, this.#surroundings);
+      if (found === undefined) continue;
+      const others = this.#acceptedStates(entry, accepted).map((one) => difference(one, by, this.#surroundings));
+      if (others.includes(undefined)) continue;
+      // Name only what is new since the user was last asked.
+      const { added, removed } = others.at(-1) ?? found;
+      differences.push({ ...found, added, removed });
+    }
+    return differences;
+  }
+
+  #acceptedStates(entry: Dependency, accepted: readonly Accepted[]): Dependency[] {
+    return accepted.map(({ byKey }) => byKey.get(keyOf(entry))).filter((one) => one !== undefined);
+  }
+
+  /** Like `#compare`, for a list that many calls have. A group stands for the entries that `list` gives. */
+  #compareOnce(
+    key: readonly Dependency[] | FileGroup,
+    inquiry: Inquiry,
+    list = () => key as readonly Dependency[],
+  ): readonly Difference[] {
+    if (Array.isArray(key) && key.length === 0) return none;
+    const { recorder, accepted } = inquiry;
+    const variant = `${recorder.revision} ${accepted.map((one) => this.#accepted.indexOf(one))}`;
+    const byVariant = getOrInsert(this.#differences, key, () => new Map());
+    return getOrInsert(byVariant, variant, () => this.#compare(list(), inquiry, false));
+  }
+
+  #add(
+    differences: readonly Difference[],
+    { findings }: Inquiry,
+    rule: (difference: Difference) => Change | undefined,
+  ): void {
+    if (differences.length === 0) return;
+    const byOrigin = new Map<Finding["of"], Difference[]>();
+    for (const one of differences) addTo(byOrigin, this.#originOf(one.before), one);
+    for (const [of, all] of byOrigin) {
+      const seen = new Set<string>();
+      for (const one of all) {
+        const change = rule(one);
+        const kind = `${change?.verdict} ${change?.isLoss === true}`;
+        if (change && !seen.has(kind)) findings.push({ ...change, of, differences: all });
+        if (seen.add(kind).has("outdated false")) break;
+      }
+    }
+  }
+
+  #originOf([kind, name]: Dependency): Finding["of"] {
+    const { codeData, settings } = this.#evidence;
+    if (codeData.has(name) || (kind === "variable" && settings.some((one) => one[1] === name)))
+      return "setting";
+    return /^(?:code|module|version|software|program|interpreter)$/.test(kind) ? "code" : "data";
+  }
+}
