@@ -54,7 +54,12 @@ export {
   PickleWriter,
   writePickle,
 } from "./pickle/write-pickle.js";
-export { CallProcess, type PackagePlace, type ServedFunction } from "./processes/call-process.js";
+export {
+  CallProcess,
+  type PackagePlace,
+  type ProcessFiles,
+  type ServedFunction,
+} from "./processes/call-process.js";
 export {
   FunctionProcess,
   type FunctionProcessOptions,
@@ -63,7 +68,6 @@ export {
 export type { HeldArrays } from "./processes/held-arrays.js";
 export { PythonHelper } from "./processes/unfolding-process.js";
 export {
-  type FolderLists,
   type PythonCallRules,
   type PythonImport,
   type PythonSource,
@@ -71,7 +75,6 @@ export {
   pythonArguments,
   pythonText,
   type RunFields,
-  readFolderLists,
   sourceCall,
 } from "./python-programs.js";
 export {

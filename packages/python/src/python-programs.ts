@@ -49,17 +49,6 @@ export const pythonArguments = (role: PythonRole): string[] => [
   role,
 ];
 
-/** The lists by which files are told from those of the user. The last three are regular expressions. */
-export type FolderLists = Readonly<
-  Record<"systemFolders" | "toolFolders" | "cacheVariables", readonly string[]> &
-    Record<"temporaryFolders" | "temporaryVariables" | "temporaryNames", readonly string[]> &
-    Record<"packageFolder" | "cacheFolder" | "cacheFile", string>
->;
-
-/** Reads the lists that `places.py` uses, and which it explains. */
-export const readFolderLists = (): FolderLists =>
-  JSON.parse(readFileSync(textFile("places.json"), "utf8"));
-
 /** Locates a program relative to package.json, because this code may be bundled into another package. */
 const textFile = (name: string): URL => {
   const manifest = createRequire(import.meta.url).resolve("@acme/python/package.json");

@@ -40,7 +40,7 @@ class StoredModules:
     def has(self, path: str) -> bool:
         return path in self.texts
 
-    def install(self, places: Any, note: Callable[[str, str, str | None], None]) -> None:
+    def install(self, places: Any, note: Callable[[str, str, str], None]) -> None:
         """Installs the import hooks.
 
         ``note`` is called for each user module that is loaded, with its hash if it was not stored.
@@ -59,7 +59,7 @@ class StoredModules:
             path = os.fspath(loading.path)
             stored = self._stored_path(path)
             if stored is not None:
-                note("module", stored, None)
+                note("module", stored, "")
                 return _compiled(self.texts[stored], path), True
             path = places.absolute(path)
             if not places.is_users_module(path):

@@ -1,7 +1,7 @@
 """Records which files and modules a function's process and its process pools use.
 
 Each report is a ``ProcessFiles`` (see ``call-process.ts``) with the activity since the previous
-report. The run's plan later uses these to decide whether a result is still valid.
+report. It holds raw records: the worker decides which of them concern the user's data.
 """
 
 from __future__ import annotations
@@ -10,10 +10,8 @@ import contextlib
 import fcntl
 import functools
 import itertools
-import json
 import os
 import resource
-import stat
 import sys
 import time
 import types
@@ -21,119 +19,153 @@ import weakref
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 
-from . import versions
+from . import environment, lookups, native, openers, records, search_path, versions
+from .places import Places
+from .records import Record
 
-#: A file's size, mtime, inode, ctime and device. The times are in nanoseconds.
-Stamp = tuple[int, int, int, int, int]
-#: The kind of event, the file's path, and a detail: its stamp, hash or former path.
-Event = tuple[str, str, Any]
-
-#: How many files opened for both reading and writing are rechecked after each call.
-UPDATED_FILES_MAX = 32
-#: The stamp of a file that did not exist; see `wasAbsent` in `file-versions.ts`.
-ABSENT: Stamp = (-1, 0, 0, 0, 0)
+#: The heads of the events that stay in Python: a module of the user's was loaded (with its hash, or
+#: "" if it was stored), a file was opened for reading, and some file may have been changed.
+MODULE, OPENED, ALTERED = "module", "opened", "altered"
+#: A report with more events has a gap instead of the rest.
+EVENTS_MAX = 500_000
+#: What acme imports in order to call a notebook's function.
+OWN_PACKAGES = ("acme_js", "cloudpickle")
 #: Arguments of statx(2): the working directory, "ask the server", and the fields of `stat`.
 AT_FDCWD, AT_STATX_FORCE_SYNC, STATX_BASIC_STATS = -100, 0x2000, 0x7FF
 
 
 class Observer:
-    """Records file activity as events. Child processes write theirs to the file ``journal``."""
+    """Collects events, which have the form of records. Children write theirs to ``journal``."""
 
-    def __init__(self, places: Any, journal: int) -> None:
+    def __init__(self, places: Places, journal: int, has_library: bool) -> None:
         self.places = places
         self.journal = journal
-        self.events: list[Event] = []
+        #: Whether the preloaded library records the files that this process opens.
+        self.has_library = has_library
+        self.events: list[Record] = []
         self.is_child = False
-        self.caches = Caches()
+        self.caches = Caches(places)
+        self.variables = environment.VariableReads(places, self.note)
+        #: The modules that the interpreter's .pth files and acme have imported at the start.
+        self.startup_modules = set(sys.modules)
         self._journal_inode = os.fstat(journal).st_ino
-        self._seen: set[Event] = set()
+        self._journal = records.AppendedFile(journal, erases=False)
+        self._seen: set[Record] = set()
         self._seed = ""
         self._refresh = _attribute_refresher()
         fcntl.fcntl(journal, fcntl.F_SETFL, os.O_APPEND)
 
-    def install(self, openers: Any) -> None:
-        openers.install(self)
+    def install(self) -> None:
+        hooks = lookups.Lookups(self.places, self.note)
+        openers.install(self, hooks.wrappers())
+        hooks.watch_globs()
+        self.variables.install()
         self.caches.install()
         os.register_at_fork(after_in_child=lambda: setattr(self, "is_child", True))
 
     def opening(
         self,
-        rule: Callable[..., tuple[Any, str]],
+        rule: openers.Rule,
         function: Callable[..., Any],
         args: Sequence[Any],
         keywords: Mapping[str, Any],
     ) -> Any:
-        """Calls a function wrapped by ``openers.py``, and records its file access."""
+        """Calls a function wrapped by ``openers.py``, and notes its file access."""
         given, access = rule(args, keywords)
-        path = self._absolute(given)
-        if not path or not self.places.is_users_data(path):
-            if access != "read":
-                self.note("alter", "", None)
+        if access != "read":
+            self.note(ALTERED)
+        reads = access in ("read", "update")
+        path = self._absolute(given) if reads or not self.has_library else ""
+        is_library = self.places.is_plainly_library if self.has_library else self.places.is_library
+        if not path or is_library(path):
             return function(*args, **keywords)
-        stamp = None
-        if access in ("read", "update"):
-            # Stat before opening, so that a file replaced in between outdates the result.
-            self._refresh(path)
-            stamp = _stamp(path)
-        try:
-            opened = function(*args, **keywords)
-        except FileNotFoundError:
-            if access == "read" and stamp is None:
-                self.note("read", path, ABSENT)
-            raise
-        except Exception:
-            # Record the read anyway: the function may catch the error and return a result.
-            if stamp is not None:
-                self.note("read", path, stamp)
-            raise
-        if access == "read" and stamp is None:
-            # Stat again, since NFS may have cached that the file did not exist.
-            stamp = _stamp(path)
-        if access == "rename":
-            self.note("rename", path, self._absolute(args[0] if args else keywords["src"]))
-        elif stamp is not None:
-            self.note(access, path, stamp)
+        if self.has_library:
+            result = function(*args, **keywords)
+        elif reads:
+            result = self._reading(path, access, lambda: function(*args, **keywords))
+        else:
+            result = function(*args, **keywords)
+            self._note_change(path, access, args, keywords)
+        if reads:
+            self.note(OPENED, path)
             if not self.is_child:
                 self.caches.note(path)
-        elif access != "read":
-            self.note("write", path, None)
+        return result
+
+    def _reading(self, path: str, access: str, opens: Callable[[], Any]) -> Any:
+        # Stat before opening, so that a file replaced in between outdates the result.
+        self._refresh(path)
+        version = records.version_of(path)
+        try:
+            opened = opens()
+        except Exception:
+            # Record the read anyway: the function may catch the error and return a result.
+            if version is not None:
+                self.note("R" + version, path)
+            elif not os.path.exists(path):
+                self.note("N", path)
+            raise
+        if version is not None:
+            self.note(("R" if access == "read" else "U") + version, path)
+        elif version := records.version_of(path):
+            # The file was created just now, or NFS had cached that it did not exist.
+            self.note("R" + version if access == "read" else "W", path)
         return opened
+
+    def _note_change(
+        self, path: str, access: str, args: Sequence[Any], keywords: Mapping[str, Any]
+    ) -> None:
+        if access == "remove":
+            self.note("D", path)
+        elif access == "rename" and keywords.get("src_dir_fd") is None:
+            self.note("M", path, self._absolute(args[0] if args else keywords["src"]))
+        elif os.path.isfile(path):
+            self.note("A" if access == "append" else "W", path)
 
     def _absolute(self, given: Any) -> str:
         """Returns the absolute path, or "" for a descriptor, file object or URL."""
         try:
             path = os.fsdecode(given)
-            return "" if "://" in path or not path else str(self.places.absolute(path))
+            return "" if "://" in path or "\0" in path or not path else self.places.absolute(path)
         except (TypeError, ValueError, OSError):
             return ""
 
-    def note(self, kind: str, path: str, detail: Any) -> None:
-        event = (kind, path, detail)
+    def note(self, head: str, path: str = "", second: str = "") -> None:
+        event = (head, path, second)
         # The seed tells calls apart, also those of two maps with the same number.
-        if self.is_child and os.environ.get("ACME_SEED", "") != self._seed:
-            self._seed = os.environ.get("ACME_SEED", "")
+        if self.is_child and (seed := environment.unnoted("ACME_SEED")) != self._seed:
+            self._seed = seed
             self._seen.clear()
-        if event in self._seen:
+        if head in ("D", "M"):
+            # From here on, the same path may mean another file.
+            self._seen.clear()
+        elif event in self._seen:
             return
-        self._seen.add(event)
-        if not self.is_child:
+        else:
+            self._seen.add(event)
+        if self.is_child:
+            self._write(event)
+        elif len(self.events) < EVENTS_MAX or head == MODULE:
             self.events.append(event)
-            return
+        else:
+            self._seen.discard(event)
+
+    def _write(self, event: Record) -> None:
         # Write immediately, because pools kill their processes. Check the inode in case the child
         # has closed the descriptor.
         with contextlib.suppress(OSError):
             if os.fstat(self.journal).st_ino == self._journal_inode:
-                os.write(self.journal, json.dumps(event).encode() + b"\n")
+                os.write(self.journal, "\0".join([*event, ""]).encode(errors="surrogatepass"))
 
-    def take(self) -> list[Event]:
+    def take(self) -> list[Record]:
         """Returns and clears the events of this process and its descendants."""
         events, self.events, self._seen = self.events, [], set()
-        size = os.lseek(self.journal, 0, os.SEEK_END)
-        if size > 0:
-            lines = os.pread(self.journal, size, 0).split(b"\n")[:-1]
-            os.ftruncate(self.journal, 0)
-            for kind, path, detail in map(json.loads, lines):
-                events.append((kind, path, tuple(detail) if type(detail) is list else detail))
+        is_full = len(events) >= EVENTS_MAX
+        data, has_lost = self._journal.take(os.lseek(self.journal, 0, os.SEEK_END))
+        if data:
+            events += records.parsed(data.decode(errors="surrogatepass"))
+        if is_full or has_lost:
+            events.append(records.LOST)
         return events
 
 
@@ -145,8 +177,10 @@ class Caches:
 
     _KIND = type(functools.lru_cache(len))
 
-    def __init__(self) -> None:
+    def __init__(self, places: Places) -> None:
+        self._places = places
         self._reports: weakref.WeakKeyDictionary[Any, dict[str, Any]] = weakref.WeakKeyDictionary()
+        #: The caches of the user's functions, and their misses when they were last checked.
         self._misses: weakref.WeakKeyDictionary[Any, int] = weakref.WeakKeyDictionary()
         self._numbers = itertools.count()
         #: The caches, by the file and line of the function that they wrap.
@@ -162,6 +196,8 @@ class Caches:
             if isinstance(code, types.CodeType):
                 place = (code.co_filename, code.co_firstlineno)
                 self._by_place.setdefault(place, weakref.WeakSet()).add(wrapper)
+                if self._places.is_users_source(code.co_filename) is not False:
+                    self._misses[wrapper] = 0
             return original(wrapper, wrapped, *args, **keywords)
 
         vars(functools)["update_wrapper"] = update_wrapper
@@ -175,14 +211,14 @@ class Caches:
                 self._add(cache, [path])
             frame = frame.f_back
 
-    def note_unplaced(self, paths: list[str], places: Any) -> None:
+    def note_unplaced(self, find_paths: Callable[[], list[str]]) -> None:
         """Adds files that compiled code has opened to each cache of the user's that had a miss."""
-        for (file, _), caches in list(self._by_place.items()):
-            for cache in list(caches) if places.is_users_module(os.path.abspath(file)) else ():
-                misses = cache.cache_info().misses
-                if misses != self._misses.get(cache, 0):
-                    self._misses[cache] = misses
-                    self._add(cache, paths)
+        misses = {cache: cache.cache_info().misses for cache in list(self._misses)}
+        missed = [cache for cache, count in misses.items() if count != self._misses[cache]]
+        if missed and (paths := find_paths()):
+            self._misses.update(misses)
+            for cache in missed:
+                self._add(cache, paths)
 
     def _add(self, cache: Any, paths: list[str]) -> None:
         if cache not in self._reports:
@@ -206,18 +242,17 @@ class Reports:
     """Builds a report from the events of the import and of each call."""
 
     def __init__(
-        self, observer: Observer, stored: Any, in_kernel: Mapping[str, str], records: Any
+        self, observer: Observer, stored: Any, in_kernel: Mapping[str, str], library: native.Library
     ) -> None:
         self._observer = observer
-        self._records = records
+        self._library = library
         self._is_first = True
         self._stored = stored
-        self._imports = Imports(observer.places, in_kernel)
+        self._imports = Imports(observer, in_kernel)
         #: The hash of each imported module of the user's by path, or None if it was stored.
         self.modules: dict[str, str | None] = {}
-        #: Files opened for update. They may still be open, so a later call may write to them.
-        self._updated: dict[str, Stamp] = {}
         self._counters = _open_counters()
+        observer.variables.begin_map()
         self.begin()
 
     def begin(self) -> None:
@@ -226,80 +261,46 @@ class Reports:
         self._children_before = resource.getrusage(resource.RUSAGE_CHILDREN)
 
     def take(self, has_result: bool) -> dict[str, Any]:
-        """Returns the report of the activity since the last one, omitting empty lists."""
-        events = self._observer.take()
-        compiled = self._imports.scan()
+        """Returns the report of the activity since the last one, omitting what is empty."""
+        self._observer.variables.end_call()
+        events = self._observer.take() + self._imports.scan()
         report: dict[str, Any] = {}
-        if events or compiled or self._updated:
-            # A compiled module has no source to store, so treat it as a data file.
-            events += [("read", path, _stamp(path)) for path in compiled]
-            report = {name: value for name, value in self._files(events).items() if value}
-        report.update(self._native(events))
+        if events and (modules := self._new_modules(events)):
+            report["modules"] = modules
+        # The library's records are taken last, or the next call would get those of the steps above.
+        if text := self._library.take():
+            self._observer.caches.note_unplaced(lambda: self._unplaced_reads(text, events))
+        own = events and records.joined(one for one in events if one[0][0].isupper())
+        if text or own or self._is_first:
+            times = {"startMs": _ms(self._start_ns), "endMs": _ms(time.time_ns())}
+            report.update(records=text + (own or ""), times=times)
+        if self._is_first:
+            self._is_first = False
+            report.update(project=self._observer.places.project, hasLibrary=self._library.is_loaded)
         if self._imports.mismatches:
             report["mismatches"], self._imports.mismatches = self._imports.mismatches, []
-        caches = self._observer.caches.take()
-        if caches:
+        if caches := self._observer.caches.take():
             report["caches"] = caches
-        if has_result:
-            # Report the environment only with a result, since a failed attempt may have used the
-            # wrong interpreter.
-            report.update(self._imports.take_environment())
-        elif "writes" not in report and all(kind in ("read", "module") for kind, _, _ in events):
+        if not has_result and (ALTERED, "", "") not in events and records.LOST not in events:
             report.update(self._bytes_written())
         return report
 
-    def _native(self, events: list[Event]) -> dict[str, Any]:
-        """Returns the records of the preloaded library that add to Python's own events."""
-        seen = {path for _, path, _ in events}
-        text, reads = self._records.take(
-            lambda path: path in seen or path in self.modules or self._stored.has(path)
-        )
-        is_first, self._is_first = self._is_first, False
-        if not text and not (is_first and self._records.are_available):
-            return {}
-        if reads:
-            self._observer.caches.note_unplaced(reads, self._observer.places)
-        return {"records": text, "times": self._times(), "project": self._observer.places.project}
-
-    def _times(self) -> dict[str, float]:
-        return {"startMs": _ms(self._start_ns), "endMs": _ms(time.time_ns())}
-
-    def _files(self, events: list[Event]) -> dict[str, Any]:
-        written = self._written(events)
+    def _new_modules(self, events: list[Record]) -> list[list[str]]:
         modules = []
-        for kind, path, sha256 in events:
-            if kind == "module" and self.modules.get(path, "") != sha256:
-                self.modules[path] = sha256
-                if path not in written and (sha256 is None or os.path.exists(path)):
-                    modules.append([path] if sha256 is None else [path, sha256])
-        opened = [(path, stamp) for kind, path, stamp in events if kind in ("read", "update")]
-        reads = []
-        for path, stamp in dict.fromkeys(opened):
-            # Ignore reads of module files, which tracebacks and `inspect` cause.
-            if not stamp or path in written or path in self.modules or self._stored.has(path):
-                continue
-            reads.append({"path": path, "stats": _node_stats(stamp)})
-        writes = [path for path in written if os.path.isfile(path)]
-        times = reads and self._times()
-        return {"reads": reads, "times": times, "writes": writes, "modules": modules}
+        for head, path, sha256 in events:
+            if head == MODULE and self.modules.get(path, "") != (sha256 or None):
+                self.modules[path] = sha256 or None
+                if not sha256 or os.path.exists(path):
+                    modules.append([path, sha256] if sha256 else [path])
+        return modules
 
-    def _written(self, events: list[Event]) -> dict[str, None]:
-        written: dict[str, None] = {}
-        for kind, path, detail in events:
-            if kind == "update":
-                self._updated[path] = self._updated.pop(path, detail)
-            elif kind in ("write", "rename") or (detail == ABSENT and os.path.exists(path)):
-                written[path] = None
-            if kind == "rename" and os.path.isdir(path):
-                inside = [one for one in written if one.startswith(f"{detail}/")]
-                written.update(dict.fromkeys(path + one[len(detail) :] for one in inside))
-        for path, before in list(self._updated.items()):
-            # SQLite may keep changes in a second file until the database is closed.
-            if _stamp(path) != before or (_stamp(f"{path}-wal") or ABSENT)[0] > 0:
-                written[path] = None
-                del self._updated[path]
-        self._updated = dict(list(self._updated.items())[-UPDATED_FILES_MAX:])
-        return written
+    def _unplaced_reads(self, text: str, events: list[Record]) -> list[str]:
+        """Returns the files that the library has seen being read, but Python's wrappers not."""
+        is_library = self._observer.places.is_plainly_library
+        read = (path for head, path, _ in records.parsed(text) if head[:1] in ("R", "U", "N"))
+        paths = dict.fromkeys(Places.absolute(one) for one in read if not is_library(one))
+        known = {path for head, path, _ in events if head == OPENED}.union(self.modules)
+        return [one for one in paths if one not in known and not self._stored.has(one)]
 
     def _read_counters(self) -> bytes:
         try:
@@ -318,50 +319,62 @@ class Reports:
             )
         except IndexError:
             return {}
-        return {"writtenBytes": after - before - self._records.taken_bytes}
+        return {"writtenBytes": after - before - self._library.written_bytes}
 
 
 class Imports:
     """Tracks new entries in ``sys.modules`` and the versions of their packages."""
 
-    def __init__(self, places: Any, in_kernel: Mapping[str, str]) -> None:
-        self._places = places
+    def __init__(self, observer: Observer, in_kernel: Mapping[str, str]) -> None:
+        self._places = observer.places
+        self._startup_modules = observer.startup_modules | search_path.startup_modules
         self._in_kernel = in_kernel
         #: The packages whose version is not the one that the kernel has loaded.
         self.mismatches: list[dict[str, str]] = []
         self._names: set[str] = set()
         self._count = 0
-        self._is_reported = False
-        self._packages: dict[str, str] = {}
+        #: The top-level names that need no further record.
+        self._packages = set(OWN_PACKAGES)
         self._versions = versions.Versions()
 
-    def scan(self) -> list[str]:
-        """Returns the files of newly imported user modules that have no source."""
+    def scan(self) -> list[Record]:
+        """Returns records for the new packages, and for the user's modules that have no source."""
         if len(sys.modules) == self._count:
             return []
         modules = sys.modules.copy()
         self._count = len(modules)
-        compiled = []
-        for name in modules.keys() - self._names:
+        found: list[Record] = []
+        for name in [one for one in modules if one not in self._names]:
+            # A package that a .pth file has imported counts once more of it is imported.
+            package = name.partition(".")[0]
+            if package not in self._packages and name not in self._startup_modules:
+                place = _place_of(modules.get(package))
+                if place and self._places.is_installed_package(place):
+                    self._packages.add(package)
+                    found.append(("I", place, ""))
             members = versions.members_of(modules[name])
             path = members.get("__file__")
             if not isinstance(path, str):
                 continue
             if version := self._versions.of(name, members):
-                self._packages[name] = version
                 if (in_kernel := self._in_kernel.get(name, version)) != version:
                     self.mismatches.append({"name": name, "inCall": version, "inKernel": in_kernel})
             elif not path.endswith(".py") and self._places.is_users_module(os.path.abspath(path)):
-                compiled.append(self._places.absolute(path))
+                if version := records.version_of(path):
+                    found.append(("C" + version, self._places.absolute(path), ""))
         self._names = set(modules)
-        return compiled
+        return found
 
-    def take_environment(self) -> dict[str, Any]:
-        if self._is_reported and not self._packages:
-            return {}
-        packages, self._packages, self._is_reported = self._packages, {}, True
-        version, prefix = sys.version.split()[0], os.path.realpath(sys.prefix)
-        return {"environment": {"version": version, "prefix": prefix, "packages": packages}}
+
+def _place_of(module: object) -> str | None:
+    """Returns the file of a module, or the first folder of a namespace package."""
+    members = versions.members_of(module)
+    place = members.get("__file__")
+    if place is None:
+        # Iterating over a namespace package's path would search `sys.path` again.
+        folders = getattr(members.get("__path__"), "_path", members.get("__path__"))
+        place = folders[0] if isinstance(folders, list) and folders else None
+    return os.path.abspath(place) if isinstance(place, str) else None
 
 
 @functools.cache
@@ -398,23 +411,6 @@ def _attribute_refresher() -> Callable[[str], object]:
     unused = ctypes.create_string_buffer(256)
     flags = (AT_STATX_FORCE_SYNC, STATX_BASIC_STATS)
     return lambda path: statx(AT_FDCWD, os.fsencode(path), *flags, unused)
-
-
-def _stamp(path: str) -> Stamp | None:
-    """Returns the stamp of a regular file, or None for anything else."""
-    try:
-        found = os.stat(path)
-    except (OSError, ValueError):
-        return None
-    if not stat.S_ISREG(found.st_mode):
-        return None
-    return found.st_size, found.st_mtime_ns, found.st_ino, found.st_ctime_ns, found.st_dev
-
-
-def _node_stats(stamp: Stamp) -> dict[str, float]:
-    size, modified, inode, changed, device = stamp
-    times = {"mtimeMs": _ms(modified), "ctimeMs": _ms(changed)}
-    return {"size": size, "ino": inode, "dev": device, **times}
 
 
 def _ms(nanoseconds: int) -> float:

@@ -1,8 +1,8 @@
 """Wraps the functions through which Python and common libraries open, rename and delete files.
 
 An audit hook would need no list, but Python also calls it for every ``id()``, which doubles the
-time of ``copy.deepcopy``. Compiled libraries have to be wrapped either way. Which files matter is
-decided by ``observe.py``.
+time of ``copy.deepcopy``. Compiled libraries have to be wrapped either way. ``observe.py`` makes
+the records.
 """
 
 from __future__ import annotations
@@ -10,6 +10,7 @@ from __future__ import annotations
 import abc
 import contextlib
 import functools
+import importlib
 import io
 import os
 import sys
@@ -18,8 +19,11 @@ from collections.abc import Callable, Mapping, Sequence
 from importlib.machinery import ModuleSpec, SourceFileLoader
 from typing import Any
 
+from .places import OWN_FOLDER
+
 Function = Callable[..., Any]
-#: Maps arguments to a path and an access: read, write, update (possibly both), rename or alter.
+#: Maps arguments to a path and an access: read, write, append, update (possibly both read and
+#: write), rename or remove.
 Rule = Callable[[Sequence[Any], Mapping[str, Any]], "tuple[Any, str]"]
 
 
@@ -31,7 +35,7 @@ def _always(access: str, name: str, at: int = 0) -> Rule:
     return lambda args, keywords: (_argument(args, keywords, at, name), access)
 
 
-def _by_mode(name: str, append: str = "write") -> Rule:
+def _by_mode(name: str, append: str = "append") -> Rule:
     """Returns a rule based on ``mode``. With HDF5 and netCDF, mode ``a`` may also read."""
 
     def rule(args: Sequence[Any], keywords: Mapping[str, Any]) -> tuple[Any, str]:
@@ -51,12 +55,19 @@ def _by_flags(args: Sequence[Any], keywords: Mapping[str, Any]) -> tuple[Any, st
         return None, "read"
     writes = flags & (os.O_WRONLY | os.O_TRUNC | os.O_APPEND | os.O_EXCL)
     access = "write" if writes else "update" if flags & os.O_RDWR else "read"
+    if flags & os.O_APPEND and not flags & (os.O_TRUNC | os.O_EXCL):
+        access = "append"
     return (path if keywords.get("dir_fd") is None else None), access
 
 
-def _renamed(args: Sequence[Any], keywords: Mapping[str, Any]) -> tuple[Any, str]:
-    is_plain = keywords.get("dst_dir_fd") is None
-    return (_argument(args, keywords, 1, "dst") if is_plain else None), "rename"
+def _target(access: str, name: str, at: int = 0) -> Rule:
+    """Like ``_always``, but has no path if that is relative to a descriptor."""
+
+    def rule(args: Sequence[Any], keywords: Mapping[str, Any]) -> tuple[Any, str]:
+        is_plain = keywords.get("dir_fd") is None and keywords.get("dst_dir_fd") is None
+        return (_argument(args, keywords, at, name) if is_plain else None), access
+
+    return rule
 
 
 def _database(args: Sequence[Any], keywords: Mapping[str, Any]) -> tuple[Any, str]:
@@ -68,16 +79,15 @@ def _database(args: Sequence[Any], keywords: Mapping[str, Any]) -> tuple[Any, st
     return (None if path == ":memory:" else path), "update"
 
 
-ALTERING = ("remove", "unlink", "rmdir", "truncate", "link", "symlink")
-
 #: The rules for the functions and classes of each module.
 RULES: dict[str, dict[str, Rule]] = {
     "io": {"open": _by_mode("file"), "FileIO": _by_mode("file")},
     "os": {
         "open": _by_flags,
-        "rename": _renamed,
-        "replace": _renamed,
-        **{name: lambda _args, _keywords: (None, "alter") for name in ALTERING},
+        "truncate": _target("write", "path"),
+        **dict.fromkeys(("rename", "replace"), _target("rename", "dst", at=1)),
+        **dict.fromkeys(("link", "symlink"), _target("write", "dst", at=1)),
+        **dict.fromkeys(("remove", "unlink", "rmdir"), _target("remove", "path")),
     },
     # This module caches `open` in a dict, and joblib's processes import it before this file.
     "numpy.lib._datasource": {"open": _by_mode("path")},
@@ -100,9 +110,17 @@ RULES: dict[str, dict[str, Rule]] = {
 }
 
 
-def install(observer: Any) -> None:
-    """Wraps the functions in ``RULES``, so that their calls go through ``observer.opening``."""
+def install(observer: Any, of_os: Sequence[Opener]) -> None:
+    """Wraps the functions in ``RULES``, so that their calls go through ``observer.opening``.
+
+    ``of_os`` has wrappers for further functions of ``os``.
+    """
+    # Imports keep the originals, since they test thousands of paths. Leaving `posix` itself alone
+    # would miss a notebook's `from os import stat`, which is pickled as `posix.stat`.
+    importer = vars(importlib.import_module("importlib._bootstrap_external"))
+    importer["_os"] = types.SimpleNamespace(**vars(importer["_os"]))
     replaced = {**_wrap(io, observer), **_wrap(os, observer)}
+    replaced.update({id(one.__wrapped__): one for one in of_os})
     # Replace aliases too, such as `builtins.open` and the reference that bz2 keeps.
     accessor = getattr(sys.modules.get("pathlib"), "_NormalAccessor", None)
     for holder in filter(None, [*sys.modules.values(), accessor]):
@@ -173,6 +191,17 @@ def _wrap(module: types.ModuleType, observer: Any) -> dict[int, Any]:
     return replaced
 
 
+def hide_wrappers(error: BaseException) -> None:
+    """Removes acme's frames from the start of a traceback, for code that prints it itself.
+
+    Before Python 3.11, ``raise`` puts them back. ``tracebacks.py`` removes them in any case.
+    """
+    entry = error.__traceback__
+    while entry is not None and entry.tb_frame.f_code.co_filename.startswith(OWN_FOLDER):
+        entry = entry.tb_next
+    error.__traceback__ = entry
+
+
 class Opener:
     """A callable wrapper. A plain function would bind as a method if stored on a class."""
 
@@ -183,11 +212,15 @@ class Opener:
         self._opening = opening
 
     def __call__(self, /, *args: Any, **keywords: Any) -> Any:
-        return self._opening(self.__wrapped__, args, keywords)
+        try:
+            return self._opening(self.__wrapped__, args, keywords)
+        except BaseException as error:
+            hide_wrappers(error)
+            raise
 
     def __eq__(self, other: object) -> bool:
         """Equals the original, because shutil looks functions up in ``os.supports_dir_fd``."""
-        return other is self or other is self.__wrapped__
+        return other is self or self.__wrapped__ == other
 
     def __hash__(self) -> int:
         return hash(self.__wrapped__)

@@ -16,7 +16,8 @@ import sys
 from collections.abc import Callable
 from typing import Any
 
-from . import modules, observe, openers, search_path
+from . import modules, native, observe, search_path
+from .environment import assign
 from .places import Places
 
 #: An upper bound on a call's variables, which are a few numbers and one path.
@@ -41,7 +42,7 @@ class Variables:
         self._is_following = False
 
     def publish(self, variables: dict[str, str]) -> None:
-        os.environ.update(variables)
+        assign(variables)
         self.applied = json.dumps(variables).encode()
         os.pwrite(self.descriptor, self.applied + b"\n", 0)
 
@@ -72,18 +73,18 @@ class Variables:
         connection.Connection._recv_bytes = receive_and_refresh
 
 
-def share(stored: Any, project: list[str]) -> tuple[Variables, Any]:
+def share(stored: Any, project: list[str], has_library: bool) -> tuple[Variables, Any]:
     """Installs the module finder ``stored`` and a file observer, here and in child processes."""
     variables = Variables(_nameless_file())
-    observer = _install(stored, project, _nameless_file())
+    observer = _install(stored, project, _nameless_file(), has_library)
     _hand_down(stored, variables, observer)
     return variables, observer
 
 
-def _install(stored: Any, project: list[str], journal: int) -> Any:
+def _install(stored: Any, project: list[str], journal: int, has_library: bool) -> Any:
     places = Places(project)
-    observer = observe.Observer(places, journal)
-    observer.install(openers)
+    observer = observe.Observer(places, journal, has_library)
+    observer.install()
     stored.install(places, observer.note)
     return observer
 
@@ -91,7 +92,7 @@ def _install(stored: Any, project: list[str], journal: int) -> Any:
 def adopt(
     stored: tuple[dict[str, str], dict[str, str]],
     sites: list[str],
-    observed: tuple[list[str], Any],
+    observed: tuple[list[str], Any, bool, set[bytes]],
     descriptor: Any,
     applied: bytes,
     environment: dict[str, str] | None,
@@ -101,14 +102,17 @@ def adopt(
     global current_call
     import multiprocessing.connection  # noqa: F401
 
+    project, journal, has_library, assigned = observed
+    # The library removes its variable before it starts a program that would not load it.
+    has_library = has_library and native.VARIABLE in os.environ
     if environment is not None:
         for name in os.environ.keys() - environment.keys():
             del os.environ[name]
         os.environ.update(environment)
     search_path.run_startup_code(sites)
     finder = modules.StoredModules(*stored)
-    project, journal = observed
-    observer = _install(finder, project, journal.detach())
+    observer = _install(finder, project, journal.detach(), has_library)
+    observer.variables.inherit(assigned)
     observer.is_child = True
     variables = Variables(descriptor.detach(), applied)
     variables.follow()
@@ -137,10 +141,11 @@ def _hand_down(stored: Any, variables: Variables, observer: Any) -> None:
         def __reduce__(self) -> tuple[Any, ...]:
             method = getattr(multiprocessing.context.get_spawning_popen(), "method", None)
             journal = multiprocessing.reduction.DupFd(observer.journal)
+            assigned = observer.variables.assigned_names()
             state = {
                 "stored": (stored.texts, stored.paths),
                 "sites": search_path.sites,
-                "observed": (observer.places.project, journal),
+                "observed": (observer.places.project, journal, observer.has_library, assigned),
                 "descriptor": multiprocessing.reduction.DupFd(variables.descriptor),
                 "applied": variables.applied,
                 # The fork server may have been started by an earlier call.

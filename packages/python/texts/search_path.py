@@ -31,6 +31,8 @@ STARTUP_FILE_BYTES = 65_536
 _SENT = ("added", "site")
 #: The folders whose .pth files this process has run, in that order.
 sites: list[str] = []
+#: The modules that these files have imported.
+startup_modules: set[str] = set()
 
 
 def describe() -> list[tuple[str, str]]:
@@ -64,7 +66,9 @@ def run_startup_code(folders: Iterable[str]) -> None:
     for folder in folders:
         if folder not in sites:
             sites.append(folder)
+            before = set(sys.modules)
             site.addsitedir(folder)
+            startup_modules.update(sys.modules.keys() - before)
     sys.path[:] = path
 
 

@@ -171,7 +171,6 @@ class Calls:
         self._finder = modules.StoredModules({}, {})
         self._finder.listeners.append(self.import_time.note)
         self._observer: Any = None
-        self._records: Any = None
         #: A duplicate of stderr for markers, since a call may redirect the original.
         self._output = os.dup(2)
         #: The pickled arguments of the previous call.
@@ -179,7 +178,9 @@ class Calls:
 
     def _observe(self, spec: dict[str, Any]) -> None:
         if self._observer is None:
-            self._variables, self._observer = pools.share(self._finder, modules.project_of(spec))
+            self._library = native.Library(spec.get("records"))
+            project, has_library = modules.project_of(spec), self._library.is_loaded
+            self._variables, self._observer = pools.share(self._finder, project, has_library)
         # Unset Jupyter's inline Matplotlib backend, which needs a notebook to draw in.
         if "pickled" in spec and "backend_inline" in os.environ.get("MPLBACKEND", ""):
             del os.environ["MPLBACKEND"]
@@ -205,8 +206,7 @@ class Calls:
             debugger.refuse_breakpoints()
         module = self._set_up_imports(spec)
         in_kernel = spec.get("pickled", {}).get("versions", {})
-        self._records = self._records or native.Records(spec.get("records"), self._observer.places)
-        self.reports = observe.Reports(self._observer, self._finder, in_kernel, self._records)
+        self.reports = observe.Reports(self._observer, self._finder, in_kernel, self._library)
         self.draws = draws.Draws(module)
         self.warned = Warned(spec.get("pickled", {}).get("warningFilters", ()))
         self._choose_function({**spec, "module": module})

@@ -9,8 +9,11 @@ import sys
 from collections.abc import Iterable, Iterator
 from typing import Any
 
-from . import search_path
+from . import observe, search_path
 from .openers import Opener
+
+#: The files in these folders have no lasting versions.
+KERNEL_FOLDERS = ("/proc/", "/sys/", "/dev/")
 
 _stat = os.stat
 
@@ -34,7 +37,8 @@ class Spare:
                 importlib.import_module(name)
         modules = [one for one in list(sys.modules.values()) if type(one) is type(sys)]
         files = [vars(one).get("__file__") for one in modules]
-        files += [sys.executable, *(one for _, one, _ in observer.events)]
+        opened = (path for head, path, _ in observer.events if head == observe.OPENED)
+        files += [sys.executable, *(one for one in opened if not one.startswith(KERNEL_FOLDERS))]
         self._stamps.update({one: stamp(one) for one in files if isinstance(one, str)})
 
     @contextlib.contextmanager
@@ -66,7 +70,7 @@ class Spare:
         return (
             project == self._observer.places.project
             and path == self._path
-            and all(kind != "module" for kind, _, _ in self._observer.events)
+            and all(head != observe.MODULE for head, _, _ in self._observer.events)
             and sys.modules.keys().isdisjoint(users_modules)
             and all(stamp(one) == before for one, before in self._stamps.items())
             and all(os.path.exists(one) == was for one, was in self._existed.items())

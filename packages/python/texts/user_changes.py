@@ -15,13 +15,13 @@ import warnings
 from collections.abc import Callable
 from typing import Any
 
-from . import modules, settings
+from . import environment, modules, settings
 from .openers import after_import, remove_callbacks
 from .places import OWN_FOLDER, PACKAGE_FOLDER
 
 _STANDARD_LIBRARY = (os.path.dirname(os.__file__), "<frozen ")
 #: The files whose functions run between an importer or a setter and its caller.
-_HOOK_FILES = (__file__, modules.__file__, os.path.join(OWN_FOLDER, "reuse.py"))
+_HOOK_FILES = (__file__, environment.__file__, modules.__file__, f"{OWN_FOLDER}/reuse.py")
 
 
 class UserChanges:

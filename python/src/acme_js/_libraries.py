@@ -24,7 +24,7 @@ import cloudpickle
 import numpy
 
 from acme_js._modules import portable_path
-from acme_js._programs import definitions, lost_state, program
+from acme_js._programs import definitions, lost_state
 
 #: An xarray variable up to this size is compared by its values, whether it is loaded or not. A
 #: larger one that is still on disk is compared by its file and selection.
@@ -297,10 +297,8 @@ def _h5py_object(opened: Any) -> State:
     """Identifies an object by file and name. Each call reopens the file, which tracks changes."""
     opened = _h5py_plain(opened)
     path = h5py_path(opened)
-    # Include versions of the files that workers do not track: linked, temporary and cached files.
+    # Include the versions of linked files, which workers may not track.
     unwatched = set(_linked_files(opened, set()))
-    if not program("places").Places([os.getcwd()]).is_users_data(os.path.abspath(path)):
-        unwatched.add(path)
     versions = {
         portable_path(one): (os.path.getsize(one), os.path.getmtime(one))
         for one in sorted(unwatched)

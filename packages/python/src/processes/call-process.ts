@@ -49,30 +49,23 @@ interface ProcessUsage {
 }
 
 /** What a process has done with files since its last answer, as `observe.py` reports it. */
-interface ProcessFiles {
-  readonly reads?: readonly {
-    readonly path: string;
-    readonly stats: Readonly<Record<"size" | "mtimeMs" | "ino" | "ctimeMs" | "dev", number>>;
-  }[];
-  /** The records of the preloaded library that concern the user's files. Always present after the import. */
-  readonly records?: string;
-  /** The folders that certainly hold the user's files. Present together with `records`. */
-  readonly project?: readonly string[];
-  /** When the request began and ended. Present only together with `reads` or `records`. */
+export interface ProcessFiles {
+  /** The unfiltered records of the preloaded library, followed by those of Python's hooks. */
+  readonly records: string;
+  /** Whether the process runs with that library. If not, Python's hooks record the files that it opens. */
+  readonly hasLibrary: boolean;
+  /** When the request began and ended. Present after a load, and whenever there are records. */
   readonly times?: { readonly startMs: number; readonly endMs: number };
+  /** The folders that certainly hold the user's files. Present only after a load. */
+  readonly project?: readonly string[];
   /** For each `lru_cache` that holds file contents, its hits and the files opened since the last answer. */
   readonly caches?: readonly {
     readonly id: number;
     readonly hits: number;
     readonly paths: readonly string[];
   }[];
-  readonly writes?: readonly string[];
+  /** The newly loaded modules of the user's. Those that were not stored have a hash. */
   readonly modules?: readonly (readonly [path: string, sha256?: string])[];
-  readonly environment?: {
-    readonly version: string;
-    readonly prefix: string;
-    readonly packages: Readonly<Record<string, string>>;
-  };
   /** The newly imported packages whose versions differ from those that a notebook's kernel has loaded. */
   readonly mismatches?: readonly Readonly<Record<"name" | "inCall" | "inKernel", string>>[];
   /** Whether the request failed without writing anything except printed output. */
@@ -120,6 +113,8 @@ export class CallProcess {
   readonly #executable: string;
   readonly #isAttached: boolean;
   readonly #records: string | undefined;
+  /** Python says this only after a load. */
+  #hasLibrary = false;
   readonly #child: PythonChild;
   readonly #answers: Uint8Array[] = [];
   #wake = (): void => {};
@@ -200,7 +195,7 @@ export class CallProcess {
    * @throws PythonException, PythonCrashError
    */
   async prepare(similar: PythonImport | ServedFile, packages: readonly string[]): Promise<void> {
-    await this.#request({ ...similar, op: "prepare", packages });
+    await this.#request({ ...similar, op: "prepare", packages, records: this.#records });
   }
 
   /**
@@ -340,9 +335,17 @@ export class CallProcess {
     // current turn may already have polled that pipe.
     for (let turn = 0; turn < 2 && !this.#output.isComplete; turn++) await nextTurn();
     if (isLast) this.#output.end();
-    if (files) this.files = { ...files, wroteNothing: files.writtenBytes === this.#output.bytes };
+    if (files) this.files = this.#completed(files);
     if (outcome === "failed") throw toException(parseJson(body));
     return readPython(new Serialized({ serializer: "pickle", writeable: [] }, frames));
+  }
+
+  /** Adds the fields that Python omits, which keeps the answers of short calls small. */
+  #completed(report: Partial<ProcessFiles> & { readonly writtenBytes?: number }): ProcessFiles {
+    const { writtenBytes, ...files } = report;
+    this.#hasLibrary = files.hasLibrary ?? this.#hasLibrary;
+    const wroteNothing = writtenBytes === this.#output.bytes;
+    return { records: "", ...files, hasLibrary: this.#hasLibrary, wroteNothing };
   }
 
   /** Returns a placeholder for a held array. Reuses old ones, because allocations trigger garbage collection. */
