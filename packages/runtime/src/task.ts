@@ -56,6 +56,8 @@ export interface RunningTask {
   cluster(): Promise<ClusterAccess>;
   /** Aborts this run by throwing, so that the scheduler assigns the task again. */
   reschedule?(): never;
+  /** Aborts this run by throwing, so that a new executor runs the task. This counts as no attempt or crash. */
+  replaceExecutor?(reason: string): never;
 }
 
 const taskKey = Symbol.for("acme.task");

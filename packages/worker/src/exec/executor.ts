@@ -384,7 +384,7 @@ export abstract class Executor {
       // Return the execution for a new executor. Skip `onEnded`, so that this executor gets no more work.
       this.context.logger?.info(
         { slot: execution.instruction.slot, key: execution.instruction.key },
-        "Modules were edited: replacing the executor that loaded them",
+        `Replacing an executor: ${report.reason}`,
       );
       this.context.end(execution, { type: "returned" });
       return;

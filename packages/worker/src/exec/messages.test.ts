@@ -55,7 +55,7 @@ const reports: Report[] = [
   { type: "rescheduled", executionId: 3 },
   { type: "aborted", executionId: 4 },
   { type: "seceded", executionId: 5 },
-  { type: "outdated", executionId: 6 },
+  { type: "outdated", executionId: 6, reason: "modules were edited" },
   { type: "stray", text: "late" },
   { type: "spoilt" },
 ];

@@ -123,11 +123,10 @@ export type Report =
   | { type: "ready" }
   | ({ type: "ok"; executionId: ExecutionId } & Result)
   | ErrorReport
-  /**
-   * `aborted` means that the run ended after being cancelled. `outdated` means that it did not start,
-   * because its modules were edited after the executor loaded them.
-   */
-  | { type: "rescheduled" | "aborted" | "outdated" | "seceded"; executionId: ExecutionId }
+  /** `aborted` means that the run ended after being cancelled. */
+  | { type: "rescheduled" | "aborted" | "seceded"; executionId: ExecutionId }
+  /** The run needs a new executor, for example because modules were edited after this one loaded them. */
+  | { type: "outdated"; executionId: ExecutionId; reason: string }
   /** A task wants to connect to the cluster that runs it. */
   | { type: "asks-cluster" }
   | { type: "asks-signal" }

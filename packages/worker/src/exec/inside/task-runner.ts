@@ -74,6 +74,8 @@ interface Execution {
   cancelled: boolean;
   /** Whether the function has been called. */
   called: boolean;
+  /** Why the task has asked for a new executor, if it has. */
+  outdatedReason?: string;
   /** Whether an outcome has been reported. Any later outcome is ignored. */
   ended: boolean;
 }
@@ -251,14 +253,14 @@ export class TaskRunner {
 
   /** Converts an exception to a report. Returns undefined if the outcome has already been sent. */
   #reportForThrow(execution: Execution, error: unknown): Report | undefined {
-    const isOutdated =
-      isAcmeError(error, "MODULE_OUTDATED") && !execution.called && !execution.ended;
-    if (!isOutdated) return this.#failureReport(execution, error);
+    const hasOldModules = isAcmeError(error, "MODULE_OUTDATED") && !execution.called;
+    const reason = execution.outdatedReason ?? (hasOldModules ? "modules were edited" : undefined);
+    if (reason === undefined || execution.ended) return this.#failureReport(execution, error);
     const { executionId, cell } = execution.command;
     // Modules cannot be unloaded, so a new executor must run the task. Flush pending results first, or they
     // would be lost with this executor.
     this.#port.notify();
-    this.#markUnusable(this.#end(execution, { type: "outdated", executionId }), cell);
+    this.#markUnusable(this.#end(execution, { type: "outdated", executionId, reason }), cell);
     return undefined;
   }
 
@@ -393,6 +395,10 @@ export class TaskRunner {
           if (this.#contactWaiters.push(resolve) === 1)
             this.#port.sendReports({ type: "asks-cluster" });
         }),
+      replaceExecutor(reason) {
+        execution.outdatedReason = reason;
+        throw new RescheduleError(`this task needs a new executor: ${reason}`);
+      },
       reschedule() {
         throw new RescheduleError(
           "this task asked to be run elsewhere: do not catch the error of reschedule()",
