@@ -58,6 +58,8 @@ export {
   loadExport,
 } from "./load/modules.js";
 export { type StoredModules, useStoredModules } from "./load/stored-modules.js";
+export type { ModuleEvent } from "./load/watch-hooks.js";
+export { hasReceivedCode, type ModuleWatch, watchModules } from "./load/watch-modules.js";
 export { isPromise, type MaybePromise } from "./maybe-promise.js";
 export {
   FunctionShipError,

@@ -44,6 +44,8 @@ interface Layout {
   readonly recipe: readonly ArgumentSource[] | undefined;
   /** The loaded function, cached for as long as the frames are alive. Unset if it captures futures. */
   fn: LoadedFunction | undefined;
+  /** The frames of the template's `setUp` function, until it has returned. */
+  setUp: readonly Uint8Array[] | undefined;
 }
 
 type ArgumentSource = { readonly item: number } | { readonly value: unknown };
@@ -74,6 +76,13 @@ export function decodeCall(
   options: DecodeOptions = {},
 ): MaybePromise<DecodedCall> {
   const layout = readLayout(templateFrames);
+  if (layout.setUp !== undefined) {
+    return loadFunction(layout.setUp).then((setUp) => {
+      setUp();
+      layout.setUp = undefined;
+      return decodeCall(templateFrames, itemFrames, options);
+    });
+  }
   // Decode the arguments first, so that an error in them leaves no unobserved promise for the function.
   const args = decodeArguments(layout, itemFrames, options);
   const fn = functions.get(layout.cacheKey) ?? layout.fn ?? loadAndCache(layout, options);
@@ -90,7 +99,7 @@ function readLayout(frames: readonly Uint8Array[]): Layout {
     if (!Array.isArray(parts) || typeof parts[0] !== "string" || typeof parts[1] !== "number") {
       throw badDocument("its header is not that of a call template");
     }
-    const [, , , versions = [], classes = [], loaders, stored] = parts as unknown[];
+    const [, , , versions = [], classes = [], loaders, stored, setUp] = parts as unknown[];
     if (!areVersions(versions) || !areClasses(classes)) {
       throw badDocument("its header has an invalid list of modules or classes");
     }
@@ -108,6 +117,7 @@ function readLayout(frames: readonly Uint8Array[]): Layout {
       classes,
       recipe: buildRecipe(argumentFrames),
       fn: undefined,
+      setUp: Array.isArray(setUp) ? setUp : undefined,
     };
     layouts.set(header, layout);
   }

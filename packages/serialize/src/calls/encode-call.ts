@@ -22,6 +22,8 @@ export interface CallTemplate {
   readonly args: readonly unknown[];
   /** Stored copies of modules, which workers load instead of the original files. */
   readonly stored?: StoredModules | undefined;
+  /** A function that the receiver calls before it loads anything else of this template. */
+  readonly setUp?: (() => void) | undefined;
 }
 
 /** A serialized call template. */
@@ -58,13 +60,13 @@ export async function encodeTemplate(
   // Start both before any `await`, so that they see the current values.
   const functionPromise = packFunction(template.fn, options);
   const classesPromise = encodeClasses();
-  const { stored } = template;
-  if (argsKey === undefined || stored !== undefined) {
+  const { stored, setUp } = template;
+  if (argsKey === undefined || stored !== undefined || setUp !== undefined) {
     const sharedPromise = encodeShared(template.args, options);
-    return joinParts(
-      ...(await Promise.all([functionPromise, sharedPromise, classesPromise])),
+    return joinParts(...(await Promise.all([functionPromise, sharedPromise, classesPromise])), {
       stored,
-    );
+      setUp: setUp && (await packFunction(setUp)),
+    });
   }
   const [packed, classes] = await Promise.all([functionPromise, classesPromise]);
   const templatesByKey = templateCache.get(packed) ?? new Map<string, EncodedTemplate>();
@@ -108,7 +110,10 @@ function joinParts(
   packed: PackedFunction,
   shared: SharedPart,
   classes: SentClasses,
-  stored?: StoredModules,
+  {
+    stored,
+    setUp,
+  }: { stored?: StoredModules | undefined; setUp?: PackedFunction | undefined } = {},
 ): EncodedTemplate {
   // Put these in the header, which is decoded once, whereas the arguments are decoded for every task.
   const extra = [
@@ -116,6 +121,7 @@ function joinParts(
     classes,
     usesTsx() ? ["tsx"] : [],
     stored ? sentModules(stored) : [],
+    setUp?.frames ?? [],
   ];
   while (extra.at(-1)?.length === 0) extra.pop();
   const header = packHeader([packed.hash, packed.frames.length, shared.count, ...extra]);

@@ -19,6 +19,7 @@ import {
   tag,
 } from "../values/document.js";
 import { definingModule, importedModule } from "./modules.js";
+import { recordSentFunction } from "./watch-modules.js";
 
 type Callable = (...args: unknown[]) => unknown;
 
@@ -180,6 +181,7 @@ function compileSource(record: SourceRecord, captured: readonly string[]): Sourc
 }
 
 function compile(record: SourceRecord, names: readonly string[]): Factory {
+  recordSentFunction(record.text);
   const freeParameters = parameters.filter((name) => !names.includes(name));
   const declarations = names.length === 0 ? "" : `let ${names.join(",")};`;
   const cases = names

@@ -19,6 +19,7 @@ import {
   registerTsx,
   registerTsxForSenders,
 } from "./typescript.js";
+import { recordSentModule } from "./watch-modules.js";
 
 type Namespace = Readonly<Record<string, unknown>>;
 
@@ -92,6 +93,7 @@ async function withTypeScript(
   load: () => unknown,
 ): Promise<Namespace> {
   recordVersions(specifier, parentUrl);
+  recordSentModule(specifier);
   try {
     if (isProjectFile(specifier)) await registerTsxForSenders(specifier);
     if (isTypeScript(specifier)) await ensureTypeScript(parentUrl);

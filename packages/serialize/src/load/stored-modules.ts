@@ -2,14 +2,13 @@
 // `import.meta.url` and `__filename`.
 import { hash } from "node:crypto";
 import fs from "node:fs";
-import Module, { createRequire } from "node:module";
-import { dirname, join } from "node:path";
+import { join } from "node:path";
 import { pathToFileURL } from "node:url";
-import { MessageChannel } from "node:worker_threads";
 import { orElse } from "@acme/runtime/values";
 import { filePath } from "../modules/specifiers.js";
 import { storedText, storedTexts } from "../modules/stored-texts.js";
 import { areVersions, expectVersion } from "../modules/versions.js";
+import { hooksThreadPort, loader } from "./hooks-thread.js";
 import { deletedModuleUrl, loadStored, resolveStored } from "./stored-hooks.js";
 
 /** Stored module sources, each in a file named by its SHA-256. */
@@ -50,27 +49,14 @@ export function useStoredModules({ folder, modules }: StoredModules): void {
   }
 }
 
-/** Members of `Module` that Node's types do not declare in all versions. */
-interface Loader {
-  registerHooks?(hooks: object): unknown;
-  _resolveFilename(request: string, parent: { filename?: string } | null, ...rest: never[]): string;
-  readonly prototype: { load(filename: string): void };
-}
-
-const loader = Module as unknown as Loader;
-
 function installHooks(): NonNullable<typeof sendToHooks> {
   patchRequire();
   if (loader.registerHooks !== undefined) {
     loader.registerHooks({ resolve: resolveStored, load: loadStored });
     return () => {};
   }
-  const manifest = createRequire(import.meta.url).resolve("@acme/serialize/package.json");
-  const hooksUrl = pathToFileURL(join(dirname(manifest), "dist/bundle/stored-hooks-main.js"));
-  const { port1, port2 } = new MessageChannel();
-  Module.register(hooksUrl, { data: port2, transferList: [port2] });
-  port1.unref();
-  return (path, bytes) => port1.postMessage([path, new Uint8Array(bytes)]);
+  const port = hooksThreadPort();
+  return (path, bytes) => port.postMessage([path, new Uint8Array(bytes)]);
 }
 
 /** Patches `require`, which bypasses the older hooks. Its handlers, including tsx's, read files directly. */
@@ -84,17 +70,18 @@ function patchRequire(): void {
   loader.prototype.load = function (filename) {
     const text = storedText(filename);
     if (text === undefined) return load.call(this, filename);
-    const { readFileSync } = fs;
-    // Intercept only the handler's single read, so that the module's own code sees the real files.
-    fs.readFileSync = ((...args: Parameters<typeof readFileSync>) => {
-      if (args[0] !== filename) return readFileSync(...args);
-      fs.readFileSync = readFileSync;
+    const { readFileSync: original } = fs;
+    // Intercept only the handler's single read, so that the module's own code sees the real files. The
+    // function's name tells the observer of files that it only passes other reads on.
+    fs.readFileSync = function readFileSync(...args: Parameters<typeof original>) {
+      if (args[0] !== filename) return original(...args);
+      fs.readFileSync = original;
       return text;
-    }) as typeof readFileSync;
+    } as typeof original;
     try {
       load.call(this, filename);
     } finally {
-      fs.readFileSync = readFileSync;
+      fs.readFileSync = original;
     }
   };
 }

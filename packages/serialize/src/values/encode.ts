@@ -290,7 +290,8 @@ export class GraphEncoder implements ValueWalk {
   }
 
   #writeContainer(parent: Container, key: string | number, value: object, depth: number): void {
-    if (types.isProxy(value)) {
+    // In an executor that observes variables, `process.env` is a proxy.
+    if (types.isProxy(value) && value !== process.env) {
       throw this.unsupportedError(
         "PROXY",
         "value is a Proxy, whose handler exists only in this process",
