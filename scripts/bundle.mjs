@@ -94,6 +94,7 @@ const shipped = {
     "src/map/write-results.ts",
     "src/map/make-calls.ts",
     "src/map/hash-file.ts",
+    "src/observe/node-hooks.ts",
     "src/command/run-command.ts",
     "src/python/run-python.ts",
   ],

@@ -71,6 +71,7 @@ export { observerLibrary } from "./observe/observer-library.js";
 export { findProgram, softwareVersion } from "./observe/software.js";
 export { UserFiles } from "./observe/user-files.js";
 export { isSecret, isUsersVariable, variableState } from "./observe/variables.js";
+export { observeExecutor } from "./observe/node-hooks.js";
 export { callAttachedPython } from "./python/attached-python.js";
 export type { PythonResult } from "./python/python-result.js";
 export { callEnvironment, type PythonSpec, type SpareSpec } from "./python/python-spec.js";

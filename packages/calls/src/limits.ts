@@ -105,6 +105,24 @@ export const observerLimits = Object.freeze({
   abandonedMs: 24 * 60 * 60_000,
 });
 
+/** Limits for observing JavaScript functions. */
+export const nodeObserverLimits = Object.freeze({
+  /** The size of one call's records, and of those that wait outside calls for the next task of a map. */
+  callChars: 64 * 2 ** 20,
+  outsideChars: 16 * 2 ** 20,
+  /** How many stack frames are examined to find a caller: first a few, and more only if those do not tell. */
+  firstFrames: 2,
+  mostFrames: 30,
+  /**
+   * After libraries have read an environment variable this often in one call, only every `sampledReads`-th
+   * read of it is examined.
+   */
+  examinedReads: 200,
+  sampledReads: 101,
+  /** How deep in a cloned value `process.env` is searched for. */
+  clonedDepth: 4,
+});
+
 export const batchScriptLimits = Object.freeze({
   /** How long a call may exceed its `--time`. SLURM checks its own time limits at this interval. */
   overTimeMs: 30_000,

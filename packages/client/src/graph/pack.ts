@@ -21,6 +21,8 @@ export interface PackContext {
   readonly templates?: TemplateCache | undefined;
   /** The module sources stored in the run folder, if the map has one. */
   readonly stored?: StoredModules | undefined;
+  /** What an executor calls before it loads the function. */
+  readonly setUp?: (() => void) | undefined;
   /** Overrides how JavaScript functions are packed, as needed for Dask's scheduler. */
   readonly packFunction?: Pack | undefined;
   /** Called with the team size when calls need MPI processes. */
@@ -101,7 +103,10 @@ async function newTemplate(
   const names = new ReferenceResolver(context);
   const args = [...Array.from({ length: arity }, (_, at) => item(at)), ...shared];
   return {
-    template: await encodeTemplate({ fn, args, stored: context.stored }, names),
+    template: await encodeTemplate(
+      { fn, args, stored: context.stored, setUp: context.setUp },
+      names,
+    ),
     waitFor: names.waitFor,
   };
 }

@@ -12,6 +12,7 @@ import {
   type FilePattern,
   fillPatterns,
   type Measured,
+  observeExecutor,
   readDeclared,
   returnResults,
   type SentCalls,
@@ -101,6 +102,8 @@ export interface MapTask {
   readonly snapshot: Snapshot | undefined;
   /** The source of a JavaScript function's modules at submission. */
   readonly stored: StoredModules | undefined;
+  /** Makes an executor observe a JavaScript function, before it loads that function. */
+  readonly setUp: (() => void) | undefined;
   /** The scripts of a command. If one is edited, calls wait for the edit to be undone. */
   readonly scripts: SubmittedScripts | undefined;
   /** Set if Dask's workers run the calls. `task` then only stores their results. */
@@ -203,6 +206,7 @@ export async function buildMapTask(
     task,
     snapshot,
     stored,
+    setUp: folder && isFunction ? observeExecutor : undefined,
     scripts,
     prefix,
     batchMark,

@@ -134,8 +134,8 @@ export class TaskSender implements CallSender {
     });
     const name = (value: RemoteValue) =>
       value instanceof KeyReference ? value.key : context.name(value);
-    const { snapshot, stored } = this.#task;
-    const mapContext = { ...context, name, snapshot, stored, templates: this.#templates };
+    const { snapshot, stored, setUp } = this.#task;
+    const mapContext = { ...context, name, snapshot, stored, setUp, templates: this.#templates };
     const calls = { fn: task as (...args: never[]) => unknown, callArgs, shared };
     const { template, packedArgs, warnings } = await packCalls(calls, mapContext);
     for (const { code, message } of warnings) this.#session.warnOnce(code, message);

@@ -1,0 +1,67 @@
+// Installs the hooks that observe JavaScript functions in an executor. A map with a run folder sends this
+// function ahead of its own, so that the hooks also see what modules do while they are loaded.
+import { syncBuiltinESMExports } from "node:module";
+import { fileURLToPath } from "node:url";
+import { runningTask } from "@acme/runtime/task";
+import { exportsOf, hasReceivedCode } from "@acme/serialize";
+import { callerFinder } from "./node-callers.js";
+import { hookFs } from "./node-fs.js";
+import { hookGaps } from "./node-gaps.js";
+import { LoadedModules } from "./node-modules.js";
+import { acmePackageOf } from "./node-packages.js";
+import { Recording } from "./node-recording.js";
+import { type NodeRecorder, nodeRecorder, provideNodeRecorder } from "./node-records.js";
+import { hookVariables } from "./node-variables.js";
+
+/** Does nothing outside an executor, or in one that is already observed. */
+export function observeExecutor(): void {
+  if (nodeRecorder() !== undefined || runningTask()?.replaceExecutor === undefined) return;
+  // Nobody knows what that code has read and kept.
+  if (hasReceivedCode(isUsersModule)) replaceExecutor("it has run code that was not observed");
+  provideNodeRecorder(installHooks());
+}
+
+const isUsersModule = (specifier: string): boolean =>
+  specifier.startsWith("file:")
+    ? acmePackageOf(fileURLToPath(specifier)) === undefined
+    : !/^(?:node:|@acme\/)/.test(specifier);
+
+function replaceExecutor(reason: string): never {
+  runningTask()?.replaceExecutor?.(reason);
+  throw new Error(`an executor can be replaced only during a task: ${reason}`);
+}
+
+function installHooks(): NodeRecorder {
+  const recording = new Recording();
+  const modules = new LoadedModules(recording);
+  const context = { recording, findCaller: callerFinder((file) => modules.ownerOf(file)) };
+  hookFs(context, modules.onLoaderRead);
+  hookVariables(context);
+  // This comes last, because it must see the caller of `Worker` instead of another hook.
+  hookGaps(context);
+  syncBuiltinESMExports();
+  return {
+    takeOutside() {
+      modules.catchUp();
+      return recording.takeOutside();
+    },
+    beginTask() {
+      recording.isInTask = true;
+    },
+    endTask() {
+      recording.isInTask = false;
+    },
+    beginCall() {
+      modules.catchUp();
+      recording.beginCall();
+    },
+    endCall() {
+      modules.catchUp();
+      return recording.endCall();
+    },
+    unrecorded: (work) => recording.unrecorded(work),
+    replaceExecutor,
+  };
+}
+
+exportsOf(import.meta.url, { observeExecutor });

@@ -1,0 +1,30 @@
+// Replaces a function of Node with one that a hook controls.
+import type { FindCaller } from "./node-callers.js";
+import type { Recording } from "./node-recording.js";
+
+/** What every hook needs. */
+export interface HookContext {
+  readonly recording: Recording;
+  readonly findCaller: FindCaller;
+}
+
+export type AnyFunction = (...args: unknown[]) => unknown;
+
+/** @param proceed - calls the original with `args`, whose items the hook may replace first */
+export type Interceptor = (args: unknown[], proceed: () => unknown, trap: AnyFunction) => unknown;
+
+/**
+ * Does nothing if this version of Node lacks the function. A proxy keeps the original's name, length,
+ * prototype and properties, such as those for `util.promisify`.
+ */
+export function intercept(holder: object, name: string, interceptor: Interceptor): void {
+  const original: unknown = Reflect.get(holder, name);
+  if (typeof original !== "function") return;
+  const apply = (target: AnyFunction, self: unknown, args: unknown[]): unknown =>
+    interceptor(args, () => Reflect.apply(target, self, args), apply as AnyFunction);
+  const construct = (target: AnyFunction, args: unknown[], newTarget: unknown): object => {
+    const proceed = () => Reflect.construct(target, args, newTarget as AnyFunction);
+    return interceptor(args, proceed, construct as AnyFunction) as object;
+  };
+  Reflect.set(holder, name, new Proxy(original as AnyFunction, { apply, construct }));
+}

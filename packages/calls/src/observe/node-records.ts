@@ -1,0 +1,32 @@
+// Gives access to the records of what JavaScript functions use in an executor. It loads none of the hooks
+// that make them, so executors that run only programs or Python functions pay nothing.
+
+/**
+ * Modules (`C`), packages (`I`) and addons (`G addon`) are recorded only once in an executor. If that
+ * happens in a task but between its calls, they count as outside.
+ */
+export interface NodeRecorder {
+  /** Returns and clears the records made outside calls, for example while modules were loaded. */
+  takeOutside(): string;
+  /** Between these two, acme runs a map task: nothing is recorded except between `beginCall` and `endCall`. */
+  beginTask(): void;
+  endTask(): void;
+  beginCall(): void;
+  /** The records since `beginCall`. Empty if the call used nothing, or has already ended. */
+  endCall(): string;
+  /** Runs acme's own synchronous work inside a call without recording. */
+  unrecorded<T>(work: () => T): T;
+  /** Makes the worker run the current task again in a new executor, without counting an attempt or a crash. */
+  replaceExecutor(reason: string): never;
+}
+
+// A registered symbol, because a client's copy of this package need not be the one that is already loaded.
+const recorderKey = Symbol.for("acme.nodeRecorder");
+
+/** Undefined unless this is an executor that has received a JavaScript function's map with a run folder. */
+export const nodeRecorder = (): NodeRecorder | undefined =>
+  (globalThis as { [recorderKey]?: NodeRecorder })[recorderKey];
+
+export function provideNodeRecorder(recorder: NodeRecorder): void {
+  Object.defineProperty(globalThis, recorderKey, { value: recorder });
+}
