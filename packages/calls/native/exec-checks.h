@@ -2,12 +2,24 @@
 // the program cannot be observed, or NULL if it can. After a gap, the program gets its environment
 // without our variables, because a loader that cannot load the library prints an error.
 
-// Also matches variants such as mpirun.openmpi, condor_submit and qemu-aarch64.
+// A * at the end of a pattern stands for any text without a dot, so not for `_counts.py`.
+static int is_named(const char *name, const char *pattern) {
+  size_t length = strcspn(pattern, "*");
+  if (strncmp(name, pattern, length) != 0) return 0;
+  const char *rest = name + length;
+  if (pattern[length] == '*') return strchr(rest, '.') == NULL;
+  // Sites and distributions give a program such an ending when they put a script in its place.
+  static const char *const endings[] = {"", ".real", "-real", ".bin", ".orig", ".distrib"};
+  for (size_t at = 0; at < COUNT(endings); at++)
+    if (strcmp(rest, endings[at]) == 0) return 1;
+  return 0;
+}
+
 static int is_launcher(const char *path) {
   static const char *const launchers[] = {LAUNCHERS};
-  const char *slash = strrchr(path, '/'), *name = slash ? slash + 1 : path;
+  const char *name = name_of(path);
   for (size_t at = 0; at < COUNT(launchers); at++)
-    if (STARTS_WITH(name, launchers[at]) && strchr(".-_", name[strlen(launchers[at])])) return 1;
+    if (is_named(name, launchers[at])) return 1;
   return 0;
 }
 
@@ -73,9 +85,10 @@ static const char *binary_gap(int fd, const ElfW(Ehdr) *head) {
   return needs_sanitizer(fd, head, dynamic) ? "sanitizer" : NULL;
 }
 
-// Returns why a program cannot be observed, or NULL if it can. Linux nests four interpreters.
-static const char *program_gap(const char *path, int depth) {
-  if (is_launcher(path)) return "launcher";
+static const char *program_gap(const char *path, int depth);
+
+// Examines the file of a program, whatever its name. Linux nests four interpreters.
+static const char *content_gap(const char *path, int depth) {
   union {
     ElfW(Ehdr) head;
     char line[257];
@@ -98,6 +111,10 @@ static const char *program_gap(const char *path, int depth) {
   return program_gap(interpreter, depth + 1);
 }
 
+static const char *program_gap(const char *path, int depth) {
+  return is_launcher(path) ? "launcher" : content_gap(path, depth);
+}
+
 static char *value_of(char *const *env, const char *name) {
   for (; env && *env; env++)
     if (STARTS_WITH(*env, name)) return *env + strlen(name);
@@ -110,20 +127,37 @@ static int is_program(const char *path) {
   return syscall(SYS_faccessat, AT_FDCWD, path, X_OK) == 0;
 }
 
-// As `program_gap`, but may search PATH as execvp does. Returns "" if there is no such program.
-static const char *command_gap(const char *file, int searches) {
-  if (!searches || strchr(file, '/')) return is_program(file) ? program_gap(file, 0) : "";
-  const char *folder = value_of(environ, "PATH=") ?: "/bin:/usr/bin";
+static const char *search_path(char *const *env) {
+  return value_of(env, "PATH=") ?: "/bin:/usr/bin";
+}
+
+// The size of the buffer that `find_program` needs.
+static size_t room_for_program(const char *file, const char *folders) {
+  size_t room = folders ? strlen(folders) + strlen(file) + 2 : 1;
+  return room < PATH_MAX ? room : PATH_MAX;
+}
+
+// Returns the path of a program, or NULL if there is none. It searches as execvp does, unless the
+// list of folders is NULL.
+static const char *find_program(const char *file, const char *folder, char *path) {
+  if (folder == NULL || strchr(file, '/')) return is_program(file) ? file : NULL;
   for (size_t length;; folder += length + 1) {
     length = strcspn(folder, ":");
-    if (length + strlen(file) >= PATH_MAX) return "";
-    char path[length + strlen(file) + 2];
+    if (length + strlen(file) + 2 > PATH_MAX) return NULL;
     memcpy(path, folder, length);
     path[length] = '/';
     strcpy(path + length + (length > 0), file);
-    if (is_program(path)) return program_gap(path, 0);
-    if (folder[length] == 0) return "";
+    if (is_program(path)) return path;
+    if (folder[length] == 0) return NULL;
   }
+}
+
+// As `program_gap`, but searches PATH. Returns "" if there is no such program.
+static const char *command_gap(const char *file, char *const *env) {
+  const char *folders = search_path(env);
+  char found[room_for_program(file, folders)];
+  const char *path = find_program(file, folders, found);
+  return path ? program_gap(path, 0) : "";
 }
 
 static char *our_entry(const char *preload) {

@@ -33,20 +33,23 @@ static char *decimal(char *end, unsigned long number) {
   return end;
 }
 
+static void add_link(Record *record, int folder, const char *path) {
+  if (record->length >= sizeof record->bytes) return;
+  size_t room = sizeof record->bytes - record->length;
+  long length = syscall(SYS_readlinkat, folder, path, record->bytes + record->length, room);
+  record->length += length > 0 ? (size_t)length : sizeof record->bytes;
+}
+
 // Adds the path of a descriptor, or of the working directory.
 static void add_place(Record *record, int fd) {
-  if (record->length >= sizeof record->bytes) return;
-  char *end = record->bytes + record->length;
-  size_t room = sizeof record->bytes - record->length;
-  long length;
-  if (fd == AT_FDCWD) {
-    length = syscall(SYS_getcwd, end, room) - 1;
-  } else {
+  if (fd != AT_FDCWD) {
     char link[40] = {0};
-    char *start = memcpy(decimal(link + 39, fd) - 14, "/proc/self/fd/", 14);
-    length = syscall(SYS_readlinkat, AT_FDCWD, start, end, room);
+    add_link(record, AT_FDCWD, memcpy(decimal(link + 39, fd) - 14, "/proc/self/fd/", 14));
+  } else if (record->length < sizeof record->bytes) {
+    size_t room = sizeof record->bytes - record->length;
+    long length = syscall(SYS_getcwd, record->bytes + record->length, room) - 1;
+    record->length += length > 0 ? (size_t)length : sizeof record->bytes;
   }
-  record->length += length > 0 ? (size_t)length : sizeof record->bytes;
 }
 
 static void add_version(Record *record, const struct stat *file) {
@@ -61,12 +64,25 @@ static void add_version(Record *record, const struct stat *file) {
   }
 }
 
+static void begin(Record *record, char kind, const struct stat *version) {
+  record->length = 0;
+  add(record, &kind, 1);
+  if (version) add_version(record, version);
+  add(record, "", 1);
+}
+
 static void add_path(Record *record, int folder, const char *path) {
   if (path[0] != '/') {
     add_place(record, folder);
     add(record, "/", 1);
   }
   add(record, path, strlen(path) + 1);
+}
+
+static unsigned hash_of(const char *bytes, size_t length) {
+  unsigned hash = 0;
+  for (size_t at = 0; at < length; at++) hash = hash * 31 + bytes[at];
+  return hash;
 }
 
 static int is_stored_at(int fd, off_t at, const Record *record) {
@@ -82,21 +98,24 @@ static int is_stored_at(int fd, off_t at, const Record *record) {
 // Returns whether the record is in the file afterwards.
 static int store(int fd, const Record *record) {
   // Where recent records were written. This is only a hint, so threads may race for it.
-  static unsigned offsets[4096];
-  unsigned hash = 0;
-  for (size_t at = 0; at < record->length; at++) hash = hash * 31 + record->bytes[at];
-  unsigned *hint = &offsets[hash % COUNT(offsets)], offset = *hint;
-  if (offset > 0 && is_stored_at(fd, offset - 1, record)) return 1;
+  static struct {
+    unsigned hash, offset;
+  } hints[4096];
+  unsigned hash = hash_of(record->bytes, record->length);
+  __typeof__(*hints) *hint = &hints[hash % COUNT(hints)], last = *hint;
+  if (last.hash == hash && is_stored_at(fd, last.offset, record)) return 1;
   // A write beyond `ulimit -f` would kill the program. The margin is for concurrent writers.
   struct rlimit limit;
   if (syscall(SYS_prlimit64, 0, RLIMIT_FSIZE, NULL, &limit) != 0) return 0;
   long end = syscall(SYS_lseek, fd, 0L, SEEK_END);
   if (limit.rlim_cur < 2 * RECORD_BYTES || end >= RECORD_BYTES) return 0;
-  *hint = end + 1;
+  hint->hash = hash;
+  hint->offset = end;
   return syscall(SYS_write, fd, record->bytes, record->length) == (long)record->length;
 }
 
 static void append(const Record *record) {
+  if (is_srun && !strchr("WAG", record->bytes[0])) return;
   int is_whole = record->length <= sizeof record->bytes;
   int fd = is_whole ? open_unrecorded(records_path, O_RDWR | O_APPEND) : -1;
   if (fd < 0 || !store(fd, record)) syscall(SYS_fchmodat, AT_FDCWD, records_path, 0700);
@@ -105,56 +124,80 @@ static void append(const Record *record) {
 
 static int is_recording(void) { return records_path[0] != 0 && !is_stopped; }
 
+static int is_absent(void) { return errno == ENOENT || errno == ENOTDIR; }
+
+static const char *name_of(const char *path) {
+  const char *slash = strrchr(path, '/');
+  return slash ? slash + 1 : path;
+}
+
+// Whether a path is one of these folders, or lies in one. NULL ends the list.
+static int is_below(const char *path, const char *const *folders) {
+  for (; *folders; folders++) {
+    if (path[1] != (*folders)[1] || !STARTS_WITH(path, *folders)) continue;
+    char after = path[strlen(*folders)];
+    if (after == '/' || after == 0) return strstr(path, "/../") == NULL;
+  }
+  return 0;
+}
+
+static int is_system_library(const char *path) {
+  static const char *const folders[] = {
+      "/lib",     "/lib32",     "/lib64",     "/libx32",     "/libexec",
+      "/usr/lib", "/usr/lib32", "/usr/lib64", "/usr/libx32", "/usr/libexec", NULL,
+  };
+  return path[0] == '/' && is_below(path, folders);
+}
+
+static int is_in_package(const char *path) {
+  return strstr(path, "/site-packages/") || strstr(path, "/dist-packages/");
+}
+
+// Programs test, list and resolve thousands of such paths, and none of them is the user's.
+static int is_installed(const char *path) {
+  static const char *const folders[] = {
+      "/proc",          "/sys",           "/dev",           "/etc",
+      "/bin",           "/sbin",          "/usr/bin",       "/usr/sbin",
+      "/usr/share",     "/usr/include",   "/usr/local/bin", "/usr/local/sbin",
+      "/usr/local/lib", "/usr/local/share", NULL,
+  };
+  if (path[0] != '/') return 0;
+  if (strstr(path, "/lib/python3") || is_in_package(path)) return 1;
+  return is_system_library(path) || is_below(path, folders);
+}
+
+// Whether tests, listings and links are recorded for this path.
+static int is_watched(const char *path) {
+  return is_recording() && path != NULL && path[0] != 0 && !is_installed(path);
+}
+
+static void record_path(char kind, const struct stat *version, int folder, const char *path,
+                        const char *second) {
+  int saved = errno;
+  Record record;
+  begin(&record, kind, version);
+  add_path(&record, folder, path);
+  add(&record, second, strlen(second) + 1);
+  append(&record);
+  errno = saved;
+}
+
 // `fd` is the file that `path` leads to, or -1 if it is not open.
 static void record_file(char kind, int folder, const char *path, int fd) {
   if (!is_recording() || path[0] == 0) return;
   if (STARTS_WITH(path, "/proc/") || STARTS_WITH(path, "/sys/")) return;
-  int saved = errno, has_version = strchr("RUX", kind) != NULL;
+  int saved = errno, has_version = strchr("RUXC", kind) != NULL;
   struct stat found = {.st_mode = S_IFREG, .st_nlink = 1};
   int is_found = fd >= 0 ? stat_at(fd, "", &found) : !has_version || stat_at(folder, path, &found);
   if (is_found && S_ISREG(found.st_mode) && found.st_nlink > 0) {
     Record record;
-    record.length = 0;
-    add(&record, &kind, 1);
-    if (has_version) add_version(&record, &found);
-    add(&record, "", 1);
+    begin(&record, kind, has_version ? &found : NULL);
     add_path(&record, folder, path);
     if (fd >= 0) add_place(&record, fd);
     add(&record, "", 1);
     append(&record);
   }
   errno = saved;
-}
-
-static int record_open(int fd, int folder, const char *path, int flags) {
-  if (flags & (O_PATH | O_DIRECTORY)) return fd;
-  int writes = flags & (O_WRONLY | O_TRUNC | O_APPEND | O_EXCL);
-  if (fd >= 0) record_file(writes ? 'W' : flags & O_RDWR ? 'U' : 'R', folder, path, fd);
-  else if (!writes && errno == ENOENT) record_file('N', folder, path, -1);
-  else if (!writes && errno == EACCES) record_file('R', folder, path, -1);
-  return fd;
-}
-
-static FILE *record_stream(FILE *stream, const char *path, const char *mode) {
-  int flags = mode[0] != 'r' ? O_WRONLY : strchr(mode, '+') ? O_RDWR : O_RDONLY;
-  if (path != NULL) record_open(stream ? fileno(stream) : -1, AT_FDCWD, path, flags);
-  return stream;
-}
-
-static int record_change(int result, char kind, int folder, const char *path) {
-  if (result >= 0) record_file(kind, folder, path, -1);
-  return result;
-}
-
-static int record_move(int result, int from_folder, const char *from, int folder, const char *to) {
-  if (result != 0 || !is_recording()) return result;
-  int saved = errno;
-  Record record = {"M", 2};
-  add_path(&record, folder, to);
-  add_path(&record, from_folder, from);
-  append(&record);
-  errno = saved;
-  return result;
 }
 
 static void record_gap(const char *reason, const char *program) {

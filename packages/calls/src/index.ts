@@ -67,7 +67,6 @@ export type { WatchRules } from "./map/session-watch.js";
 export { type FolderSign, type FolderView, viewFolder, writeResults } from "./map/write-results.js";
 export { currentValue, machineId } from "./observe/current-state.js";
 export { observationOff } from "./observe/observed-start.js";
-export { observerLibrary } from "./observe/observer-library.js";
 export { findProgram, softwareVersion } from "./observe/software.js";
 export { UserFiles } from "./observe/user-files.js";
 export { isSecret, isUsersVariable, variableState } from "./observe/variables.js";
@@ -78,3 +77,4 @@ export { callEnvironment, type PythonSpec, type SpareSpec } from "./python/pytho
 export { callPython, renewPython, startPython } from "./python/run-python.js";
 export { seed31Of, seedOf } from "./seeds.js";
 export { getTaskContext, programContext, type TaskContext } from "./task-context.js";
+export { compilePortableLibrary, observerLibrary } from "./observe/observer-library.js";

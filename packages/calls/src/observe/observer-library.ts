@@ -1,30 +1,47 @@
 // Provides the library that records the file accesses of programs (`native/observe.c`) on this host.
 //
-// It is compiled once into the user's cache folder, from which nodes without a compiler take it. Programs
-// load a copy in local temporary space: a mapped file on NFS kills its programs if someone deletes it, and
-// would cost a request to the server for each program that starts.
+// It is compiled once into the user's cache folder, from which nodes without a compiler take it. The wheel
+// that contains Node also has a compiled one, as a last resort. Programs load a copy in local temporary
+// space: a mapped file on NFS kills its programs if someone deletes it, and would cost a request to the
+// server for each program that starts.
 import { spawnSync } from "node:child_process";
 import { hash, randomUUID } from "node:crypto";
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from "node:fs";
 import { createRequire } from "node:module";
 import { homedir, tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
-import { cleanUpSync, existsNow, systemErrorCode, tryLstat } from "@acme/runtime/files";
+import {
+  cleanUpSync,
+  existsNow,
+  namesInSync,
+  systemErrorCode,
+  tryLstat,
+} from "@acme/runtime/files";
 import { orElse } from "@acme/runtime/values";
 import { observerLimits } from "../limits.js";
 import { RecordFile, removeAbandonedRecords } from "./record-file.js";
 
-/** Programs that pass their environment to other hosts, root folders, users or loaders. */
+/**
+ * Programs that pass their environment to other hosts, root folders, users or loaders. A `*` stands for
+ * any text without a dot. Users' own programs start with the same words, as `flux_balance` does.
+ */
 export const launchers: readonly string[] = [
   ...["srun", "sbatch", "salloc", "qsub", "qrsh", "qlogin", "pbsdsh", "bsub", "blaunch", "lsrun"],
-  ...["msub", "oarsub", "oarsh", "condor", "flux", "ssh", "rsh", "pdsh", "clush"],
-  ...["mpirun", "mpiexec", "mpprun", "orterun", "orted", "prterun", "prte", "prted", "prun"],
-  ...["oshrun", "hydra", "ibrun", "aprun", "jsrun", "lrun", "charmrun"],
-  ...["apptainer", "singularity", "run-singularity", "docker", "udocker", "podman", "nerdctl"],
-  ...["enroot", "shifter", "sarus", "ch-run", "runc", "crun", "bwrap", "proot", "firejail"],
-  ...["flatpak", "snap", "systemd", "chroot", "schroot", "fakechroot", "unshare", "nsenter"],
+  ...["msub", "oarsub", "oarsh", "ssh", "rsh", "rsh-redone-rsh", "pdsh", "clush"],
+  ...["condor_submit", "condor_submit_dag", "condor_run", "condor_qsub", "condor_ssh_to_job"],
+  ...["flux", "flux-broker", "flux-job", "flux-shell", "flux-start"],
+  ...["mpirun", "mpirun.*", "mpirun-*", "mpirun_rsh", "mpiexec", "mpiexec.*", "mpiexec-*"],
+  ...["mpiexec_mpt", "mpprun", "orterun", "orted", "prterun", "prte", "prted", "prun", "oshrun"],
+  ...["hydra_pmi_proxy", "hydra_bstrap_proxy", "hydra_persist"],
+  ...["ibrun", "aprun", "jsrun", "lrun", "charmrun"],
+  ...["apptainer", "singularity", "run-singularity", "docker", "docker-compose", "udocker"],
+  ...["podman", "podman-compose", "podman-hpc", "podman-remote", "nerdctl", "enroot", "enroot-*"],
+  ...["shifter", "sarus", "ch-run", "ch-run-oci", "runc", "crun", "bwrap", "proot", "firejail"],
+  ...["flatpak", "flatpak-spawn", "snap", "systemd-run", "systemd-nspawn"],
+  ...["chroot", "schroot", "fakechroot", "unshare", "nsenter"],
   ...["su", "runuser", "setpriv", "tmux", "screen"],
-  ...["qemu", "wine", "wine64", "valgrind", "gdb", "rr"],
+  ...["qemu", "qemu-*", "wine", "wine64", "wine-stable", "wine64-stable", "wine-development"],
+  ...["valgrind", "gdb", "gdb-multiarch", "rr"],
 ];
 
 const compilerOptions = [
@@ -88,9 +105,10 @@ const run = (program: string, args: readonly string[], env = process.env) =>
   spawnSync(program, args, { env, encoding: "utf8", timeout: observerLimits.commandMs });
 
 function libraryName(): string {
-  const sources = ["observe.c", "records.h", "exec-checks.h"].map((name) =>
-    readFileSync(sourceFile(name), "utf8"),
-  );
+  const sources = namesInSync(sourceFile("."))
+    .filter((name) => /\.(?:c|h|ld)$/.test(name))
+    .sort()
+    .map((name) => readFileSync(sourceFile(name), "utf8"));
   const digest = hash("sha256", JSON.stringify([sources, compilerOptions])).slice(0, 12);
   const version = /^glibc ([\d.]+)/.exec(run("getconf", ["GNU_LIBC_VERSION"]).stdout ?? "")?.[1];
   return `observe-${digest}-${process.arch}-${version ? `glibc${version}` : "libc"}.so`;
@@ -111,15 +129,27 @@ function ensurePrivateFolder(location: string): string | undefined {
   return orElse(() => isPrivate(folder), false) ? folder : undefined;
 }
 
-/** Puts the library at `path`, from the cache or the compiler. Returns why that failed, if it did. */
+/** Puts the library at `path`, from the cache, the compiler or the wheel. Returns why that failed, if it did. */
 function installLibrary(path: string, name: string): string | undefined {
   const cachePath = join(process.env.XDG_CACHE_HOME || join(homedir(), ".cache"), "acme", name);
   if (existsNow(cachePath) && copyAtomically(cachePath, path)) return undefined;
+  const failure = compile(path);
+  if (failure !== undefined)
+    return copyAtomically(sourceFile(portableName), path) ? undefined : failure;
+  // Without a cache, as on a full quota, each node compiles for itself.
+  copyAtomically(path, cachePath);
+  return undefined;
+}
+
+/** Returns why that failed, if it did. */
+function compile(path: string, moreOptions: readonly string[] = []): string | undefined {
   const outputPath = `${path}.${randomUUID()}`;
   // The cc of a conda environment builds for another C library.
   const compiler = existsSync("/usr/bin/cc") ? "/usr/bin/cc" : "cc";
-  const args = [...compilerOptions, "-o", outputPath, sourceFile("observe.c"), "-ldl"];
+  const versions = ["-Xlinker", `--version-script=${sourceFile("versions.ld")}`];
+  const files = ["-o", outputPath, sourceFile("observe.c"), "-ldl"];
   const env = { PATH: `/usr/bin:/bin:${process.env.PATH}`, TMPDIR: dirname(path) };
+  const args = [...compilerOptions, ...versions, ...files, ...moreOptions];
   const { status, error } = run(compiler, args, env);
   if (status !== 0) {
     cleanUpSync(outputPath);
@@ -128,10 +158,19 @@ function installLibrary(path: string, name: string): string | undefined {
       : "cc cannot compile the library";
   }
   renameSync(outputPath, path);
-  // Without a cache, as on a full quota, each node compiles for itself.
-  copyAtomically(path, cachePath);
   return undefined;
 }
+
+const portableName = `observe-${process.arch}.so`;
+
+/**
+ * Compiles a library that also loads with an older glibc than this host's, for `python/hatch_build.py`.
+ *
+ * @returns why that failed, if it did
+ */
+export const compilePortableLibrary = (folder: string): string | undefined =>
+  // Before glibc 2.34, `dlsym` is in a library of its own.
+  compile(join(folder, portableName), ["-DPORTABLE", "-s", "-Wl,--no-as-needed", "-l:libdl.so.2"]);
 
 /** Copies a file so that no other process sees a part of it. Returns whether that succeeded. */
 function copyAtomically(from: string, to: string): boolean {
