@@ -1,6 +1,7 @@
 """Puts acme's JavaScript into the wheel and the source distribution, built from this clone.
 
-With ``ACME_BUNDLE_NODE=1`` the wheel also gets the Node that runs the build, and a platform tag.
+With ``ACME_BUNDLE_NODE=1`` the wheel also gets the Node that runs the build, the compiled
+observer library, and a platform tag.
 """
 
 from __future__ import annotations
@@ -26,6 +27,11 @@ LICENCE_PLACES = ("LICENSE", "share/doc/nodejs/LICENSE", "share/doc/node/LICENSE
 #: Prints the path of Node's binary, and the libraries that it has loaded.
 DESCRIBE_NODE = """process.report.excludeNetwork = true;
 JSON.stringify([process.execPath, process.report.getReport().sharedObjects])"""
+OBSERVER_FOLDER = "acme_js/node_modules/@acme/calls/native"
+#: Compiles the observer library into the folder that is its argument.
+COMPILE_OBSERVER = """import { compilePortableLibrary } from "@acme/calls";
+const failure = compilePortableLibrary(process.argv[1]);
+if (failure) console.error(failure), process.exit(1);"""
 
 
 class JavaScriptHook(BuildHookInterface):
@@ -36,14 +42,20 @@ class JavaScriptHook(BuildHookInterface):
             os.environ.pop(name, None)
         is_wheel = self.target_name == "wheel" and version != "editable"
         # This comes first, so that an unsuitable Node is refused before minutes of building.
-        if is_wheel and os.environ.get("ACME_BUNDLE_NODE") == "1":
-            _bundle_node(self._find_node(), build_data)
+        bundles_node = is_wheel and os.environ.get("ACME_BUNDLE_NODE") == "1"
+        node = _bundle_node(self._find_node(), build_data) if bundles_node else None
         self._folder = tempfile.TemporaryDirectory(prefix="acme-wheel-")
         # A source distribution has it ready.
         modules = Path(self.root, "node_modules")
         if not Path(self.root, "PKG-INFO").exists():
             modules = Path(self._folder.name, "node_modules")
             self._build(modules)
+        if node is not None:
+            library = self._compile_observer(modules)
+            build_data["force_include"][str(library)] = f"{OBSERVER_FOLDER}/{library.name}"
+            glibc = max(_glibc_versions(node) + _glibc_versions(library))
+            build_data["pure_python"] = False
+            build_data["tag"] = f"py3-none-manylinux_2_{glibc}_{platform.machine()}"
         # An editable installation runs the packages of the clone, which are built by now.
         if version != "editable":
             target = "acme_js/node_modules" if self.target_name == "wheel" else "node_modules"
@@ -61,6 +73,19 @@ class JavaScriptHook(BuildHookInterface):
             )
         subprocess.run([self._find_node(), script, modules], check=True)
 
+    def _compile_observer(self, modules: Path) -> Path:
+        """Compiles the library for machines without a compiler, and returns its path."""
+        calls = modules / "@acme/calls"
+        command = [self._find_node(), "--input-type=module", "-e", COMPILE_OBSERVER]
+        folder = self._folder.name
+        done = subprocess.run([*command, folder], cwd=calls, capture_output=True, text=True)
+        if done.returncode != 0:
+            raise SystemExit(
+                f"The wheel with Node needs the compiled observer library: {done.stderr.strip()}. "
+                "On Debian, run: apt-get install gcc libc6-dev"
+            )
+        return next(Path(folder).glob("observe-*.so"))
+
     def _find_node(self) -> str:
         node = runpy.run_path(str(Path(self.root, "src/acme_js/_node.py")))
         try:
@@ -70,16 +95,20 @@ class JavaScriptHook(BuildHookInterface):
             raise SystemExit(str(error)) from None
 
 
-def _bundle_node(node: str, build_data: dict[str, Any]) -> None:
+def _glibc_versions(binary: Path) -> list[int]:
+    """A binary names the version of each symbol that it takes from glibc."""
+    names = re.findall(rb"\0GLIBC_2\.(\d+)(?:\.\d+)?(?=\0)", binary.read_bytes())
+    return [int(minor) for minor in names]
+
+
+def _bundle_node(node: str, build_data: dict[str, Any]) -> Path:
     # An empty environment keeps LD_PRELOAD from adding libraries.
     described = subprocess.run([node, "-p", DESCRIBE_NODE], capture_output=True, env={})
     if described.returncode != 0:
         raise _unsuitable(node, "does not run without its environment variables")
     path, libraries = json.loads(described.stdout)
     binary = Path(path)
-    # The binary names the version of each symbol that it takes from glibc.
-    versions = re.findall(rb"\0GLIBC_2\.(\d+)(?:\.\d+)?(?=\0)", binary.read_bytes())
-    if not versions:
+    if not _glibc_versions(binary):
         raise _unsuitable(node, "is not built for Linux with glibc")
     if own := [name for one in libraries if not SYSTEM_LIBRARY.match(name := Path(one).name)]:
         raise _unsuitable(node, f"needs libraries that other machines lack, such as {own[0]}")
@@ -90,8 +119,7 @@ def _bundle_node(node: str, build_data: dict[str, Any]) -> None:
         raise _unsuitable(node, "has no LICENSE beside its folder bin, which must go with it")
     build_data["force_include"][str(binary)] = "acme_js/node/bin/node"
     build_data["force_include"][str(licence)] = "acme_js/node/LICENSE"
-    build_data["pure_python"] = False
-    build_data["tag"] = f"py3-none-manylinux_2_{max(map(int, versions))}_{platform.machine()}"
+    return binary
 
 
 def _unsuitable(node: str, why: str) -> SystemExit:

@@ -1,6 +1,13 @@
 // The wheel that contains Node, where the PATH has no Node, npm, git or compiler. CI installs it with pip,
 // and the soak with uv too.
-import { mkdirSync, mkdtempSync, readdirSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  mkdirSync,
+  mkdtempSync,
+  readdirSync,
+  readFileSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";
 import { expect, it } from "vitest";
@@ -25,6 +32,22 @@ function programsWithoutNode(parent: string): string {
   return folder;
 }
 
+/** The installed wheel has a library that works, and that needs no newer glibc than its tag says. */
+async function expectPortableObserver(cwd: string, taggedGlibc: number): Promise<void> {
+  const [python = ""] = readdirSync(join(cwd, "venv/lib"));
+  const native = "site-packages/acme_js/node_modules/@acme/calls/native";
+  const library = join(cwd, "venv/lib", python, native, `observe-${process.arch}.so`);
+  const { stdout } = await execa("objdump", ["-T", library]);
+  const needed = [...stdout.matchAll(/\*UND\*.*GLIBC_2\.(\d+)/g)].map(([, minor]) => Number(minor));
+  expect(Math.max(...needed)).toBeLessThanOrEqual(17);
+  // The library must not be what narrows the tag.
+  expect(taggedGlibc).toBeLessThanOrEqual(28);
+  const records = join(cwd, "records");
+  writeFileSync(records, "");
+  await execa("cat", [records], { env: { LD_PRELOAD: library, ACME_FILE_RECORDS: records } });
+  expect(readFileSync(records, "utf8")).toContain(`\0${records}\0`);
+}
+
 it("runs maps here and on SLURM with its own Node", { timeout: installingMs }, async (context) => {
   const farm = await slurmFarm(context);
   const cwd = mkdtempSync(join(farm.shared, "with-node-"));
@@ -42,6 +65,7 @@ it("runs maps here and on SLURM with its own Node", { timeout: installingMs }, a
   const env = { ...installation.env, ...ofUv, PATH: programsWithoutNode(cwd) };
   const run = (file: string, ...args: string[]) => execa(file, args, { cwd, env });
   await run(installation.command("pip"), "install", "--no-compile", wheel);
+  await expectPortableObserver(cwd, Number(/manylinux_2_(\d+)/.exec(name)?.[1]));
   const prefixes = ["venv"];
   if (isSoak) {
     await installation.pip("install", "uv");
